@@ -53,7 +53,7 @@ fn a_cluster_loses_nothing_whatever_dies() -> Result<()> {
         println!("skipped: code points need the binary with feature failpoints");
     }
     let faults = SLICE.iter().copied();
-    let faults = faults.filter(|(fault, _)| means.cuts_power || *fault != Fault::PowerCut);
+    let faults = faults.filter(|(fault, _)| means.cuts_power || !fault.needs_volume());
     let mix: Vec<(Fault, usize)> = faults.collect();
     let seed = fresh_seed();
     let test = "a_cluster_loses_nothing_whatever_dies";
@@ -101,6 +101,7 @@ fn took_effect(figures: &Figures, means: Means) -> Result<()> {
         (faults.deposed_leaders, 1, "leaders that came back deposed"),
         (faults.deposed_owners, 1, "workers that came back deposed"),
         (faults.cuts, 1, "cuts of lines"),
+        (figures.epochs, faults.wake_ups, "epochs with a writer"),
         (figures.versions, 1, "versions of tags"),
     ] {
         ensure!(times >= least, "only {times} {what}, not {least}");

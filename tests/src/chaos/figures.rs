@@ -23,8 +23,18 @@ pub struct Faults {
     pub wake_ups_at: BTreeMap<&'static str, u64>,
     /// Times that lines were cut.
     pub cuts: u64,
+    /// Times that the link of a host was down.
+    pub links_down: u64,
+    /// Times that all connections of a process were reset.
+    pub resets: u64,
     /// Times that all processes and their disk lost power.
     pub power_cuts: u64,
+    /// Times that the disk answered running processes with `EIO`.
+    pub failing_disks: u64,
+    /// Times that it was full.
+    pub full_disks: u64,
+    /// Processes that ended by themselves over a failing or a full disk.
+    pub ended_by_disk: u64,
 }
 
 /// What was found that must never be: how often.
@@ -40,7 +50,7 @@ pub struct Broken {
     pub not_linearizable: u64,
     /// Random expressions whose answer was not the oracle's.
     pub differences: u64,
-    /// Writes of old owners that were taken.
+    /// Writes of old owners that were taken, and epochs with two owners.
     pub accepted: u64,
     /// Everything else.
     pub others: u64,
@@ -105,6 +115,8 @@ pub struct Figures {
     pub unanswered_operations: u64,
     /// Random expressions that were answered while shards moved and processes died.
     pub expressions: u64,
+    /// Epochs of shards under which a worker began to write.
+    pub epochs: u64,
     /// Longest time in which no rows were acknowledged, milliseconds.
     pub longest_silence_ms: u64,
     /// How others took over.
@@ -132,6 +144,7 @@ impl Figures {
             refused_requests: of(|fate| *fate == Fate::Refused).count() as u64,
             answers: history.answers.len() as u64,
             versions: history.versions.len() as u64,
+            epochs: history.reigns.len() as u64,
             operations: operations().count() as u64,
             unanswered_operations: operations()
                 .filter(|operation| operation.returned.is_none())
@@ -152,7 +165,7 @@ impl Broken {
                 Violation::Phantom(..) | Violation::Unsent(..) => &mut broken.phantom,
                 Violation::NotLinearizable(..) => &mut broken.not_linearizable,
                 Violation::Differs(..) => &mut broken.differences,
-                Violation::Accepted(_) => &mut broken.accepted,
+                Violation::Accepted(_) | Violation::TwoWriters(..) => &mut broken.accepted,
                 _ => &mut broken.others,
             };
             *count += 1;

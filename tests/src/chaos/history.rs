@@ -1,6 +1,7 @@
-//! What clients did and were told. Checkers read nothing else.
+//! What clients did and were told, and what workers took for their own.
+//! Checkers read nothing else.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Everything that one run has to be judged by.
 #[derive(Debug, Clone, Default)]
@@ -13,6 +14,19 @@ pub struct History {
     pub versions: Vec<Version>,
     /// Operations by key: a saved segment or a kept list.
     pub operations: BTreeMap<String, Vec<Operation>>,
+    /// Who took which shard for their own.
+    pub reigns: BTreeSet<Reign>,
+}
+
+/// A worker began to write the files of a shard under an epoch.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Reign {
+    /// The shard.
+    pub shard: u32,
+    /// Its epoch.
+    pub epoch: u64,
+    /// Name of the worker.
+    pub worker: String,
 }
 
 /// Rows that one client sent at once, under a number of their own.

@@ -3,17 +3,19 @@
 //! Prints each with its time, by the clock that clients use. Must not judge answers: those that it
 //! gets are judged with all others.
 
+mod disks;
 mod failover;
+mod lines;
 mod zombies;
 
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use rand::Rng;
 use rand::rngs::StdRng;
-use rand::seq::{IndexedRandom, SliceRandom};
+use rand::seq::IndexedRandom;
 use tagma_proto::pb::cluster::v1::{
     StatusRequest, StatusResponse, cluster_service_client::ClusterServiceClient,
 };
@@ -30,12 +32,6 @@ pub(super) use zombies::Gates;
 
 /// How long a killed process is away at most.
 const ABSENCE: Duration = Duration::from_millis(1_500);
-
-/// How long lines are cut or slow at most; at least half of it. Longer than a leader may be silent.
-const CUT: Duration = Duration::from_secs(6);
-
-/// How late everything is on slow lines.
-const DELAY: Duration = Duration::from_millis(80);
 
 /// Takes a cluster apart.
 pub(super) struct Nemesis<'a> {
@@ -66,7 +62,7 @@ impl Nemesis<'_> {
         self.shared.check()?;
         self.act(fault).with_context(|| format!("{fault:?}"))?;
         let before = self.shared.rows();
-        let is_hard = matches!(fault, Fault::KillAll | Fault::PowerCut);
+        let is_hard = fault == Fault::KillAll || fault.needs_volume();
         if is_hard || self.random.random() {
             self.wait_for_rows(before)
                 .with_context(|| format!("after {fault:?}"))?;
@@ -129,7 +125,11 @@ impl Nemesis<'_> {
             }
             Fault::CutBetween => self.cut_between(),
             Fault::Slow => self.slow(),
+            Fault::LinkDown => self.link_down(),
+            Fault::Reset => self.reset(),
             Fault::PowerCut => self.cut_power(),
+            Fault::FailingDisk => self.fail_disk(),
+            Fault::FullDisk => self.fill_disk(),
         }
     }
 
@@ -161,88 +161,6 @@ impl Nemesis<'_> {
         next?;
         self.faults.deposed_leaders += 1;
         self.question(&leader)
-    }
-
-    /// A leader that clients reach and nobody else, until another one leads.
-    fn cut_off_leader(&mut self) -> Result<()> {
-        let leader = self.leader_beside("")?;
-        self.cut(&leader, (true, true))?;
-        self.leader_beside(&leader)?;
-        self.question(&leader)?;
-        self.heal()?;
-        self.faults.deposed_leaders += 1;
-        self.question(&leader)
-    }
-
-    fn cut_for_a_while(&mut self, ways: (bool, bool)) -> Result<()> {
-        let name = self.any("")?;
-        self.cut(&name, ways)?;
-        self.pass(CUT);
-        self.heal()
-    }
-
-    /// Cuts what a process says to others, what others say to it, or both.
-    fn cut(&mut self, name: &str, (speaks, hears): (bool, bool)) -> Result<()> {
-        let what = match (speaks, hears) {
-            (true, true) => "cut off",
-            (true, false) => "not heard",
-            _ => "deaf",
-        };
-        self.tell(&format!("{name} is {what}"));
-        let network = self.cluster.network()?;
-        for other in self.cluster.names().iter().filter(|other| *other != name) {
-            if speaks {
-                network.cut(name, other);
-            }
-            if hears {
-                network.cut(other, name);
-            }
-        }
-        self.faults.cuts += 1;
-        Ok(())
-    }
-
-    fn cut_between(&mut self) -> Result<()> {
-        let mut names = self.cluster.names();
-        names.shuffle(&mut self.random);
-        let [one, other, ..] = names.as_slice() else {
-            bail!("there are no two processes");
-        };
-        self.tell(&format!("{one} and {other} do not reach each other"));
-        let network = self.cluster.network()?;
-        network.cut(one, other);
-        network.cut(other, one);
-        self.faults.cuts += 1;
-        self.pass(CUT);
-        self.heal()
-    }
-
-    fn slow(&mut self) -> Result<()> {
-        let name = self.any("")?;
-        self.tell(&format!("{name} is slow"));
-        let network = self.cluster.network()?;
-        for other in self.cluster.names() {
-            network.slow(&name, &other, DELAY);
-            network.slow(&other, &name, DELAY);
-        }
-        self.pass(CUT);
-        self.heal()
-    }
-
-    fn cut_power(&mut self) -> Result<()> {
-        self.tell("power is cut");
-        self.cluster.cut_power()?;
-        self.faults.power_cuts += 1;
-        for name in self.cluster.names() {
-            self.cluster.restart(&name)?;
-        }
-        Ok(())
-    }
-
-    fn heal(&mut self) -> Result<()> {
-        self.tell("all lines are healed");
-        self.cluster.network()?.heal();
-        Ok(())
     }
 
     /// Asks one coordinator alone, which may not know yet what has happened.

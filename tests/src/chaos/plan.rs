@@ -31,8 +31,23 @@ pub enum Fault {
     CutBetween,
     /// Everything that a process says and hears is late.
     Slow,
+    /// The cable of a host is pulled: its packets are lost, those of clients too.
+    LinkDown,
+    /// All connections of a process with the others are reset, again and again.
+    Reset,
     /// All processes and their disk lose power at once.
     PowerCut,
+    /// The disk of all processes answers every write and every fsync with `EIO` while they run.
+    FailingDisk,
+    /// The disk of all processes has not a block left, for a while.
+    FullDisk,
+}
+
+impl Fault {
+    /// Whether it takes a disk of the cluster's own.
+    pub fn needs_volume(self) -> bool {
+        matches!(self, Self::PowerCut | Self::FailingDisk | Self::FullDisk)
+    }
 }
 
 /// How many of each fault.
@@ -52,7 +67,11 @@ pub const SLICE: &Mix = &[
     (Fault::CutOneWay, 2),
     (Fault::CutBetween, 2),
     (Fault::Slow, 1),
+    (Fault::LinkDown, 2),
+    (Fault::Reset, 2),
     (Fault::PowerCut, 20),
+    (Fault::FailingDisk, 2),
+    (Fault::FullDisk, 2),
 ];
 
 /// How much has to come of a run at least.

@@ -4,7 +4,7 @@ use std::fs;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, anyhow, bail, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use tagma_proto::pb::ingest::v1::{
@@ -20,7 +20,7 @@ use super::figures::{Broken, Failover, Faults, Figures, Silences};
 use super::history::{Answer, History};
 use super::nemesis::{Gates, Nemesis};
 use super::plan::{Fault, Goals, Mix, draw};
-use super::verdict::{judge, look_back};
+use super::verdict::{judge, look_back, reigns};
 use super::visits::DEFINITIONS;
 use crate::harness::{Cluster, Flags, Ground, Network, Volume, has_crash_points, wait_until};
 
@@ -111,17 +111,23 @@ pub fn run(settings: &Settings) -> Result<Report> {
         true => Some(Gates::new()?),
         false => None,
     };
-    let cuts_power = has(Fault::PowerCut);
-    let ground = Ground {
-        network: Some(Network::new()?),
-        volume: if cuts_power { Volume::new()? } else { None },
-        variables: variables(settings.bug, gates.as_ref()),
+    let volume = match settings.mix.iter().any(|(fault, _)| fault.needs_volume()) {
+        true => Some(Volume::new()?.context(Volume::NEEDS)?),
+        false => None,
     };
-    if cuts_power && ground.volume.is_none() {
-        bail!("power cuts need {}", Volume::NEEDS);
-    }
+    Network::with(&Cluster::names_of(PROCESSES), |network| {
+        let ground = Ground {
+            network: Some(network),
+            volume,
+            variables: variables(settings.bug, gates.as_ref()),
+        };
+        run_on(ground, settings, gates.as_ref())
+    })
+}
+
+fn run_on(ground: Ground, settings: &Settings, gates: Option<&Gates>) -> Result<Report> {
     let mut cluster = Cluster::start_on_ground(ground, PROCESSES, SMALL)?;
-    let outcome = live_through(&mut cluster, settings, gates.as_ref());
+    let outcome = live_through(&mut cluster, settings, gates);
     if outcome
         .as_ref()
         .is_ok_and(|report| !report.violations.is_empty())
@@ -191,7 +197,8 @@ fn live_through(
         None => runtime.block_on(finish(&shared, crew, answers, settings.patience)),
     };
     let history = match told {
-        Ok((history, contradictions)) => {
+        Ok((mut history, contradictions)) => {
+            history.reigns = reigns(cluster)?;
             violations.extend(contradictions);
             violations.extend(judge(cluster.client(), &shared, &history));
             history

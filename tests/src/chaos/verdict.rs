@@ -1,17 +1,19 @@
 //! The judgement of a run: what clients were told is asked again, and compared.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use serde_json::Value;
 use tokio::time::{sleep, timeout};
 
-use super::check::{Found, Violation, changed, miscounted, not_linearizable, not_once, stale};
+use super::check::{
+    Found, Violation, changed, miscounted, not_linearizable, not_once, stale, two_writers,
+};
 use super::clients::{Shared, ask_again, versions};
-use super::history::{Answer, Fate, History, Version};
+use super::history::{Answer, Fate, History, Reign, Version};
 use super::visits::LEDGER;
-use crate::harness::{Client, PATIENCE, wait_until};
+use crate::harness::{Client, Cluster, PATIENCE, wait_until};
 
 /// Old answers that are asked for again in the end.
 const ASKED_AGAIN: usize = 150;
@@ -51,6 +53,29 @@ async fn known_versions(shared: &Shared, coordinator: u64) -> Vec<Version> {
     }
 }
 
+/// Under which epochs each process has begun to write files of a shard, by its own log.
+///
+/// # Errors
+/// None, as long as the cluster has the processes that it names.
+pub(super) fn reigns(cluster: &mut Cluster) -> Result<BTreeSet<Reign>> {
+    let mut reigns = BTreeSet::new();
+    for name in cluster.names() {
+        let log = cluster.process(&name)?.log();
+        reigns.extend(log.lines().filter_map(|line| reign(&name, line)));
+    }
+    Ok(reigns)
+}
+
+fn reign(worker: &str, line: &str) -> Option<Reign> {
+    let (_, fields) = line.split_once("shard is owned shard=")?;
+    let (shard, epoch) = fields.split_once(" epoch=")?;
+    Some(Reign {
+        shard: shard.parse().ok()?,
+        epoch: epoch.parse().ok()?,
+        worker: worker.to_owned(),
+    })
+}
+
 /// Everything that must not be.
 pub(super) fn judge(client: &Client, shared: &Shared, history: &History) -> Vec<Violation> {
     let mut violations = match acknowledged(client, shared) {
@@ -60,6 +85,7 @@ pub(super) fn judge(client: &Client, shared: &Shared, history: &History) -> Vec<
     };
     violations.extend(changed(&history.answers));
     violations.extend(stale(&history.answers));
+    violations.extend(two_writers(&history.reigns));
     // Rows of a request that was given up may be there at any index.
     let mut requests = history.requests.iter();
     if requests.all(|request| request.fate != Fate::Unknown) {

@@ -14,6 +14,7 @@ use super::ground::Ground;
 use super::network::Network;
 use super::ports::free_address;
 use super::process::{Process, Program};
+use super::volume::Volume;
 use super::wait::wait_until;
 
 /// A cluster with its folder; all gone when dropped.
@@ -87,19 +88,26 @@ impl Cluster {
         Self::start_in(new_folder()?, ground, processes, flags)
     }
 
+    /// What so many coordinators and workers will be called: see [`Cluster::names`].
+    pub fn names_of((coordinators, workers): (usize, usize)) -> Vec<String> {
+        let names = |letter, count| (1..=count).map(move |id| format!("{letter}{id}"));
+        names('c', coordinators)
+            .chain(names('w', workers))
+            .collect()
+    }
+
     fn start_in(
         folder: TempDir,
         ground: Ground,
         (coordinators, workers): (usize, usize),
         flags: Flags,
     ) -> Result<Self> {
-        let addresses = |count| {
-            (0..count)
-                .map(|_| free_address())
-                .collect::<Result<Vec<_>>>()
+        let addresses = |names: &[String]| -> Result<(Vec<_>, Vec<_>)> {
+            names.iter().map(|name| ground.addresses(name)).collect()
         };
-        let (seats, desks) = (addresses(coordinators)?, addresses(workers)?);
-        let (known_seats, known_desks) = (ground.fronts('c', &seats)?, ground.fronts('w', &desks)?);
+        let names = Self::names_of((coordinators, workers));
+        let (seats, known_seats) = addresses(&names[..coordinators])?;
+        let (desks, known_desks) = addresses(&names[coordinators..])?;
         let start = |mut program: Program, flags: &[&str], address| {
             let flags = flags.iter().map(|flag| (*flag).to_owned());
             program.arguments.extend(flags);
@@ -313,22 +321,37 @@ impl Cluster {
         network.context("the cluster has no network of its own")
     }
 
+    /// The disk of all processes and of the object store.
+    ///
+    /// # Errors
+    /// Where it was started without.
+    pub fn volume(&self) -> Result<&Volume> {
+        let volume = self.ground.volume.as_ref();
+        volume.context("the cluster has no disk of its own")
+    }
+
     /// Cuts the power of all processes at once and gives it back; nobody is started again.
     ///
     /// # Errors
     /// Where it was started without a disk of its own; where that is damaged afterwards.
     pub fn cut_power(&mut self) -> Result<()> {
-        let volume = self.ground.volume.as_ref();
-        let volume = volume.context("the cluster has no disk of its own")?;
         // Processes lose power with the disk: none may see that it is gone.
         for member in self.coordinators.iter().chain(&self.workers) {
             member.process.pause()?;
         }
-        volume.cut()?;
+        self.volume()?.cut()?;
+        self.remount()
+    }
+
+    /// Kills what runs, and mounts a disk again that was cut; nobody is started again.
+    ///
+    /// # Errors
+    /// As [`Cluster::cut_power`].
+    pub fn remount(&mut self) -> Result<()> {
         for member in self.coordinators.iter_mut().chain(&mut self.workers) {
             member.process.kill()?;
         }
-        volume.restore()
+        self.volume()?.restore()
     }
 
     fn named(&mut self, name: &str) -> Result<(&mut Member, &Ground)> {
@@ -347,8 +370,7 @@ impl Member {
     /// Starts a program that listens at `address`.
     fn start(mut program: Program, address: SocketAddr, ground: &Ground) -> Result<Self> {
         ground.settle(&mut program, address);
-        let process = Process::start(&program, None)?;
-        ground.know(&program, &process);
+        let process = ground.start(&program)?;
         Ok(Self {
             program,
             process,
@@ -357,8 +379,7 @@ impl Member {
     }
 
     fn restart(&mut self, ground: &Ground) -> Result<()> {
-        self.process = Process::start(&self.program, None)?;
-        ground.know(&self.program, &self.process);
+        self.process = ground.start(&self.program)?;
         Ok(())
     }
 }

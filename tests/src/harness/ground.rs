@@ -1,4 +1,4 @@
-//! What a cluster stands on: lines between its processes and a disk, which tests can take away,
+//! What a cluster stands on: hosts, lines between them and a disk, which tests can take away,
 //! and the environment of its processes.
 
 use std::net::SocketAddr;
@@ -7,13 +7,14 @@ use std::path::Path;
 use anyhow::Result;
 
 use super::network::Network;
+use super::ports::free_address;
 use super::process::{Process, Program};
 use super::volume::Volume;
 
 /// Nothing of it can be taken away unless it is given here.
 #[derive(Debug, Default)]
 pub struct Ground {
-    /// Lines between the processes; without them they call each other directly.
+    /// A host for each process, and lines between them; without it they share the loopback.
     pub network: Option<Network>,
     /// The disk of all processes and of the object store; without it a folder.
     pub volume: Option<Volume>,
@@ -22,15 +23,12 @@ pub struct Ground {
 }
 
 impl Ground {
-    /// Where others call the processes `c1`, `c2`, … that listen at these addresses: the letter is
-    /// that of their names.
-    pub(super) fn fronts(&self, letter: char, listen: &[SocketAddr]) -> Result<Vec<SocketAddr>> {
-        let Some(network) = &self.network else {
-            return Ok(listen.to_vec());
-        };
-        let fronts = (1..).zip(listen);
-        let fronts = fronts.map(|(id, at)| network.open(&format!("{letter}{id}"), *at));
-        fronts.collect()
+    /// Where a process is to listen, and where the others call it.
+    pub(super) fn addresses(&self, name: &str) -> Result<(SocketAddr, SocketAddr)> {
+        match &self.network {
+            Some(network) => Ok((network.address(name)?, network.open(name)?)),
+            None => free_address().map(|address| (address, address)),
+        }
     }
 
     /// Makes a program that listens where others call it, in a folder, one that stands here.
@@ -47,10 +45,12 @@ impl Ground {
         }
     }
 
-    /// The program has this process now.
-    pub(super) fn know(&self, program: &Program, process: &Process) {
-        if let Some(network) = &self.network {
-            network.know(program.short_name(), process.id());
+    /// Starts a program on its host.
+    pub(super) fn start(&self, program: &Program) -> Result<Process> {
+        let start = || Process::start(program, None);
+        match &self.network {
+            Some(network) => network.on_host(program.short_name(), start),
+            None => start(),
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Real `tagma` processes for tests: a server, a cluster, a client, all on free loopback ports.
+//! Real `tagma` processes for tests: a server, a cluster, a client, on free loopback ports or on
+//! hosts of their own.
 //!
 //! Owns starting, waiting, killing and restarting them, the lines between them and the disk below
 //! them; knows nothing of what a test asks.

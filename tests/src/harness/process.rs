@@ -159,9 +159,15 @@ impl Process {
             .map_err(|error| self.failure(&error.to_string()))
     }
 
+    /// All that it has logged, before restarts, too.
+    pub fn log(&self) -> String {
+        let log = fs::read(&self.program.log).unwrap_or_default();
+        String::from_utf8_lossy(&log).into_owned()
+    }
+
     /// An error with the end of the log.
     pub fn failure(&self, what: &str) -> anyhow::Error {
-        let log = fs::read_to_string(&self.program.log).unwrap_or_default();
+        let log = self.log();
         let lines: Vec<&str> = log.lines().collect();
         let tail = lines[lines.len().saturating_sub(TAIL_LINES)..].join("\n");
         anyhow!("{}: {what}; its log ends with:\n{tail}", self.program.name)

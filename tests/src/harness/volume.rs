@@ -1,4 +1,4 @@
-//! A disk of a cluster's own whose power can be cut.
+//! A disk of a cluster's own whose power can be cut, and which can be full.
 //!
 //! A file with an ext4 file system, mounted through a loop device. A cut is the file system's own:
 //! what was not fsynced is lost, the journal's tail included, and whoever writes on gets an error.
@@ -9,12 +9,20 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
+use rustix::fs::{FallocateFlags, fallocate};
+use rustix::io::Errno;
 use tempfile::TempDir;
 
 use super::wait::wait_until;
 
 /// Size of the disk; the file takes what is written.
 const BYTES: u64 = 8 << 30;
+
+/// The least that a file takes.
+const BLOCK: u64 = 4_096;
+
+/// The file that takes all room of a full disk.
+const BALLAST: &str = "ballast";
 
 /// How folders of disks begin; then comes the process that has made them.
 const PREFIX: &str = "tagma-volume-";
@@ -75,6 +83,35 @@ impl Volume {
         })?;
         let mounted = self.mount().then_some(());
         mounted.context("the disk cannot be mounted after a power cut")
+    }
+
+    /// Takes all room that there is, and has become free since the last call: whoever wants more
+    /// gets `ENOSPC`.
+    ///
+    /// # Errors
+    /// Any other error of the disk.
+    pub fn fill(&self) -> Result<()> {
+        let path = self.path().join(BALLAST);
+        let ballast = File::options().create(true).append(true).open(path)?;
+        let mut more = BYTES;
+        while more >= BLOCK {
+            let end = ballast.metadata()?.len();
+            match fallocate(&ballast, FallocateFlags::empty(), end, more) {
+                Ok(()) => {}
+                Err(Errno::NOSPC) => more /= 2,
+                Err(error) => return Err(error).context("cannot fill the disk"),
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives back what [`Volume::fill`] has taken, so that no power cut undoes it.
+    ///
+    /// # Errors
+    /// It was not filled.
+    pub fn free(&self) -> Result<()> {
+        fs::remove_file(self.path().join(BALLAST))?;
+        Ok(File::open(self.path())?.sync_all()?)
     }
 
     fn disk(&self) -> PathBuf {
@@ -152,5 +189,19 @@ mod tests {
         let read = |name| fs::read(path.join(name)).ok();
         assert_eq!(read("saved").as_deref(), Some(&b"bytes"[..]));
         assert_ne!(read("lost").as_deref(), Some(&b"bytes"[..]));
+    }
+
+    #[test]
+    fn a_full_disk_takes_nothing_until_it_is_freed() {
+        let Some(volume) = Volume::new().expect("there is room") else {
+            println!("skipped: needs {}", Volume::NEEDS);
+            return;
+        };
+        let write = || fs::write(volume.path().join("more"), [7; 1 << 16]);
+        volume.fill().expect("filled");
+        let refused = write().expect_err("there is no room");
+        assert_eq!(refused.kind(), std::io::ErrorKind::StorageFull);
+        volume.free().expect("freed");
+        write().expect("written");
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::chaos::history::{Answer, Question, Request};
+use crate::chaos::history::{Answer, Question, Reign, Request};
 
 /// A broken promise.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,6 +32,8 @@ pub enum Violation {
     Differs(String, String, u64),
     /// A worker woke up after its shards had other owners, and something of it was taken.
     Accepted(String),
+    /// Two workers have owned a shard under one epoch: the later one, and the other's name.
+    TwoWriters(Reign, String),
     /// A client was refused for a reason that no fault explains.
     Refused(String),
     /// Faults were over, and the cluster did not come back: what it lacked.
@@ -72,6 +74,7 @@ impl fmt::Display for Violation {
                 write!(f, "different: {told}, not {expected} people: {asked}")
             }
             Self::Accepted(what) => write!(f, "accepted of an old owner: {what}"),
+            Self::TwoWriters(reign, other) => write!(f, "two writers: {other}, and {reign:?}"),
             Self::Refused(told) => write!(f, "refused: {told}"),
             Self::NotHealed(lacking) => write!(f, "not healed: {lacking}"),
         }

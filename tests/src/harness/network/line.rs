@@ -1,21 +1,21 @@
 //! One connection: bytes both ways, each held back while its way is cut.
 
 use std::net::SocketAddr;
-use std::sync::PoisonError;
+use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::join;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
-use super::owner::owner;
-use super::proxy::Processes;
+use super::hosts::Hosts;
 use super::ways::{Way, Ways};
 
 /// What is read at once.
 const BUFFER_BYTES: usize = 64 * 1024;
 
-/// Who calls where the system does not know: clients of the test, whose lines are never cut.
+/// Who calls from no host: clients of the test, whose lines are never cut.
 const OUTSIDE: &str = "outside";
 
 /// An address of the network, and who is behind it.
@@ -23,11 +23,9 @@ const OUTSIDE: &str = "outside";
 pub(super) struct Front {
     /// What the process behind it is called.
     pub(super) name: String,
-    /// Where others reach it.
-    pub(super) address: SocketAddr,
     /// Where it listens.
     pub(super) listen: SocketAddr,
-    pub(super) processes: Processes,
+    pub(super) hosts: Arc<Hosts>,
     pub(super) ways: watch::Receiver<Ways>,
 }
 
@@ -43,25 +41,32 @@ pub(super) async fn accept(listener: std::net::TcpListener, front: Front) {
     }
 }
 
-async fn connect(caller: TcpStream, address: SocketAddr, mut front: Front) {
-    let name = front.caller(address);
-    let there = (name.clone(), front.name.clone());
-    let back = (front.name.clone(), name);
+async fn connect(mut caller: TcpStream, address: SocketAddr, mut front: Front) {
+    let name = front.hosts.name_of(address.ip()).unwrap_or(OUTSIDE);
+    let there = (name.to_owned(), front.name.clone());
+    let back = (front.name.clone(), name.to_owned());
     if opened(&mut front.ways, &there).await.is_none() {
         return;
     }
+    let resets = front.ways.borrow().resets(&there);
     // Nobody listens where the process is dead: the caller's connection ends, too.
-    let Ok(called) = TcpStream::connect(front.listen).await else {
+    let Ok(mut called) = TcpStream::connect(front.listen).await else {
         return;
     };
     // Small messages at once, as without a line between.
     let _best_effort = (caller.set_nodelay(true), called.set_nodelay(true));
-    let (from_caller, to_caller) = caller.into_split();
-    let (from_called, to_called) = called.into_split();
-    tokio::join!(
-        pass(from_caller, to_called, there, front.ways.clone()),
-        pass(from_called, to_caller, back, front.ways),
+    let (from_caller, to_caller) = caller.split();
+    let (from_called, to_called) = called.split();
+    let both_ways = join(
+        pass(from_caller, to_called, there.clone(), front.ways.clone()),
+        pass(from_called, to_caller, back, front.ways.clone()),
     );
+    tokio::select! {
+        _ = both_ways => return,
+        _ = front.ways.wait_for(|ways| ways.resets(&there) > resets) => {}
+    }
+    // Who closes without lingering sends a reset.
+    let _gone_already = (caller.set_zero_linger(), called.set_zero_linger());
 }
 
 /// Passes bytes on until one side ends; the end is held back as bytes are.
@@ -91,15 +96,4 @@ async fn pass(
 async fn opened(ways: &mut watch::Receiver<Ways>, way: &Way) -> Option<Duration> {
     let now = ways.wait_for(|ways| ways.delay(way).is_some()).await;
     now.ok()?.delay(way)
-}
-
-impl Front {
-    /// What the process at the other end is called.
-    fn caller(&self, address: SocketAddr) -> String {
-        let processes = self.processes.lock();
-        let processes = processes.unwrap_or_else(PoisonError::into_inner).clone();
-        let process = owner(address, self.address, processes.keys().copied());
-        let name = process.and_then(|process| processes.get(&process));
-        name.map_or_else(|| OUTSIDE.to_owned(), Clone::clone)
-    }
 }

@@ -1,15 +1,16 @@
-//! Lines between the processes of a cluster that tests can cut, one way or both, and slow down.
+//! A network of its own for a cluster: every process on a host, hosts on a switch, and between any
+//! two processes lines that tests can cut, one way or both, slow down and reset.
 //!
-//! Each process is reached at an address of the network's, which passes bytes on. Whose line it
-//! is, the system tells: so a cut holds between two processes and not for others, without root,
-//! and without the processes knowing. Owns lines and their state; must not know what is said.
+//! Hosts are network namespaces, and so is the switch, on which the test itself stands. None has a
+//! route to anywhere else, and all are gone with the test however it ends. Each process is reached
+//! by the others at an address of the switch, which passes bytes on and knows callers by their
+//! hosts. Owns hosts, lines and their state; must not know what is said.
 //!
-//! A cut line loses nothing: bytes wait, as segments do that TCP sends again, and neither side
-//! notices by more than silence. Network namespaces would need root and the same commands on every
-//! machine, and could not hold back one direction of a connection alone.
+//! A link that is down loses packets. A cut line loses nothing: bytes wait, and arrive late.
 
+mod hosts;
 mod line;
-mod owner;
+mod namespace;
 mod proxy;
 mod ways;
 

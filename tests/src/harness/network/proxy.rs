@@ -1,79 +1,95 @@
 //! The network: an address in front of every process, and the state of all ways between them.
 
-use std::collections::BTreeMap;
-use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::net::{SocketAddr, TcpListener};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
 
+use super::hosts::{Hosts, SWITCH};
 use super::line::{Front, accept};
-use super::owner::is_known_here;
+use super::namespace::Namespace;
 use super::ways::Ways;
-use crate::harness::ports::free_address;
 
-/// Processes by their numbers, and what each is called.
-pub(super) type Processes = Arc<Mutex<BTreeMap<u32, String>>>;
+/// Where the process of a host listens.
+const PORT: u16 = 7_700;
 
-/// The lines of one cluster; they end when it is dropped.
+/// The hosts and lines of one cluster; they end when it is dropped.
 #[derive(Debug)]
 pub struct Network {
     runtime: Runtime,
-    processes: Processes,
+    hosts: Arc<Hosts>,
     ways: watch::Sender<Ways>,
 }
 
 impl Network {
     /// What a machine lacks that cannot have one, for the `skipped:` line.
-    pub const NEEDS: &str = "Linux";
+    pub const NEEDS: &str = "Linux, root, network namespaces, unshare and ip";
 
-    /// A network without lines.
+    /// Builds a network with a host of each name, and does `work` on its switch: whatever threads
+    /// and processes that starts reach these hosts, and nothing else.
     ///
     /// # Errors
-    /// The system gives no thread.
-    pub fn new() -> Result<Self> {
-        let mut builder = Builder::new_multi_thread();
-        let runtime = builder.worker_threads(1).enable_all().build()?;
-        Ok(Self {
-            runtime,
-            processes: Processes::default(),
-            ways: watch::Sender::new(Ways::default()),
+    /// This machine cannot have one; those of `work`.
+    pub fn with<T: Send>(
+        names: &[String],
+        work: impl FnOnce(Self) -> Result<T> + Send,
+    ) -> Result<T> {
+        let switch = Arc::new(Namespace::new()?);
+        let hosts = Arc::new(Hosts::new(Arc::clone(&switch), names)?);
+        switch.within(|| {
+            let mut builder = Builder::new_multi_thread();
+            work(Self {
+                runtime: builder.worker_threads(1).enable_all().build()?,
+                hosts,
+                ways: watch::Sender::new(Ways::default()),
+            })
         })
     }
 
-    /// Whether this machine tells whose a connection is.
+    /// Whether this machine can have one.
     pub fn is_possible() -> bool {
-        is_known_here()
+        Self::with(&["host".to_owned()], |_| Ok(())).is_ok()
     }
 
-    /// An address at which others reach `name`, which listens at `listen`.
+    /// Where the process of a host listens, and the test reaches it.
     ///
     /// # Errors
-    /// There is no free port.
-    pub(in crate::harness) fn open(&self, name: &str, listen: SocketAddr) -> Result<SocketAddr> {
-        let address = free_address()?;
-        let listener = std::net::TcpListener::bind(address);
-        let listener = listener.with_context(|| format!("cannot listen at {address}"))?;
+    /// There is no such host.
+    pub(in crate::harness) fn address(&self, name: &str) -> Result<SocketAddr> {
+        Ok((self.hosts.get(name)?.address, PORT).into())
+    }
+
+    /// Does `work` on a host: processes that it starts stay there.
+    ///
+    /// # Errors
+    /// There is no such host; those of `work`.
+    pub(in crate::harness) fn on_host<T: Send>(
+        &self,
+        name: &str,
+        work: impl FnOnce() -> Result<T> + Send,
+    ) -> Result<T> {
+        self.hosts.get(name)?.namespace.within(work)
+    }
+
+    /// An address at which other hosts reach the process of `name`.
+    ///
+    /// # Errors
+    /// There is no such host, or no free port.
+    pub(in crate::harness) fn open(&self, name: &str) -> Result<SocketAddr> {
+        let listener = TcpListener::bind((SWITCH, 0)).context("cannot listen on the switch")?;
         listener.set_nonblocking(true)?;
+        let address = listener.local_addr()?;
         let front = Front {
             name: name.to_owned(),
-            address,
-            listen,
-            processes: Arc::clone(&self.processes),
+            listen: self.address(name)?,
+            hosts: Arc::clone(&self.hosts),
             ways: self.ways.subscribe(),
         };
         self.runtime.spawn(accept(listener, front));
         Ok(address)
-    }
-
-    /// From now on the process with this number is `name`.
-    pub(in crate::harness) fn know(&self, name: &str, process: u32) {
-        let processes = self.processes.lock();
-        let mut processes = processes.unwrap_or_else(PoisonError::into_inner);
-        processes.retain(|_, known| known.as_str() != name);
-        processes.insert(process, name.to_owned());
     }
 
     /// Nothing that `from` sends reaches `to` any more, answers included.
@@ -86,62 +102,102 @@ impl Network {
         self.ways.send_modify(|ways| ways.slow(from, to, delay));
     }
 
+    /// All connections between `name` and other hosts end with a reset, whatever is on its way.
+    pub fn reset(&self, name: &str) {
+        self.ways.send_modify(|ways| ways.reset(name));
+    }
+
     /// All ways are open and fast again; what was held back arrives.
     pub fn heal(&self) {
-        self.ways.send_replace(Ways::default());
+        self.ways.send_modify(Ways::heal);
+    }
+
+    /// While the link of a host is down, all packets from it and to it are lost, the test's too.
+    ///
+    /// # Errors
+    /// There is no such host.
+    pub fn set_link(&self, name: &str, is_up: bool) -> Result<()> {
+        self.hosts.set_link(name, is_up)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::io::{BufRead, BufReader, Write};
-    use std::net::{Ipv4Addr, TcpListener, TcpStream};
+    use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
+    use std::net::TcpStream;
     use std::sync::mpsc::{Receiver, channel};
     use std::thread;
 
     use super::*;
 
-    /// A server, and the lines that it hears from anybody.
-    fn server() -> (SocketAddr, Receiver<String>) {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
-        let address = listener.local_addr().expect("an address");
+    /// Gives a test a server, the lines that it hears from anybody, and a call of `caller` to it.
+    fn with_a_call(test: fn(&Network, &Receiver<String>, TcpStream) -> Result<()>) -> Result<()> {
+        if !Network::is_possible() {
+            println!("skipped: needs {}", Network::NEEDS);
+            return Ok(());
+        }
+        Network::with(&["server", "caller"].map(str::to_owned), |network| {
+            let listen = network.address("server")?;
+            let listener = network.on_host("server", || Ok(TcpListener::bind(listen)?))?;
+            let heard = hear(listener);
+            let front = network.open("server")?;
+            let mut call = network.on_host("caller", || Ok(TcpStream::connect(front)?))?;
+            writeln!(call, "hello")?;
+            assert_eq!(heard.recv()?, "hello");
+            test(&network, &heard, call)
+        })
+    }
+
+    fn hear(listener: TcpListener) -> Receiver<String> {
         let (sender, heard) = channel();
         thread::spawn(move || {
             for stream in listener.incoming().flatten() {
                 let sender = sender.clone();
-                thread::spawn(move || {
-                    let lines = BufReader::new(stream).lines();
-                    lines
-                        .map_while(Result::ok)
-                        .try_for_each(|line| sender.send(line))
-                });
+                let mut lines = BufReader::new(stream).lines().map_while(Result::ok);
+                thread::spawn(move || lines.try_for_each(|line| sender.send(line)));
             }
         });
-        (address, heard)
+        heard
+    }
+
+    /// The test itself says something to the server, which hears that next.
+    fn is_heard_first(network: &Network, heard: &Receiver<String>) -> Result<()> {
+        writeln!(TcpStream::connect(network.open("server")?)?, "passed on")?;
+        assert_eq!(heard.recv()?, "passed on");
+        Ok(())
     }
 
     #[test]
-    fn what_a_process_says_on_a_cut_way_waits_and_others_are_heard() {
-        if !Network::is_possible() {
-            println!("skipped: needs {}", Network::NEEDS);
-            return;
-        }
-        let (listen, heard) = server();
-        let network = Network::new().expect("a network");
-        let address = network.open("server", listen).expect("an address");
-        network.know("caller", std::process::id());
-        let mut caller = TcpStream::connect(address).expect("a line");
-        writeln!(caller, "hello").expect("said");
-        assert_eq!(heard.recv().as_deref(), Ok("hello"));
+    fn what_a_process_says_on_a_cut_way_waits_and_others_are_heard() -> Result<()> {
+        with_a_call(|network, heard, mut call| {
+            network.cut("caller", "server");
+            writeln!(call, "held back")?;
+            is_heard_first(network, heard)?;
+            network.heal();
+            assert_eq!(heard.recv()?, "held back");
+            Ok(())
+        })
+    }
 
-        // From now on this process is nobody whom the network knows.
-        network.know("caller", u32::MAX);
-        let mut stranger = TcpStream::connect(address).expect("a line");
-        network.cut("caller", "server");
-        writeln!(caller, "held back").expect("said");
-        writeln!(stranger, "passed on").expect("said");
-        assert_eq!(heard.recv().as_deref(), Ok("passed on"));
-        network.heal();
-        assert_eq!(heard.recv().as_deref(), Ok("held back"));
+    #[test]
+    fn what_is_lost_on_a_link_that_is_down_is_sent_again() -> Result<()> {
+        with_a_call(|network, heard, mut call| {
+            network.set_link("caller", false)?;
+            writeln!(call, "sent again")?;
+            is_heard_first(network, heard)?;
+            network.set_link("caller", true)?;
+            assert_eq!(heard.recv()?, "sent again");
+            Ok(())
+        })
+    }
+
+    #[test]
+    fn a_reset_ends_the_connections_that_there_are() -> Result<()> {
+        with_a_call(|network, heard, mut call| {
+            network.reset("server");
+            let ended = call.read(&mut [0]).map_err(|error| error.kind());
+            assert_eq!(ended, Err(ErrorKind::ConnectionReset));
+            is_heard_first(network, heard)
+        })
     }
 }

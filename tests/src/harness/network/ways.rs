@@ -1,4 +1,4 @@
-//! Which ways are cut, and which are slow.
+//! Which ways are cut, which are slow, and whose connections were reset.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,6 +11,8 @@ pub(super) type Way = (String, String);
 pub(super) struct Ways {
     cut: BTreeSet<Way>,
     delays: BTreeMap<Way, Duration>,
+    /// How often the connections of a host were reset.
+    resets: BTreeMap<String, u64>,
 }
 
 impl Ways {
@@ -20,6 +22,21 @@ impl Ways {
 
     pub(super) fn slow(&mut self, from: &str, to: &str, delay: Duration) {
         self.delays.insert((from.to_owned(), to.to_owned()), delay);
+    }
+
+    pub(super) fn reset(&mut self, name: &str) {
+        *self.resets.entry(name.to_owned()).or_default() += 1;
+    }
+
+    pub(super) fn heal(&mut self) {
+        self.cut.clear();
+        self.delays.clear();
+    }
+
+    /// A number that grows with each reset at either end of a way.
+    pub(super) fn resets(&self, (from, to): &Way) -> u64 {
+        let both = [from, to].into_iter();
+        both.filter_map(|name| self.resets.get(name)).sum()
     }
 
     /// How long something takes on a way; `None` while it is cut.

@@ -1,0 +1,83 @@
+//! Faults of the disk below all processes and the object store: without power, failing, full.
+
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::Nemesis;
+use crate::harness::wait_within;
+
+/// How often a full disk is filled up again, since files are deleted, and how soon at the latest.
+const FILLINGS: (u32, Duration) = (30, Duration::from_millis(100));
+
+impl Nemesis<'_> {
+    pub(super) fn cut_power(&mut self) -> Result<()> {
+        self.tell("power is cut");
+        self.cluster.cut_power()?;
+        self.faults.power_cuts += 1;
+        self.start_all()
+    }
+
+    /// The disk fails below running processes. Coordinators that write their log have to end; what
+    /// anybody acknowledges meanwhile is lost when the disk is mounted again, and will be missed.
+    pub(super) fn fail_disk(&mut self) -> Result<()> {
+        self.wait_for_rows(self.shared.rows())?;
+        self.tell("the disk fails");
+        self.cluster.volume()?.cut()?;
+        self.faults.failing_disks += 1;
+        let ended = wait_within(self.patience, "most coordinators end", || {
+            let ended = self.ended()?;
+            let coordinators = ended.iter().filter(|name| name.starts_with('c'));
+            let are_most = 2 * coordinators.count() as u64 > self.shared.lines.count();
+            let told = format!("only {ended:?} have");
+            Ok(are_most.then_some(ended).ok_or(told))
+        })?;
+        self.tell(&format!("{} have ended", ended.join(" ")));
+        self.faults.ended_by_disk += ended.len() as u64;
+        self.cluster.remount()?;
+        self.start_all()
+    }
+
+    /// Not a block is left for a while, the room that coordinators keep free included. Who ends
+    /// over that is started again; the others have to go on by themselves.
+    pub(super) fn fill_disk(&mut self) -> Result<()> {
+        self.wait_for_rows(self.shared.rows())?;
+        self.wait_for_answers()?;
+        self.tell("the disk is full");
+        let (times, pause) = FILLINGS;
+        for _ in 0..times {
+            self.cluster.volume()?.fill()?;
+            self.pass(pause);
+        }
+        self.cluster.volume()?.free()?;
+        self.faults.full_disks += 1;
+        self.tell("there is room again");
+        let before = self.shared.rows();
+        wait_within(self.patience, "rows are taken again", || {
+            self.shared.check()?;
+            let is_back = self.shared.rows() > before;
+            for name in self.ended()? {
+                self.tell(&format!("{name} has ended"));
+                self.faults.ended_by_disk += 1;
+                self.cluster.restart(&name)?;
+            }
+            Ok(is_back.then_some(()).ok_or("none are".to_owned()))
+        })
+    }
+
+    /// Processes that do not run.
+    fn ended(&mut self) -> Result<Vec<String>> {
+        let mut ended = Vec::new();
+        for name in self.cluster.names() {
+            if self.cluster.process(&name)?.ended()?.is_some() {
+                ended.push(name);
+            }
+        }
+        Ok(ended)
+    }
+
+    fn start_all(&mut self) -> Result<()> {
+        let names = self.cluster.names();
+        names.iter().try_for_each(|name| self.cluster.restart(name))
+    }
+}
