@@ -28,6 +28,7 @@ mod people_exec;
 mod predicate;
 mod retracted;
 mod scan;
+mod section_reader;
 mod sections;
 mod shard_table;
 mod table_at;

@@ -9,13 +9,13 @@ use datafusion::common::Result;
 use datafusion::common::config::TableParquetOptions;
 use datafusion::datasource::listing::PartitionedFile;
 use datafusion::datasource::object_store::ObjectStoreUrl;
-use datafusion::datasource::physical_plan::parquet::CachedParquetFileReaderFactory;
 use datafusion::datasource::physical_plan::{FileGroup, FileScanConfigBuilder, ParquetSource};
 use datafusion::datasource::source::DataSourceExec;
 use datafusion::physical_expr::{LexOrdering, PhysicalExpr};
 use datafusion::physical_plan::ExecutionPlan;
 use object_store::ObjectMeta;
 
+use super::section_reader::SectionReaders;
 use super::table_at::TableAt;
 use crate::run::{RunMeta, section_path};
 
@@ -66,14 +66,16 @@ impl SectionScan<'_> {
     ) -> Result<Arc<dyn ExecutionPlan>> {
         let url = ObjectStoreUrl::parse(RUNS_URL)?;
         let env = self.state.runtime_env();
-        let cache = env.cache_manager.get_file_metadata_cache();
-        let factory = CachedParquetFileReaderFactory::new(env.object_store(&url)?, cache);
+        let readers = SectionReaders {
+            store: env.object_store(&url)?,
+            footers: env.cache_manager.get_file_metadata_cache(),
+        };
         let mut options = TableParquetOptions::default();
         options.global.schema_force_view_types = false;
         options.global.enable_page_index = true;
         let mut source = ParquetSource::new(Arc::clone(&self.schema))
             .with_table_parquet_options(options)
-            .with_parquet_file_reader_factory(Arc::new(factory));
+            .with_parquet_file_reader_factory(Arc::new(readers));
         if let Some(predicate) = &self.predicate {
             source = source.with_predicate(Arc::clone(predicate));
         }
