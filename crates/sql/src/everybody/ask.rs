@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, RecordBatch, new_null_array};
+use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions, new_null_array};
 use arrow::compute::concat_batches;
 use arrow::datatypes::SchemaRef;
 use datafusion::execution::SendableRecordBatchStream;
@@ -13,6 +13,7 @@ use datafusion::prelude::SessionContext;
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt, TryStreamExt};
 
+use super::columns::columns_of;
 use super::error::Error;
 use super::gather::Gather;
 use super::plan::{optimised, physical};
@@ -58,11 +59,10 @@ pub async fn ask(
         stop: stop.clone(),
     };
     let (schema, rows) = stop.within(asking.rows(question)).await??;
-    Ok(Answer {
-        schema,
-        rows: in_time(rows, stop.clone()),
-        stop,
-    })
+    let told = Arc::clone(&schema);
+    let rows = in_time(rows, stop.clone()).map(move |rows| as_told(&told, rows?));
+    let rows = rows.boxed();
+    Ok(Answer { schema, rows, stop })
 }
 
 impl Asking {
@@ -71,7 +71,7 @@ impl Asking {
         question: &Question,
     ) -> Result<(SchemaRef, SendableRecordBatchStream), Error> {
         let plan = self.plan(question).await?;
-        let schema = Arc::clone(plan.schema().inner());
+        let schema = columns_of(&plan);
         let mut answers = Vec::new();
         let asked = subqueries(&plan).map_err(Error::planning)?;
         for (query, subquery) in (1..).zip(asked) {
@@ -137,6 +137,14 @@ async fn value_of(rows: SendableRecordBatchStream) -> Result<ArrayRef, Error> {
     }
     let row = concat_batches(&schema, &batches).map_err(|e| Error::running(e.into()))?;
     Ok(Arc::clone(row.column(0)))
+}
+
+/// Rows under the schema that was announced.
+fn as_told(schema: &SchemaRef, rows: RecordBatch) -> Result<RecordBatch, Error> {
+    let (_, columns, count) = rows.into_parts();
+    let options = RecordBatchOptions::new().with_row_count(Some(count));
+    let rows = RecordBatch::try_new_with_options(Arc::clone(schema), columns, &options);
+    rows.map_err(|error| Error::running(error.into()))
 }
 
 /// The rows until the time is over.

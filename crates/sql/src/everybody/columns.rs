@@ -4,8 +4,9 @@ use std::iter::once;
 use std::sync::Arc;
 use std::time::Duration;
 
-use arrow::datatypes::SchemaRef;
+use arrow::datatypes::{Fields, Schema, SchemaRef};
 use datafusion::catalog::TableProvider;
+use datafusion::logical_expr::LogicalPlan;
 
 use super::error::Error;
 use super::plan::optimised;
@@ -13,7 +14,7 @@ use super::question::Question;
 use crate::session::{BrokenOff, SqlRuntime, build_session, on_deep_stack};
 use crate::tables::{PEOPLE, PeopleTable, ShardTable};
 
-/// The columns of the answer to `question`; whether one can be null is told by its rows alone.
+/// The columns of the answer to `question`; any of them may be null.
 /// Stack as for [`crate::run_tag`].
 ///
 /// # Errors
@@ -25,7 +26,15 @@ pub async fn answer_columns(runtime: &SqlRuntime, question: &Question) -> Result
     let question = question.clone();
     let planning = on_deep_stack(async move { optimised(&context, &question).await });
     let plan = stop.within(planning).await?.map_err(|_| BrokenOff)??;
-    Ok(Arc::clone(plan.schema().inner()))
+    Ok(columns_of(&plan))
+}
+
+/// Whether a column can be null changes when a plan is split over shards: so all of them can, and
+/// an answer has one schema from its announcement to its last row.
+pub(super) fn columns_of(plan: &LogicalPlan) -> SchemaRef {
+    let fields = plan.schema().fields().iter();
+    let fields = fields.map(|field| field.as_ref().clone().with_nullable(true));
+    Arc::new(Schema::new(fields.collect::<Fields>()))
 }
 
 /// Every table that `question` may read, with its columns.

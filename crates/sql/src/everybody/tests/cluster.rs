@@ -6,7 +6,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use arrow::array::{Array, RecordBatch};
-use arrow::datatypes::{DataType, Schema};
 use arrow::util::display::{ArrayFormatter, FormatOptions};
 use futures::{StreamExt, TryStreamExt, stream};
 use tagma_core::schema::{TableKind, TagKind};
@@ -150,18 +149,10 @@ pub(super) fn asked_within(
         assert_eq!(told, answer.schema, "{}", question.sql);
         let rows: Vec<RecordBatch> = answer.rows.try_collect().await?;
         for batch in &rows {
-            let schema = batch.schema();
-            assert_eq!(columns(&schema), columns(&told), "{}", question.sql);
+            assert_eq!(batch.schema(), told, "{}", question.sql);
         }
         Ok(rows)
     })
-}
-
-/// Names and types.
-fn columns(schema: &Schema) -> Vec<(&str, &DataType)> {
-    let fields = schema.fields().iter();
-    let fields = fields.map(|field| (field.name().as_str(), field.data_type()));
-    fields.collect()
 }
 
 /// How many rows leave the shards for the answer to `sql`.
