@@ -15,9 +15,12 @@ use openraft::raft::{
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use tagma_proto::pb::raft::v1 as pb;
+use tokio::time::Instant;
 use tonic::{Code, Status};
+use tracing::{info, warn};
 
 use super::convert;
+use super::silences::Silences;
 use super::told::{Introduction, Told};
 use super::transport::{Lane, Route, Transport};
 use crate::raft::log_store::SnapshotImage;
@@ -38,6 +41,7 @@ pub(crate) struct Callers<T> {
     node_id: u64,
     transport: T,
     told: Arc<Told>,
+    silences: Arc<Silences>,
 }
 
 impl<T: Transport> Callers<T> {
@@ -48,6 +52,7 @@ impl<T: Transport> Callers<T> {
             node_id,
             transport,
             told,
+            silences: Arc::default(),
         }
     }
 
@@ -62,6 +67,7 @@ impl<T: Transport> Callers<T> {
             },
             transport: self.transport.clone(),
             told: self.told.clone(),
+            silences: self.silences.clone(),
         }
     }
 }
@@ -89,6 +95,7 @@ pub(crate) struct Caller<T> {
     to: Route,
     transport: T,
     told: Arc<Told>,
+    silences: Arc<Silences>,
 }
 
 impl<T: Transport> Caller<T> {
@@ -107,7 +114,7 @@ impl<T: Transport> Caller<T> {
         timeout: Duration,
         call: impl Future<Output = Result<R, Status>> + Send,
     ) -> RpcResult<R> {
-        match tokio::time::timeout(timeout, call).await {
+        let outcome = match tokio::time::timeout(timeout, call).await {
             Ok(answer) => answer.map_err(|status| self.failed(&status)),
             Err(_) => Err(RPCError::Timeout(Timeout {
                 action,
@@ -115,7 +122,16 @@ impl<T: Transport> Caller<T> {
                 target: self.to.node,
                 timeout,
             })),
+        };
+        let node = self.to.node;
+        match &outcome {
+            Ok(_) if self.silences.end(node) => info!(node, "coordinator answers again"),
+            Err(error) if self.silences.is_news(node, Instant::now()) => {
+                warn!(node, %error, "coordinator does not answer");
+            }
+            _ => {}
         }
+        outcome
     }
 
     /// A node that cannot be reached, or refuses us, is asked again only after a while.

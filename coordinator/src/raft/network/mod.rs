@@ -20,6 +20,7 @@ pub(crate) mod line;
 mod peers;
 mod receiver;
 mod server;
+mod silences;
 mod told;
 mod transport;
 

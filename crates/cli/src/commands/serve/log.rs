@@ -4,8 +4,11 @@ use std::io::{self, IsTerminal};
 
 use tracing_subscriber::EnvFilter;
 
-/// How much unless RUST_LOG says otherwise.
-const DEFAULT_FILTER: &str = "warn,tagma=info,tagma_coordinator=info,tagma_worker=info";
+/// How much unless RUST_LOG says otherwise. The consensus would warn of every call that fails,
+/// twenty times a second while a coordinator is away: that it is, and is back, is told once.
+const DEFAULT_FILTER: &str = "warn,tagma=info,tagma_coordinator=info,tagma_worker=info,\
+    openraft::core::heartbeat=error,openraft::replication=error,\
+    openraft::engine::handler::replication_handler=error,openraft::raft::responder=error";
 
 /// How log lines look.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]

@@ -1,0 +1,55 @@
+//! Which coordinators do not answer, so that the log says it once and not for every call.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+/// For how long calls fail before that is worth a word: single heartbeats are late on any machine.
+const NOTICED_AFTER: Duration = Duration::from_secs(1);
+
+/// Nodes whose last call has failed, by number.
+#[derive(Debug, Default)]
+pub(super) struct Silences {
+    nodes: Mutex<BTreeMap<u64, Silence>>,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+enum Silence {
+    Since(Instant),
+    Told,
+}
+
+impl Silences {
+    /// A call has failed; whether it is the one to tell of.
+    pub(super) fn is_news(&self, node: u64, now: Instant) -> bool {
+        let mut nodes = self.nodes.lock();
+        let silence = nodes.entry(node).or_insert(Silence::Since(now));
+        let is_news = matches!(silence, Silence::Since(since) if now >= *since + NOTICED_AFTER);
+        if is_news {
+            *silence = Silence::Told;
+        }
+        is_news
+    }
+
+    /// A call was answered; whether that ends a silence that was told.
+    pub(super) fn end(&self, node: u64) -> bool {
+        self.nodes.lock().remove(&node) == Some(Silence::Told)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_silence_is_told_once_and_a_short_one_never() {
+        let (silences, start) = (Silences::default(), Instant::now());
+        let fails = |after: u32| silences.is_news(2, start + after * NOTICED_AFTER);
+        assert!(!fails(0) && !silences.end(2));
+        assert_eq!([5, 5, 6, 7].map(fails), [false, false, true, false]);
+        assert!(!silences.end(3));
+        assert!(silences.end(2) && !silences.end(2));
+    }
+}
