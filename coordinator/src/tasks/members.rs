@@ -39,7 +39,9 @@ pub(crate) async fn keep_members(context: Context, stop: CancellationToken) {
             continue;
         }
         let since = *leads_since.get_or_insert_with(Instant::now);
-        if since.elapsed() < GRACE || context.catalog().cluster.is_none() {
+        // One that is alone waits for nobody: what needs its level is taken from the start.
+        let is_early = since.elapsed() < GRACE && context.raft.members().len() > 1;
+        if is_early || context.catalog().cluster.is_none() {
             continue;
         }
         let taken = tokio::select! {
