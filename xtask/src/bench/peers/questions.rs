@@ -7,6 +7,8 @@ pub(super) struct Question {
     pub(super) tagma: &'static str,
     /// What is computed of each person's events, by name.
     known: &'static str,
+    /// The events that matter for it: ClickHouse is spared the others.
+    events: &'static str,
     condition: &'static str,
 }
 
@@ -17,12 +19,14 @@ pub(super) const QUESTIONS: [Question; 4] = [
                 event = 'order', event = 'pay') = 4",
         known: "windowFunnel(604800)(t, event = 'view', event = 'cart', event = 'order', \
                 event = 'pay') AS level",
+        events: "true",
         condition: "level = 4",
     },
     Question {
         what: "sequence A then B within a day",
         tagma: "sequence('(?1)(?t<=86400)(?2)', events, event = 'view', event = 'pay')",
         known: "sequenceMatch('(?1)(?t<=86400)(?2)')(t, event = 'view', event = 'pay') AS found",
+        events: "event IN ('view', 'pay')",
         condition: "found",
     },
     Question {
@@ -31,10 +35,10 @@ pub(super) const QUESTIONS: [Question; 4] = [
                 AND ts >= '2025-03-02 00:00:00Z' AND ts < '2025-04-01 00:00:00Z'), \
                 (SELECT sum(amount) FROM events WHERE event = 'pay' \
                 AND ts >= '2025-01-31 00:00:00Z' AND ts < '2025-03-02 00:00:00Z')) >= 1.2",
-        known: "sumIf(amount, event = 'pay' AND t >= toDateTime('2025-03-02 00:00:00', 'UTC') \
-                AND t < toDateTime('2025-04-01 00:00:00', 'UTC')) AS current, \
-                sumIf(amount, event = 'pay' AND t >= toDateTime('2025-01-31 00:00:00', 'UTC') \
-                AND t < toDateTime('2025-03-02 00:00:00', 'UTC')) AS base",
+        known: "sumIf(amount, t >= toDateTime('2025-03-02 00:00:00', 'UTC')) AS current, \
+                sumIf(amount, t < toDateTime('2025-03-02 00:00:00', 'UTC')) AS base",
+        events: "event = 'pay' AND t >= toDateTime('2025-01-31 00:00:00', 'UTC') \
+                 AND t < toDateTime('2025-04-01 00:00:00', 'UTC')",
         condition: "base > 0 AND current * 10 >= base * 12",
     },
     Question {
@@ -42,8 +46,8 @@ pub(super) const QUESTIONS: [Question; 4] = [
         tagma: "(SELECT max(ts) FROM events WHERE event = 'pay') >= '2025-03-02 00:00:00Z' \
                 AND (SELECT count(*) FROM events WHERE event = 'pay') >= 2 \
                 AND (SELECT sum(amount) FROM events WHERE event = 'pay') >= 1000",
-        known: "maxIf(t, event = 'pay') AS last, countIf(event = 'pay') AS orders, \
-                sumIf(amount, event = 'pay') AS paid",
+        known: "max(t) AS last, count() AS orders, sum(amount) AS paid",
+        events: "event = 'pay'",
         condition: "last >= toDateTime('2025-03-02 00:00:00', 'UTC') AND orders >= 2 \
                     AND paid >= 1000",
     },
@@ -52,9 +56,8 @@ pub(super) const QUESTIONS: [Question; 4] = [
 impl Question {
     /// The whole question for ClickHouse: how many people are in.
     pub(super) fn clickhouse(&self) -> String {
-        let (known, condition) = (self.known, self.condition);
-        format!(
-            "SELECT count() FROM (SELECT {known} FROM events GROUP BY person) WHERE {condition}"
-        )
+        let (known, events, condition) = (self.known, self.events, self.condition);
+        let people = format!("SELECT {known} FROM events WHERE {events} GROUP BY person");
+        format!("SELECT count() FROM ({people}) WHERE {condition}")
     }
 }
