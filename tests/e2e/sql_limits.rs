@@ -53,8 +53,8 @@ fn with_little() -> Result<Server> {
          sql: SELECT oneid, max(levenshtein({}, {})) AS value FROM orders GROUP BY oneid\n\
          ---\n\
          tag: pairs\nkind: int\nlevel: base\n\
-         sql: SELECT a.oneid, count(*) AS value FROM orders a, orders b, orders c, orders d \
-         GROUP BY a.oneid\n",
+         sql: SELECT a.oneid, count(*) AS value FROM orders a, \
+         (SELECT 1 AS one FROM orders b, orders c, orders d) AS others GROUP BY a.oneid\n",
         long("x"),
         long("y")
     );

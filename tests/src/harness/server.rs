@@ -139,11 +139,13 @@ impl Server {
         Ok(figures.sum())
     }
 
-    /// Starts it again, on the same data and ports; waits for nothing.
+    /// Kills it where it still runs, and starts it again on the same data and ports; waits for
+    /// nothing.
     ///
     /// # Errors
     /// Where it cannot be started.
     pub fn relaunch(&mut self, crash_points: Option<&str>) -> Result<()> {
+        self.process.kill()?;
         self.process = Process::start(&self.program, crash_points)?;
         Ok(())
     }
