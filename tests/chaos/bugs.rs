@@ -128,6 +128,7 @@ fn is_found(known: &Known, seed: u64) -> Result<String> {
     let Some(found) = found else {
         bail!("not found: {:?}", report.violations.first());
     };
+    let found = found.to_string();
     println!("{}: found within {seconds} s: {found}", known.bug);
-    Ok(found.to_string())
+    Ok(found.lines().next().unwrap_or_default().to_owned())
 }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use rand::Rng;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -71,22 +71,32 @@ impl Nemesis<'_> {
     }
 
     /// What brings the run nearer to its goals; `None`: nothing but time, or they are reached.
+    /// Of all faults resets hold clients up least.
     pub(super) fn lacks(&self, goals: &Goals) -> Option<Fault> {
-        if self.gates.is_some() && self.faults.wake_ups < goals.wake_ups {
-            return Some(Fault::PauseWorker);
-        }
+        let is_woken = self.gates.is_none() || self.faults.wake_ups >= goals.wake_ups;
         let is_asked = self.shared.expressions() >= goals.expressions;
         let is_defined = self.shared.operations() >= goals.operations;
-        (!is_asked || !is_defined).then_some(Fault::Kill)
+        match (is_woken, is_asked && is_defined) {
+            (false, _) => Some(Fault::PauseWorker),
+            (true, false) => Some(Fault::Reset),
+            (true, true) => None,
+        }
     }
 
     /// Waits until more rows are acknowledged than `before`.
     ///
     /// # Errors
-    /// None are in time; a client has failed.
-    pub(super) fn wait_for_rows(&self, before: u64) -> Result<()> {
+    /// None are in time; a client has failed; a process has ended by itself.
+    pub(super) fn wait_for_rows(&mut self, before: u64) -> Result<()> {
         wait_within(self.patience, "rows are taken again", || {
             self.shared.check()?;
+            if let Some(name) = self.ended()?.first() {
+                let log = self.cluster.process(name)?.log();
+                bail!(
+                    "{name} has ended: {}",
+                    log.lines().last().unwrap_or_default()
+                );
+            }
             let rows = self.shared.rows();
             Ok((rows > before).then_some(()).ok_or(format!("{rows} rows")))
         })
@@ -172,6 +182,17 @@ impl Nemesis<'_> {
             self.answers.extend(self.runtime.block_on(asked)?);
         }
         Ok(())
+    }
+
+    /// Processes that do not run.
+    fn ended(&mut self) -> Result<Vec<String>> {
+        let mut ended = Vec::new();
+        for name in self.cluster.names() {
+            if self.cluster.process(&name)?.ended()?.is_some() {
+                ended.push(name);
+            }
+        }
+        Ok(ended)
     }
 
     /// Any process whose name begins so.

@@ -53,7 +53,7 @@ impl Fault {
 /// How many of each fault.
 pub type Mix = [(Fault, usize)];
 
-/// Some ten minutes, with at least 60 processes killed and 20 power cuts.
+/// Some five minutes, with at least 60 processes killed and 20 power cuts.
 pub const SLICE: &Mix = &[
     (Fault::Kill, 14),
     (Fault::KillLeader, 20),
@@ -61,7 +61,7 @@ pub const SLICE: &Mix = &[
     (Fault::KillHolder, 4),
     (Fault::KillAll, 4),
     (Fault::PauseLeader, 2),
-    (Fault::PauseWorker, 24),
+    (Fault::PauseWorker, 18),
     (Fault::CutOffLeader, 2),
     (Fault::CutOff, 2),
     (Fault::CutOneWay, 2),

@@ -57,6 +57,9 @@ const THREADS: &str = "16";
 /// How much longer than their patience clients are waited for.
 const GRACE: Duration = Duration::from_secs(15);
 
+/// How many times its own faults a run adds at most to reach its goals, as on a slow machine.
+const MORE_FAULTS: usize = 4;
+
 /// What a run is.
 #[derive(Debug, Clone, Copy)]
 pub struct Settings<'a> {
@@ -311,11 +314,12 @@ async fn finish(
 
 /// All faults, then rest until enough has come of it and all shards answer.
 fn strike_all(nemesis: &mut Nemesis, faults: &[Fault], goals: &Goals) -> Result<()> {
+    // There is something to lose from the first fault on.
+    nemesis.wait_for_rows(0)?;
     for fault in faults {
         nemesis.strike(*fault)?;
     }
-    // As many again at most: what is lacking then, more of them would not bring.
-    for _ in faults {
+    for _ in 0..MORE_FAULTS * faults.len() {
         let Some(fault) = nemesis.lacks(goals) else {
             break;
         };

@@ -65,17 +65,6 @@ impl Nemesis<'_> {
         })
     }
 
-    /// Processes that do not run.
-    fn ended(&mut self) -> Result<Vec<String>> {
-        let mut ended = Vec::new();
-        for name in self.cluster.names() {
-            if self.cluster.process(&name)?.ended()?.is_some() {
-                ended.push(name);
-            }
-        }
-        Ok(ended)
-    }
-
     fn start_all(&mut self) -> Result<()> {
         let names = self.cluster.names();
         names.iter().try_for_each(|name| self.cluster.restart(name))

@@ -9,7 +9,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use rand::seq::IndexedRandom;
+use rand::seq::{IndexedRandom, SliceRandom};
 use tempfile::TempDir;
 
 use super::{Nemesis, shards_of};
@@ -107,7 +107,7 @@ impl Drop for Gate {
 impl Nemesis<'_> {
     /// A worker that stands still until its shards have other owners, and then goes on.
     pub(super) fn pause_worker(&mut self) -> Result<()> {
-        let name = self.any("w")?;
+        let name = self.owner()?;
         let process = self.cluster.process(&name)?.id();
         let shut = self.gather(&name, process)?;
         self.cluster.process(&name)?.pause()?;
@@ -137,6 +137,16 @@ impl Nemesis<'_> {
             *self.faults.wake_ups_at.entry(point).or_default() += shards;
         }
         self.watch(&name, &taken)
+    }
+
+    /// The worker that owns most shards: one that has just come back has none.
+    fn owner(&mut self) -> Result<String> {
+        let mut names = self.cluster.names();
+        names.shuffle(&mut self.random);
+        self.with_status("", |status| {
+            let owners = names.iter().filter(|name| shards_of(status, name) > 0);
+            owners.max_by_key(|name| shards_of(status, name)).cloned()
+        })
     }
 
     /// Shuts gates in front of a worker until all its shards stand at one: some at any code point,
