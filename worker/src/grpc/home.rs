@@ -124,8 +124,14 @@ async fn within<T>(limit: Duration, call: impl Future<Output = Answer<T>>) -> Re
 
 fn home_error(status: &Status) -> HomeError {
     let error = from_status(status);
+    // A coordinator says more: the line has broken, and nobody knows what became of the call.
+    let is_broken = error.kind == ErrorKind::Internal && status.details().is_empty();
     HomeError {
-        kind: error.kind,
+        kind: if is_broken {
+            ErrorKind::Timeout
+        } else {
+            error.kind
+        },
         message: error.message,
     }
 }

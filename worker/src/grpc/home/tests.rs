@@ -282,3 +282,11 @@ async fn heartbeats_tails_and_tables_come_back_in_domain_types() {
     let tables = home.tables().await.expect("tables");
     assert_eq!(tables[0].name.as_str(), "orders");
 }
+
+#[test]
+fn a_line_that_breaks_leaves_the_outcome_unknown() {
+    let broken = home_error(&Status::unknown("transport error"));
+    assert_eq!(broken.kind, ErrorKind::Timeout);
+    let told = home_error(&refused(ErrorKind::Internal));
+    assert_eq!(told.kind, ErrorKind::Internal);
+}
