@@ -50,7 +50,7 @@ const KNOWN: [Known; 7] = [
     },
     Known {
         bug: "bug.claims_unflushed_rows",
-        mix: &[(Fault::KillAll, 3)],
+        mix: &[(Fault::KillAll, 8)],
         rows: 40_000,
         breaks: |found| matches!(found, Violation::Lost(..) | Violation::NotHealed(_)),
     },

@@ -4,7 +4,7 @@ use std::fs;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Result, anyhow, ensure};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use tagma_proto::pb::ingest::v1::{
@@ -114,10 +114,9 @@ pub fn run(settings: &Settings) -> Result<Report> {
         true => Some(Gates::new()?),
         false => None,
     };
-    let volume = match settings.mix.iter().any(|(fault, _)| fault.needs_volume()) {
-        true => Some(Volume::new()?.context(Volume::NEEDS)?),
-        false => None,
-    };
+    let volume = Volume::new()?;
+    let needs_volume = settings.mix.iter().any(|(fault, _)| fault.needs_volume());
+    ensure!(volume.is_some() || !needs_volume, "needs {}", Volume::NEEDS);
     Network::with(&Cluster::names_of(PROCESSES), |network| {
         let ground = Ground {
             network: Some(network),
@@ -314,9 +313,9 @@ async fn finish(
 
 /// All faults, then rest until enough has come of it and all shards answer.
 fn strike_all(nemesis: &mut Nemesis, faults: &[Fault], goals: &Goals) -> Result<()> {
-    // There is something to lose from the first fault on.
-    nemesis.wait_for_rows(0)?;
-    for fault in faults {
+    for (done, fault) in (1..).zip(faults) {
+        // There is something to lose from the first fault on; half of all rows by the last one.
+        nemesis.wait_for_rows(done * goals.rows / (2 * faults.len() as u64))?;
         nemesis.strike(*fault)?;
     }
     for _ in 0..MORE_FAULTS * faults.len() {

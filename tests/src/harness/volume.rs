@@ -9,14 +9,18 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use rustix::fs::{FallocateFlags, fallocate};
+use rustix::fs::{FallocateFlags, fallocate, statvfs};
 use rustix::io::Errno;
 use tempfile::TempDir;
 
 use super::wait::wait_until;
 
 /// Size of the disk; the file takes what is written.
-const BYTES: u64 = 8 << 30;
+const BYTES: u64 = 4 << 30;
+
+/// Where disks lie if there is room: what a cut loses is the same, and six processes that share one
+/// disk do not spend the run waiting for each other's fsyncs.
+const MEMORY: &str = "/dev/shm";
 
 /// The least that a file takes.
 const BLOCK: u64 = 4_096;
@@ -49,7 +53,7 @@ impl Volume {
     pub fn new() -> Result<Option<Self>> {
         remove_left();
         let own = format!("{PREFIX}{}-", std::process::id());
-        let folder = tempfile::Builder::new().prefix(&own).tempdir()?;
+        let folder = tempfile::Builder::new().prefix(&own).tempdir_in(home())?;
         fs::create_dir(folder.path().join("mount"))?;
         File::create(folder.path().join("disk"))?.set_len(BYTES)?;
         let volume = Self { folder };
@@ -135,10 +139,19 @@ impl Drop for Volume {
     }
 }
 
+/// The folder of new disks.
+fn home() -> PathBuf {
+    let room = statvfs(MEMORY).map_or(0, |told| told.f_bavail * told.f_frsize);
+    match room >= BYTES {
+        true => MEMORY.into(),
+        false => std::env::temp_dir(),
+    }
+}
+
 /// Removes disks of processes that were killed before they could.
 fn remove_left() {
-    let folders = fs::read_dir(std::env::temp_dir());
-    for folder in folders.into_iter().flatten().flatten() {
+    let homes = [MEMORY.into(), std::env::temp_dir()].map(fs::read_dir);
+    for folder in homes.into_iter().flatten().flatten().flatten() {
         let name = folder.file_name().to_string_lossy().into_owned();
         let made_by = name
             .strip_prefix(PREFIX)

@@ -18,7 +18,7 @@ use crate::chaos::history::{Answer, History, Operation, Request, Version};
 /// How many of each kind.
 const WRITERS: u32 = 4;
 const READERS: u32 = 2;
-const DEFINERS: u32 = 20;
+const DEFINERS: u32 = 12;
 const ASKERS: u32 = 2;
 
 /// A client at work, and what it tells in the end.

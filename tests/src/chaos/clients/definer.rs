@@ -37,6 +37,9 @@ const FORGETS: u32 = 100;
 /// Refusals after which nobody will say any more what became of the attempts before them.
 const REFUSALS: u32 = 200;
 
+/// One in this many operations is a change.
+const WRITES: u32 = 3;
+
 /// Keys of each kind.
 const KEYS: u32 = 8;
 
@@ -72,7 +75,8 @@ impl Definer {
         self.write_list(own, ListChange::Create).await?;
         while !self.shared.is_over() {
             let key = self.random.random_range(0..KEYS);
-            let (is_segment, reads): (bool, bool) = self.random.random();
+            let is_segment: bool = self.random.random();
+            let reads = !self.random.random_ratio(1, WRITES);
             match (is_segment, reads) {
                 (true, true) => self.read_segment(format!("register_{key}")).await?,
                 (true, false) => self.write_segment(format!("register_{key}")).await?,
