@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use tagma_core::known_bug::CLUSTER_BUGS;
 use tagma_tests::chaos::check::Violation;
-use tagma_tests::chaos::{Fault, Goals, Mix, Settings, run};
+use tagma_tests::chaos::{Fault, Goals, Mix, Plan, SHORT, Settings, run};
 use tagma_tests::findings::{command, fresh_seed};
 use tagma_tests::harness::{Network, Volume, has_crash_points};
 
@@ -114,10 +114,13 @@ pub(crate) fn lost_without_fsync(seed: u64) -> Result<String> {
 fn is_found(known: &Known, seed: u64) -> Result<String> {
     let settings = Settings {
         seed,
-        mix: known.mix,
-        goals: Goals {
-            rows: known.rows,
-            ..Goals::default()
+        plan: Plan {
+            mix: known.mix,
+            goals: Goals {
+                rows: known.rows,
+                ..Goals::default()
+            },
+            ..SHORT
         },
         patience: PATIENCE,
         bug: Some(known.bug),

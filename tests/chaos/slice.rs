@@ -1,25 +1,17 @@
 //! The promises under every fault: acknowledged rows are there once, answers never change, counts
 //! are exact, definitions are linearizable, and the cluster always comes back.
 //!
-//! `cargo xtask chaos` runs this test again and again, each time from another seed.
+//! `cargo xtask chaos` runs this test by the plan of the long run, each time from another seed.
 
 use std::fs;
 
 use anyhow::{Context, Result, ensure};
-use tagma_tests::chaos::{Fault, Figures, Goals, SLICE, Settings, run};
+use tagma_tests::chaos::{Fault, Figures, Goals, LONG, Plan, SHORT, Settings, run};
 use tagma_tests::findings::{command, fresh_seed};
 use tagma_tests::harness::{Network, PATIENCE, Volume, has_crash_points};
 
 use crate::alone::alone;
 use crate::bugs::lost_without_fsync;
-
-/// What has to come of a run.
-const GOALS: Goals = Goals {
-    rows: 200_000,
-    operations: 20_000,
-    expressions: 2_000,
-    wake_ups: 100,
-};
 
 /// Processes that are killed at least, and power cuts.
 const KILLS: u64 = 60;
@@ -27,6 +19,9 @@ const POWER_CUTS: u64 = 20;
 
 /// Names the file that the figures are written to.
 const FIGURES: &str = "TAGMA_CHAOS_FIGURES";
+
+/// Set for a slice of the long run.
+const IS_LONG: &str = "TAGMA_CHAOS_LONG";
 
 /// What a machine can do to a cluster.
 #[derive(Clone, Copy)]
@@ -52,17 +47,20 @@ fn a_cluster_loses_nothing_whatever_dies() -> Result<()> {
     if !means.has_crash_points {
         println!("skipped: code points need the binary with feature failpoints");
     }
-    let faults = SLICE.iter().copied();
+    let (plan, variable) = match std::env::var_os(IS_LONG) {
+        Some(_) => (LONG, format!("{IS_LONG}=1 ")),
+        None => (SHORT, String::new()),
+    };
+    let faults = plan.mix.iter().copied();
     let faults = faults.filter(|(fault, _)| means.cuts_power || !fault.needs_volume());
     let mix: Vec<(Fault, usize)> = faults.collect();
     let seed = fresh_seed();
     let test = "a_cluster_loses_nothing_whatever_dies";
-    let command = command("chaos", test, seed);
+    let command = variable + &command("chaos", test, seed);
     println!("repeat with: {command}");
     let settings = Settings {
         seed,
-        mix: &mix,
-        goals: GOALS,
+        plan: Plan { mix: &mix, ..plan },
         patience: PATIENCE,
         bug: None,
     };
@@ -76,7 +74,7 @@ fn a_cluster_loses_nothing_whatever_dies() -> Result<()> {
     }
     let figures = serde_json::to_string_pretty(&report.figures)?;
     println!("{figures}\n\n{}", report.figures);
-    took_effect(&report.figures, means).with_context(repeat)?;
+    took_effect(&report.figures, &plan.goals, means).with_context(repeat)?;
     if let Some(file) = std::env::var_os(FIGURES) {
         fs::write(&file, figures).context("cannot write the figures")?;
     }
@@ -84,20 +82,20 @@ fn a_cluster_loses_nothing_whatever_dies() -> Result<()> {
 }
 
 /// A run in which a kind of fault did nothing has shown nothing.
-fn took_effect(figures: &Figures, means: Means) -> Result<()> {
+fn took_effect(figures: &Figures, goals: &Goals, means: Means) -> Result<()> {
     let faults = &figures.faults;
     let power_cuts = if means.cuts_power { POWER_CUTS } else { 0 };
     let wake_ups = match means.has_crash_points {
-        true => GOALS.wake_ups,
+        true => goals.wake_ups,
         false => 0,
     };
     for (times, least, what) in [
-        (figures.rows, GOALS.rows, "acknowledged rows"),
+        (figures.rows, goals.rows, "acknowledged rows"),
         (faults.kills, KILLS, "kills"),
         (faults.power_cuts, power_cuts, "power cuts"),
         (faults.wake_ups, wake_ups, "wake-ups of old owners"),
-        (figures.operations, GOALS.operations, "operations"),
-        (figures.expressions, GOALS.expressions, "random expressions"),
+        (figures.operations, goals.operations, "operations"),
+        (figures.expressions, goals.expressions, "random expressions"),
         (faults.deposed_leaders, 1, "leaders that came back deposed"),
         (faults.deposed_owners, 1, "workers that came back deposed"),
         (faults.cuts, 1, "cuts of lines"),

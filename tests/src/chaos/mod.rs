@@ -17,5 +17,5 @@ mod verdict;
 mod visits;
 
 pub use figures::{Broken, Failover, Faults, Figures, Outages};
-pub use plan::{Fault, Goals, Mix, SLICE};
+pub use plan::{Fault, Goals, LONG, Mix, Plan, SHORT, Work};
 pub use run::{Report, Settings, run};

@@ -1,4 +1,4 @@
-//! Which faults a run has, in which order: a function of the seed.
+//! Which faults a run has, in which order, beside how much work: a function of the seed.
 
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
@@ -53,26 +53,96 @@ impl Fault {
 /// How many of each fault.
 pub type Mix = [(Fault, usize)];
 
-/// Some five minutes, with at least 60 processes killed and 20 power cuts.
-pub const SLICE: &Mix = &[
-    (Fault::Kill, 14),
-    (Fault::KillLeader, 20),
-    (Fault::KillOnlyHolder, 4),
-    (Fault::KillHolder, 4),
-    (Fault::KillAll, 4),
-    (Fault::PauseLeader, 2),
-    (Fault::PauseWorker, 18),
-    (Fault::CutOffLeader, 2),
-    (Fault::CutOff, 2),
-    (Fault::CutOneWay, 2),
-    (Fault::CutBetween, 2),
-    (Fault::Slow, 1),
-    (Fault::LinkDown, 2),
-    (Fault::Reset, 2),
-    (Fault::PowerCut, 20),
-    (Fault::FailingDisk, 2),
-    (Fault::FullDisk, 2),
-];
+/// A kind of run.
+#[derive(Debug, Clone, Copy)]
+pub struct Plan<'a> {
+    /// Which faults.
+    pub mix: &'a Mix,
+    /// What they meet.
+    pub work: Work,
+    /// How much has to come of it.
+    pub goals: Goals,
+}
+
+/// How large the cluster is, and what its clients do most.
+#[derive(Debug, Clone, Copy)]
+pub struct Work {
+    /// Shards of the cluster.
+    pub shards: u16,
+    /// Rows of each request.
+    pub request_rows: u32,
+    /// Clients that change and read definitions.
+    pub definers: u32,
+}
+
+/// The run among the ordinary tests, some seven minutes: every fault, and many definitions.
+pub const SHORT: Plan<'static> = Plan {
+    mix: &[
+        (Fault::Kill, 14),
+        (Fault::KillLeader, 20),
+        (Fault::KillOnlyHolder, 4),
+        (Fault::KillHolder, 4),
+        (Fault::KillAll, 4),
+        (Fault::PauseLeader, 2),
+        (Fault::PauseWorker, 18),
+        (Fault::CutOffLeader, 2),
+        (Fault::CutOff, 2),
+        (Fault::CutOneWay, 2),
+        (Fault::CutBetween, 2),
+        (Fault::Slow, 1),
+        (Fault::LinkDown, 2),
+        (Fault::Reset, 2),
+        (Fault::PowerCut, 20),
+        (Fault::FailingDisk, 2),
+        (Fault::FullDisk, 2),
+    ],
+    work: Work {
+        shards: 12,
+        request_rows: 50,
+        definers: 12,
+    },
+    goals: Goals {
+        rows: 200_000,
+        operations: 20_000,
+        expressions: 2_000,
+        wake_ups: 100,
+    },
+};
+
+/// A slice of the long run, which takes five of them: more rows and shards, and more of the faults
+/// by which rows are lost.
+pub const LONG: Plan<'static> = Plan {
+    mix: &[
+        (Fault::Kill, 14),
+        (Fault::KillLeader, 10),
+        (Fault::KillOnlyHolder, 2),
+        (Fault::KillHolder, 2),
+        (Fault::KillAll, 12),
+        (Fault::PauseLeader, 1),
+        (Fault::PauseWorker, 20),
+        (Fault::CutOffLeader, 1),
+        (Fault::CutOff, 1),
+        (Fault::CutOneWay, 1),
+        (Fault::CutBetween, 1),
+        (Fault::Slow, 1),
+        (Fault::LinkDown, 1),
+        (Fault::Reset, 2),
+        (Fault::PowerCut, 40),
+        (Fault::FailingDisk, 2),
+        (Fault::FullDisk, 2),
+    ],
+    work: Work {
+        shards: 24,
+        request_rows: 200,
+        definers: 2,
+    },
+    goals: Goals {
+        rows: 400_000,
+        operations: 1_000,
+        expressions: 2_000,
+        wake_ups: 200,
+    },
+};
 
 /// How much has to come of a run at least.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -103,7 +173,7 @@ mod tests {
 
     #[test]
     fn a_seed_draws_one_order_of_all_faults() {
-        let of = |seed| draw(SLICE, &mut StdRng::seed_from_u64(seed));
+        let of = |seed| draw(SHORT.mix, &mut StdRng::seed_from_u64(seed));
         assert_eq!(of(7), of(7));
         assert_ne!(of(7), of(8));
         let sorted = |mut faults: Vec<Fault>| {

@@ -19,7 +19,7 @@ use super::clients::{Crew, Lines, Shared, Told, call};
 use super::figures::{Broken, Failover, Faults, Figures, Silences};
 use super::history::{Answer, History};
 use super::nemesis::{Gates, Nemesis};
-use super::plan::{Fault, Goals, Mix, draw};
+use super::plan::{Fault, Goals, Plan, draw};
 use super::verdict::{judge, look_back, reigns};
 use super::visits::DEFINITIONS;
 use crate::harness::{Cluster, Flags, Ground, Network, Volume, has_crash_points, wait_until};
@@ -30,8 +30,6 @@ const PROCESSES: (usize, usize) = (3, 3);
 /// Limits so small that checkpoints, snapshots, flushes and merges never rest.
 const SMALL: Flags<'static> = Flags {
     coordinator: &[
-        "--shards",
-        "12",
         "--checkpoint-identifiers",
         "200",
         "--checkpoint-entries",
@@ -65,10 +63,8 @@ const MORE_FAULTS: usize = 4;
 pub struct Settings<'a> {
     /// Draws faults, requests and questions.
     pub seed: u64,
-    /// Which faults.
-    pub mix: &'a Mix,
-    /// How much has to come of it.
-    pub goals: Goals,
+    /// Faults, work and goals.
+    pub plan: Plan<'a>,
     /// How long the cluster may take to come back after a fault.
     pub patience: Duration,
     /// A known bug that is put back, one of `tagma_core::known_bug::CLUSTER_BUGS`.
@@ -109,13 +105,17 @@ impl Report {
 /// # Errors
 /// The harness itself has failed; with the logs.
 pub fn run(settings: &Settings) -> Result<Report> {
-    let has = |wanted| settings.mix.iter().any(|(fault, _)| *fault == wanted);
+    let has = |wanted| settings.plan.mix.iter().any(|(fault, _)| *fault == wanted);
     let gates = match has(Fault::PauseWorker) && has_crash_points()? {
         true => Some(Gates::new()?),
         false => None,
     };
     let volume = Volume::new()?;
-    let needs_volume = settings.mix.iter().any(|(fault, _)| fault.needs_volume());
+    let needs_volume = settings
+        .plan
+        .mix
+        .iter()
+        .any(|(fault, _)| fault.needs_volume());
     ensure!(volume.is_some() || !needs_volume, "needs {}", Volume::NEEDS);
     Network::with(&Cluster::names_of(PROCESSES), |network| {
         let ground = Ground {
@@ -128,7 +128,13 @@ pub fn run(settings: &Settings) -> Result<Report> {
 }
 
 fn run_on(ground: Ground, settings: &Settings, gates: Option<&Gates>) -> Result<Report> {
-    let mut cluster = Cluster::start_on_ground(ground, PROCESSES, SMALL)?;
+    let shards = settings.plan.work.shards.to_string();
+    let coordinator = &[SMALL.coordinator, &["--shards", &shards]].concat();
+    let flags = Flags {
+        coordinator,
+        ..SMALL
+    };
+    let mut cluster = Cluster::start_on_ground(ground, PROCESSES, flags)?;
     let outcome = live_through(&mut cluster, settings, gates);
     if outcome
         .as_ref()
@@ -166,14 +172,14 @@ fn live_through(
 ) -> Result<Report> {
     let runtime = Runtime::new()?;
     let mut random = StdRng::seed_from_u64(settings.seed);
-    let faults = draw(settings.mix, &mut random);
+    let faults = draw(settings.plan.mix, &mut random);
     let lines = runtime.block_on(async { Lines::open(cluster.client().endpoint()) })?;
     let cast = Arc::new(Cast::draw(random.random()));
     begin(cluster, &cast, (&runtime, &lines))?;
 
     let shared = Arc::new(Shared::new(lines, settings.patience));
     let started = Instant::now();
-    let crew = Crew::start(&runtime, &shared, &cast, &mut random);
+    let crew = Crew::start(&runtime, &shared, &cast, settings.plan.work, &mut random);
     let mut nemesis = Nemesis {
         cluster: &mut *cluster,
         runtime: &runtime,
@@ -186,7 +192,7 @@ fn live_through(
         answers: Vec::new(),
         violations: Vec::new(),
     };
-    let healed = strike_all(&mut nemesis, &faults, &settings.goals);
+    let healed = strike_all(&mut nemesis, &faults, &settings.plan.goals);
     let Nemesis {
         faults: done,
         silences,

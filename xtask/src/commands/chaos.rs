@@ -3,6 +3,7 @@
 //! One slice after the other, each a run of the chaos test from a seed of its own, and each with a
 //! file of figures that stays: the same command goes on where the last one stopped.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -20,7 +21,7 @@ use crate::stage::Stage;
 const TEST: &str = "slice::a_cluster_loses_nothing_whatever_dies";
 
 /// Figures that are added up over slices: where they stand, and what they are.
-const TOTALS: [(&str, &str); 18] = [
+const TOTALS: [(&str, &str); 21] = [
     ("/rows", "acknowledged rows"),
     ("/broken/lost", "  requests lost"),
     ("/broken/doubled", "  requests doubled"),
@@ -38,6 +39,9 @@ const TOTALS: [(&str, &str); 18] = [
     ),
     ("/broken/accepted", "  writes of old owners accepted"),
     ("/faults/cuts", "cuts of lines"),
+    ("/faults/links_down", "links down"),
+    ("/faults/failing_disks", "failing disks"),
+    ("/faults/full_disks", "full disks"),
     ("/answers", "answers, each equal to the second computation"),
     (
         "/expressions",
@@ -78,12 +82,16 @@ const CHANGED: &str = "-changed";
 /// Flags of the long run.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// For how long slices are begun; one takes some minutes
+    /// For how long slices are begun; one takes some minutes. 0 adds up those that are kept
     #[arg(long, value_name = "N", default_value_t = 60,
-        value_parser = clap::value_parser!(u64).range(1..=100_000))]
+        value_parser = clap::value_parser!(u64).range(0..=100_000))]
     minutes: u64,
-    /// Seed of the first slice; the next ones count up. Slices that the same commit has already are
-    /// not run again
+    /// How many slices there are to be from `--seed` on: five are the long run
+    #[arg(long, value_name = "N", default_value_t = 5,
+        value_parser = clap::value_parser!(u64).range(1..=100_000))]
+    slices: u64,
+    /// Seed of the first slice; the next ones count up. Seeds that the folder has already are not
+    /// run again
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
     /// Folder of the figures, a file for each slice
@@ -94,40 +102,53 @@ pub(crate) struct Arguments {
     program: Option<PathBuf>,
 }
 
-/// Runs slices until the time is over, and tells what all of them did.
+/// Runs the slices that are lacking until the time is over, and tells what all of them did.
 pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     let workspace = Workspace::locate()?;
     let commit = commit(&workspace)?;
-    let program = program::find(&workspace, arguments.program.as_deref())?;
     let folder = workspace.root().join(&arguments.out);
     fs::create_dir_all(&folder)?;
     let until = Instant::now() + Duration::from_secs(60 * arguments.minutes);
-    let mut slices: Vec<Value> = Vec::new();
-    for seed in arguments.seed.. {
-        let file = folder.join(format!("{commit}-{seed}.json"));
-        // Other changes may have had that one.
-        if file.exists() && !commit.ends_with(CHANGED) {
-            let text = fs::read_to_string(&file)?;
-            let slice = serde_json::from_str(&text);
-            slices.push(slice.with_context(|| format!("{} is not JSON", file.display()))?);
+    let done = kept(&folder)?;
+    for seed in arguments.seed..arguments.seed.saturating_add(arguments.slices) {
+        if done.iter().any(|slice| slice["figures"]["seed"] == seed) {
             continue;
         }
         if Instant::now() >= until {
             break;
         }
+        let program = program::find(&workspace, arguments.program.as_deref())?;
         let figures = slice(&workspace, &program, seed)?;
         let slice = json!({ "commit": commit, "figures": figures });
+        let file = folder.join(format!("{commit}-{seed}.json"));
         fs::write(&file, format!("{slice:#}\n"))?;
         println!("slice {seed}: {}", file.display());
-        slices.push(slice);
     }
-    tell(&slices);
+    tell(&kept(&folder)?);
     Ok(())
+}
+
+/// The slices that a folder has, of whatever commit.
+fn kept(folder: &Path) -> Result<Vec<Value>> {
+    let mut slices = Vec::new();
+    for file in fs::read_dir(folder)? {
+        let file = file?.path();
+        if file.extension().is_none_or(|ending| ending != "json") {
+            continue;
+        }
+        let kept = serde_json::from_str(&fs::read_to_string(&file)?);
+        let kept: Value = kept.with_context(|| format!("{} is not JSON", file.display()))?;
+        // Simulated clusters keep their figures beside them.
+        if kept["figures"]["seed"].is_u64() {
+            slices.push(kept);
+        }
+    }
+    Ok(slices)
 }
 
 /// Runs the test from a seed: its figures.
 fn slice(workspace: &Workspace, program: &Path, seed: u64) -> Result<Value> {
-    let figures = workspace.target().join("chaos-figures.json");
+    let figures = workspace.target().join(format!("chaos-{seed}.json"));
     let arguments = [
         "test",
         "--workspace",
@@ -144,6 +165,7 @@ fn slice(workspace: &Workspace, program: &Path, seed: u64) -> Result<Value> {
     let test = Stage::cargo(workspace, "chaos", &arguments)
         .env("TAGMA_SEED", seed.to_string())
         .env("TAGMA_BIN", program)
+        .env("TAGMA_CHAOS_LONG", "1")
         .env("TAGMA_CHAOS_FIGURES", &figures);
     figures_of(test, &figures)
 }
@@ -185,7 +207,9 @@ pub(super) fn commit(workspace: &Workspace) -> Result<String> {
 }
 
 fn tell(slices: &[Value]) {
-    println!("\n{} slices, no promise broken:", slices.len());
+    let commits = slices.iter().filter_map(|slice| slice["commit"].as_str());
+    let commits = Vec::from_iter(commits.collect::<BTreeSet<_>>()).join(", ");
+    println!("\n{} slices ({commits}), no promise broken:", slices.len());
     let figures = |place: &'static str| {
         let figures = slices.iter().map(|slice| &slice["figures"]);
         figures.filter_map(move |figures| figures.pointer(place)?.as_u64())

@@ -14,11 +14,11 @@ use super::{Asker, Definer, Reader, Shared, Tagger, Writer};
 use crate::chaos::cast::Cast;
 use crate::chaos::check::Violation;
 use crate::chaos::history::{Answer, History, Operation, Request, Version};
+use crate::chaos::plan::Work;
 
 /// How many of each kind.
 const WRITERS: u32 = 4;
 const READERS: u32 = 2;
-const DEFINERS: u32 = 12;
 const ASKERS: u32 = 2;
 
 /// A client at work, and what it tells in the end.
@@ -42,11 +42,12 @@ impl Crew {
         runtime: &Runtime,
         shared: &Arc<Shared>,
         cast: &Arc<Cast>,
+        work: Work,
         random: &mut StdRng,
     ) -> Self {
         let mut draw = || StdRng::seed_from_u64(random.random());
         let writers = (1..=WRITERS).map(|number| {
-            let writer = Writer::new(Arc::clone(shared), number, draw());
+            let writer = Writer::new(Arc::clone(shared), number, work.request_rows, draw());
             spawn(runtime, shared, writer.run())
         });
         let writers = writers.collect();
@@ -55,7 +56,7 @@ impl Crew {
             spawn(runtime, shared, reader.run())
         });
         let readers = readers.collect();
-        let definers = (1..=DEFINERS).map(|number| {
+        let definers = (1..=work.definers).map(|number| {
             let definer = Definer::new(Arc::clone(shared), number, draw());
             spawn(runtime, shared, definer.run())
         });

@@ -20,9 +20,6 @@ use crate::chaos::check::Violation;
 use crate::chaos::history::{Fate, Request};
 use crate::chaos::visits;
 
-/// Rows of a request.
-const ROWS: u32 = 50;
-
 /// Time between two requests, and before an attempt is repeated.
 const PAUSE: Duration = Duration::from_millis(50);
 
@@ -36,6 +33,8 @@ const DIES: u32 = 4;
 pub(in crate::chaos) struct Writer {
     shared: Arc<Shared>,
     number: u32,
+    /// Of each request.
+    rows: u32,
     random: StdRng,
     seat: Seat,
     requests: Vec<Request>,
@@ -53,10 +52,16 @@ struct Seat {
 
 impl Writer {
     /// Writer `number`, from 1.
-    pub(in crate::chaos) fn new(shared: Arc<Shared>, number: u32, random: StdRng) -> Self {
+    pub(in crate::chaos) fn new(
+        shared: Arc<Shared>,
+        number: u32,
+        rows: u32,
+        random: StdRng,
+    ) -> Self {
         Self {
             shared,
             number,
+            rows,
             random,
             seat: Seat::default(),
             requests: Vec::new(),
@@ -75,7 +80,7 @@ impl Writer {
             let request = Request {
                 writer: self.number,
                 number: self.requests.len() as u32 + 1,
-                rows: ROWS,
+                rows: self.rows,
                 fate: Fate::Unknown,
             };
             let fate = self.send(&request).await?;
