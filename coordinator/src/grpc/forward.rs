@@ -1,12 +1,12 @@
 //! Commands that only the leader can take are passed on, so that clients may ask any node.
 
-use std::{collections::HashMap, time::Duration};
+use std::{collections::HashMap, error::Error as _, time::Duration};
 
 use parking_lot::Mutex;
 use tagma_core::{ErrorKind, Term};
 use tagma_proto::channel::{GrpcChannel, connect, is_for_cluster, was_refused, within_cluster};
 use tokio::time::{Instant, timeout};
-use tonic::{Request, Response, Status, metadata::MetadataMap};
+use tonic::{Code, Request, Response, Status, metadata::MetadataMap};
 
 use super::convert::{error, invalid, status};
 use crate::{
@@ -95,7 +95,8 @@ impl Forwarder {
                 Leader::At(address) if !is_passed_on => {
                     let mut request = Request::new(message.clone());
                     *request.metadata_mut() = metadata.clone();
-                    there(self.channel(&address)?, forwarded(request)).await
+                    let passed = there(self.channel(&address)?, forwarded(request));
+                    passed.await.map_err(relayed)
                 }
                 Leader::At(address) => Err(status(Error::not_leader(Some(address)))),
                 Leader::Unknown => Err(status(Error::not_leader(None))),
@@ -152,6 +153,17 @@ impl Search {
 /// Whether nothing was done by whoever led, or nobody is there any more.
 fn is_untaken(refused: &Status) -> bool {
     error(refused).kind() == ErrorKind::NotLeader || was_refused(refused)
+}
+
+/// What a client is told of a request that failed on its way to the leader or there. A line that
+/// broke is no fault of anybody's: the leader may have taken the request, or not.
+pub(super) fn relayed(failed: Status) -> Status {
+    let is_broken = matches!(failed.code(), Code::Unknown | Code::Internal);
+    if !is_broken || failed.source().is_none() || was_refused(&failed) {
+        return failed;
+    }
+    let message = "the line to the leader broke, and it is not known what was done: send it again";
+    status(Error::new(ErrorKind::Timeout, message))
 }
 
 /// The same request, marked as passed on.
@@ -212,6 +224,16 @@ mod tests {
         gone.set_source(Arc::new(refused));
         assert!(is_untaken(&gone) && is_untaken(&status(Error::not_leader(None))));
         assert!(!is_untaken(&Status::unavailable("it broke off")));
+    }
+
+    #[test]
+    fn a_leader_that_dies_with_a_request_leaves_its_outcome_unknown() {
+        let mut broken = Status::unknown("transport error");
+        let reset = io::Error::from(io::ErrorKind::ConnectionReset);
+        broken.set_source(Arc::new(reset));
+        assert_eq!(error(&relayed(broken)).kind(), ErrorKind::Timeout);
+        let told = status(Error::new(ErrorKind::Internal, "the leader's own"));
+        assert_eq!(error(&relayed(told)).kind(), ErrorKind::Internal);
     }
 
     #[tokio::test]

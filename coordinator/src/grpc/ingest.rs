@@ -25,7 +25,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::{
     convert::{error, invalid, status},
-    forward::{Forwarder, forwarded},
+    forward::{Forwarder, forwarded, relayed},
     quality,
 };
 use crate::{
@@ -165,7 +165,8 @@ impl IngestService for Ingest {
                 Box::pin(
                     stream::once(passed)
                         .map_ok(Response::into_inner)
-                        .try_flatten(),
+                        .try_flatten()
+                        .map_err(relayed),
                 )
             }
             None => {

@@ -17,7 +17,7 @@ use tonic::{Request, Response, Status, Streaming};
 use super::{
     convert::{invalid, read_request, request_id, status},
     expression::written,
-    forward::{Forwarder, forwarded},
+    forward::{Forwarder, forwarded, relayed},
 };
 use crate::service::{self, KeptByName, ListChange, ListDraft};
 
@@ -72,7 +72,7 @@ impl ListService for Lists {
         if let Some(leader) = self.forwarder.target(&request)? {
             // What breaks on the way here ends what is passed on, which then lacks its end.
             let sent = forwarded(request).map(|sent| sent.scan((), |(), m| future::ready(m.ok())));
-            return client(leader).write_list(sent).await;
+            return client(leader).write_list(sent).await.map_err(relayed);
         }
         let mut messages = request.into_inner();
         let Some(Message::Header(header)) = next(&mut messages).await? else {

@@ -16,7 +16,7 @@ use tonic::{Request, Response, Status};
 
 use super::{
     convert::{invalid, shard_id, status},
-    forward::{Forwarder, forwarded},
+    forward::{Forwarder, forwarded, relayed},
 };
 use crate::{
     served::Progress,
@@ -54,7 +54,10 @@ impl RegistryService for Registry {
         request: Request<RegisterRequest>,
     ) -> Result<Response<RegisterResponse>, Status> {
         if let Some(leader) = self.forwarder.target(&request)? {
-            return client(leader).register(forwarded(request)).await;
+            return client(leader)
+                .register(forwarded(request))
+                .await
+                .map_err(relayed);
         }
         let request = request.into_inner();
         if request.name.is_empty() || request.address.is_empty() {
@@ -115,7 +118,10 @@ impl RegistryService for Registry {
         request: Request<CommitManifestRequest>,
     ) -> Result<Response<CommitManifestResponse>, Status> {
         if let Some(leader) = self.forwarder.target(&request)? {
-            return client(leader).commit_manifest(forwarded(request)).await;
+            return client(leader)
+                .commit_manifest(forwarded(request))
+                .await
+                .map_err(relayed);
         }
         let request = request.into_inner();
         let commit = CommitManifest {
@@ -140,7 +146,10 @@ impl RegistryService for Registry {
 
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinResponse>, Status> {
         if let Some(leader) = self.forwarder.target(&request)? {
-            return client(leader).join(forwarded(request)).await;
+            return client(leader)
+                .join(forwarded(request))
+                .await
+                .map_err(relayed);
         }
         let request = request.into_inner();
         if request.incarnation == 0 {

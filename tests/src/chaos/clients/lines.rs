@@ -1,5 +1,6 @@
 //! Calls to coordinators, and what became of them.
 
+use std::error::Error as _;
 use std::future::Future;
 use std::time::Duration;
 
@@ -106,9 +107,9 @@ pub(in crate::chaos) async fn call<T>(
 
 /// Whether an error comes of a process or a line that is not there.
 fn passes(status: &Status) -> bool {
-    // Of lines that break: whoever answers says more.
+    // Of this client's own line, which broke: whoever answers has to say more.
     let broken = [Code::Unknown, Code::Internal, Code::Cancelled];
-    if status.details().is_empty() && broken.contains(&status.code()) {
+    if status.source().is_some() && broken.contains(&status.code()) {
         return true;
     }
     matches!(
@@ -134,9 +135,14 @@ mod tests {
                 reason: None,
             })
         };
+        let broken = |mut status: Status| {
+            status.set_source(std::sync::Arc::new(std::io::Error::other("reset")));
+            status
+        };
+        assert!(!passes(&Status::unknown("of a line between two others")));
         for passing in [
-            Status::unknown("transport error"),
-            Status::internal("h2 protocol error"),
+            broken(Status::unknown("transport error")),
+            broken(Status::internal("h2 protocol error")),
             Status::unavailable("connection refused"),
             told(ErrorKind::NotLeader),
         ] {
