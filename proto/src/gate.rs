@@ -1,8 +1,8 @@
 //! Gates: how many requests of a class a node works on at once, and how many may wait besides.
 //!
 //! Owns the count, and the refusal of what is too much. Which requests pass which gate is for the
-//! nodes to say. Tower's limits do not fit: its queues have no bound or no place at all, and a place
-//! is free again when an answer begins, not when its last row has been read.
+//! nodes to say. Tower's limits do not fit: its queues have no bound or no place at all, and a
+//! place is free again when an answer begins, not when its last row has been read.
 
 use std::{
     sync::{

@@ -1,5 +1,5 @@
-//! Skipping a damaged entry. Whoever holds one of its shards opens it anew, so that all of them have
-//! the same, whatever they had read before.
+//! Skipping a damaged entry. Whoever holds one of its shards opens it anew, so that all of them
+//! have the same, whatever they had read before.
 
 use super::super::{
     outcome::Outcome,

@@ -12,8 +12,8 @@ use crate::failure::Failure;
 
 const STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 const CONNECTION_WINDOW_BYTES: u32 = 16 * 1024 * 1024;
-/// What a client may send in one piece: rows come by the megabyte, and each piece costs both sides a
-/// call of the system.
+/// What a client may send in one piece: rows come by the megabyte, and each piece costs both sides
+/// a call of the system.
 const FRAME_BYTES: u32 = 256 * 1024;
 const KEEP_ALIVE: Duration = Duration::from_secs(10);
 /// For requests that are being answered: as long as a question may take. Streams without end are
