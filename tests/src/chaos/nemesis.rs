@@ -260,10 +260,14 @@ fn number(coordinator: &str) -> Result<u64> {
 
 /// How many shards a worker owns.
 fn shards_of(status: &StatusResponse, worker: &str) -> usize {
+    reigns_of(status, worker).len()
+}
+
+/// The shards that a worker owns, each with its epoch.
+fn reigns_of(status: &StatusResponse, worker: &str) -> Vec<(u32, u64)> {
     let mut nodes = status.nodes.iter();
     let node = nodes.find(|node| node.role == "worker" && node.name == worker);
     let owned = status.shards.iter();
-    owned
-        .filter(|shard| node.is_some_and(|node| node.id == shard.owner))
-        .count()
+    let owned = owned.filter(|shard| node.is_some_and(|node| node.id == shard.owner));
+    owned.map(|shard| (shard.shard, shard.epoch)).collect()
 }

@@ -12,7 +12,7 @@ use anyhow::Result;
 use rand::seq::{IndexedRandom, SliceRandom};
 use tempfile::TempDir;
 
-use super::{Nemesis, shards_of};
+use super::{Nemesis, reigns_of, shards_of};
 use crate::chaos::check::Violation;
 
 /// Where a shard's owner is about to write or to propose something.
@@ -109,16 +109,19 @@ impl Nemesis<'_> {
     pub(super) fn pause_worker(&mut self) -> Result<()> {
         let name = self.owner()?;
         let process = self.cluster.process(&name)?.id();
-        let shut = self.gather(&name, process)?;
+        let before = self.with_status("", |status| Some(reigns_of(status, &name)))?;
+        let shut = self.gather(process, before.len())?;
         self.cluster.process(&name)?.pause()?;
-        let had = self.with_status("", |status| Some(shards_of(status, &name)));
-        self.tell(&format!("{name} stands still, shards: {had:?}"));
+        let had = self.with_status("", |status| Some(reigns_of(status, &name)));
+        self.tell(&format!("{name} stands still, shards and epochs: {had:?}"));
         let moved = self.with_status("", |status| (shards_of(status, &name) == 0).then_some(()));
         let standing: Vec<_> = shut.iter().map(|one| (one.point, one.standing())).collect();
         let all: u64 = standing.iter().map(|(_, shards)| shards).sum();
         // Of a shard that stands elsewhere something may have been taken while it was the worker's.
-        let had = had.as_ref().map_or(0, |shards| *shards as u64);
-        let are_zombies = had > 0 && all >= had;
+        // Gates do not tell who stands at them: where shards came or went meanwhile, one that has
+        // gone may be counted for one that does not stand.
+        let had = had.unwrap_or_default();
+        let are_zombies = !had.is_empty() && had == before && all == had.len() as u64;
         let taken = match self.gates.filter(|_| are_zombies) {
             Some(gates) => Vec::from(TAKEN.map(|point| gates.shut(process, point))),
             None => Vec::new(),
@@ -127,7 +130,7 @@ impl Nemesis<'_> {
         self.cluster.process(&name)?.resume()?;
         self.tell(&format!("{name} goes on, its shards stood at {standing:?}"));
         moved?;
-        self.faults.deposed_owners += u64::from(had > 0);
+        self.faults.deposed_owners += u64::from(!had.is_empty());
         let taken = taken.into_iter().collect::<Result<Vec<Gate>>>()?;
         if !are_zombies {
             return Ok(());
@@ -139,24 +142,29 @@ impl Nemesis<'_> {
         self.watch(&name, &taken)
     }
 
-    /// The worker that owns most shards: one that has just come back has none.
+    /// A worker that owns shards: one that has just come back has none. Best one with an even
+    /// share, which is given no more and loses none.
     fn owner(&mut self) -> Result<String> {
         let mut names = self.cluster.names();
+        names.retain(|name| name.starts_with('w'));
         names.shuffle(&mut self.random);
+        let end = Instant::now() + GATHERED;
         self.with_status("", |status| {
-            let owners = names.iter().filter(|name| shards_of(status, name) > 0);
-            owners.max_by_key(|name| shards_of(status, name)).cloned()
+            let share = status.shards.len() / names.len();
+            let owners = names.iter().map(|name| (name, shards_of(status, name)));
+            let owners = owners.filter(|(_, shards)| *shards > 0);
+            let (name, shards) = owners.min_by_key(|(_, shards)| shards.abs_diff(share))?;
+            (shards == share || Instant::now() >= end).then(|| name.clone())
         })
     }
 
     /// Shuts gates in front of a worker until all its shards stand at one: some at any code point,
     /// the others where each of them begins to write.
-    fn gather(&mut self, name: &str, process: u32) -> Result<Vec<Gate>> {
+    fn gather(&mut self, process: u32, shards: usize) -> Result<Vec<Gate>> {
         let mut shut = Vec::new();
         let Some(gates) = self.gates else {
             return Ok(shut);
         };
-        let shards = self.with_status("", |status| Some(shards_of(status, name)))?;
         let any = POINTS[1..].choose(&mut self.random).copied();
         for point in any.into_iter().chain([POINTS[0]]) {
             shut.push(gates.shut(process, point)?);
