@@ -66,7 +66,7 @@ impl Coordinator {
             key.fingerprint(),
         );
         let base = match &raft.catalog().checkpoint {
-            Some(published) => checkpoints.open_if_there(published).await?,
+            Some(published) => checkpoints.map_if_there(published).await?,
             None => None,
         };
         let directory = Arc::new(Directory::new(key, base));

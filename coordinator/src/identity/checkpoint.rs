@@ -83,16 +83,26 @@ impl Checkpoints {
         Ok(opened)
     }
 
-    /// As [`Checkpoints::open`], for a node that starts: `None` where the checkpoint is gone, since
-    /// a newer one stands and has not been heard of here yet. The map then starts over from that.
+    /// The map that a published checkpoint holds.
     ///
     /// # Errors
     /// As [`Checkpoints::open`].
-    pub(crate) async fn open_if_there(
+    pub(crate) async fn map_of(&self, published: &CheckpointRef) -> Result<IdentityMap> {
+        let checkpoint = self.open(published).await?;
+        on_disk(move || IdentityMap::from_checkpoint(checkpoint)).await
+    }
+
+    /// As [`Checkpoints::map_of`], for a node that starts: `None` where the checkpoint is gone,
+    /// since a newer one stands and has not been heard of here yet. The map then starts over from
+    /// that.
+    ///
+    /// # Errors
+    /// As [`Checkpoints::open`].
+    pub(crate) async fn map_if_there(
         &self,
         published: &CheckpointRef,
-    ) -> Result<Option<Arc<Checkpoint>>> {
-        match self.open(published).await {
+    ) -> Result<Option<IdentityMap>> {
+        match self.map_of(published).await {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
             opened => opened.map(Some),
         }

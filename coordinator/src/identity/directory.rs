@@ -30,12 +30,9 @@ struct State {
 }
 
 impl Directory {
-    /// Starts from a checkpoint, or from nobody.
-    pub(crate) fn new(key: HashKey, checkpoint: Option<Arc<Checkpoint>>) -> Self {
-        let map = match checkpoint {
-            Some(checkpoint) => IdentityMap::from_checkpoint(checkpoint),
-            None => IdentityMap::empty(key.fingerprint()),
-        };
+    /// Starts from the map of a checkpoint, or from nobody.
+    pub(crate) fn new(key: HashKey, map: Option<IdentityMap>) -> Self {
+        let map = map.unwrap_or_else(|| IdentityMap::empty(key.fingerprint()));
         let reached = watch::Sender::new(map.index());
         Self {
             key,
@@ -211,11 +208,11 @@ impl Directory {
         Ok(())
     }
 
-    /// Starts over from a checkpoint that is newer than everything known.
-    pub(super) fn start_over(&self, checkpoint: Arc<Checkpoint>) {
+    /// Starts over from the map of a checkpoint that is newer than everything known.
+    pub(super) fn start_over(&self, map: IdentityMap) {
         let mut state = self.state.lock();
         state.staged.clear();
-        state.map = IdentityMap::from_checkpoint(checkpoint);
+        state.map = map;
         let index = state.map.index();
         state.changes = Changes::new(index);
         drop(state);

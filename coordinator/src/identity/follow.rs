@@ -68,7 +68,7 @@ async fn start_over_if_trimmed(
         log_index = published.index.0,
         "identity map starts over from the checkpoint"
     );
-    directory.start_over(checkpoints.open(published).await?);
+    directory.start_over(checkpoints.map_of(published).await?);
     Ok(())
 }
 

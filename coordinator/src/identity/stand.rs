@@ -125,7 +125,7 @@ mod tests {
         let first = node.folder.path().join("store/identity");
         std::fs::remove_dir_all(first).expect("removed");
         let newest = node.raft.catalog().checkpoint.clone();
-        let opened = own.open_if_there(&newest.expect("published")).await;
+        let opened = own.map_if_there(&newest.expect("published")).await;
         assert!(opened.expect("no damage").is_none());
         stop.cancel();
         for task in tasks {

@@ -210,14 +210,21 @@ fn report(
     println!("  checkpoint                {each:>8.1} bytes an identifier");
     let last = timings.checkpoints[timings.checkpoints.len() - 1];
     println!("  checkpoint written in     {last:>8.2} s");
+    let slowest = timings.checkpoints.iter().copied().fold(0.0, f64::max);
+    println!("  the slowest one in        {slowest:>8.2} s");
     let open = || {
         let begun = Instant::now();
+        // As a node that starts: it trusts no file before it has read it.
+        for file in &files.files {
+            tagma_identity::verify_file(dir.path(), file).unwrap();
+        }
         let opened = Checkpoint::open(dir.path(), files, map.fingerprint()).unwrap();
+        let opened = IdentityMap::from_checkpoint(Arc::new(opened)).unwrap();
         (begun.elapsed().as_secs_f64(), opened)
     };
     let seconds = median((0..5).map(|_| open().0).collect());
-    println!("  opened in                 {seconds:>8.4} s");
-    lookups(&IdentityMap::from_checkpoint(Arc::new(open().1)), key);
+    println!("  verified and opened in    {seconds:>8.2} s");
+    lookups(&open().1, key);
 }
 
 fn lookups(map: &IdentityMap, key: &HashKey) {

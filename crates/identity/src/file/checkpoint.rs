@@ -8,26 +8,22 @@ use super::files::is_map_file;
 use super::footer::Kind;
 use super::generation::Generation;
 use super::pages::Pages;
-use super::{CheckpointFiles, Error, state};
-use crate::forest::Forest;
+use super::state::{self, State};
+use super::{CheckpointFiles, Error};
 use crate::key::KeyFingerprint;
-use crate::map::Days;
-use crate::resolve::CreationOrder;
 use crate::table::Entry;
 
 /// An immutable identity map on disk, mapped into memory.
 ///
-/// Opening reads footers, page tables and the state file; entries are verified page by page when
-/// they are first touched, so it takes the same time at any size of cache.
+/// Opening reads footers and page tables; entries are verified page by page when they are first
+/// touched, so it takes the same time at any size of cache. Merges are read by a map that begins
+/// with it: one that has followed the journal has them already.
 #[derive(Debug)]
 pub struct Checkpoint {
     files: CheckpointFiles,
     /// Newest first, each at least twice as large as the one before it.
     generations: Vec<Generation>,
-    order: CreationOrder,
-    forest: Forest,
-    days: Days,
-    state_bytes: usize,
+    state: Pages,
 }
 
 impl Checkpoint {
@@ -56,17 +52,10 @@ impl Checkpoint {
         if !is_complete {
             return Err(incomplete());
         }
-        let (order, forest, days) = state::read(&state)?;
-        if order.count() != files.creation_count {
-            return Err(state.corrupt("it counts other people than the list of files"));
-        }
         Ok(Self {
             files: files.clone(),
             generations,
-            order,
-            forest,
-            days,
-            state_bytes: state.body_bytes(),
+            state,
         })
     }
 
@@ -75,25 +64,22 @@ impl Checkpoint {
         &self.files
     }
 
-    /// Who was created when.
-    pub fn creation_order(&self) -> &CreationOrder {
-        &self.order
-    }
-
-    /// Merges up to its index.
-    pub fn forest(&self) -> &Forest {
-        &self.forest
-    }
-
-    /// On which day each index was committed.
-    pub(crate) fn days(&self) -> &Days {
-        &self.days
+    /// Reads what it knows about people beside their identifiers: takes time for each merge.
+    ///
+    /// # Errors
+    /// [`Error::Corrupt`] naming the file.
+    pub(crate) fn read_state(&self) -> Result<State, Error> {
+        let state = state::read(&self.state)?;
+        if state.order.count() != self.files.creation_count {
+            let reason = "it counts other people than the list of files";
+            return Err(self.state.corrupt(reason));
+        }
+        Ok(state)
     }
 
     /// Bytes on the heap.
     pub fn memory_bytes(&self) -> usize {
-        let pages = self.generations.iter().flat_map(Generation::pages);
-        pages.map(Pages::memory_bytes).sum::<usize>() + self.state_bytes
+        self.pages().map(Pages::memory_bytes).sum()
     }
 
     /// Reads every page of every file: finds damage before a look-up does.
@@ -101,10 +87,15 @@ impl Checkpoint {
     /// # Errors
     /// [`Error::Corrupt`] naming the file.
     pub fn verify(&self) -> Result<(), Error> {
-        for pages in self.generations.iter().flat_map(Generation::pages) {
+        for pages in self.pages() {
             pages.read(0, pages.body_bytes())?;
         }
         Ok(())
+    }
+
+    fn pages(&self) -> impl Iterator<Item = &Pages> {
+        let generations = self.generations.iter().flat_map(Generation::pages);
+        generations.chain([&self.state])
     }
 
     /// Its identifiers, newest first.

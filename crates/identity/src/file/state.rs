@@ -1,4 +1,4 @@
-//! The state file: creation order, forest and days, read as a whole when a checkpoint is opened.
+//! The state file: creation order, forest and days, read as a whole by a map that begins with them.
 //!
 //! Body: the three one after the other, each as it encodes itself.
 
@@ -13,8 +13,18 @@ use crate::forest::Forest;
 use crate::map::{Days, IdentityMap};
 use crate::resolve::CreationOrder;
 
+/// What a checkpoint knows beside identifiers.
+pub(crate) struct State {
+    /// Who was created when.
+    pub(crate) order: CreationOrder,
+    /// Merges up to its index.
+    pub(crate) forest: Forest,
+    /// On which day each index was committed.
+    pub(crate) days: Days,
+}
+
 /// Reads all three.
-pub(super) fn read(pages: &Pages) -> Result<(CreationOrder, Forest, Days), Error> {
+pub(super) fn read(pages: &Pages) -> Result<State, Error> {
     let body = pages.read(0, pages.body_bytes())?;
     let mut reader = Reader::new(body);
     let ends = |Short| pages.corrupt("it ends too early");
@@ -26,7 +36,11 @@ pub(super) fn read(pages: &Pages) -> Result<(CreationOrder, Forest, Days), Error
         .map_err(ends)?
         .ok_or_else(|| pages.corrupt("days that do not ascend"))?;
     match reader.remaining() {
-        0 => Ok((order, forest, days)),
+        0 => Ok(State {
+            order,
+            forest,
+            days,
+        }),
         _ => Err(pages.corrupt("bytes after its end")),
     }
 }

@@ -76,7 +76,7 @@ fn person(number: u32) -> OneId {
 
 fn open(dir: &Path, files: &CheckpointFiles) -> Result<IdentityMap, Error> {
     let checkpoint = Checkpoint::open(dir, files, key().fingerprint())?;
-    Ok(IdentityMap::from_checkpoint(Arc::new(checkpoint)))
+    IdentityMap::from_checkpoint(Arc::new(checkpoint))
 }
 
 fn verify_files(dir: &Path, files: &CheckpointFiles) -> Result<(), Error> {
@@ -171,7 +171,8 @@ fn a_checkpoint_writes_what_is_new_and_few_older_files_again() {
         assert_eq!(map.len_in_memory(), 0);
         if round % 13 == 0 {
             check(&map, 500 * (round + 1));
-            check(&IdentityMap::from_checkpoint(checkpoint), 500 * (round + 1));
+            let begun = IdentityMap::from_checkpoint(checkpoint).expect("whole");
+            check(&begun, 500 * (round + 1));
         }
     }
     check(&map, 20_000);

@@ -298,10 +298,10 @@ impl Forest {
             return Err(Error::AlreadyLanded(loser));
         }
         in_order(&edge, index)?;
-        self.insert(Edge {
-            landed: Some(index),
-            ..edge
-        });
+        // The ways up and down stay as they are.
+        let landed = Some(index);
+        self.edges
+            .insert((loser, edge.decided), Edge { landed, ..edge });
         Ok(())
     }
 

@@ -8,7 +8,7 @@ use super::batch_lookup::{self, BLOCK, Recent, Wanted};
 use super::days::Days;
 use super::runs::Runs;
 use super::{Attached, Error, Origin};
-use crate::file::Checkpoint;
+use crate::file::{self, Checkpoint};
 use crate::forest::Forest;
 use crate::key::{IdentifierHash, KeyFingerprint};
 use crate::layer::Layer;
@@ -101,23 +101,27 @@ impl IdentityMap {
         }
     }
 
-    /// The map that a checkpoint holds, at its index.
-    pub fn from_checkpoint(checkpoint: Arc<Checkpoint>) -> Self {
+    /// The map that a checkpoint holds, at its index. Reads all its merges.
+    ///
+    /// # Errors
+    /// [`file::Error::Corrupt`] naming the file.
+    pub fn from_checkpoint(checkpoint: Arc<Checkpoint>) -> Result<Self, file::Error> {
+        let state = checkpoint.read_state()?;
         let people = People {
-            order: checkpoint.creation_order().clone(),
-            forest: checkpoint.forest().clone(),
+            order: state.order,
+            forest: state.forest,
         };
-        Self {
+        Ok(Self {
             fingerprint: checkpoint.files().fingerprint,
             runs: Runs::default(),
             index: checkpoint.files().index,
-            days: checkpoint.days().clone(),
+            days: state.days,
             newest: people.clone(),
             committed: people,
             staged: Vec::new(),
             stagings: 0,
             base: Some(checkpoint),
-        }
+        })
     }
 
     /// The same map standing on a newer checkpoint: what the checkpoint holds leaves memory.
@@ -178,7 +182,7 @@ impl IdentityMap {
         self.runs.len()
     }
 
-    /// Bytes on the heap; mapped files are not counted.
+    /// Bytes of identifiers on the heap; mapped files and merges are not counted.
     pub fn memory_bytes(&self) -> usize {
         let base = self.base.as_ref().map_or(0, |base| base.memory_bytes());
         let staged: usize = self.staged.iter().map(|one| one.layer.memory_bytes()).sum();

@@ -280,7 +280,9 @@ impl Life {
                 self.push(&[4, 5, 6, 7]);
                 self.map = self.map.rebased(checkpoint).expect("fits");
             }
-            Step::Reopen => self.map = IdentityMap::from_checkpoint(self.checkpoint()),
+            Step::Reopen => {
+                self.map = IdentityMap::from_checkpoint(self.checkpoint()).expect("whole");
+            }
         }
     }
 

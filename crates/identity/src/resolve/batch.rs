@@ -100,6 +100,7 @@ impl<'a> Batch<'a> {
     }
 
     /// Decides who the next record is; `known` is what the map says about its identifiers.
+    /// Whom its origin is merged into counts at the end of the batch: [`Batch::finish`] says it.
     pub(super) fn resolve(
         &mut self,
         record: &[RecordIdentifier],
@@ -107,7 +108,7 @@ impl<'a> Batch<'a> {
     ) -> Result<Resolution, Error> {
         let resolution = match self.known_origin(known) {
             Some(origin) => Resolution::Existing {
-                oneid: self.forest.root(origin),
+                oneid: origin,
                 origin,
             },
             None => self.decide(record, known)?,
@@ -159,15 +160,7 @@ impl<'a> Batch<'a> {
         mut self,
         mut resolutions: Vec<Resolution>,
     ) -> Result<(Resolved, Placement), Error> {
-        if !self.merges.is_empty() {
-            for resolution in &mut resolutions {
-                if let Resolution::Existing { oneid, origin }
-                | Resolution::Created { oneid, origin } = resolution
-                {
-                    *oneid = self.forest.root(*origin);
-                }
-            }
-        }
+        self.find_people(&mut resolutions);
         self.layer.reserve(self.created.identifiers().len());
         for identifier in self.created.identifiers() {
             self.layer.attach(*identifier);
@@ -180,6 +173,23 @@ impl<'a> Batch<'a> {
             counts: self.counts,
         };
         Ok((resolved, self.placement))
+    }
+
+    /// Gives every record to whom its origin is by now.
+    fn find_people(&self, resolutions: &mut [Resolution]) {
+        // Rows of somebody often come one after the other.
+        let mut last: Option<(OneId, OneId)> = None;
+        for resolution in resolutions {
+            if let Resolution::Existing { oneid, origin } | Resolution::Created { oneid, origin } =
+                resolution
+            {
+                *oneid = match last {
+                    Some((known, person)) if known == *origin => person,
+                    _ => self.forest.root(*origin),
+                };
+                last = Some((*origin, *oneid));
+            }
+        }
     }
 
     /// Origins of the record's identifiers, from the map or from earlier records of the batch.

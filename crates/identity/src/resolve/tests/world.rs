@@ -306,7 +306,7 @@ impl<'a> World<'a> {
         let dir = tempfile::tempdir().expect("a directory");
         let files = write_checkpoint(dir.path(), &self.map).expect("written");
         let opened = Checkpoint::open(dir.path(), &files, self.map.fingerprint()).expect("opens");
-        let reopened = IdentityMap::from_checkpoint(Arc::new(opened));
+        let reopened = IdentityMap::from_checkpoint(Arc::new(opened)).expect("whole");
         assert_eq!(reopened.forest(), self.map.forest());
         assert_eq!(reopened.creation_order(), self.map.creation_order());
         self.map = reopened;
