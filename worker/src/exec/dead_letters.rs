@@ -14,9 +14,9 @@ use tagma_core::id::RowSeq;
 use tagma_core::journal::DEAD_LETTERS;
 use tagma_core::schema::HIDDEN_COLUMNS;
 use tagma_sql::columns::{numbers, texts};
-use tagma_sql::run::BlockReader;
+use tagma_sql::run::{BlockReader, SectionFile};
 
-use super::section_cursor::{Cursor, Section, Wanted};
+use super::section_cursor::{Cursor, Wanted};
 use super::snapshot::Snapshot;
 use super::stored_rows::Error;
 
@@ -144,7 +144,7 @@ pub async fn dead_letters(
             if section.seq.max <= wanted.after || section.seq.min >= end {
                 continue;
             }
-            let section = Section::new(blocks.clone(), Arc::clone(run), number);
+            let section = SectionFile::new(blocks.clone(), Arc::clone(run), number);
             let rows = Cursor::open(section, Wanted::NobodyAfter(wanted.after)).await?;
             page.letters.extend(earliest(rows, wanted, snapshot).await?);
             page.cut(wanted.limit)?;

@@ -12,10 +12,10 @@ use tagma_core::LogIndex;
 use tagma_core::id::RowSeq;
 use tagma_core::journal::IDENTITIES;
 use tagma_sql::columns::{numbers, texts};
-use tagma_sql::run::BlockReader;
+use tagma_sql::run::{BlockReader, SectionFile};
 use tagma_sql::tables::Departed;
 
-use super::section_cursor::{Cursor, Section, Wanted};
+use super::section_cursor::{Cursor, Wanted};
 use super::snapshot::Snapshot;
 use super::stored_rows::Error;
 
@@ -75,7 +75,7 @@ impl IdentityReader {
                     || section.oneid.min >= oneids.end
                     || section.seq.min >= RowSeq::end_of(index).0;
                 if !outside {
-                    let section = Section::new(blocks.clone(), Arc::clone(run), number);
+                    let section = SectionFile::new(blocks.clone(), Arc::clone(run), number);
                     sections.push(Cursor::open(section, Wanted::Range(&oneids)).await?);
                 }
             }

@@ -19,10 +19,10 @@ use tagma_core::limits::BATCH_BYTES;
 use tagma_core::schema::{HIDDEN_COLUMNS, Name};
 use tagma_sql::columns::numbers;
 use tagma_sql::hidden_data_type;
-use tagma_sql::run::BlockReader;
+use tagma_sql::run::{BlockReader, SectionFile};
 
 use super::few_people::FewPeople;
-use super::section_cursor::{Cursor, Section, Wanted};
+use super::section_cursor::{Cursor, Wanted};
 use super::snapshot::Snapshot;
 use super::stored_rows::{Error, there};
 use crate::shard::TableState;
@@ -196,7 +196,7 @@ impl Choice<'_> {
                     section.seq.min < end && wanted.any_within(section.oneid.min, section.oneid.max)
                 });
                 for (number, _) in concerned {
-                    let section = Section::new(blocks.clone(), Arc::clone(run), number);
+                    let section = SectionFile::new(blocks.clone(), Arc::clone(run), number);
                     let columns = self.hides(name).then_some(hidden.as_slice());
                     let cursor = Cursor::open_columns(section, wanted, columns).await?;
                     cursors.push(((*name).clone(), cursor));

@@ -7,22 +7,20 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use arrow::array::{AsArray, BooleanArray, RecordBatch};
-use arrow::buffer::BooleanBuffer;
+use arrow::buffer::{BooleanBuffer, ScalarBuffer};
 use arrow::datatypes::Int64Type;
 use arrow::error::ArrowError;
-use bytes::Bytes;
-use futures::future::BoxFuture;
-use futures::{FutureExt, StreamExt};
+use futures::StreamExt;
 use parquet::arrow::arrow_reader::{ArrowPredicateFn, ArrowReaderOptions, RowFilter};
-use parquet::arrow::async_reader::{AsyncFileReader, ParquetRecordBatchStream};
+use parquet::arrow::async_reader::ParquetRecordBatchStream;
 use parquet::arrow::{ParquetRecordBatchStreamBuilder, ProjectionMask};
 use parquet::errors::ParquetError;
-use parquet::file::metadata::{ParquetMetaData, ParquetMetaDataReader, RowGroupMetaData};
+use parquet::file::metadata::{PageIndexPolicy, RowGroupMetaData};
 use parquet::file::statistics::Statistics;
 use parquet::schema::types::SchemaDescriptor;
 use tagma_core::ErrorKind;
 use tagma_sql::columns::numbers;
-use tagma_sql::run::{self, BlockReader, RunMeta};
+use tagma_sql::run::{self, SectionFile};
 
 use super::few_people::FewPeople;
 
@@ -91,7 +89,7 @@ impl Wanted<'_> {
 /// A place in a section: the rows after it are not given out yet.
 pub(super) struct Cursor {
     key: String,
-    stream: ParquetRecordBatchStream<Section>,
+    stream: ParquetRecordBatchStream<SectionFile>,
     batch: Option<(RecordBatch, usize)>,
     end: i64,
 }
@@ -101,7 +99,7 @@ impl Cursor {
     ///
     /// # Errors
     /// Corrupt, naming the object that is damaged; Unavailable where the store is.
-    pub(super) async fn open(file: Section, wanted: Wanted<'_>) -> Result<Self, Error> {
+    pub(super) async fn open(file: SectionFile, wanted: Wanted<'_>) -> Result<Self, Error> {
         Self::open_columns(file, wanted, None).await
     }
 
@@ -110,16 +108,22 @@ impl Cursor {
     /// # Errors
     /// As [`Cursor::open`].
     pub(super) async fn open_columns(
-        file: Section,
+        file: SectionFile,
         wanted: Wanted<'_>,
         columns: Option<&[&str]>,
     ) -> Result<Self, Error> {
-        let key = file.run.key.clone();
+        let key = file.key().to_owned();
         let failed = |source| Error {
             key: key.clone(),
             source,
         };
-        let builder = ParquetRecordBatchStreamBuilder::new(file)
+        // Where pages lie: those without a row of a few people are not even fetched.
+        let pages = match wanted {
+            Wanted::These(_) => PageIndexPolicy::Optional,
+            Wanted::Range(_) | Wanted::NobodyAfter(_) => PageIndexPolicy::Skip,
+        };
+        let options = ArrowReaderOptions::new().with_offset_index_policy(pages);
+        let builder = ParquetRecordBatchStreamBuilder::new_with_options(file, options)
             .await
             .map_err(failed)?;
         let groups = builder.metadata().row_groups().iter().enumerate();
@@ -195,7 +199,7 @@ impl Cursor {
     }
 
     /// The OneIDs of the rows at hand, ascending; `None` at the end.
-    async fn oneids(&mut self) -> Result<Option<Vec<i64>>, Error> {
+    async fn oneids(&mut self) -> Result<Option<ScalarBuffer<i64>>, Error> {
         if self.batch.is_none() {
             let Some(batch) = self.stream.next().await else {
                 return Ok(None);
@@ -211,7 +215,7 @@ impl Cursor {
         let oneid = oneid.ok_or_else(|| {
             self.failed(ParquetError::General("there is no column `oneid`".into()))
         })?;
-        Ok(Some(oneid.values()[*start..].to_vec()))
+        Ok(Some(oneid.values().slice(*start, oneid.len() - start)))
     }
 
     fn failed(&self, source: ParquetError) -> Error {
@@ -266,42 +270,6 @@ fn bounds(group: &RowGroupMetaData, name: &str) -> Option<(i64, i64)> {
     }
 }
 
-/// One section of a run as a Parquet file, verified when read.
-pub(super) struct Section {
-    blocks: BlockReader,
-    run: Arc<RunMeta>,
-    section: usize,
-}
-
-impl Section {
-    /// Section number `section` of a run.
-    pub(super) fn new(blocks: BlockReader, run: Arc<RunMeta>, section: usize) -> Self {
-        Self {
-            blocks,
-            run,
-            section,
-        }
-    }
-}
-
-impl AsyncFileReader for Section {
-    fn get_bytes(&mut self, range: Range<u64>) -> BoxFuture<'_, Result<Bytes, ParquetError>> {
-        let start = self.run.sections[self.section].offset;
-        let place = start + range.start..start + range.end;
-        let read = async move { self.blocks.read(&self.run, place).await };
-        read.map(|read| read.map_err(|error| ParquetError::External(Box::new(error))))
-            .boxed()
-    }
-
-    fn get_metadata<'a>(
-        &'a mut self,
-        _options: Option<&'a ArrowReaderOptions>,
-    ) -> BoxFuture<'a, Result<Arc<ParquetMetaData>, ParquetError>> {
-        let length = self.run.sections[self.section].length;
-        let load = async move {
-            let reader = ParquetMetaDataReader::new();
-            reader.load_and_finish(self, length).await.map(Arc::new)
-        };
-        load.boxed()
-    }
-}
+#[cfg(test)]
+#[path = "section_cursor_tests.rs"]
+mod tests;

@@ -16,12 +16,12 @@ use tagma_core::journal::{IDENTITIES, MERGES};
 use tagma_core::schema::HIDDEN_COLUMNS;
 use tagma_core::{LogIndex, OneId};
 use tagma_sql::columns::{Ids, numbers};
-use tagma_sql::run::BlockReader;
+use tagma_sql::run::{BlockReader, SectionFile};
 use tagma_sql::tables::RetractedLoad;
 
 use super::error::Result;
 use super::few_people::FewPeople;
-use super::section_cursor::{Cursor, Section, Wanted};
+use super::section_cursor::{Cursor, Wanted};
 use super::snapshot::Snapshot;
 use super::stored_rows::{self, there};
 use crate::shard::TableState;
@@ -148,7 +148,7 @@ async fn had_rows(
             if !concerned {
                 continue;
             }
-            let file = Section::new(blocks.clone(), Arc::clone(run), number);
+            let file = SectionFile::new(blocks.clone(), Arc::clone(run), number);
             let rows = Cursor::open_columns(file, Wanted::Range(&range), Some(&columns));
             let mut rows = rows.await?;
             // They come in order: the first ones of each section have all first ones among them.
@@ -250,7 +250,7 @@ impl Seen {
                 if !wanted.any_within(section.oneid.min, section.oneid.max) {
                     continue;
                 }
-                let file = Section::new(blocks.clone(), Arc::clone(run), number);
+                let file = SectionFile::new(blocks.clone(), Arc::clone(run), number);
                 let mut rows = Cursor::open_columns(file, wanted, Some(&columns)).await?;
                 while let Some(batch) = rows.next().await? {
                     self.add(snapshot, name, batch)?;

@@ -3,6 +3,11 @@
 /// Bytes that one checksum covers; the last block may be shorter.
 pub(super) const BLOCK_BYTES: u64 = 64 * 1024;
 
+/// Bytes of the checksums of so many bytes.
+pub(super) fn checks_bytes(data_bytes: usize) -> usize {
+    data_bytes.div_ceil(BLOCK_BYTES as usize) * size_of::<u32>()
+}
+
 /// The checksums of `data`, one after the other.
 pub(super) fn block_checks(data: &[u8]) -> Vec<u8> {
     let blocks = data.chunks(BLOCK_BYTES as usize);

@@ -39,4 +39,5 @@ pub use self::meta::{Bounds, Partition, RunMeta, SectionMeta};
 pub use self::order::sort_columns;
 pub(crate) use self::order::sorted;
 pub use self::run_writer::{EncodedRun, RunOptions};
+pub use self::section_file::SectionFile;
 pub use self::verified::{BlockReader, VerifiedStore, section_path};

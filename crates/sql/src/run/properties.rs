@@ -3,13 +3,17 @@
 use parquet::basic::{Compression, Encoding};
 use parquet::file::properties::{EnabledStatistics, WriterProperties};
 use parquet::schema::types::ColumnPath;
-use tagma_core::schema::TableSchema;
+use tagma_core::schema::{ColumnType, TableSchema};
 
 use super::order::sort_columns;
 use crate::arrow_types::IDS;
 
 /// Rows of a row group.
 pub(super) const ROW_GROUP_ROWS: usize = 131_072;
+
+/// Bytes of a column's dictionary from which on its values are written as they are. Numbers of
+/// orders and the like never repeat, and each is looked up until then.
+const DICTIONARY_BYTES: usize = 256 * 1024;
 
 /// The columns that order the rows are delta-packed without a dictionary (measured: a third of
 /// the time to scan them); the rest is left to Parquet's dictionaries. LZ4 decodes fastest.
@@ -20,6 +24,7 @@ pub(super) fn writer_properties(table: &TableSchema) -> WriterProperties {
         .set_created_by("tagma".into())
         .set_compression(Compression::LZ4_RAW)
         .set_statistics_enabled(EnabledStatistics::Page)
+        .set_dictionary_page_size_limit(DICTIONARY_BYTES)
         .set_max_row_group_row_count(Some(ROW_GROUP_ROWS));
     for (name, _) in sort_columns(table) {
         let path = ColumnPath::from(name);
@@ -27,10 +32,22 @@ pub(super) fn writer_properties(table: &TableSchema) -> WriterProperties {
             .set_column_dictionary_enabled(path.clone(), false)
             .set_column_encoding(path, Encoding::DELTA_BINARY_PACKED);
     }
+    for text in unordered_texts(table) {
+        builder = builder.set_column_statistics_enabled(text, EnabledStatistics::None);
+    }
     let ids = ColumnPath::from(IDS);
     builder
         .set_column_dictionary_enabled(ids.clone(), false)
         .set_column_encoding(ids.clone(), Encoding::DELTA_BYTE_ARRAY)
         .set_column_statistics_enabled(ids, EnabledStatistics::None)
         .build()
+}
+
+/// Columns of text whose least and greatest value would rule out no page, at two comparisons a
+/// value: rows lie by person, and only sections by event.
+fn unordered_texts(table: &TableSchema) -> impl Iterator<Item = ColumnPath> + '_ {
+    let columns = table.columns.iter();
+    let texts = columns.filter(|column| column.column_type == ColumnType::Text);
+    let unordered = texts.filter(|column| table.event.as_ref() != Some(&column.name));
+    unordered.map(|column| ColumnPath::from(column.name.as_str()))
 }

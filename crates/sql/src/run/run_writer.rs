@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use arrow::array::RecordBatch;
 use tagma_core::schema::{ColumnType, TableSchema};
 
-use super::checks::block_checks;
+use super::checks::{block_checks, checks_bytes};
 use super::error::Error;
 use super::meta::{Partition, RunMeta};
 use super::section_writer::SectionWriter;
@@ -69,10 +69,12 @@ impl<'a> RunWriter<'a> {
     }
 
     pub(super) fn finish(self, options: &RunOptions) -> Result<EncodedRun, Error> {
-        let mut bytes = Vec::new();
-        let mut sections = Vec::with_capacity(self.sections.len());
-        for writer in self.sections.into_values() {
-            let (section, mut meta) = writer.finish()?;
+        let written = self.sections.into_values().map(SectionWriter::finish);
+        let written = written.collect::<Result<Vec<_>, _>>()?;
+        let length: usize = written.iter().map(|(section, _)| section.len()).sum();
+        let mut bytes = Vec::with_capacity(length + checks_bytes(length));
+        let mut sections = Vec::with_capacity(written.len());
+        for (section, mut meta) in written {
             meta.offset = bytes.len() as u64;
             bytes.extend_from_slice(&section);
             sections.push(meta);

@@ -4,51 +4,76 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures::FutureExt;
 use futures::future::BoxFuture;
+use futures::{FutureExt, TryFutureExt};
 use parquet::arrow::arrow_reader::ArrowReaderOptions;
 use parquet::arrow::async_reader::AsyncFileReader;
 use parquet::errors::{ParquetError, Result};
-use parquet::file::metadata::{ParquetMetaData, ParquetMetaDataReader};
+use parquet::file::metadata::{PageIndexPolicy, ParquetMetaData, ParquetMetaDataReader};
 
+use super::error::Error;
 use super::meta::RunMeta;
 use super::verified::BlockReader;
 
 /// The bytes of one section.
-pub(super) struct SectionFile {
+#[derive(Debug)]
+pub struct SectionFile {
     reader: BlockReader,
     run: Arc<RunMeta>,
     section: usize,
 }
 
 impl SectionFile {
-    pub(super) fn new(reader: BlockReader, run: Arc<RunMeta>, section: usize) -> Self {
+    /// Section number `section` of a run.
+    pub fn new(reader: BlockReader, run: Arc<RunMeta>, section: usize) -> Self {
         Self {
             reader,
             run,
             section,
         }
     }
+
+    /// Key of the object that it lies in.
+    pub fn key(&self) -> &str {
+        &self.run.key
+    }
+
+    /// Where bytes of the section lie in its run.
+    fn place(&self, range: Range<u64>) -> Range<u64> {
+        let start = self.run.sections[self.section].offset;
+        start + range.start..start + range.end
+    }
 }
 
 impl AsyncFileReader for SectionFile {
     fn get_bytes(&mut self, range: Range<u64>) -> BoxFuture<'_, Result<Bytes>> {
-        let start = self.run.sections[self.section].offset;
-        let wanted = start + range.start..start + range.end;
-        let read = async move { self.reader.read(&self.run, wanted).await };
-        read.map(|bytes| bytes.map_err(|e| ParquetError::External(Box::new(e))))
-            .boxed()
+        let read = self.reader.read(&self.run, self.place(range));
+        read.map_err(external).boxed()
+    }
+
+    fn get_byte_ranges(&mut self, ranges: Vec<Range<u64>>) -> BoxFuture<'_, Result<Vec<Bytes>>> {
+        let places: Vec<_> = ranges.into_iter().map(|range| self.place(range)).collect();
+        let read = async move { self.reader.read_ranges(&self.run, &places).await };
+        read.map_err(external).boxed()
     }
 
     fn get_metadata<'a>(
         &'a mut self,
-        _options: Option<&'a ArrowReaderOptions>,
+        options: Option<&'a ArrowReaderOptions>,
     ) -> BoxFuture<'a, Result<Arc<ParquetMetaData>>> {
         let length = self.run.sections[self.section].length;
+        let pages = options.map_or(
+            PageIndexPolicy::Skip,
+            ArrowReaderOptions::offset_index_policy,
+        );
         let load = async move {
-            let reader = ParquetMetaDataReader::new();
+            let reader = ParquetMetaDataReader::new().with_offset_index_policy(pages);
             reader.load_and_finish(self, length).await.map(Arc::new)
         };
         load.boxed()
     }
+}
+
+fn external(error: Error) -> ParquetError {
+    ParquetError::External(Box::new(error))
 }

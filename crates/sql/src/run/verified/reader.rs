@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use object_store::path::Path;
-use object_store::{ObjectStore, ObjectStoreExt};
+use object_store::{ObjectStore, ObjectStoreExt, coalesce_ranges};
 
 use super::cache::{BlockCache, BlockKey, CHECKS};
 use crate::run::checks::{BLOCK_BYTES, check_of};
@@ -58,7 +58,20 @@ impl BlockReader {
         Ok(joined.freeze().slice(skip..skip + length))
     }
 
-    /// The verified blocks `first..=last`; missing ones that lie together are read together.
+    /// [`BlockReader::read`] of several ranges; those with less than a block between them are read
+    /// as one.
+    ///
+    /// # Errors
+    /// As [`BlockReader::read`].
+    pub async fn read_ranges(
+        &self,
+        run: &RunMeta,
+        ranges: &[Range<u64>],
+    ) -> Result<Vec<Bytes>, Error> {
+        coalesce_ranges(ranges, |range| self.read(run, range), BLOCK_BYTES).await
+    }
+
+    /// The verified blocks `first..=last`; missing ones that lie together are read as one piece.
     async fn blocks(&self, run: &RunMeta, first: u64, last: u64) -> Result<Vec<Bytes>, Error> {
         let checks = self.checks(run).await?;
         let mut blocks = Vec::with_capacity((last - first + 1) as usize);
@@ -73,19 +86,13 @@ impl BlockReader {
             while end <= last && self.cache.get(&key(run, end)).is_none() {
                 end += 1;
             }
-            self.load(run, &checks, at..end, &mut blocks).await?;
+            blocks.push(self.load(run, &checks, at..end).await?);
             at = end;
         }
         Ok(blocks)
     }
 
-    async fn load(
-        &self,
-        run: &RunMeta,
-        checks: &[u8],
-        wanted: Range<u64>,
-        blocks: &mut Vec<Bytes>,
-    ) -> Result<(), Error> {
+    async fn load(&self, run: &RunMeta, checks: &[u8], wanted: Range<u64>) -> Result<Bytes, Error> {
         let start = wanted.start * BLOCK_BYTES;
         let end = (wanted.end * BLOCK_BYTES).min(run.data_bytes);
         let bytes = self.fetch(run, start..end).await?;
@@ -99,9 +106,8 @@ impl BlockReader {
             // A copy of its own, so that a kept block does not keep its neighbours.
             self.cache
                 .insert(key(run, number), Bytes::copy_from_slice(&block));
-            blocks.push(block);
         }
-        Ok(())
+        Ok(bytes)
     }
 
     async fn checks(&self, run: &RunMeta) -> Result<Bytes, Error> {

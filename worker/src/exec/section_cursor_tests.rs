@@ -1,0 +1,72 @@
+//! What is fetched of a section for a few people.
+
+use std::fs;
+use std::path::Path;
+
+use arrow::array::{ArrayRef, Int64Array};
+use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
+use tagma_sql::run::{BlockReader, RunMeta, RunOptions, encode_run};
+use tagma_store::Store;
+
+use super::*;
+use crate::testing::orders;
+
+/// Two row groups, each of several pages.
+const PEOPLE: i64 = 200_000;
+
+/// One order of everybody, in a run that is damaged in the middle: nearly all of it is amounts.
+fn damaged_run(folder: &Path, amounts: &[i64]) -> Arc<RunMeta> {
+    let numbers = || -> ArrayRef { Arc::new(Int64Array::from_iter_values(0..PEOPLE)) };
+    let amounts: ArrayRef = Arc::new(Int64Array::from(amounts.to_vec()));
+    let columns = [
+        ("oneid", numbers()),
+        ("_seq", numbers()),
+        ("amount", amounts),
+    ];
+    let rows = RecordBatch::try_from_iter(columns).expect("rows");
+    let options = RunOptions {
+        key: "run".to_owned(),
+        level: 0,
+        partition: None,
+        section_rows: usize::MAX,
+    };
+    let mut run = encode_run(&orders(), &[rows], &options).expect("a run");
+    let middle = run.bytes.len() * 2 / 5;
+    run.bytes[middle] ^= 1;
+    fs::write(folder.join("run"), run.bytes).expect("stored");
+    Arc::new(run.meta)
+}
+
+async fn amounts_of(file: SectionFile, wanted: Wanted<'_>) -> Result<Vec<i64>, Error> {
+    let mut cursor = Cursor::open(file, wanted).await?;
+    let mut amounts = Vec::new();
+    while let Some(rows) = cursor.next().await? {
+        amounts.extend_from_slice(numbers(&rows, "amount").expect("amounts").values());
+    }
+    Ok(amounts)
+}
+
+#[tokio::test]
+async fn pages_without_a_row_of_a_few_people_are_not_fetched() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let store = Store::open_local(folder.path()).expect("a store");
+    let mut random = StdRng::seed_from_u64(1);
+    let amounts: Vec<i64> = (0..PEOPLE).map(|_| random.random()).collect();
+    let run = damaged_run(folder.path(), &amounts);
+    let blocks = BlockReader::new(store.object_store(), 16);
+    let file = || SectionFile::new(blocks.clone(), Arc::clone(&run), 0);
+
+    let everybody = amounts_of(file(), Wanted::Range(&(0..PEOPLE))).await;
+    assert_eq!(everybody.expect_err("damaged").kind(), ErrorKind::Corrupt);
+
+    // Single rows are skipped to, every second one is masked.
+    let single = vec![0, 25_000, 131_071, 131_072, PEOPLE - 1];
+    let close = (0..30_000).chain(125_000..150_000).step_by(2).collect();
+    for people in [single, close] {
+        let expected: Vec<i64> = people.iter().map(|one| amounts[*one as usize]).collect();
+        let people = Arc::new(FewPeople::new(people));
+        let found = amounts_of(file(), Wanted::These(&people)).await;
+        assert_eq!(found.expect("their pages are whole"), expected);
+    }
+}
