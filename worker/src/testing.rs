@@ -449,7 +449,7 @@ impl Home for FakeHome {
         Ok(stream.boxed())
     }
 
-    async fn tables(&self) -> Result<Vec<TableSchema>, HomeError> {
+    async fn tables(&self, _cluster_id: &str) -> Result<Vec<TableSchema>, HomeError> {
         let declared = self.known.lock().declared.clone();
         Ok(vec![declared.unwrap_or_else(orders)])
     }

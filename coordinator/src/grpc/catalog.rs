@@ -123,8 +123,10 @@ impl CatalogService for Catalog {
 
     async fn list_tables(
         &self,
-        _request: Request<ListTablesRequest>,
+        request: Request<ListTablesRequest>,
     ) -> Result<Response<ListTablesResponse>, Status> {
+        // Workers store rows by these.
+        self.forwarder.check_cluster(request.metadata())?;
         let tables = self.service.tables().map_err(status)?;
         let tables = tables.iter().map(table).collect();
         Ok(Response::new(ListTablesResponse { tables }))

@@ -115,8 +115,12 @@ impl Forwarder {
         }
     }
 
+    /// Refuses what a node of another cluster asks.
+    ///
+    /// # Errors
+    /// Invalid, naming this one.
     #[allow(clippy::result_large_err, reason = "tonic's own error type")]
-    fn check_cluster(&self, metadata: &MetadataMap) -> Result<(), Status> {
+    pub(super) fn check_cluster(&self, metadata: &MetadataMap) -> Result<(), Status> {
         let own = self.leader.cluster();
         if is_for_cluster(metadata, own) {
             return Ok(());

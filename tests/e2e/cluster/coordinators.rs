@@ -59,6 +59,39 @@ fn live_through(cluster: &mut Cluster) -> Result<()> {
 }
 
 #[test]
+fn a_learner_takes_rows_and_answers_without_a_vote() -> Result<()> {
+    let mut cluster = Cluster::start(1, 1)?;
+    let outcome = use_a_learner(&mut cluster);
+    outcome.map_err(|error| cluster.failure(&error))
+}
+
+fn use_a_learner(cluster: &mut Cluster) -> Result<()> {
+    let (client, url) = (
+        cluster.client().clone(),
+        cluster.start_another_coordinator()?,
+    );
+    let added = change(&client, &["add-coordinator", &url, "--learner"])?;
+    ensure!(added["membership"] == "learner", "{added}");
+    let learner = cluster.client_of(2)?;
+    learner.until_done(&["count", "TRUE", "--linearizable"])?;
+    let writer = Writer::start(cluster, url)?;
+    writer.goes_on()?;
+    writer.finish(&learner)?;
+    let found = learner.ask(&["identity", "resolve", "crm_id:C1"])?;
+    let known = client.ask(&["identity", "resolve", "crm_id:C1"])?;
+    ensure!(
+        found["oneid"] == known["oneid"] && !known["oneid"].is_null(),
+        "{found}, {known}"
+    );
+    ensure!(voters(&client)? == [1]);
+
+    // One voter and a learner: the majority is one.
+    cluster.kill_coordinator(2)?;
+    client.until_done(&["count", "TRUE", "--linearizable"])?;
+    Ok(())
+}
+
+#[test]
 fn the_only_coordinator_moves_to_another_address() -> Result<()> {
     let mut cluster = Cluster::start(1, 1)?;
     let outcome = move_the_only_one(&mut cluster);

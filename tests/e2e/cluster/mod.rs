@@ -7,6 +7,7 @@ mod replicas;
 mod rolling;
 mod silence;
 mod steady;
+mod strangers;
 mod writer;
 
 pub(crate) use self::{moves::owns_something, replicas::held_twice, rolling::restart_coordinator};

@@ -223,6 +223,6 @@ pub trait Home: Send + Sync + 'static {
     /// Every table declared so far. A table never changes once it is declared.
     ///
     /// # Errors
-    /// Unavailable where nobody answers.
-    async fn tables(&self) -> Result<Vec<TableSchema>, HomeError>;
+    /// Unavailable where nobody answers, Invalid from a coordinator of another cluster.
+    async fn tables(&self, cluster_id: &str) -> Result<Vec<TableSchema>, HomeError>;
 }

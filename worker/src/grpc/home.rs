@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use tagma_core::schema::TableSchema;
 use tagma_core::{ErrorKind, LogIndex, NodeId, ShardEpoch};
-use tagma_proto::channel::GrpcChannel;
+use tagma_proto::channel::{GrpcChannel, within_cluster};
 use tagma_proto::pb::catalog::v1 as catalog;
 use tagma_proto::pb::catalog::v1::catalog_service_client::CatalogServiceClient;
 use tagma_proto::pb::cluster::v1 as pb;
@@ -244,11 +244,11 @@ impl Home for GrpcHome {
             .boxed())
     }
 
-    async fn tables(&self) -> Result<Vec<TableSchema>, HomeError> {
+    async fn tables(&self, cluster_id: &str) -> Result<Vec<TableSchema>, HomeError> {
         let call = |channel| {
             let request = timed(catalog::ListTablesRequest {}, READ_TIMEOUT);
             async move {
-                CatalogServiceClient::new(channel)
+                CatalogServiceClient::new(within_cluster(channel, cluster_id))
                     .list_tables(request)
                     .await
             }

@@ -99,7 +99,8 @@ async fn hot_parts(upkeep: &Upkeep, state: &ShardState) -> Result<Vec<Part>> {
                 looks.push(batch.schema());
             }
         }
-        let schema = upkeep.schemas.of(&upkeep.home, name, &looks).await?;
+        let home = (&upkeep.home, upkeep.cluster_id.as_str());
+        let schema = upkeep.schemas.of(home, name, &looks).await?;
         parts.push(Part {
             schema,
             partition: None,
@@ -153,7 +154,6 @@ fn encode_part(
 /// Puts a run into an object of its own.
 pub(super) fn framed(schema: TableSchema, encoded: EncodedRun, nonce: Nonce) -> NewRun {
     let mut object = ObjectBuilder::new(ObjectKind::Run, nonce);
-    object.reserve(1, encoded.bytes.len());
     let section = object.section(0, &encoded.bytes);
     let mut meta = encoded.meta;
     meta.offset = section.offset;

@@ -35,7 +35,7 @@ impl Schemas {
     /// both pass.
     pub async fn of(
         &self,
-        home: &Arc<dyn Home>,
+        (home, cluster_id): (&Arc<dyn Home>, &str),
         table: &Name,
         rows: &[SchemaRef],
     ) -> Result<TableSchema> {
@@ -47,7 +47,7 @@ impl Schemas {
         if let Some(schema) = self.known.lock().get(table).filter(holds) {
             return Ok(schema.clone());
         }
-        let declared = home.tables().await.map_err(Error::Tables)?;
+        let declared = home.tables(cluster_id).await.map_err(Error::Tables)?;
         let mut known = self.known.lock();
         for schema in declared {
             known.insert(schema.name.clone(), schema);
@@ -125,7 +125,7 @@ mod tests {
         let narrow = rows(&[("amount", DataType::Int64)]);
         let wide = rows(&[("amount", DataType::Decimal128(21, 2))]);
         let longer = rows(&[("amount", DataType::Int64), ("city", DataType::Utf8)]);
-        let of = async |rows: &[SchemaRef]| schemas.of(&home, &name("orders"), rows).await;
+        let of = async |rows: &[SchemaRef]| schemas.of((&home, "c"), &name("orders"), rows).await;
         let first = of(std::slice::from_ref(&narrow)).await.expect("known");
         assert_eq!(first, orders());
         for ahead in [&wide, &longer] {

@@ -279,7 +279,7 @@ async fn heartbeats_tails_and_tables_come_back_in_domain_types() {
         "there is one coordinator only"
     );
 
-    let tables = home.tables().await.expect("tables");
+    let tables = home.tables("c").await.expect("tables");
     assert_eq!(tables[0].name.as_str(), "orders");
 }
 

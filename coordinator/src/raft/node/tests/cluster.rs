@@ -1,6 +1,9 @@
 //! Three nodes: bootstrap in any order, a leader dies, hand-over, bound proposals.
 
+use std::time::Duration;
+
 use tagma_core::ErrorKind;
+use tokio::time::timeout;
 
 use super::harness::{Cluster, create, fill, names, open_producer, producers, propose, until};
 use crate::raft::node::ProposeError;
@@ -58,6 +61,23 @@ async fn a_leader_that_stops_hands_over() {
     let (second, later) = cluster.leader().await;
     assert!(second != first && later > term);
     assert_eq!(producers(&cluster.nodes[&second].catalog()), names("p", 3));
+}
+
+/// Else it would come back with a newer term, and depose a leader who has done nothing wrong.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_that_is_cut_off_begins_no_term() {
+    let cluster = Cluster::started().await;
+    let (leader, _) = cluster.leader().await;
+    let last = fill(&cluster.nodes[&leader], names("p", 1)).await;
+    cluster.agree_at(last).await;
+    let follower = leader % 3 + 1;
+    cluster.switch.cut(follower);
+    let mut leadership = cluster.nodes[&follower].leadership();
+    let term = leadership.borrow().term;
+    // It stands for election after 4 s at most.
+    let newer = leadership.wait_for(|now| now.term > term);
+    let has_begun = timeout(Duration::from_secs(6), newer).await.is_ok();
+    assert!(!has_begun, "nobody has said that it would be elected");
 }
 
 #[tokio::test(flavor = "multi_thread")]
