@@ -8,7 +8,7 @@
 //! and move.
 
 use std::{
-    collections::{BTreeMap, HashSet},
+    collections::{BTreeMap, HashSet, btree_map::Entry},
     sync::Arc,
 };
 
@@ -328,9 +328,9 @@ impl<'a> BatchRows<'a> {
         }
     }
 
-    fn type_name(&self, known: &KnownAs) -> String {
+    fn type_name(&self, known: &KnownAs) -> &'a str {
         let name = self.type_names.get(&known.identifier.type_number);
-        name.map(Name::to_string).unwrap_or_default()
+        name.map_or("", Name::as_str)
     }
 
     fn number(&mut self) -> i64 {
@@ -378,15 +378,13 @@ impl<'a> BatchRows<'a> {
         table: &Name,
         b: &RecordBatch,
     ) -> Result<(), ArrowError> {
-        let key = (shard, arrival, table.clone());
-        if !self.streams.contains_key(&key) {
-            let writer = StreamWriter::try_new(Vec::new(), b.schema_ref())?;
-            self.streams.insert(key.clone(), writer);
-        }
-        match self.streams.get_mut(&key) {
-            Some(writer) => writer.write(b),
-            None => Ok(()),
-        }
+        let writer = match self.streams.entry((shard, arrival, table.clone())) {
+            Entry::Occupied(writer) => writer.into_mut(),
+            Entry::Vacant(none) => none.insert(StreamWriter::try_new(Vec::new(), b.schema_ref())?),
+        };
+        // Else what is there is copied again and again while the columns are written.
+        writer.get_mut().reserve(bytes_of(b)?);
+        writer.write(b)
     }
 
     fn stream_built_in(&mut self) -> Result<(), ArrowError> {
@@ -452,6 +450,15 @@ impl<'a> BatchRows<'a> {
             .map(|(shard, parts)| (*shard, encode_section(parts)))
             .collect())
     }
+}
+
+/// About the bytes of rows in a stream, whatever else lies in the memory that they share.
+fn bytes_of(rows: &RecordBatch) -> Result<usize, ArrowError> {
+    let columns = rows.columns().iter();
+    let bytes = columns.map(|column| column.to_data().get_slice_memory_size());
+    // A stream has a bit for each value, null or not, and pads each buffer.
+    let beside = rows.num_columns() * (rows.num_rows() / 8 + 256);
+    Ok(bytes.sum::<Result<usize, _>>()? + beside)
 }
 
 impl Addressed {

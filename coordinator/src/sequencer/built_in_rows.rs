@@ -5,7 +5,9 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{ArrayRef, Int64Array, RecordBatch, StringArray, UInt64Array},
+    array::{
+        ArrayBuilder, ArrayRef, Int64Array, RecordBatch, StringArray, StringBuilder, UInt64Array,
+    },
     error::ArrowError,
 };
 use tagma_core::OneId;
@@ -23,8 +25,8 @@ const OPERATOR: &str = "operator";
 #[derive(Debug, Default)]
 pub(super) struct Identities {
     pub(super) hidden: Hidden,
-    types: Vec<String>,
-    values: Vec<String>,
+    types: StringBuilder,
+    values: StringBuilder,
     evidence: Evidence,
 }
 
@@ -34,8 +36,8 @@ pub(super) struct Merges {
     hidden: Hidden,
     losers: Vec<i64>,
     survivors: Vec<i64>,
-    types: Vec<String>,
-    values: Vec<String>,
+    types: StringBuilder,
+    values: StringBuilder,
     evidence: Evidence,
 }
 
@@ -43,16 +45,16 @@ pub(super) struct Merges {
 #[derive(Debug, Default)]
 pub(super) struct DeadLetters {
     hidden: Hidden,
-    tables: Vec<String>,
-    reasons: Vec<String>,
-    originals: Vec<String>,
+    tables: StringBuilder,
+    reasons: StringBuilder,
+    originals: StringBuilder,
     evidence: Evidence,
 }
 
 /// Where rows came from: `source, source_row`.
 #[derive(Debug, Default)]
 struct Evidence {
-    sources: Vec<String>,
+    sources: StringBuilder,
     rows: Vec<Option<u64>>,
 }
 
@@ -91,15 +93,9 @@ impl Identities {
     }
 
     /// An identifier that came with a row; its hidden columns are pushed apart.
-    pub(super) fn push(
-        &mut self,
-        kind: String,
-        known: &KnownAs,
-        write: &PreparedWrite,
-        row: usize,
-    ) {
-        self.types.push(kind);
-        self.values.push(known.value.to_string());
+    pub(super) fn push(&mut self, kind: &str, known: &KnownAs, write: &PreparedWrite, row: usize) {
+        self.types.append_value(kind);
+        self.values.append_value(&known.value);
         self.evidence.push(write, write.source_rows[row]);
     }
 
@@ -113,8 +109,8 @@ impl Identities {
     ) {
         self.hidden.push(person, number, person);
         self.hidden.name([hash]);
-        self.types.push(told.kind);
-        self.values.push(told.value);
+        self.types.append_value(told.kind);
+        self.values.append_value(told.value);
         self.evidence.push_told(told.source, told.source_row);
     }
 
@@ -129,8 +125,8 @@ impl Identities {
     ) {
         self.hidden.push(person, number, origin);
         self.hidden.name([hash]);
-        self.types.push(kind);
-        self.values.push(value);
+        self.types.append_value(kind);
+        self.values.append_value(value);
         self.evidence.push_operator();
     }
 
@@ -146,12 +142,12 @@ impl Identities {
 
 impl Merges {
     /// A merge, as number `number` of the entry's rows.
-    pub(super) fn push(&mut self, merge: &MergeRow<'_>, kind: String, number: i64) {
+    pub(super) fn push(&mut self, merge: &MergeRow<'_>, kind: &str, number: i64) {
         self.hidden.push(merge.root, number, merge.survivor);
         self.losers.push(merge.loser.get());
         self.survivors.push(merge.survivor.get());
-        self.types.push(kind);
-        self.values.push(merge.known.value.to_string());
+        self.types.append_value(kind);
+        self.values.append_value(&merge.known.value);
         let source_row = merge.write.source_rows[merge.row];
         self.evidence.push(merge.write, source_row);
     }
@@ -162,8 +158,8 @@ impl Merges {
         self.hidden.push(survivor, number, survivor);
         self.losers.push(loser.get());
         self.survivors.push(survivor.get());
-        self.types.push(told.kind);
-        self.values.push(told.value);
+        self.types.append_value(told.kind);
+        self.values.append_value(told.value);
         self.evidence.push_told(told.source, told.source_row);
     }
 
@@ -172,8 +168,8 @@ impl Merges {
         self.hidden.push(survivor, number, survivor);
         self.losers.push(loser.get());
         self.survivors.push(survivor.get());
-        self.types.push(String::new());
-        self.values.push(String::new());
+        self.types.append_value("");
+        self.values.append_value("");
         self.evidence.push_operator();
     }
 
@@ -209,9 +205,9 @@ impl DeadLetters {
     /// A row of a write, as number `number` of the entry's rows.
     pub(super) fn push(&mut self, write: &PreparedWrite, dead: DeadRow, number: i64) {
         self.hidden.push_nobody(number);
-        self.tables.push(write.table.name.to_string());
-        self.reasons.push(dead.reason);
-        self.originals.push(dead.original);
+        self.tables.append_value(write.table.name.as_str());
+        self.reasons.append_value(dead.reason);
+        self.originals.append_value(dead.original);
         self.evidence.push(write, dead.source_row);
     }
 
@@ -231,19 +227,19 @@ impl DeadLetters {
 
 impl Evidence {
     fn push(&mut self, write: &PreparedWrite, source_row: u64) {
-        self.sources.push(write.source.clone());
+        self.sources.append_value(&write.source);
         let letter = write.letters().and_then(|letters| letters.get(source_row));
         self.rows
             .push(Some(letter.map_or(source_row, |letter| letter.source_row)));
     }
 
     fn push_told(&mut self, source: String, source_row: u64) {
-        self.sources.push(source);
+        self.sources.append_value(source);
         self.rows.push(Some(source_row));
     }
 
     fn push_operator(&mut self) {
-        self.sources.push(OPERATOR.to_owned());
+        self.sources.append_value(OPERATOR);
         self.rows.push(None);
     }
 
@@ -258,6 +254,6 @@ impl Evidence {
     }
 }
 
-fn text(values: Vec<String>) -> ArrayRef {
-    Arc::new(StringArray::from(values))
+fn text(mut values: StringBuilder) -> ArrayRef {
+    Arc::new(values.finish())
 }

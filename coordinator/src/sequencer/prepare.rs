@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{Array, ArrayRef, AsArray, BooleanArray, RecordBatch},
+    array::{Array, ArrayRef, AsArray, BooleanArray, RecordBatch, StringArray},
     compute::filter_record_batch,
     datatypes::{DataType, Float64Type, Schema, TimestampMicrosecondType},
     ipc::reader::StreamReader,
@@ -163,12 +163,12 @@ pub(crate) struct Preparer<'a> {
     key: &'a HashKey,
 }
 
-/// An identifier column of a request: the rule of its type, its position, and what it has named.
+/// An identifier column of a request: the rule of its type, its values, and what it has named.
 struct IdentifierColumn {
     rule: TypeRule,
     kind: Name,
     name: String,
-    position: usize,
+    values: StringArray,
     repeated: Repeated,
 }
 
@@ -230,7 +230,7 @@ impl<'a> Preparer<'a> {
             let verdict = match checks.unfit(row) {
                 Some(unfit) => Err(unfit),
                 None if !write.table.kind.is_of_people() => Ok(()),
-                None => self.identify(&rows, row, &mut identifier_columns, &mut write, &mut tally),
+                None => self.identify(row, &mut identifier_columns, &mut write, &mut tally),
             };
             counts.push(verdict.is_ok());
             match verdict {
@@ -381,19 +381,19 @@ impl<'a> Preparer<'a> {
                 let message = format!("identifier type `{type_name}` is not declared");
                 Error::new(ErrorKind::NotFound, message)
             })?;
-            let Ok(position) = rows.schema().index_of(column.as_str()) else {
+            let Some(values) = rows.column_by_name(column.as_str()) else {
                 continue;
             };
-            if rows.column(position).data_type() != &DataType::Utf8 {
+            let Some(values) = values.as_string_opt::<i32>() else {
                 let message = format!("identifier column `{column}` must be sent as text");
                 return Err(Error::new(ErrorKind::Invalid, message));
-            }
+            };
             let rule = TypeRule::new(declared).map_err(|e| Error::wrap(e.kind(), &e))?;
             columns.push(IdentifierColumn {
                 rule,
                 kind: type_name.clone(),
                 name: column.to_string(),
-                position,
+                values: values.clone(),
                 repeated: Repeated::new(rows.num_rows()),
             });
         }
@@ -403,7 +403,6 @@ impl<'a> Preparer<'a> {
     /// Adds the row's identifiers; the reason where none is usable.
     fn identify(
         &self,
-        rows: &RecordBatch,
         row: usize,
         columns: &mut [IdentifierColumn],
         write: &mut PreparedWrite,
@@ -413,7 +412,7 @@ impl<'a> Preparer<'a> {
         let mut unusable = Vec::new();
         tally.look();
         for (number, column) in columns.iter_mut().enumerate() {
-            let values = rows.column(column.position).as_string::<i32>();
+            let values = &column.values;
             if values.is_null(row) {
                 continue;
             }

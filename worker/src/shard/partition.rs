@@ -30,13 +30,19 @@ pub(super) fn split(
     let mut parts: BTreeMap<Option<Partition>, Vec<RecordBatch>> = BTreeMap::new();
     for batch in batches {
         let mut rows: BTreeMap<Option<Partition>, Vec<u32>> = BTreeMap::new();
-        for (row, day) in days(schema, batch).into_iter().enumerate() {
-            rows.entry(day.and_then(month))
-                .or_default()
-                .push(row as u32);
+        let mut first = 0;
+        // Rows mostly come in the order of their times.
+        for of_day in days(schema, batch).chunk_by(PartialEq::eq) {
+            let next = first + of_day.len() as u32;
+            let of_month = rows.entry(of_day[0].and_then(month)).or_default();
+            of_month.extend(first..next);
+            first = next;
         }
         for (partition, rows) in rows {
-            let part = take_record_batch(batch, &UInt32Array::from(rows))?;
+            let part = match rows.len() == batch.num_rows() {
+                true => batch.clone(),
+                false => take_record_batch(batch, &UInt32Array::from(rows))?,
+            };
             parts.entry(partition).or_default().push(part);
         }
     }

@@ -32,8 +32,9 @@ use crate::{
     output::{Progress, thousands},
 };
 
-/// Requests on their way at the same time.
-pub(crate) const IN_FLIGHT: usize = 4;
+/// Requests on their way at the same time: some for each step that they take in the cluster, where
+/// a batch holds several.
+const IN_FLIGHT: usize = 8;
 /// Chunks read ahead of those.
 const READ_AHEAD: usize = 2;
 /// Pause before a request is sent again that the cluster had no room for.

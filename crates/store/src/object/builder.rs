@@ -73,7 +73,10 @@ impl ObjectBuilder {
             "section id {id} is used twice in one object"
         );
         let bytes = bytes.as_ref();
+        // With room for the frame, or a large last section is copied once more when that comes.
+        let frame = self.ids.len() * ENTRY_LENGTH + WORD as usize + FOOTER_LENGTH;
         self.pad(self.header.alignment);
+        self.body.reserve(bytes.len() + frame);
         let section = SectionRef {
             offset: self.body.len() as u64,
             length: bytes.len() as u64,

@@ -1,6 +1,8 @@
 //! Bytes that should be text and are not.
 
-use encoding_rs::{Encoding, GB18030};
+use std::borrow::Cow;
+
+use encoding_rs::{Encoding, GB18030, UTF_8};
 use tagma_core::quality::Reason;
 
 /// Of a text that is shown.
@@ -39,11 +41,12 @@ pub(crate) fn text_of<'a>(
     bytes: &'a [u8],
     encoding: Option<&'static Encoding>,
 ) -> Result<&'a str, NotText> {
-    let error = match std::str::from_utf8(bytes) {
-        Ok(text) => return Ok(text),
-        Err(error) => error,
-    };
-    let (start, rest) = bytes.split_at(error.valid_up_to());
+    // By vector instructions, unlike `str::from_utf8`: every byte of a file is checked twice.
+    let text = UTF_8.decode_without_bom_handling_and_without_replacement(bytes);
+    if let Some(Cow::Borrowed(text)) = text {
+        return Ok(text);
+    }
+    let (start, rest) = bytes.split_at(Encoding::utf8_valid_up_to(bytes));
     let lossy = || String::from_utf8_lossy(bytes).into_owned();
     Err(match encoding {
         None => NotText {
