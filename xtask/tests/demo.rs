@@ -94,6 +94,30 @@ fn a_cluster_tells_the_same_figures() {
 }
 
 #[test]
+fn five_sources_loaded_twice_change_nothing_and_an_undone_one_leaves_no_trace() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_xtask"));
+    command
+        .args(["bench", "world", "--people", "5000", "--program"])
+        .arg(tagma())
+        .arg("--data")
+        .arg(folder.path().join("bench"))
+        .stdin(Stdio::null());
+    // How it ends says how fast it was, which is no matter of a test.
+    let output = command.output().expect("xtask runs");
+    let (told, errors) = (
+        String::from_utf8_lossy(&output.stdout),
+        String::from_utf8_lossy(&output.stderr),
+    );
+    for line in ["nothing has changed", "as if it had never been loaded"] {
+        assert!(
+            told.contains(line),
+            "`{line}` is missing:\n{told}\n{errors}"
+        );
+    }
+}
+
+#[test]
 fn a_demo_that_is_interrupted_leaves_nothing_behind() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut command = demo(folder.path(), &[]);

@@ -1,34 +1,27 @@
 //! The demo's world: five sources that know the same people by other identifiers, loaded into one
 //! empty cluster until their rows are served and everybody who was merged has moved.
 
+mod again;
+mod sources;
+
 use std::fs;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
+use self::again::{load_twice, served_index, undo_last};
+use self::sources::{SOURCES, WORLD, generate, load_source};
 use super::Scale;
 use super::load::ROWS_PER_SECOND;
 use super::machine::{self, ProcessorTime, load_average};
 use super::report::{Figure, Report, Target};
 use super::subject::{Cluster, Subject};
 use crate::cargo::Workspace;
-use crate::demo::client::{Client, number};
-
-/// The sources, as folders and as tables, in the order in which a company would connect them.
-const SOURCES: [&str; 5] = [
-    "crm_members",
-    "miniapp_events",
-    "appointments",
-    "visits",
-    "wecom_contacts",
-];
+use crate::demo::client::number;
 
 /// Definitions of the identifiers and tables of the sources.
 const DEFINITIONS: &str = "docs/examples/clinic";
-
-/// Folder of the generated files.
-const WORLD: &str = "world";
 
 /// What all sources together took.
 #[derive(Debug, Default)]
@@ -39,7 +32,7 @@ struct Sum {
     rates: Vec<(&'static str, f64)>,
 }
 
-/// Generates the world and loads it once. Its files go even where that fails.
+/// Generates the world and loads it. Its files go even where that fails.
 pub(crate) fn measure(
     workspace: &Workspace,
     subject: &Subject,
@@ -64,7 +57,9 @@ fn load(workspace: &Workspace, subject: &Subject, made: &Value) -> Result<Figure
     cluster.client.ask_quietly(&["apply", "-f", definitions])?;
     let before = spent(&cluster);
     let mut sum = Sum::default();
+    let mut before_last = 0;
     for source in SOURCES {
+        before_last = served_index(&cluster.client)?;
         let rows = number(made, &["tables", source])?;
         sum.load(subject, &cluster, source, rows)?;
     }
@@ -74,18 +69,13 @@ fn load(workspace: &Workspace, subject: &Subject, made: &Value) -> Result<Figure
     ensure!(pending == 0, "{pending} merges have not landed");
     let merges = number(&status, &["identity_rules", "merged"])?;
     let peak = machine::peak_bytes(cluster.server_process());
+    let figure = figure(&sum, spent, peak).beside("merges", merges as f64);
+    let twice = load_twice(subject, &cluster.client)?;
+    let undone = undo_last(subject, &cluster.client, before_last)?;
     cluster.stop()?;
-    Ok(figure(&sum, spent, peak).beside("merges", merges as f64))
-}
-
-/// Writes the sources; answers what was made.
-fn generate(subject: &Subject, scale: &Scale) -> Result<Value> {
-    let (people, seed) = (scale.people.to_string(), scale.seed.to_string());
-    // It asks no server.
-    let client = Client::new(subject.program(), "http://127.0.0.1:1", subject.folder());
-    client.ask_quietly(&[
-        "demo", "generate", "--out", WORLD, "--people", &people, "--seed", &seed,
-    ])
+    Ok(figure
+        .beside("seconds of all files again", twice)
+        .beside("seconds of undoing the last file", undone))
 }
 
 /// Processor time of both sides so far; `None` where the system does not tell.
@@ -115,8 +105,7 @@ impl std::ops::Sub for Spent {
 }
 
 impl Sum {
-    /// Loads a source, whose files go afterwards: they and what is stored of them need not both
-    /// fit onto the disk.
+    /// Loads a source that has so many rows.
     fn load(
         &mut self,
         subject: &Subject,
@@ -124,23 +113,17 @@ impl Sum {
         source: &'static str,
         rows: u64,
     ) -> Result<()> {
-        let folder = subject.file(WORLD).join(source);
-        let path = folder.to_str().context("the folder is not UTF-8")?;
         let started = Instant::now();
-        let answer = cluster
-            .client
-            .ask_quietly(&["load", path, "--table", source])?;
+        let loads = load_source(subject, &cluster.client, source)?;
         let seconds = started.elapsed().as_secs_f64();
-        let loads = answer["loads"].as_array().context("no `loads`")?;
         let mut found = 0;
-        for load in loads {
+        for load in &loads {
             found += number(load, &["rows"])? + number(load, &["rejected"])?;
         }
         ensure!(
             found == rows,
             "{source}: {found} rows and dead letters where the generator made {rows} rows"
         );
-        fs::remove_dir_all(&folder)?;
         let rate = rows as f64 / seconds;
         println!("  {source}: {rows} rows in {seconds:.1} s");
         self.rows += rows;
