@@ -121,11 +121,18 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         let figures = slice(&workspace, &program, seed)?;
         let slice = json!({ "commit": commit, "figures": figures });
         let file = folder.join(format!("{commit}-{seed}.json"));
-        fs::write(&file, format!("{slice:#}\n"))?;
+        keep(&file, &slice)?;
         println!("slice {seed}: {}", file.display());
     }
     tell(&kept(&folder)?);
     Ok(())
+}
+
+/// Writes figures whole or not at all: a run may be ended at any time, and the next one reads them.
+pub(super) fn keep(file: &Path, figures: &Value) -> Result<()> {
+    let unfinished = file.with_extension("unfinished");
+    fs::write(&unfinished, format!("{figures:#}\n"))?;
+    Ok(fs::rename(unfinished, file)?)
 }
 
 /// The slices that a folder has, of whatever commit.

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 use serde_json::json;
 
-use super::chaos::{commit, figures_of};
+use super::chaos::{commit, figures_of, keep};
 use crate::cargo::Workspace;
 use crate::stage::Stage;
 
@@ -56,7 +56,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     let folder = workspace.root().join(&arguments.out);
     fs::create_dir_all(&folder)?;
     let file = folder.join(format!("{commit}-simulated-{first}-{last}.json"));
-    fs::write(&file, format!("{kept:#}\n"))?;
+    keep(&file, &kept)?;
     println!("no promise broken: {}", file.display());
     println!("{:#}", kept["figures"]);
     Ok(())
