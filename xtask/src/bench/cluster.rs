@@ -50,6 +50,8 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
     let replicated = ["cluster", "replicate", "2"];
     cluster.client.ask_quietly(&replicated)?;
     report.add(replicated_holders_die(&mut cluster, scale, people)?);
+    // The last one has only just been started: it would not hear yet that it is to stop.
+    wait_until_whole(&mut cluster, 2)?;
     cluster.stop()
 }
 
