@@ -1,5 +1,7 @@
 //! What becomes of letters when their table has changed, and of their load.
 
+use std::fs;
+
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tagma_tests::harness::{Client, Server};
@@ -60,6 +62,27 @@ fn letters_go_to_their_table_once_it_takes_them() -> Result<()> {
     client.ask(&["tag", "run"])?;
     ensure!(client.count("orders = 1")? == 3 && client.count("TRUE")? == 3);
     of_their_load(&client, &file)
+}
+
+#[test]
+fn a_chinese_row_of_another_encoding_is_replayed_and_no_other_is_guessed_at() -> Result<()> {
+    let server = Server::start_with(&["--shards", "2"])?;
+    let client = server.client();
+    let file = server.folder().join("cities.csv");
+    let mut rows = "phone,city\np1,北京\np2,杭州\np3,南京\np4,a\np5,b\n"
+        .as_bytes()
+        .to_vec();
+    // 上海 in GB18030, and Zürich in Latin-1, which is valid GB18030, too.
+    rows.extend_from_slice(b"p6,\xc9\xcf\xba\xa3\np7,Z\xfcrich\n");
+    fs::write(&file, rows)?;
+    let table = "table: cities\nkind: events\nidentifiers: {phone: phone}\ncolumns: {city: text}";
+    apply(&server, &format!("identifier: phone\n---\n{table}\n"))?;
+    client.ask(&["load", &file.to_string_lossy(), "--table", "cities"])?;
+    ensure!(client.count("TRUE")? == 5);
+    ensure!(replay(client, &[])? == (1.into(), 1.into()));
+    ensure!(client.count("EXISTS (SELECT 1 FROM cities WHERE city = '上海')")? == 1);
+    ensure!(client.count("TRUE")? == 6);
+    Ok(())
 }
 
 /// Whose rows they are, until the load is undone.

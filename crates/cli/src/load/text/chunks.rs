@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use serde_json::Value;
 use tagma_core::quality::Reason;
 
-use super::{Dialect, TextReader, TextRules, fields_of, row_text};
+use super::{Dialect, TextReader, TextRules, fields_of, is_common_chinese, row_text};
 use crate::{
     load::{
         LoadError,
@@ -59,7 +59,16 @@ impl TextChunks {
             Err(wrong) => {
                 self.rows.append_nulls();
                 let reason = format!("the row {}", wrong.reason);
-                self.rows.reject(wrong.why, reason, wrong.readable);
+                // Whole but for its encoding: with its columns it can be replayed.
+                let is_whole = wrong.why == Reason::Encoding
+                    && encoding.is_none()
+                    && !record.is_unclosed
+                    && is_common_chinese(record.bytes);
+                let original = match is_whole {
+                    true => with_columns(&self.rows, wrong.readable, &self.rules.dialect),
+                    false => wrong.readable,
+                };
+                self.rows.reject(wrong.why, reason, original);
             }
         }
         Ok(true)
@@ -82,6 +91,15 @@ fn object(rows: &RowsBuilder, fields: &[Cow<'_, str>], dialect: &Dialect) -> Str
     let members = rows.names().zip(fields);
     let members = members.map(|(name, field)| (name.to_owned(), value(field)));
     Value::Object(members.collect()).to_string()
+}
+
+/// The text of a row as [`object`]; as it is, where it has another number of fields.
+fn with_columns(rows: &RowsBuilder, text: String, dialect: &Dialect) -> String {
+    let mut fields = Vec::new();
+    match fields_of(&text, dialect, rows.columns(), &mut fields) {
+        Ok(()) => object(rows, &fields, dialect),
+        Err(_) => text,
+    }
 }
 
 fn fill(rows: &mut RowsBuilder, text: &str, rules: &TextRules) {

@@ -21,4 +21,4 @@ pub(crate) use self::reader::{TextReader, fields_of, row_text};
 pub(crate) use self::records::{RECORD_BYTES_MAX, RawRecord, RecordError, Records};
 pub(crate) use self::rules::TextRules;
 pub(crate) use self::scan::scan_text;
-pub(crate) use self::wrong_text::{NotText, text_of};
+pub(crate) use self::wrong_text::{NotText, is_common_chinese, text_of};
