@@ -62,7 +62,8 @@ const KNOWN: [Known; 7] = [
     },
     Known {
         bug: "bug.reads_without_quorum",
-        mix: &[],
+        // Without a fault it takes luck to meet a follower that lags behind an acknowledgement.
+        mix: &[(Fault::CutOffLeader, 3), (Fault::CutOff, 3)],
         rows: 20_000,
         breaks: |found| matches!(found, Violation::Stale(_)),
     },
