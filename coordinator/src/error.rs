@@ -1,5 +1,6 @@
 //! The error of every use-case: what to do, in whose words, and whom to ask instead.
 
+use tagma_core::error::chain;
 use tagma_core::{ErrorKind, ErrorReason, catalog::Refusal};
 use tagma_proto::gate::Full;
 
@@ -34,14 +35,7 @@ impl Error {
 
     /// Wraps another layer's error: its kind, its words and its causes' words.
     pub fn wrap(kind: ErrorKind, source: &dyn std::error::Error) -> Self {
-        let mut message = source.to_string();
-        let mut cause = source.source();
-        while let Some(inner) = cause {
-            message.push_str(": ");
-            message.push_str(&inner.to_string());
-            cause = inner.source();
-        }
-        Self::new(kind, message)
+        Self::new(kind, chain(source))
     }
 
     /// Another node leads.

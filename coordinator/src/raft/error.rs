@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use tagma_core::ErrorKind;
+use tagma_core::error::chain;
 
 use super::codec;
 
@@ -172,16 +173,4 @@ impl From<Error> for io::Error {
         };
         Self::new(kind, chain(&error))
     }
-}
-
-/// An error and its sources in one line.
-pub(crate) fn chain(error: &dyn std::error::Error) -> String {
-    let mut text = error.to_string();
-    let mut source = error.source();
-    while let Some(cause) = source {
-        text.push_str(": ");
-        text.push_str(&cause.to_string());
-        source = cause.source();
-    }
-    text
 }

@@ -3,6 +3,7 @@
 use std::{fmt, io, path::Path};
 
 use tagma_core::ErrorKind;
+use tagma_core::error::chain;
 use tagma_proto::RemoteError;
 
 /// A command that was not done.
@@ -54,12 +55,7 @@ impl Failure {
 
     /// A bucket that could not be read, with all sources of the error.
     pub fn bucket(what: &str, error: &tagma_store::Error) -> Self {
-        let mut message = format!("cannot read `{what}`: {error}");
-        let mut source = std::error::Error::source(error);
-        while let Some(cause) = source {
-            message = format!("{message}: {cause}");
-            source = cause.source();
-        }
+        let message = format!("cannot read `{what}`: {}", chain(error));
         Self::local(error.kind(), message)
     }
 

@@ -1,4 +1,4 @@
-//! What a caller should do about an error: the one classification that every crate shares.
+//! What every crate shares about errors: what a caller should do, and how one is told.
 
 use std::fmt;
 
@@ -76,4 +76,10 @@ impl fmt::Display for ErrorKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
     }
+}
+
+/// An error and all its sources in one line, a colon between each two.
+pub fn chain(error: &dyn std::error::Error) -> String {
+    let errors = std::iter::successors(Some(error), |&error| error.source());
+    Vec::from_iter(errors.map(ToString::to_string)).join(": ")
 }

@@ -12,6 +12,7 @@ use arrow::array::{
 use object_store::memory::InMemory;
 use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt};
+pub(crate) use tagma_core::error::chain;
 use tagma_core::id::RowSeq;
 use tagma_core::schema::{Column, ColumnType, Name, TableKind, TableSchema, TagKind};
 use tagma_core::time::Zone;
@@ -317,17 +318,6 @@ impl World {
             Err(error) => chain(&error),
         }
     }
-}
-
-/// An error and its sources.
-pub(crate) fn chain(error: &dyn std::error::Error) -> String {
-    let mut text = error.to_string();
-    let mut next = error.source();
-    while let Some(source) = next {
-        text = format!("{text}: {source}");
-        next = source.source();
-    }
-    text
 }
 
 pub(crate) fn options(key: &str, section_rows: usize) -> RunOptions {

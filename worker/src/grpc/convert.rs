@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use tagma_core::catalog::codec;
+use tagma_core::error::chain;
 use tagma_core::{ErrorKind, LogIndex, OneId, ShardEpoch, ShardId};
 use tagma_proto::pb::shard::v1 as pb;
 use tagma_proto::{RemoteError, to_status};
@@ -14,15 +15,9 @@ use crate::service::{self, Address, PartRef, Read, from_ipc};
 
 /// The status of an error, its causes told in one line.
 pub(super) fn status(error: &service::Error) -> Status {
-    let mut message = error.to_string();
-    let mut cause = std::error::Error::source(error);
-    while let Some(source) = cause {
-        message = format!("{message}: {source}");
-        cause = source.source();
-    }
     to_status(&RemoteError {
         kind: error.kind(),
-        message,
+        message: chain(error),
         leader_address: None,
         retry_after_ms: error.retry_after_ms(),
         reason: error.reason(),

@@ -9,6 +9,7 @@ use std::time::Instant;
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
+use tagma_core::error::chain;
 use tagma_core::schema::Name;
 use tagma_core::{LogIndex, ShardEpoch, ShardId};
 use tagma_sql::run::RunMeta;
@@ -35,13 +36,7 @@ impl Status {
         let Self::Stopped(error) = self else {
             return None;
         };
-        let mut reason = error.to_string();
-        let mut cause = std::error::Error::source(error.as_ref());
-        while let Some(inner) = cause {
-            reason = format!("{reason}: {inner}");
-            cause = inner.source();
-        }
-        Some(reason)
+        Some(chain(error.as_ref()))
     }
 }
 

@@ -8,9 +8,10 @@ use super::LogStore;
 use super::commit_slots::HEADER_LENGTH;
 use super::damage_tests::{Said, flip, names, said, written};
 use super::reopen_tests::entries;
-use crate::raft::error::{Result, chain};
+use crate::raft::error::Result;
 use crate::raft::types::Vote;
 use tagma_core::ErrorKind;
+use tagma_core::error::chain;
 
 /// Bit 0 of the byte that says which commit slot counts.
 const PRIMARY_BIT: usize = 9 * 8;

@@ -6,12 +6,13 @@ use std::path::{Path, PathBuf};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use tagma_core::catalog::Catalog;
+use tagma_core::error::chain;
 use tagma_core::{ErrorKind, LogIndex, Term};
 use tempfile::TempDir;
 
 use super::reopen_tests::entries;
 use super::{LogStore, SnapshotHeader, SnapshotImage, Snapshots};
-use crate::raft::error::{Error, Result, chain};
+use crate::raft::error::{Error, Result};
 use crate::raft::types::{RaftEntry, SnapshotMeta, Vote, log_id};
 
 const FLIPS: usize = 150;

@@ -7,13 +7,13 @@ use openraft::raft::{
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tagma_core::catalog;
+use tagma_core::error::chain;
 use tonic::Status;
 
 use crate::raft::codec::{
     AppendForm, AppendReplyForm, TransferForm, VoteForm, VoteReplyForm, VoteRequestForm,
     decode_entry, encode_entry,
 };
-use crate::raft::error::chain;
 use crate::raft::types::{RaftEntry, TypeConfig, Vote};
 
 /// Encodes a payload.

@@ -6,6 +6,7 @@ use std::time::Instant;
 use futures::{Stream, StreamExt};
 use openraft::errors::{Infallible, RaftError};
 use openraft::raft::AppendEntriesResponse;
+use tagma_core::error::chain;
 use tagma_proto::pb::raft::v1 as pb;
 use tonic::Status;
 
@@ -13,7 +14,6 @@ use super::convert;
 use super::heard::LeaderHeard;
 use super::told::Introduction;
 use crate::raft::aside::aside;
-use crate::raft::error::chain;
 use crate::raft::log_store::SnapshotImage;
 use crate::raft::types::{Raft, Snapshot, TypeConfig};
 

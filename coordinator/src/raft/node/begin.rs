@@ -5,7 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::raft::error::{Error, Result, chain};
+use tagma_core::error::chain;
+
+use crate::raft::error::{Error, Result};
 use crate::raft::log_store::{LogStore, SnapshotHeader, SnapshotImage, Snapshots};
 use crate::raft::settings::RaftSettings;
 use crate::raft::types::{Membership, Peer, SnapshotMeta, StoredMembership, Vote, log_id};

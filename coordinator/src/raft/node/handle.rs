@@ -7,13 +7,14 @@ use openraft::errors::{InitializeError, RaftError};
 use parking_lot::Mutex;
 use tagma_core::LogIndex;
 use tagma_core::catalog::Catalog;
+use tagma_core::error::chain;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
 use super::leadership::Leadership;
 use super::members::MemberState;
 use super::runtime::RaftRuntime;
-use crate::raft::error::{Error, Result, chain};
+use crate::raft::error::{Error, Result};
 use crate::raft::log_store::LogStore;
 use crate::raft::network::{Introduction, LeaderHeard, Peers, RaftServer, Receiver, Told, server};
 use crate::raft::settings::RaftSettings;

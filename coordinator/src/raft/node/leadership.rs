@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use openraft::RaftMetrics;
 use openraft::async_runtime::WatchReceiver;
+use tagma_core::error::chain;
 use tagma_core::{LogIndex, Term};
 use tokio::sync::watch;
 
-use crate::raft::error::chain;
 use crate::raft::state_machine::{Position, Published};
 use crate::raft::types::{Raft, TypeConfig};
 

@@ -8,10 +8,11 @@ use openraft::errors::{ClientWriteError, RaftError};
 use openraft::{ChangeMembers, Instant as _};
 use tagma_core::LogIndex;
 use tagma_core::catalog::{Member, Membership};
+use tagma_core::error::chain;
 
 use super::handle::RaftNode;
 use super::read::within;
-use crate::raft::error::{Error, Result, chain};
+use crate::raft::error::{Error, Result};
 use crate::raft::network::Introduction;
 use crate::raft::types::{Peer, TypeConfig};
 

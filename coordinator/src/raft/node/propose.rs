@@ -5,13 +5,13 @@ use openraft::impls::ProgressResponder;
 use openraft::raft::{ClientWriteResponse, ClientWriteResult};
 use openraft::vote::leader_id_std::CommittedLeaderId;
 use tagma_core::catalog::{Command, Entry, Outcome};
+use tagma_core::error::chain;
 use tagma_core::limits::CATALOG_ENTRY_BYTES_MAX;
 use tagma_core::{ErrorKind, LogIndex, Term};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
 use super::handle::RaftNode;
-use crate::raft::error::chain;
 use crate::raft::types::{EntryBytes, TypeConfig};
 
 /// An entry that is committed and applied on the leader.

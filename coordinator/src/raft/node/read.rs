@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use openraft::ReadPolicy;
 use openraft::errors::{LinearizableReadError, RaftError};
+use tagma_core::error::chain;
 use tagma_core::{LogIndex, known_bug};
 use tokio::time::timeout;
 
 use super::handle::RaftNode;
-use crate::raft::error::{Error, Result, chain};
+use crate::raft::error::{Error, Result};
 use crate::raft::types::TypeConfig;
 
 impl RaftNode {

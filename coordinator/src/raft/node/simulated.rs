@@ -1,10 +1,12 @@
 //! A node of a simulation: the same consensus, over a simulated disk and simulated lines, on the
 //! runtime of its host. Its snapshots are files.
 
+use tagma_core::error::chain;
+
 use super::handle::RaftNode;
 use super::runtime::RaftRuntime;
 use super::start::Parts;
-use crate::raft::error::{Error, Result, chain};
+use crate::raft::error::{Error, Result};
 use crate::raft::log_store::Snapshots;
 use crate::raft::network::line::Line;
 use crate::raft::settings::RaftSettings;

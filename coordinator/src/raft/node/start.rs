@@ -3,13 +3,14 @@
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
+use tagma_core::error::chain;
 use tokio::sync::watch;
 
 use super::begin::begin;
 use super::handle::{Inner, RaftNode};
 use super::leadership::{Leadership, follow};
 use super::runtime::RaftRuntime;
-use crate::raft::error::{Error, Result, chain};
+use crate::raft::error::{Error, Result};
 use crate::raft::log_store::{LogStore, Snapshots};
 use crate::raft::network::{Callers, GrpcTransport, PeersOver, Told, Transport};
 use crate::raft::settings::RaftSettings;

@@ -4,9 +4,9 @@ use std::io;
 
 use openraft::storage::RaftSnapshotBuilder;
 use tagma_core::catalog::Catalog;
+use tagma_core::error::chain;
 
 use crate::raft::aside::aside;
-use crate::raft::error::chain;
 use crate::raft::log_store::{SnapshotHeader, SnapshotImage, Snapshots};
 use crate::raft::types::{Snapshot, TypeConfig};
 

@@ -7,6 +7,7 @@ use futures::{Stream, StreamExt};
 use openraft::EntryPayload;
 use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
 use tagma_core::catalog::{Catalog, Outcome};
+use tagma_core::error::chain;
 use tagma_core::{LogIndex, Term};
 use tagma_store::crash_point;
 
@@ -14,7 +15,7 @@ use super::builder::Builder;
 use super::feed::AppliedEntry;
 use super::published::{Position, Published};
 use crate::raft::aside::aside;
-use crate::raft::error::{Error, Result, chain};
+use crate::raft::error::{Error, Result};
 use crate::raft::log_store::{SnapshotHeader, SnapshotImage, Snapshots};
 use crate::raft::types::{
     EntryBytes, LogId, RaftEntry, Reply, Snapshot, SnapshotMeta, StoredMembership, TypeConfig,

@@ -3,14 +3,12 @@
 //! Owns two questions: whether SQL may be that of a tag at all, and whether expressions fit the
 //! tags, tables and segments of the files.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    error::Error,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
     AsOf,
     document::Document,
+    error::chain,
     schema::{Name, TableSchema, TagDefinition},
     segment::{
         BindError, Expr, SavedSegment, Scope, SegmentDefinition, TagSlot, bind, lists, nearest,
@@ -43,7 +41,7 @@ pub(super) fn cross_check(documents: &[(String, Document)]) -> Findings {
         {
             found
                 .wrong
-                .push(format!("{whose}: `sql`: {}", told(&error)));
+                .push(format!("{whose}: `sql`: {}", chain(&error)));
         }
         for (part, expr, zone) in expressions(document) {
             found.undefined.extend(defined.missing(expr));
@@ -51,7 +49,7 @@ pub(super) fn cross_check(documents: &[(String, Document)]) -> Findings {
             if let Err(error) = bound
                 && !is_unknown(&error)
             {
-                let problem = told(&error);
+                let problem = chain(&error);
                 found.wrong.push(format!("{whose}: {part}: {problem}"));
             }
         }
@@ -88,17 +86,6 @@ fn is_unknown(error: &BindError) -> bool {
             | BindError::UnknownList { .. }
             | BindError::UnknownTable { .. }
     )
-}
-
-/// An error with all its sources.
-fn told(error: &dyn Error) -> String {
-    let mut words = error.to_string();
-    let mut source = error.source();
-    while let Some(cause) = source {
-        words = format!("{words}: {cause}");
-        source = cause.source();
-    }
-    words
 }
 
 /// The definitions of the files, and no others.

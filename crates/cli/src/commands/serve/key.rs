@@ -4,6 +4,7 @@ use std::{io, path::Path};
 
 use tagma_coordinator::{HashKey, create_key_file, load_key_file, write_key_file};
 use tagma_core::ErrorKind;
+use tagma_core::error::chain;
 
 use crate::failure::Failure;
 
@@ -87,11 +88,9 @@ fn load(path: &Path) -> Result<HashKey, Failure> {
 }
 
 fn refused(path: &Path, error: &dyn std::error::Error) -> Failure {
-    let mut message = error.to_string();
-    let mut source = error.source();
-    while let Some(cause) = source {
-        message = format!("{message}: {cause}");
-        source = cause.source();
-    }
-    Failure::file("cannot use the key in", path, &io::Error::other(message))
+    Failure::file(
+        "cannot use the key in",
+        path,
+        &io::Error::other(chain(error)),
+    )
 }

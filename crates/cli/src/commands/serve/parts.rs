@@ -3,6 +3,7 @@
 use std::{error::Error, future::Future};
 
 use tagma_core::ErrorKind;
+use tagma_core::error::chain;
 use tagma_store::Store;
 use tokio::task::spawn_blocking;
 
@@ -49,13 +50,7 @@ fn unfit(place: &StorePlace, error: &tagma_store::Error) -> Failure {
 
 /// An error of a part, with all its sources.
 pub(crate) fn failed(what: &str, kind: ErrorKind, error: &dyn Error) -> Failure {
-    let mut message = format!("{what}: {error}");
-    let mut source = error.source();
-    while let Some(cause) = source {
-        message = format!("{message}: {cause}");
-        source = cause.source();
-    }
-    Failure::local(kind, message)
+    Failure::local(kind, format!("{what}: {}", chain(error)))
 }
 
 /// Waits until `ready`, says so, waits to be asked to stop, then lets calls finish; `farewell`

@@ -3,6 +3,7 @@
 use std::{fs::File, io::Write, path::Path};
 
 use futures::{TryStreamExt, pin_mut};
+use tagma_core::error::chain;
 use tagma_core::{ErrorKind, schema::ColumnType};
 use tokio_postgres::{Client, Error, NoTls, config::SslMode, error::ErrorPosition};
 
@@ -85,12 +86,7 @@ fn refused(address: &Address, error: &Error, place: Option<u32>) -> Failure {
         ));
     }
     let Some(said) = error.as_db_error() else {
-        let mut message = format!("{shown}: {error}");
-        let mut cause = std::error::Error::source(error);
-        while let Some(inner) = cause {
-            message = format!("{message}: {inner}");
-            cause = inner.source();
-        }
+        let message = format!("{shown}: {}", chain(error));
         return Failure::local(ErrorKind::Unavailable, message);
     };
     let place = place.map(|character| format!(" at character {character}"));
