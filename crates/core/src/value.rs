@@ -30,6 +30,16 @@ pub enum ValueType {
     Null,
 }
 
+impl ValueType {
+    /// Digits after the point: 0 for everything but decimals.
+    pub fn scale(self) -> u8 {
+        match self {
+            Self::Decimal(scale) => scale,
+            _ => 0,
+        }
+    }
+}
+
 /// One value. `Null` is SQL's.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Value {

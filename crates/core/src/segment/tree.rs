@@ -2,6 +2,8 @@
 //!
 //! `parse(print(tree)) = tree` for every tree that [`Expr::normalized`] returns unchanged.
 
+use std::cmp::Ordering;
+
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -247,6 +249,18 @@ pub enum CompareOp {
 }
 
 impl CompareOp {
+    /// Whether it holds of two sides in this order.
+    pub fn holds(self, order: Ordering) -> bool {
+        match self {
+            Self::Eq => order.is_eq(),
+            Self::NotEq => order.is_ne(),
+            Self::Lt => order.is_lt(),
+            Self::LtEq => order.is_le(),
+            Self::Gt => order.is_gt(),
+            Self::GtEq => order.is_ge(),
+        }
+    }
+
     /// The operator that says the same of the sides exchanged.
     #[must_use]
     pub fn mirrored(self) -> Self {

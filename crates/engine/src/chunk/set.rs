@@ -138,8 +138,12 @@ impl ChunkSet {
     }
 
     /// Adds one position.
+    #[inline]
     pub fn insert(&mut self, position: u16) {
-        self.insert_range(u32::from(position), u32::from(position) + 1);
+        match self.prefix {
+            None => self.words[usize::from(position) / 64] |= 1 << (position % 64),
+            Some(_) => self.insert_range(u32::from(position), u32::from(position) + 1),
+        }
     }
 
     /// Whether the position is in it.

@@ -30,6 +30,7 @@ mod narrow;
 mod person;
 mod program;
 mod row_keys;
+mod row_numbers;
 mod row_values;
 mod rows;
 mod ruler;

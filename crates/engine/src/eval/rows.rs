@@ -13,7 +13,13 @@ use tagma_core::{
     segment::{KeyCuts, Node, Predicate, scalar::EvalError},
 };
 
-use super::{Error, leaf::slots_of, row_keys::RowKeys, row_values::RowChunk};
+use super::{
+    Error,
+    leaf::slots_of,
+    row_keys::RowKeys,
+    row_numbers::{BLOCK_PEOPLE, Block},
+    row_values::RowChunk,
+};
 use crate::{
     chunk::{CHUNK_ORDINALS, ChunkSet},
     section::TagSection,
@@ -28,6 +34,12 @@ pub trait RowAnswers {
     /// By position, a number that stands for the answer to a question with few different ones,
     /// which everybody has; 0 for people without rows. `None` for all other questions.
     fn few(&self, _query: usize) -> Option<&[u8]> {
+        None
+    }
+
+    /// The answers of the people at some positions, where all are at hand as Int64 or null: bools
+    /// as 0 and 1, days, microseconds, decimals without their point. Else `None`.
+    fn numbers(&self, _query: usize, _positions: &[u16]) -> Option<Vec<Option<i64>>> {
         None
     }
 
@@ -186,9 +198,16 @@ impl RowLeaf {
         if !inside.is_empty() && !values.holds(&self.node, None)? {
             inside.clear();
         }
-        for position in asked.iter() {
-            if values.holds(&self.node, Some(position))? {
-                inside.insert(position);
+        let (rows, asked) = (people.rows, Vec::from_iter(asked.iter()));
+        for positions in asked.chunks(BLOCK_PEOPLE) {
+            if let Some(matching) = (Block { rows, positions }).matching(&self.node) {
+                matching.for_each(|position| inside.insert(position));
+                continue;
+            }
+            for position in positions {
+                if values.holds(&self.node, Some(*position))? {
+                    inside.insert(*position);
+                }
             }
         }
         Ok(inside)

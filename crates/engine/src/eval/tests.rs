@@ -2,6 +2,7 @@
 
 mod errors;
 mod plans;
+mod row_numbers;
 mod world;
 
 use tagma_core::segment::{

@@ -86,6 +86,12 @@ impl RowAnswers for ChunkAnswers<'_> {
         }
     }
 
+    fn numbers(&self, query: usize, positions: &[u16]) -> Option<Vec<Option<i64>>> {
+        let answer = self.answers.get(query)?;
+        let has_no_errors = answer.failed.is_empty();
+        has_no_errors.then(|| answer.tally.numbers(positions))?
+    }
+
     fn answer(&self, query: usize, position: Option<u16>) -> Result<Value, EvalError> {
         let unknown = || EvalError::Malformed("question about rows");
         let asked = self.plan.queries.get(query).ok_or_else(unknown)?;

@@ -4,10 +4,10 @@ use std::cmp::Ordering;
 
 use arrow::array::{
     Array, ArrayRef, AsArray, BooleanArray, Date32Array, Decimal128Array, Float64Array, Int64Array,
-    StringArray, TimestampMicrosecondArray,
+    PrimitiveArray, StringArray, TimestampMicrosecondArray,
 };
 use arrow::datatypes::{
-    DataType, Date32Type, Decimal128Type, Float64Type, Int64Type, TimeUnit,
+    ArrowPrimitiveType, DataType, Date32Type, Decimal128Type, Float64Type, Int64Type, TimeUnit,
     TimestampMicrosecondType,
 };
 use tagma_core::number::from_f64;
@@ -92,6 +92,38 @@ impl<'a> Cells<'a> {
             Self::Timestamp(array) => Cell::Number(array.value(row).into()),
             Self::Computed(values) => values.get(row).map_or(Cell::Null, Kept::cell),
         })
+    }
+
+    /// Hands the values of `rows` that are not null to `take`, each with its row; a row without a
+    /// value is told to `fail`. What the column is, is asked once, not for each row.
+    pub(super) fn for_each(
+        &self,
+        rows: &[u32],
+        fail: &mut dyn FnMut(usize, EvalError),
+        mut take: impl FnMut(usize, Cell<'_>),
+    ) {
+        let rows = rows.iter().map(|row| *row as usize);
+        match self {
+            Self::Int(array) => each_number(array, rows, take),
+            Self::Decimal(array) => each_number(array, rows, take),
+            Self::Date(array) => each_number(array, rows, take),
+            Self::Timestamp(array) => each_number(array, rows, take),
+            _ => rows.for_each(|row| match self.cell(row) {
+                Ok(Cell::Null) => {}
+                Ok(cell) => take(row, cell),
+                Err(error) => fail(row, error),
+            }),
+        }
+    }
+}
+
+fn each_number<T: ArrowPrimitiveType<Native: Into<i128>>>(
+    array: &PrimitiveArray<T>,
+    rows: impl Iterator<Item = usize>,
+    mut take: impl FnMut(usize, Cell<'_>),
+) {
+    for row in rows.filter(|row| array.is_valid(*row)) {
+        take(row, Cell::Number(array.value(row).into()));
     }
 }
 

@@ -20,6 +20,7 @@ mod conditions;
 mod distinct;
 mod edge;
 mod error;
+mod extremes;
 mod feed;
 mod in_order;
 mod lookup;

@@ -122,7 +122,10 @@ impl<'p> Reader<'p> {
                 let places: Vec<u32> = places.map(|oneid| (oneid - start) as u32).collect();
                 for (number, query) in &self.queries {
                     let answer = &mut answers.answers[*number];
+                    let before = answer.tally.bytes();
                     ask(query, &batch, &places, answer, &mut answers.met)?;
+                    // One after the other: one row may widen thousands of tallies.
+                    memory.try_grow(answer.tally.bytes().saturating_sub(before))?;
                 }
                 for (number, in_order) in &mut self.in_order {
                     let answer = &mut answers.answers[*number];

@@ -1,21 +1,65 @@
-//! Sums and counts of people: exact, whatever the order of rows.
+//! Sums of people: exact, whatever the order of rows.
 
 use tagma_core::number::{Decimal, NumberError, avg};
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::{Value, ValueType};
 
-/// A sum of Int128s that does not overflow before it is told, and how many there were.
+/// Sums by place. Nearly all stay within Int64, and then those of a chunk fit into a processor's
+/// cache; room for what goes beyond is made when it first does.
+#[derive(Debug)]
+pub(super) struct Sums {
+    narrow: Vec<i64>,
+    /// What is to be added to these: empty, or as long.
+    wide: Vec<Sum>,
+}
+
+impl Sums {
+    pub(super) fn new(people: usize) -> Self {
+        Self {
+            narrow: vec![0; people],
+            wide: Vec::new(),
+        }
+    }
+
+    #[inline]
+    pub(super) fn add(&mut self, place: usize, number: i128) {
+        let narrow = i64::try_from(number).ok();
+        match narrow.and_then(|number| number.checked_add(self.narrow[place])) {
+            Some(sum) => self.narrow[place] = sum,
+            None => {
+                self.wide.resize(self.narrow.len(), Sum::default());
+                self.wide[place].add(number);
+            }
+        }
+    }
+
+    pub(super) fn of(&self, place: usize) -> Sum {
+        let mut sum = self.wide.get(place).copied().unwrap_or_default();
+        sum.add(self.narrow[place].into());
+        sum
+    }
+
+    /// All sums, as long as they are narrow.
+    pub(super) fn narrow(&self) -> Option<&[i64]> {
+        self.wide.is_empty().then_some(&self.narrow)
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        size_of_val(&*self.narrow) + size_of_val(&*self.wide)
+    }
+}
+
+/// A sum of Int128s that does not overflow before it is told.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Sum {
     /// Modulo 2^128.
     low: i128,
     /// How often that wrapped, upwards less downwards.
     wraps: i64,
-    count: u64,
 }
 
 impl Sum {
-    pub(super) fn add(&mut self, number: i128) {
+    fn add(&mut self, number: i128) {
         let (low, wrapped) = self.low.overflowing_add(number);
         self.low = low;
         self.wraps += match (wrapped, number < 0) {
@@ -23,7 +67,6 @@ impl Sum {
             (true, false) => 1,
             (true, true) => -1,
         };
-        self.count += 1;
     }
 
     fn exact(self, scale: u8) -> Result<Decimal, NumberError> {
@@ -35,29 +78,21 @@ impl Sum {
 
     /// The sum of numbers with `scale`.
     pub(super) fn total(self, value_type: ValueType, text: &str) -> Result<Value, EvalError> {
-        let scale = scale_of(value_type);
-        let sum = self.exact(scale).map_err(|source| too_long(text, source))?;
+        let sum = self.exact(value_type.scale());
+        let sum = sum.map_err(|source| too_long(text, source))?;
         Ok(number(sum, value_type))
     }
 
-    /// Their average, of type `value_type`; NULL where there were none.
+    /// The average of `count` numbers with `scale`, of type `value_type`; NULL of none.
     pub(super) fn average(
         self,
-        scale: u8,
+        (count, scale): (u64, u8),
         value_type: ValueType,
         text: &str,
     ) -> Result<Value, EvalError> {
-        let average = self.exact(scale).and_then(|sum| avg(sum, self.count));
+        let average = self.exact(scale).and_then(|sum| avg(sum, count));
         let average = average.map_err(|source| too_long(text, source))?;
         Ok(average.map_or(Value::Null, |average| number(average, value_type)))
-    }
-}
-
-/// Digits after the point of a number's type.
-pub(super) fn scale_of(value_type: ValueType) -> u8 {
-    match value_type {
-        ValueType::Decimal(scale) => scale,
-        _ => 0,
     }
 }
 
@@ -108,15 +143,28 @@ mod tests {
     }
 
     #[test]
+    fn a_sum_is_exact_however_it_is_held() {
+        let most = i128::from(i64::MAX);
+        let people = [&[5, -7][..], &[most, most, -3], &[-most * 9, 4, most * 9]];
+        let mut sums = Sums::new(people.len());
+        for (place, numbers) in people.iter().enumerate() {
+            numbers.iter().for_each(|number| sums.add(place, *number));
+            let total = sums.of(place).total(ValueType::Int, "s");
+            assert_eq!(total, Ok(Value::Int(numbers.iter().sum())));
+            assert_eq!(sums.narrow().is_some(), place == 0);
+        }
+    }
+
+    #[test]
     fn averages_are_cut_and_null_without_numbers() {
         let mut sum = Sum::default();
         let value_type = ValueType::Decimal(6);
-        assert_eq!(sum.average(2, value_type, "a"), Ok(Value::Null));
+        assert_eq!(sum.average((0, 2), value_type, "a"), Ok(Value::Null));
         for number in [100, 50, 50] {
             sum.add(number);
         }
         let unscaled = 666_666;
         let expected = Value::Decimal { unscaled, scale: 6 };
-        assert_eq!(sum.average(2, value_type, "a"), Ok(expected));
+        assert_eq!(sum.average((3, 2), value_type, "a"), Ok(expected));
     }
 }

@@ -7,11 +7,12 @@ use tagma_core::segment::{Aggregate, Node, RowFigure, RowQuery};
 use tagma_core::{Value, ValueType};
 
 use super::batch::RowBatch;
-use super::cells::{Cell, Cells, Kept};
+use super::cells::{Cell, Cells};
 use super::distinct::Distinct;
-use super::edge::Edge;
+use super::edge::Edges;
 use super::error::Error;
-use super::sums::{Sum, scale_of};
+use super::extremes::Extremes;
+use super::sums::Sums;
 
 /// A state a person, by place in the range.
 #[derive(Debug)]
@@ -22,14 +23,11 @@ pub(super) enum Tally {
     Steps(Vec<u8>),
     Count(Vec<u64>),
     Distinct(Distinct),
-    Sum(Vec<Sum>),
-    /// The scale is that of the numbers.
-    Average(Vec<Sum>, u8),
-    /// The smallest (`Less`) or greatest.
-    /// With the bytes of the texts that are kept.
-    Extreme(Vec<Kept>, Ordering, usize),
-    /// The earliest (`Less`) or latest; and the same.
-    Edge(Vec<Edge>, Ordering, usize),
+    Sum(Sums),
+    /// With how many numbers there were, and their scale.
+    Average(Sums, Vec<u64>, u8),
+    Extreme(Extremes),
+    Edge(Edges),
 }
 
 impl Tally {
@@ -41,18 +39,16 @@ impl Tally {
                 return Self::Steps(vec![0; people]);
             }
         };
-        let scale = argument
-            .as_ref()
-            .map_or(0, |node| scale_of(node.value_type));
+        let scale = argument.as_ref().map_or(0, |node| node.value_type.scale());
         match aggregate {
             Aggregate::Count => Self::Count(vec![0; people]),
             Aggregate::CountDistinct => Self::Distinct(Distinct::new(people)),
-            Aggregate::Sum => Self::Sum(vec![Sum::default(); people]),
-            Aggregate::Avg => Self::Average(vec![Sum::default(); people], scale),
-            Aggregate::Min => Self::Extreme(vec![Kept::Null; people], Ordering::Less, 0),
-            Aggregate::Max => Self::Extreme(vec![Kept::Null; people], Ordering::Greater, 0),
-            Aggregate::First => Self::Edge(vec![Edge::default(); people], Ordering::Less, 0),
-            Aggregate::Last => Self::Edge(vec![Edge::default(); people], Ordering::Greater, 0),
+            Aggregate::Sum => Self::Sum(Sums::new(people)),
+            Aggregate::Avg => Self::Average(Sums::new(people), vec![0; people], scale),
+            Aggregate::Min => Self::Extreme(Extremes::new(Ordering::Less, people)),
+            Aggregate::Max => Self::Extreme(Extremes::new(Ordering::Greater, people)),
+            Aggregate::First => Self::Edge(Edges::new(Ordering::Less, people)),
+            Aggregate::Last => Self::Edge(Edges::new(Ordering::Greater, people)),
         }
     }
 
@@ -77,54 +73,41 @@ impl Tally {
         };
         let cells = batch.cells(argument, rows, fail)?;
         let times = Times::of(batch)?;
-        for row in rows.iter().map(|row| *row as usize) {
-            let cell = match cells.cell(row) {
-                Ok(Cell::Null) => continue,
-                Ok(cell) => cell,
-                Err(error) => {
-                    fail(row, error);
-                    continue;
+        match self {
+            Self::Exists(_) | Self::Steps(_) => {
+                return Err(Error::Shape("what is no aggregate has an argument"));
+            }
+            Self::Count(counts) => cells.for_each(rows, fail, |row, _| counts[place(row)] += 1),
+            Self::Distinct(distinct) => {
+                cells.for_each(rows, fail, |row, cell| distinct.add(places[row], cell));
+            }
+            Self::Sum(sums) => cells.for_each(rows, fail, |row, cell| {
+                if let Cell::Number(number) = cell {
+                    sums.add(place(row), number);
                 }
-            };
-            self.take(place(row), cell, || times.moment(row));
+            }),
+            Self::Average(sums, counts, _) => cells.for_each(rows, fail, |row, cell| {
+                if let Cell::Number(number) = cell {
+                    sums.add(place(row), number);
+                    counts[place(row)] += 1;
+                }
+            }),
+            Self::Extreme(extremes) => {
+                cells.for_each(rows, fail, |row, cell| extremes.add(place(row), cell));
+            }
+            // A row without a time is neither earlier nor later.
+            Self::Edge(edges) => cells.for_each(rows, fail, |row, cell| {
+                if let Some(moment) = times.moment(row) {
+                    edges.add(place(row), moment, cell);
+                }
+            }),
         }
         Ok(())
     }
 
-    /// Takes one value that is not null.
-    fn take(&mut self, place: usize, cell: Cell<'_>, moment: impl Fn() -> Option<(i64, i64)>) {
-        match self {
-            Self::Exists(found) => found[place] = true,
-            Self::Steps(_) => {}
-            Self::Count(counts) => counts[place] += 1,
-            Self::Distinct(distinct) => distinct.add(place as u32, cell),
-            Self::Sum(sums) | Self::Average(sums, _) => {
-                if let Cell::Number(number) = cell {
-                    sums[place].add(number);
-                }
-            }
-            Self::Extreme(kept, wanted, text_bytes) => {
-                let kept = &mut kept[place];
-                if *kept == Kept::Null || cell.order(kept.cell()) == *wanted {
-                    let before = std::mem::replace(kept, cell.keep());
-                    *text_bytes = *text_bytes + kept.heap_bytes() - before.heap_bytes();
-                }
-            }
-            // A row without a time is neither earlier nor later.
-            Self::Edge(edges, wanted, text_bytes) => {
-                if let Some(moment) = moment() {
-                    let edge = &mut edges[place];
-                    let before = edge.kept.heap_bytes();
-                    edge.take(*wanted, moment, cell);
-                    *text_bytes = *text_bytes + edge.kept.heap_bytes() - before;
-                }
-            }
-        }
-    }
-
     /// The answer for the person at a place.
     pub(super) fn answer(&self, query: &RowQuery, place: usize) -> Result<Value, EvalError> {
-        let value = |kept: &Kept| Ok(kept.cell().value(query.value_type));
+        let value = |cell: Cell<'_>| Ok(cell.value(query.value_type));
         match self {
             Self::Exists(found) => Ok(Value::Bool(found[place])),
             Self::Steps(steps) if query.value_type == ValueType::Bool => {
@@ -133,13 +116,32 @@ impl Tally {
             Self::Steps(steps) => Ok(Value::Int(steps[place].into())),
             Self::Count(counts) => Ok(Value::Int(counts[place].into())),
             Self::Distinct(distinct) => Ok(Value::Int(distinct.count(place).into())),
-            Self::Sum(sums) => sums[place].total(query.value_type, &query.text),
-            Self::Average(sums, scale) => {
-                sums[place].average(*scale, query.value_type, &query.text)
+            Self::Sum(sums) => sums.of(place).total(query.value_type, &query.text),
+            Self::Average(sums, counts, scale) => {
+                let numbers = (counts[place], *scale);
+                sums.of(place)
+                    .average(numbers, query.value_type, &query.text)
             }
-            Self::Extreme(kept, ..) => value(&kept[place]),
-            Self::Edge(edges, ..) => value(&edges[place].kept),
+            Self::Extreme(extremes) => value(extremes.of(place)),
+            Self::Edge(edges) => value(edges.of(place)),
         }
+    }
+
+    /// The answers at some places as [`tagma_engine::eval::RowAnswers::numbers`] has them.
+    pub(super) fn numbers(&self, places: &[u16]) -> Option<Vec<Option<i64>>> {
+        let places = places.iter().map(|place| usize::from(*place));
+        Some(match self {
+            Self::Exists(found) => places.map(|place| Some(found[place].into())).collect(),
+            Self::Count(counts) => places
+                .map(|place| Some(counts[place].cast_signed()))
+                .collect(),
+            Self::Sum(sums) => {
+                let sums = sums.narrow()?;
+                places.map(|place| Some(sums[place])).collect()
+            }
+            Self::Extreme(extremes) => places.map(extremes.narrow()?).collect(),
+            Self::Steps(_) | Self::Distinct(_) | Self::Average(..) | Self::Edge(_) => return None,
+        })
     }
 
     /// Bytes held.
@@ -149,9 +151,10 @@ impl Tally {
             Self::Steps(steps) => steps.len(),
             Self::Count(counts) => counts.len() * size_of::<u64>(),
             Self::Distinct(distinct) => distinct.bytes(),
-            Self::Sum(sums) | Self::Average(sums, _) => sums.len() * size_of::<Sum>(),
-            Self::Extreme(kept, _, text_bytes) => kept.len() * size_of::<Kept>() + text_bytes,
-            Self::Edge(edges, _, text_bytes) => edges.len() * size_of::<Edge>() + text_bytes,
+            Self::Sum(sums) => sums.bytes(),
+            Self::Average(sums, counts, _) => sums.bytes() + counts.len() * size_of::<u64>(),
+            Self::Extreme(extremes) => extremes.bytes(),
+            Self::Edge(edges) => edges.bytes(),
         }
     }
 }
@@ -174,24 +177,5 @@ impl<'a> Times<'a> {
             Ok(Cell::Number(time)) => Some((time as i64, self.batch.seqs.value(row))),
             _ => None,
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_later_arrival_is_later_at_one_time() {
-        let mut tally = Tally::Edge(vec![Edge::default()], Ordering::Greater, 0);
-        for (text, moment) in [("a", (5, 2)), ("b", (5, 9)), ("c", (4, 11)), ("d", (5, 3))] {
-            tally.take(0, Cell::Text(text), || Some(moment));
-        }
-        let empty = size_of::<Edge>();
-        assert_eq!(tally.bytes(), empty + 1);
-        let Tally::Edge(edges, ..) = tally else {
-            panic!("an edge");
-        };
-        assert_eq!(edges[0].kept, Kept::Text("b".into()));
     }
 }

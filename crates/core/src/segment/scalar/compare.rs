@@ -29,18 +29,7 @@ pub fn compare_values(left: &Value, right: &Value) -> Result<Option<Ordering>, E
 
 pub(super) fn compare(op: CompareOp, left: &Value, right: &Value) -> Result<Value, EvalError> {
     let order = compare_values(left, right)?;
-    Ok(order.map_or(Value::Null, |order| Value::Bool(holds(op, order))))
-}
-
-fn holds(op: CompareOp, order: Ordering) -> bool {
-    match op {
-        CompareOp::Eq => order.is_eq(),
-        CompareOp::NotEq => order.is_ne(),
-        CompareOp::Lt => order.is_lt(),
-        CompareOp::LtEq => order.is_le(),
-        CompareOp::Gt => order.is_gt(),
-        CompareOp::GtEq => order.is_ge(),
-    }
+    Ok(order.map_or(Value::Null, |order| Value::Bool(op.holds(order))))
 }
 
 /// SQL's IN over a sorted list. NULL is in no list, not even in an empty one, and not outside of

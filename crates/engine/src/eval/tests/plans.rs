@@ -9,7 +9,7 @@ use tagma_core::{
 use super::world::World;
 use crate::testing::Random;
 
-const COMPARE: [CompareOp; 6] = [
+pub(super) const COMPARE: [CompareOp; 6] = [
     CompareOp::Eq,
     CompareOp::NotEq,
     CompareOp::Lt,
