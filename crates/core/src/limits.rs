@@ -86,6 +86,12 @@ pub const FLUSH_SECONDS: u64 = 30;
 /// Rows of one event type that earn a section of their own in a run.
 pub const SECTION_ROWS: usize = 131_072;
 
+/// Fewer rows earn one where they are one part in so many of their run.
+pub const SECTION_PARTS: u64 = 16;
+
+/// But no fewer than these: a section costs as much to open as some thousand rows to decode.
+pub const SECTION_ROWS_MIN: u64 = 8_192;
+
 /// Runs in a level before compaction merges them.
 pub const RUNS_PER_LEVEL_MAX: usize = 4;
 

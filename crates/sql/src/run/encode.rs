@@ -36,7 +36,7 @@ pub fn encode_run(
     if let Some(events) = events(table, &batch)? {
         counts.add(events);
     }
-    let mut writer = RunWriter::new(table, counts.at_least(options.section_rows as u64));
+    let mut writer = RunWriter::new(table, counts.frequent(options.section_rows));
     writer.write(&batch)?;
     writer.finish(options)
 }

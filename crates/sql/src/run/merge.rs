@@ -68,7 +68,7 @@ async fn merge_staying(
         }
     }
     let counts = count_events(table, &sources).await?;
-    let mut writer = RunWriter::new(table, counts.at_least(options.section_rows as u64));
+    let mut writer = RunWriter::new(table, counts.frequent(options.section_rows));
     let mut merge = Merge::open(table, &sources).await?;
     while let Some(batch) = merge.next_batch().await? {
         writer.write(&stays(batch)?)?;

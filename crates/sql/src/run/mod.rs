@@ -11,8 +11,8 @@
 //! | `data_bytes` to `bytes` | CRC-32C (u32, little-endian) of each 64 KiB of the sections |
 //!
 //! The checksums exist because Parquet notices few flipped bits; their own checksum is in
-//! [`RunMeta`]. A section holds rows of one event (if that has at least `section_rows` rows in
-//! the run) or all others; each is sorted by (oneid, time, _seq), see [`sort_columns`].
+//! [`RunMeta`]. A section holds rows of one event (if that is frequent in the run, see `split`)
+//! or all others; each is sorted by (oneid, time, _seq), see [`sort_columns`].
 
 mod checks;
 mod cursor;

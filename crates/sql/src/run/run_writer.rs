@@ -20,8 +20,8 @@ pub struct RunOptions {
     pub level: u8,
     /// Its time partition.
     pub partition: Option<Partition>,
-    /// Rows of one event that earn a section of their own: `limits::SECTION_ROWS`, fewer in
-    /// tests.
+    /// Rows of one event that earn a section of their own in any run: `limits::SECTION_ROWS`,
+    /// fewer in tests.
     pub section_rows: usize,
 }
 

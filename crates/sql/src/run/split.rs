@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use arrow::array::{Array, RecordBatch, StringArray, UInt32Array};
 use arrow::compute::take_record_batch;
+use tagma_core::limits::{SECTION_PARTS, SECTION_ROWS_MIN};
 use tagma_core::schema::TableSchema;
 
 use super::error::Error;
@@ -31,9 +32,12 @@ impl EventCounts {
         *self.0.entry(event.to_string()).or_default() += rows;
     }
 
-    /// The events with at least `rows` rows.
-    pub(super) fn at_least(self, rows: u64) -> BTreeSet<String> {
-        let frequent = self.0.into_iter().filter(|(_, count)| *count >= rows);
+    /// The events that get a section of their own: those with `enough` rows, and those with a
+    /// large part of all, so that small runs, too, are read by event.
+    pub(super) fn frequent(self, enough: usize) -> BTreeSet<String> {
+        let part = self.0.values().sum::<u64>() / SECTION_PARTS;
+        let least = part.max(SECTION_ROWS_MIN).min(enough as u64);
+        let frequent = self.0.into_iter().filter(|(_, count)| *count >= least);
         frequent.map(|(event, _)| event).collect()
     }
 }
@@ -76,4 +80,26 @@ pub(super) fn split(
         parts.push((event.map(str::to_string), part));
     }
     Ok(parts)
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::limits::SECTION_ROWS;
+
+    use super::*;
+
+    #[test]
+    fn an_event_earns_a_section_by_its_rows_or_by_its_part() {
+        let frequent = |rows: [u64; 3]| {
+            let mut counts = EventCounts::default();
+            for (event, rows) in ["a", "b", "c"].into_iter().zip(rows) {
+                counts.add_rows(event, rows);
+            }
+            String::from_iter(counts.frequent(SECTION_ROWS))
+        };
+        assert_eq!(frequent([8_191, 100, 1]), "");
+        assert_eq!(frequent([50_000, 8_192, 8_191]), "ab");
+        assert_eq!(frequent([280_001, 20_000, 19_999]), "ab");
+        assert_eq!(frequent([9_000_000, 131_072, 131_071]), "ab");
+    }
 }
