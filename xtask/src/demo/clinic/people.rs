@@ -41,9 +41,7 @@ pub(super) fn judge(stand: &Stand) -> Result<()> {
     let status = stand.client.ask_quietly(&["cluster", "status"])?;
     for (rule, what) in RULES {
         let fired = number(&status, &["identity_rules", rule])?;
-        if fired > 0 {
-            println!("  {:>9} {what}", thousands(fired));
-        }
+        println!("  {:>9} {what}", thousands(fired));
     }
     let text = members(stand, "TRUE", &["--identifiers", IDENTIFIERS])?;
     println!(
