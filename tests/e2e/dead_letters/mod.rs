@@ -1,6 +1,7 @@
 //! Rows that went to no table: read again once each, and kept for a time.
 
 mod expiry;
+mod export;
 mod kills;
 mod replay;
 

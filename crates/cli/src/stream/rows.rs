@@ -16,7 +16,7 @@ use tagma_core::schema::{ColumnType, Name};
 use tagma_proto::pb::ingest::v1::DeadLetter;
 
 use super::StreamOptions;
-use crate::load::{column_data_type, encode_stream};
+use crate::load::{ONLY_ITS_START, column_data_type, encode_stream};
 
 /// Messages of a request, wrong ones included.
 const MESSAGES_MAX: usize = 8_192;
@@ -182,7 +182,7 @@ impl RowsBuilder {
         if value.len() > MESSAGE_BYTES_MAX {
             let start = String::from_utf8_lossy(&value[..KEPT_CHARS]).into_owned();
             let reason = format!(
-                "the message is {} bytes long, more than 1 MiB: only its start is kept",
+                "the message is {} bytes long, more than 1 MiB: {ONLY_ITS_START}",
                 value.len()
             );
             return Err((reason, start));

@@ -9,16 +9,20 @@ use crate::{
     connection::Connection,
     console::Console,
     failure::Failure,
+    load::ONLY_ITS_START,
     output::{Existing, NewFile},
 };
 
 /// Write rows that went to no table to a file: mend them there, then load it
 ///
-/// One JSON object a row, as `tagma load` reads them; a row that has no columns, since it could not
-/// be read at all, is left out and counted.
+/// One JSON object a row, as `tagma load` reads them. Rows that have no columns, since they could
+/// not be read at all, are written by --raw instead.
 ///
 ///     tagma dead-letter export --table orders --out orders.ndjson
 ///     tagma load orders.ndjson --table orders
+///
+///     tagma dead-letter export --source orders.csv --raw --out rest.csv
+///     tagma load rest.csv --table orders --no-header --columns phone,amount
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ExportArgs {
@@ -27,7 +31,10 @@ pub(crate) struct ExportArgs {
     /// Read at this log index instead of the newest one
     #[arg(long, value_name = "INDEX")]
     at: Option<u64>,
-    /// The file, NDJSON
+    /// Write the rows that could not be read, each as it came, instead of those that could
+    #[arg(long)]
+    raw: bool,
+    /// The file: NDJSON, or with --raw lines as the source had them; always in UTF-8
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
     #[command(flatten)]
@@ -37,7 +44,10 @@ pub(crate) struct ExportArgs {
 #[derive(Debug, Default, Serialize)]
 struct Answer {
     rows: u64,
+    /// All letters that are not in the file.
     left_out: u64,
+    /// Of these, those of which only the start is kept.
+    too_long: u64,
     index: u64,
 }
 
@@ -51,8 +61,11 @@ pub(crate) async fn run(
     let mut answer = Answer::default();
     while let Some(page) = pages.next(u32::MAX).await? {
         for letter in page {
-            if !is_object(&letter.original) {
+            // The start of a row may well pass for a row.
+            let is_too_long = letter.reason.ends_with(ONLY_ITS_START);
+            if is_too_long || is_object(&letter.original) == args.raw {
                 answer.left_out += 1;
+                answer.too_long += u64::from(is_too_long);
                 continue;
             }
             let written = writeln!(file, "{}", letter.original);
@@ -65,15 +78,24 @@ pub(crate) async fn run(
     if console.json(&answer)? {
         return Ok(());
     }
-    let Answer {
-        rows,
-        left_out,
-        index,
-    } = answer;
-    let out = args.out.display();
-    console.note(&format!(
-        "{rows} rows in {out}, {left_out} left out that could not be read at all, at index {index}"
-    ));
+    let (rows, out, index) = (answer.rows, args.out.display(), answer.index);
+    console.note(&format!("{rows} rows in {out}, at index {index}"));
+    match (answer.left_out - answer.too_long, args.raw) {
+        (0, _) => {}
+        (others, false) => console.note(&format!(
+            "{others} left out that could not be read at all: --raw writes these"
+        )),
+        (others, true) => console.note(&format!(
+            "{others} left out that could be read: without --raw these are written"
+        )),
+    }
+    if answer.too_long > 0 {
+        console.note(&format!(
+            "{} left out that were too long to keep: `tagma dead-letter list --reason \
+             '{ONLY_ITS_START}'` tells where their sources have them",
+            answer.too_long
+        ));
+    }
     Ok(())
 }
 

@@ -129,6 +129,9 @@ fn broken(source: &Source, rows: u64, error: RecordError) -> LoadError {
     }
 }
 
+/// Ends the reason of a dead letter that is not the whole row.
+pub(crate) const ONLY_ITS_START: &str = "only its start is kept";
+
 /// The text of a record.
 ///
 /// # Errors
@@ -142,7 +145,7 @@ pub(crate) fn row_text<'r>(
         return Err(NotText {
             why: Reason::TooLong,
             reason: format!(
-                "is {bytes} bytes long, more than {} MiB: only its start is kept",
+                "is {bytes} bytes long, more than {} MiB: {ONLY_ITS_START}",
                 RECORD_BYTES_MAX >> 20
             ),
             readable: lossy(),
