@@ -1,6 +1,7 @@
 //! `Checkpoint`: the files of one checkpoint, opened.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use tagma_core::OneId;
 
@@ -22,8 +23,8 @@ use crate::table::Entry;
 pub struct Checkpoint {
     files: CheckpointFiles,
     /// Newest first, each at least twice as large as the one before it.
-    generations: Vec<Generation>,
-    state: Pages,
+    generations: Vec<Arc<Generation>>,
+    state: Arc<Pages>,
 }
 
 impl Checkpoint {
@@ -54,9 +55,27 @@ impl Checkpoint {
         }
         Ok(Self {
             files: files.clone(),
-            generations,
-            state,
+            generations: generations.into_iter().map(Arc::new).collect(),
+            state: Arc::new(state),
         })
+    }
+
+    /// The same, with those generations that `earlier` has, too, as they are there: mapped,
+    /// verified and marked. Most of a checkpoint is that of the one before it.
+    pub(crate) fn after(&self, earlier: &Self) -> Self {
+        let open = |generation: &Arc<Generation>| {
+            let mut known = earlier.generations.iter();
+            Arc::clone(
+                known
+                    .find(|one| one.is_same(generation))
+                    .unwrap_or(generation),
+            )
+        };
+        Self {
+            files: self.files.clone(),
+            generations: self.generations.iter().map(open).collect(),
+            state: Arc::clone(&self.state),
+        }
     }
 
     /// What it consists of.
@@ -79,7 +98,8 @@ impl Checkpoint {
 
     /// Bytes on the heap.
     pub fn memory_bytes(&self) -> usize {
-        self.pages().map(Pages::memory_bytes).sum()
+        let marks = self.generations.iter().map(|one| one.marks_bytes());
+        self.pages().map(Pages::memory_bytes).chain(marks).sum()
     }
 
     /// Reads every page of every file: finds damage before a look-up does.
@@ -94,12 +114,12 @@ impl Checkpoint {
     }
 
     fn pages(&self) -> impl Iterator<Item = &Pages> {
-        let generations = self.generations.iter().flat_map(Generation::pages);
-        generations.chain([&self.state])
+        let generations = self.generations.iter().flat_map(|one| one.pages());
+        generations.chain([&*self.state])
     }
 
     /// Its identifiers, newest first.
-    pub(crate) fn generations(&self) -> &[Generation] {
+    pub(crate) fn generations(&self) -> &[Arc<Generation>] {
         &self.generations
     }
 
@@ -113,10 +133,14 @@ impl Checkpoint {
         Ok(None)
     }
 
-    /// Adds all entries of one origin to `entries`.
-    pub(crate) fn entries_of(&self, origin: OneId, entries: &mut Vec<Entry>) -> Result<(), Error> {
+    /// Adds all entries of `origins`, which ascend, to `entries`.
+    pub(crate) fn entries_of(
+        &self,
+        origins: &[OneId],
+        entries: &mut Vec<Entry>,
+    ) -> Result<(), Error> {
         let mut generations = self.generations.iter();
-        generations.try_for_each(|generation| generation.entries_of(origin, entries))
+        generations.try_for_each(|generation| generation.entries_of(origins, entries))
     }
 }
 

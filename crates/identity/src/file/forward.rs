@@ -3,6 +3,7 @@
 //! Body: entries of 32 bytes, zeros to the end of the page, then u32 positions of the buckets.
 
 use std::path::Path;
+use std::sync::OnceLock;
 
 use tagma_core::LogIndex;
 
@@ -11,7 +12,7 @@ use super::pages::Pages;
 use super::writer::Writer;
 use super::{CheckpointFile, Error};
 use crate::key::KeyFingerprint;
-use crate::table::{Entry, bucket_bits, bucket_of};
+use crate::table::{Entry, Marks, bucket_bits, bucket_of};
 
 /// Buckets are counted at this resolution while the number of entries is not known yet.
 const COUNTED_BITS: u32 = 18;
@@ -19,12 +20,17 @@ const COUNTED_BITS: u32 = 18;
 /// Entries decoded at a time when a file is read from end to end.
 const PAGE_ENTRIES: usize = PAGE_BYTES / Entry::BYTES;
 
+/// Encoded entries whose hashes begin alike.
+pub(crate) type Bucket<'a> = &'a [[u8; Entry::BYTES]];
+
 /// One partition of a checkpoint.
 #[derive(Debug)]
 pub(super) struct Forward {
     pages: Pages,
     entries: usize,
     directory_at: usize,
+    /// Made when they are first asked for; `None` where a page is damaged: who reads it is told.
+    marks: OnceLock<Option<Marks>>,
 }
 
 /// The bits of a hash below those that choose the partition.
@@ -52,6 +58,7 @@ impl Forward {
                     pages,
                     entries,
                     directory_at: at,
+                    marks: OnceLock::new(),
                 })
             }
             _ => Err(pages.corrupt("its counts do not fit its size")),
@@ -62,13 +69,47 @@ impl Forward {
         &self.pages
     }
 
-    /// Bytes of the entries in the bucket of a hash of this partition.
+    /// Bytes of the marks, on the heap.
+    pub(super) fn marks_bytes(&self) -> usize {
+        let marks = self.marks.get().and_then(Option::as_ref);
+        marks.map_or(0, Marks::memory_bytes)
+    }
+
+    /// Whether a hash of this partition may be here. The first call reads all entries.
     #[inline]
-    pub(super) fn bucket(&self, high: u64) -> Result<&[[u8; Entry::BYTES]], Error> {
+    pub(super) fn may_have(&self, high: u64) -> bool {
+        let below = below_partition(high, self.pages.footer().partition_bits);
+        let marks = self.marks.get_or_init(|| self.mark()).as_ref();
+        marks.is_none_or(|marks| marks.may_have(below))
+    }
+
+    fn mark(&self) -> Option<Marks> {
+        let bytes = self.pages.read(0, self.entries * Entry::BYTES).ok()?;
+        let (entries, _) = bytes.as_chunks::<{ Entry::BYTES }>();
+        let highs = entries.iter().filter_map(|entry| entry.first_chunk());
+        let bits = self.pages.footer().partition_bits;
+        let keys = highs.map(|high| below_partition(u64::from_be_bytes(*high), bits));
+        Some(Marks::of(bucket_bits(self.entries), keys))
+    }
+
+    /// Where the directory tells the bounds of the bucket of a hash.
+    #[inline]
+    fn bounds_at(&self, high: u64) -> usize {
         let footer = self.pages.footer();
         let below = below_partition(high, footer.partition_bits);
-        let bucket = bucket_of(below, footer.bucket_bits);
-        let bounds = self.pages.read(self.directory_at + bucket * 4, 8)?;
+        self.directory_at + bucket_of(below, footer.bucket_bits) * 4
+    }
+
+    /// [`Pages::touch`] of what [`Forward::bucket`] reads first.
+    #[inline]
+    pub(super) fn touch_bounds(&self, high: u64) -> u8 {
+        self.pages.touch(self.bounds_at(high))
+    }
+
+    /// Bytes of the entries in the bucket of a hash of this partition.
+    #[inline]
+    pub(super) fn bucket(&self, high: u64) -> Result<Bucket<'_>, Error> {
+        let bounds = self.pages.read(self.bounds_at(high), 8)?;
         let (words, _) = bounds.as_chunks::<4>();
         let (from, to) = match words {
             [from, to] => (u32::from_le_bytes(*from), u32::from_le_bytes(*to)),
@@ -90,7 +131,7 @@ impl Forward {
     #[inline]
     pub(super) fn find_in(
         &self,
-        bucket: &[[u8; Entry::BYTES]],
+        bucket: Bucket<'_>,
         wanted: &[u8; 16],
         at: u64,
     ) -> Result<Option<Entry>, Error> {
@@ -105,12 +146,15 @@ impl Forward {
         Ok(None)
     }
 
-    /// All entries whose hash starts with `prefix`.
-    pub(super) fn with_prefix(&self, prefix: u64) -> Result<Vec<Entry>, Error> {
-        let same = self.bucket(prefix)?.iter();
-        same.filter(|bytes| bytes[..8] == prefix.to_be_bytes())
+    /// The entries of a bucket whose hash starts with `prefix`.
+    pub(super) fn with_prefix<'a>(
+        &'a self,
+        bucket: Bucket<'a>,
+        prefix: u64,
+    ) -> impl Iterator<Item = Result<Entry, Error>> + 'a {
+        let same = bucket.iter();
+        same.filter(move |bytes| bytes[..8] == prefix.to_be_bytes())
             .map(|bytes| self.decode(bytes))
-            .collect()
     }
 
     /// All entries in hash order.

@@ -5,15 +5,20 @@
 //! often as the logarithm of their number, whatever the size of the map (O'Neil et al., "The
 //! log-structured merge-tree", 1996).
 
+use std::hint::black_box;
+
 use tagma_core::{LogIndex, OneId};
 
 use super::Error;
 use super::footer::{Footer, Kind};
-use super::forward::Forward;
+use super::forward::{Bucket, Forward};
 use super::pages::Pages;
 use super::reverse::Reverse;
 use crate::key::IdentifierHash;
-use crate::table::{Entry, Link, bucket_of};
+use crate::table::{BLOCK, Entry, LINE_ENTRIES, Link, bucket_of};
+
+/// Cache lines of a bucket that are asked for ahead: few buckets have more.
+const BUCKET_LINES: usize = 5;
 
 /// Forward and reverse files that were written together.
 #[derive(Debug)]
@@ -86,31 +91,83 @@ impl Generation {
         forward.chain(self.reverse.iter().map(Reverse::pages))
     }
 
+    /// Whether both consist of the very same files.
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        let mut both = self.pages().zip(other.pages());
+        self.pages().count() == other.pages().count() && both.all(|(a, b)| a.is_same_file(b))
+    }
+
+    /// Bytes of the marks of its files, on the heap.
+    pub(super) fn marks_bytes(&self) -> usize {
+        self.forward.iter().map(Forward::marks_bytes).sum()
+    }
+
+    /// Whether a hash that begins with `high` may be here: where not, its bucket need not be read.
+    /// For many look-ups: the first one in each file reads all of it.
+    #[inline]
+    pub(crate) fn may_have(&self, high: u64) -> bool {
+        self.file_of(high).is_some_and(|file| file.may_have(high))
+    }
+
     /// The newest entry of a hash with an index at or below `at`.
     pub(super) fn find(&self, high: u64, low: u64, at: u64) -> Result<Option<Entry>, Error> {
         self.find_in(self.bucket(high)?, high, low, at)
     }
 
-    /// Encoded entries of the bucket that a hash falls into.
+    /// The partition of a hash.
     #[inline]
-    pub(crate) fn bucket(&self, high: u64) -> Result<&[[u8; Entry::BYTES]], Error> {
-        match self.forward.get(bucket_of(high, self.partition_bits)) {
-            Some(file) => file.bucket(high),
-            None => Ok(&[]),
+    fn file_of(&self, high: u64) -> Option<&Forward> {
+        self.forward.get(bucket_of(high, self.partition_bits))
+    }
+
+    /// The bucket that a hash falls into.
+    #[inline]
+    fn bucket(&self, high: u64) -> Result<Bucket<'_>, Error> {
+        self.file_of(high).map_or(Ok(&[]), |file| file.bucket(high))
+    }
+
+    /// The buckets of the first [`BLOCK`] hashes, on their way into the cache.
+    ///
+    /// Each is two waits for memory away. Asked for side by side, in loops that do nothing else,
+    /// the waits of all overlap.
+    pub(crate) fn buckets(
+        &self,
+        highs: impl Iterator<Item = u64> + Clone,
+    ) -> Result<[Bucket<'_>; BLOCK], Error> {
+        let mut touched = 0;
+        for high in highs.clone() {
+            touched ^= self.file_of(high).map_or(0, |file| file.touch_bounds(high));
         }
+        let mut buckets: [Bucket<'_>; BLOCK] = [&[]; BLOCK];
+        let mut count = 0;
+        for (bucket, high) in buckets.iter_mut().zip(highs) {
+            *bucket = self.bucket(high)?;
+            count += 1;
+        }
+        // The same few loads for each, however long it is: nobody could foresee the end of a loop.
+        for bucket in &buckets[..count] {
+            let Some(last) = bucket.len().checked_sub(1) else {
+                continue;
+            };
+            for line in 0..BUCKET_LINES {
+                touched ^= bucket[last.min(line * LINE_ENTRIES)][0];
+            }
+        }
+        black_box(touched);
+        Ok(buckets)
     }
 
     /// [`Generation::find`] within the bucket of the hash.
     #[inline]
     pub(crate) fn find_in(
         &self,
-        bucket: &[[u8; Entry::BYTES]],
+        bucket: Bucket<'_>,
         high: u64,
         low: u64,
         at: u64,
     ) -> Result<Option<Entry>, Error> {
         let wanted = IdentifierHash::from_parts(high, low).0;
-        match self.forward.get(bucket_of(high, self.partition_bits)) {
+        match self.file_of(high) {
             Some(file) => file.find_in(bucket, &wanted, at),
             None => Ok(None),
         }
@@ -118,30 +175,41 @@ impl Generation {
 
     /// All entries whose hash starts with `prefix`, those of one hash newest first.
     pub(crate) fn with_prefix(&self, prefix: u64) -> Result<Vec<Entry>, Error> {
-        match self.forward.get(bucket_of(prefix, self.partition_bits)) {
-            Some(file) => file.with_prefix(prefix),
+        match self.file_of(prefix) {
+            Some(file) => file.with_prefix(file.bucket(prefix)?, prefix).collect(),
             None => Ok(Vec::new()),
         }
     }
 
-    /// Adds all entries of one origin to `entries`.
-    pub(super) fn entries_of(&self, origin: OneId, entries: &mut Vec<Entry>) -> Result<(), Error> {
+    /// Adds all entries of `origins`, which ascend, to `entries`.
+    pub(super) fn entries_of(
+        &self,
+        origins: &[OneId],
+        entries: &mut Vec<Entry>,
+    ) -> Result<(), Error> {
         // Files are ranges of people in their order, and nobody is in two.
-        let earlier = self.reverse.partition_point(|one| one.ends_before(origin));
-        let file = self.reverse.get(earlier);
-        let Some(file) = file.filter(|file| file.may_hold(origin)) else {
-            return Ok(());
-        };
-        let mut prefixes = file.prefixes_of(origin)?;
-        prefixes.dedup();
-        for prefix in prefixes {
-            let found = self.with_prefix(prefix)?;
+        for file in &self.reverse {
+            let mut links = file.links_of(origins)?;
+            links.dedup();
+            for block in links.chunks(BLOCK) {
+                self.follow(file, block, entries)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the entries that a block of links of a file leads to.
+    fn follow(&self, of: &Reverse, links: &[Link], entries: &mut Vec<Entry>) -> Result<(), Error> {
+        let buckets = self.buckets(links.iter().map(|link| link.prefix))?;
+        for (link, bucket) in links.iter().zip(buckets) {
             let before = entries.len();
-            entries.extend(found.into_iter().filter(|entry| entry.origin == origin));
+            let file = self.file_of(link.prefix).into_iter();
+            for entry in file.flat_map(|file| file.with_prefix(bucket, link.prefix)) {
+                entries.extend(Some(entry?).filter(|entry| entry.origin == link.origin));
+            }
             if entries.len() == before {
-                return Err(file
-                    .pages()
-                    .corrupt("a link to an identifier that is not there"));
+                let reason = "a link to an identifier that is not there";
+                return Err(of.pages().corrupt(reason));
             }
         }
         Ok(())

@@ -1,6 +1,7 @@
 //! `Pages`: a mapped map file whose pages are verified when they are first touched.
 
 use std::fs::File;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -13,6 +14,8 @@ use super::mapping::Mapping;
 #[derive(Debug)]
 pub(super) struct Pages {
     name: String,
+    /// Device and inode: no other file has them while this one is mapped.
+    inode: (u64, u64),
     mapping: Mapping,
     footer: Footer,
     body_bytes: usize,
@@ -51,6 +54,7 @@ impl Pages {
         let words = checksums.len().div_ceil(64);
         Ok(Self {
             name: name.to_owned(),
+            inode: (metadata.dev(), metadata.ino()),
             footer: sealed.footer,
             body_bytes,
             verified: (0..words).map(|_| AtomicU64::new(0)).collect(),
@@ -62,6 +66,11 @@ impl Pages {
     /// Name of the file.
     pub(super) fn name(&self) -> &str {
         &self.name
+    }
+
+    /// Whether both map the very same file; one that was fetched anew is another.
+    pub(super) fn is_same_file(&self, other: &Self) -> bool {
+        self.inode == other.inode
     }
 
     pub(super) fn footer(&self) -> &Footer {
@@ -102,6 +111,13 @@ impl Pages {
             }
         }
         Ok(&self.mapping.bytes()[offset..end])
+    }
+
+    /// Asks for the memory at `offset`, which is about to be read: nothing waits for it here. What
+    /// comes back is not verified, and good for nothing but to keep the request from being dropped.
+    #[inline]
+    pub(super) fn touch(&self, offset: usize) -> u8 {
+        self.mapping.bytes().get(offset).copied().unwrap_or(0)
     }
 
     #[cold]

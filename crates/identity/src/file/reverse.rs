@@ -2,6 +2,8 @@
 //!
 //! Body: links of 16 bytes, zeros to the end of the page, then one i64 for each page of links.
 
+use std::cmp::Ordering;
+use std::hint::select_unpredictable;
 use std::path::Path;
 
 use tagma_core::{LogIndex, OneId};
@@ -11,7 +13,7 @@ use super::pages::Pages;
 use super::writer::Writer;
 use super::{CheckpointFile, Error};
 use crate::key::KeyFingerprint;
-use crate::table::Link;
+use crate::table::{BLOCK, Link};
 
 /// Links after which a file ends, at the next person.
 const LINKS_PER_FILE: u64 = 1 << 20;
@@ -24,6 +26,17 @@ const PAGE_LINKS: usize = PAGE_BYTES / Link::BYTES;
 pub(super) struct Reverse {
     pages: Pages,
     links: usize,
+}
+
+/// A search for the links of one person.
+struct Search<'a> {
+    person: OneId,
+    /// Number of the page.
+    page: usize,
+    /// All links of that page.
+    links: &'a [[u8; Link::BYTES]],
+    /// So many of them are known to be of earlier people.
+    earlier: usize,
 }
 
 impl Reverse {
@@ -44,37 +57,65 @@ impl Reverse {
         &self.pages
     }
 
-    /// Whether links of a person can be in this file.
-    pub(super) fn may_hold(&self, person: OneId) -> bool {
+    /// The links that this file has of `people`, who ascend; in their order.
+    pub(super) fn links_of(&self, people: &[OneId]) -> Result<Vec<Link>, Error> {
         let footer = self.pages.footer();
-        (footer.first..=footer.last).contains(&person.get())
+        let people = &people[people.partition_point(|one| one.get() < footer.first)..];
+        let people = &people[..people.partition_point(|one| one.get() <= footer.last)];
+        let mut links = Vec::new();
+        for block in people.chunks(BLOCK) {
+            for search in self.search(block)? {
+                self.read_on(&search, &mut links)?;
+            }
+        }
+        Ok(links)
     }
 
-    /// Whether everybody in this file comes before a person.
-    pub(super) fn ends_before(&self, person: OneId) -> bool {
-        self.pages.footer().last < person.get()
+    /// Finds where the links of each of some people begin. All bisect their pages in step and
+    /// without a branch, so that their waits for memory overlap.
+    fn search(&self, people: &[OneId]) -> Result<Vec<Search<'_>>, Error> {
+        let firsts = self.page_firsts()?;
+        let begin = |person: &OneId| {
+            // The last page that starts before them, or the first: they begin there or later.
+            let before = firsts.partition_point(|first| i64::from_le_bytes(*first) < person.get());
+            let page = before.saturating_sub(1);
+            Ok(Search {
+                person: *person,
+                page,
+                links: self.page(page)?,
+                earlier: 0,
+            })
+        };
+        let mut searches = people.iter().map(begin).collect::<Result<Vec<_>, _>>()?;
+        for step in (0..PAGE_LINKS.ilog2()).rev().map(|bit| 1 << bit) {
+            for search in &mut searches {
+                let link = search.links.get(search.earlier + step - 1);
+                let link = link.and_then(Link::from_bytes);
+                let is_earlier = link.is_some_and(|link| link.origin < search.person);
+                search.earlier += select_unpredictable(is_earlier, step, 0);
+            }
+        }
+        Ok(searches)
     }
 
-    /// Hash prefixes of a person's identifiers.
-    pub(super) fn prefixes_of(&self, person: OneId) -> Result<Vec<u64>, Error> {
-        let mut prefixes = Vec::new();
-        let mut page = self.first_page_of(person)?;
-        while page * PAGE_LINKS < self.links {
-            let links = self.page(page)?;
-            let is_earlier = |link: &[u8; Link::BYTES]| {
-                Link::from_bytes(link).is_some_and(|link| link.origin < person)
-            };
-            for link in &links[links.partition_point(is_earlier)..] {
+    /// Adds the links of the person of a search that has ended.
+    fn read_on(&self, search: &Search<'_>, found: &mut Vec<Link>) -> Result<(), Error> {
+        let (mut page, mut links) = (search.page, &search.links[search.earlier..]);
+        loop {
+            for link in links {
                 let link = self.decode(link)?;
-                if link.origin == person {
-                    prefixes.push(link.prefix);
-                } else if link.origin > person {
-                    return Ok(prefixes);
+                match link.origin.cmp(&search.person) {
+                    Ordering::Less => {}
+                    Ordering::Equal => found.push(link),
+                    Ordering::Greater => return Ok(()),
                 }
             }
             page += 1;
+            if page * PAGE_LINKS >= self.links {
+                return Ok(());
+            }
+            links = self.page(page)?;
         }
-        Ok(prefixes)
     }
 
     /// All links in OneID order.
@@ -100,13 +141,11 @@ impl Reverse {
         Link::from_bytes(bytes).ok_or_else(|| self.pages.corrupt("a link without a OneID"))
     }
 
-    /// The last page that starts before `person`, or the first: its links begin there or later.
-    fn first_page_of(&self, person: OneId) -> Result<usize, Error> {
+    /// The first OneID of each page.
+    fn page_firsts(&self) -> Result<&[[u8; 8]], Error> {
         let link_pages = self.links.div_ceil(PAGE_LINKS);
         let bytes = self.pages.read(link_pages * PAGE_BYTES, link_pages * 8)?;
-        let (firsts, _) = bytes.as_chunks::<8>();
-        let before = firsts.partition_point(|first| i64::from_le_bytes(*first) < person.get());
-        Ok(before.saturating_sub(1))
+        Ok(bytes.as_chunks().0)
     }
 }
 

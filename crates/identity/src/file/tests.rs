@@ -124,6 +124,61 @@ fn a_checkpoint_answers_like_the_map_that_it_was_made_of() {
 }
 
 #[test]
+fn many_are_answered_at_once_as_each_is_alone() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let map = sample(5_000);
+    let files = write_checkpoint(dir.path(), &map).expect("written");
+    let opened = open(dir.path(), &files).expect("opens");
+    let hashes: Vec<_> = (5_000..15_000).map(hash).collect();
+    let mut found = Vec::new();
+    let looked_up = opened.lookup_many(&hashes, |hash| *hash, &mut found);
+    looked_up.expect("readable");
+    let alone = hashes
+        .iter()
+        .map(|hash| map.lookup(*hash).expect("in memory"));
+    assert!(alone.eq(found));
+    // Those at the ends of pages among them, and some who are not there.
+    for step in [1, 7, 1_001] {
+        let mut people: Vec<_> = (0..5_100).step_by(step).map(person).collect();
+        people.sort_unstable();
+        let [mut in_files, mut in_memory] =
+            [&opened, &map].map(|map| map.entries_of(&people).expect("readable"));
+        in_files.sort_unstable();
+        in_memory.sort_unstable();
+        assert_eq!(in_files.len(), 2 * 5_000_usize.div_ceil(step));
+        assert_eq!(in_files, in_memory);
+    }
+}
+
+#[test]
+fn files_that_stay_are_not_opened_anew_unless_they_were_replaced() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let files = write_checkpoint(dir.path(), &sample(1_000)).expect("written");
+    let first = open(dir.path(), &files).expect("opens");
+    let oldest = |map: &IdentityMap| {
+        let generations = map.base().expect("a checkpoint").generations();
+        Arc::clone(generations.last().expect("a generation"))
+    };
+    let mut map = first.clone();
+    let mut placement = map.placement(4).expect("room");
+    grow(&mut map, &mut placement, 1_000..1_010);
+    let next = write_checkpoint(dir.path(), &map).expect("written");
+    let rebased = || {
+        let opened = Checkpoint::open(dir.path(), &next, key().fingerprint());
+        map.rebased(Arc::new(opened.expect("opens"))).expect("fits")
+    };
+    assert!(Arc::ptr_eq(&oldest(&rebased()), &oldest(&first)));
+    check(&rebased(), 1_010);
+    let (file, copy) = (
+        dir.path().join(&files.files[0].name),
+        dir.path().join("copy"),
+    );
+    fs::copy(&file, &copy).expect("copied");
+    fs::rename(&copy, &file).expect("replaced");
+    assert!(!Arc::ptr_eq(&oldest(&rebased()), &oldest(&first)));
+}
+
+#[test]
 fn equal_maps_give_equal_files_however_they_were_folded() {
     let (a, b) = (
         tempfile::tempdir().expect("a"),

@@ -7,6 +7,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::sync::Arc;
 
 use super::forward::ForwardWriter;
 use super::reverse::ReverseWriter;
@@ -36,7 +37,7 @@ pub fn write_checkpoint(dir: &Path, map: &IdentityMap) -> Result<CheckpointFiles
     fs::create_dir_all(dir).map_err(Error::io(&name, "creating"))?;
     let older = base.map_or(&[][..], |base| base.generations());
     let in_memory = map.len_in_memory() as u64;
-    let taken = folded(in_memory, older.iter().map(Generation::identifiers));
+    let taken = folded(in_memory, older.iter().map(|one| one.identifiers()));
     let (alike, kept) = older.split_at(taken);
     let mut files = Vec::new();
     if in_memory > 0 || kept.is_empty() {
@@ -58,10 +59,10 @@ pub fn write_checkpoint(dir: &Path, map: &IdentityMap) -> Result<CheckpointFiles
 }
 
 /// What the list of the map's checkpoint says of some of its generations.
-fn files_of(map: &IdentityMap, kept: &[Generation]) -> Vec<CheckpointFile> {
+fn files_of(map: &IdentityMap, kept: &[Arc<Generation>]) -> Vec<CheckpointFile> {
     let listed = map.base().map_or(&[][..], |base| &base.files().files);
     let is_kept = |file: &&CheckpointFile| {
-        let mut names = kept.iter().flat_map(Generation::pages);
+        let mut names = kept.iter().flat_map(|one| one.pages());
         names.any(|pages| pages.name() == file.name)
     };
     listed.iter().filter(is_kept).cloned().collect()
@@ -70,9 +71,9 @@ fn files_of(map: &IdentityMap, kept: &[Generation]) -> Vec<CheckpointFile> {
 fn write_forward(
     dir: &Path,
     map: &IdentityMap,
-    alike: &[Generation],
+    alike: &[Arc<Generation>],
 ) -> Result<Vec<CheckpointFile>, Error> {
-    let in_files: u64 = alike.iter().map(Generation::identifiers).sum();
+    let in_files: u64 = alike.iter().map(|one| one.identifiers()).sum();
     let identifiers = in_files + map.len_in_memory() as u64;
     let partitions = identifiers.div_ceil(IDENTIFIERS_PER_PARTITION).max(1);
     let bits = partitions.next_power_of_two().ilog2();
@@ -93,7 +94,7 @@ fn write_forward(
 fn write_reverse(
     dir: &Path,
     map: &IdentityMap,
-    alike: &[Generation],
+    alike: &[Arc<Generation>],
 ) -> Result<Vec<CheckpointFile>, Error> {
     let mut writer = ReverseWriter::new(dir, map.index(), map.fingerprint());
     let mut sources: Vec<Box<dyn Iterator<Item = _>>> = Vec::new();

@@ -7,6 +7,7 @@
 mod change;
 mod edge;
 mod error;
+mod people_set;
 mod tree;
 
 pub use self::change::{Evidence, ForestChange};

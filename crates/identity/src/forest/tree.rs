@@ -4,6 +4,7 @@ use imbl::{OrdMap, OrdSet};
 use tagma_core::{LogIndex, OneId};
 
 use super::edge::EDGE_BYTES;
+use super::people_set::PeopleSet;
 use super::{Edge, Error, Evidence, ForestChange};
 use crate::codec::Reader;
 use crate::key::IdentifierHash;
@@ -24,6 +25,10 @@ pub struct Forest {
     survivors: OrdMap<OneId, OneId>,
     /// (survivor, loser) of edges that are not cut: the way down.
     children: OrdSet<(OneId, OneId)>,
+    /// Who has a way up.
+    losers: PeopleSet,
+    /// Who has a way down.
+    parents: PeopleSet,
     /// (loser, survivor) of undone merges that rules must not decide again.
     separations: OrdSet<(OneId, OneId)>,
     quarantined: OrdSet<IdentifierHash>,
@@ -55,7 +60,8 @@ impl Forest {
         let mut root = person;
         // A chain is shorter than the forest: damaged memory can't turn this into an endless loop.
         for _ in 0..self.survivors.len() {
-            match self.survivors.get(&root) {
+            let up = self.losers.contains(root);
+            match up.then(|| self.survivors.get(&root)).flatten() {
                 Some(survivor) => root = *survivor,
                 None => break,
             }
@@ -80,13 +86,9 @@ impl Forest {
         let mut next = 0;
         while let Some(&parent) = people.get(next) {
             next += 1;
-            let from = (parent, OneId::from_i64(1 << 32).unwrap_or(parent));
-            let children = self.children.range(from..);
-            people.extend(
-                children
-                    .take_while(|(survivor, _)| *survivor == parent)
-                    .map(|(_, loser)| *loser),
-            );
+            if self.parents.contains(parent) {
+                people.extend(self.children_of(parent));
+            }
         }
         people
     }
@@ -227,6 +229,14 @@ impl Forest {
         Ok(forest)
     }
 
+    fn children_of(&self, parent: OneId) -> impl Iterator<Item = OneId> + '_ {
+        let from = (parent, OneId::from_i64(1 << 32).unwrap_or(parent));
+        let children = self.children.range(from..);
+        children
+            .take_while(move |(survivor, _)| *survivor == parent)
+            .map(|(_, loser)| *loser)
+    }
+
     fn climb(&self, person: OneId, holds: impl Fn(&Edge) -> bool) -> OneId {
         if self.edges.is_empty() {
             return person;
@@ -247,9 +257,15 @@ impl Forest {
         if edge.cut.is_none() {
             self.survivors.insert(edge.loser, edge.survivor);
             self.children.insert((edge.survivor, edge.loser));
+            self.losers.insert(edge.loser);
+            self.parents.insert(edge.survivor);
         } else {
             self.survivors.remove(&edge.loser);
             self.children.remove(&(edge.survivor, edge.loser));
+            self.losers.remove(edge.loser);
+            if self.children_of(edge.survivor).next().is_none() {
+                self.parents.remove(edge.survivor);
+            }
         }
     }
 

@@ -2,22 +2,16 @@
 //!
 //! A look-up at random waits twice for memory (directory, bucket), and the branch on what it finds
 //! keeps the processor from going ahead. So a block of look-ups goes in three steps: all buckets
-//! are located, all are touched, only then is any of them searched. Before that, tables in memory
-//! say of most look-ups that there is nothing to search for, and what was looked up a moment ago is
-//! not looked up again.
+//! are located, all are touched, only then is any of them searched. Before that, the marks of each
+//! table and generation say of most look-ups that there is nothing to search for, and what was
+//! looked up a moment ago is not looked up again.
 
 use std::hint::black_box;
 
 use super::{Error, Origin};
 use crate::file::Generation;
 use crate::key::IdentifierHash;
-use crate::table::{Entry, Table};
-
-/// Look-ups that go together: their buckets (up to 256 bytes each) fit the first-level caches.
-pub(super) const BLOCK: usize = 128;
-
-/// Entries in a cache line.
-const LINE_ENTRIES: usize = 2;
+use crate::table::{BLOCK, Entry, LINE_ENTRIES, Table};
 
 /// Identifiers that are remembered: rows of one person often lie close to each other.
 const RECENT: usize = 256;
@@ -85,23 +79,17 @@ impl Wanted {
 
 /// Looks up what is wanted in one table; what is found is no longer wanted.
 pub(super) fn in_table(table: &Table, wanted: &mut Vec<Wanted>, found: &mut [Option<Origin>]) {
-    // Those that the table may have; counted instead of branched on, which nobody could foresee.
     let mut places = [0; BLOCK];
-    let mut count = 0;
-    for (place, one) in wanted.iter().enumerate().take(BLOCK) {
-        places[count] = place;
-        count += usize::from(table.may_have(one.high));
-    }
-    if count == 0 {
+    let places = sift(wanted, |high| table.may_have(high), &mut places);
+    if places.is_empty() {
         return;
     }
-    let places = &places[..count];
     let mut buckets: [&[Entry]; BLOCK] = [&[]; BLOCK];
     for (bucket, place) in buckets.iter_mut().zip(places) {
         *bucket = table.bucket(wanted[*place].high);
     }
     let mut touched = 0;
-    for bucket in &buckets[..count] {
+    for bucket in &buckets[..places.len()] {
         for entry in bucket.iter().step_by(LINE_ENTRIES) {
             touched ^= entry.high;
         }
@@ -125,31 +113,35 @@ pub(super) fn in_generation(
     wanted: &mut Vec<Wanted>,
     found: &mut [Option<Origin>],
 ) -> Result<(), Error> {
-    if wanted.is_empty() {
+    let mut places = [0; BLOCK];
+    let places = sift(wanted, |high| generation.may_have(high), &mut places);
+    if places.is_empty() {
         return Ok(());
     }
-    let mut buckets: [&[[u8; Entry::BYTES]]; BLOCK] = [&[]; BLOCK];
-    for (bucket, one) in buckets.iter_mut().zip(wanted.iter()) {
-        *bucket = generation.bucket(one.high)?;
-    }
-    let mut touched = 0;
-    for bucket in &buckets[..wanted.len().min(BLOCK)] {
-        for entry in bucket.iter().step_by(LINE_ENTRIES) {
-            touched ^= entry[0];
+    let buckets = generation.buckets(places.iter().map(|place| wanted[*place].high))?;
+    for (bucket, place) in buckets.iter().zip(places) {
+        let one = &mut wanted[*place];
+        if let Some(entry) = generation.find_in(bucket, one.high, one.low, u64::MAX)? {
+            found[one.at] = Origin::of(&entry);
+            one.is_found = true;
         }
     }
-    black_box(touched);
-    let mut missing = 0;
-    for (number, bucket) in buckets[..wanted.len().min(BLOCK)].iter().enumerate() {
-        let one = wanted[number];
-        match generation.find_in(bucket, one.high, one.low, u64::MAX)? {
-            Some(entry) => found[one.at] = Origin::of(&entry),
-            None => {
-                wanted[missing] = one;
-                missing += 1;
-            }
-        }
-    }
-    wanted.truncate(missing);
+    wanted.retain(|one| !one.is_found);
     Ok(())
+}
+
+/// The places of those that may be there; counted instead of branched on, which nobody could
+/// foresee.
+#[inline]
+fn sift<'a>(
+    wanted: &[Wanted],
+    may_have: impl Fn(u64) -> bool,
+    places: &'a mut [usize; BLOCK],
+) -> &'a [usize] {
+    let mut count = 0;
+    for (place, one) in wanted.iter().enumerate().take(BLOCK) {
+        places[count] = place;
+        count += usize::from(may_have(one.high));
+    }
+    &places[..count]
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tagma_core::{LogIndex, OneId};
 
-use super::batch_lookup::{self, BLOCK, Recent, Wanted};
+use super::batch_lookup::{self, Recent, Wanted};
 use super::days::Days;
 use super::runs::Runs;
 use super::{Attached, Error, Origin};
@@ -13,7 +13,7 @@ use crate::forest::Forest;
 use crate::key::{IdentifierHash, KeyFingerprint};
 use crate::layer::Layer;
 use crate::resolve::{CreationOrder, Placement};
-use crate::table::{Entry, INDEX_MAX, INDEX_PENDING, Table};
+use crate::table::{BLOCK, Entry, INDEX_MAX, INDEX_PENDING, Table};
 
 /// Identifier → origin at every index since the first, and the way back.
 ///
@@ -46,15 +46,6 @@ struct Staged {
 
 /// Where indexes of staged layers begin: no entry of the log has one so great.
 const PROVISIONAL: u64 = 1 << 40;
-
-/// A limited identifier of an origin.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Dated {
-    pub(crate) hash: IdentifierHash,
-    pub(crate) type_number: u16,
-    /// UTC days since 1970 at which it was attached.
-    pub(crate) day: i32,
-}
 
 /// What is known about people beside their identifiers.
 #[derive(Debug, Clone, Default)]
@@ -141,7 +132,10 @@ impl IdentityMap {
         }
         Ok(Self {
             runs: self.runs.newer_than(files.index),
-            base: Some(checkpoint),
+            base: Some(match &self.base {
+                Some(base) => Arc::new(checkpoint.after(base)),
+                None => checkpoint,
+            }),
             ..self.clone()
         })
     }
@@ -413,12 +407,12 @@ impl IdentityMap {
     /// # Errors
     /// [`Error::File`] where the checkpoint is damaged.
     pub fn identifiers_of(&self, person: OneId) -> Result<Vec<Attached>, Error> {
+        let mut origins = self.newest.forest.subtree(person);
+        origins.sort_unstable();
         let mut found = Vec::new();
-        for origin in self.newest.forest.subtree(person) {
-            for entry in self.entries_of(origin)? {
-                if self.is_current(&entry)? {
-                    found.push(Attached::from(&entry));
-                }
+        for entry in self.entries_of(&origins)? {
+            if self.is_current(&entry)? {
+                found.push(Attached::from(&entry));
             }
         }
         found.sort_unstable_by_key(|id| (id.index.is_none(), id.index, id.type_number, id.hash));
@@ -426,27 +420,26 @@ impl IdentityMap {
         Ok(found)
     }
 
-    /// Adds what `origin` itself has of the types that are `wanted`, each identifier once.
-    pub(crate) fn dated_of(
-        &self,
-        origin: OneId,
-        wanted: impl Fn(u16) -> bool,
-        found: &mut Vec<Dated>,
-    ) -> Result<(), Error> {
-        let mut entries = self.entries_of(origin)?;
-        entries.retain(|entry| wanted(entry.type_number()));
-        entries.sort_unstable();
-        entries.dedup();
-        for entry in entries {
-            if self.is_current(&entry)? {
-                found.push(Dated {
-                    hash: entry.hash(),
-                    type_number: entry.type_number(),
-                    day: self.day_of(&entry),
-                });
+    /// All that was ever said of identifiers of `origins`, which ascend: in no order, some of it
+    /// twice. Several times faster each for many than for one.
+    pub(crate) fn entries_of(&self, origins: &[OneId]) -> Result<Vec<Entry>, Error> {
+        let mut entries = Vec::new();
+        for table in self.tables() {
+            for link in origins.iter().flat_map(|origin| table.links_of(*origin)) {
+                let bucket = table.bucket(link.prefix).iter();
+                entries.extend(bucket.filter(|entry| entry.link() == *link));
             }
         }
-        Ok(())
+        if let Some(base) = &self.base {
+            base.entries_of(origins, &mut entries)?;
+        }
+        Ok(entries)
+    }
+
+    /// The UTC day, since 1970, on which an entry attached its identifier; `None` where it no
+    /// longer holds.
+    pub(crate) fn attached_on(&self, entry: &Entry) -> Result<Option<i32>, Error> {
+        Ok(self.is_current(entry)?.then(|| self.day_of(entry)))
     }
 
     /// Stands for the index of what is staged next.
@@ -483,20 +476,6 @@ impl IdentityMap {
             Some(base) => Ok(base.find(high, low, u64::MAX)?),
             None => Ok(None),
         }
-    }
-
-    fn entries_of(&self, origin: OneId) -> Result<Vec<Entry>, Error> {
-        let mut entries = Vec::new();
-        for table in self.tables() {
-            for link in table.links_of(origin) {
-                let bucket = table.bucket(link.prefix).iter();
-                entries.extend(bucket.filter(|entry| entry.link() == *link));
-            }
-        }
-        if let Some(base) = &self.base {
-            base.entries_of(origin, &mut entries)?;
-        }
-        Ok(entries)
     }
 
     /// Whether an entry is the last word about its identifier, and says whose it is.

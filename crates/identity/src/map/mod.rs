@@ -14,7 +14,6 @@ mod runs;
 pub(crate) use self::days::Days;
 pub use self::days::utc_day;
 pub use self::error::Error;
-pub(crate) use self::identity_map::Dated;
 pub use self::identity_map::IdentityMap;
 pub use self::origin::{Attached, Origin};
 

@@ -27,21 +27,24 @@ pub enum Normalized<'a> {
 /// Idempotent: a value that comes out goes in unchanged. Patterns that block values of every type
 /// are applied; a type's own blocked values are [`TypeRule`](crate::TypeRule)'s.
 pub fn normalize<'a>(normalizer: Normalizer, region: Option<&str>, raw: &'a str) -> Normalized<'a> {
-    if raw.trim().is_empty() {
+    let trimmed = raw.trim();
+    if trimmed.is_empty() {
         return Normalized::Empty;
     }
-    if let Some(reason) = blocked::general(raw) {
+    if let Some(reason) = blocked::general(trimmed) {
         return Normalized::Blocked(reason);
     }
     let normalized = match normalizer {
         Normalizer::None => Normalized::Value(Cow::Borrowed(raw)),
-        Normalizer::Trim => Normalized::Value(Cow::Borrowed(raw.trim())),
+        Normalizer::Trim => Normalized::Value(Cow::Borrowed(trimmed)),
         Normalizer::Lower => text::lower(raw),
         Normalizer::Upper => text::upper(raw),
         Normalizer::Email => text::email(raw),
         Normalizer::Phone => phone::normalize(region, raw),
     };
     match normalized {
+        // What has only lost white space was judged without it.
+        Normalized::Value(Cow::Borrowed(value)) if std::ptr::eq(value, trimmed) => normalized,
         Normalized::Value(value) => match blocked::general(&value) {
             Some(reason) => Normalized::Blocked(reason),
             None => Normalized::Value(value),

@@ -11,8 +11,8 @@ use tagma_core::{LogIndex, OneId};
 use super::created::Created;
 use super::held::Held;
 use super::{
-    CreationOrder, DropReason, Dropped, Error, Merge, Placement, RecordIdentifier, Rejection,
-    Resolution, Resolved, RuleCounts, Rules,
+    CreationOrder, DropReason, Dropped, Error, Merge, Placement, RecordIdentifier, Records,
+    Rejection, Resolution, Resolved, RuleCounts, Rules,
 };
 use crate::forest::Forest;
 use crate::layer::{LayerBuilder, NewIdentifier};
@@ -35,7 +35,7 @@ pub(super) struct Batch<'a> {
     first_new: u64,
     placement: Placement,
     pub(super) created: &'a mut Created,
-    pub(super) held: Held,
+    pub(super) held: Held<'a>,
     /// Whom a separation keeps apart from somebody.
     pub(super) separated: BTreeSet<OneId>,
     pub(super) layer: LayerBuilder,
@@ -88,7 +88,7 @@ impl<'a> Batch<'a> {
             layer: LayerBuilder::new(placement.shard_count, placement.creation_count),
             placement,
             created,
-            held: Held::default(),
+            held: Held::new(map, rules),
             separated,
             forest,
             merges: Vec::new(),
@@ -97,6 +97,42 @@ impl<'a> Batch<'a> {
             origins: Vec::new(),
             place: Place::default(),
         })
+    }
+
+    /// Asks the map at once about all whose limits the records will probably meet: those whom a
+    /// record gives something limited, or joins. Changes no outcome.
+    pub(super) fn foresee(
+        &mut self,
+        records: &Records,
+        known: &[Option<Origin>],
+    ) -> Result<(), Error> {
+        if !self.has_limits {
+            return Ok(());
+        }
+        let mut people = Vec::new();
+        let mut last: &[Option<Origin>] = &[];
+        for range in records.ranges() {
+            let (record, known) = (&records.identifiers()[range.clone()], &known[range]);
+            if self.known_origin(known).is_some() || std::mem::replace(&mut last, known) == known {
+                continue;
+            }
+            let start = people.len();
+            let origins = known.iter().flatten();
+            people.extend(origins.map(|origin| self.forest.root(origin.oneid)));
+            let joins = people[start..].windows(2).any(|two| two[0] != two[1]);
+            let grows = record.iter().zip(known).any(|(identifier, known)| {
+                known.is_none() && self.rules.is_limited(identifier.type_number)
+            });
+            if !joins && !grows {
+                people.truncate(start);
+            }
+        }
+        people.sort_unstable();
+        people.dedup();
+        let trees = people.iter().map(|person| self.forest.subtree(*person));
+        let mut origins: Vec<OneId> = trees.flatten().collect();
+        origins.sort_unstable();
+        self.held.ask(&origins)
     }
 
     /// Decides who the next record is; `known` is what the map says about its identifiers.

@@ -6,9 +6,8 @@ use tagma_core::OneId;
 
 use super::batch::Batch;
 use super::candidates::Candidates;
-use super::held::Types;
 use super::{DropReason, Error, RecordIdentifier};
-use crate::map::Dated;
+use crate::table::Entry;
 
 /// What a rule says against a record.
 pub(super) enum Objection {
@@ -18,6 +17,28 @@ pub(super) enum Objection {
     Person(OneId),
     /// This identifier goes, for ever.
     Quarantine(usize),
+}
+
+/// An identifier of a limited type that a person may have.
+#[derive(Clone, Copy)]
+struct Value {
+    type_number: u16,
+    /// What the map has said of it, perhaps not last; `None`: it comes with this batch.
+    entry: Option<Entry>,
+}
+
+impl Value {
+    fn new(type_number: u16) -> Self {
+        let entry = None;
+        Self { type_number, entry }
+    }
+
+    fn held(entry: &Entry) -> Self {
+        Self {
+            type_number: entry.type_number(),
+            entry: Some(*entry),
+        }
+    }
 }
 
 impl Batch<'_> {
@@ -77,68 +98,59 @@ impl Batch<'_> {
         }
         let new = candidates.new_identifiers();
         let limited = new.filter(|identifier| self.rules.is_limited(identifier.type_number));
-        let mut counted: Vec<Dated> = limited
-            .map(|identifier| Dated {
-                hash: identifier.hash,
-                type_number: identifier.type_number,
-                day: self.day,
-            })
-            .collect();
+        let limited = limited.map(|identifier| Value::new(identifier.type_number));
+        let mut counted: Vec<Value> = limited.collect();
         if counted.is_empty() && !candidates.joins() {
             return Ok(None);
         }
-        let types = match candidates.joins() {
-            true => Types::ALL,
-            false => Types::of(counted.iter().map(|value| value.type_number)),
-        };
         let grows = |type_number| {
             let mut new = candidates.new_identifiers();
             candidates.joins() || new.any(|identifier| identifier.type_number == type_number)
         };
         for person in &candidates.people {
-            self.count_values(*person, types, grows, &mut counted)?;
+            self.count_values(*person, &mut counted)?;
         }
+        counted.retain(|value| grows(value.type_number));
         counted.sort_unstable_by_key(|value| value.type_number);
-        let mut by_type = counted.chunk_by(|a, b| a.type_number == b.type_number);
-        Ok(by_type.find_map(|values| self.violated_by(values)))
+        let by_type = counted.chunk_by(|a, b| a.type_number == b.type_number);
+        let mut verdicts = by_type.map(|values| self.violated_by(values));
+        verdicts.find_map(Result::transpose).transpose()
     }
 
-    /// What a person has of limited types that grow; `types` has them all.
-    fn count_values(
-        &mut self,
-        person: OneId,
-        types: Types,
-        grows: impl Fn(u16) -> bool,
-        counted: &mut Vec<Dated>,
-    ) -> Result<(), Error> {
-        let rules = self.rules;
-        let wanted = |type_number| rules.is_limited(type_number) && grows(type_number);
+    /// Adds what a person may have of limited types.
+    fn count_values(&mut self, person: OneId, counted: &mut Vec<Value>) -> Result<(), Error> {
         for origin in self.forest.subtree(person) {
             if !self.is_new(origin) {
-                let is_limited = |type_number| rules.is_limited(type_number);
-                let held = self.held.of(self.map, origin, types, is_limited)?;
-                counted.extend(held.iter().filter(|value| wanted(value.type_number)));
+                counted.extend(self.held.of(origin)?.iter().map(Value::held));
             }
             let new = self.created.limited_of(origin);
-            let new = new.filter(|identifier| wanted(identifier.type_number));
-            counted.extend(new.map(|identifier| Dated {
-                hash: identifier.hash,
-                type_number: identifier.type_number,
-                day: self.day,
-            }));
+            counted.extend(new.map(|identifier| Value::new(identifier.type_number)));
         }
         Ok(())
     }
 
     /// Which rule the values of one type violate.
-    fn violated_by(&self, values: &[Dated]) -> Option<DropReason> {
-        let type_number = values.first()?.type_number;
-        if self.rules.is_unique(type_number) && values.len() > 1 {
-            return Some(DropReason::Unique { type_number });
+    fn violated_by(&self, values: &[Value]) -> Result<Option<DropReason>, Error> {
+        let Some(&Value { type_number, .. }) = values.first() else {
+            return Ok(None);
+        };
+        // Few enough even if all still hold, however old they are.
+        let allowed = self.rules.values_allowed(type_number);
+        if allowed.is_none_or(|allowed| values.len() <= allowed as usize) {
+            return Ok(None);
         }
-        let days = values.iter().map(|value| value.day);
-        let exceeds = self.rules.exceeds(type_number, self.day, days);
-        exceeds.then_some(DropReason::Limit { type_number })
+        let mut days = Vec::with_capacity(values.len());
+        for value in values {
+            days.extend(match &value.entry {
+                Some(entry) => self.map.attached_on(entry)?,
+                None => Some(self.day),
+            });
+        }
+        if self.rules.is_unique(type_number) && days.len() > 1 {
+            return Ok(Some(DropReason::Unique { type_number }));
+        }
+        let exceeds = self.rules.exceeds(type_number, self.day, days.into_iter());
+        Ok(exceeds.then_some(DropReason::Limit { type_number }))
     }
 
     /// Position of the weakest identifier that would link more people than its type allows, where

@@ -42,6 +42,7 @@ impl Resolver {
         let unknown = self.known.iter().filter(|known| known.is_none()).count();
         self.created.reset(unknown);
         let mut batch = Batch::begin(map, rules, day, placement.clone(), &mut self.created)?;
+        batch.foresee(records, &self.known)?;
         let mut resolutions = Vec::with_capacity(records.len());
         for range in records.ranges() {
             let known = &self.known[range.clone()];

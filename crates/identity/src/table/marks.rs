@@ -1,4 +1,4 @@
-//! `Marks`: what a table certainly does not have, in one word of bits for each of its buckets.
+//! `Marks`: what a table or a file certainly does not have, in one word of bits for each bucket.
 //!
 //! Most tables that a look-up asks have nothing for it. A word that stays in the cache says so
 //! instead of a bucket that does not (Putze, Sanders, Singler, "Cache-, hash- and space-efficient
@@ -8,7 +8,7 @@ use super::bucket_of;
 
 /// Bits that keys have set. A key that is there is never denied.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Marks {
+pub(crate) struct Marks {
     words: Vec<u64>,
     /// The top bits of a key, so many, name its word.
     bits: u32,
@@ -16,7 +16,7 @@ pub(super) struct Marks {
 
 impl Marks {
     /// Those of `keys`, which have to be uniform, in `1 << bits` words.
-    pub(super) fn of(bits: u32, keys: impl Iterator<Item = u64>) -> Self {
+    pub(crate) fn of(bits: u32, keys: impl Iterator<Item = u64>) -> Self {
         let mut words = vec![0u64; 1 << bits];
         for key in keys {
             words[bucket_of(key, bits)] |= marked(key, bits);
@@ -26,14 +26,14 @@ impl Marks {
 
     /// Whether a key may be there.
     #[inline]
-    pub(super) fn may_have(&self, key: u64) -> bool {
+    pub(crate) fn may_have(&self, key: u64) -> bool {
         let marked = marked(key, self.bits);
         let word = self.words.get(bucket_of(key, self.bits));
         word.is_some_and(|word| word & marked == marked)
     }
 
     /// Bytes on the heap.
-    pub(super) fn memory_bytes(&self) -> usize {
+    pub(crate) fn memory_bytes(&self) -> usize {
         size_of_val(self.words.as_slice())
     }
 }

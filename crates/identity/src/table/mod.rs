@@ -11,5 +11,6 @@ mod sorted;
 
 pub(crate) use self::entry::{Entry, INDEX_MAX, INDEX_PENDING, Link};
 pub(crate) use self::folding::folded;
+pub(crate) use self::marks::Marks;
 pub(crate) use self::merge::{MergeEntries, MergeLinks, merge_sorted};
-pub(crate) use self::sorted::{Table, bucket_bits, bucket_of};
+pub(crate) use self::sorted::{BLOCK, LINE_ENTRIES, Table, bucket_bits, bucket_of};

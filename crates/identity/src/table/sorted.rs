@@ -8,6 +8,12 @@ use tagma_core::{LogIndex, OneId};
 use super::marks::Marks;
 use super::{Entry, Link, merge_sorted};
 
+/// Look-ups that go together: their buckets (up to 256 bytes each) fit the first-level caches.
+pub(crate) const BLOCK: usize = 128;
+
+/// Entries in a cache line.
+pub(crate) const LINE_ENTRIES: usize = 2;
+
 /// Bits of the bucket number for `count` entries: 4 to 8 entries a bucket.
 pub(crate) fn bucket_bits(count: usize) -> u32 {
     count.checked_ilog2().unwrap_or(0).saturating_sub(2)
