@@ -95,7 +95,7 @@ impl Gather for ShardRows {
             opened.unwrap_or_else(|error| stream::iter([Err(broken(error))]).boxed())
         });
         let rows = opened.flatten().map(|rows| match rows {
-            Ok(bytes) => from_ipc(&bytes).map_err(|error| GatherError {
+            Ok(bytes) => from_ipc(bytes).map_err(|error| GatherError {
                 kind: ErrorKind::Internal,
                 message: format!("a worker's rows cannot be read: {error}"),
             }),

@@ -1,11 +1,11 @@
 //! Rows between processes: an Arrow IPC stream with its schema in each message.
 
-use std::io::Cursor;
-
 use arrow::array::RecordBatch;
+use arrow::buffer::Buffer;
 use arrow::compute::concat_batches;
+use arrow::datatypes::SchemaRef;
 use arrow::error::ArrowError;
-use arrow::ipc::reader::StreamReader;
+use arrow::ipc::reader::StreamDecoder;
 use arrow::ipc::writer::StreamWriter;
 use bytes::Bytes;
 
@@ -19,20 +19,58 @@ pub fn to_ipc(batch: &RecordBatch) -> Result<Bytes, ArrowError> {
     Ok(Bytes::from(writer.into_inner()?))
 }
 
-/// All rows of a stream as one batch.
+/// The schema and the batches of a stream.
+///
+/// Given [`Bytes`], columns stay where they lie, as far as they are aligned there; a slice is
+/// copied once.
 ///
 /// # Errors
 /// Where the bytes are no such stream.
-pub fn from_ipc(bytes: &[u8]) -> Result<RecordBatch, ArrowError> {
-    let reader = StreamReader::try_new(Cursor::new(bytes), None)?;
-    let schema = reader.schema();
-    let mut batches = reader.collect::<Result<Vec<_>, _>>()?;
-    match (batches.pop(), batches.is_empty()) {
-        (Some(only), true) => Ok(only),
-        (Some(last), false) => {
-            batches.push(last);
-            concat_batches(&schema, &batches)
+pub fn ipc_batches(stream: impl Into<Buffer>) -> Result<(SchemaRef, Vec<RecordBatch>), ArrowError> {
+    let (mut rest, mut decoder) = (stream.into(), StreamDecoder::new());
+    let mut batches = Vec::new();
+    while let Some(batch) = decoder.decode(&mut rest)? {
+        batches.push(batch);
+    }
+    decoder.finish()?;
+    let no_schema = || ArrowError::IpcError("the stream has no schema".to_owned());
+    Ok((decoder.schema().ok_or_else(no_schema)?, batches))
+}
+
+/// All rows of a stream as one batch; see [`ipc_batches`].
+///
+/// # Errors
+/// Where the bytes are no such stream.
+pub fn from_ipc(stream: impl Into<Buffer>) -> Result<RecordBatch, ArrowError> {
+    let (schema, batches) = ipc_batches(stream)?;
+    match batches.as_slice() {
+        [only] => Ok(only.clone()),
+        _ => concat_batches(&schema, &batches),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use arrow::array::{ArrayRef, Decimal128Array, StringArray};
+
+    use super::*;
+
+    #[test]
+    fn rows_are_read_wherever_they_lie_and_never_of_a_part() {
+        let texts: ArrayRef = Arc::new(StringArray::from(vec![Some("上海"), None]));
+        let amounts: ArrayRef = Arc::new(Decimal128Array::from(vec![7, -1]));
+        let rows = RecordBatch::try_from_iter([("city", texts), ("amount", amounts)]);
+        let rows = rows.expect("a batch");
+        let stream = to_ipc(&rows).expect("written");
+        for offset in 0..16 {
+            let message = Bytes::from([&vec![0; offset], &stream[..]].concat());
+            assert_eq!(from_ipc(message.slice(offset..)).expect("read"), rows);
         }
-        (None, _) => Ok(RecordBatch::new_empty(schema)),
+        for end in 0..stream.len() {
+            let read = from_ipc(&stream[..end]).ok();
+            assert!(read.is_none_or(|read| read == rows), "cut at {end}");
+        }
     }
 }

@@ -34,7 +34,7 @@ pub mod tag_run;
 mod test_world;
 
 pub use arrow_types::{column_data_type, column_type, hidden_data_type, stored_schema};
-pub use ipc::{from_ipc, to_ipc};
+pub use ipc::{from_ipc, ipc_batches, to_ipc};
 pub use run::{EncodedRun, RunMeta, RunOptions, encode_run, merge_runs};
 pub use session::{BrokenOff, Late, SqlRuntime, SqlRuntimeOptions, SqlThreads, Stop};
 pub use tables::{PeopleSource, TableAt, TagReader, tag_array};

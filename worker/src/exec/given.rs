@@ -32,7 +32,7 @@ pub(super) async fn by_given(
     for (_, key) in own {
         let object = store.read(key).await.map_err(Error::Store)?;
         let (_, bytes) = decode_single(ObjectKind::TagRows, object, key).map_err(Error::Store)?;
-        let batch = from_ipc(&bytes).map_err(|source| Error::Given {
+        let batch = from_ipc(bytes).map_err(|source| Error::Given {
             tag: spec.name.clone(),
             source,
         })?;

@@ -129,7 +129,7 @@ pub(super) fn part_of(request: pb::SqlPartRequest) -> Result<PartOf, Status> {
     let question = codec::decode(&request.question, "SQL question");
     let answers = match request.answers_ipc.is_empty() {
         true => None,
-        false => Some(from_ipc(&request.answers_ipc).map_err(|e| invalid(e.to_string()))?),
+        false => Some(from_ipc(&request.answers_ipc[..]).map_err(|e| invalid(e.to_string()))?),
     };
     Ok(PartOf {
         question: question.map_err(|error| invalid(error.to_string()))?,

@@ -4,20 +4,18 @@
 //! from elsewhere. Keeps the columns of a stream as they come: tables are declared in the catalog,
 //! which is not known here.
 
-use std::io::Cursor;
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, Int64Array, RecordBatch, new_null_array};
 use arrow::compute::cast;
 use arrow::datatypes::{DataType, Field, Int64Type, Schema};
 use arrow::error::ArrowError;
-use arrow::ipc::reader::StreamReader;
 use tagma_core::catalog::CreatedPeople;
 use tagma_core::id::RowSeq;
 use tagma_core::journal::{self, PeopleMoves, Retraction, decode_section};
 use tagma_core::schema::{HIDDEN_COLUMNS, Name};
 use tagma_core::{ErrorKind, LogIndex, OneId, ShardId};
-use tagma_sql::hidden_data_type;
+use tagma_sql::{hidden_data_type, ipc_batches};
 
 use super::state::HotRows;
 
@@ -153,9 +151,10 @@ fn decode_rows(
         table: table.clone(),
         source,
     };
-    let mut batches = Vec::new();
-    for batch in StreamReader::try_new(Cursor::new(stream), None).map_err(damaged)? {
-        let batch = batch.map_err(damaged)?;
+    // A copy: the rows stay for a while, and the rest of their message need not.
+    let (_, read) = ipc_batches(stream).map_err(damaged)?;
+    let mut batches = Vec::with_capacity(read.len());
+    for batch in read {
         if batch.num_rows() > 0 {
             let stored = with_hidden((shard, index), &batch, arrival);
             batches.push(stored.map_err(|reason| Error::Rows {

@@ -20,7 +20,7 @@ use super::error::Error;
 use super::keys::Key;
 use super::meta::RunMeta;
 use super::run_writer::{EncodedRun, RunOptions, RunWriter};
-use super::split::EventCounts;
+use super::split::{EventCounts, events, split};
 use super::verified::BlockReader;
 
 const BATCH_ROWS: usize = 8_192;
@@ -68,10 +68,14 @@ async fn merge_staying(
         }
     }
     let counts = count_events(table, &sources).await?;
-    let mut writer = RunWriter::new(table, counts.frequent(options.section_rows));
+    let pure = counts.frequent(options.section_rows);
+    let mut writer = RunWriter::new(table);
     let mut merge = Merge::open(table, &sources).await?;
     while let Some(batch) = merge.next_batch().await? {
-        writer.write(&stays(batch)?)?;
+        let batch = stays(batch)?;
+        for (event, rows) in split(&batch, events(table, &batch)?, &pure)? {
+            writer.write(event, &rows)?;
+        }
     }
     writer.finish(options)
 }

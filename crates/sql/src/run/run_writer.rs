@@ -1,6 +1,7 @@
 //! Puts sections and checksums together into one run.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
 use arrow::array::RecordBatch;
 use tagma_core::schema::{ColumnType, TableSchema};
@@ -9,7 +10,6 @@ use super::checks::{block_checks, checks_bytes};
 use super::error::Error;
 use super::meta::{Partition, RunMeta};
 use super::section_writer::SectionWriter;
-use super::split::{events, split};
 
 /// What the caller decides about a run.
 #[derive(Debug, Clone)]
@@ -35,37 +35,33 @@ pub struct EncodedRun {
     pub meta: RunMeta,
 }
 
-/// A run being written: rows come in the order of the table.
+/// A run being written: the rows of each section come in the order of the table.
 pub(super) struct RunWriter<'a> {
     table: &'a TableSchema,
-    pure: BTreeSet<String>,
     sections: BTreeMap<Option<String>, SectionWriter>,
 }
 
 impl<'a> RunWriter<'a> {
-    pub(super) fn new(table: &'a TableSchema, pure: BTreeSet<String>) -> Self {
+    pub(super) fn new(table: &'a TableSchema) -> Self {
         Self {
             table,
-            pure,
             sections: BTreeMap::new(),
         }
     }
 
-    pub(super) fn write(&mut self, batch: &RecordBatch) -> Result<(), Error> {
-        let events = events(self.table, batch)?;
-        for (event, rows) in split(batch, events, &self.pure)? {
-            if rows.num_rows() == 0 {
-                continue;
-            }
-            if !self.sections.contains_key(&event) {
-                let writer = SectionWriter::new(self.table, event.clone())?;
-                self.sections.insert(event.clone(), writer);
-            }
-            if let Some(section) = self.sections.get_mut(&event) {
-                section.write(self.table, &rows)?;
-            }
+    /// Adds rows to the section of an event; `None`: to that of all others.
+    pub(super) fn write(&mut self, event: Option<&str>, rows: &RecordBatch) -> Result<(), Error> {
+        if rows.num_rows() == 0 {
+            return Ok(());
         }
-        Ok(())
+        let section = match self.sections.entry(event.map(str::to_owned)) {
+            Entry::Occupied(section) => section.into_mut(),
+            Entry::Vacant(none) => {
+                let section = SectionWriter::new(self.table, none.key().clone())?;
+                none.insert(section)
+            }
+        };
+        section.write(self.table, rows)
     }
 
     pub(super) fn finish(self, options: &RunOptions) -> Result<EncodedRun, Error> {

@@ -32,14 +32,19 @@ impl EventCounts {
         *self.0.entry(event.to_string()).or_default() += rows;
     }
 
-    /// The events that get a section of their own: those with `enough` rows, and those with a
-    /// large part of all, so that small runs, too, are read by event.
+    /// The events that get a section of their own, by [`least_rows`].
     pub(super) fn frequent(self, enough: usize) -> BTreeSet<String> {
-        let part = self.0.values().sum::<u64>() / SECTION_PARTS;
-        let least = part.max(SECTION_ROWS_MIN).min(enough as u64);
+        let least = least_rows(self.0.values().copied(), enough);
         let frequent = self.0.into_iter().filter(|(_, count)| *count >= least);
         frequent.map(|(event, _)| event).collect()
     }
+}
+
+/// Rows that earn an event a section of its own, given those of each event of a run: `enough`, or a
+/// large part of all, so that small runs, too, are read by event.
+pub(super) fn least_rows(rows: impl Iterator<Item = u64>, enough: usize) -> u64 {
+    let part = rows.sum::<u64>() / SECTION_PARTS;
+    part.max(SECTION_ROWS_MIN).min(enough as u64)
 }
 
 /// The event column of `batch`; `None` where the table has none.
@@ -60,11 +65,11 @@ pub(super) fn events<'a>(
 
 /// The rows of `batch` by event: those in `pure` apart, the rest together under `None`; order is
 /// kept within each.
-pub(super) fn split(
+pub(super) fn split<'a>(
     batch: &RecordBatch,
-    events: Option<&StringArray>,
+    events: Option<&'a StringArray>,
     pure: &BTreeSet<String>,
-) -> Result<Vec<(Option<String>, RecordBatch)>, Error> {
+) -> Result<Vec<(Option<&'a str>, RecordBatch)>, Error> {
     let Some(events) = events.filter(|_| !pure.is_empty()) else {
         return Ok(vec![(None, batch.clone())]);
     };
@@ -77,7 +82,7 @@ pub(super) fn split(
     let mut parts = Vec::with_capacity(rows.len());
     for (event, indices) in rows {
         let part = take_record_batch(batch, &UInt32Array::from(indices))?;
-        parts.push((event.map(str::to_string), part));
+        parts.push((event, part));
     }
     Ok(parts)
 }

@@ -104,7 +104,7 @@ impl Gather for Cluster {
             let batch = batch?;
             count.fetch_add(batch.num_rows(), Ordering::Relaxed);
             let bytes = to_ipc(&batch).expect("written");
-            Ok(from_ipc(&bytes).expect("read"))
+            Ok(from_ipc(bytes).expect("read"))
         });
         sent.boxed()
     }
