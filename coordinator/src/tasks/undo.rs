@@ -14,7 +14,7 @@ use std::{
 use tagma_core::{
     ErrorKind, LogIndex, OneId, ShardId,
     catalog::{Catalog, Command, ProducerId},
-    limits::{PEOPLE_PER_LANDING, PERSON_BYTES_MAX},
+    limits::{LANDING_BYTES, PEOPLE_PER_LANDING, PERSON_BYTES_MAX},
     schema::Name,
 };
 use tagma_store::crash_point;
@@ -281,7 +281,8 @@ async fn collect(
         people,
         origins: Vec::new(),
         tables: Vec::new(),
-        bytes_max: 0,
+        // As for a landing: most of the time goes into opening every run, however few are read.
+        bytes_max: LANDING_BYTES,
         hidden_only: false,
     };
     let mut rows = context

@@ -199,8 +199,10 @@ impl Service {
             check_shard(shard.0, leaver.person)?;
         }
         let snapshot = self.admit(&address, shard).await?;
-        let blocks = self.threads.sql().reader();
-        let moving = exec::collect_rows(&snapshot, blocks, &collect).await;
+        let blocks = self.threads.sql().reader().clone();
+        // Seconds of decoding: not where requests are answered, and beside that of other shards.
+        let moving = async move { exec::collect_rows(&snapshot, &blocks, &collect).await };
+        let moving = self.threads.run(moving).await.map_err(exec::Error::from)?;
         Ok(moving.map_err(exec::Error::from)?)
     }
 
