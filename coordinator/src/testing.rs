@@ -78,7 +78,9 @@ impl Alone {
     ) -> (LogIndex, String) {
         let chain = self.raft.catalog().chain + 1;
         let term = self.raft.leadership().borrow().term;
-        let JournalObject { bytes, layout } = JournalObject::encode(term, chain, shards, identity);
+        let shards = shards.iter().map(|(shard, bytes)| (*shard, vec![bytes]));
+        let object = JournalObject::of_pieces((term, chain), &shards.collect::<Vec<_>>(), identity);
+        let JournalObject { bytes, layout } = object;
         let key = layout.object.key.clone();
         store
             .create(&key, bytes, layout.nonce)

@@ -5,10 +5,13 @@
 //! | 1 … 32767 | the shard's rows, `tagma_core::journal` |
 //! | 2^32 | the identity layer, `tagma_identity::Layer` |
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use tagma_core::{
     ShardId, Term,
     catalog::{ObjectRef, SectionRef},
+    journal::{SectionParts, section_pieces},
 };
 use tagma_store::{Nonce, ObjectBuilder, ObjectKind};
 
@@ -37,23 +40,34 @@ pub(crate) struct ObjectLayout {
 }
 
 impl JournalObject {
-    /// Lays out a batch's sections; `identity` is left out where it is empty.
+    /// Lays out the entry at a place of the chain; `identity` is left out where it is empty.
     pub(crate) fn encode(
-        term: Term,
-        chain: u64,
-        shards: &[(ShardId, Vec<u8>)],
+        place: (Term, u64),
+        shards: &BTreeMap<ShardId, SectionParts>,
+        identity: &[u8],
+    ) -> Self {
+        let shards = shards.iter();
+        let shards = shards.map(|(shard, parts)| (*shard, section_pieces(parts)));
+        Self::of_pieces(place, &shards.collect::<Vec<_>>(), identity)
+    }
+
+    /// The same of sections that are bytes already, each in pieces.
+    pub(crate) fn of_pieces(
+        (term, chain): (Term, u64),
+        shards: &[(ShardId, Vec<impl AsRef<[u8]>>)],
         identity: &[u8],
     ) -> Self {
         let nonce = Nonce::random();
         let mut builder = ObjectBuilder::new(ObjectKind::Journal, nonce);
-        let rows: usize = shards.iter().map(|(_, bytes)| bytes.len()).sum();
+        let pieces = shards.iter().flat_map(|(_, pieces)| pieces);
+        let rows: usize = pieces.map(|piece| piece.as_ref().len()).sum();
         builder.reserve(shards.len() + 1, rows + identity.len());
         let sections = shards
             .iter()
-            .map(|(shard, bytes)| (*shard, place(&mut builder, shard.get().into(), bytes)))
+            .map(|(shard, pieces)| (*shard, place(&mut builder, shard.get().into(), pieces)))
             .collect();
         let identity =
-            (!identity.is_empty()).then(|| place(&mut builder, IDENTITY_SECTION, identity));
+            (!identity.is_empty()).then(|| place(&mut builder, IDENTITY_SECTION, &[identity]));
         let bytes = builder.finish();
         let key = format!("journal/{:016}/{chain:020}-{nonce}", term.0);
         let object = ObjectRef {
@@ -72,8 +86,8 @@ impl JournalObject {
     }
 }
 
-fn place(builder: &mut ObjectBuilder, id: u64, bytes: &[u8]) -> SectionRef {
-    let placed = builder.section(id, bytes);
+fn place(builder: &mut ObjectBuilder, id: u64, pieces: &[impl AsRef<[u8]>]) -> SectionRef {
+    let placed = builder.section_of(id, pieces);
     SectionRef {
         offset: placed.offset,
         length: placed.length,

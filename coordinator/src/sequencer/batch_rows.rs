@@ -24,7 +24,7 @@ use tagma_core::{
     OneId, ShardId,
     catalog::{BatchRequest, CreatedPeople},
     groups::MARK_BYTES,
-    journal::{DEAD_LETTERS, IDENTITIES, LEFT_OUT, MERGES, SectionParts, encode_section},
+    journal::{DEAD_LETTERS, IDENTITIES, LEFT_OUT, MERGES, SectionParts},
     schema::{HIDDEN_COLUMNS, Name},
 };
 use tagma_identity::{Dropped, IdentifierHash, Layer, Resolution, Resolved};
@@ -410,7 +410,7 @@ impl<'a> BatchRows<'a> {
         Ok(())
     }
 
-    /// Every shard's section, ascending; shards without rows and people are absent. `absorbed`
+    /// Every shard's section; shards without rows and people are absent. `absorbed`
     /// are the people created who are merged away in the same batch.
     ///
     /// # Errors
@@ -419,7 +419,7 @@ impl<'a> BatchRows<'a> {
         mut self,
         created: &[CreatedPeople],
         absorbed: &[OneId],
-    ) -> Result<Vec<(ShardId, Vec<u8>)>, ArrowError> {
+    ) -> Result<BTreeMap<ShardId, SectionParts>, ArrowError> {
         self.stream_built_in()?;
         let mut shards: BTreeMap<ShardId, SectionParts> = BTreeMap::new();
         for (shard, reread) in std::mem::take(&mut self.reread) {
@@ -445,10 +445,7 @@ impl<'a> BatchRows<'a> {
             };
             tables.push((table, writer.into_inner()?));
         }
-        let sections = shards.iter();
-        Ok(sections
-            .map(|(shard, parts)| (*shard, encode_section(parts)))
-            .collect())
+        Ok(shards)
     }
 }
 

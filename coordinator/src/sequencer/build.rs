@@ -108,7 +108,7 @@ pub(super) fn build(writes: &[PreparedWrite], ground: &mut Ground) -> Result<Bui
         .as_ref()
         .map(|layer| layer.encode())
         .unwrap_or_default();
-    let object = JournalObject::encode(ground.term, ground.chain, &shards, &identity);
+    let object = JournalObject::encode((ground.term, ground.chain), &shards, &identity);
     Ok(Built {
         object,
         layer,
@@ -178,9 +178,9 @@ fn merge_rows<'w>(writes: &'w [PreparedWrite], resolved: &Resolved) -> Vec<Merge
     let identifiers = Ends::of(writes.iter().map(|write| write.identifiers.len()));
     let row = |merge: &Merge| {
         let (write, row) = records.place(merge.record as usize);
-        let (told_by, position) = identifiers.place(merge.identifier as usize);
+        let (_, position) = identifiers.place(merge.identifier as usize);
         let write = writes.get(write)?;
-        let known = writes.get(told_by)?.identifiers.get(position)?;
+        let known = write.identifiers.get(position)?;
         Some(MergeRow {
             write,
             row,

@@ -95,7 +95,7 @@ impl Identities {
     /// An identifier that came with a row; its hidden columns are pushed apart.
     pub(super) fn push(&mut self, kind: &str, known: &KnownAs, write: &PreparedWrite, row: usize) {
         self.types.append_value(kind);
-        self.values.append_value(&known.value);
+        self.values.append_value(write.value_of(known));
         self.evidence.push(write, write.source_rows[row]);
     }
 
@@ -147,7 +147,7 @@ impl Merges {
         self.losers.push(merge.loser.get());
         self.survivors.push(merge.survivor.get());
         self.types.append_value(kind);
-        self.values.append_value(&merge.known.value);
+        self.values.append_value(merge.write.value_of(merge.known));
         let source_row = merge.write.source_rows[merge.row];
         self.evidence.push(merge.write, source_row);
     }

@@ -47,6 +47,7 @@ pub(super) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite
         columns: RecordBatch::new_empty(Arc::new(Schema::empty())),
         source_rows: Vec::new(),
         identifiers: Vec::new(),
+        values: String::new(),
         ends: Vec::new(),
         dead: Vec::new(),
         counts: None,

@@ -6,8 +6,7 @@ use futures::{FutureExt, future::BoxFuture};
 use tagma_core::{
     ErrorKind, LogIndex, Term,
     catalog::{
-        ApplyDocuments, Batch, BatchRequest, Catalog, Command, Outcome, PeopleChanged, Recorded,
-        RequestId,
+        ApplyDocuments, Batch, Catalog, Command, Outcome, PeopleChanged, Recorded, RequestId,
     },
     known_bug,
     limits::BATCHES_IN_FLIGHT,
@@ -15,7 +14,6 @@ use tagma_core::{
 use tagma_identity::{IdentityMap, Rules, utc_day};
 use tagma_store::crash_point;
 use tokio::{
-    sync::oneshot,
     task::JoinHandle,
     time::{Instant, sleep_until},
 };
@@ -25,10 +23,10 @@ use super::{
     early::Early,
     handle::{Defined, Request},
     landing::{Leaving, build_landing},
-    operate::ChangeReply,
     pending::{Pending, Reply, Sequences, Verdict},
     prepare::{PreparedWrite, Preparer},
     task::Sequencer,
+    waiting::{LandingReply, Waiting, answer},
 };
 use crate::{
     clock::now_micros,
@@ -38,8 +36,6 @@ use crate::{
     raft::Applied,
     service::propose,
 };
-
-pub(super) type LandingReply = oneshot::Sender<Result<LogIndex>>;
 
 /// State of one stretch of leading.
 pub(super) struct Lead<'a> {
@@ -62,62 +58,6 @@ struct InFlight {
     waiting: Waiting,
     entry: Option<Command>,
     progress: Progress,
-}
-
-/// Who waits for an entry.
-pub(super) enum Waiting {
-    /// The writes of a batch: (producer, sequence) of each as the batch has them, and who is
-    /// answered.
-    Writes(Vec<BatchRequest>, Vec<Vec<Reply>>),
-    /// Who lets merges land.
-    Landing(LandingReply),
-    /// Who changes people, under the name of the request.
-    Change(RequestId, ChangeReply),
-}
-
-impl Waiting {
-    /// Tells who waits that nothing came of it.
-    pub(super) fn fail(self, error: &Error) {
-        match self {
-            Self::Writes(_, replies) => {
-                for replies in replies {
-                    answer(replies, &Err(error.clone()));
-                }
-            }
-            Self::Landing(reply) => drop(reply.send(Err(error.clone()))),
-            Self::Change(_, reply) => drop(reply.send(Err(error.clone()))),
-        }
-    }
-
-    /// Tells who waits that there is nothing to do: all is as it should be at `index`.
-    pub(super) fn spare(self, index: LogIndex) {
-        if let Self::Landing(reply) = self {
-            let _ = reply.send(Ok(index));
-        }
-    }
-
-    /// A known bug: writers are answered although nothing is committed.
-    fn answer_early(&mut self, index: LogIndex) {
-        if let Self::Writes(requests, replies) = self {
-            for (request, replies) in requests.iter().zip(replies) {
-                let rows = request.rows;
-                let recorded = Recorded {
-                    index,
-                    rows,
-                    ..Recorded::default()
-                };
-                answer(std::mem::take(replies), &Ok(recorded));
-            }
-        }
-    }
-
-    /// The name under which the entry is remembered.
-    fn request(&self) -> Option<RequestId> {
-        match self {
-            Self::Change(request, _) => Some(request.clone()),
-            _ => None,
-        }
-    }
 }
 
 enum Progress {
@@ -320,23 +260,64 @@ impl<'a> Lead<'a> {
         let Pending {
             writes, replies, ..
         } = std::mem::take(&mut self.pending);
-        match self.stage(writes).await {
-            Ok(built) => {
+        let (error, told) = match self.stage(writes).await {
+            Ok(Ok(built)) => {
                 self.chain += 1;
                 self.launch(built, replies);
-                Ok(())
+                return Ok(());
             }
-            Err(error) => {
-                for replies in replies {
-                    answer(replies, &Err(error.clone()));
+            Ok(Err(own)) => (own.clone(), own),
+            Err(error) => (error.clone(), not_committed(&error)),
+        };
+        for replies in replies {
+            answer(replies, &Err(told.clone()));
+        }
+        Err(error)
+    }
+
+    /// Resolves the writes on top of everything staged; the inner error is their own.
+    ///
+    /// # Errors
+    /// As [`Lead::beside`].
+    async fn stage(&mut self, writes: Vec<PreparedWrite>) -> Result<Result<Built>> {
+        let mut ground = match self.ground() {
+            Ok(ground) => ground,
+            Err(error) => return Ok(Err(error)),
+        };
+        let day = ground.day;
+        let built = self.beside(move || build(&writes, &mut ground)).await?;
+        Ok(built.and_then(|built| {
+            let (nonce, layer) = (built.object.layout.nonce, built.layer.clone());
+            self.sequencer.directory.stage(nonce, layer, day)?;
+            Ok(built)
+        }))
+    }
+
+    /// Does `work` off the async threads. Entries that are under way go on meanwhile: their writers
+    /// have their answers, and send more, while the next entry is built.
+    ///
+    /// # Errors
+    /// What ends this stretch of leading: an earlier entry has failed, or the work broke off.
+    pub(super) async fn beside<T: Send + 'static>(
+        &mut self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T> {
+        let mut work = tokio::task::spawn_blocking(work);
+        loop {
+            tokio::select! {
+                biased;
+                step = front_step(&mut self.in_flight), if !self.in_flight.is_empty() => {
+                    self.advance(step)?;
                 }
-                Err(error)
+                done = &mut work => {
+                    return done.map_err(|error| Error::wrap(ErrorKind::Internal, &error));
+                }
             }
         }
     }
 
-    /// Resolves the writes on top of everything staged, off the async threads.
-    async fn stage(&mut self, writes: Vec<PreparedWrite>) -> Result<Built> {
+    /// What the next batch is built upon.
+    fn ground(&self) -> Result<Ground> {
         let catalog = self.sequencer.raft.catalog();
         let shard_count = catalog
             .cluster
@@ -350,7 +331,7 @@ impl<'a> Lead<'a> {
             .identifiers
             .values()
             .map(|t| (t.number, t.name.clone()));
-        let mut ground = Ground {
+        Ok(Ground {
             map,
             placement,
             rules: Rules::new(catalog.identifiers.values()),
@@ -358,16 +339,7 @@ impl<'a> Lead<'a> {
             type_names: types.collect(),
             term: self.term,
             chain: self.chain + 1,
-        };
-        let day = ground.day;
-        let built = tokio::task::spawn_blocking(move || build(&writes, &mut ground))
-            .await
-            .map_err(|error| Error::wrap(ErrorKind::Internal, &error))??;
-        let nonce = built.object.layout.nonce;
-        self.sequencer
-            .directory
-            .stage(nonce, built.layer.clone(), day)?;
-        Ok(built)
+        })
     }
 
     /// Starts the put of a staged batch.
@@ -590,11 +562,5 @@ async fn expiry(at: Option<Instant>) {
     match at {
         Some(at) => sleep_until(at).await,
         None => std::future::pending().await,
-    }
-}
-
-fn answer(replies: Vec<Reply>, outcome: &Result<Recorded>) {
-    for reply in replies {
-        let _ = reply.send(outcome.clone());
     }
 }

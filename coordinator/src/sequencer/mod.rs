@@ -12,6 +12,7 @@
 mod batch_rows;
 mod build;
 mod built_in_rows;
+mod checks;
 mod cleared;
 mod early;
 #[cfg(test)]
@@ -39,6 +40,7 @@ mod tally;
 mod task;
 #[cfg(test)]
 mod tests;
+mod waiting;
 
 pub use self::original::of_row as original_of_row;
 

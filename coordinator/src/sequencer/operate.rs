@@ -20,8 +20,9 @@ use tokio::sync::oneshot;
 
 use super::{
     built_in_rows::{Identities, Merges},
-    lead::{Lead, Waiting, not_committed},
+    lead::{Lead, not_committed},
     people::BuiltPeople,
+    waiting::Waiting,
 };
 use crate::error::{Error, Result};
 

@@ -6,17 +6,17 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use tagma_core::{
-    ErrorKind, ShardId, Term,
+    ShardId, Term,
     catalog::{ChangePeople, Command},
-    journal::{SectionParts, encode_section},
+    journal::SectionParts,
 };
 use tagma_identity::{IdentityMap, Layer};
 
-use super::lead::{Lead, Waiting};
-use crate::{
-    error::{Error, Result},
-    journal::JournalObject,
+use super::{
+    lead::{Lead, not_committed},
+    waiting::Waiting,
 };
+use crate::{error::Result, journal::JournalObject};
 
 /// What building an entry comes to; `None`: there is nothing to do.
 type MaybeBuilt = Result<Option<BuiltPeople>>;
@@ -39,13 +39,9 @@ impl BuiltPeople {
         layer: Layer,
         sections: &BTreeMap<ShardId, SectionParts>,
     ) -> Self {
-        let sections = sections.iter();
-        let sections: Vec<(ShardId, Vec<u8>)> = sections
-            .map(|(shard, parts)| (*shard, encode_section(parts)))
-            .collect();
         let layer = (!layer.is_empty()).then(|| Arc::new(layer));
         let identity = layer.as_ref().map(|layer| layer.encode());
-        let object = JournalObject::encode(term, chain, &sections, &identity.unwrap_or_default());
+        let object = JournalObject::encode((term, chain), sections, &identity.unwrap_or_default());
         let layout = object.layout.clone();
         let entry = ChangePeople {
             sections: layout.sections,
@@ -73,8 +69,14 @@ impl Lead<'_> {
     ) -> Result<()> {
         let map = self.sequencer.directory.snapshot();
         let place = (self.term, self.chain + 1);
-        let built = tokio::task::spawn_blocking(move || build(&map, place)).await;
-        let built = match built.map_err(|error| Error::wrap(ErrorKind::Internal, &error))? {
+        let built = match self.beside(move || build(&map, place)).await {
+            Ok(built) => built,
+            Err(error) => {
+                waiting.fail(&not_committed(&error));
+                return Err(error);
+            }
+        };
+        let built = match built {
             Ok(Some(built)) => built,
             Ok(None) => {
                 waiting.spare(self.sequencer.raft.catalog().applied);

@@ -4,10 +4,9 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{Array, ArrayRef, AsArray, BooleanArray, RecordBatch, StringArray},
+    array::{Array, AsArray, BooleanArray, RecordBatch, StringArray},
     compute::filter_record_batch,
-    datatypes::{DataType, Float64Type, Schema, TimestampMicrosecondType},
-    ipc::reader::StreamReader,
+    datatypes::Schema,
 };
 use imbl::OrdMap;
 use tagma_core::{
@@ -23,7 +22,7 @@ use tagma_core::{
 use tagma_identity::{HashKey, Normalized, RecordIdentifier, TypeRule};
 
 use super::{
-    cleared::Cleared,
+    checks::Checks,
     letters::Replayed,
     original,
     repeated::Repeated,
@@ -32,10 +31,6 @@ use super::{
     tally::Tally,
 };
 use crate::error::{Error, Result};
-
-/// Microseconds of 0001-01-01 and of the end of 9999.
-const TIMESTAMP_RANGE: std::ops::RangeInclusive<i64> =
-    -62_135_596_800_000_000..=253_402_300_799_999_999;
 
 /// A client's request as it came.
 #[derive(Debug)]
@@ -102,6 +97,8 @@ pub(crate) struct PreparedWrite {
     pub(crate) source_rows: Vec<u64>,
     /// Identifiers of the same rows, one row after the other.
     pub(crate) identifiers: Vec<KnownAs>,
+    /// Their normalised values; rows that name the same mostly share one.
+    pub(super) values: String,
     /// Where each row's identifiers end; empty where rows are of nobody: they are not resolved.
     pub(crate) ends: Vec<usize>,
     /// Rows that go to no table.
@@ -141,6 +138,11 @@ impl PreparedWrite {
         !self.source_rows.is_empty() || self.dead.iter().any(is_news)
     }
 
+    /// The normalised value of one of its identifiers.
+    pub(super) fn value_of(&self, known: &KnownAs) -> &str {
+        &self.values[known.value.0 as usize..known.value.1 as usize]
+    }
+
     /// Identifiers of a row.
     pub(super) fn identifiers_of(&self, row: usize) -> &[KnownAs] {
         let start = if row == 0 { 0 } else { self.ends[row - 1] };
@@ -149,12 +151,12 @@ impl PreparedWrite {
 }
 
 /// An identifier of a row: the hash that counts, and the value for the `identities` table.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct KnownAs {
     /// Type, priority, hash.
     pub(crate) identifier: RecordIdentifier,
-    /// Normalised value; rows that name the same share it.
-    pub(crate) value: Arc<str>,
+    /// Where the value begins and ends: [`PreparedWrite::value_of`].
+    value: (u32, u32),
 }
 
 /// Prepares writes by the definitions of one catalog.
@@ -216,6 +218,7 @@ impl<'a> Preparer<'a> {
             columns: columns.slice(0, 0),
             source_rows: Vec::with_capacity(rows.num_rows()),
             identifiers: Vec::with_capacity(rows.num_rows() * identifier_columns.len()),
+            values: String::new(),
             ends: Vec::with_capacity(rows.num_rows()),
             dead,
             counts: None,
@@ -419,8 +422,7 @@ impl<'a> Preparer<'a> {
             let text = values.value(row);
             if let Some(position) = column.repeated.find(values, text) {
                 tally.count(number, &Normalized::Value(text.into()));
-                let known = write.identifiers[position].clone();
-                write.identifiers.push(known);
+                write.identifiers.push(write.identifiers[position]);
                 continue;
             }
             let normalized = column.rule.normalize(text);
@@ -433,7 +435,9 @@ impl<'a> Preparer<'a> {
                         priority: column.rule.priority(),
                         hash: self.key.hash(number, value.as_bytes()),
                     };
-                    let value = Arc::from(value.as_ref());
+                    let start = write.values.len() as u32;
+                    write.values.push_str(&value);
+                    let value = (start, write.values.len() as u32);
                     column.repeated.note(text, row, write.identifiers.len());
                     write.identifiers.push(KnownAs { identifier, value });
                 }
@@ -457,64 +461,15 @@ impl<'a> Preparer<'a> {
     }
 }
 
-/// What makes rows unfit, whoever they are of.
-struct Checks<'a> {
-    columns: &'a RecordBatch,
-    /// The columns of the key of rows with one.
-    key: Vec<(&'a Name, &'a ArrayRef)>,
-    cleared: Option<Cleared<'a>>,
-    /// Whether every row is fit, found column by column: hardly ever are rows to be asked.
-    all_fit: bool,
-}
-
-impl<'a> Checks<'a> {
-    fn of(table: &'a TableSchema, columns: &'a RecordBatch) -> Self {
-        let key = table.key.iter();
-        let key = key.filter_map(|name| Some((name, columns.column_by_name(name.as_str())?)));
-        let key: Vec<_> = key.collect();
-        let is_whole = key.iter().all(|(_, column)| column.null_count() == 0);
-        let cleared = Cleared::of(table, columns);
-        let is_fit = is_whole && cleared.as_ref().is_none_or(Cleared::is_fit);
-        Self {
-            all_fit: is_fit && columns.columns().iter().all(has_only_good_values),
-            columns,
-            key,
-            cleared,
-        }
-    }
-
-    /// Why the row cannot be stored, if so.
-    fn unfit(&self, row: usize) -> Option<(Reason, String)> {
-        if self.all_fit {
-            return None;
-        }
-        let bad = bad_value(self.columns, row).map(|reason| (Reason::Value, reason));
-        let bad = bad.or_else(|| Some((Reason::NoKey, self.missing(row)?)));
-        bad.or_else(|| Some((Reason::Fields, self.cleared.as_ref()?.unfit(row)?)))
-    }
-
-    /// Why the row replaces nothing and is replaced by nothing, if so.
-    fn missing(&self, row: usize) -> Option<String> {
-        let missing = self.key.iter().find(|(_, column)| column.is_null(row));
-        missing.map(|(name, _)| format!("column `{name}` is empty, and it is part of the key"))
-    }
-}
-
 /// Nothing at all is no rows.
 fn read_rows(stream: &bytes::Bytes) -> Result<RecordBatch> {
     if stream.is_empty() {
         return Ok(RecordBatch::new_empty(Arc::new(Schema::empty())));
     }
-    let unreadable = |error: arrow::error::ArrowError| {
-        Error::new(
-            ErrorKind::Invalid,
-            format!("rows are no Arrow IPC stream: {error}"),
-        )
-    };
-    let reader = StreamReader::try_new(std::io::Cursor::new(stream), None).map_err(unreadable)?;
-    let schema = reader.schema();
-    let batches: Vec<RecordBatch> = reader.collect::<Result<_, _>>().map_err(unreadable)?;
-    arrow::compute::concat_batches(&schema, &batches).map_err(unreadable)
+    tagma_sql::from_ipc(stream.clone()).map_err(|error| {
+        let message = format!("rows are no Arrow IPC stream: {error}");
+        Error::new(ErrorKind::Invalid, message)
+    })
 }
 
 /// A batch closes at half of what an entry can number, so no request may have more than that.
@@ -547,47 +502,6 @@ fn source_rows(raw: &RawWrite, rows: usize) -> Result<Vec<u64>> {
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     Ok(raw.source_rows.clone())
-}
-
-/// Whether every value of a column can be stored. What lies under a null may say no: then the rows
-/// are asked one by one.
-fn has_only_good_values(column: &ArrayRef) -> bool {
-    match column.data_type() {
-        DataType::Float64 => {
-            let values = column.as_primitive::<Float64Type>().values();
-            values.iter().all(|value| value.is_finite())
-        }
-        DataType::Timestamp(..) => {
-            let values = column.as_primitive::<TimestampMicrosecondType>().values();
-            values.iter().all(|value| TIMESTAMP_RANGE.contains(value))
-        }
-        _ => true,
-    }
-}
-
-/// Why a value of the row cannot be stored, if one cannot.
-fn bad_value(columns: &RecordBatch, row: usize) -> Option<String> {
-    columns
-        .columns()
-        .iter()
-        .zip(columns.schema_ref().fields())
-        .find_map(|(column, field)| {
-            if column.is_null(row) {
-                return None;
-            }
-            match column.data_type() {
-                DataType::Float64 => {
-                    let value = column.as_primitive::<Float64Type>().value(row);
-                    (!value.is_finite()).then(|| format!("column `{}`: {value}", field.name()))
-                }
-                DataType::Timestamp(..) => {
-                    let value = column.as_primitive::<TimestampMicrosecondType>().value(row);
-                    let inside = TIMESTAMP_RANGE.contains(&value);
-                    (!inside).then(|| format!("column `{}`: outside years 1 to 9999", field.name()))
-                }
-                _ => None,
-            }
-        })
 }
 
 #[cfg(test)]

@@ -12,11 +12,12 @@ use tagma_identity::IdentityMap;
 use tokio::sync::oneshot;
 
 use super::{
-    lead::{LandingReply, Lead, Waiting, not_committed},
+    lead::{Lead, not_committed},
     people_rows::Ground,
     remembered::{Remembered, ReresolveGround},
     reresolving::build_reresolution,
     settling::{Touched, build_settling},
+    waiting::{LandingReply, Waiting},
 };
 use crate::error::{Error, Result};
 

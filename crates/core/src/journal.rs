@@ -11,6 +11,8 @@
 //! people, `_ids` Binary ([`crate::groups::marks_of`]) beside their columns. Rows that move in keep
 //! their `_seq` and have it in the place of `_row`.
 
+use std::borrow::Cow;
+
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -188,6 +190,11 @@ impl Error {
 
 /// Lays out a section.
 pub fn encode_section(parts: &SectionParts) -> Vec<u8> {
+    section_pieces(parts).concat()
+}
+
+/// [`encode_section`] in pieces that follow each other: rows are not copied.
+pub fn section_pieces(parts: &SectionParts) -> Vec<Cow<'_, [u8]>> {
     let directory = |tables: &[(Name, Vec<u8>)]| {
         let sizes = tables.iter();
         sizes
@@ -202,21 +209,13 @@ pub fn encode_section(parts: &SectionParts) -> Vec<u8> {
         retracted: parts.retracted.clone(),
         reread: parts.reread.clone(),
     });
-    let streams = || {
-        parts
-            .tables
-            .iter()
-            .chain(&parts.moved)
-            .map(|(_, stream)| stream)
-    };
-    let length: usize = streams().map(Vec::len).sum();
-    let mut bytes = Vec::with_capacity(4 + header.len() + length);
-    bytes.extend_from_slice(&(header.len() as u32).to_le_bytes());
-    bytes.extend_from_slice(&header);
-    for stream in streams() {
-        bytes.extend_from_slice(stream);
-    }
-    bytes
+    let length = (header.len() as u32).to_le_bytes().to_vec();
+    let streams = parts.tables.iter().chain(&parts.moved);
+    let streams = streams.map(|(_, stream)| Cow::from(stream));
+    [length.into(), header.into()]
+        .into_iter()
+        .chain(streams)
+        .collect()
 }
 
 /// Reads a section in place.

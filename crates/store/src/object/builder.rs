@@ -68,21 +68,32 @@ impl ObjectBuilder {
     /// # Panics
     /// If the object has a section with this id: ids are chosen by the writer, never read.
     pub fn section(&mut self, id: u64, bytes: impl AsRef<[u8]>) -> SectionRef {
+        self.section_of(id, &[bytes])
+    }
+
+    /// [`ObjectBuilder::section`] of bytes that come in pieces.
+    ///
+    /// # Panics
+    /// As [`ObjectBuilder::section`].
+    pub fn section_of(&mut self, id: u64, pieces: &[impl AsRef<[u8]>]) -> SectionRef {
         assert!(
             self.ids.insert(id),
             "section id {id} is used twice in one object"
         );
-        let bytes = bytes.as_ref();
+        let length: usize = pieces.iter().map(|piece| piece.as_ref().len()).sum();
         // With room for the frame, or a large last section is copied once more when that comes.
         let frame = self.ids.len() * ENTRY_LENGTH + WORD as usize + FOOTER_LENGTH;
         self.pad(self.header.alignment);
-        self.body.reserve(bytes.len() + frame);
+        self.body.reserve(length + frame);
+        let start = self.body.len();
+        for piece in pieces {
+            self.body.put_slice(piece.as_ref());
+        }
         let section = SectionRef {
-            offset: self.body.len() as u64,
-            length: bytes.len() as u64,
-            crc: crc32c::crc32c(bytes),
+            offset: start as u64,
+            length: length as u64,
+            crc: crc32c::crc32c(&self.body[start..]),
         };
-        self.body.put_slice(bytes);
         self.directory.push((id, section));
         section
     }
