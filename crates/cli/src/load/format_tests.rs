@@ -510,7 +510,8 @@ async fn the_first_bad_file_is_the_first_by_order_and_not_by_time() {
 /// What is on its way is taken, nothing more is sent, and the same load goes on behind it.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_interrupted_load_stops_in_order_and_goes_on_where_it_stopped() {
-    const CHUNKS: usize = 20;
+    // More than are on their way by then.
+    const CHUNKS: usize = 30;
     let bench = Bench::new().await;
     let mut text = "id,n\n".to_owned();
     for row in 1..=CHUNKS * ROWS_PER_CHUNK {
@@ -536,7 +537,7 @@ async fn an_interrupted_load_stops_in_order_and_goes_on_where_it_stopped() {
     assert!((3..CHUNKS).contains(&taken), "{taken}");
     let row = crate::output::thousands((taken * ROWS_PER_CHUNK) as u64);
     let expected = format!(
-        "`{file}`: interrupted after row {row} of 327,680; run the same command again to go on \
+        "`{file}`: interrupted after row {row} of 491,520; run the same command again to go on \
          there"
     );
     assert_eq!(stopped, Err(Failure::Interrupted(expected)));

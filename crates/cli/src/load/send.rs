@@ -7,7 +7,7 @@ use std::{path::PathBuf, time::Duration};
 
 use arrow::datatypes::SchemaRef;
 use futures::{StreamExt, stream::FuturesOrdered};
-use tagma_core::{ErrorKind, ErrorReason, schema::TableSchema};
+use tagma_core::{ErrorKind, ErrorReason, limits::BATCH_BYTES, schema::TableSchema};
 use tagma_proto::{
     RemoteError,
     pb::ingest::v1::{CloseLoadRequest, FileProfile, Load, LoadQuality, WriteRequest},
@@ -34,9 +34,12 @@ use crate::{
 
 /// Requests on their way at the same time: some for each step that they take in the cluster, where
 /// a batch holds several.
-const IN_FLIGHT: usize = 8;
-/// Chunks read ahead of those.
-const READ_AHEAD: usize = 2;
+const IN_FLIGHT: usize = 16;
+/// Their bytes, from which on no more is sent: all of them may overtake the first one, and the
+/// leader holds only so much for it.
+const IN_FLIGHT_BYTES: usize = 5 * BATCH_BYTES;
+/// Chunks read ahead of those: while the last rows of a file are taken, the next one is read.
+const READ_AHEAD: usize = 6;
 /// Pause before a request is sent again that the cluster had no room for.
 const PAUSE: Duration = Duration::from_millis(200);
 /// Wrong rows that are shown.
@@ -81,6 +84,8 @@ struct State {
     sequence: u64,
     /// The last row that was taken.
     row: u64,
+    /// Of rows that are on their way.
+    bytes: usize,
     /// Whether all chunks were read.
     is_read: bool,
     wrong: Vec<Wrong>,
@@ -91,6 +96,7 @@ struct Taken {
     sequence: u64,
     rows: u64,
     last_row: u64,
+    bytes: usize,
 }
 
 impl Sending<'_> {
@@ -157,7 +163,8 @@ impl Sending<'_> {
         tokio::pin!(stop);
         let mut is_stopped = false;
         loop {
-            let takes_more = !state.is_read && !is_stopped && in_flight.len() < IN_FLIGHT;
+            let has_room = in_flight.len() < IN_FLIGHT && state.bytes < IN_FLIGHT_BYTES;
+            let takes_more = has_room && !state.is_read && !is_stopped;
             if in_flight.is_empty() && !takes_more {
                 return Ok(state);
             }
@@ -165,10 +172,11 @@ impl Sending<'_> {
                 biased;
                 () = &mut stop, if !is_stopped => is_stopped = true,
                 Some(answer) = in_flight.next() => {
-                    let Taken { sequence, rows, last_row } = answer?;
+                    let Taken { sequence, rows, last_row, bytes } = answer?;
                     // Nobody watches once the last request is answered.
                     let _last = is_taken.send(sequence);
                     state.row = last_row;
+                    state.bytes -= bytes;
                     self.progress.advance(rows);
                 }
                 chunk = read.recv(), if takes_more => match chunk {
@@ -202,6 +210,7 @@ impl Sending<'_> {
 impl State {
     fn take(&mut self, chunk: &Chunk) {
         self.sequence += 1;
+        self.bytes += chunk.rows_ipc.len();
         let room = SHOWN_MAX.saturating_sub(self.wrong.len());
         self.wrong
             .extend(chunk.rejected.iter().take(room).map(|letter| Wrong {
@@ -269,6 +278,7 @@ async fn write(
         sequence,
         rows: chunk.rows,
         last_row: chunk.first_row + chunk.rows - 1,
+        bytes: chunk.rows_ipc.len(),
     };
     let request = request(load, sequence, chunk);
     let is_next = |taken: &u64| *taken + 1 >= sequence;

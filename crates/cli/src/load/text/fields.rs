@@ -31,13 +31,31 @@ pub(crate) fn split<'a>(record: &'a str, dialect: &Dialect, fields: &mut Vec<Cow
         // Much quicker than searching for a text. A character of one byte is part of no other.
         &[byte] => {
             let mut start = 0;
-            for end in memchr::memchr_iter(byte, bytes) {
+            each_place(byte, bytes, |end| {
                 fields.push(Cow::Borrowed(&record[start..end]));
                 start = end + 1;
-            }
+            });
             fields.push(Cow::Borrowed(&record[start..]));
         }
         _ => fields.extend(record.split(delimiter).map(Cow::Borrowed)),
+    }
+}
+
+/// Tells each place of `byte` in `bytes`, looking at eight at a time (Warren, "Hacker's Delight",
+/// §6-1). Fields are short: a search for each one's end would be all beginning.
+fn each_place(byte: u8, bytes: &[u8], mut found: impl FnMut(usize)) {
+    const LOW_BITS: u64 = u64::from_le_bytes([0x7f; 8]);
+    let (words, rest) = bytes.as_chunks::<8>();
+    let mut last = [!byte; 8];
+    last[..rest.len()].copy_from_slice(rest);
+    for (number, word) in words.iter().chain([&last]).enumerate() {
+        let differ = u64::from_le_bytes(*word) ^ u64::from_le_bytes([byte; 8]);
+        // The high bit of each byte that does not differ.
+        let mut same = !(((differ & LOW_BITS) + LOW_BITS) | differ | LOW_BITS);
+        while same != 0 {
+            found(number * 8 + same.trailing_zeros() as usize / 8);
+            same &= same - 1;
+        }
     }
 }
 

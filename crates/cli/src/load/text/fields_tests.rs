@@ -26,6 +26,21 @@ fn blanks_are_one_delimiter_and_those_at_the_ends_are_none() {
 }
 
 #[test]
+fn every_place_of_a_byte_is_found_among_its_neighbours_in_value() {
+    let mut random = StdRng::seed_from_u64(7);
+    for byte in [0, 1, b',', 0x7f] {
+        let near = [byte, byte ^ 1, byte ^ 0x80, !byte];
+        for length in 0..200 {
+            let draws = 0..length % 40;
+            let bytes: Vec<u8> = draws.map(|_| near[random.random_range(0..4)]).collect();
+            let mut found = Vec::new();
+            each_place(byte, &bytes, |place| found.push(place));
+            assert!(memchr::memchr_iter(byte, &bytes).eq(found), "{bytes:?}");
+        }
+    }
+}
+
+#[test]
 fn quotes_and_empty_fields_are_read() {
     let comma = Dialect::default();
     assert_eq!(fields("a,,c,", &comma), ["a", "", "c", ""]);

@@ -3,7 +3,7 @@
 //! Owns line ends (LF, CRLF, or CR throughout), quoted and escaped line ends, blank lines, the
 //! limit of a record. Must not know columns: a record is bytes.
 
-use std::io::{self, BufRead, Read};
+use std::io::{self, BufRead};
 
 use super::{Delimiter, Dialect};
 
@@ -106,11 +106,8 @@ impl<R: BufRead> Records<R> {
         let mut quotes = Quotes::default();
         loop {
             let seen = self.buffer.len();
-            let room = (RECORD_BYTES_MAX + 2).saturating_sub(seen) as u64;
-            let mut input = self.input.by_ref().take(room);
-            let read = input
-                .read_until(self.line_end, &mut self.buffer)
-                .map_err(RecordError::Io)?;
+            let room = (RECORD_BYTES_MAX + 2).saturating_sub(seen);
+            let read = self.read_line(room).map_err(RecordError::Io)?;
             if read == 0 && seen == 0 {
                 return Ok(None);
             }
@@ -126,6 +123,28 @@ impl<R: BufRead> Records<R> {
                 }));
             }
         }
+    }
+
+    /// Adds up to and including the next line end, `room` bytes at most; answers how many. Unlike
+    /// [`BufRead::read_until`] it searches by vector instructions.
+    fn read_line(&mut self, room: usize) -> io::Result<usize> {
+        let mut read = 0;
+        while read < room {
+            let available = match self.input.fill_buf() {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
+                available => available?,
+            };
+            let available = &available[..available.len().min(room - read)];
+            let end = memchr::memchr(self.line_end, available);
+            let used = end.map_or(available.len(), |end| end + 1);
+            self.buffer.extend_from_slice(&available[..used]);
+            self.input.consume(used);
+            read += used;
+            if end.is_some() || used == 0 {
+                break;
+            }
+        }
+        Ok(read)
     }
 
     /// A line that is too long is passed over; a quote that is open says that this is no line.
