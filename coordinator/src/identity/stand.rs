@@ -1,14 +1,22 @@
 //! The task that puts the map on every published checkpoint: what a checkpoint holds leaves memory
-//! on each node, not only on the one that made it.
+//! on each node, not only on the one that made it. Then it marks the files that are new, which no
+//! write waits for.
 
 use std::{sync::Arc, time::Duration};
 
-use tagma_core::catalog::CheckpointRef;
+use tagma_core::{LogIndex, catalog::CheckpointRef};
+use tagma_identity::IdentityMap;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
 
-use super::{checkpoint::Checkpoints, directory::Directory};
-use crate::{error::Result, raft::RaftNode};
+use super::{
+    checkpoint::{Checkpoints, on_disk},
+    directory::Directory,
+};
+use crate::{
+    error::{Error, Result},
+    raft::RaftNode,
+};
 
 /// Pause before a checkpoint that cannot be opened is tried again.
 const RETRY: Duration = Duration::from_secs(5);
@@ -21,15 +29,19 @@ pub(crate) async fn stand_on_checkpoints(
     stop: CancellationToken,
 ) {
     let mut applied = raft.applied();
+    let mut marked = LogIndex::ZERO;
     loop {
         applied.borrow_and_update();
         let newest = raft.catalog().checkpoint.clone();
         let newer = newest.filter(|published| published.index > directory.base_index());
         let stood = async {
-            match newer {
-                Some(published) => stand_on(&published, &directory, &checkpoints).await,
-                None => Ok(()),
+            if let Some(published) = newer {
+                stand_on(&published, &directory, &checkpoints).await?;
             }
+            if directory.base_index() != marked {
+                marked = mark(directory.snapshot()).await;
+            }
+            Ok::<_, Error>(())
         };
         let stood = tokio::select! {
             () = stop.cancelled() => return,
@@ -44,6 +56,15 @@ pub(crate) async fn stand_on_checkpoints(
             changed = applied.changed(), if stood.is_ok() => if changed.is_err() { return },
         }
     }
+}
+
+/// Marks the files of a map; answers the index of its checkpoint. Without marks it is only slower.
+async fn mark(map: IdentityMap) -> LogIndex {
+    let index = map.base_index();
+    if let Err(error) = on_disk(move || map.mark_files()).await {
+        error!(%error, "files of the identity map cannot be read");
+    }
+    index
 }
 
 async fn stand_on(
@@ -63,7 +84,7 @@ async fn stand_on(
 
 #[cfg(test)]
 mod tests {
-    use tagma_core::{LogIndex, OneId};
+    use tagma_core::OneId;
     use tagma_store::Store;
 
     use super::*;

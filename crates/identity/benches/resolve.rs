@@ -160,9 +160,10 @@ fn checkpoint(
 ) -> (IdentityMap, CheckpointFiles) {
     let begun = Instant::now();
     let files = write_checkpoint(dir.path(), map).unwrap();
-    timings.checkpoints.push(begun.elapsed().as_secs_f64());
     let opened = Checkpoint::open(dir.path(), &files, map.fingerprint()).unwrap();
     let rebased = map.rebased(Arc::new(opened)).unwrap();
+    rebased.mark_files().unwrap();
+    timings.checkpoints.push(begun.elapsed().as_secs_f64());
     tagma_identity::remove_others(dir.path(), &[&files]).unwrap();
     (rebased, files)
 }
@@ -224,7 +225,13 @@ fn report(
     };
     let seconds = median((0..5).map(|_| open().0).collect());
     println!("  verified and opened in    {seconds:>8.2} s");
-    lookups(&open().1, key);
+    let (opened, begun) = (open().1, Instant::now());
+    opened.mark_files().unwrap();
+    let seconds = begun.elapsed().as_secs_f64();
+    println!("  then marked, aside, in    {seconds:>8.2} s");
+    let each = opened.memory_bytes() as f64 / files.identifiers as f64;
+    println!("  beside it on the heap     {each:>8.1} bytes an identifier");
+    lookups(&opened, key);
 }
 
 fn lookups(map: &IdentityMap, key: &HashKey) {

@@ -60,9 +60,10 @@ impl Checkpoint {
         })
     }
 
-    /// The same, with those generations that `earlier` has, too, as they are there: mapped,
-    /// verified and marked. Most of a checkpoint is that of the one before it.
+    /// The same, with those generations that `earlier` has, too, as they are there: mapped and
+    /// marked. Most of a checkpoint is that of the one before it. Their pages are verified anew.
     pub(crate) fn after(&self, earlier: &Self) -> Self {
+        earlier.pages().for_each(Pages::doubt);
         let open = |generation: &Arc<Generation>| {
             let mut known = earlier.generations.iter();
             Arc::clone(
@@ -116,6 +117,11 @@ impl Checkpoint {
     fn pages(&self) -> impl Iterator<Item = &Pages> {
         let generations = self.generations.iter().flat_map(|one| one.pages());
         generations.chain([&*self.state])
+    }
+
+    /// Gives marks to its files that have none.
+    pub(crate) fn mark(&self) -> Result<(), Error> {
+        self.generations.iter().try_for_each(|one| one.mark())
     }
 
     /// Its identifiers, newest first.

@@ -29,8 +29,8 @@ pub(super) struct Forward {
     pages: Pages,
     entries: usize,
     directory_at: usize,
-    /// Made when they are first asked for; `None` where a page is damaged: who reads it is told.
-    marks: OnceLock<Option<Marks>>,
+    /// Empty until [`Forward::mark`]: then any hash may be here.
+    marks: OnceLock<Marks>,
 }
 
 /// The bits of a hash below those that choose the partition.
@@ -71,25 +71,29 @@ impl Forward {
 
     /// Bytes of the marks, on the heap.
     pub(super) fn marks_bytes(&self) -> usize {
-        let marks = self.marks.get().and_then(Option::as_ref);
-        marks.map_or(0, Marks::memory_bytes)
+        self.marks.get().map_or(0, Marks::memory_bytes)
     }
 
-    /// Whether a hash of this partition may be here. The first call reads all entries.
+    /// Whether a hash of this partition may be here.
     #[inline]
     pub(super) fn may_have(&self, high: u64) -> bool {
         let below = below_partition(high, self.pages.footer().partition_bits);
-        let marks = self.marks.get_or_init(|| self.mark()).as_ref();
-        marks.is_none_or(|marks| marks.may_have(below))
+        self.marks.get().is_none_or(|marks| marks.may_have(below))
     }
 
-    fn mark(&self) -> Option<Marks> {
-        let bytes = self.pages.read(0, self.entries * Entry::BYTES).ok()?;
+    /// Reads all entries for their marks, unless they have them.
+    pub(super) fn mark(&self) -> Result<(), Error> {
+        if self.marks.get().is_some() {
+            return Ok(());
+        }
+        let bytes = self.pages.read(0, self.entries * Entry::BYTES)?;
         let (entries, _) = bytes.as_chunks::<{ Entry::BYTES }>();
         let highs = entries.iter().filter_map(|entry| entry.first_chunk());
         let bits = self.pages.footer().partition_bits;
         let keys = highs.map(|high| below_partition(u64::from_be_bytes(*high), bits));
-        Some(Marks::of(bucket_bits(self.entries), keys))
+        let marks = Marks::of(bucket_bits(self.entries), keys);
+        self.marks.get_or_init(|| marks);
+        Ok(())
     }
 
     /// Where the directory tells the bounds of the bucket of a hash.

@@ -97,13 +97,17 @@ impl Generation {
         self.pages().count() == other.pages().count() && both.all(|(a, b)| a.is_same_file(b))
     }
 
+    /// Gives marks to its files that have none.
+    pub(super) fn mark(&self) -> Result<(), Error> {
+        self.forward.iter().try_for_each(Forward::mark)
+    }
+
     /// Bytes of the marks of its files, on the heap.
     pub(super) fn marks_bytes(&self) -> usize {
         self.forward.iter().map(Forward::marks_bytes).sum()
     }
 
     /// Whether a hash that begins with `high` may be here: where not, its bucket need not be read.
-    /// For many look-ups: the first one in each file reads all of it.
     #[inline]
     pub(crate) fn may_have(&self, high: u64) -> bool {
         self.file_of(high).is_some_and(|file| file.may_have(high))

@@ -120,6 +120,14 @@ impl Pages {
         self.mapping.bytes().get(offset).copied().unwrap_or(0)
     }
 
+    /// From here every page is verified once more: memory may have let it go, and the disk may
+    /// bring back something else.
+    pub(super) fn doubt(&self) {
+        for word in &self.verified {
+            word.store(0, Ordering::Relaxed);
+        }
+    }
+
     #[cold]
     fn verify(&self, page: usize) -> Result<(), Error> {
         let start = page * PAGE_BYTES;

@@ -1,6 +1,7 @@
 //! Map files: size, damage, transport, and what the list of files promises.
 
 use std::fs;
+use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -131,12 +132,17 @@ fn many_are_answered_at_once_as_each_is_alone() {
     let opened = open(dir.path(), &files).expect("opens");
     let hashes: Vec<_> = (5_000..15_000).map(hash).collect();
     let mut found = Vec::new();
-    let looked_up = opened.lookup_many(&hashes, |hash| *hash, &mut found);
-    looked_up.expect("readable");
-    let alone = hashes
-        .iter()
-        .map(|hash| map.lookup(*hash).expect("in memory"));
-    assert!(alone.eq(found));
+    for is_marked in [false, true] {
+        if is_marked {
+            opened.mark_files().expect("readable");
+        }
+        let looked_up = opened.lookup_many(&hashes, |hash| *hash, &mut found);
+        looked_up.expect("readable");
+        let alone = hashes
+            .iter()
+            .map(|hash| map.lookup(*hash).expect("in memory"));
+        assert!(alone.eq(found.iter().copied()));
+    }
     // Those at the ends of pages among them, and some who are not there.
     for step in [1, 7, 1_001] {
         let mut people: Vec<_> = (0..5_100).step_by(step).map(person).collect();
@@ -151,7 +157,7 @@ fn many_are_answered_at_once_as_each_is_alone() {
 }
 
 #[test]
-fn files_that_stay_are_not_opened_anew_unless_they_were_replaced() {
+fn files_that_stay_are_verified_anew_and_opened_anew_only_where_replaced() {
     let dir = tempfile::tempdir().expect("a directory");
     let files = write_checkpoint(dir.path(), &sample(1_000)).expect("written");
     let first = open(dir.path(), &files).expect("opens");
@@ -173,9 +179,18 @@ fn files_that_stay_are_not_opened_anew_unless_they_were_replaced() {
         dir.path().join(&files.files[0].name),
         dir.path().join("copy"),
     );
-    fs::copy(&file, &copy).expect("copied");
+    // What has rotted since it was last read is found after the next checkpoint.
+    let whole = fs::read(&file).expect("read");
+    let in_place = fs::OpenOptions::new()
+        .write(true)
+        .open(&file)
+        .expect("opens");
+    in_place.write_all_at(&[!whole[0]], 0).expect("damaged");
+    assert!(rebased().mark_files().is_err());
+    fs::write(&copy, whole).expect("fetched anew");
     fs::rename(&copy, &file).expect("replaced");
     assert!(!Arc::ptr_eq(&oldest(&rebased()), &oldest(&first)));
+    check(&rebased(), 1_010);
 }
 
 #[test]

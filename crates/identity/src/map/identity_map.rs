@@ -140,6 +140,16 @@ impl IdentityMap {
         })
     }
 
+    /// Makes [`IdentityMap::lookup_many`] quicker, in all clones, and changes no answer: each file
+    /// gets a Bloom filter on the heap, of 1 to 2 bytes an identifier. Reads those files whole that
+    /// have none yet, so it is for the background; a file keeps it from checkpoint to checkpoint.
+    ///
+    /// # Errors
+    /// [`file::Error::Corrupt`] naming the file.
+    pub fn mark_files(&self) -> Result<(), file::Error> {
+        self.base.as_ref().map_or(Ok(()), |base| base.mark())
+    }
+
     /// Name of the key that hashes of this map are made with.
     pub fn fingerprint(&self) -> KeyFingerprint {
         self.fingerprint

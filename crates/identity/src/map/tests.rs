@@ -273,6 +273,7 @@ impl Life {
             Step::Checkpoint => {
                 self.map = self.map.rebased(self.checkpoint()).expect("fits");
                 assert_eq!(self.map.len_in_memory(), 0);
+                self.map.mark_files().expect("readable");
             }
             Step::CheckpointLate => {
                 let checkpoint = self.checkpoint();

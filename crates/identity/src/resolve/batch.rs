@@ -20,7 +20,6 @@ use crate::map::{IdentityMap, Origin};
 
 /// A batch on top of a map.
 pub(super) struct Batch<'a> {
-    pub(super) map: &'a IdentityMap,
     pub(super) rules: &'a Rules,
     pub(super) has_limits: bool,
     /// UTC days since 1970.
@@ -78,7 +77,6 @@ impl<'a> Batch<'a> {
         let apart = forest.separations().flat_map(|(a, b)| [a, b]);
         let separated = apart.map(|person| forest.root(person)).collect();
         Ok(Self {
-            map,
             rules,
             has_limits: rules.has_limits(),
             day,

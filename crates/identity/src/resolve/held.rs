@@ -2,8 +2,8 @@
 //!
 //! The map stays as it is while a batch is resolved, and the same people come again and again: with
 //! each identifier that a record loses, and with each record that names them beside something new.
-//! Most can be foreseen, and are asked about together. Must not say whether an entry still holds:
-//! that takes a look-up, and matters only where there are too many.
+//! Most can be foreseen, and are asked about together. Whether an entry still holds takes a
+//! look-up, and is asked only where there are too many.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -21,6 +21,8 @@ pub(super) struct Held<'a> {
     /// Where each answer stands in `entries`.
     asked: HashMap<OneId, Range<usize>>,
     entries: Vec<Entry>,
+    /// What [`Held::attached_on`] has answered, by position in `entries`.
+    days: HashMap<usize, Option<i32>>,
 }
 
 impl<'a> Held<'a> {
@@ -31,6 +33,7 @@ impl<'a> Held<'a> {
             rules,
             asked: HashMap::new(),
             entries: Vec::new(),
+            days: HashMap::new(),
         }
     }
 
@@ -52,13 +55,30 @@ impl<'a> Held<'a> {
         Ok(())
     }
 
-    /// Every entry that has ever attached an identifier of a limited type to `origin` itself.
-    pub(super) fn of(&mut self, origin: OneId) -> Result<&[Entry], Error> {
-        if let Some(answer) = self.asked.get(&origin) {
-            return Ok(&self.entries[answer.clone()]);
+    /// Every entry that has ever attached an identifier of a limited type to `origin` itself: its
+    /// position here, and the number of the type.
+    pub(super) fn of(
+        &mut self,
+        origin: OneId,
+    ) -> Result<impl Iterator<Item = (usize, u16)>, Error> {
+        let answer = match self.asked.get(&origin) {
+            Some(answer) => answer.clone(),
+            None => {
+                let start = self.entries.len();
+                self.ask(&[origin])?;
+                start..self.entries.len()
+            }
+        };
+        Ok(answer.map(|at| (at, self.entries[at].type_number())))
+    }
+
+    /// [`IdentityMap::attached_on`] of the entry at a position.
+    pub(super) fn attached_on(&mut self, at: usize) -> Result<Option<i32>, Error> {
+        if let Some(day) = self.days.get(&at) {
+            return Ok(*day);
         }
-        let start = self.entries.len();
-        self.ask(&[origin])?;
-        Ok(&self.entries[start..])
+        let day = self.map.attached_on(&self.entries[at])?;
+        self.days.insert(at, day);
+        Ok(day)
     }
 }

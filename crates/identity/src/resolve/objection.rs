@@ -7,7 +7,6 @@ use tagma_core::OneId;
 use super::batch::Batch;
 use super::candidates::Candidates;
 use super::{DropReason, Error, RecordIdentifier};
-use crate::table::Entry;
 
 /// What a rule says against a record.
 pub(super) enum Objection {
@@ -23,21 +22,20 @@ pub(super) enum Objection {
 #[derive(Clone, Copy)]
 struct Value {
     type_number: u16,
-    /// What the map has said of it, perhaps not last; `None`: it comes with this batch.
-    entry: Option<Entry>,
+    /// Where it stands among what is held, though perhaps no longer; `None`: it comes with this
+    /// batch.
+    held: Option<usize>,
 }
 
 impl Value {
     fn new(type_number: u16) -> Self {
-        let entry = None;
-        Self { type_number, entry }
+        let held = None;
+        Self { type_number, held }
     }
 
-    fn held(entry: &Entry) -> Self {
-        Self {
-            type_number: entry.type_number(),
-            entry: Some(*entry),
-        }
+    fn held((at, type_number): (usize, u16)) -> Self {
+        let held = Some(at);
+        Self { type_number, held }
     }
 }
 
@@ -121,7 +119,7 @@ impl Batch<'_> {
     fn count_values(&mut self, person: OneId, counted: &mut Vec<Value>) -> Result<(), Error> {
         for origin in self.forest.subtree(person) {
             if !self.is_new(origin) {
-                counted.extend(self.held.of(origin)?.iter().map(Value::held));
+                counted.extend(self.held.of(origin)?.map(Value::held));
             }
             let new = self.created.limited_of(origin);
             counted.extend(new.map(|identifier| Value::new(identifier.type_number)));
@@ -130,7 +128,7 @@ impl Batch<'_> {
     }
 
     /// Which rule the values of one type violate.
-    fn violated_by(&self, values: &[Value]) -> Result<Option<DropReason>, Error> {
+    fn violated_by(&mut self, values: &[Value]) -> Result<Option<DropReason>, Error> {
         let Some(&Value { type_number, .. }) = values.first() else {
             return Ok(None);
         };
@@ -141,8 +139,8 @@ impl Batch<'_> {
         }
         let mut days = Vec::with_capacity(values.len());
         for value in values {
-            days.extend(match &value.entry {
-                Some(entry) => self.map.attached_on(entry)?,
+            days.extend(match value.held {
+                Some(at) => self.held.attached_on(at)?,
                 None => Some(self.day),
             });
         }
