@@ -49,6 +49,7 @@ mod source;
 mod target;
 mod text;
 mod turns;
+mod window;
 
 #[cfg(test)]
 mod bad_input_tests;

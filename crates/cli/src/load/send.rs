@@ -7,14 +7,14 @@ use std::{path::PathBuf, time::Duration};
 
 use arrow::datatypes::SchemaRef;
 use futures::{StreamExt, stream::FuturesOrdered};
-use tagma_core::{ErrorKind, ErrorReason, limits::BATCH_BYTES, schema::TableSchema};
+use tagma_core::{ErrorKind, ErrorReason, schema::TableSchema};
 use tagma_proto::{
     RemoteError,
     pb::ingest::v1::{CloseLoadRequest, FileProfile, Load, LoadQuality, WriteRequest},
 };
 use tokio::{
     sync::{mpsc, watch},
-    time::sleep,
+    time::{Instant, sleep},
 };
 
 use super::{
@@ -25,6 +25,7 @@ use super::{
     profile::FileProfiler,
     source::Source,
     turns::Turn,
+    window::Window,
 };
 use crate::{
     connection::Connection,
@@ -32,14 +33,8 @@ use crate::{
     output::{Progress, thousands},
 };
 
-/// Requests on their way at the same time: some for each step that they take in the cluster, where
-/// a batch holds several.
-const IN_FLIGHT: usize = 16;
-/// Their bytes, from which on no more is sent: all of them may overtake the first one, and the
-/// leader holds only so much for it.
-const IN_FLIGHT_BYTES: usize = 5 * BATCH_BYTES;
-/// Chunks read ahead of those: while the last rows of a file are taken, the next one is read.
-const READ_AHEAD: usize = 6;
+/// Chunks read ahead: while the last rows of a file are taken, the next one is read.
+const READ_AHEAD: usize = 4;
 /// Pause before a request is sent again that the cluster had no room for.
 const PAUSE: Duration = Duration::from_millis(200);
 /// Wrong rows that are shown.
@@ -84,8 +79,7 @@ struct State {
     sequence: u64,
     /// The last row that was taken.
     row: u64,
-    /// Of rows that are on their way.
-    bytes: usize,
+    window: Window,
     /// Whether all chunks were read.
     is_read: bool,
     wrong: Vec<Wrong>,
@@ -97,6 +91,8 @@ struct Taken {
     rows: u64,
     last_row: u64,
     bytes: usize,
+    /// Since it was first sent.
+    took: Duration,
 }
 
 impl Sending<'_> {
@@ -163,8 +159,7 @@ impl Sending<'_> {
         tokio::pin!(stop);
         let mut is_stopped = false;
         loop {
-            let has_room = in_flight.len() < IN_FLIGHT && state.bytes < IN_FLIGHT_BYTES;
-            let takes_more = has_room && !state.is_read && !is_stopped;
+            let takes_more = state.window.has_room() && !state.is_read && !is_stopped;
             if in_flight.is_empty() && !takes_more {
                 return Ok(state);
             }
@@ -172,11 +167,11 @@ impl Sending<'_> {
                 biased;
                 () = &mut stop, if !is_stopped => is_stopped = true,
                 Some(answer) = in_flight.next() => {
-                    let Taken { sequence, rows, last_row, bytes } = answer?;
+                    let Taken { sequence, rows, last_row, bytes, took } = answer?;
                     // Nobody watches once the last request is answered.
                     let _last = is_taken.send(sequence);
                     state.row = last_row;
-                    state.bytes -= bytes;
+                    state.window.answered(bytes, took);
                     self.progress.advance(rows);
                 }
                 chunk = read.recv(), if takes_more => match chunk {
@@ -210,7 +205,7 @@ impl Sending<'_> {
 impl State {
     fn take(&mut self, chunk: &Chunk) {
         self.sequence += 1;
-        self.bytes += chunk.rows_ipc.len();
+        self.window.sent(chunk.rows_ipc.len());
         let room = SHOWN_MAX.saturating_sub(self.wrong.len());
         self.wrong
             .extend(chunk.rejected.iter().take(room).map(|letter| Wrong {
@@ -279,13 +274,18 @@ async fn write(
         rows: chunk.rows,
         last_row: chunk.first_row + chunk.rows - 1,
         bytes: chunk.rows_ipc.len(),
+        took: Duration::ZERO,
     };
+    let begin = Instant::now();
     let request = request(load, sequence, chunk);
     let is_next = |taken: &u64| *taken + 1 >= sequence;
     loop {
         let was_next = is_next(&taken.borrow());
         let error = match connection.write(request.clone()).await {
-            Ok(_) => return Ok(done),
+            Ok(_) => {
+                let took = begin.elapsed();
+                return Ok(Taken { took, ..done });
+            }
             Err(error) => error,
         };
         if error.reason == Some(ErrorReason::QueueFull) {
