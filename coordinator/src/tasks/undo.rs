@@ -91,7 +91,7 @@ struct Look {
     after: Option<OneId>,
     /// People with too many rows to be taken apart.
     kept: BTreeSet<OneId>,
-    /// Most people of one entry: fewer where reading their rows takes long.
+    /// Most people of one entry: fewer where reading their rows takes long or fails.
     at_once: usize,
 }
 
@@ -230,7 +230,13 @@ impl Look {
             return Ok(0);
         };
         let begin = Instant::now();
+        // For the next try, should this one fail: it may be for taking too long.
+        let at_once = std::mem::replace(&mut self.at_once, some.len().div_ceil(2));
         let (_, some) = collect(context, &catalog, catalog.applied, some).await?;
+        self.at_once = match begin.elapsed() < READING_MAX / 4 {
+            true => (at_once * 2).min(PEOPLE_PER_LANDING),
+            false => at_once,
+        };
         if some.is_empty() {
             warn!(
                 oneid = first.get(),

@@ -20,6 +20,7 @@ use tagma_core::schema::{HIDDEN_COLUMNS, Name};
 use tagma_sql::columns::numbers;
 use tagma_sql::hidden_data_type;
 use tagma_sql::run::{BlockReader, SectionFile};
+use tokio::task::yield_now;
 
 use super::few_people::FewPeople;
 use super::section_cursor::{Cursor, Wanted};
@@ -168,6 +169,8 @@ impl Choice<'_> {
                 for batch in cursor.through(last).await? {
                     self.choose(name, &batch, rows)?;
                 }
+                // Where blocks are at hand nothing else waits, and others need these threads, too.
+                yield_now().await;
             }
             read += some.len();
             let fresh = rows[known..].iter();
@@ -200,6 +203,7 @@ impl Choice<'_> {
                     let columns = self.hides(name).then_some(hidden.as_slice());
                     let cursor = Cursor::open_columns(section, wanted, columns).await?;
                     cursors.push(((*name).clone(), cursor));
+                    yield_now().await;
                 }
             }
         }
