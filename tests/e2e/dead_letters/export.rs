@@ -12,7 +12,7 @@ fn rows_that_could_not_be_read_are_mended_as_they_came() -> Result<()> {
     let server = Server::start()?;
     apply(&server, NARROW)?;
     let client = server.client();
-    let long = "7".repeat(2 << 20);
+    let long = "7".repeat(9 << 20);
     let rows = format!("phone,amount\np1,10\np2,a lot\np3,1,2\np4,{long}\np5");
     let file = write(&server, "a.csv", &rows)?;
     client.ask(&["load", &file, "--table", "orders"])?;
@@ -35,5 +35,24 @@ fn rows_that_could_not_be_read_are_mended_as_they_came() -> Result<()> {
     let read = client.ask(&["dead-letter", "export", "--out", out, "--overwrite"])?;
     ensure!(read["rows"] == 1 && read["left_out"] == 3, "{read}");
     ensure!(fs::read_to_string(out)?.contains("a lot"));
+    Ok(())
+}
+
+#[test]
+fn a_row_beyond_the_limit_is_kept_whole_and_replayed() -> Result<()> {
+    let server = Server::start()?;
+    let client = server.client();
+    let long = "y".repeat(3 << 20);
+    let rows = format!("phone,note\np1,short\np2,{long}\n");
+    let file = write(&server, "a.csv", &rows)?;
+    client.ask(&[
+        "load", &file, "--table", "notes", "--create", "--id", "phone",
+    ])?;
+    ensure!(client.count("TRUE")? == 1);
+
+    client.ask(&["dead-letter", "replay", "--table", "notes"])?;
+    ensure!(client.count("TRUE")? == 2);
+    let longest = client.ask(&["sql", "SELECT max(length(note)) AS n FROM notes"])?;
+    ensure!(longest.to_string().contains("3145728"), "{longest}");
     Ok(())
 }

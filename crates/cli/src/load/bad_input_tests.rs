@@ -304,19 +304,22 @@ async fn nested_and_unknown_parquet_columns_are_refused_by_name() {
 async fn a_line_that_is_too_long_is_one_wrong_row() {
     let bench = Bench::new().await;
     let long = "y".repeat(3 << 20);
-    let file = bench.file("long.csv", format!("id,a\nx,1\nlong,{long}\nz,3\n"));
+    let text = format!("id,a\nx,1\nlong,{long}\nz,3\nhuge,{long}{long}{long}\n");
+    let file = bench.file("long.csv", text);
     let rest = bench.loaded(&[&file]).await;
-    assert!(rest.contains("2 rows, 1 rejected"), "{rest}");
-    let reason = "row 2: the row is 3145734 bytes long, more than 1 MiB: only its start is kept";
-    assert!(rest.contains(reason), "{rest}");
+    for told in [
+        "2 rows, 2 rejected",
+        "row 2: the row is 3145734 bytes long, more than 1 MiB",
+        "row 4: the row is 9437190 bytes long, more than 8 MiB: only its start is kept",
+    ] {
+        assert!(rest.contains(told), "{rest}");
+    }
     assert_eq!(bench.rows(&file), ["x|1", "z|3"]);
     let letters = bench.letters(&file);
-    assert_eq!(letters.len(), 1);
-    assert!(
-        letters[0].ends_with(&format!(": long,{}", &long[..1_019])),
-        "{}",
-        letters[0]
-    );
+    assert_eq!(letters.len(), 2);
+    assert!(letters[0].contains(&format!(r#""a":"{long}""#)));
+    let start = format!(": huge,{}", &long[..1_019]);
+    assert!(letters[1].ends_with(&start), "{}", letters[1]);
 }
 
 /// The types of a declared table hold for the last row of a large file, too.

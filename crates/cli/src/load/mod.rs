@@ -68,7 +68,7 @@ pub(crate) use self::declare::declared as declared_table;
 pub(crate) use self::list_file::{IdentifierFile, Identifiers};
 pub(crate) use self::merges::merges_landed;
 pub(crate) use self::target::zone as table_zone;
-pub(crate) use self::text::ONLY_ITS_START;
+pub(crate) use self::text::{LETTER_BYTES_MAX, ONLY_ITS_START};
 
 pub use self::comparison::Comparison;
 pub use self::error::LoadError;

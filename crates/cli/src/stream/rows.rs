@@ -16,7 +16,7 @@ use tagma_core::schema::{ColumnType, Name};
 use tagma_proto::pb::ingest::v1::DeadLetter;
 
 use super::StreamOptions;
-use crate::load::{ONLY_ITS_START, column_data_type, encode_stream};
+use crate::load::{LETTER_BYTES_MAX, ONLY_ITS_START, column_data_type, encode_stream};
 
 /// Messages of a request, wrong ones included.
 const MESSAGES_MAX: usize = 8_192;
@@ -24,7 +24,7 @@ const MESSAGES_MAX: usize = 8_192;
 const BYTES_MAX: usize = 4 * 1024 * 1024;
 /// A longer message is no row.
 const MESSAGE_BYTES_MAX: usize = 1024 * 1024;
-/// Of a message that is too long, what is kept.
+/// Of a message that is too long even for a dead letter, what is kept.
 const KEPT_CHARS: usize = 1_024;
 /// Paths that are remembered; further ones are looked up each time.
 const PATHS_MAX: usize = 4_096;
@@ -179,15 +179,20 @@ impl RowsBuilder {
     }
 
     fn read<'v>(&mut self, value: &'v [u8]) -> Result<Vec<Option<Cow<'v, str>>>, (String, String)> {
-        if value.len() > MESSAGE_BYTES_MAX {
+        if value.len() > LETTER_BYTES_MAX {
             let start = String::from_utf8_lossy(&value[..KEPT_CHARS]).into_owned();
             let reason = format!(
-                "the message is {} bytes long, more than 1 MiB: {ONLY_ITS_START}",
-                value.len()
+                "the message is {} bytes long, more than {} MiB: {ONLY_ITS_START}",
+                value.len(),
+                LETTER_BYTES_MAX >> 20
             );
             return Err((reason, start));
         }
         let original = || String::from_utf8_lossy(value).into_owned();
+        if value.len() > MESSAGE_BYTES_MAX {
+            let reason = format!("the message is {} bytes long, more than 1 MiB", value.len());
+            return Err((reason, original()));
+        }
         let text = std::str::from_utf8(value).map_err(|error| {
             (
                 format!("the message is not valid UTF-8: {error}"),

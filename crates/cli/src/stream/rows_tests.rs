@@ -97,6 +97,7 @@ fn what_is_no_row_is_kept_as_it_came() {
     let long = format!(r#"{{"mobile":"{}"}}"#, "1".repeat(2 << 20));
     rows.push(3, Some(long.as_bytes()));
     rows.push(4, Some(br#"{"mobile":["1"]}"#));
+    rows.push(5, Some(&vec![b'x'; 9 << 20]));
     rows.push(7, None);
     let rows = rows.finish();
     let letters = rows
@@ -110,12 +111,14 @@ fn what_is_no_row_is_kept_as_it_came() {
             "1: key `mobile` is there twice",
             "2: the message is no JSON object: invalid type: sequence, expected an object at \
              character 0",
-            "3: the message is 2097165 bytes long, more than 1 MiB: only its start is kept",
+            "3: the message is 2097165 bytes long, more than 1 MiB",
             "4: key `mobile` holds a list",
+            "5: the message is 9437184 bytes long, more than 8 MiB: only its start is kept",
         ]
     );
     assert_eq!(rows.rejected[0].original, "{\"mobile\":\"\u{fffd}\"}");
-    assert_eq!(rows.rejected[3].original.len(), 1_024);
+    assert!(rows.rejected[3].original == long);
+    assert_eq!(rows.rejected[5].original.len(), 1_024);
     assert_eq!((rows.rows_ipc.len(), rows.skipped), (0, 1));
 }
 

@@ -59,11 +59,14 @@ impl TextChunks {
             Err(wrong) => {
                 self.rows.append_nulls();
                 let reason = format!("the row {}", wrong.reason);
-                // Whole but for its encoding: with its columns it can be replayed.
-                let is_whole = wrong.why == Reason::Encoding
-                    && encoding.is_none()
-                    && !record.is_unclosed
-                    && is_common_chinese(record.bytes);
+                // Whole but for its encoding or length: with its columns it can be replayed.
+                let is_whole = match wrong.why {
+                    Reason::Encoding => {
+                        encoding.is_none() && !record.is_unclosed && is_common_chinese(record.bytes)
+                    }
+                    Reason::TooLong => !record.is_cut,
+                    _ => false,
+                };
                 let original = match is_whole {
                     true => with_columns(&self.rows, wrong.readable, &self.rules.dialect),
                     false => wrong.readable,

@@ -18,7 +18,9 @@ pub(crate) use self::chunks::TextChunks;
 pub use self::delimiter::Delimiter;
 pub(crate) use self::dialect::Dialect;
 pub(crate) use self::reader::{ONLY_ITS_START, TextReader, fields_of, row_text};
-pub(crate) use self::records::{RECORD_BYTES_MAX, RawRecord, RecordError, Records};
+pub(crate) use self::records::{
+    LETTER_BYTES_MAX, RECORD_BYTES_MAX, RawRecord, RecordError, Records,
+};
 pub(crate) use self::rules::TextRules;
 pub(crate) use self::scan::scan_text;
 pub(crate) use self::wrong_text::{NotText, is_common_chinese, text_of};

@@ -9,7 +9,8 @@ use encoding_rs::Encoding;
 use tagma_core::{quality::Reason, schema::Name};
 
 use super::{
-    Dialect, NotText, RECORD_BYTES_MAX, RawRecord, RecordError, Records, TextRules, fields, text_of,
+    Dialect, LETTER_BYTES_MAX, NotText, RECORD_BYTES_MAX, RawRecord, RecordError, Records,
+    TextRules, fields, text_of,
 };
 use crate::load::{
     LoadError, heading,
@@ -140,18 +141,23 @@ pub(crate) fn row_text<'r>(
     record: RawRecord<'r>,
     encoding: Option<&'static Encoding>,
 ) -> RowText<'r> {
-    let lossy = || String::from_utf8_lossy(record.bytes).into_owned();
-    if let Some(bytes) = record.too_long {
+    if let Some(bytes) = record.too_long.filter(|_| record.is_cut) {
+        let limit = LETTER_BYTES_MAX >> 20;
         return Err(NotText {
             why: Reason::TooLong,
-            reason: format!(
-                "is {bytes} bytes long, more than {} MiB: {ONLY_ITS_START}",
-                RECORD_BYTES_MAX >> 20
-            ),
-            readable: lossy(),
+            reason: format!("is {bytes} bytes long, more than {limit} MiB: {ONLY_ITS_START}"),
+            readable: String::from_utf8_lossy(record.bytes).into_owned(),
         });
     }
     let text = text_of(record.bytes, encoding)?;
+    if let Some(bytes) = record.too_long {
+        let limit = RECORD_BYTES_MAX >> 20;
+        return Err(NotText {
+            why: Reason::TooLong,
+            reason: format!("is {bytes} bytes long, more than {limit} MiB"),
+            readable: text.to_owned(),
+        });
+    }
     if record.is_unclosed {
         return Err(NotText {
             why: Reason::OpenQuote,

@@ -9,7 +9,10 @@ use super::{Delimiter, Dialect};
 
 /// Longest record, in bytes.
 pub(crate) const RECORD_BYTES_MAX: usize = 1 << 20;
-/// What is kept of a longer one.
+/// A longer one is kept whole up to here, as a dead letter: one message takes that, even where
+/// every byte has to be escaped.
+pub(crate) const LETTER_BYTES_MAX: usize = 8 << 20;
+/// What is kept of one beyond that.
 const START_BYTES: usize = 1024;
 
 /// Why there is no next record.
@@ -23,12 +26,14 @@ pub(crate) enum RecordError {
 /// A record without its line end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct RawRecord<'a> {
-    /// Only the start of a line that is too long.
+    /// Only its start where it is cut.
     pub(crate) bytes: &'a [u8],
     /// Whether the text ends within a quoted field.
     pub(crate) is_unclosed: bool,
-    /// Bytes of a line that is longer than [`RECORD_BYTES_MAX`], and that was passed over.
+    /// Bytes of a line that is longer than [`RECORD_BYTES_MAX`].
     pub(crate) too_long: Option<u64>,
+    /// Whether it is longer than [`LETTER_BYTES_MAX`], too, and was passed over.
+    pub(crate) is_cut: bool,
     /// Bytes that it takes in the text, line end and blank lines before it included.
     pub(crate) text_bytes: u64,
     /// Whether it ends in a line end.
@@ -84,15 +89,17 @@ impl<R: BufRead> Records<R> {
             };
             let bytes = self.buffer.len() as u64 + end.passed_over;
             text_bytes += bytes;
-            // Of a line that is too long there is only the start, which may well be blank.
-            if end.passed_over > 0 || !self.is_blank() {
-                let is_ended = end.passed_over > 0 || self.buffer.last() == Some(&self.line_end);
+            // Of a line that is cut there is only the start, which may well be blank.
+            let is_cut = end.passed_over > 0;
+            if is_cut || !self.is_blank() {
+                let is_ended = is_cut || self.buffer.last() == Some(&self.line_end);
                 let line = without_line_end(&self.buffer, self.line_end);
-                let too_long = (end.passed_over > 0).then_some(bytes);
+                let too_long = (is_cut || line.len() > RECORD_BYTES_MAX).then_some(bytes);
                 return Ok(Some(RawRecord {
                     bytes: line,
                     is_unclosed: end.is_open,
                     too_long,
+                    is_cut,
                     text_bytes,
                     is_ended,
                 }));
@@ -106,15 +113,19 @@ impl<R: BufRead> Records<R> {
         let mut quotes = Quotes::default();
         loop {
             let seen = self.buffer.len();
-            let room = (RECORD_BYTES_MAX + 2).saturating_sub(seen);
+            let room = (LETTER_BYTES_MAX + 2).saturating_sub(seen);
             let read = self.read_line(room).map_err(RecordError::Io)?;
             if read == 0 && seen == 0 {
                 return Ok(None);
             }
             let is_line = self.buffer.last() == Some(&self.line_end);
             let is_open = quotes.are_open_after(&self.buffer, &self.dialect);
-            if without_line_end(&self.buffer, self.line_end).len() > RECORD_BYTES_MAX {
-                return self.give_up(is_open, is_line).map(Some);
+            let length = without_line_end(&self.buffer, self.line_end).len();
+            if is_open && length > RECORD_BYTES_MAX {
+                return Err(RecordError::TooLong);
+            }
+            if length > LETTER_BYTES_MAX {
+                return self.give_up(is_line).map(Some);
             }
             if read == 0 || !is_line || !is_open {
                 return Ok(Some(LineEnd {
@@ -147,11 +158,8 @@ impl<R: BufRead> Records<R> {
         Ok(read)
     }
 
-    /// A line that is too long is passed over; a quote that is open says that this is no line.
-    fn give_up(&mut self, is_open: bool, is_line: bool) -> Result<LineEnd, RecordError> {
-        if is_open {
-            return Err(RecordError::TooLong);
-        }
+    /// A line that is too long to keep is passed over.
+    fn give_up(&mut self, is_line: bool) -> Result<LineEnd, RecordError> {
         let kept = START_BYTES as u64;
         let mut passed_over = self.buffer.len() as u64 - kept;
         if !is_line {
@@ -159,7 +167,7 @@ impl<R: BufRead> Records<R> {
         }
         self.buffer.truncate(START_BYTES);
         Ok(LineEnd {
-            is_open,
+            is_open: false,
             passed_over,
         })
     }

@@ -83,30 +83,32 @@ fn a_record_may_be_as_long_as_the_limit_and_no_longer() {
         let fits = long(RECORD_BYTES_MAX);
         let found = texts(fits.as_bytes(), Delimiter::default());
         assert_eq!(found[0].len(), RECORD_BYTES_MAX);
-        // One more, and it is passed over: the next one is read.
-        let mut text = long(RECORD_BYTES_MAX + 1);
-        if !text.ends_with('\n') {
-            text.push('\n');
+        // One more, and it is too long, or even passed over: the next one is read.
+        for (bytes, is_cut) in [
+            (RECORD_BYTES_MAX + 1, false),
+            (LETTER_BYTES_MAX, false),
+            (LETTER_BYTES_MAX + 1, true),
+        ] {
+            let text = format!("{}\n", long(bytes).trim_end_matches('\n'));
+            let length = text.len() as u64;
+            let text = text + "next\n";
+            let mut records = Records::new(text.as_bytes(), b'\n', Dialect::default());
+            let record = records.next().expect("readable").expect("a record");
+            assert_eq!((record.too_long, record.text_bytes), (Some(length), length));
+            let kept = if is_cut { START_BYTES } else { bytes };
+            assert!(record.is_cut == is_cut && record.bytes == &text.as_bytes()[..kept]);
+            let next = records.next().expect("readable").expect("a record");
+            assert_eq!(next.bytes, b"next");
         }
-        let length = text.len() as u64;
-        text.push_str("next\n");
-        let mut records = Records::new(text.as_bytes(), b'\n', Dialect::default());
-        let record = records.next().expect("readable").expect("a record");
-        assert_eq!((record.too_long, record.text_bytes), (Some(length), length));
-        assert_eq!(record.bytes, &text.as_bytes()[..START_BYTES]);
-        assert_eq!(
-            records.next().expect("readable").expect("a record").bytes,
-            b"next"
-        );
     }
 }
 
 #[test]
 fn a_long_line_that_begins_with_delimiters_is_not_blank() {
-    let text = format!(",,\n{}x\n", ",".repeat(RECORD_BYTES_MAX));
+    let text = format!(",,\n{}x\n", ",".repeat(LETTER_BYTES_MAX));
     let mut records = Records::new(text.as_bytes(), b'\n', Dialect::default());
     let record = records.next().expect("readable").expect("a record");
-    assert_eq!(record.too_long, Some(RECORD_BYTES_MAX as u64 + 2));
+    assert_eq!(record.too_long, Some(LETTER_BYTES_MAX as u64 + 2));
     assert!(records.next().expect("readable").is_none());
 }
 
