@@ -233,10 +233,7 @@ impl Look {
         // For the next try, should this one fail: it may be for taking too long.
         let at_once = std::mem::replace(&mut self.at_once, some.len().div_ceil(2));
         let (_, some) = collect(context, &catalog, catalog.applied, some).await?;
-        self.at_once = match begin.elapsed() < READING_MAX / 4 {
-            true => (at_once * 2).min(PEOPLE_PER_LANDING),
-            false => at_once,
-        };
+        self.at_once = (at_once * 2).min(PEOPLE_PER_LANDING);
         if some.is_empty() {
             warn!(
                 oneid = first.get(),
