@@ -10,7 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 pub(crate) const NEEDS: &str = "python3 with venv and pip";
 
 /// The folder of the examples, which is the package `tagma`, too.
-const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/examples/python");
+const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../clients/python");
 
 /// What the tests in Python run with.
 const PINS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/e2e/python/requirements.txt");

@@ -21,7 +21,7 @@ class Stubs(BuildHookInterface):
         if version == "editable":
             raise ValueError("the stubs have no place in an editable installation: leave out -e")
         root = pathlib.Path(self.root).resolve()
-        places = [root / "proto", root.parents[2] / "proto"]
+        places = [root / "proto", root.parents[1] / "proto"]
         protos = next((place for place in places if (place / "tagma").is_dir()), None)
         if protos is None:
             raise FileNotFoundError(f"no protos of Tagma in {places[0]} or {places[1]}")
