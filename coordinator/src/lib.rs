@@ -9,7 +9,6 @@
 
 mod backlog;
 pub mod backup;
-pub mod cells;
 mod clock;
 mod error;
 mod gates;
@@ -35,7 +34,6 @@ mod testing;
 
 pub use self::error::{Error, Result};
 pub use self::grpc::WorkerConnector;
-pub use self::sequencer::original_of_row;
 pub use self::server::Coordinator;
 pub use self::settings::{AtOnce, CheckpointLimits, CleanLimits, Settings, SqlLimits};
 pub use tagma_identity::{HashKey, create_key_file, load_key_file, write_key_file};

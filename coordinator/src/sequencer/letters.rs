@@ -12,6 +12,7 @@ use arrow::{
     datatypes::{Field, Schema},
     error::ArrowError,
 };
+use tagma_cells::{Cell, CellRules, ColumnBuilder, Spelling, cells, column_data_type};
 use tagma_core::{
     ErrorKind, ShardId,
     catalog::ProducerId,
@@ -22,13 +23,9 @@ use tagma_core::{
 
 use super::{
     prepare::DeadRow,
-    rows::arrow_type,
     single_rows::{SingleRows, wanted},
 };
-use crate::{
-    cells::{Cell, CellRules, ColumnBuilder, Spelling, cells},
-    error::{Error, Result},
-};
+use crate::error::{Error, Result};
 
 /// Replayed of one table and source.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -176,7 +173,7 @@ impl<'t> Rows<'t> {
 
     fn finish(mut self, is_good: Vec<bool>) -> Result<RecordBatch, ArrowError> {
         let field = |(name, column_type): &(&str, ColumnType)| {
-            Field::new(*name, arrow_type(*column_type), true)
+            Field::new(*name, column_data_type(*column_type), true)
         };
         let schema = Schema::new(self.columns.iter().map(field).collect::<Vec<_>>());
         let options = RecordBatchOptions::new().with_row_count(Some(is_good.len()));

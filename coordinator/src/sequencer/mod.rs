@@ -42,8 +42,6 @@ mod task;
 mod tests;
 mod waiting;
 
-pub use self::original::of_row as original_of_row;
-
 pub(crate) use self::handle::SequencerHandle;
 pub(crate) use self::landing::{Leaving, Returning};
 pub(crate) use self::letters::{Letter, Replayed};

@@ -7,13 +7,10 @@
 use std::collections::HashMap;
 
 use arrow::{
-    array::{Array, RecordBatch},
-    compute::concat_batches,
-    error::ArrowError,
-    ipc::reader::StreamReader,
-    util::display::{ArrayFormatter, FormatOptions},
+    array::RecordBatch, compute::concat_batches, error::ArrowError, ipc::reader::StreamReader,
 };
 use serde_json::{Map, Value};
+use tagma_cells::original_of_row;
 use tagma_core::schema::TableSchema;
 
 use super::{
@@ -66,7 +63,7 @@ impl<'w> Originals<'w> {
             return String::new();
         };
         match &self.rows {
-            Rows::Stream(rows) => of_row(rows, *place),
+            Rows::Stream(rows) => original_of_row(rows, *place),
             Rows::Given(table, rows) => of_given(table, &rows[*place]),
         }
     }
@@ -77,20 +74,6 @@ fn read(raw: &RawWrite) -> Result<RecordBatch, ArrowError> {
     let schema = reader.schema();
     let batches: Vec<RecordBatch> = reader.collect::<Result<_, _>>()?;
     concat_batches(&schema, &batches)
-}
-
-/// A row as a JSON object: every value as text, null as null.
-pub fn of_row(rows: &RecordBatch, row: usize) -> String {
-    let options = FormatOptions::default();
-    let mut object = Map::new();
-    for (field, column) in rows.schema_ref().fields().iter().zip(rows.columns()) {
-        let text = match ArrayFormatter::try_new(column, &options) {
-            Ok(formatter) if column.is_valid(row) => formatter.value(row).try_to_string().ok(),
-            _ => None,
-        };
-        object.insert(field.name().clone(), text.map_or(Value::Null, Value::from));
-    }
-    Value::Object(object).to_string()
 }
 
 /// A row that came by itself, as a JSON object.

@@ -248,7 +248,7 @@ impl<'a> Preparer<'a> {
                     let given = places.get(row).and_then(|place| write.raw.rows.get(*place));
                     let original = match given {
                         Some(given) => original::of_given(&table, given),
-                        None => original::of_row(&rows, row),
+                        None => tagma_cells::original_of_row(&rows, row),
                     };
                     write.dead.push(DeadRow {
                         source_row: number,

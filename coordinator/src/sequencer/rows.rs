@@ -1,33 +1,19 @@
-//! Arrow types of table columns, and what is stored of a request's rows.
+//! The columns of a request that are stored.
 
 use std::sync::Arc;
 
 use arrow::{
     array::{ArrayRef, RecordBatch, RecordBatchOptions, new_null_array},
     compute::cast,
-    datatypes::{DataType, Field, Schema, TimeUnit},
+    datatypes::{DataType, Field, Schema},
 };
+use tagma_cells::column_data_type;
 use tagma_core::{
     ErrorKind,
     schema::{ColumnType, TableSchema},
 };
 
 use crate::error::{Error, Result};
-
-/// The Arrow type of a stored column. Timestamps carry the zone `UTC`.
-pub(super) fn arrow_type(column: ColumnType) -> DataType {
-    match column {
-        ColumnType::Bool => DataType::Boolean,
-        ColumnType::Int => DataType::Int64,
-        ColumnType::Float => DataType::Float64,
-        ColumnType::Decimal { precision, scale } => {
-            DataType::Decimal128(precision, scale.cast_signed())
-        }
-        ColumnType::Text => DataType::Utf8,
-        ColumnType::Date => DataType::Date32,
-        ColumnType::Timestamp => DataType::Timestamp(TimeUnit::Microsecond, Some("UTC".into())),
-    }
-}
 
 /// The table's columns of `rows`, in the schema's order; absent ones are null.
 ///
@@ -38,7 +24,7 @@ pub(super) fn stored_columns(table: &TableSchema, rows: &RecordBatch) -> Result<
     let mut fields = Vec::with_capacity(table.columns.len());
     let mut arrays: Vec<ArrayRef> = Vec::with_capacity(table.columns.len());
     for column in &table.columns {
-        let wanted = arrow_type(column.column_type);
+        let wanted = column_data_type(column.column_type);
         let array = match rows.column_by_name(column.name.as_str()) {
             Some(array) => array.clone(),
             None => new_null_array(&wanted, rows.num_rows()),

@@ -13,6 +13,7 @@ use arrow::{
     compute::filter_record_batch,
     datatypes::{Field, Schema},
 };
+use tagma_cells::column_data_type;
 use tagma_core::{
     ErrorKind,
     number::{Decimal, power_of_ten},
@@ -20,7 +21,7 @@ use tagma_core::{
     time::{self, TimestampText, Zone},
 };
 
-use super::{original, prepare::DeadRow, rows::arrow_type};
+use super::{original, prepare::DeadRow};
 use crate::error::{Error, Result};
 
 /// A row by column; absent columns are null.
@@ -102,7 +103,7 @@ pub(super) fn columns(
             reasons: &mut reasons,
         };
         arrays.push(cells.array(*column_type, zone)?);
-        fields.push(Field::new(*name, arrow_type(*column_type), true));
+        fields.push(Field::new(*name, column_data_type(*column_type), true));
     }
     let options = RecordBatchOptions::new().with_row_count(Some(rows.len()));
     let schema = Arc::new(Schema::new(fields));

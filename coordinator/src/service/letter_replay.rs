@@ -10,6 +10,7 @@ use std::{
     time::Duration,
 };
 
+use tagma_cells::cells;
 use tagma_core::{
     ErrorKind, ErrorReason, LogIndex,
     catalog::{Catalog, Command, Outcome, ProducerId, Recorded},
@@ -22,7 +23,6 @@ use super::{
     propose_accepted,
 };
 use crate::{
-    cells::cells,
     error::{Error, Result},
     sequencer::{Letter, Preparer, RawWrite, Replayed},
 };

@@ -106,7 +106,7 @@ pub(crate) struct Sifted {
 /// The Arrow schema of a file's rows.
 pub(crate) fn arrow_schema(plan: &FilePlan) -> SchemaRef {
     let field = |column: &super::plan::PlannedColumn| {
-        let data_type = column_type::data_type(column.rules.column_type);
+        let data_type = tagma_cells::column_data_type(column.rules.column_type);
         Field::new(column.name.as_str(), data_type, true)
     };
     Arc::new(Schema::new(

@@ -6,7 +6,7 @@ use arrow::{
     array::{Array, ArrayRef, RecordBatch, StringArray},
     datatypes::{DataType, Field, Schema},
 };
-use tagma_coordinator::cells::cells;
+use tagma_cells::cells;
 use tagma_core::schema::{CLEAR_COLUMN, TableSchema};
 
 use super::{chunk::Read, plan::FilePlan};

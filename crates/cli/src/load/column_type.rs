@@ -1,6 +1,5 @@
 //! Column types as documents and the catalog spell them.
 
-use arrow::datatypes::{DataType, TimeUnit};
 use tagma_core::schema::ColumnType;
 
 /// `bool`, `int`, `float`, `decimal(p,s)`, `text`, `date`, `timestamp`.
@@ -26,21 +25,6 @@ pub(crate) fn parse(text: &str) -> Option<ColumnType> {
             return fits.then_some(ColumnType::Decimal { precision, scale });
         }
     })
-}
-
-/// How values of the type travel.
-pub(crate) fn data_type(column_type: ColumnType) -> DataType {
-    match column_type {
-        ColumnType::Bool => DataType::Boolean,
-        ColumnType::Int => DataType::Int64,
-        ColumnType::Float => DataType::Float64,
-        ColumnType::Decimal { precision, scale } => {
-            DataType::Decimal128(precision, scale.cast_signed())
-        }
-        ColumnType::Text => DataType::Utf8,
-        ColumnType::Date => DataType::Date32,
-        ColumnType::Timestamp => DataType::Timestamp(TimeUnit::Microsecond, Some("UTC".into())),
-    }
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@
 //! | timestamps, with or without offset, or among dates | timestamp |
 //! | anything else, and mixtures | text |
 
-use tagma_coordinator::cells::{Spelling, parse_compact_date};
+use tagma_cells::{Spelling, parse_compact_date};
 use tagma_core::{
     schema::ColumnType,
     time::{parse_date, parse_timestamp},

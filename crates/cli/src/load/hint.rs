@@ -3,7 +3,7 @@
 //! `1,234` may be a large number or a small one, and `01/02/2026` a day of January or of February.
 //! Nothing of the kind is guessed: whoever loads the file is told what to say.
 
-use tagma_coordinator::cells::{DateOrder, Spelling};
+use tagma_cells::{DateOrder, Spelling};
 
 /// Texts that mean "no value" in many sources.
 const NOTHING: [&str; 8] = ["null", "\\n", "none", "nil", "n/a", "#n/a", "nan", "-"];

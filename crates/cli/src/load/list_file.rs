@@ -3,7 +3,7 @@
 use std::{fs::File, path::PathBuf};
 
 use arrow::array::AsArray;
-use tagma_coordinator::cells::{CellRules, Spelling};
+use tagma_cells::{CellRules, Spelling};
 use tagma_core::schema::ColumnType;
 
 use super::{

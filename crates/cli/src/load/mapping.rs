@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use encoding_rs::Encoding;
 use serde::Serialize;
-use tagma_coordinator::cells::DateOrder;
+use tagma_cells::DateOrder;
 use tagma_core::schema::ColumnType;
 
 use super::{Format, column_type, plan::FilePlan, target::Target, text::TextRules};

@@ -63,7 +63,6 @@ mod format_tests;
 mod testing;
 
 pub(crate) use self::chunk::stream as encode_stream;
-pub(crate) use self::column_type::data_type as column_data_type;
 pub(crate) use self::declare::declared as declared_table;
 pub(crate) use self::list_file::{IdentifierFile, Identifiers};
 pub(crate) use self::merges::merges_landed;

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use encoding_rs::Encoding;
-use tagma_coordinator::cells::Spelling;
+use tagma_cells::Spelling;
 use tagma_core::schema::{ColumnType, Name, TableKind};
 use tagma_store::BucketOptions;
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use tagma_coordinator::cells::CellRules;
+use tagma_cells::CellRules;
 use tagma_core::{
     schema::{CLEAR_COLUMN, ColumnType, Name, TableSchema},
     time::Zone,

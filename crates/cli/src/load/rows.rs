@@ -1,6 +1,6 @@
 //! Rows of text being collected into a chunk.
 
-use tagma_coordinator::cells::ColumnBuilder;
+use tagma_cells::ColumnBuilder;
 use tagma_core::quality::Reason;
 use tagma_proto::pb::ingest::v1::DeadLetter;
 

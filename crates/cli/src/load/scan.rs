@@ -6,7 +6,7 @@
 use std::path::PathBuf;
 
 use encoding_rs::Encoding;
-use tagma_coordinator::cells::Spelling;
+use tagma_cells::Spelling;
 use tagma_core::schema::Name;
 
 use super::{

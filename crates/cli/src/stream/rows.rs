@@ -11,12 +11,13 @@ use arrow::{
     compute::filter_record_batch,
     datatypes::{Field, Schema, SchemaRef},
 };
-use tagma_coordinator::cells::{Cell, CellRules, ColumnBuilder, Spelling, cells};
+use tagma_cells::column_data_type;
+use tagma_cells::{Cell, CellRules, ColumnBuilder, Spelling, cells};
 use tagma_core::schema::{ColumnType, Name};
 use tagma_proto::pb::ingest::v1::DeadLetter;
 
 use super::StreamOptions;
-use crate::load::{LETTER_BYTES_MAX, ONLY_ITS_START, column_data_type, encode_stream};
+use crate::load::{LETTER_BYTES_MAX, ONLY_ITS_START, encode_stream};
 
 /// Messages of a request, wrong ones included.
 const MESSAGES_MAX: usize = 8_192;

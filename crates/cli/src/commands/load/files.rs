@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::ValueEnum;
 use encoding_rs::Encoding;
 use serde::Serialize;
-use tagma_coordinator::cells::{DateOrder, Spelling};
+use tagma_cells::{DateOrder, Spelling};
 use tagma_core::schema::{Name, TableKind};
 use tokio_util::sync::CancellationToken;
 

@@ -1,6 +1,6 @@
 //! NDJSON: one object a line.
 //!
-//! Owns which key is which column. Objects are read by `tagma_coordinator::cells`, lines come from
+//! Owns which key is which column. Objects are read by `tagma_cells`, lines come from
 //! `text`.
 
 mod chunks;

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use tagma_coordinator::cells::{Cell, cells};
+use tagma_cells::{Cell, cells};
 
 use super::keys::Keys;
 use crate::{

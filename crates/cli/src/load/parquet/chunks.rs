@@ -132,7 +132,7 @@ impl Chunks for ParquetChunks {
         let letter = |(row, reason)| DeadLetter {
             source_row: first_row + row as u64,
             reason,
-            original: tagma_coordinator::original_of_row(&batch, row),
+            original: tagma_cells::original_of_row(&batch, row),
         };
         Ok(Some(Read {
             first_row,

@@ -6,7 +6,7 @@ use arrow::{
     datatypes::{DataType, Float64Type, TimeUnit, TimestampMicrosecondType},
     util::display::{ArrayFormatter, FormatOptions},
 };
-use tagma_coordinator::cells::{CellRules, ColumnBuilder, identifier};
+use tagma_cells::{CellRules, ColumnBuilder, identifier};
 use tagma_core::{
     schema::ColumnType,
     time::{check_timestamp, local_to_utc},
@@ -72,7 +72,7 @@ pub(crate) type Converted = (ArrayRef, Vec<(usize, String)>);
 /// The values as those of the table's column. The type must be one that [`fits`].
 pub(crate) fn convert(array: &ArrayRef, rules: CellRules) -> Result<Converted, String> {
     let from = declared_type(array.data_type())?;
-    let target = column_type::data_type(rules.column_type);
+    let target = tagma_cells::column_data_type(rules.column_type);
     match from {
         Some(ColumnType::Timestamp) => timestamps(array, rules),
         Some(ColumnType::Date) if rules.column_type == ColumnType::Date => checked(array, &target),

@@ -4,7 +4,7 @@
 use std::io::{self, Read, Seek, SeekFrom};
 
 use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
-use tagma_coordinator::cells::Spelling;
+use tagma_cells::Spelling;
 
 use super::{column, flat};
 use crate::{

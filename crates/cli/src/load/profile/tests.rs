@@ -10,7 +10,7 @@ use arrow::{
     datatypes::{DataType, Field, Schema},
 };
 use rand::{Rng, SeedableRng, rngs::StdRng};
-use tagma_coordinator::cells::{CellRules, Spelling};
+use tagma_cells::{CellRules, Spelling};
 use tagma_core::{
     quality::Reason,
     schema::{Column, ColumnType, Name, TableKind, TableSchema},

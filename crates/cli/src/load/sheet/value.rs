@@ -87,7 +87,7 @@ fn fraction(ms: u64) -> String {
 #[cfg(test)]
 mod tests {
     use calamine::{CellErrorType, ExcelDateTimeType};
-    use tagma_coordinator::cells::{Spelling, identifier};
+    use tagma_cells::{Spelling, identifier};
 
     use super::*;
 

@@ -1,7 +1,7 @@
 //! How one text file is read.
 
 use encoding_rs::Encoding;
-use tagma_coordinator::cells::Spelling;
+use tagma_cells::Spelling;
 use tagma_core::schema::Name;
 
 use super::Dialect;

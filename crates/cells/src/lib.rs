@@ -5,12 +5,16 @@
 //! One place for all who read rows, so that a row that is read again by another is the same row.
 
 mod column;
+mod data_type;
 mod identifier;
 mod members;
 mod object;
+mod original;
 mod spelling;
 
 pub use self::column::{CellRules, ColumnBuilder, parse_compact_date};
+pub use self::data_type::column_data_type;
 pub use self::identifier::identifier;
 pub use self::object::{Cell, cells};
+pub use self::original::original_of_row;
 pub use self::spelling::{DateOrder, Spelling};

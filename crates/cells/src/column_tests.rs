@@ -7,7 +7,7 @@ use arrow::{
 };
 
 use super::*;
-use crate::cells::DateOrder;
+use crate::DateOrder;
 
 fn rules(column_type: ColumnType) -> CellRules {
     CellRules {

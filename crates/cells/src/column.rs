@@ -63,7 +63,7 @@ macro_rules! each {
 impl ColumnBuilder {
     /// A column without values.
     pub fn new(rules: CellRules) -> Self {
-        let data_type = tagma_sql::column_data_type(rules.column_type);
+        let data_type = crate::column_data_type(rules.column_type);
         let values = match rules.column_type {
             ColumnType::Bool => Values::Bool(BooleanBuilder::new()),
             ColumnType::Int => Values::Int(Int64Builder::new()),
