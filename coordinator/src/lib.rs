@@ -17,6 +17,7 @@ mod identity;
 mod journal;
 mod lists;
 mod metrics;
+mod proposal;
 mod query;
 pub mod raft;
 mod room;

@@ -17,8 +17,8 @@ use tokio::time::timeout;
 
 use crate::{
     journal::JournalObject,
+    proposal::propose,
     raft::{RaftNode, RaftSettings},
-    service::propose,
 };
 
 /// More than anything may ever take; a test that waits for it has failed.

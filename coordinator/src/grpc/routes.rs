@@ -43,7 +43,7 @@ const INSIGHT_MESSAGE_BYTES_MAX: usize = 8 * SEGMENT_MESSAGE_BYTES_MAX;
 pub(crate) fn routes(context: &Context) -> Routes {
     let forwarder = || Forwarder::new(service::LeaderService::new(context.raft.clone()));
     let segments = service::SegmentService::new(context.clone());
-    let sql = service::SqlService::new(context.clone(), segments.clone());
+    let sql = service::SqlService::new(context.clone());
     let flight = FlightServiceServer::new(FlightSql::new(sql.clone()));
     let sql = SqlServiceServer::new(Sql::new(sql)).max_encoding_message_size(MESSAGE_BYTES_MAX);
     let insights = service::InsightService::new(context.clone());

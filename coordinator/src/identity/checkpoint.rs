@@ -26,8 +26,8 @@ use tracing::info;
 use super::{directory::Directory, folders::Folders};
 use crate::{
     error::{Error, Result},
+    proposal::propose_accepted,
     raft::RaftNode,
-    service::propose_accepted,
     settings::CheckpointLimits,
 };
 

@@ -33,8 +33,8 @@ use crate::{
     error::{Error, Result},
     identity::Directory,
     journal::JournalObject,
+    proposal::propose,
     raft::Applied,
-    service::propose,
 };
 
 /// State of one stretch of leading.

@@ -16,8 +16,8 @@ use crate::{
     error::{Error, Result},
     identity::Directory,
     journal::JournalCache,
+    proposal::propose,
     raft::{Leadership, RaftNode},
-    service::propose,
 };
 
 /// Pause after leading failed at once, as without a quorum.

@@ -9,7 +9,10 @@ use super::{
     client::Client,
     numbers::{CLUSTER, HOLDERS, LATE_ADDRESS, SHARDS},
 };
-use crate::service::{Context, CoordinatorService, propose, propose_accepted};
+use crate::{
+    proposal::{propose, propose_accepted},
+    service::{Context, CoordinatorService},
+};
 
 /// When a coordinator is replaced: in the middle of all faults.
 const BEFORE_REPLACING: Duration = Duration::from_secs(3);

@@ -13,7 +13,10 @@ use tagma_core::{
 use tokio::time::sleep;
 
 use super::{client::Client, history::Acknowledged};
-use crate::service::{Context, propose, propose_accepted};
+use crate::{
+    proposal::{propose, propose_accepted},
+    service::Context,
+};
 
 /// Writes until nobody changes anything any more.
 pub(super) async fn write(client: Client) {

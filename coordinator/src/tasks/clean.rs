@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use crate::{
-    clock::now_micros, error::Result, raft::RaftNode, service::propose_accepted,
+    clock::now_micros, error::Result, proposal::propose_accepted, raft::RaftNode,
     settings::CleanLimits,
 };
 

@@ -7,10 +7,7 @@ use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
-use crate::{
-    clock::now_micros,
-    service::{Context, propose_accepted},
-};
+use crate::{clock::now_micros, proposal::propose_accepted, service::Context};
 
 /// How often the floor is looked at.
 const TICK: Duration = Duration::from_secs(60);

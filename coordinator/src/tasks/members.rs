@@ -12,8 +12,9 @@ use tracing::{info, warn};
 
 use crate::{
     error::{Error, Result},
+    proposal::propose_accepted,
     raft::MemberState,
-    service::{Context, hand_over, propose_accepted},
+    service::{Context, hand_over},
 };
 
 /// How often the next step is looked for.

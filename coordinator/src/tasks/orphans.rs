@@ -10,10 +10,7 @@ use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-use crate::{
-    raft::RaftNode,
-    service::{Runs, propose},
-};
+use crate::{proposal::propose, raft::RaftNode, service::Runs};
 
 /// How often the leader looks.
 const TICK: Duration = Duration::from_secs(1);

@@ -7,7 +7,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-use crate::service::{Context, propose_accepted};
+use crate::{proposal::propose_accepted, service::Context};
 
 /// How often owners are looked at.
 const TICK: Duration = Duration::from_millis(200);

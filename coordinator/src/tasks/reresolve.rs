@@ -21,8 +21,9 @@ use tracing::{info, warn};
 
 use crate::{
     error::Result,
+    proposal::propose_accepted,
     sequencer::{Looked, Remembered},
-    service::{Context, Groups, Rereading, halve, population, propose_accepted},
+    service::{Context, Groups, Rereading, halve, population},
 };
 
 /// Pause after people could not be looked at, and longest wait for rows on their way.

@@ -23,9 +23,10 @@ use tracing::{info, warn};
 
 use crate::{
     error::{Error, Result},
+    proposal::propose_accepted,
     query::{CollectedRows, Leavers, UndoneLoad, named},
     sequencer::{Looked, Touched},
-    service::{Context, propose_accepted},
+    service::Context,
 };
 
 /// Pause after people could not be settled.

@@ -16,8 +16,8 @@ use crate::{
     error::Result,
     identity::{Checkpoints, Directory, follow_journal},
     journal::JournalCache,
+    proposal::propose,
     sequencer::{Preparer, RawWrite, Sequencer, SequencerHandle, prepare::PreparedWrite},
-    service::propose,
     testing::{Alone, documents},
 };
 

@@ -13,8 +13,8 @@ use tagma_core::{
 use super::desk::Desk;
 use crate::{
     journal::JournalCache,
+    proposal::propose,
     sequencer::{Letter, Preparer, RawWrite, Replayed, prepare::PreparedWrite},
-    service::propose,
 };
 
 const ORDERS: &str = "table: orders

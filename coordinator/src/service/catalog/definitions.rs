@@ -1,0 +1,267 @@
+//! Definitions: YAML documents in, all or none.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tagma_core::{
+    ErrorKind, LogIndex,
+    catalog::{ApplyDocuments, Change, Command, DefinitionRef, History, RequestId},
+    schema::{ColumnType, IdentifierType, Name, TableSchema},
+    segment::{Expr, SegmentDefinition, bind},
+};
+
+use super::staged::Staged;
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    proposal::propose_accepted,
+    service::{Context, Drafts},
+};
+
+/// A table as it is now.
+#[derive(Debug, Clone)]
+pub(crate) struct DeclaredTable {
+    /// Its schema.
+    pub(crate) schema: TableSchema,
+    /// The type that each column was first declared with.
+    pub(crate) first_types: BTreeMap<Name, ColumnType>,
+    /// Rows that ever came to it.
+    pub(crate) rows: u64,
+}
+
+impl DeclaredTable {
+    fn new(history: &History<TableSchema>, rows: u64) -> Option<Self> {
+        let schema = history.current()?.clone();
+        let mut first_types = BTreeMap::new();
+        for version in history.iter().filter_map(|(_, version)| version) {
+            for column in &version.columns {
+                let first = first_types.entry(column.name.clone());
+                first.or_insert(column.column_type);
+            }
+        }
+        Some(Self {
+            schema,
+            first_types,
+            rows,
+        })
+    }
+}
+
+/// Reads and changes definitions.
+#[derive(Clone)]
+pub(crate) struct CatalogService {
+    pub(in crate::service) context: Context,
+}
+
+impl CatalogService {
+    pub(crate) fn new(context: Context) -> Self {
+        Self { context }
+    }
+
+    /// Takes definitions, all or none.
+    ///
+    /// # Errors
+    /// Invalid with everything that is wrong, and the catalog's refusals.
+    pub(crate) async fn apply(
+        &self,
+        drafts: Drafts,
+        request: Option<RequestId>,
+    ) -> Result<(LogIndex, Vec<Change>)> {
+        let prunes = drafts.prunes;
+        let mut documents = drafts.read()?;
+        self.context.leads().await;
+        self.context.room.check()?;
+        if prunes {
+            self.context.catalog().prune(&mut documents);
+        }
+        documents.checked = Some(self.context.catalog().applied);
+        self.check(&documents).await?;
+        self.context.reaches(documents.level()).await;
+        let request =
+            request.unwrap_or_else(|| RequestId(format!("apply-{}", tagma_store::Nonce::random())));
+        self.context.sequencer.define(documents, request).await
+    }
+
+    /// Tables as they are now, by name.
+    ///
+    /// # Errors
+    /// Unavailable where no leader is heard of.
+    pub(crate) fn tables(&self) -> Result<Vec<DeclaredTable>> {
+        self.context.in_touch()?;
+        let catalog = self.context.catalog();
+        let tables = catalog.tables.iter();
+        let declared = tables.filter_map(|(name, history)| {
+            let rows = catalog.rows_of(name).rows;
+            DeclaredTable::new(history, rows)
+        });
+        Ok(declared.collect())
+    }
+
+    /// Identifier types as they are now, strongest first, then by name.
+    ///
+    /// # Errors
+    /// Unavailable where no leader is heard of.
+    pub(crate) fn identifier_types(&self) -> Result<Vec<IdentifierType>> {
+        self.context.in_touch()?;
+        let catalog = self.context.catalog();
+        let mut types: Vec<IdentifierType> = catalog.identifiers.values().cloned().collect();
+        types.sort_by_key(|declared| declared.priority);
+        Ok(types)
+    }
+
+    /// Saved segments of an index by name, and the definitions that they are part of, as
+    /// [`Drafts::planned`] names them; `None`: as they are now.
+    ///
+    /// # Errors
+    /// Expired; Unavailable where no leader is heard of.
+    pub(crate) async fn segments(
+        &self,
+        index: Option<LogIndex>,
+    ) -> Result<(Vec<SegmentDefinition>, LogIndex)> {
+        let (catalog, index) = self.context.defined_at(index).await?;
+        let segments = catalog.segments.values();
+        let segments = segments.filter_map(|s| s.at(index).cloned()).collect();
+        // An index before the newest definitions names none that anything is applied upon.
+        Ok((segments, catalog.defined.min(index)))
+    }
+
+    /// Removes a saved segment.
+    ///
+    /// # Errors
+    /// NotFound, Conflict where another segment uses it, and those of proposing.
+    pub(crate) async fn delete_segment(
+        &self,
+        name: &str,
+        request: Option<RequestId>,
+    ) -> Result<LogIndex> {
+        let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        let command = Command::DeleteSegment { name };
+        Ok(propose_accepted(&self.context.raft, command, request)
+            .await?
+            .index)
+    }
+
+    /// Checks what needs the definitions of others: names and types in segments, SQL of tags.
+    ///
+    /// # Errors
+    /// Invalid with everything that is wrong.
+    pub(in crate::service) async fn check(&self, documents: &ApplyDocuments) -> Result<()> {
+        let catalog = self.context.catalog().without(&documents.removed);
+        let zone = self.context.cluster()?.zone;
+        let staged = Staged::new(&catalog, documents, &zone);
+        let as_of = tagma_core::AsOf(now_micros());
+        let mut wrong = Vec::new();
+        for segment in &documents.segments {
+            let own = segment.timezone.as_deref().unwrap_or(&zone);
+            let named = Expr::Segment(segment.name.clone());
+            if let Err(error) = bind(&named, &staged, as_of, own) {
+                let told = Error::wrap(error.kind(), &error);
+                wrong.push(format!("segment `{}`: {told}", segment.name));
+            }
+        }
+        for tag in &documents.tags {
+            if let Err(error) = staged.check_tag(self.context.sql.sql(), tag).await {
+                wrong.push(format!("tag `{}`: {error}", tag.name));
+            }
+        }
+        for template in &documents.templates {
+            if let Err(error) = staged.check_template(template, as_of) {
+                wrong.push(format!("template `{}`: {error}", template.name));
+            }
+        }
+        if wrong.is_empty() {
+            wrong = self.broken_tags(&staged, documents).await?;
+        }
+        let missed = missed(&documents.removed, &wrong);
+        wrong.extend(missed);
+        match wrong.is_empty() {
+            true => Ok(()),
+            false => Err(Error::new(ErrorKind::Invalid, wrong.join("\n"))),
+        }
+    }
+
+    /// Tags beside the documents that can run now and then could not: their SQL over changed
+    /// tables, their rules by changed segments.
+    async fn broken_tags(
+        &self,
+        staged: &Staged<'_>,
+        documents: &ApplyDocuments,
+    ) -> Result<Vec<String>> {
+        let catalog = self.context.catalog().without(&documents.removed);
+        let known = |table: &TableSchema| catalog.table_at(table.name.as_str(), catalog.applied);
+        let changes = documents.tables.iter();
+        let mut changes = changes.filter_map(|new| Some((known(new)?, new)));
+        let mut broken = Vec::new();
+        // A change that no table allows is refused as such.
+        let is_refused = changes
+            .clone()
+            .any(|(known, new)| known.check_successor(new).is_err());
+        let changes_tables = changes.any(|(known, new)| known != new);
+        if is_refused || (!changes_tables && documents.segments.is_empty()) {
+            return Ok(broken);
+        }
+        let zone = self.context.cluster()?.zone;
+        let nothing = ApplyDocuments::default();
+        let before = Staged::new(&catalog, &nothing, &zone);
+        let tags = catalog.tags.values();
+        for tag in tags.filter_map(|tag| tag.definitions.current()) {
+            let is_concerned = changes_tables || !tag.rules.is_empty();
+            if !is_concerned || documents.tags.iter().any(|new| new.name == tag.name) {
+                continue;
+            }
+            let Err(error) = staged.check_tag(self.context.sql.sql(), tag).await else {
+                continue;
+            };
+            if before.check_tag(self.context.sql.sql(), tag).await.is_ok() {
+                broken.push(format!(
+                    "tag `{}` could not run any more, apply it with these documents: {error}",
+                    tag.name
+                ));
+            }
+        }
+        Ok(broken)
+    }
+}
+
+/// Says of what goes, and is named in what is wrong, why it is not found.
+fn missed(removed: &[DefinitionRef], wrong: &[String]) -> Option<String> {
+    let ends = |letter: char| !letter.is_alphanumeric() && letter != '_';
+    let words = wrong.iter().flat_map(|line| line.split(ends));
+    let words: BTreeSet<&str> = words.collect();
+    let missed = removed
+        .iter()
+        .filter(|gone| words.contains(gone.name.as_str()));
+    let missed = missed.map(|gone| format!("{} `{}`", gone.kind.document(), gone.name));
+    let missed: Vec<String> = missed.collect();
+    (!missed.is_empty()).then(|| {
+        format!(
+            "no document defines {}, which would be removed: define it, or do not prune",
+            missed.join(", ")
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::catalog::Catalog;
+
+    use super::*;
+    use crate::testing::documents;
+
+    #[test]
+    fn what_goes_is_told_where_somebody_misses_it() {
+        let mut catalog = Catalog::default();
+        let there = documents("segment: vip\nexpr: 'TRUE'\n---\nsegment: old\nexpr: 'TRUE'\n");
+        for segment in there.segments {
+            let mut history = History::default();
+            history.set(LogIndex(1), Some(segment.clone()));
+            catalog.segments.insert(segment.name, history);
+        }
+        let mut whole = documents("segment: rest\nexpr: NOT segment('vip')\n");
+        catalog.prune(&mut whole);
+        assert_eq!(whole.removed.len(), 2);
+        let wrong = ["segment `rest`: there is no segment `vip`".to_owned()];
+        let told = missed(&whole.removed, &wrong).expect("it is missed");
+        assert!(told.contains("defines segment `vip`, which"), "{told}");
+        assert_eq!(missed(&whole.removed, &[]), None);
+    }
+}

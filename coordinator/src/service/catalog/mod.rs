@@ -1,0 +1,8 @@
+//! Definitions: listing, planning and applying documents.
+
+pub(super) mod definitions;
+pub(super) mod drafts;
+pub(super) mod plan;
+pub(super) mod segment_draft;
+pub(super) mod sql_dependencies;
+pub(super) mod staged;

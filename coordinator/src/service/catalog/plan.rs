@@ -1,0 +1,295 @@
+//! What definitions would change, and whom they would move: told before anything does.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use futures::{StreamExt, TryStreamExt, stream};
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex, OneId,
+    catalog::{ApplyDocuments, Awaited, Catalog, ChangeKind, PlannedChange, Preview, SqlReads},
+    schema::{Name, TagDefinition},
+    segment::{Bound, Expr, Predicate, RowPlan, bind_each},
+};
+
+use super::{sql_dependencies::sql_reads, staged::Staged};
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    query::{CatalogScope, people_of},
+    service::{
+        CatalogService, Context, Drafts, Foreseen, InsightService, Telling,
+        identity::reresolve::foretell,
+        read::{point::ReadPoint, selections},
+        segment::changes::Difference,
+    },
+};
+
+/// Time that the newest index is waited for.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// Segments whose sizes are asked for at the same time.
+const AT_ONCE: usize = 4;
+
+/// How much a plan tells of those who would enter each segment, and of those who would leave it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct PlanExtent {
+    /// People named.
+    pub(crate) people: usize,
+    /// Values that set them apart.
+    pub(crate) values: usize,
+}
+
+/// What applying definitions would do.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Planned {
+    /// The definitions that were compared.
+    pub(crate) definitions: LogIndex,
+    /// One for each definition, in their order, then what would be gone.
+    pub(crate) changes: Vec<PlannedChange>,
+    /// What the rules of identifiers would make of people who are known, once they are resolved
+    /// anew; `None`: no rule changes.
+    pub(crate) people: Option<Foreseen>,
+    /// Segments that would be other sets, or gone, by name.
+    pub(crate) segments: Vec<SegmentEffect>,
+    /// Index of the sizes.
+    pub(crate) index: LogIndex,
+    /// What `now()` meant.
+    pub(crate) as_of: AsOf,
+    /// People in all.
+    pub(crate) population: u64,
+}
+
+/// Whom a segment would gain and lose.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct SegmentEffect {
+    pub(crate) name: String,
+    /// `None`: there is no such segment yet, or there is a problem.
+    pub(crate) before: Option<u64>,
+    pub(crate) after: u64,
+    pub(crate) entered: u64,
+    pub(crate) left: u64,
+    /// Some who would come in, ascending.
+    pub(crate) entered_sample: Vec<OneId>,
+    /// Some who would go, ascending.
+    pub(crate) left_sample: Vec<OneId>,
+    /// Why there are no sizes.
+    pub(crate) problem: Option<String>,
+    /// Tags whose next run changes who is in it: it counts by their next values where these are
+    /// known.
+    pub(crate) awaited: Awaited,
+    /// What those who would come in have more often than everybody.
+    pub(crate) entered_values: Telling,
+    /// The same of those who would go.
+    pub(crate) left_values: Telling,
+}
+
+impl CatalogService {
+    /// What `drafts` would change, with the sizes of every segment that they concern and, up to
+    /// `extent`, who would enter and who would leave.
+    ///
+    /// # Errors
+    /// Those of applying the same; Unavailable where the newest index is not served in time.
+    pub(crate) async fn plan(&self, drafts: Drafts, extent: PlanExtent) -> Result<Planned> {
+        let prunes = drafts.prunes;
+        let mut documents = drafts.read()?;
+        self.context.in_touch()?;
+        // What is told to go is all that goes upon these definitions, and upon no newer ones.
+        let catalog = self.context.catalog();
+        if prunes {
+            catalog.prune(&mut documents);
+        }
+        self.check(&documents).await?;
+        let zone = self.context.cluster()?.zone;
+        let rest = catalog.without(&documents.removed);
+        let sql = self.sql_reads(&rest, &documents, &zone).await;
+        let preview = catalog
+            .preview(&documents, &sql)
+            .map_err(|refusal| Error::new(refusal.kind, refusal.message))?;
+        let index = catalog.applied;
+        self.context.served_at(index, PATIENCE).await?;
+        let comparison = Comparison {
+            context: &self.context,
+            preview: &preview,
+            point: ReadPoint {
+                catalog: Arc::clone(&catalog),
+                index,
+                as_of: AsOf(now_micros()),
+                zone: zone.clone(),
+                cluster_zone: zone,
+            },
+            extent,
+            insights: InsightService::new(self.context.clone()),
+        };
+        let effects = preview.segments.iter().map(|name| comparison.effect(name));
+        let effects: Vec<_> = effects.collect();
+        let segments = stream::iter(effects).buffered(AT_ONCE);
+        let segments = segments.try_collect().await?;
+        let people = match changes_rules(&preview) {
+            true => Some(foretell(&self.context, &preview.after, extent.people).await?),
+            false => None,
+        };
+        Ok(Planned {
+            definitions: catalog.defined,
+            people,
+            segments,
+            index,
+            as_of: comparison.point.as_of,
+            population: comparison.population().await?,
+            changes: preview.changes,
+        })
+    }
+
+    /// What the SQL of tags reads once the documents are applied.
+    async fn sql_reads(
+        &self,
+        catalog: &Catalog,
+        documents: &ApplyDocuments,
+        zone: &str,
+    ) -> BTreeMap<Name, SqlReads> {
+        let staged = Staged::new(catalog, documents, zone);
+        let stays = |tag: &&TagDefinition| !documents.tags.iter().any(|new| new.name == tag.name);
+        let tags = catalog.tags.values();
+        let tags = tags.filter_map(|tag| tag.definitions.current());
+        let tags = tags.filter(stays).chain(&documents.tags);
+        let tags: Vec<&TagDefinition> = tags.collect();
+        sql_reads(self.context.sql.sql(), &staged, &tags).await
+    }
+}
+
+/// Whether a rule by which people are told apart would be another one.
+fn changes_rules(preview: &Preview) -> bool {
+    let mut changes = preview.changes.iter();
+    changes.any(|planned| {
+        let change = &planned.change;
+        change.document == "identifier" && change.change == ChangeKind::Changed
+    })
+}
+
+fn is_defined(catalog: &Catalog, segment: &Name) -> bool {
+    let defined = catalog.segment_at(segment.as_str(), catalog.applied);
+    defined.is_some()
+}
+
+/// Segments as they are and as they would be, over the same people at the same moment.
+struct Comparison<'a> {
+    context: &'a Context,
+    preview: &'a Preview,
+    point: ReadPoint,
+    extent: PlanExtent,
+    insights: InsightService,
+}
+
+impl Comparison<'_> {
+    /// What a segment gains and loses. Where its expression fails for somebody, that is told as its
+    /// problem: the definitions can be applied all the same.
+    async fn effect(&self, name: &Name) -> Result<SegmentEffect> {
+        match self.sized(name).await {
+            Err(error) if error.kind() == ErrorKind::Invalid => Ok(SegmentEffect {
+                name: name.to_string(),
+                problem: Some(error.to_string()),
+                awaited: self.preview.awaited(name),
+                ..SegmentEffect::default()
+            }),
+            other => other,
+        }
+    }
+
+    async fn sized(&self, name: &Name) -> Result<SegmentEffect> {
+        let is_new = !is_defined(&self.point.catalog, name);
+        let is_gone = !is_defined(&self.preview.after, name);
+        let bound = self.bind(name)?;
+        let sizes = Difference::of(self.context, &self.point, (&bound, &[])).await?;
+        let (entered, left) = (sizes.entered(), sizes.left());
+        // Of the two sets, by their places, those in one and not in the other.
+        let alone = |one: usize, other: usize| {
+            let other = Predicate::Not(Box::new(bound.predicates[other].clone()));
+            Predicate::And(vec![bound.predicates[one].clone(), other])
+        };
+        Ok(SegmentEffect {
+            name: name.to_string(),
+            before: (!is_new).then_some(sizes.before),
+            after: sizes.after,
+            entered,
+            left,
+            entered_sample: self.some(&bound, alone(1, 0), entered).await?,
+            left_sample: match is_gone {
+                true => Vec::new(),
+                false => self.some(&bound, alone(0, 1), left).await?,
+            },
+            // Into a new one everybody comes: `tagma tgi` tells who they are.
+            entered_values: match is_new {
+                true => Telling::default(),
+                false => self.telling(&bound, alone(1, 0), entered).await?,
+            },
+            left_values: match is_gone {
+                true => Telling::default(),
+                false => self.telling(&bound, alone(0, 1), left).await?,
+            },
+            problem: None,
+            awaited: self.preview.awaited(name),
+        })
+    }
+
+    /// The segment as it is, and as it would be once tags have run; nobody where there is none.
+    fn bind(&self, name: &Name) -> Result<Bound> {
+        let ReadPoint {
+            catalog,
+            index,
+            as_of,
+            zone,
+            ..
+        } = &self.point;
+        let planned = &self.preview.after;
+        let before = CatalogScope::new(catalog, *index, zone);
+        let applied = CatalogScope::new(planned, planned.applied, zone);
+        let after = self.preview.next_run.over(&applied);
+        let in_it = |catalog: &Catalog| match is_defined(catalog, name) {
+            true => Expr::Segment(name.clone()),
+            false => Expr::Nothing,
+        };
+        let (old, new) = (in_it(catalog), in_it(planned));
+        bind_each(&[(&old, &before), (&new, &after)], *as_of, zone)
+            .map_err(|error| Error::wrap(error.kind(), &error))
+    }
+
+    async fn population(&self) -> Result<u64> {
+        let everybody = Bound {
+            predicates: vec![Predicate::All],
+            tags: Vec::new(),
+            rows: RowPlan::default(),
+            as_of: self.point.as_of,
+            warnings: Vec::new(),
+        };
+        let question = self.point.question(&everybody);
+        Ok(self.context.router.count(&question).await?.population)
+    }
+
+    /// What sets the `size` people of a set apart.
+    async fn telling(&self, bound: &Bound, set: Predicate, size: u64) -> Result<Telling> {
+        match (self.extent.values, size) {
+            (0, _) | (_, 0) => Ok(Telling::default()),
+            (values, _) => {
+                let set = (bound, set);
+                self.insights.telling(&self.point, set, values).await
+            }
+        }
+    }
+
+    /// The first of the `size` people in a set.
+    async fn some(&self, bound: &Bound, set: Predicate, size: u64) -> Result<Vec<OneId>> {
+        let mut found = Vec::new();
+        if self.extent.people == 0 || size == 0 {
+            return Ok(found);
+        }
+        let router = &self.context.router;
+        let question =
+            selections::question(self.context, &self.point, &bound.asking(vec![set])).await?;
+        let mut parts = router.members(question, Vec::new(), Vec::new(), None);
+        while found.len() < self.extent.people
+            && let Some(part) = parts.next().await
+        {
+            let people = people_of(&part?)?;
+            found.extend(people.into_iter().take(self.extent.people - found.len()));
+        }
+        Ok(found)
+    }
+}

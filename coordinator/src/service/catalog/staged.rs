@@ -1,0 +1,241 @@
+//! Definitions as they will be once documents are applied, for checks before that.
+
+use tagma_core::{
+    AsOf, ErrorKind,
+    catalog::{ApplyDocuments, Catalog},
+    schema::{Name, TableKind, TableSchema, TagDefinition, TagSource, TemplateDefinition},
+    segment::{SavedSegment, Scope, TagSlot, bind, nearest},
+    time::zone,
+};
+use tagma_sql::{SqlRuntime, TagPart, TagSpec, analyse::TagQuery};
+
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    query::CatalogScope,
+    service::tag::check_rules,
+};
+
+/// The catalog with the documents on top.
+pub(in crate::service) struct Staged<'a> {
+    current: CatalogScope<'a>,
+    catalog: &'a Catalog,
+    documents: &'a ApplyDocuments,
+    zone: &'a str,
+}
+
+impl<'a> Staged<'a> {
+    pub(in crate::service) fn new(
+        catalog: &'a Catalog,
+        documents: &'a ApplyDocuments,
+        zone: &'a str,
+    ) -> Self {
+        let current = CatalogScope::new(catalog, catalog.applied, zone);
+        Self {
+            current,
+            catalog,
+            documents,
+            zone,
+        }
+    }
+
+    /// Whether the tag can be computed. Its SQL: one SELECT, known names, person-local, a fitting
+    /// type. Its rules: known names and types that fit. Its source: a column of attributes.
+    ///
+    /// # Errors
+    /// Invalid with what is wrong and what to do.
+    pub(in crate::service) async fn check_tag(
+        &self,
+        sql: &SqlRuntime,
+        tag: &TagDefinition,
+    ) -> Result<()> {
+        if !tag.rules.is_empty() {
+            return check_rules(tag, self, AsOf(now_micros()), self.zone);
+        }
+        if let Some(source) = &tag.source {
+            self.check_source(source)?;
+        }
+        self.query(sql, tag).await.map(|_| ())
+    }
+
+    /// What a tag's SQL is found to be.
+    ///
+    /// # Errors
+    /// As [`Staged::check_tag`].
+    pub(in crate::service) async fn query(
+        &self,
+        sql: &SqlRuntime,
+        tag: &TagDefinition,
+    ) -> Result<TagQuery> {
+        let names = self.tag_names();
+        let slots = names.iter().filter_map(|name| self.tag(name));
+        let tags = slots.map(|slot| (slot.name, slot.kind)).collect();
+        let own = tag.timezone.as_deref().unwrap_or(self.zone);
+        let zone = zone(own).map_err(|error| Error::wrap(error.kind(), &error))?;
+        let spec = TagSpec {
+            name: tag.name.clone(),
+            kind: tag.kind,
+            sql: tag.sql.clone(),
+            zone,
+            timeout: None,
+            part: match tag.live {
+                true => TagPart::Live,
+                false => TagPart::Values,
+            },
+            only: None,
+        };
+        let checked = tagma_sql::check_tag(sql, &spec, &self.tables(), tags).await;
+        checked.map_err(|error| Error::wrap(error.kind(), &error))
+    }
+
+    /// Whether the template has a condition that can be asked, and shows what there is.
+    ///
+    /// # Errors
+    /// Invalid with what is wrong and what to do.
+    pub(super) fn check_template(&self, template: &TemplateDefinition, as_of: AsOf) -> Result<()> {
+        let bound = bind(&template.expr, self, as_of, self.zone);
+        bound.map_err(|error| Error::wrap(error.kind(), &error))?;
+        let tables = self.tables();
+        let tables = tables.iter().filter(|table| table.kind.is_of_people());
+        let tables: Vec<String> = tables.map(|table| table.name.to_string()).collect();
+        known(template.tags(), "tag", &self.tag_names())?;
+        known(template.tables(), "table of people", &tables)?;
+        known(template.segments(), "segment", &self.segment_names())
+    }
+
+    fn check_source(&self, source: &TagSource) -> Result<()> {
+        let tables = self.tables();
+        let (table, column) = (source.table.as_str(), source.column.as_str());
+        let attributes = tables.iter().filter(|t| t.kind == TableKind::Attributes);
+        let found = tables.iter().find(|known| known.name == source.table);
+        let problem = match found {
+            None => {
+                let names = attributes.map(|known| known.name.as_str());
+                format!("there is no table `{table}`{}", hint(table, names))
+            }
+            Some(known) if known.kind != TableKind::Attributes => format!(
+                "`source` is a column of a table of kind attributes, `{table}` is of kind {}: \
+                 write `sql`",
+                known.kind.name()
+            ),
+            Some(known) if known.column(column).is_none() => {
+                let names = known.columns.iter().map(|known| known.name.as_str());
+                format!(
+                    "table `{table}` has no column `{column}`{}",
+                    hint(column, names)
+                )
+            }
+            Some(_) => return Ok(()),
+        };
+        Err(Error::new(ErrorKind::Invalid, problem))
+    }
+
+    fn tables(&self) -> Vec<TableSchema> {
+        let known = self
+            .catalog
+            .tables
+            .values()
+            .filter_map(|table| table.current());
+        let replaced = |t: &&TableSchema| !self.documents.tables.iter().any(|d| d.name == t.name);
+        known
+            .filter(replaced)
+            .chain(&self.documents.tables)
+            .cloned()
+            .collect()
+    }
+}
+
+/// Refuses the first of `names` that is not among those that there are.
+fn known(names: Vec<&Name>, what: &str, there: &[String]) -> Result<()> {
+    let mut names = names.into_iter().map(Name::as_str);
+    let Some(name) = names.find(|name| !there.iter().any(|known| known == name)) else {
+        return Ok(());
+    };
+    let hint = hint(name, there.iter().map(String::as_str));
+    let message = format!("there is no {what} `{name}`{hint}");
+    Err(Error::new(ErrorKind::Invalid, message))
+}
+
+fn hint<'n>(name: &str, known: impl Iterator<Item = &'n str>) -> String {
+    nearest(name, known).map_or(String::new(), |near| format!("; did you mean `{near}`?"))
+}
+
+impl Scope for Staged<'_> {
+    fn tag(&self, name: &str) -> Option<TagSlot> {
+        let new = self
+            .documents
+            .tags
+            .iter()
+            .find(|tag| tag.name.as_str() == name);
+        let slot = new.map(|tag| TagSlot {
+            name: tag.name.clone(),
+            kind: tag.kind,
+            version: None,
+        });
+        slot.or_else(|| self.current.tag(name))
+    }
+
+    fn tag_names(&self) -> Vec<String> {
+        let mut names = self.current.tag_names();
+        names.extend(self.documents.tags.iter().map(|tag| tag.name.to_string()));
+        names.sort();
+        names.dedup();
+        names
+    }
+
+    fn segment(&self, name: &str) -> Option<SavedSegment> {
+        let new = self
+            .documents
+            .segments
+            .iter()
+            .find(|segment| segment.name.as_str() == name);
+        match new {
+            Some(segment) => {
+                let zone = segment
+                    .timezone
+                    .clone()
+                    .unwrap_or_else(|| self.zone.to_owned());
+                Some(SavedSegment {
+                    expr: segment.expr.clone(),
+                    zone: Some(zone),
+                })
+            }
+            None => self.current.segment(name),
+        }
+    }
+
+    fn segment_names(&self) -> Vec<String> {
+        let mut names = self.current.segment_names();
+        names.extend(
+            self.documents
+                .segments
+                .iter()
+                .map(|segment| segment.name.to_string()),
+        );
+        names.sort();
+        names.dedup();
+        names
+    }
+
+    fn list_names(&self) -> Vec<String> {
+        self.current.list_names()
+    }
+
+    fn table(&self, name: &str) -> Option<TableSchema> {
+        let mut documents = self.documents.tables.iter();
+        let new = documents.find(|table| table.name.as_str() == name);
+        let Some(mut table) = new.cloned() else {
+            return self.current.table(name);
+        };
+        let zone = || self.zone.to_owned();
+        table.timezone.get_or_insert_with(zone);
+        Some(table)
+    }
+
+    fn table_names(&self) -> Vec<String> {
+        self.tables()
+            .iter()
+            .map(|table| table.name.to_string())
+            .collect()
+    }
+}

@@ -1,0 +1,140 @@
+//! Backups: the catalog as it is, and every object that it names, while none is deleted.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex,
+    catalog::{Command, codec},
+};
+use tagma_store::{Nonce, ObjectKind, encode_single};
+use tokio::{task::spawn_blocking, time::timeout};
+
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    proposal::propose_accepted,
+    service::{Context, context::INDEX_PATIENCE},
+};
+
+/// For how long a backup is open of which nothing is heard.
+const OPEN_FOR: Duration = Duration::from_secs(10 * 60);
+
+/// Most bytes of an object that are answered at once.
+const PIECE_BYTES: u64 = 8 * 1024 * 1024;
+
+/// Lets others copy what is stored.
+#[derive(Clone)]
+pub(crate) struct BackupService {
+    context: Context,
+}
+
+/// A backup that others can copy.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct BegunBackup {
+    /// Its number.
+    pub(crate) backup: LogIndex,
+    /// Everything up to here is in.
+    pub(crate) index: LogIndex,
+    /// Commit time of that index.
+    pub(crate) as_of: AsOf,
+    /// The object that holds the catalog at the index.
+    pub(crate) catalog_key: String,
+}
+
+impl BackupService {
+    pub(crate) fn new(context: Context) -> Self {
+        Self { context }
+    }
+
+    /// Begins a backup; it expires after the answered time unless it is extended.
+    ///
+    /// # Errors
+    /// Those of proposing and of the store.
+    pub(crate) async fn begin(&self) -> Result<(BegunBackup, Duration)> {
+        self.context.leads().await;
+        let expires_at = expires_at();
+        let opened = Command::OpenBackup { expires_at };
+        self.context.reaches(opened.level()).await;
+        let opened = propose_accepted(&self.context.raft, opened, None).await?;
+        // From the entry on nothing is deleted: whatever this one names is there.
+        let catalog = self.context.catalog();
+        let (backup, index) = (opened.index, catalog.applied);
+        let as_of = catalog.commit_time(index).unwrap_or(AsOf(catalog.stamp));
+        let nonce = Nonce::random();
+        let encoding = spawn_blocking(move || {
+            let bytes = codec::encode_catalog(&catalog);
+            encode_single(ObjectKind::CatalogSnapshot, nonce, &bytes)
+        });
+        let object = encoding.await;
+        let object = object.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
+        let catalog_key = format!("backup/{:020}/catalog-{nonce}", backup.0);
+        self.context
+            .store
+            .create(&catalog_key, object, nonce)
+            .await?;
+        let begun = BegunBackup {
+            backup,
+            index,
+            as_of,
+            catalog_key,
+        };
+        Ok((begun, OPEN_FOR))
+    }
+
+    /// A backup goes on: the time after which it expires unless it is extended again.
+    ///
+    /// # Errors
+    /// NotFound where it has ended; those of proposing.
+    pub(crate) async fn extend(&self, backup: LogIndex) -> Result<Duration> {
+        let expires_at = expires_at();
+        let extended = Command::ExtendBackup { backup, expires_at };
+        propose_accepted(&self.context.raft, extended, None).await?;
+        Ok(OPEN_FOR)
+    }
+
+    /// Bytes of an object from `offset` on, and its size.
+    ///
+    /// # Errors
+    /// NotFound where the backup has ended, or there is no such object; those of the store.
+    pub(crate) async fn read(
+        &self,
+        backup: LogIndex,
+        key: &str,
+        offset: u64,
+    ) -> Result<(Bytes, u64)> {
+        if !self.has_applied(backup).await {
+            let message = format!("this node has not heard of backup {backup} yet: try again");
+            return Err(Error::new(ErrorKind::Unavailable, message));
+        }
+        if !self.context.catalog().backups.contains_key(&backup) {
+            let message = format!("backup {backup} has ended: begin another one");
+            return Err(Error::new(ErrorKind::NotFound, message));
+        }
+        let bytes = self.context.store.head(key).await?;
+        let piece = offset.min(bytes)..offset.saturating_add(PIECE_BYTES).min(bytes);
+        let content = self.context.store.read_range(key, piece).await?;
+        Ok((content, bytes))
+    }
+
+    /// Whether this node applies an entry in time: a follower may be a little behind.
+    async fn has_applied(&self, index: LogIndex) -> bool {
+        let mut applied = self.context.raft.applied();
+        let waited = timeout(INDEX_PATIENCE, applied.wait_for(|at| *at >= index)).await;
+        waited.is_ok()
+    }
+
+    /// Ends a backup; what was stored for it goes with the next clean-up.
+    ///
+    /// # Errors
+    /// NotFound where it has ended already; those of proposing.
+    pub(crate) async fn end(&self, backup: LogIndex) -> Result<()> {
+        let closed = Command::CloseBackup { backup };
+        propose_accepted(&self.context.raft, closed, None).await?;
+        Ok(())
+    }
+}
+
+fn expires_at() -> i64 {
+    now_micros().saturating_add(i64::try_from(OPEN_FOR.as_micros()).unwrap_or(i64::MAX))
+}

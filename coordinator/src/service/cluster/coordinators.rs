@@ -1,0 +1,307 @@
+//! Coordinators come and go: what operators ask for, and who may take which place.
+//!
+//! Says only who is to take part; `tasks/members.rs` brings it about.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use tagma_core::{
+    ErrorKind,
+    catalog::{AddCoordinator, Catalog, Command, Outcome},
+};
+
+use crate::{
+    error::{Error, Result},
+    proposal::propose_accepted,
+    raft::MemberState,
+    service::Context,
+};
+
+/// Time for writes under way to end before another coordinator takes over.
+const DRAIN_PATIENCE: Duration = Duration::from_secs(5);
+
+/// What a coordinator that looks for its place tells.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Application {
+    pub(crate) cluster_id: String,
+    /// The number in its settings; 0: none.
+    pub(crate) node: u64,
+    /// Where others reach it.
+    pub(crate) address: String,
+    /// Random number of its folder, never 0.
+    pub(crate) incarnation: u64,
+    /// The newest feature level that it knows.
+    pub(crate) feature_level: u32,
+}
+
+/// What it is answered.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Admission {
+    /// Its number in the cluster.
+    Seat(u64),
+    /// It has none, and somebody has to act.
+    Wait(String),
+    /// It had one, and never gets one again.
+    Removed(String),
+}
+
+/// How another coordinator is asked.
+#[async_trait]
+pub(crate) trait AskAdmission: Send + Sync {
+    /// Asks the coordinator at `address`.
+    ///
+    /// # Errors
+    /// Unavailable, NotLeader, Timeout; Incompatible where it has to be upgraded; Invalid for
+    /// another cluster.
+    async fn ask(&self, address: &str, application: &Application) -> Result<Admission>;
+}
+
+/// The use-cases.
+#[derive(Clone)]
+pub(crate) struct CoordinatorService {
+    context: Context,
+}
+
+/// What follows from an application before anything is written down.
+#[derive(Debug, PartialEq, Eq)]
+enum Judged {
+    /// That is the answer.
+    Answer(Admission),
+    /// The place with this number is free for it.
+    Claim(u64),
+}
+
+impl CoordinatorService {
+    pub(crate) fn new(context: Context) -> Self {
+        Self { context }
+    }
+
+    /// Where coordinators are reached that take part now.
+    pub(crate) fn addresses(&self) -> Vec<String> {
+        let members = self.context.raft.members().into_iter();
+        members.map(|member| member.address).collect()
+    }
+
+    /// Lets a coordinator take part, in the place of `replaces` where that is given; its number.
+    ///
+    /// # Errors
+    /// Invalid for no address, NotFound for nobody to replace, AlreadyExists where another one is
+    /// at the address; those of proposing.
+    pub(crate) async fn add(
+        &self,
+        address: String,
+        learner: bool,
+        replaces: Option<u64>,
+    ) -> Result<u64> {
+        if !address.starts_with("http://") {
+            let message = format!("`{address}` is no address: write http://HOST:PORT");
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        self.context.leads().await;
+        let members = self.context.raft.members();
+        if let Some(old) = replaces {
+            self.check_known(old, &members)?;
+        }
+        let catalog = self.context.catalog();
+        let there = members.iter().find(|member| {
+            let known = catalog.coordinators.get(&member.node);
+            let goes = known.is_some_and(|known| known.removed) || Some(member.node) == replaces;
+            member.address == address && !goes
+        });
+        if let Some(there) = there {
+            let known = catalog.coordinators.get(&there.node);
+            if replaces.is_none() || known.is_some_and(|known| known.replaces == replaces) {
+                return Ok(there.node);
+            }
+            let message = format!("coordinator {} is at {address} already", there.node);
+            return Err(Error::new(ErrorKind::AlreadyExists, message));
+        }
+        let command = Command::AddCoordinator(AddCoordinator {
+            address,
+            learner,
+            replaces,
+            above: members.iter().map(|m| m.node).max().unwrap_or(0),
+        });
+        let applied = propose_accepted(&self.context.raft, command, None).await?;
+        match applied.outcome {
+            Outcome::Coordinator(node) => Ok(node),
+            _ => Err(Error::new(
+                ErrorKind::Internal,
+                "odd outcome of adding a coordinator",
+            )),
+        }
+    }
+
+    /// Lets a coordinator take no part any more.
+    ///
+    /// # Errors
+    /// NotFound; Conflict where the others would be no majority; those of proposing.
+    pub(crate) async fn remove(&self, node: u64) -> Result<()> {
+        self.context.leads().await;
+        let members = self.context.raft.members();
+        self.check_known(node, &members)?;
+        let votes = members
+            .iter()
+            .any(|member| member.node == node && member.votes);
+        if votes && !self.context.raft.membership().can_lose(node) {
+            return Err(cannot_lose(node, &members));
+        }
+        let command = Command::RemoveCoordinator { node };
+        propose_accepted(&self.context.raft, command, None).await?;
+        Ok(())
+    }
+
+    /// Lets another coordinator lead where `node` is this one and leads: it cannot remove itself
+    /// without an election.
+    pub(crate) async fn make_way(&self, node: u64) {
+        if node == self.context.node {
+            hand_over(&self.context).await;
+        }
+    }
+
+    /// Answers a coordinator that looks for its place, and gives it the one that waits for it.
+    ///
+    /// # Errors
+    /// Invalid for another cluster, Incompatible for a version that is too old, those of proposing.
+    pub(crate) async fn admit(&self, application: Application) -> Result<Admission> {
+        let cluster = self.context.cluster()?;
+        if cluster.cluster_id != application.cluster_id {
+            let message = format!(
+                "this is cluster {}, not {}",
+                cluster.cluster_id, application.cluster_id
+            );
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        self.context.leads().await;
+        let catalog = self.context.catalog();
+        if application.feature_level < catalog.level {
+            let message = format!(
+                "the log is at feature level {}, and this version of Tagma knows {}: start a \
+                 newer one",
+                catalog.level, application.feature_level
+            );
+            return Err(Error::new(ErrorKind::Incompatible, message));
+        }
+        let node = match judge(&application, &catalog, &self.context.raft.members()) {
+            Judged::Answer(answer) => return Ok(answer),
+            Judged::Claim(node) => node,
+        };
+        // The log's level waits for what a founder knows, and a founder's place for the level.
+        let level = application.feature_level;
+        self.context.raft.introduce(node, level);
+        let command = Command::SeatCoordinator {
+            node,
+            address: application.address,
+            incarnation: application.incarnation,
+        };
+        let seated = propose_accepted(&self.context.raft, command, None).await;
+        // Whatever it is, it passes: a new cluster, for one, gives places after a second.
+        seated.map_err(|error| Error::new(ErrorKind::Unavailable, error.to_string()))?;
+        Ok(Admission::Seat(node))
+    }
+
+    fn check_known(&self, node: u64, members: &[MemberState]) -> Result<()> {
+        let catalog = self.context.catalog();
+        if catalog.coordinators.contains_key(&node) || members.iter().any(|m| m.node == node) {
+            return Ok(());
+        }
+        let message = format!("there is no coordinator {node}: see `tagma cluster status`");
+        Err(Error::new(ErrorKind::NotFound, message))
+    }
+}
+
+/// Ends what is under way and lets another coordinator lead; does nothing where this one does not,
+/// or no other one that votes answers.
+pub(crate) async fn hand_over(context: &Context) {
+    if context.raft.successor().is_none() {
+        return;
+    }
+    // The sequencer takes nothing new until this is dropped: the next leader gets it.
+    let still = tokio::time::timeout(DRAIN_PATIENCE, context.sequencer.still()).await;
+    context.raft.hand_over().await;
+    drop(still);
+}
+
+/// Why a voter cannot go, and what to do about it.
+fn cannot_lose(node: u64, members: &[MemberState]) -> Error {
+    let others = members.iter().filter(|m| m.votes && m.node != node);
+    let silent = others.filter(|member| !member.is_alive());
+    let silent: Vec<String> = silent.map(|member| member.node.to_string()).collect();
+    let message = match silent.as_slice() {
+        [] => format!(
+            "coordinator {node} is the only one that votes: add another one first, with `tagma \
+             cluster add-coordinator`"
+        ),
+        silent => format!(
+            "without coordinator {node} no majority would answer, as {} does not: start it, or put \
+             another one in its place with `tagma cluster replace-coordinator`",
+            silent.join(" and ")
+        ),
+    };
+    Error::new(ErrorKind::Conflict, message)
+}
+
+fn judge(application: &Application, catalog: &Catalog, members: &[MemberState]) -> Judged {
+    let known = || catalog.coordinators.iter();
+    let own = known().find(|(_, known)| known.incarnation == application.incarnation);
+    let nameless = catalog.coordinators.get(&application.node);
+    let nameless = nameless.filter(|known| known.removed && known.incarnation == 0);
+    if let Some((node, known)) = own {
+        return Judged::Answer(match known.removed {
+            true => Admission::Removed(removal_notice(*node)),
+            false => Admission::Seat(*node),
+        });
+    }
+    if nameless.is_some() {
+        return Judged::Answer(Admission::Removed(removal_notice(application.node)));
+    }
+    let mut here = known().filter(|(_, known)| !known.removed);
+    let is_here = |address: &str| address == application.address;
+    let free = here
+        .clone()
+        .find(|(_, known)| known.incarnation == 0 && is_here(&known.address));
+    if let Some((node, _)) = free {
+        return Judged::Claim(*node);
+    }
+    // One of those that found the cluster may come late, unless it has been there.
+    let founder = members.iter().find(|member| {
+        let is_new = member.introduction.is_none_or(|told| {
+            told.incarnation == 0 || told.incarnation == application.incarnation
+        });
+        member.node == application.node && is_here(&member.address) && is_new
+    });
+    let founder = founder.filter(|member| !catalog.coordinators.contains_key(&member.node));
+    if let Some(founder) = founder {
+        return Judged::Claim(founder.node);
+    }
+    let lost = here.find(|(_, known)| is_here(&known.address));
+    let lost = lost.map(|(node, _)| *node);
+    let lost = lost.or_else(|| {
+        let member = members.iter().find(|member| is_here(&member.address));
+        member.map(|member| member.node)
+    });
+    let reason = match lost {
+        Some(node) => format!(
+            "coordinator {node} at {0} kept its log in another folder: put that folder back; if \
+             it is lost, give this one a place by `tagma cluster replace-coordinator {node} {0}`",
+            application.address
+        ),
+        None => format!(
+            "the cluster does not know {0}: let it in by `tagma cluster add-coordinator {0}`",
+            application.address
+        ),
+    };
+    Judged::Answer(Admission::Wait(reason))
+}
+
+/// What a coordinator is told that was removed.
+pub(crate) fn removal_notice(node: u64) -> String {
+    format!(
+        "coordinator {node} has been removed from the cluster: stop it, and delete its folder \
+         before it joins again"
+    )
+}
+
+#[cfg(test)]
+#[path = "coordinators_tests.rs"]
+mod tests;

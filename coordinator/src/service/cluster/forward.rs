@@ -1,0 +1,65 @@
+//! Where a command must go: to this node, or to another one.
+
+use tokio::sync::watch;
+
+use crate::{
+    error::Result,
+    raft::{Leadership, RaftNode},
+    service::context::{leads, takes_part},
+};
+
+/// Who leads.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Leader {
+    /// This node.
+    Here,
+    /// The node at this address.
+    At(String),
+    /// Nobody is known.
+    Unknown,
+}
+
+/// Knows who leads.
+#[derive(Clone)]
+pub(crate) struct LeaderService {
+    raft: RaftNode,
+}
+
+impl LeaderService {
+    pub(crate) fn new(raft: RaftNode) -> Self {
+        Self { raft }
+    }
+
+    /// Who leads now.
+    ///
+    /// # Errors
+    /// Unavailable where this node was removed from the cluster.
+    pub(crate) fn leader(&self) -> Result<Leader> {
+        takes_part(&self.raft)?;
+        Ok(leader(&self.raft))
+    }
+
+    /// Waits until this node can act as the leader, where it is.
+    pub(crate) async fn leads(&self) {
+        leads(self.raft.leadership()).await;
+    }
+
+    /// Name of the cluster.
+    pub(crate) fn cluster(&self) -> &str {
+        &self.raft.settings().cluster_id
+    }
+
+    /// Who leads, as it changes.
+    pub(crate) fn changes(&self) -> watch::Receiver<Leadership> {
+        self.raft.leadership()
+    }
+}
+
+fn leader(raft: &RaftNode) -> Leader {
+    let now = raft.leadership().borrow().clone();
+    match (now.is_leader, now.leader) {
+        (true, _) => Leader::Here,
+        (false, Some((_, address))) if !address.is_empty() => Leader::At(address),
+        (false, _) => Leader::Unknown,
+    }
+}

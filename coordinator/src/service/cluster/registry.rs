@@ -1,0 +1,184 @@
+//! The workers' line home: who they are, what they have applied, what they hold.
+
+use std::time::Duration;
+
+use tagma_core::{
+    ErrorKind, LogIndex, NodeId, ShardEpoch, ShardId,
+    catalog::{Assignment, Command, CommitManifest, Outcome, WorkerState},
+};
+
+use crate::{
+    error::{Error, Result},
+    proposal::propose_accepted,
+    served::Progress,
+    service::Context,
+};
+
+/// Registration, heartbeats, manifests.
+#[derive(Clone)]
+pub(crate) struct RegistryService {
+    context: Context,
+}
+
+/// A worker as it announces itself.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Announced {
+    /// Stable name.
+    pub(crate) name: String,
+    /// Where coordinators reach it.
+    pub(crate) address: String,
+    /// What it may be lost together with; empty: not told.
+    pub(crate) zone: String,
+    /// How many shards it takes beside others, at least 1.
+    pub(crate) capacity: u32,
+}
+
+/// What a worker tells.
+#[derive(Debug, Clone)]
+pub(crate) struct Beat {
+    /// The worker.
+    pub(crate) node: NodeId,
+    /// Whether it is about to stop.
+    pub(crate) is_leaving: bool,
+    /// What it holds.
+    pub(crate) shards: Vec<(ShardId, Progress)>,
+}
+
+/// A shard to hold: its epoch, key of the manifest, the manifest's flushed index.
+pub(crate) type Held = (ShardId, ShardEpoch, Option<String>, LogIndex);
+
+/// What a worker holds.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Ownership {
+    /// The catalog's index of this answer.
+    pub(crate) applied: LogIndex,
+    /// Oldest index that must stay readable.
+    pub(crate) oldest_kept: LogIndex,
+    /// Dead letters that arrived up to this index are read at none any more.
+    pub(crate) letters_expired: LogIndex,
+    /// Whether a backup is being made, so that no object may be deleted.
+    pub(crate) keep_objects: bool,
+    /// For how long no leader has been heard of here; `None`: never heard of one.
+    pub(crate) leader_silence: Option<Duration>,
+    /// Shards that it owns.
+    pub(crate) owned: Vec<Held>,
+    /// Shards that it answers for beside their owner.
+    pub(crate) replicas: Vec<Held>,
+    /// Other workers that can take shards from it.
+    pub(crate) takers: usize,
+}
+
+impl RegistryService {
+    pub(crate) fn new(context: Context) -> Self {
+        Self { context }
+    }
+
+    /// Gives a worker its number; answers it with the cluster's name.
+    ///
+    /// # Errors
+    /// Invalid for the name of a worker that was removed, and those of proposing.
+    pub(crate) async fn register(&self, worker: Announced) -> Result<(NodeId, String)> {
+        let cluster = self.context.cluster()?;
+        let catalog = self.context.catalog();
+        let known = catalog.worker_named(&worker.name).filter(|(_, known)| {
+            known.address == worker.address
+                && known.zone == worker.zone
+                && known.capacity == worker.capacity
+        });
+        if let Some((id, _)) = known {
+            return Ok((id, cluster.cluster_id));
+        }
+        // Whoever was removed asks again and again: that is no entry each time.
+        catalog.check_worker_name(&worker.name)?;
+        let command = Command::RegisterWorker {
+            name: worker.name,
+            address: worker.address,
+            zone: worker.zone,
+            capacity: worker.capacity,
+        };
+        self.context.reaches(command.level()).await;
+        let applied = propose_accepted(&self.context.raft, command, None).await?;
+        match applied.outcome {
+            Outcome::Worker(id) => Ok((id, cluster.cluster_id)),
+            _ => Err(Error::new(
+                ErrorKind::Internal,
+                "odd outcome of a registration",
+            )),
+        }
+    }
+
+    /// Takes a worker's report, answers what it holds.
+    ///
+    /// # Errors
+    /// NotFound for a number that was not given, Invalid for another cluster and for a worker that
+    /// was removed.
+    pub(crate) fn heartbeat(&self, cluster_id: &str, beat: Beat) -> Result<Ownership> {
+        self.check_cluster(cluster_id)?;
+        let catalog = self.context.catalog();
+        let node = beat.node;
+        match catalog.workers.get(&node) {
+            Some(worker) if worker.state != WorkerState::Removed => {}
+            Some(worker) => {
+                let name = &worker.name;
+                let message = format!("worker {name} was removed from the cluster for ever");
+                return Err(Error::new(ErrorKind::Invalid, message));
+            }
+            None => {
+                let message = format!("worker {node} is not registered here yet");
+                return Err(Error::new(ErrorKind::NotFound, message));
+            }
+        }
+        let served = &self.context.served;
+        served.report(node, beat.is_leaving, beat.shards, &catalog);
+        let (mut owned, mut replicas) = (Vec::new(), Vec::new());
+        for (shard, assignment) in &catalog.shards {
+            if assignment.owner == Some(node) {
+                owned.push(held(*shard, assignment));
+            } else if assignment.replicas.contains(&node) {
+                replicas.push(held(*shard, assignment));
+            }
+        }
+        Ok(Ownership {
+            applied: catalog.applied,
+            oldest_kept: catalog.oldest_stored(),
+            letters_expired: catalog.letters_expired(catalog.oldest_kept()),
+            keep_objects: !catalog.backups.is_empty(),
+            leader_silence: self.context.raft.leader_silence(),
+            owned,
+            replicas,
+            takers: served.takers(&catalog, node),
+        })
+    }
+
+    /// Replaces a shard's manifest; answers the entry's index.
+    ///
+    /// # Errors
+    /// Conflict for an old epoch or another base, and those of proposing.
+    pub(crate) async fn commit_manifest(
+        &self,
+        cluster_id: &str,
+        commit: CommitManifest,
+    ) -> Result<LogIndex> {
+        self.check_cluster(cluster_id)?;
+        let command = Command::CommitManifest(commit);
+        Ok(propose_accepted(&self.context.raft, command, None)
+            .await?
+            .index)
+    }
+
+    fn check_cluster(&self, cluster_id: &str) -> Result<()> {
+        let cluster = self.context.cluster()?;
+        if cluster.cluster_id == cluster_id {
+            return Ok(());
+        }
+        let message = format!("this is cluster {}, not {cluster_id}", cluster.cluster_id);
+        Err(Error::new(ErrorKind::Invalid, message))
+    }
+}
+
+fn held(shard: ShardId, assignment: &Assignment) -> Held {
+    let manifest = assignment.manifest.as_ref();
+    let key = manifest.map(|m| m.object.key.clone());
+    let flushed = manifest.map_or(LogIndex::ZERO, |m| m.flushed);
+    (shard, assignment.epoch, key, flushed)
+}

@@ -1,0 +1,358 @@
+//! The cluster as SREs see it, and what they say of its workers.
+
+use std::collections::BTreeSet;
+
+use tagma_core::{
+    ErrorKind, LogIndex, NodeId, ShardId,
+    catalog::{Assignment, Catalog, Command, RuleCounts, SkipEntry, Worker, WorkerState},
+};
+
+use crate::{
+    error::{Error, Result},
+    journal::without_rows,
+    proposal::propose_accepted,
+    raft::MemberState,
+    served::Progress,
+    service::Context,
+};
+
+/// Status of the cluster.
+#[derive(Clone)]
+pub(crate) struct ClusterService {
+    context: Context,
+}
+
+/// What a node's role is called where it is a coordinator.
+pub(crate) const COORDINATOR: &str = "coordinator";
+
+/// Nodes, shards, indexes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ClusterStatus {
+    pub(crate) cluster_id: String,
+    pub(crate) zone: String,
+    pub(crate) applied: LogIndex,
+    pub(crate) served: LogIndex,
+    pub(crate) floor: LogIndex,
+    pub(crate) term: u64,
+    pub(crate) leader: Option<(u64, String)>,
+    pub(crate) node: u64,
+    pub(crate) nodes: Vec<NodeStatus>,
+    pub(crate) shards: Vec<ShardStatus>,
+    pub(crate) people_created: u64,
+    /// Merges whose rows have not moved yet.
+    pub(crate) pending_merges: u64,
+    /// Unmerges whose rows have not all come back yet.
+    pub(crate) pending_unmerges: u64,
+    pub(crate) rules: RuleCounts,
+    /// Feature level of the log.
+    pub(crate) feature_level: u32,
+    /// How many workers are to hold each shard.
+    pub(crate) replication: usize,
+}
+
+/// A process.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct NodeStatus {
+    pub(crate) id: u64,
+    pub(crate) role: &'static str,
+    pub(crate) name: String,
+    pub(crate) address: String,
+    pub(crate) alive: bool,
+    /// Of a coordinator: voter, learner, or joining; empty for workers.
+    pub(crate) membership: &'static str,
+    /// End of a coordinator's log, as far as it is known here.
+    pub(crate) last: LogIndex,
+    /// The newest level that a coordinator knows, as far as it is known here.
+    pub(crate) feature_level: Option<u32>,
+    /// Of a worker: what it may be lost together with; empty: not told.
+    pub(crate) zone: String,
+    /// Of a worker: how many shards it takes beside others.
+    pub(crate) capacity: u32,
+    /// Of a worker: whether it loses what it has to others.
+    pub(crate) is_draining: bool,
+}
+
+/// A shard.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ShardStatus {
+    pub(crate) shard: ShardId,
+    pub(crate) owner: Option<u64>,
+    pub(crate) epoch: u64,
+    pub(crate) applied: LogIndex,
+    pub(crate) flushed: LogIndex,
+    pub(crate) people: u64,
+    /// Why it stands still.
+    pub(crate) stopped: Option<String>,
+    /// Who answers for it, its owner first, and what each has applied; 0 where one does not answer.
+    pub(crate) holders: Vec<(NodeId, LogIndex)>,
+}
+
+/// How far a worker is drained.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Drained {
+    /// Index of the newest entry that it holds for.
+    pub(crate) index: LogIndex,
+    /// Shards that it still holds, or that no other worker can answer for yet.
+    pub(crate) shards_left: usize,
+    /// Whether there is a worker that can take them.
+    pub(crate) has_takers: bool,
+}
+
+impl ClusterService {
+    pub(crate) fn new(context: Context) -> Self {
+        Self { context }
+    }
+
+    /// The cluster as this node sees it.
+    ///
+    /// # Errors
+    /// Unavailable before the cluster has been created.
+    pub(crate) fn status(&self) -> Result<ClusterStatus> {
+        let cluster = self.context.cluster()?;
+        let catalog = self.context.catalog();
+        let leadership = self.context.raft.leadership().borrow().clone();
+        let served = *self.context.served.watch().borrow();
+        Ok(ClusterStatus {
+            cluster_id: cluster.cluster_id,
+            zone: cluster.zone,
+            applied: catalog.applied,
+            served,
+            floor: catalog.floor,
+            term: leadership.term.0,
+            leader: leadership.leader,
+            node: self.context.node,
+            nodes: self.nodes(),
+            shards: self.shards(),
+            people_created: catalog.people.created,
+            pending_merges: catalog.pending_merges.len() as u64,
+            pending_unmerges: catalog.pending_unmerges.len() as u64,
+            rules: catalog.rules,
+            feature_level: catalog.level,
+            replication: catalog.holders_wanted(),
+        })
+    }
+
+    /// Moves every shard of a worker to others, or ends that; how many are left. Only the leader
+    /// can.
+    ///
+    /// # Errors
+    /// NotFound, and those of proposing.
+    pub(crate) async fn drain(&self, name: &str, undo: bool) -> Result<Drained> {
+        self.context.leads().await;
+        let catalog = self.context.catalog();
+        let (node, worker) = worker_named(&catalog, name)?;
+        let mut index = catalog.applied;
+        if worker.state.is_member() != undo {
+            let command = Command::DrainWorker {
+                worker: node,
+                draining: !undo,
+            };
+            index = self.take(command).await?;
+        }
+        let catalog = self.context.catalog();
+        let left = match undo {
+            true => 0,
+            false => self.held_by_it_alone(&catalog, node),
+        };
+        Ok(Drained {
+            index,
+            shards_left: left,
+            has_takers: self.context.served.takers(&catalog, node) > 0,
+        })
+    }
+
+    /// Shards that a worker holds, and those that nobody else can answer for.
+    fn held_by_it_alone(&self, catalog: &Catalog, node: NodeId) -> usize {
+        let seen = self.context.served.seen(catalog);
+        let is_left = |(shard, now): &(&ShardId, &Assignment)| {
+            let mut others = now.holders().filter(|holder| *holder != node);
+            let is_safe = others.any(|holder| seen.ready.contains(&(**shard, holder)));
+            now.is_held_by(node) || !is_safe
+        };
+        catalog.shards.iter().filter(is_left).count()
+    }
+
+    /// Forgets a worker for ever; the entry's index. Only the leader can.
+    ///
+    /// # Errors
+    /// NotFound, Conflict while it holds shards, and those of proposing.
+    pub(crate) async fn remove_worker(&self, name: &str) -> Result<LogIndex> {
+        self.context.leads().await;
+        let catalog = self.context.catalog();
+        if catalog.check_worker_name(name).is_err() {
+            // Asked again: it is done.
+            return Ok(catalog.applied);
+        }
+        let (worker, _) = worker_named(&catalog, name)?;
+        self.take(Command::RemoveWorker { worker }).await
+    }
+
+    /// Says how many workers hold each shard; the entry's index. Only the leader can.
+    ///
+    /// # Errors
+    /// Invalid for 0, and those of proposing.
+    pub(crate) async fn set_replication(&self, holders: u16) -> Result<LogIndex> {
+        self.take(Command::SetReplication { holders }).await
+    }
+
+    /// Lets the shards that stand still before a damaged entry go on without its rows; the index
+    /// from which they do, and those shards. Only the leader can.
+    ///
+    /// # Errors
+    /// NotFound; Conflict where no shard stands still before it, or it does more than bring rows;
+    /// Corrupt where nothing of it can be read; those of proposing.
+    pub(crate) async fn skip(&self, entry: LogIndex) -> Result<(LogIndex, Vec<ShardId>)> {
+        self.context.leads().await;
+        let catalog = self.context.catalog();
+        let damaged = catalog.journal.get(&entry).ok_or_else(|| {
+            let message = format!("the journal has no entry {entry}, or needs it no more");
+            Error::new(ErrorKind::NotFound, message)
+        })?;
+        let shards = damaged.sections.iter().map(|(shard, _)| *shard);
+        let shards = shards.filter(|shard| self.stands_before(&catalog, *shard, entry));
+        let shards: Vec<ShardId> = shards.collect();
+        if shards.is_empty() {
+            if let Some(known) = catalog.skipped.get(&entry) {
+                // Asked again: it is done.
+                let shards = known.instead.iter().map(|(shard, _)| *shard);
+                return Ok((catalog.applied, shards.collect()));
+            }
+            let message =
+                format!("no shard stands still before entry {entry}: see `tagma cluster status`");
+            return Err(Error::new(ErrorKind::Conflict, message));
+        }
+        let instead = without_rows(&self.context.journal, damaged, &shards).await?;
+        let skip = Command::SkipEntry(SkipEntry { entry, instead });
+        Ok((self.take(skip).await?, shards))
+    }
+
+    /// Says that the rows of a skipped entry are there again, or not missed; the index of that
+    /// word. Only the leader can.
+    ///
+    /// # Errors
+    /// NotFound, and those of proposing.
+    pub(crate) async fn settle_skipped(&self, entry: LogIndex) -> Result<LogIndex> {
+        self.context.leads().await;
+        self.take(Command::SettleSkipped { entry }).await
+    }
+
+    /// Whether a holder of the shard stands still right before an entry, and none has taken it: who
+    /// has it will store it, and the others read it there.
+    fn stands_before(&self, catalog: &Catalog, shard: ShardId, entry: LogIndex) -> bool {
+        let holders = catalog.shards.get(&shard).into_iter();
+        let holders = holders.flat_map(Assignment::holders);
+        let told = holders.filter_map(|holder| self.context.served.progress(shard, holder));
+        let told: Vec<Progress> = told.collect();
+        let stands = |one: &Progress| one.stopped.is_some() && one.applied.next() == entry;
+        told.iter().any(stands) && told.iter().all(|one| one.applied < entry)
+    }
+
+    /// Proposes what an operator says; the entry's index.
+    async fn take(&self, command: Command) -> Result<LogIndex> {
+        self.context.reaches(command.level()).await;
+        let applied = propose_accepted(&self.context.raft, command, None).await?;
+        Ok(applied.index)
+    }
+
+    fn nodes(&self) -> Vec<NodeStatus> {
+        let catalog = self.context.catalog();
+        let members = self.context.raft.members();
+        let present: BTreeSet<u64> = members.iter().map(|member| member.node).collect();
+        let coordinators = members.into_iter().map(|member| self.coordinator(member));
+        let joining = catalog.coordinators.iter();
+        let joining = joining.filter(|(id, known)| !known.removed && !present.contains(*id));
+        let joining = joining.map(|(id, known)| NodeStatus {
+            id: *id,
+            role: COORDINATOR,
+            name: format!("coordinator-{id}"),
+            address: known.address.clone(),
+            alive: false,
+            membership: "joining",
+            last: LogIndex::ZERO,
+            feature_level: None,
+            zone: String::new(),
+            capacity: 0,
+            is_draining: false,
+        });
+        let live = self.context.served.live_workers();
+        let workers = catalog.workers.iter();
+        let workers = workers.filter(|(_, worker)| worker.state != WorkerState::Removed);
+        let workers = workers.map(|(id, worker)| NodeStatus {
+            id: id.0,
+            role: "worker",
+            name: worker.name.clone(),
+            address: worker.address.clone(),
+            alive: live.contains(id),
+            membership: "",
+            last: LogIndex::ZERO,
+            feature_level: None,
+            zone: worker.zone.clone(),
+            capacity: worker.capacity,
+            is_draining: worker.state == WorkerState::Draining,
+        });
+        coordinators.chain(joining).chain(workers).collect()
+    }
+
+    /// A coordinator as it is seen from here: a follower hears the leader alone.
+    fn coordinator(&self, member: MemberState) -> NodeStatus {
+        let leadership = self.context.raft.leadership().borrow().clone();
+        let leads = leadership.leader.is_some_and(|(id, _)| id == member.node);
+        let heard = MemberState {
+            silence: match leads && member.node != self.context.node {
+                true => self.context.raft.leader_silence(),
+                false => member.silence,
+            },
+            ..member
+        };
+        NodeStatus {
+            id: heard.node,
+            role: COORDINATOR,
+            name: format!("coordinator-{}", heard.node),
+            alive: heard.is_alive(),
+            membership: if heard.votes { "voter" } else { "learner" },
+            last: heard.last.unwrap_or_default(),
+            feature_level: heard.introduction.map(|told| told.feature_level),
+            address: heard.address,
+            zone: String::new(),
+            capacity: 0,
+            is_draining: false,
+        }
+    }
+
+    fn shards(&self) -> Vec<ShardStatus> {
+        let catalog = self.context.catalog();
+        let shards = catalog.shards.iter().map(|(shard, assignment)| {
+            let progress = |holder| self.context.served.progress(*shard, holder);
+            let current = assignment.owner.and_then(progress);
+            let holders = assignment.holders().map(|holder| {
+                let applied = progress(holder).map_or(LogIndex::ZERO, |p| p.applied);
+                (holder, applied)
+            });
+            let slot = usize::from(shard.get()) - 1;
+            ShardStatus {
+                shard: *shard,
+                owner: assignment.owner.map(|owner| owner.0),
+                epoch: assignment.epoch.0,
+                applied: current.as_ref().map_or(LogIndex::ZERO, |p| p.applied),
+                flushed: catalog.flushed(*shard),
+                people: catalog
+                    .people
+                    .next_ordinal
+                    .get(slot)
+                    .copied()
+                    .unwrap_or(0)
+                    .into(),
+                stopped: current.and_then(|p| p.stopped),
+                holders: holders.collect(),
+            }
+        });
+        shards.collect()
+    }
+}
+
+fn worker_named<'a>(catalog: &'a Catalog, name: &str) -> Result<(NodeId, &'a Worker)> {
+    catalog.worker_named(name).ok_or_else(|| {
+        let message = format!("there is no worker `{name}`: see `tagma cluster status`");
+        Error::new(ErrorKind::NotFound, message)
+    })
+}

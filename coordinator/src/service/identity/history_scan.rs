@@ -1,0 +1,274 @@
+//! The rows of people, read once more: whom other rules concern, and what they would make of them.
+//!
+//! Owns how their rows are found and read, some people at a time. Foretelling and doing look at the
+//! same: [`Rereading::look`].
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use bytes::Bytes;
+use tagma_core::{
+    ErrorKind, LogIndex, OneId, ShardId,
+    catalog::Catalog,
+    journal::{IDENTITIES, LEFT_OUT},
+    limits::PERSON_BYTES_MAX,
+    schema::Name,
+};
+use tagma_identity::{
+    IdentifierHash, IdentityMap,
+    reresolve::{Concerned, Outcome, concerned},
+};
+
+use super::dropped_identifiers::identifiers_of;
+use crate::{
+    error::{Error, Result},
+    query::{CollectedRows, Leavers, named},
+    sequencer::{Remembered, ReresolveGround, foresee},
+    service::Context,
+};
+
+/// People of one shard whose lost identifiers are asked for by one call.
+const PEOPLE_PER_CALL: u32 = 1 << 16;
+
+/// People whose rows are looked at together, but for those who hang together with more.
+const PEOPLE_AT_ONCE: usize = 4_096;
+
+/// Rows of tables as a worker sends them.
+pub(crate) type Tables = Vec<(Name, Bytes)>;
+
+/// People who hang together, some groups of them.
+pub(crate) type Groups = Vec<Concerned>;
+
+/// A look at the past of people at an index, by the rules of a catalog.
+pub(crate) struct Rereading<'a> {
+    pub(crate) context: &'a Context,
+    /// Who has which shard, and what is pending.
+    pub(crate) catalog: Arc<Catalog>,
+    pub(crate) index: LogIndex,
+    pub(crate) ground: Arc<ReresolveGround>,
+}
+
+impl<'a> Rereading<'a> {
+    /// At the newest index, by the rules of `rules`.
+    ///
+    /// # Errors
+    /// Incompatible where a type was normalised by another version; Unavailable where the node
+    /// stops.
+    pub(crate) async fn new(context: &'a Context, rules: &Catalog) -> Result<Self> {
+        Self::at(context, rules, context.catalog().applied).await
+    }
+
+    /// At an index.
+    ///
+    /// # Errors
+    /// As [`Rereading::new`].
+    pub(crate) async fn at(context: &'a Context, rules: &Catalog, index: LogIndex) -> Result<Self> {
+        context.directory.reached(index).await?;
+        Ok(Self {
+            context,
+            index,
+            catalog: context.catalog(),
+            ground: Arc::new(ReresolveGround::new(rules, &context.directory)?),
+        })
+    }
+
+    /// Everybody whom the rules could make somebody else, in parts to be looked at one by one.
+    ///
+    /// # Errors
+    /// Those of workers and of the identity map.
+    pub(crate) async fn concerned(&self) -> Result<Vec<Groups>> {
+        let (mut left_out, mut blocked) = (BTreeSet::new(), self.ground.blocked().clone());
+        for shard in self.catalog.shards.keys().copied() {
+            self.lost(shard, &mut left_out, &mut blocked).await?;
+        }
+        let (map, ground) = (self.context.directory.snapshot(), Arc::clone(&self.ground));
+        let found = blocking(move || {
+            let found = concerned(&map, ground.rules(), &left_out, &blocked);
+            found.map_err(|error| Error::wrap(error.kind(), &error))
+        });
+        Ok(parts(found.await?))
+    }
+
+    /// Whose rows have lost which identifiers in a shard, and which identifiers mean nobody any
+    /// more.
+    async fn lost(
+        &self,
+        shard: ShardId,
+        left_out: &mut BTreeSet<(OneId, IdentifierHash)>,
+        blocked: &mut BTreeSet<IdentifierHash>,
+    ) -> Result<()> {
+        let mut tables = vec![LEFT_OUT.to_owned()];
+        // Only where rows lie is known what values look like.
+        let has_patterns = self.ground.has_patterns();
+        tables.extend(has_patterns.then(|| IDENTITIES.to_owned()));
+        let place = usize::from(shard.get()) - 1;
+        let end = self.catalog.people.next_ordinal.get(place);
+        let (mut next, end) = (0, end.copied().unwrap_or(0));
+        while next < end {
+            let last = end.min(next.saturating_add(PEOPLE_PER_CALL));
+            let leavers = Leavers {
+                shard,
+                people: (next..last)
+                    .map(|ordinal| OneId::new(shard, ordinal))
+                    .collect(),
+                origins: Vec::new(),
+                tables: tables.clone(),
+                bytes_max: PERSON_BYTES_MAX,
+                hidden_only: false,
+            };
+            let found = self.collect(&leavers).await?;
+            // Of one who has more than fits, the first rows are enough to know who is concerned.
+            next += u32::try_from(found.people.max(1)).unwrap_or(last - next);
+            for (table, stream) in &found.tables {
+                self.judge(table, &identifiers_of(stream)?, (left_out, blocked));
+            }
+        }
+        Ok(())
+    }
+
+    /// Sorts the identifiers that the rows of a table name.
+    fn judge(
+        &self,
+        table: &str,
+        identifiers: &[(OneId, String, String)],
+        (left_out, blocked): (
+            &mut BTreeSet<(OneId, IdentifierHash)>,
+            &mut BTreeSet<IdentifierHash>,
+        ),
+    ) {
+        for (person, kind, value) in identifiers {
+            match self.ground.judge(kind, value) {
+                Some((hash, _)) if table == LEFT_OUT => drop(left_out.insert((*person, hash))),
+                Some((hash, true)) => drop(blocked.insert(hash)),
+                _ => {}
+            }
+        }
+    }
+
+    /// What the rules make of some people, as far as their rows are known; with these, for an entry
+    /// that does it.
+    ///
+    /// # Errors
+    /// Exhausted where somebody has too many rows; those of workers and of the identity map.
+    pub(crate) async fn look(&self, groups: &[Concerned]) -> Result<(Remembered, Outcome)> {
+        let map = self.context.directory.snapshot();
+        let mut remembered = self.remembered(groups, &map);
+        remembered.hidden = self
+            .rows(&self.with_pending(&remembered.people, &map), true)
+            .await?;
+        let ground = Arc::clone(&self.ground);
+        blocking(move || {
+            let outcome = foresee(&remembered, &ground, &map)?;
+            Ok((remembered, outcome))
+        })
+        .await
+    }
+
+    /// Who they are now: some may have been merged since.
+    fn remembered(&self, groups: &[Concerned], map: &IdentityMap) -> Remembered {
+        let mut remembered = Remembered {
+            read_at: self.index,
+            ..Remembered::default()
+        };
+        for group in groups {
+            let people = group.people.iter().map(|one| map.forest().root(*one));
+            let people: BTreeSet<OneId> = people.collect();
+            if group.alone {
+                remembered.alone.extend(&people);
+            }
+            remembered.people.extend(people);
+        }
+        remembered
+    }
+
+    /// The people with those whose rows are on their way to them.
+    fn with_pending(&self, people: &BTreeSet<OneId>, map: &IdentityMap) -> BTreeSet<OneId> {
+        let pending = self.catalog.pending_merges.keys().copied();
+        let theirs = pending.filter(|loser| people.contains(&map.forest().root(*loser)));
+        people.iter().copied().chain(theirs).collect()
+    }
+
+    /// All rows of people, of every shard.
+    ///
+    /// # Errors
+    /// Exhausted where they are too many; those of workers.
+    pub(crate) async fn rows(&self, people: &BTreeSet<OneId>, hidden_only: bool) -> Result<Tables> {
+        let mut shards: BTreeMap<ShardId, Vec<OneId>> = BTreeMap::new();
+        for person in people {
+            shards.entry(person.shard()).or_default().push(*person);
+        }
+        let (mut tables, mut bytes) = (Tables::new(), 0);
+        for (shard, people) in shards {
+            let mut leavers = Leavers {
+                shard,
+                people,
+                origins: Vec::new(),
+                tables: Vec::new(),
+                bytes_max: PERSON_BYTES_MAX,
+                hidden_only,
+            };
+            while !leavers.people.is_empty() {
+                let found = self.collect(&leavers).await?;
+                bytes += found
+                    .tables
+                    .iter()
+                    .map(|(_, rows)| rows.len())
+                    .sum::<usize>();
+                if found.people == 0 || (!hidden_only && bytes > PERSON_BYTES_MAX) {
+                    let message = format!(
+                        "people who hang together with {} have too many rows",
+                        leavers.people[0]
+                    );
+                    return Err(Error::new(ErrorKind::Exhausted, message));
+                }
+                leavers.people.drain(..found.people);
+                tables.extend(named(found.tables)?);
+            }
+        }
+        Ok(tables)
+    }
+
+    async fn collect(&self, leavers: &Leavers) -> Result<CollectedRows> {
+        let router = &self.context.router;
+        router
+            .collect_rows(&self.catalog, self.index, leavers)
+            .await
+    }
+}
+
+/// Groups in their order, so many together that looking at them is worth a call.
+fn parts(groups: Groups) -> Vec<Groups> {
+    let mut parts: Vec<Groups> = Vec::new();
+    let mut people = usize::MAX;
+    for group in groups {
+        people = people.saturating_add(group.people.len());
+        match parts.last_mut().filter(|_| people <= PEOPLE_AT_ONCE) {
+            Some(part) => part.push(group),
+            None => {
+                people = group.people.len();
+                parts.push(vec![group]);
+            }
+        }
+    }
+    parts
+}
+
+/// Puts both halves of a part on the stack, the first one on top; of a single group, whose people
+/// stay as they are, says how many they are.
+pub(crate) fn halve(mut part: Groups, left: &mut Vec<Groups>) -> u64 {
+    if part.len() <= 1 {
+        return part.iter().map(|group| group.people.len() as u64).sum();
+    }
+    let second = part.split_off(part.len() / 2);
+    left.extend([second, part]);
+    0
+}
+
+async fn blocking<T: Send + 'static>(
+    compute: impl FnOnce() -> Result<T> + Send + 'static,
+) -> Result<T> {
+    let computed = tokio::task::spawn_blocking(compute).await;
+    computed.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
+}

@@ -1,0 +1,9 @@
+//! People: lookup by identifier, evidence, operator changes and re-resolution.
+
+mod dropped_identifiers;
+pub(super) mod evidence;
+pub(super) mod history_scan;
+pub(super) mod lookup;
+pub(super) mod merge_waiters;
+pub(super) mod operations;
+pub(super) mod reresolve;

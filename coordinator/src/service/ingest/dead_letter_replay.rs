@@ -1,0 +1,223 @@
+//! Dead letters that are read again by today's tables: those that are rows now go there.
+//!
+//! Owns that each goes once, whoever asks how often. Before letters are read, an entry fences every
+//! earlier replay, and they are read at an index that has that entry: whatever an earlier one took
+//! is seen to be gone, and what it did not take it cannot take any more. A row and the end of its
+//! letter are one entry.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    time::Duration,
+};
+
+use tagma_cells::cells;
+use tagma_core::{
+    ErrorKind, ErrorReason, LogIndex,
+    catalog::{Catalog, Command, Outcome, ProducerId, Recorded},
+    id::RowSeq,
+};
+
+use super::dead_letters::{Page, WantedLetters};
+use crate::{
+    error::{Error, Result},
+    proposal::propose_accepted,
+    sequencer::{Letter, Preparer, RawWrite, Replayed},
+    service::{Context, DeadLetter, DeadLetterService},
+};
+
+/// Letters of a page that does not say how many: a page takes a few seconds at most.
+const PAGE: usize = 2_000;
+
+/// How often a page begins anew that another replay, or an undone load, has fenced.
+const ATTEMPTS: usize = 5;
+
+/// Time that shards have to be where the letters are read.
+const SERVED_PATIENCE: Duration = Duration::from_secs(10);
+
+/// What became of a page of letters.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct ReplayedPage {
+    /// Letters that are rows of their table now.
+    pub(crate) rows: u64,
+    /// Letters that stay, perhaps for another reason.
+    pub(crate) staying: u64,
+    /// People whom the rows created.
+    pub(crate) created: u64,
+    /// The last letter of the page, where there are more after it.
+    pub(crate) next: Option<RowSeq>,
+    /// The index from which all this is so.
+    pub(crate) index: LogIndex,
+}
+
+/// The producer that sends letters again, under an epoch of its own.
+struct Replay {
+    producer: ProducerId,
+    epoch: u64,
+    last_sequence: u64,
+    /// Letters are read at it.
+    index: LogIndex,
+}
+
+impl DeadLetterService {
+    /// Reads the first letters that `wanted` asks for again.
+    ///
+    /// # Errors
+    /// NotFound for an unknown table or load; those of the sequencer. What was taken until then is
+    /// taken; the same call again goes on.
+    pub(crate) async fn replay(&self, mut wanted: WantedLetters) -> Result<ReplayedPage> {
+        if wanted.letters.limit == 0 {
+            wanted.letters.limit = PAGE;
+        }
+        let _alone = self.replaying.lock().await;
+        self.context.leads().await;
+        let mut done = ReplayedPage::default();
+        for _ in 1..ATTEMPTS {
+            match self.replay_once(&wanted, &mut done).await {
+                Err(error) if error.reason() == Some(ErrorReason::Fenced) => {}
+                outcome => return outcome.map(|()| done),
+            }
+        }
+        self.replay_once(&wanted, &mut done).await?;
+        Ok(done)
+    }
+
+    async fn replay_once(&self, wanted: &WantedLetters, done: &mut ReplayedPage) -> Result<()> {
+        let mut replay = Replay::open(&self.context).await?;
+        let page = self.list(wanted.clone(), replay.index).await?;
+        done.next = page.next;
+        done.index = done.index.max(replay.index);
+        done.staying = 0;
+        for (table, letters) in self.grouped(page, done) {
+            let count = letters.letters.len() as u64;
+            let Some(recorded) = replay.send(&self.context, table, letters).await? else {
+                done.staying += count;
+                continue;
+            };
+            done.rows += recorded.rows;
+            done.staying += recorded.rejected;
+            done.created += recorded.created;
+            done.index = done.index.max(recorded.index);
+        }
+        Ok(())
+    }
+
+    /// Letters by table and by what they came of. What was no row at all can be none now: it stays.
+    fn grouped(&self, page: Page, done: &mut ReplayedPage) -> Vec<(String, Replayed)> {
+        let catalog = self.context.catalog();
+        let sources = Sources::new(&catalog);
+        let mut groups: BTreeMap<(String, Option<ProducerId>, String), Replayed> = BTreeMap::new();
+        for letter in page.letters {
+            if cells(&letter.original, &mut Vec::new()).is_err() {
+                done.staying += 1;
+                continue;
+            }
+            let of = sources.of(&letter);
+            let key = (letter.table, of, letter.source);
+            let source = key.2.clone();
+            let group = groups.entry(key).or_insert_with(|| Replayed {
+                of,
+                source,
+                letters: BTreeMap::new(),
+            });
+            let number = letter.letter;
+            let letter = Letter {
+                shard: letter.shard,
+                source_row: letter.source_row,
+                reason: letter.reason,
+                original: letter.original,
+            };
+            group.letters.insert(number, letter);
+        }
+        let groups = groups.into_iter();
+        groups
+            .map(|((table, ..), letters)| (table, letters))
+            .collect()
+    }
+}
+
+impl Replay {
+    /// Fences every earlier one, and waits until its entry can be read.
+    async fn open(context: &Context) -> Result<Self> {
+        context.room.check()?;
+        let applied = propose_accepted(&context.raft, Command::OpenLetterReplay, None).await?;
+        let Outcome::Producer {
+            id,
+            epoch,
+            last_sequence,
+            ..
+        } = applied.outcome
+        else {
+            let message = "odd outcome of opening a replay";
+            return Err(Error::new(ErrorKind::Internal, message));
+        };
+        context.served_at(applied.index, SERVED_PATIENCE).await?;
+        Ok(Self {
+            producer: id,
+            epoch,
+            last_sequence,
+            index: applied.index,
+        })
+    }
+
+    /// Sends letters of a table as rows; `None`: nothing is to change.
+    async fn send(
+        &mut self,
+        context: &Context,
+        table: String,
+        letters: Replayed,
+    ) -> Result<Option<Recorded>> {
+        let raw = RawWrite {
+            producer: self.producer,
+            epoch: self.epoch,
+            sequence: self.last_sequence + 1,
+            table,
+            rows_ipc: bytes::Bytes::new(),
+            first_row: 0,
+            source_rows: Vec::new(),
+            rejected: Vec::new(),
+            rows: Vec::new(),
+            position: None,
+            letters: Some(letters),
+        };
+        let parts = context.clone();
+        let prepare = move || {
+            let catalog = parts.catalog();
+            Preparer::new(&catalog, parts.directory.key()).prepare(raw)
+        };
+        let prepared = tokio::task::spawn_blocking(prepare).await;
+        let write = prepared.map_err(|error| Error::wrap(ErrorKind::Internal, &error))??;
+        if !write.changes_something() {
+            return Ok(None);
+        }
+        let recorded = context.sequencer.write(write).await?;
+        self.last_sequence += 1;
+        Ok(Some(recorded))
+    }
+}
+
+/// What letters came of.
+struct Sources<'a> {
+    catalog: &'a Catalog,
+    /// Loads by the name of their file.
+    loads: HashMap<&'a str, Vec<ProducerId>>,
+}
+
+impl<'a> Sources<'a> {
+    fn new(catalog: &'a Catalog) -> Self {
+        let mut loads: HashMap<&str, Vec<ProducerId>> = HashMap::new();
+        for (id, producer) in &catalog.producers {
+            if let Some(load) = &producer.load {
+                loads.entry(&load.file).or_default().push(*id);
+            }
+        }
+        Self { catalog, loads }
+    }
+
+    /// The load that had the row, else the stream of that name.
+    fn of(&self, letter: &DeadLetter) -> Option<ProducerId> {
+        let loads = self.loads.get(letter.source.as_str());
+        let mut loads = loads.into_iter().flatten().copied();
+        let load = loads.find(|id| self.catalog.has_row(*id, letter.letter));
+        load.or_else(|| self.catalog.stream(&letter.source))
+    }
+}

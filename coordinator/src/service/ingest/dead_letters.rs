@@ -1,0 +1,272 @@
+//! Rows that went to no table: pages of them, over all shards.
+//!
+//! Owns which letters are there: not those of an undone load, which the shards know, nor those that
+//! have expired, which the catalog knows.
+
+use std::{io::Cursor, sync::Arc};
+
+use arrow::{error::ArrowError, ipc::reader::StreamReader};
+use futures::future::try_join_all;
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex, ShardId,
+    catalog::{Catalog, ProducerId},
+    id::RowSeq,
+};
+use tagma_sql::columns::{numbers, texts};
+use tokio::sync::Mutex;
+
+use crate::{
+    error::{Error, Result},
+    query::Letters,
+    service::Context,
+};
+
+/// Letters of a page that does not say how many.
+const PAGE: usize = 1_000;
+/// Letters of a page at most.
+const PAGE_MAX: usize = 10_000;
+
+/// Reads dead letters, and reads them again.
+#[derive(Clone)]
+pub(crate) struct DeadLetterService {
+    pub(in crate::service) context: Context,
+    /// Held while a page is read again: another one would fence it.
+    pub(super) replaying: Arc<Mutex<()>>,
+}
+
+/// Which letters are wanted.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct WantedLetters {
+    /// What shards look for; its limit 0 stands for a usual page.
+    pub(crate) letters: Letters,
+    /// Those of this load alone.
+    pub(crate) load: Option<ProducerId>,
+}
+
+/// A row that went to no table.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct DeadLetter {
+    /// The shard that keeps it.
+    pub(crate) shard: ShardId,
+    /// Its number, ascending in order of arrival.
+    pub(crate) letter: RowSeq,
+    /// The table that it was meant for.
+    pub(crate) table: String,
+    /// File or producer.
+    pub(crate) source: String,
+    /// Row in it.
+    pub(crate) source_row: u64,
+    /// Why.
+    pub(crate) reason: String,
+    /// The row.
+    pub(crate) original: String,
+    /// Commit time, where it is still known.
+    pub(crate) at: Option<AsOf>,
+}
+
+/// Letters in order of arrival.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Page {
+    /// The letters.
+    pub(crate) letters: Vec<DeadLetter>,
+    /// The last one, where there are more after it.
+    pub(crate) next: Option<RowSeq>,
+}
+
+impl DeadLetterService {
+    pub(crate) fn new(context: Context) -> Self {
+        Self {
+            context,
+            replaying: Arc::default(),
+        }
+    }
+
+    /// The first letters at `index` that `wanted` asks for.
+    ///
+    /// # Errors
+    /// NotFound for an unknown table or load; Unavailable where a shard cannot be asked.
+    pub(crate) async fn list(&self, wanted: WantedLetters, index: LogIndex) -> Result<Page> {
+        let WantedLetters {
+            letters: wanted,
+            load,
+        } = wanted;
+        let limit = match wanted.limit {
+            0 => PAGE,
+            limit => limit.min(PAGE_MAX),
+        };
+        let catalog = self.context.catalog();
+        let expired = match catalog.letters_expired(index) {
+            LogIndex::ZERO => 0,
+            through => RowSeq::end_of(through).0 - 1,
+        };
+        let mut wanted = Letters {
+            limit,
+            after: wanted.after.max(expired),
+            ..wanted
+        };
+        let own = load.map(|load| rows_of(&catalog, load)).transpose()?;
+        if let Some((file, rows)) = &own {
+            if !wanted.source.is_empty() && wanted.source != *file {
+                return Ok(Page::default());
+            }
+            wanted.source.clone_from(file);
+            let first = rows.first().map_or(i64::MAX, |(start, _)| *start);
+            wanted.after = wanted.after.max(first - 1);
+        }
+        if !wanted.table.is_empty() && catalog.table_at(&wanted.table, index).is_none() {
+            let message = format!(
+                "there is no table `{}`: see `tagma table list`",
+                wanted.table
+            );
+            return Err(Error::new(ErrorKind::NotFound, message));
+        }
+        let shards = catalog.shards.keys().copied();
+        let (router, known, wanted) = (&self.context.router, &catalog, &wanted);
+        let pages = shards.map(|shard| async move {
+            let page = router.dead_letters(known, index, (shard, wanted)).await?;
+            Ok::<_, Error>((shard, page))
+        });
+        let mut parts = Vec::new();
+        for (shard, (stream, more)) in try_join_all(pages).await? {
+            parts.push((read(&stream, shard, &catalog).map_err(unreadable)?, more));
+        }
+        let mut page = Page::of(parts, limit);
+        if let Some((_, rows)) = own {
+            page.keep(&rows);
+        }
+        Ok(page)
+    }
+}
+
+impl Page {
+    /// The earliest letters of all shards: none beyond where a shard's part ends though it has
+    /// more.
+    fn of(parts: Vec<(Vec<DeadLetter>, bool)>, limit: usize) -> Self {
+        let ends = parts.iter().filter(|(_, more)| *more);
+        let ends = ends.filter_map(|(letters, _)| letters.last());
+        let end = ends.map(|letter| letter.letter).min();
+        let letters = parts.into_iter().flat_map(|(letters, _)| letters);
+        let mut letters: Vec<DeadLetter> = letters.collect();
+        letters.sort_unstable_by_key(|letter| letter.letter);
+        let known = letters.partition_point(|letter| end.is_none_or(|end| letter.letter <= end));
+        let more = end.is_some() || letters.len() > limit;
+        letters.truncate(known.min(limit));
+        let last = letters.last().map(|last| last.letter);
+        Self {
+            next: last.filter(|_| more),
+            letters,
+        }
+    }
+
+    /// Leaves out letters outside of half-open ranges, ascending and apart.
+    fn keep(&mut self, rows: &[(i64, i64)]) {
+        let has = |letter: &DeadLetter| {
+            let next = rows.partition_point(|(_, end)| *end <= letter.letter.0);
+            rows.get(next)
+                .is_some_and(|(start, _)| *start <= letter.letter.0)
+        };
+        self.letters.retain(has);
+        let end = rows.last().map_or(0, |(_, end)| *end);
+        self.next = self.next.filter(|next| next.0 < end);
+    }
+}
+
+/// File and rows of a load, letters included.
+fn rows_of(catalog: &Catalog, load: ProducerId) -> Result<(String, Vec<(i64, i64)>)> {
+    let known = catalog.producers.get(&load);
+    let known = known.and_then(|producer| producer.load.as_ref());
+    let Some(known) = known else {
+        let message = format!("there is no load {}: see `tagma load list`", load.0);
+        return Err(Error::new(ErrorKind::NotFound, message));
+    };
+    let Some(rows) = &known.rows_at else {
+        let message = format!(
+            "load {} ({}) was begun by a version that did not keep where its rows lie: name its \
+             file as the source instead",
+            load.0, known.file
+        );
+        return Err(Error::new(ErrorKind::Conflict, message));
+    };
+    Ok((known.file.clone(), rows.iter().copied().collect()))
+}
+
+fn read(stream: &[u8], shard: ShardId, catalog: &Catalog) -> Result<Vec<DeadLetter>, ArrowError> {
+    let mut letters = Vec::new();
+    if stream.is_empty() {
+        return Ok(letters);
+    }
+    for batch in StreamReader::try_new(Cursor::new(stream), None)? {
+        let batch = batch?;
+        let (seqs, rows) = (numbers(&batch, "_seq")?, numbers(&batch, "source_row")?);
+        let (tables, sources) = (texts(&batch, "table_name")?, texts(&batch, "source")?);
+        let (reasons, originals) = (texts(&batch, "reason")?, texts(&batch, "original")?);
+        letters.extend((0..batch.num_rows()).map(|row| {
+            let letter = RowSeq(seqs.value(row));
+            DeadLetter {
+                shard,
+                letter,
+                table: tables.value(row).to_owned(),
+                source: sources.value(row).to_owned(),
+                source_row: rows.value(row).cast_unsigned(),
+                reason: reasons.value(row).to_owned(),
+                original: originals.value(row).to_owned(),
+                at: catalog.commit_time(letter.index()),
+            }
+        }));
+    }
+    Ok(letters)
+}
+
+fn unreadable(error: ArrowError) -> Error {
+    let message = format!("dead letters cannot be read: {error}");
+    Error::new(ErrorKind::Corrupt, message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn part(letters: &[i64], more: bool) -> (Vec<DeadLetter>, bool) {
+        let letter = |number: &i64| DeadLetter {
+            shard: ShardId::new(1).expect("a shard"),
+            letter: RowSeq(*number),
+            table: "t".to_owned(),
+            source: "s".to_owned(),
+            source_row: 1,
+            reason: "r".to_owned(),
+            original: "o".to_owned(),
+            at: None,
+        };
+        (letters.iter().map(letter).collect(), more)
+    }
+
+    fn page(parts: &[(&[i64], bool)], limit: usize) -> (Vec<i64>, Option<i64>) {
+        let parts = parts.iter().map(|(letters, more)| part(letters, *more));
+        let page = Page::of(parts.collect(), limit);
+        let letters = page.letters.iter().map(|letter| letter.letter.0);
+        (letters.collect(), page.next.map(|next| next.0))
+    }
+
+    #[test]
+    fn a_page_ends_where_a_shard_may_have_more() {
+        assert_eq!(page(&[(&[], false)], 9), (vec![], None));
+        let whole: [(&[i64], bool); 2] = [(&[1, 4], false), (&[2, 9], false)];
+        assert_eq!(page(&whole, 9), (vec![1, 2, 4, 9], None));
+        assert_eq!(page(&whole, 3), (vec![1, 2, 4], Some(4)));
+        let cut: [(&[i64], bool); 2] = [(&[1, 4], true), (&[2, 9], false)];
+        assert_eq!(page(&cut, 9), (vec![1, 2, 4], Some(4)));
+        assert_eq!(page(&cut, 2), (vec![1, 2], Some(2)));
+        let both: [(&[i64], bool); 2] = [(&[1, 4], true), (&[2, 3], true)];
+        assert_eq!(page(&both, 9), (vec![1, 2, 3], Some(3)));
+    }
+
+    #[test]
+    fn a_load_has_the_letters_of_its_rows() {
+        let mut page = Page::of(vec![part(&[1, 4, 5, 9], true)], 9);
+        page.keep(&[(2, 5), (8, 12)]);
+        let left: Vec<i64> = page.letters.iter().map(|letter| letter.letter.0).collect();
+        assert_eq!((left, page.next), (vec![4, 9], Some(RowSeq(9))));
+        page.keep(&[(4, 5)]);
+        assert_eq!((page.letters.len(), page.next), (1, None));
+    }
+}

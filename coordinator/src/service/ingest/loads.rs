@@ -1,0 +1,396 @@
+//! Rows in: loads, producers, writes.
+
+use std::time::Duration;
+
+use futures::{Stream, StreamExt};
+use tagma_core::{
+    ErrorKind, ErrorReason, LogIndex, Term,
+    catalog::{Command, LoadInfo, LoadState, OpenLoad, Outcome, Producer, ProducerId, Recorded},
+    limits::PRODUCER_NAME_BYTES_MAX,
+    quality::FileProfile,
+    schema::Name,
+};
+
+use super::quality::admitted;
+use crate::{
+    backlog::until_stored,
+    error::{Error, Result},
+    proposal::propose_accepted,
+    raft::RaftNode,
+    sequencer::{PreparedWrite, Preparer, RawWrite, SequencerHandle},
+    service::Context,
+};
+
+/// Time for merges to land once all rows of a load are in.
+const SETTLING_PATIENCE: Duration = Duration::from_secs(60);
+
+/// Longest time for which one call waits for merges.
+const SETTLING_STEP: Duration = Duration::from_secs(2);
+
+/// Longest time for which a request waits until workers have stored what came before.
+const STORING_PATIENCE: Duration = Duration::from_secs(5);
+
+/// Writes of one stream that are prepared at the same time.
+const STREAM_PREPARING: usize = 4;
+
+/// Writes of one stream that wait for their outcome; further ones are not read from the line.
+const STREAM_IN_FLIGHT: usize = 16;
+
+/// Exactly-once ingestion.
+#[derive(Clone)]
+pub(crate) struct IngestService {
+    context: Context,
+}
+
+/// A load as the catalog has it: its state, table, file and size.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Load {
+    pub(crate) state: LoadState,
+    pub(crate) table: Name,
+    pub(crate) file: String,
+    pub(crate) bytes: u64,
+    /// From this index on every merge that a finished load decided has landed; 0: not waited for.
+    pub(crate) settled: LogIndex,
+    /// From this index on it is as if it had never been; 0: it was not undone.
+    pub(crate) undone: LogIndex,
+}
+
+/// What closing a load does about the merges that its rows decided.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum MergesOf {
+    /// It returns when they have landed.
+    AreAwaited,
+    /// It does not wait.
+    AreLeft,
+}
+
+fn term_of(raft: &RaftNode) -> Term {
+    raft.leadership().borrow().term
+}
+
+/// An answer of the leader of `term`, if this node still is it. A leader that was replaced and does
+/// not know it yet judges by an old catalog: what it refuses may be right.
+///
+/// # Errors
+/// NotLeader in place of such a refusal.
+async fn confirmed<T>(raft: &RaftNode, term: Term, answer: Result<T>) -> Result<T> {
+    let refusal = answer.as_ref().err().map(Error::kind);
+    if !matches!(refusal, Some(ErrorKind::Conflict | ErrorKind::NotFound)) {
+        return answer;
+    }
+    let is_heard = raft.read_index().await.is_ok();
+    let still_leads = {
+        let now = raft.leadership();
+        let now = now.borrow();
+        now.is_leader && now.term == term
+    };
+    match is_heard && still_leads {
+        true => answer,
+        false => Err(Error::not_leader(None)),
+    }
+}
+
+/// Whether merges have landed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Settling {
+    /// All have, from this index on.
+    Done(LogIndex),
+    /// So many have not.
+    Pending(u64),
+}
+
+/// Where a producer that was just opened stands.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Opened {
+    pub(crate) producer: ProducerId,
+    /// As its dead letters tell it.
+    pub(crate) name: String,
+    pub(crate) epoch: u64,
+    pub(crate) last_sequence: u64,
+    /// Empty: none was told.
+    pub(crate) position: String,
+}
+
+impl IngestService {
+    pub(crate) fn new(context: Context) -> Self {
+        Self { context }
+    }
+
+    pub(in crate::service) fn context(&self) -> &Context {
+        &self.context
+    }
+
+    /// Announces a file.
+    ///
+    /// # Errors
+    /// NotFound for an unknown table, and those of proposing.
+    pub(crate) async fn open_load(&self, open: OpenLoad) -> Result<Load> {
+        self.context.leads().await;
+        let catalog = self.context.catalog();
+        if catalog
+            .table_at(open.table.as_str(), catalog.applied)
+            .is_none()
+        {
+            let message = format!("there is no table `{}`: load with --create", open.table);
+            return Err(Error::new(ErrorKind::NotFound, message));
+        }
+        let applied = propose_accepted(&self.context.raft, Command::OpenLoad(open), None).await?;
+        let load = self.load(applied.outcome)?;
+        match load.state.finished {
+            true => self.settled(load).await,
+            false => Ok(load),
+        }
+    }
+
+    /// Announces a producer; answers where it stands. Without a name it is another one each time.
+    ///
+    /// # Errors
+    /// Invalid for a long name, and those of proposing.
+    pub(crate) async fn open_producer(&self, name: String) -> Result<Opened> {
+        judge_name(&name)?;
+        let command = Command::OpenProducer { name };
+        self.context.reaches(command.level()).await;
+        let applied = propose_accepted(&self.context.raft, command, None).await?;
+        match applied.outcome {
+            Outcome::Producer {
+                id,
+                epoch,
+                last_sequence,
+                position,
+            } => Ok(Opened {
+                producer: id,
+                name: self.stream_name(id),
+                epoch,
+                last_sequence,
+                position,
+            }),
+            _ => Err(Error::new(
+                ErrorKind::Internal,
+                "odd outcome of opening a producer",
+            )),
+        }
+    }
+
+    fn stream_name(&self, producer: ProducerId) -> String {
+        let catalog = self.context.catalog();
+        let known = catalog.producers.get(&producer);
+        let name = known.and_then(Producer::stream_name);
+        name.unwrap_or_default().to_owned()
+    }
+
+    /// Takes a producer's next rows.
+    ///
+    /// # Errors
+    /// Invalid rows, and those of the sequencer.
+    pub(crate) async fn write(&self, raw: RawWrite) -> Result<Recorded> {
+        self.context.leads().await;
+        let term = term_of(&self.context.raft);
+        let write = async {
+            until_stored(&self.context.served, STORING_PATIENCE).await?;
+            let _place = self.context.gates.loads.enter().await?;
+            let prepared = self.prepare(raw).await?;
+            self.context.sequencer.write(prepared).await
+        };
+        confirmed(&self.context.raft, term, write.await).await
+    }
+
+    /// Takes a producer's next rows as they come, several at a time; answers sequence and outcome
+    /// of each in order. Whoever reads the answers should stop at the first error. A full queue,
+    /// workers that do not keep up, or answers that are not read keep further writes from being
+    /// read.
+    pub(crate) fn write_all(
+        &self,
+        writes: impl Stream<Item = Result<RawWrite>> + Send + 'static,
+    ) -> impl Stream<Item = Result<(u64, Recorded)>> + Send + 'static {
+        let service = self.clone();
+        let prepared = writes.map(move |raw| {
+            let service = service.clone();
+            async move {
+                let raw = raw?;
+                until_stored(&service.context.served, Duration::MAX).await?;
+                service.context.leads().await;
+                service.prepare(raw).await
+            }
+        });
+        let (sequencer, raft) = (self.context.sequencer.clone(), self.context.raft.clone());
+        let term = term_of(&raft);
+        // One after the other, so that none overtakes another on the way to the sequencer.
+        let queued = prepared.buffered(STREAM_PREPARING).then(move |prepared| {
+            let sequencer = sequencer.clone();
+            async move {
+                let write = prepared?;
+                let sequence = write.sequence;
+                Ok((sequence, sequencer.enqueue(write).await?))
+            }
+        });
+        let answered = queued.map(move |queued: Result<_>| {
+            let raft = raft.clone();
+            async move {
+                let answer = async {
+                    let (sequence, answer) = queued?;
+                    Ok((sequence, SequencerHandle::answer(answer).await?))
+                };
+                confirmed(&raft, term, answer.await).await
+            }
+        });
+        answered.buffered(STREAM_IN_FLIGHT)
+    }
+
+    async fn prepare(&self, raw: RawWrite) -> Result<PreparedWrite> {
+        self.context.room.check()?;
+        let context = self.context.clone();
+        let prepare = move || {
+            let catalog = context.catalog();
+            Preparer::new(&catalog, context.directory.key()).prepare(raw)
+        };
+        tokio::task::spawn_blocking(prepare)
+            .await
+            .map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
+    }
+
+    /// Producers of streams, by name.
+    ///
+    /// # Errors
+    /// Unavailable where no leader is heard of.
+    pub(crate) fn list_producers(&self) -> Result<Vec<(ProducerId, Producer)>> {
+        self.context.in_touch()?;
+        let catalog = self.context.catalog();
+        let known = catalog.producer_names.values();
+        let known = known.filter_map(|id| Some((*id, catalog.producers.get(id)?)));
+        let streams = known.filter(|(_, producer)| producer.stream_name().is_some());
+        Ok(streams
+            .map(|(id, producer)| (id, producer.clone()))
+            .collect())
+    }
+
+    /// Marks a load as complete; keeps its quality where the client tells what its file held.
+    ///
+    /// # Errors
+    /// Conflict where requests are missing, and those of proposing.
+    pub(crate) async fn close_load(
+        &self,
+        producer: ProducerId,
+        (epoch, sequences): (u64, u64),
+        profile: Option<FileProfile>,
+        merges: MergesOf,
+    ) -> Result<Load> {
+        let profile = profile.and_then(|told| admitted(&self.context.catalog(), producer, told));
+        let command = Command::CloseLoad {
+            producer,
+            epoch,
+            sequences,
+            profile: profile.map(Box::new),
+        };
+        let applied = propose_accepted(&self.context.raft, command, None).await?;
+        let load = self.load(applied.outcome)?;
+        match merges {
+            MergesOf::AreAwaited => self.settled(load).await,
+            MergesOf::AreLeft => Ok(load),
+        }
+    }
+
+    /// Waits for a while until merges decided up to `through` have landed. Answers the index from
+    /// which they have, or how many have not.
+    ///
+    /// # Errors
+    /// Unavailable where this node is going down.
+    pub(crate) async fn await_merges(&self, through: LogIndex) -> Result<Settling> {
+        self.context.leads().await;
+        match tokio::time::timeout(SETTLING_STEP, self.landed(through)).await {
+            Ok(Some(index)) => Ok(Settling::Done(index)),
+            Ok(None) => Err(Error::new(
+                ErrorKind::Unavailable,
+                "this node is going down",
+            )),
+            Err(_) => {
+                let catalog = self.context.catalog();
+                let pending = catalog.pending_merges.values();
+                let due = pending.filter(|decided| **decided <= through);
+                Ok(Settling::Pending(due.count() as u64))
+            }
+        }
+    }
+
+    /// The index at which no merge decided up to `through` is pending; `None` where the node stops.
+    async fn landed(&self, through: LogIndex) -> Option<LogIndex> {
+        let _waiting = self.context.moves.wait();
+        let mut applied = self.context.raft.applied();
+        loop {
+            applied.borrow_and_update();
+            let catalog = self.context.catalog();
+            let mut pending = catalog.pending_merges.values();
+            if !pending.any(|decided| *decided <= through) {
+                return Some(catalog.applied);
+            }
+            applied.changed().await.ok()?;
+        }
+    }
+
+    /// A finished load once every merge that its rows decided has landed.
+    ///
+    /// # Errors
+    /// Unavailable where that takes too long: the rows are in all the same.
+    async fn settled(&self, mut load: Load) -> Result<Load> {
+        let landed = self.landed(load.state.last_index);
+        let landed = tokio::time::timeout(SETTLING_PATIENCE, landed).await;
+        load.settled = landed.ok().flatten().ok_or_else(|| {
+            let message = "all rows are in, but merges of people have not landed yet: see \
+                           `tagma cluster status`, and load again to wait for them";
+            Error::new(ErrorKind::Unavailable, message)
+        })?;
+        Ok(load)
+    }
+
+    /// All loads, newest first.
+    ///
+    /// # Errors
+    /// Unavailable where no leader is heard of.
+    pub(crate) fn list_loads(&self) -> Result<Vec<Load>> {
+        self.context.in_touch()?;
+        let catalog = self.context.catalog();
+        let loads = catalog.producers.iter().rev().filter_map(|(id, producer)| {
+            let info = producer.load.as_ref()?;
+            Some(Load {
+                state: producer.load_state(*id),
+                table: info.table.clone(),
+                file: info.file.clone(),
+                bytes: info.bytes,
+                settled: LogIndex::ZERO,
+                undone: undone_at(info),
+            })
+        });
+        Ok(loads.collect())
+    }
+
+    fn load(&self, outcome: Outcome) -> Result<Load> {
+        let Outcome::Load(state) = outcome else {
+            return Err(Error::new(ErrorKind::Internal, "odd outcome of a load"));
+        };
+        let catalog = self.context.catalog();
+        let info = catalog
+            .producers
+            .get(&state.producer)
+            .and_then(|p| p.load.clone());
+        let info = info.ok_or_else(|| Error::new(ErrorKind::Internal, "a load has vanished"))?;
+        Ok(Load {
+            state,
+            undone: undone_at(&info),
+            table: info.table,
+            file: info.file,
+            bytes: info.bytes,
+            settled: LogIndex::ZERO,
+        })
+    }
+}
+
+fn undone_at(info: &LoadInfo) -> LogIndex {
+    info.undone.map_or(LogIndex::ZERO, |undone| undone.index)
+}
+
+fn judge_name(name: &str) -> Result<()> {
+    if name.len() > PRODUCER_NAME_BYTES_MAX {
+        let message = format!("a producer's name has at most {PRODUCER_NAME_BYTES_MAX} bytes");
+        return Err(Error::new(ErrorKind::Invalid, message).because(ErrorReason::TooLarge));
+    }
+    Ok(())
+}

@@ -1,0 +1,7 @@
+//! Incoming rows: loads, stream producers, dead letters, source quality and undo.
+
+mod dead_letter_replay;
+pub(super) mod dead_letters;
+pub(super) mod loads;
+pub(super) mod quality;
+pub(super) mod undo;

@@ -1,0 +1,105 @@
+//! Undoing a load: asked of the sequencer, and waited for until people are settled.
+//!
+//! Owns how many people are still to be looked at, for whoever waits. Settling is
+//! `tasks::settle_undone`'s, and goes on whether or not anybody does.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use parking_lot::Mutex;
+use tagma_core::{
+    ErrorKind,
+    catalog::{ProducerId, RequestId, Undone},
+};
+
+use crate::{
+    error::{Error, Result},
+    sequencer::PeopleChange,
+    service::{IngestService, Load},
+};
+
+/// Longest time for which one call waits.
+const SETTLING_STEP: Duration = Duration::from_secs(2);
+
+/// People who are still to be looked at, by load; known on the leader.
+#[derive(Debug, Default)]
+pub(crate) struct PeopleLeft(Mutex<BTreeMap<ProducerId, u64>>);
+
+impl PeopleLeft {
+    /// So many are left; 0: none.
+    pub(crate) fn set(&self, load: ProducerId, people: u64) {
+        let mut left = self.0.lock();
+        match people {
+            0 => left.remove(&load),
+            _ => left.insert(load, people),
+        };
+    }
+
+    fn of(&self, load: ProducerId) -> Option<u64> {
+        self.0.lock().get(&load).copied()
+    }
+}
+
+/// A load that is undone, perhaps not all people settled yet.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct UndoneLoad {
+    pub(crate) load: Load,
+    /// Whether it had been undone before.
+    pub(crate) was_undone: bool,
+    pub(crate) undone: Undone,
+    /// People who are still to be looked at.
+    pub(crate) people_left: u64,
+}
+
+impl IngestService {
+    /// Undoes a load where it is not undone yet, and waits for a while until people are settled.
+    ///
+    /// # Errors
+    /// NotFound, Invalid and Conflict where it cannot be undone; those of the sequencer.
+    pub(crate) async fn undo_load(&self, id: ProducerId) -> Result<UndoneLoad> {
+        let context = self.context();
+        context.leads().await;
+        // Merges that are on their way land first, and at once.
+        let _waiting = context.moves.wait();
+        let was_undone = self.undone(id).is_some();
+        if !was_undone {
+            context.catalog().undoable(id)?;
+            let request = RequestId(format!("undo-{}", tagma_store::Nonce::random()));
+            let retract = PeopleChange::Retract(id);
+            let retracted = context.sequencer.change(retract, request).await;
+            // Somebody who asked at the same time may have been quicker.
+            if self.undone(id).is_none() {
+                retracted?;
+            }
+        }
+        let mut applied = context.raft.applied();
+        let is_settled = || {
+            self.undone(id)
+                .is_none_or(|undone| undone.settled.is_some())
+        };
+        let settled = applied.wait_for(|_| is_settled());
+        // Not yet is an answer, too.
+        let _ = tokio::time::timeout(SETTLING_STEP, settled).await;
+        let vanished = || Error::new(ErrorKind::Internal, "an undone load has vanished");
+        let undone = self.undone(id).ok_or_else(vanished)?;
+        let mut loads = self.list_loads()?.into_iter();
+        let load = loads.find(|load| load.state.producer == id);
+        Ok(UndoneLoad {
+            load: load.ok_or_else(vanished)?,
+            was_undone,
+            people_left: match undone.settled {
+                Some(_) => 0,
+                // Nobody has begun to look.
+                None => context
+                    .people_left
+                    .of(id)
+                    .unwrap_or(context.catalog().people.created),
+            },
+            undone,
+        })
+    }
+
+    fn undone(&self, id: ProducerId) -> Option<Undone> {
+        let catalog = self.context().catalog();
+        catalog.producers.get(&id)?.load.as_ref()?.undone
+    }
+}

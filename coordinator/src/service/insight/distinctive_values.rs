@@ -1,0 +1,55 @@
+//! What tells the people of a set from everybody, in a few values.
+//!
+//! Owns the choice of values; how people are counted by them is [`InsightService`]'s.
+
+use tagma_core::{
+    insight::{Against, SUPPORT_MIN, ValueTgi, tgi},
+    segment::{Bound, Predicate},
+};
+
+use super::distributions::{Question, TAGS_MAX, published};
+use crate::{
+    error::Result,
+    service::{CountedTag, InsightService, read::point::ReadPoint},
+};
+
+/// An index above this means that a value is more frequent than among everybody.
+const AVERAGE: f64 = 100.0;
+
+/// Values that people have more often than everybody.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct Telling {
+    pub(crate) tags: Vec<CountedTag>,
+    /// The most telling first.
+    pub(crate) values: Vec<ValueTgi>,
+}
+
+impl InsightService {
+    /// Up to `limit` values that tell a set over the tags and rows of `bound` from everybody.
+    ///
+    /// # Errors
+    /// Those of counting.
+    pub(in crate::service) async fn telling(
+        &self,
+        point: &ReadPoint,
+        (bound, set): (&Bound, Predicate),
+        limit: usize,
+    ) -> Result<Telling> {
+        let mut tags = published(point);
+        tags.truncate(TAGS_MAX);
+        let question = Question {
+            point,
+            bound: bound.asking(vec![Predicate::All, set]),
+            tags: &tags,
+            overlaps: false,
+        };
+        let counted = self.count(question).await?;
+        let mut values = tgi(&counted.answer, Against::Everybody, SUPPORT_MIN).values;
+        values.retain(|value| value.contrast.tgi().is_some_and(|index| index > AVERAGE));
+        values.truncate(limit);
+        Ok(Telling {
+            tags: counted.tags,
+            values,
+        })
+    }
+}

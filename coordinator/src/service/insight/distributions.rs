@@ -1,0 +1,382 @@
+//! Insight into audiences: distributions, what sets one apart, how several overlap.
+//!
+//! Owns which sets answer a question, and the rounds of counting. What to count, and what follows
+//! from the counts, is `tagma_core::insight`.
+
+use std::collections::BTreeMap;
+
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex, ValueType,
+    insight::{
+        Against, COMBINED_SETS_MAX, Counted, Group, GroupBy, Inquiry, TagAsked, TagCounts, Tgi, tgi,
+    },
+    schema::TagKind,
+    segment::{Bound, Expr, Predicate, TagSlot},
+    time::zone,
+};
+
+use crate::{
+    error::{Error, Result},
+    service::{
+        Context, ReadRequest, Written,
+        read::{point::ReadPoint, selections},
+    },
+};
+
+/// Audiences that are compared with each other.
+const AUDIENCES_MAX: usize = 16;
+
+/// Tags of one question.
+pub(super) const TAGS_MAX: usize = 1_000;
+
+/// Answers what audiences are like.
+#[derive(Clone)]
+pub(crate) struct InsightService {
+    pub(in crate::service) context: Context,
+}
+
+/// A tag as it is asked for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct TagGroups {
+    pub(crate) tag: String,
+    pub(crate) by: GroupBy,
+}
+
+/// Whom a target is compared with.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Baseline {
+    Everybody,
+    Rest,
+    Audience(Written),
+}
+
+/// A tag that was counted.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct CountedTag {
+    pub(crate) slot: TagSlot,
+    pub(crate) display: BTreeMap<String, String>,
+}
+
+/// What all answers have.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Insight<T> {
+    pub(crate) answer: T,
+    pub(crate) population: u64,
+    pub(crate) tags: Vec<CountedTag>,
+    pub(crate) index: LogIndex,
+    pub(crate) as_of: AsOf,
+    pub(crate) warnings: Vec<String>,
+}
+
+/// Audiences over the values of tags.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Spread {
+    /// Per audience.
+    pub(crate) sizes: Vec<u64>,
+    /// Per cell of `tagma_core::insight::cells`; none where there is one audience.
+    pub(crate) overlaps: Vec<u64>,
+    /// Per tag, with a count for each audience.
+    pub(crate) tags: Vec<TagCounts>,
+}
+
+/// Sets over one list of tags; see [`Inquiry`] for their order, to which the population is added.
+pub(in crate::service) struct Question<'a> {
+    pub(in crate::service) point: &'a ReadPoint,
+    pub(in crate::service) bound: Bound,
+    pub(in crate::service) tags: &'a [TagGroups],
+    pub(in crate::service) overlaps: bool,
+}
+
+impl InsightService {
+    pub(crate) fn new(context: Context) -> Self {
+        Self { context }
+    }
+
+    /// People of an audience by the values of tags.
+    ///
+    /// # Errors
+    /// Those of counting; NotFound for an unknown tag and for an audience of nobody, Invalid for
+    /// bins that a tag cannot have.
+    pub(crate) async fn distribution(
+        &self,
+        tags: &[TagGroups],
+        audience: Option<Written>,
+        read: &ReadRequest,
+    ) -> Result<Insight<Spread>> {
+        if tags.is_empty() {
+            return Err(Error::new(ErrorKind::Invalid, "name a tag"));
+        }
+        let point = ReadPoint::resolve(&self.context, read).await?;
+        let expr = audience.map_or(Ok(Expr::All), Written::read)?;
+        let question = Question {
+            point: &point,
+            bound: point.bind(&[&expr])?,
+            tags,
+            overlaps: false,
+        };
+        let counted = self.count(question).await?;
+        refuse_nobody("the audience", &counted.answer.sizes, 0, &point)?;
+        counted.try_map(|counted| {
+            Ok(Spread {
+                tags: known(tags, counted.tags)?,
+                sizes: counted.sizes,
+                overlaps: Vec::new(),
+            })
+        })
+    }
+
+    /// What sets a target apart; of every published tag but texts where none is named.
+    ///
+    /// # Errors
+    /// As [`InsightService::distribution`].
+    pub(crate) async fn tgi(
+        &self,
+        tags: &[TagGroups],
+        (target, baseline): (Written, Baseline),
+        support_min: u64,
+        read: &ReadRequest,
+    ) -> Result<(Insight<Tgi>, Vec<String>)> {
+        let point = ReadPoint::resolve(&self.context, read).await?;
+        let mut exprs = vec![target.read()?];
+        let against = match baseline {
+            Baseline::Everybody => Against::Everybody,
+            Baseline::Rest => Against::Rest,
+            Baseline::Audience(audience) => {
+                exprs.push(audience.read()?);
+                Against::Others
+            }
+        };
+        let mut bound = point.bind(&exprs.iter().collect::<Vec<_>>())?;
+        let everybody = match against {
+            Against::Others => Predicate::Or(bound.predicates.clone()),
+            Against::Everybody | Against::Rest => Predicate::All,
+        };
+        bound.predicates.insert(0, everybody);
+        let every_tag = match tags.is_empty() {
+            true => published(&point),
+            false => Vec::new(),
+        };
+        let question = Question {
+            point: &point,
+            bound,
+            tags: if tags.is_empty() { &every_tag } else { tags },
+            overlaps: false,
+        };
+        let counted = self.count(question).await?;
+        refuse_nobody("the target", &counted.answer.sizes, 1, &point)?;
+        let names = counted.tags.iter().map(|tag| tag.slot.name.to_string());
+        let left_out = names.zip(&counted.answer.tags);
+        let left_out = left_out.filter_map(|(name, counts)| counts.is_none().then_some(name));
+        let left_out: Vec<String> = left_out.collect();
+        if let Some(tag) = left_out.first().filter(|_| !tags.is_empty()) {
+            return Err(too_many_values(tag));
+        }
+        let answer = counted.try_map(|counted| Ok(tgi(&counted, against, support_min)))?;
+        Ok((answer, left_out))
+    }
+
+    /// Sizes and overlaps of audiences, and their people by the values of tags.
+    ///
+    /// # Errors
+    /// As [`InsightService::distribution`], but that an audience may be empty; Invalid for fewer
+    /// than two audiences or more than sixteen.
+    pub(crate) async fn compare(
+        &self,
+        audiences: Vec<Written>,
+        tags: &[TagGroups],
+        read: &ReadRequest,
+    ) -> Result<Insight<Spread>> {
+        if !(2..=AUDIENCES_MAX).contains(&audiences.len()) {
+            let message = format!(
+                "2 to {AUDIENCES_MAX} audiences can be compared, not {}",
+                audiences.len()
+            );
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        let point = ReadPoint::resolve(&self.context, read).await?;
+        let exprs = audiences.into_iter().map(Written::read);
+        let exprs = exprs.collect::<Result<Vec<_>>>()?;
+        let mut bound = point.bind(&exprs.iter().collect::<Vec<_>>())?;
+        let anybody = Predicate::Or(bound.predicates.clone());
+        bound.predicates.insert(0, anybody);
+        let question = Question {
+            point: &point,
+            bound,
+            tags,
+            overlaps: true,
+        };
+        let counted = self.count(question).await?;
+        let population = counted.population;
+        counted.try_map(|counted| {
+            let (anybody, sizes) = match counted.sizes.split_first() {
+                Some((anybody, sizes)) => (*anybody, sizes.to_vec()),
+                None => (0, vec![0; exprs.len()]),
+            };
+            let mut overlaps = counted.overlaps;
+            if let Some(nobody) = overlaps
+                .first_mut()
+                .filter(|_| exprs.len() <= COMBINED_SETS_MAX)
+            {
+                *nobody = population.saturating_sub(anybody);
+            }
+            Ok(Spread {
+                sizes,
+                overlaps,
+                tags: known(tags, counted.tags)?
+                    .into_iter()
+                    .map(of_each)
+                    .collect(),
+            })
+        })
+    }
+
+    /// Asks all shards until every group is known.
+    pub(in crate::service) async fn count(
+        &self,
+        question: Question<'_>,
+    ) -> Result<Insight<Counted>> {
+        let Question {
+            point,
+            mut bound,
+            tags,
+            overlaps,
+        } = question;
+        if tags.len() > TAGS_MAX {
+            let message = format!("name up to {TAGS_MAX} tags: these are {}", tags.len());
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        let names: Vec<String> = tags.iter().map(|groups| groups.tag.clone()).collect();
+        let slots = point.add_tags(&mut bound, &names)?;
+        let asked = slots.iter().zip(tags).map(|(slot, groups)| TagAsked {
+            slot: *slot as usize,
+            tag: bound.tags[*slot as usize].clone(),
+            by: groups.by.clone(),
+        });
+        let asked: Vec<TagAsked> = asked.collect();
+        let zone = zone(&point.zone).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        let inquiry = Inquiry::new(&asked, overlaps, zone);
+        let mut inquiry = inquiry.map_err(|error| Error::wrap(error.kind(), &error))?;
+        bound.predicates.push(Predicate::All);
+        let _place = self.context.gates.insights.enter().await?;
+        let to_shards = selections::question(&self.context, point, &bound).await?;
+        let mut warnings: Vec<String> = bound.warnings.iter().map(ToString::to_string).collect();
+        warnings.extend(point.missing_rows());
+        let mut is_first = true;
+        while let Some(spec) = inquiry.ask() {
+            let answer = self.context.router.tally(&to_shards, &spec).await?;
+            if std::mem::take(&mut is_first) {
+                warnings.extend(answer.warnings);
+            }
+            inquiry.take(answer.tally);
+        }
+        let counted = inquiry.finish();
+        let tag = |asked: TagAsked| CountedTag {
+            display: display(point, &asked.tag),
+            slot: asked.tag,
+        };
+        Ok(Insight {
+            population: counted.population,
+            answer: counted,
+            tags: asked.into_iter().map(tag).collect(),
+            index: point.index,
+            as_of: point.as_of,
+            warnings,
+        })
+    }
+}
+
+impl<T> Insight<T> {
+    pub(super) fn try_map<U>(self, map: impl FnOnce(T) -> Result<U>) -> Result<Insight<U>> {
+        Ok(Insight {
+            answer: map(self.answer)?,
+            population: self.population,
+            tags: self.tags,
+            index: self.index,
+            as_of: self.as_of,
+            warnings: self.warnings,
+        })
+    }
+}
+
+/// Every tag that has a version at the index, but those of texts that most people have to
+/// themselves: what only one person has sets no audience apart.
+pub(in crate::service) fn published(point: &ReadPoint) -> Vec<TagGroups> {
+    let names = point.catalog.tag_names_at(point.index).into_iter();
+    let names = names.filter(|name| {
+        let version = point.catalog.version_at(name.as_str(), point.index);
+        version.is_some_and(|published| published.definition.kind != TagKind::Text)
+    });
+    let groups = names.map(|name| TagGroups {
+        tag: name.to_string(),
+        by: GroupBy::Auto,
+    });
+    groups.collect()
+}
+
+fn display(point: &ReadPoint, tag: &TagSlot) -> BTreeMap<String, String> {
+    let definition = point.catalog.tag_at(tag.name.as_str(), point.index);
+    definition
+        .map(|tag| tag.display.clone())
+        .unwrap_or_default()
+}
+
+/// Those of an audience who are in a set.
+pub(super) fn of_audience(audience: &Expr, set: Expr) -> Expr {
+    match audience {
+        Expr::All => set,
+        audience => Expr::And(vec![audience.clone(), set]).normalize(),
+    }
+}
+
+pub(super) fn refuse_nobody(
+    what: &str,
+    sizes: &[u64],
+    set: usize,
+    point: &ReadPoint,
+) -> Result<()> {
+    if sizes.get(set).is_some_and(|people| *people > 0) {
+        return Ok(());
+    }
+    let message = format!("nobody is in {what} at index {}", point.index);
+    Err(Error::new(ErrorKind::NotFound, message))
+}
+
+fn too_many_values(tag: &str) -> Error {
+    let message = format!(
+        "tag `{tag}` has too many different values to count each of them: its distribution says \
+         nothing"
+    );
+    Error::new(ErrorKind::Invalid, message)
+}
+
+/// Groups of tags that were asked for by name, in the order in which people read them.
+pub(in crate::service) fn known(
+    tags: &[TagGroups],
+    counts: Vec<Option<TagCounts>>,
+) -> Result<Vec<TagCounts>> {
+    let counts = tags.iter().zip(counts).map(|(groups, counts)| {
+        let mut counts = counts.ok_or_else(|| too_many_values(&groups.tag))?;
+        let is_name = |group: &Group| match group {
+            Group::Value(value) => matches!(value.value_type(), ValueType::Text | ValueType::Bool),
+            Group::Bin { .. } => false,
+        };
+        if counts.groups.iter().all(|(group, _)| is_name(group)) {
+            counts
+                .groups
+                .sort_by(|a, b| b.1.first().cmp(&a.1.first()).then_with(|| a.0.cmp(&b.0)));
+        }
+        Ok(counts)
+    });
+    counts.collect()
+}
+
+/// Without the set that holds all others.
+fn of_each(mut counts: TagCounts) -> TagCounts {
+    let others = |counts: &mut Vec<u64>| drop(counts.drain(..counts.len().min(1)));
+    others(&mut counts.present);
+    counts
+        .groups
+        .iter_mut()
+        .for_each(|(_, counts)| others(counts));
+    counts
+}

@@ -1,0 +1,91 @@
+//! How far people come through the steps of a funnel.
+
+use tagma_core::{
+    ErrorKind,
+    insight::TagCounts,
+    segment::{CompareOp, Expr, FunnelStep, Literal, Scalar, print, print_scalar},
+};
+
+use super::distributions::{Question, known, of_audience, refuse_nobody};
+use crate::{
+    error::{Error, Result},
+    service::{Insight, InsightService, ReadRequest, TagGroups, Written, read::point::ReadPoint},
+};
+
+/// The people of an audience by the step to which they came.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Funnel {
+    /// People in the audience.
+    pub(crate) people: u64,
+    pub(crate) bars: Vec<Bar>,
+    /// Per tag, with a count for the audience and then for each bar.
+    pub(crate) tags: Vec<TagCounts>,
+}
+
+/// People who came to a step, or farther.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Bar {
+    pub(crate) step: String,
+    pub(crate) people: u64,
+    /// The same people as an expression.
+    pub(crate) segment: String,
+}
+
+impl InsightService {
+    /// People of an audience by the steps of a funnel, and those by the values of tags.
+    ///
+    /// # Errors
+    /// As [`InsightService::distribution`]; Invalid for what is no `funnel_step(…)`.
+    pub(crate) async fn funnel(
+        &self,
+        funnel: Written,
+        audience: Option<Written>,
+        tags: &[TagGroups],
+        read: &ReadRequest,
+    ) -> Result<Insight<Funnel>> {
+        let point = ReadPoint::resolve(&self.context, read).await?;
+        let Expr::Leaf(Scalar::FunnelStep(funnel)) = funnel.read()? else {
+            let message = "this is no funnel: write funnel_step(window, table, step, …) alone, \
+                           without comparing it";
+            return Err(Error::new(ErrorKind::Invalid, message));
+        };
+        let audience = audience.map_or(Ok(Expr::All), Written::read)?;
+        let sets: Vec<Expr> = (1..=funnel.steps.len())
+            .map(|step| came_to(&funnel, step, &audience))
+            .collect();
+        let mut exprs = vec![&audience];
+        exprs.extend(&sets);
+        let question = Question {
+            point: &point,
+            bound: point.bind(&exprs)?,
+            tags,
+            overlaps: false,
+        };
+        let counted = self.count(question).await?;
+        refuse_nobody("the audience", &counted.answer.sizes, 0, &point)?;
+        counted.try_map(|counted| {
+            let people = counted.sizes.iter().copied();
+            let bars = funnel.steps.iter().zip(&sets).zip(people.clone().skip(1));
+            let bars = bars.map(|((step, set), people)| Bar {
+                step: print_scalar(step),
+                people,
+                segment: print(set),
+            });
+            Ok(Funnel {
+                people: people.clone().next().unwrap_or(0),
+                bars: bars.collect(),
+                tags: known(tags, counted.tags)?,
+            })
+        })
+    }
+}
+
+/// Those of the audience who came to a step, or farther.
+fn came_to(funnel: &FunnelStep, step: usize, audience: &Expr) -> Expr {
+    let far = Expr::Leaf(Scalar::Compare {
+        op: CompareOp::GtEq,
+        left: Box::new(Scalar::FunnelStep(Box::new(funnel.clone()))),
+        right: Box::new(Scalar::Literal(Literal::Int(step as i128))),
+    });
+    of_audience(audience, far)
+}

@@ -1,0 +1,6 @@
+//! Analysis of audiences: distributions, TGI, overlaps, funnels and retention.
+
+pub(super) mod distinctive_values;
+pub(super) mod distributions;
+mod funnel;
+pub(super) mod retention;

@@ -1,9 +1,0 @@
-//! Questions about people, one or many: which segments they are in, and all that is known of one.
-
-mod asked_sets;
-mod memberships;
-mod profile;
-mod templates;
-
-pub(crate) use self::memberships::Membership;
-pub(crate) use self::profile::{Profile, ProfileQuery, ProfileService};

@@ -1,0 +1,157 @@
+//! SQL over everybody at an index: the shards' rows come here, and what needs all of them is
+//! computed here.
+
+use std::{sync::Arc, time::Duration};
+
+use arrow::datatypes::SchemaRef;
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex,
+    catalog::Catalog,
+    job::SqlQuestion,
+    schema::{TableSchema, TagKind},
+    segment::{Scope, TagSlot},
+    time::zone,
+};
+use tagma_sql::everybody::{self, Answer, Question, answer_columns, ask, table_columns};
+
+use crate::{
+    error::{Error, Result},
+    query::{CatalogScope, ShardRows},
+    service::Context,
+};
+
+/// What SQL sees.
+#[derive(Debug, Clone)]
+pub(in crate::service) struct Seen {
+    /// The cluster's name.
+    pub(in crate::service) cluster_id: String,
+    /// The index.
+    pub(in crate::service) index: LogIndex,
+    /// What `now()` means.
+    pub(in crate::service) as_of: AsOf,
+    /// The cluster's zone.
+    pub(in crate::service) cluster_zone: String,
+    /// Every table.
+    pub(in crate::service) tables: Vec<TableSchema>,
+    /// Every tag.
+    pub(in crate::service) published: Vec<TagSlot>,
+    /// Of each the manifest object of its version; empty: never published.
+    pub(in crate::service) manifests: Vec<String>,
+}
+
+impl Seen {
+    /// Everything that is defined and published at an index.
+    pub(in crate::service) fn at(
+        catalog: &Catalog,
+        (index, as_of): (LogIndex, AsOf),
+        cluster_zone: &str,
+    ) -> Self {
+        let scope = CatalogScope::new(catalog, index, cluster_zone);
+        let names = catalog.tag_names_at(index).into_iter();
+        let published: Vec<TagSlot> = names.filter_map(|name| scope.tag(name.as_str())).collect();
+        let manifests = published.iter().map(|slot| {
+            let version = catalog.version_at(slot.name.as_str(), index);
+            version
+                .map(|published| published.manifest.key.clone())
+                .unwrap_or_default()
+        });
+        let tables = catalog.tables.values().filter_map(|table| table.at(index));
+        Self {
+            cluster_id: catalog.cluster_id().to_owned(),
+            index,
+            as_of,
+            cluster_zone: cluster_zone.to_owned(),
+            tables: tables.cloned().collect(),
+            manifests: manifests.collect(),
+            published,
+        }
+    }
+
+    /// Answers `sql` in the calendar `own_zone`; `tag`: as rows of such a tag. The work runs on
+    /// threads of its own, and ends when the answer is dropped.
+    ///
+    /// # Errors
+    /// Those of the SQL; Timeout after `limit` or the time that every query has; Unavailable where
+    /// a shard has no worker.
+    pub(in crate::service) async fn ask(
+        &self,
+        context: &Context,
+        asked: (&str, &str, Option<TagKind>),
+        limit: Duration,
+    ) -> Result<Answer> {
+        let question = self.question(asked);
+        let at = (self.cluster_id.clone(), self.index);
+        let shards = ShardRows::new(context.router.clone(), at, &question, &self.manifests);
+        let question = planned_here(question)?;
+        let runtime = context.sql.sql().clone();
+        let stop = runtime.stop_after(limit);
+        let until = stop.clone();
+        let asking = async move { ask(&runtime, &question, Arc::new(shards), until).await };
+        let answer = stop.within(context.sql.run(asking)).await;
+        let answer = answer.map_err(|late| failed(late.into()))?;
+        let mut answer = match answer {
+            Ok(answer) => answer.map_err(failed)?,
+            Err(broken) => return Err(failed(broken.into())),
+        };
+        answer.rows = context.sql.ahead(answer.rows, answer.stop.clone());
+        Ok(answer)
+    }
+
+    /// The columns of the answer to `sql` in the calendar `own_zone`. Nothing is run for them.
+    ///
+    /// # Errors
+    /// Those of the SQL.
+    pub(super) async fn answer_columns(
+        &self,
+        context: &Context,
+        (sql, own_zone): (&str, &str),
+    ) -> Result<SchemaRef> {
+        let question = planned_here(self.question((sql, own_zone, None)))?;
+        let runtime = context.sql.sql().clone();
+        let planning = async move { answer_columns(&runtime, &question).await };
+        match context.sql.run(planning).await {
+            Ok(columns) => columns.map_err(failed),
+            Err(broken) => Err(failed(broken.into())),
+        }
+    }
+
+    /// Every table that SQL may read, with its columns, timestamps in `own_zone`.
+    ///
+    /// # Errors
+    /// Invalid: there is no such zone.
+    pub(super) fn table_columns(&self, own_zone: &str) -> Result<Vec<(String, SchemaRef)>> {
+        let question = planned_here(self.question(("", own_zone, None)))?;
+        Ok(table_columns(&question))
+    }
+
+    fn question(&self, (sql, own_zone, tag): (&str, &str, Option<TagKind>)) -> SqlQuestion {
+        SqlQuestion {
+            sql: sql.to_owned(),
+            zone: own_zone.to_owned(),
+            cluster_zone: self.cluster_zone.clone(),
+            as_of: self.as_of,
+            tables: self.tables.clone(),
+            published: self.published.clone(),
+            tag,
+        }
+    }
+}
+
+/// A question to the shards as it is planned on this node.
+fn planned_here(question: SqlQuestion) -> Result<Question> {
+    let own_zone = zone(&question.zone);
+    let published = question.published.into_iter();
+    Ok(Question {
+        sql: question.sql,
+        zone: own_zone.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?,
+        as_of: question.as_of,
+        tables: question.tables,
+        tags: published.map(|slot| (slot.name, slot.kind)).collect(),
+        tag: question.tag,
+    })
+}
+
+/// An error of SQL, in its own words and those of its causes.
+pub(in crate::service) fn failed(error: everybody::Error) -> Error {
+    Error::wrap(error.kind(), &error)
+}

@@ -1,0 +1,7 @@
+//! What every query needs: a snapshot, a parsed expression, resolved selections, global SQL.
+
+pub(super) mod expression_input;
+pub(super) mod global_sql;
+pub(super) mod point;
+pub(super) mod selections;
+pub(super) mod sql;

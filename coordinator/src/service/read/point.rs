@@ -1,0 +1,195 @@
+//! The snapshot that a read uses: its log index, its `as_of` time and its time zone.
+
+use std::{sync::Arc, time::Duration};
+
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex,
+    catalog::Catalog,
+    job::ShardPlan,
+    schema::TableSchema,
+    segment::{BindError, Bound, Expr, Scope, bind_many, nearest},
+};
+
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    query::{CatalogScope, Question},
+    service::{
+        Context,
+        context::{INDEX_PATIENCE, check_readable},
+    },
+};
+
+/// Time that `at_least` waits.
+const AT_LEAST_PATIENCE: Duration = Duration::from_secs(30);
+
+/// At which state of the world to answer.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct ReadRequest {
+    /// A readable index; the served one where absent.
+    pub(crate) index: Option<LogIndex>,
+    /// What `now()` means.
+    pub(crate) as_of: Option<AsOf>,
+    /// Wait until this is served.
+    pub(crate) at_least: Option<LogIndex>,
+    /// Zone of the expression's calendar.
+    pub(crate) zone: Option<String>,
+    /// Read what was committed before the call.
+    pub(crate) linearizable: bool,
+}
+
+/// A read request that has been decided.
+#[derive(Clone)]
+pub(in crate::service) struct ReadPoint {
+    pub(in crate::service) catalog: Arc<Catalog>,
+    pub(in crate::service) index: LogIndex,
+    pub(in crate::service) as_of: AsOf,
+    /// Of the expression's calendar.
+    pub(in crate::service) zone: String,
+    pub(in crate::service) cluster_zone: String,
+}
+
+impl ReadRequest {
+    /// What `now()` means where the request alone says it: the same for ever at an index.
+    fn as_of(&self, catalog: &Catalog) -> Option<AsOf> {
+        let stamped = || catalog.commit_time(self.index?);
+        self.as_of.or_else(stamped)
+    }
+}
+
+impl ReadPoint {
+    /// Decides at which state of the world to answer, and waits until that is possible.
+    ///
+    /// # Errors
+    /// Expired, NotFound or Unavailable indexes.
+    pub(in crate::service) async fn resolve(context: &Context, read: &ReadRequest) -> Result<Self> {
+        context.in_touch()?;
+        let cluster = context.cluster()?;
+        if read.linearizable {
+            let index = context.read_index().await?;
+            context.served_at(index, AT_LEAST_PATIENCE).await?;
+        }
+        if let Some(at_least) = read.at_least {
+            context.served_at(at_least, AT_LEAST_PATIENCE).await?;
+        } else if read.index.is_none() {
+            context.caught_up(AT_LEAST_PATIENCE).await?;
+        }
+        let served = *context.served.watch().borrow();
+        let index = read.index.unwrap_or(served);
+        if index > served {
+            wait_for(context, index).await?;
+        }
+        // Again: waiting may have taken long.
+        context.in_touch()?;
+        let catalog = context.catalog();
+        check_readable(&catalog, index)?;
+        let as_of = read.as_of(&catalog).unwrap_or_else(|| AsOf(now_micros()));
+        let zone = read.zone.clone().unwrap_or_else(|| cluster.zone.clone());
+        Ok(Self {
+            catalog,
+            index,
+            as_of,
+            zone,
+            cluster_zone: cluster.zone,
+        })
+    }
+
+    pub(in crate::service) fn bind(&self, exprs: &[&Expr]) -> Result<Bound> {
+        let scope = CatalogScope::new(&self.catalog, self.index, &self.cluster_zone);
+        bind_many(exprs, &scope, self.as_of, &self.zone).map_err(|error| refused(&error))
+    }
+
+    /// Warnings of rows that are lost.
+    pub(in crate::service) fn missing_rows(&self) -> impl Iterator<Item = String> + '_ {
+        self.catalog.missing_at(self.index).map(|(entry, shards)| {
+            format!(
+                "rows of log entry {entry} are missing in {shards} shards, since its object was \
+                 damaged: see `tagma cluster skip --help`"
+            )
+        })
+    }
+
+    /// A table as it is at the index.
+    pub(in crate::service) fn table(&self, name: &str) -> Option<TableSchema> {
+        CatalogScope::new(&self.catalog, self.index, &self.cluster_zone).table(name)
+    }
+
+    pub(in crate::service) fn question(&self, bound: &Bound) -> Question {
+        let plan = ShardPlan {
+            predicates: bound.predicates.clone(),
+            tags: bound.tags.clone(),
+            rows: bound.rows.clone(),
+            as_of: bound.as_of,
+        };
+        Question::new(&self.catalog, self.index, &plan)
+    }
+
+    /// Slots of tags that are only shown, added where the expression does not read them.
+    ///
+    /// # Errors
+    /// NotFound for a tag that there is not, with the nearest name.
+    pub(in crate::service) fn add_tags(
+        &self,
+        bound: &mut Bound,
+        names: &[String],
+    ) -> Result<Vec<u32>> {
+        let scope = CatalogScope::new(&self.catalog, self.index, &self.cluster_zone);
+        let mut slots = Vec::with_capacity(names.len());
+        for name in names {
+            let Some(slot) = scope.tag(&name.to_lowercase()) else {
+                let known = scope.tag_names();
+                let near = nearest(name, known.iter().map(String::as_str));
+                let hint = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
+                let message = format!("there is no tag `{name}`{hint}");
+                return Err(Error::new(ErrorKind::NotFound, message));
+            };
+            let known = bound.tags.iter().position(|tag| *tag == slot);
+            let position = known.unwrap_or_else(|| {
+                bound.tags.push(slot);
+                bound.tags.len() - 1
+            });
+            slots.push(position as u32);
+        }
+        Ok(slots)
+    }
+}
+
+/// Waits a moment for an index that is not served yet; one that no entry has is not found.
+async fn wait_for(context: &Context, index: LogIndex) -> Result<()> {
+    let Err(error) = context.served_at(index, INDEX_PATIENCE).await else {
+        return Ok(());
+    };
+    let newest = context.catalog().applied;
+    if index <= newest {
+        return Err(error);
+    }
+    let message = format!("there is no index {index} yet: the newest is {newest}");
+    Err(Error::new(ErrorKind::NotFound, message))
+}
+
+fn refused(error: &BindError) -> Error {
+    Error::wrap(error.kind(), error)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn now_is_the_time_of_an_index_that_is_asked_for() {
+        let mut catalog = Catalog::default();
+        catalog.stamps.insert(LogIndex(5), 700);
+        catalog.stamps.insert(LogIndex(8), 900);
+        let as_of = |index: Option<u64>, as_of| {
+            let read = ReadRequest {
+                index: index.map(LogIndex),
+                as_of,
+                ..ReadRequest::default()
+            };
+            read.as_of(&catalog)
+        };
+        assert_eq!(as_of(Some(7), None), Some(AsOf(700)));
+        assert_eq!(as_of(Some(7), Some(AsOf(3))), Some(AsOf(3)));
+        assert_eq!(as_of(None, None), None, "the clock says it");
+    }
+}

@@ -1,0 +1,195 @@
+//! Ad-hoc questions in SQL.
+
+use std::time::Duration;
+
+use arrow::{array::RecordBatch, datatypes::SchemaRef};
+use futures::{
+    StreamExt, TryStreamExt,
+    stream::{self, BoxStream},
+};
+use tagma_core::{AsOf, LogIndex};
+pub(crate) use tagma_sql::{
+    session::{CATALOG, SCHEMA},
+    to_ipc,
+};
+
+use super::{
+    global_sql::{Seen, failed},
+    point::ReadPoint,
+};
+use crate::{
+    error::Result,
+    gates::{holding, until},
+    service::{Context, ReadRequest},
+};
+
+/// Answers SQL over the tables and `people`.
+#[derive(Clone)]
+pub(crate) struct SqlService {
+    context: Context,
+}
+
+/// What is asked.
+#[derive(Debug, Clone)]
+pub(crate) struct SqlQuery {
+    pub(crate) sql: String,
+    pub(crate) read: ReadRequest,
+    /// Rows at most.
+    pub(crate) rows_max: Option<u64>,
+    /// How long it may run, if that is less than every query may.
+    pub(crate) time_max: Option<Duration>,
+}
+
+/// Some rows; the last ones say whether there were more.
+#[derive(Debug, Clone)]
+pub(crate) struct SqlRows {
+    pub(crate) rows: RecordBatch,
+    pub(crate) cut: bool,
+}
+
+/// Rows, and what they are a function of.
+pub(crate) struct SqlAnswer {
+    pub(crate) index: LogIndex,
+    pub(crate) as_of: AsOf,
+    pub(crate) schema: SchemaRef,
+    pub(crate) rows: BoxStream<'static, Result<SqlRows>>,
+}
+
+/// What is known of an answer before the question runs; asked of the same index, instant and zone,
+/// it has this one.
+pub(crate) struct SqlOutline {
+    pub(crate) index: LogIndex,
+    pub(crate) as_of: AsOf,
+    pub(crate) zone: String,
+    pub(crate) schema: SchemaRef,
+}
+
+impl SqlService {
+    pub(crate) fn new(context: Context) -> Self {
+        Self { context }
+    }
+
+    /// Answers one SELECT. Dropping the answer ends the work, here and on the workers.
+    ///
+    /// # Errors
+    /// Invalid SQL; Expired, NotFound or Unavailable indexes; Timeout and Exhausted where it takes
+    /// more than it may. Later rows may be an error, too: those before it are no answer then.
+    pub(crate) async fn query(&self, query: SqlQuery) -> Result<SqlAnswer> {
+        let point = ReadPoint::resolve(&self.context, &query.read).await?;
+        let place = self.context.gates.sql.enter().await?;
+        let at = (point.index, point.as_of);
+        let seen = Seen::at(&point.catalog, at, &point.cluster_zone);
+        let limit = query.time_max.unwrap_or(Duration::MAX);
+        let asked = (query.sql.as_str(), point.zone.as_str(), None);
+        let answer = seen.ask(&self.context, asked, limit).await?;
+        let place = until(answer.stop.at(), place);
+        let rows = answer.rows.map_err(failed).boxed();
+        Ok(SqlAnswer {
+            index: point.index,
+            as_of: point.as_of,
+            schema: answer.schema,
+            rows: holding(place, first(rows, query.rows_max)),
+        })
+    }
+
+    /// Decides which state one SELECT is about, and tells the columns of its answer. Planning is
+    /// work, too: it has a place for as long as it takes, and waits for nobody meanwhile.
+    ///
+    /// # Errors
+    /// Invalid SQL; Expired, NotFound or Unavailable indexes; Exhausted where too much is asked.
+    pub(crate) async fn outline(&self, sql: &str, read: &ReadRequest) -> Result<SqlOutline> {
+        let point = ReadPoint::resolve(&self.context, read).await?;
+        let _place = self.context.gates.sql.enter().await?;
+        let at = (point.index, point.as_of);
+        let seen = Seen::at(&point.catalog, at, &point.cluster_zone);
+        let asked = (sql, point.zone.as_str());
+        let schema = seen.answer_columns(&self.context, asked).await?;
+        Ok(SqlOutline {
+            index: point.index,
+            as_of: point.as_of,
+            zone: point.zone,
+            schema,
+        })
+    }
+
+    /// Every table that SQL may read, with its columns.
+    ///
+    /// # Errors
+    /// Expired, NotFound or Unavailable indexes.
+    pub(crate) async fn tables(&self, read: &ReadRequest) -> Result<Vec<(String, SchemaRef)>> {
+        let point = ReadPoint::resolve(&self.context, read).await?;
+        let at = (point.index, point.as_of);
+        Seen::at(&point.catalog, at, &point.cluster_zone).table_columns(&point.zone)
+    }
+}
+
+/// The first `rows_max` rows. Whoever waits for more than that is told, and the rest is dropped.
+fn first(
+    rows: BoxStream<'static, Result<RecordBatch>>,
+    rows_max: Option<u64>,
+) -> BoxStream<'static, Result<SqlRows>> {
+    let Some(rows_max) = rows_max else {
+        return rows.map_ok(|rows| SqlRows { rows, cut: false }).boxed();
+    };
+    let left = usize::try_from(rows_max).unwrap_or(usize::MAX);
+    let first = stream::try_unfold(Some((rows, left)), |state| async move {
+        let Some((mut rows, left)) = state else {
+            return Ok(None);
+        };
+        let Some(batch) = rows.try_next().await? else {
+            return Ok(None);
+        };
+        let count = batch.num_rows();
+        if count <= left {
+            let rest = Some((rows, left - count));
+            return Ok(Some((
+                SqlRows {
+                    rows: batch,
+                    cut: false,
+                },
+                rest,
+            )));
+        }
+        let batch = batch.slice(0, left);
+        Ok(Some((
+            SqlRows {
+                rows: batch,
+                cut: true,
+            },
+            None,
+        )))
+    });
+    first.boxed()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use arrow::array::Int64Array;
+    use futures::FutureExt;
+
+    use super::*;
+
+    fn cut_at(rows_max: Option<u64>) -> (usize, bool) {
+        let batch = |from: i64| {
+            let numbers = Arc::new((from..from + 3).collect::<Int64Array>()) as _;
+            RecordBatch::try_from_iter([("n", numbers)]).expect("rows")
+        };
+        let rows = stream::iter([Ok(batch(0)), Ok(batch(3))]).boxed();
+        let all = first(rows, rows_max).try_collect::<Vec<_>>().now_or_never();
+        let all = all.expect("nothing to wait for").expect("rows");
+        let count = all.iter().map(|part| part.rows.num_rows()).sum();
+        (count, all.last().is_some_and(|part| part.cut))
+    }
+
+    #[test]
+    fn a_cut_is_told_and_an_exact_fit_is_none() {
+        assert_eq!(cut_at(None), (6, false));
+        assert_eq!(cut_at(Some(7)), (6, false));
+        assert_eq!(cut_at(Some(6)), (6, false));
+        assert_eq!(cut_at(Some(5)), (5, true));
+        assert_eq!(cut_at(Some(3)), (3, true));
+        assert_eq!(cut_at(Some(0)), (0, true));
+    }
+}

@@ -1,0 +1,10 @@
+//! Who enters and who leaves a segment: between two moments, or as they come.
+
+mod difference;
+mod polls;
+mod watch;
+
+pub(super) use self::difference::Difference;
+pub(crate) use self::difference::SegmentAt;
+pub(crate) use self::polls::Looks;
+pub(crate) use self::watch::{Moment, Moved};

@@ -1,0 +1,259 @@
+//! Standing segments: who enters and who leaves, moment after moment.
+//!
+//! A moment is an index and what `now()` means. Who was in the segment then is a function of both,
+//! so nothing is kept for those who watch: whoever comes back with the last moment that it took
+//! goes on from there, on any node, and is told nothing twice. All who watch one segment here see
+//! the same looks at it ([`Looks`]).
+
+use std::sync::Arc;
+
+use futures::{StreamExt, stream, stream::BoxStream};
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex, OneId,
+    schema::Name,
+    segment::{Expr, SegmentDefinition},
+};
+use tokio::{
+    sync::watch::Receiver,
+    time::{Instant, sleep_until, timeout_at},
+};
+
+use super::polls::{CLOCK_PACE, Look, Looks, PACE, Place};
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    service::{ReadRequest, SegmentService, read::point::ReadPoint, segment::lists::members_of},
+};
+
+/// A moment of a segment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Moment {
+    pub(crate) index: LogIndex,
+    pub(crate) as_of: AsOf,
+}
+
+/// What has changed since the moment before.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Moved {
+    pub(crate) moment: Moment,
+    /// Ascending.
+    pub(crate) entered: Vec<OneId>,
+    /// Ascending.
+    pub(crate) left: Vec<OneId>,
+}
+
+/// Somebody who watches a segment.
+struct Watcher {
+    looks: Receiver<Option<Result<Look>>>,
+    last: Option<Moment>,
+    /// Who was in it at the last moment, ascending.
+    people: Arc<Vec<OneId>>,
+    /// Held for as long as this one watches.
+    _place: Place,
+}
+
+impl SegmentService {
+    /// What changes in a standing segment after `since`; from nobody on where that is absent.
+    ///
+    /// # Errors
+    /// NotFound; Invalid for a segment that is not standing; Expired for a moment that is too old;
+    /// Exhausted where too many watch.
+    pub(crate) async fn watch(
+        &self,
+        segment: &str,
+        since: Option<Moment>,
+    ) -> Result<BoxStream<'static, Result<Moved>>> {
+        let segment = Name::new(segment).map_err(|e| Error::wrap(ErrorKind::Invalid, &e))?;
+        self.check_standing(&segment)?;
+        let looks = &self.context().looks;
+        let place = looks.place()?;
+        let people = match since {
+            Some(moment) => self.people_at(&segment, moment).await?,
+            None => Vec::new(),
+        };
+        let service = self.clone();
+        let looked_at = segment.clone();
+        let look = move |last| {
+            let (service, segment) = (service.clone(), looked_at.clone());
+            async move { service.look(&segment, last).await }
+        };
+        let watcher = Watcher {
+            looks: Looks::join(looks, segment, look)?,
+            last: since,
+            people: Arc::new(people),
+            _place: place,
+        };
+        let moments = stream::try_unfold(watcher, |mut watcher| async move {
+            let moved = watcher.next().await?;
+            Ok::<_, Error>(Some((moved, watcher)))
+        });
+        // Whoever watches goes on at another node from the last moment that it has taken.
+        let leaving = self.context().leaving.clone();
+        Ok(moments.take_until(leaving.cancelled_owned()).boxed())
+    }
+
+    fn check_standing(&self, segment: &Name) -> Result<()> {
+        self.context().in_touch()?;
+        let catalog = self.context().catalog();
+        let found = catalog.segment_at(segment.as_str(), catalog.applied);
+        let (kind, message) = match found {
+            Some(SegmentDefinition { standing: true, .. }) => return Ok(()),
+            Some(_) => {
+                let what = "is not standing: write `standing: true` in its document";
+                (ErrorKind::Invalid, format!("segment `{segment}` {what}"))
+            }
+            None => (
+                ErrorKind::NotFound,
+                format!("there is no segment `{segment}`"),
+            ),
+        };
+        Err(Error::new(kind, message))
+    }
+
+    async fn people_at(&self, segment: &Name, moment: Moment) -> Result<Vec<OneId>> {
+        let read = ReadRequest {
+            index: Some(moment.index),
+            as_of: Some(moment.as_of),
+            ..ReadRequest::default()
+        };
+        let point = ReadPoint::resolve(self.context(), &read).await?;
+        let bound = point.bind(&[&Expr::Segment(segment.clone())])?;
+        members_of(self.context(), &point, &bound).await
+    }
+
+    /// The look after `last`.
+    async fn look(&self, segment: &Name, last: Option<(Moment, Instant)>) -> Result<Look> {
+        let moment = self.next_moment(last).await?;
+        self.check_standing(segment)?;
+        let people = self.people_at(segment, moment).await?;
+        let people = Arc::new(people);
+        Ok(Look { moment, people })
+    }
+
+    /// Waits until something was written after the last look, or time alone may have moved people.
+    async fn next_moment(&self, last: Option<(Moment, Instant)>) -> Result<Moment> {
+        let Some((last, at)) = last else {
+            // A node that has just started may have nothing to read yet.
+            let ReadPoint { index, as_of, .. } =
+                ReadPoint::resolve(self.context(), &ReadRequest::default()).await?;
+            return Ok(Moment { index, as_of });
+        };
+        let mut served = self.context().served.watch();
+        sleep_until(at + PACE).await;
+        let newer = served.wait_for(|served| *served > last.index);
+        // Without news the moment is another one all the same.
+        drop(timeout_at(at + CLOCK_PACE, newer).await);
+        let index = *served.borrow();
+        Ok(Moment {
+            index: last.index.max(index),
+            // The clock may have been put back.
+            as_of: last.as_of.max(AsOf(now_micros())),
+        })
+    }
+}
+
+impl Watcher {
+    /// The next moment at which somebody has moved, or at which it is time for one.
+    async fn next(&mut self) -> Result<Moved> {
+        let told = Instant::now();
+        loop {
+            let Look { moment, people } = self.look().await?;
+            let entered = without(&people, &self.people);
+            let left = without(&self.people, &people);
+            let is_first = self.last.replace(moment).is_none();
+            self.people = people;
+            let has_moved = !entered.is_empty() || !left.is_empty();
+            if has_moved || is_first || told.elapsed() >= CLOCK_PACE {
+                return Ok(Moved {
+                    moment,
+                    entered,
+                    left,
+                });
+            }
+        }
+    }
+
+    /// The next look after the last moment: the one that came from another node may have been
+    /// ahead of this one's index and clock.
+    async fn look(&mut self) -> Result<Look> {
+        let last = self.last;
+        let looked = self.looks.wait_for(|look| is_news(look.as_ref(), last));
+        let look = looked.await.map(|look| look.clone());
+        look.ok().flatten().unwrap_or_else(|| {
+            let message = "the segment is no longer looked at here: watch it again";
+            Err(Error::new(ErrorKind::Unavailable, message))
+        })
+    }
+}
+
+/// Whether a look is one after the moment that was taken last; an error always is.
+fn is_news(look: Option<&Result<Look>>, last: Option<Moment>) -> bool {
+    match (look, last) {
+        (None, _) => false,
+        (Some(Err(_)), _) | (Some(Ok(_)), None) => true,
+        (Some(Ok(look)), Some(last)) => {
+            let moment = look.moment;
+            moment != last && moment.index >= last.index && moment.as_of >= last.as_of
+        }
+    }
+}
+
+/// Those of ascending `people` who are not among the ascending `others`.
+fn without(people: &[OneId], others: &[OneId]) -> Vec<OneId> {
+    let mut others = others.iter().peekable();
+    let mut alone = Vec::new();
+    for person in people {
+        while others.next_if(|other| *other < person).is_some() {}
+        if others.peek() != Some(&person) {
+            alone.push(*person);
+        }
+    }
+    alone
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::ShardId;
+
+    use super::*;
+
+    #[test]
+    fn who_is_only_in_one_of_two_is_found() {
+        let shard = ShardId::new(1).expect("a shard");
+        let people = |ordinals: &[u32]| -> Vec<OneId> {
+            let people = ordinals.iter();
+            people.map(|ordinal| OneId::new(shard, *ordinal)).collect()
+        };
+        let (a, b) = (people(&[1, 2, 5, 9]), people(&[0, 2, 4, 5, 7]));
+        assert_eq!(without(&a, &b), people(&[1, 9]));
+        assert_eq!(without(&b, &a), people(&[0, 4, 7]));
+        assert_eq!((without(&a, &[]), without(&[], &a)), (a, Vec::new()));
+    }
+
+    #[test]
+    fn a_look_that_is_behind_what_was_taken_is_no_news() {
+        let moment = |index, as_of| Moment {
+            index: LogIndex(index),
+            as_of: AsOf(as_of),
+        };
+        let look = |index, as_of| {
+            Ok(Look {
+                moment: moment(index, as_of),
+                people: Arc::default(),
+            })
+        };
+        let last = Some(moment(5, 50));
+        for (index, as_of, expected) in [
+            (5, 50, false),
+            (4, 60, false),
+            (6, 49, false),
+            (5, 51, true),
+            (6, 50, true),
+        ] {
+            assert_eq!(is_news(Some(&look(index, as_of)), last), expected);
+        }
+        assert!(is_news(Some(&look(1, 1)), None) && !is_news(None, None));
+        let gone = Err(Error::new(ErrorKind::NotFound, "gone"));
+        assert!(is_news(Some(&gone), last));
+    }
+}

@@ -1,0 +1,229 @@
+//! Kept lists: made, changed, frozen, removed.
+
+use std::{sync::Arc, time::Duration};
+
+use futures::StreamExt;
+use tagma_core::{
+    ErrorKind, LogIndex, OneId,
+    catalog::{Catalog, Command, Frozen, KeepList, KeptList, Outcome, RequestId},
+    known_bug,
+    schema::Name,
+    segment::{Bound, nearest, print},
+};
+use tagma_identity::Entries;
+
+use crate::{
+    error::{Error, Result},
+    proposal::{propose, propose_accepted},
+    query::people_of,
+    service::{
+        Context, ListDraft, ReadRequest, SegmentService, Written,
+        read::{point::ReadPoint, selections},
+    },
+};
+
+/// Makes lists and tells what they are.
+#[derive(Clone)]
+pub(crate) struct ListService {
+    context: Context,
+}
+
+/// What happens to a list.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ListChange {
+    /// It is new.
+    Create,
+    /// Entries come to it.
+    Add,
+    /// Entries leave it.
+    Remove,
+    /// It has other entries from now on.
+    Replace,
+}
+
+/// A list with its name.
+pub(crate) type KeptByName = (Name, KeptList);
+
+impl ListService {
+    pub(crate) fn new(context: Context) -> Self {
+        Self { context }
+    }
+
+    /// Takes entries as texts.
+    ///
+    /// # Errors
+    /// NotFound for an unknown type, Invalid where there are too many.
+    pub(crate) fn take(
+        &self,
+        draft: &mut ListDraft,
+        type_name: &str,
+        values: &[String],
+    ) -> Result<()> {
+        let catalog = self.context.catalog();
+        draft.take((&catalog, self.context.directory.key()), type_name, values)
+    }
+
+    /// Changes a list; the index from which it is so.
+    ///
+    /// # Errors
+    /// NotFound and AlreadyExists for the name, Conflict for a frozen segment or where somebody
+    /// else was faster, those of the store and of proposing.
+    pub(crate) async fn write(
+        &self,
+        (name, change): (&str, ListChange),
+        draft: ListDraft,
+        request: Option<RequestId>,
+    ) -> Result<(LogIndex, KeptByName)> {
+        self.context.leads().await;
+        let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        let catalog = self.context.catalog();
+        let known = match change {
+            ListChange::Create => None,
+            _ => Some(current(&catalog, &name)?),
+        };
+        let before = match (change, known) {
+            (ListChange::Add | ListChange::Remove, Some(known)) => {
+                self.context.lists.entries(known).await?
+            }
+            _ => Arc::default(),
+        };
+        let merged = tokio::task::spawn_blocking(move || {
+            let entries = draft.into_entries();
+            match change {
+                ListChange::Create | ListChange::Replace => entries,
+                ListChange::Add => before.with(&entries),
+                ListChange::Remove => before.without(&entries),
+            }
+        });
+        let entries = merged.await;
+        let entries = entries.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
+        let replaces = known.map(|known| known.entries.key.clone());
+        self.keep(name, replaces, (&entries, None), request).await
+    }
+
+    /// Keeps the people of a segment as they are, under a name that is free.
+    ///
+    /// # Errors
+    /// AlreadyExists, those of [`SegmentService::members`], of the store and of proposing.
+    pub(crate) async fn freeze(
+        &self,
+        written: Written,
+        read: &ReadRequest,
+        name: &str,
+        request: Option<RequestId>,
+    ) -> Result<(LogIndex, KeptByName)> {
+        self.context.leads().await;
+        let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        let point = ReadPoint::resolve(&self.context, read).await?;
+        let expr = written.read()?;
+        let bound = point.bind(&[&expr])?;
+        let _place = self.context.gates.exports.enter().await?;
+        let people = members_of(&self.context, &point, &bound).await?;
+        let frozen = Frozen {
+            index: point.index,
+            as_of: point.as_of,
+            expr: print(&expr),
+        };
+        let entries = Entries::new(Vec::new(), people);
+        self.keep(name, None, (&entries, Some(frozen)), request)
+            .await
+    }
+
+    /// Lists as they were at an index, by name; `None`: as they are now.
+    ///
+    /// # Errors
+    /// Expired; Unavailable where no leader is heard of.
+    pub(crate) async fn lists(&self, index: Option<LogIndex>) -> Result<Vec<KeptByName>> {
+        let (catalog, index) = self.context.defined_at(index).await?;
+        let lists = catalog.lists.iter();
+        let lists = lists.filter_map(|(name, list)| Some((name.clone(), list.at(index)?.clone())));
+        Ok(lists.collect())
+    }
+
+    /// Removes a list.
+    ///
+    /// # Errors
+    /// NotFound with the nearest name, Conflict where a segment or tag names it, those of
+    /// proposing.
+    pub(crate) async fn delete(&self, name: &str, request: Option<RequestId>) -> Result<LogIndex> {
+        self.context.leads().await;
+        let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        if request.is_none() {
+            current(&self.context.catalog(), &name)?;
+        }
+        let command = Command::DeleteList { name };
+        let deleted = propose_accepted(&self.context.raft, command, request).await?;
+        Ok(deleted.index)
+    }
+
+    /// Stores entries, then names them in the log. Their object is this term's, and so is the
+    /// entry: what a later term finds unnamed nobody will name.
+    async fn keep(
+        &self,
+        name: Name,
+        mut replaces: Option<String>,
+        (entries, frozen): (&Entries, Option<Frozen>),
+        request: Option<RequestId>,
+    ) -> Result<(LogIndex, KeptByName)> {
+        self.context.room.check()?;
+        let term = self.context.raft.leadership().borrow().term;
+        let list = KeptList {
+            entries: self.context.lists.put(entries, term).await?,
+            identifiers: entries.identifiers().len() as u64,
+            people: entries.people().len() as u64,
+            changed: 0,
+            frozen,
+        };
+        if known_bug("bug.overwrites_lists") && replaces.is_some() {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+            replaces = Some(current(&self.context.catalog(), &name)?.entries.key.clone());
+        }
+        let keep = KeepList {
+            name: name.clone(),
+            replaces,
+            list,
+        };
+        let command = Command::KeepList(Box::new(keep));
+        let applied = propose(&self.context.raft, command, request, Some(term)).await?;
+        if let Outcome::Refused(refusal) = applied.outcome {
+            return Err(refusal.into());
+        }
+        let kept = current(&self.context.catalog(), &name)?.clone();
+        Ok((applied.index, (name, kept)))
+    }
+}
+
+/// Everybody in the one set of `bound`, ascending.
+///
+/// # Errors
+/// Those of asking the shards.
+pub(super) async fn members_of(
+    context: &Context,
+    point: &ReadPoint,
+    bound: &Bound,
+) -> Result<Vec<OneId>> {
+    let question = selections::question(context, point, bound).await?;
+    let mut parts = context
+        .router
+        .members(question, Vec::new(), Vec::new(), None);
+    let mut people = Vec::new();
+    while let Some(part) = parts.next().await {
+        people.extend(people_of(&part?)?);
+    }
+    Ok(people)
+}
+
+/// A list as it is now.
+///
+/// # Errors
+/// NotFound with the nearest name.
+fn current<'c>(catalog: &'c Catalog, name: &Name) -> Result<&'c KeptList> {
+    let found = catalog.list_at(name.as_str(), catalog.applied);
+    found.ok_or_else(|| {
+        let known = catalog.list_names_at(catalog.applied);
+        let near = nearest(name.as_str(), known.into_iter().map(Name::as_str));
+        let hint = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
+        let message = format!("there is no list `{name}`{hint}");
+        Error::new(ErrorKind::NotFound, message)
+    })
+}

@@ -1,0 +1,7 @@
+//! Audiences: counts, members, static lists, membership changes, and profiles of people.
+
+pub(super) mod changes;
+pub(super) mod list_draft;
+pub(super) mod lists;
+pub(crate) mod person;
+pub(super) mod queries;

@@ -1,0 +1,174 @@
+//! Which of several people are in which of several segments.
+
+use std::collections::BTreeSet;
+
+use tagma_core::{AsOf, ErrorKind, LogIndex, OneId, schema::Name, segment::Expr};
+
+use super::person_sets::AskedSets;
+use crate::{
+    error::{Error, Result},
+    service::{
+        IdentityService, PersonName, ReadRequest, SegmentService, Written,
+        identity::lookup::type_rule, read::point::ReadPoint,
+    },
+};
+
+/// Expressions of one question.
+const EXPRESSIONS_MAX: usize = 100;
+
+/// People of one question.
+const PEOPLE_MAX: usize = 1_000;
+
+/// Answers of one question: a cluster may have more saved segments than a question may write.
+const ANSWERS_MAX: usize = EXPRESSIONS_MAX * PEOPLE_MAX;
+
+/// What a name means, and where that person is.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Membership {
+    /// For each segment whether the person is in it; an error says why that has no answer.
+    Of(OneId, Vec<Result<bool, String>>),
+    /// Nobody has the name.
+    Nobody,
+    /// Nobody can have the name, and why: a masked or blocked value.
+    NoName(String),
+}
+
+/// What many people are in, all at one index.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Memberships {
+    /// In the order of the names.
+    pub(crate) people: Vec<Membership>,
+    /// The saved segments that were asked about; none where expressions were given.
+    pub(crate) segments: Vec<Name>,
+    pub(crate) index: LogIndex,
+    pub(crate) as_of: AsOf,
+}
+
+impl SegmentService {
+    /// For each person the segments that it is in: those of `exprs`, or all saved ones where there
+    /// are none.
+    ///
+    /// # Errors
+    /// Invalid for too many, or for an expression that is none; NotFound for an unknown type of
+    /// identifiers. What is wrong with one person alone is told of that person.
+    pub(crate) async fn memberships(
+        &self,
+        exprs: Vec<Written>,
+        people: &[String],
+        read: &ReadRequest,
+    ) -> Result<Memberships> {
+        check(exprs.len(), 0, EXPRESSIONS_MAX, "expressions")?;
+        check(people.len(), 1, PEOPLE_MAX, "people")?;
+        let names = people.iter().map(|name| PersonName::parse(name));
+        let names = names.collect::<Result<Vec<_>>>()?;
+        let point = ReadPoint::resolve(self.context(), read).await?;
+        let mut segments = Vec::new();
+        let exprs: Vec<Expr> = match exprs.is_empty() {
+            true => {
+                segments = point.saved_segments();
+                segments.iter().cloned().map(Expr::Segment).collect()
+            }
+            false => exprs
+                .into_iter()
+                .map(Written::read)
+                .collect::<Result<_>>()?,
+        };
+        if exprs.len() * people.len() > ANSWERS_MAX {
+            let message = format!(
+                "{} people and {} segments are more than {ANSWERS_MAX} answers: ask about fewer \
+                 people at a time",
+                people.len(),
+                exprs.len()
+            );
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        if segments.is_empty() {
+            // What somebody has written is refused as a whole; a saved segment fails alone.
+            point.bind(&exprs.iter().collect::<Vec<_>>())?;
+        }
+        let _place = self.context().gates.counts.enter().await?;
+        let meant = self.meant(&names, &point).await?;
+        let sets = AskedSets::new(self.context(), &point, &exprs, &[]).await?;
+        let oneids: Vec<OneId> = meant.iter().flatten().flatten().copied().collect();
+        let found = sets.ask(self.context(), &point, &oneids).await?;
+        let people = meant.into_iter().map(|meant| match meant {
+            Err(problem) => Membership::NoName(problem),
+            Ok(oneid) => match oneid.and_then(|oneid| Some((oneid, found.get(&oneid)?))) {
+                Some((oneid, answers)) => Membership::Of(oneid, answers.holds.clone()),
+                None => Membership::Nobody,
+            },
+        });
+        Ok(Memberships {
+            people: people.collect(),
+            segments,
+            index: point.index,
+            as_of: point.as_of,
+        })
+    }
+
+    /// Whom names mean; `None`: nobody, an error: nobody can have it.
+    async fn meant(
+        &self,
+        names: &[PersonName],
+        point: &ReadPoint,
+    ) -> Result<Vec<Result<Option<OneId>, String>>> {
+        let types = names.iter().filter_map(|name| match name {
+            PersonName::Identifier(type_name, _) => Some(type_name.as_str()),
+            PersonName::OneId(_) => None,
+        });
+        for type_name in types.collect::<BTreeSet<_>>() {
+            // Otherwise a misspelt type would read as people whom nobody knows.
+            type_rule(&self.context().catalog(), type_name)?;
+        }
+        let identity = IdentityService::new(self.context().clone());
+        let mut meant = Vec::with_capacity(names.len());
+        for name in names {
+            meant.push(match identity.person(name, point.index).await {
+                Ok(oneid) => Ok(Some(oneid)),
+                Err(error) => match error.kind() {
+                    ErrorKind::NotFound => Ok(None),
+                    ErrorKind::Invalid => Err(error.to_string()),
+                    _ => return Err(error),
+                },
+            });
+        }
+        Ok(meant)
+    }
+}
+
+impl ReadPoint {
+    /// Names of all saved segments, in order.
+    pub(super) fn saved_segments(&self) -> Vec<Name> {
+        let names = self.catalog.segment_names_at(self.index);
+        names.into_iter().cloned().collect()
+    }
+}
+
+fn check(count: usize, min: usize, max: usize, what: &str) -> Result<()> {
+    if (min..=max).contains(&count) {
+        return Ok(());
+    }
+    let message = format!("a question is about {min} to {max} {what}, not {count}");
+    Err(Error::new(ErrorKind::Invalid, message))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn both_limits_are_refused_beyond_and_named() {
+        let limits = [
+            (0, EXPRESSIONS_MAX, "expressions"),
+            (1, PEOPLE_MAX, "people"),
+        ];
+        for (min, max, what) in limits {
+            assert_eq!(check(min, min, max, what), Ok(()));
+            assert_eq!(check(max, min, max, what), Ok(()));
+            let error = check(max + 1, min, max, what).expect_err("too many");
+            assert_eq!(error.kind(), ErrorKind::Invalid);
+            assert!(error.to_string().contains(what), "{error}");
+        }
+        assert!(check(0, 1, PEOPLE_MAX, "people").is_err());
+    }
+}

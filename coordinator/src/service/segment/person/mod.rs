@@ -1,0 +1,9 @@
+//! Questions about people, one or many: which segments they are in, and all that is known of one.
+
+mod memberships;
+mod person_sets;
+mod profile;
+mod templates;
+
+pub(crate) use self::memberships::Membership;
+pub(crate) use self::profile::{Profile, ProfileQuery, ProfileService};

@@ -1,0 +1,141 @@
+//! Several sets that are asked about people, each by itself: one that cannot be asked, or has no
+//! answer for somebody, keeps no other out.
+
+use std::collections::BTreeMap;
+
+use tagma_core::{
+    ErrorKind, OneId,
+    segment::{Bound, Expr, Predicate},
+};
+
+use crate::{
+    error::{Error, Result},
+    query::{PersonSets, Question},
+    service::{
+        Context,
+        read::{point::ReadPoint, selections},
+    },
+};
+
+/// Sets that are ready to be asked.
+pub(super) struct AskedSets {
+    question: Question,
+    /// For each set its place in the question, or why it has none.
+    places: Vec<Result<usize, String>>,
+    /// Slots of the tags that are told.
+    slots: Vec<usize>,
+}
+
+/// Somebody, and the answer of each set; an error says why it has none.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct PersonAnswers {
+    pub(super) holds: Vec<Result<bool, String>>,
+    /// Per tag that is told the value as text.
+    pub(super) values: Vec<Option<String>>,
+}
+
+impl AskedSets {
+    /// `sets`, and tags whose values are told with them.
+    ///
+    /// # Errors
+    /// NotFound for a tag that there is not; those of counting, where that is no fault of a set.
+    pub(super) async fn new(
+        context: &Context,
+        point: &ReadPoint,
+        sets: &[Expr],
+        tags: &[String],
+    ) -> Result<Self> {
+        let mut places: Vec<Result<usize, String>> = Vec::with_capacity(sets.len());
+        // Everybody stands first: a question has at least one set.
+        let mut asked = vec![&Expr::All];
+        for set in sets {
+            places.push(match point.bind(&[set]) {
+                Ok(_) => {
+                    asked.push(set);
+                    Ok(asked.len() - 1)
+                }
+                Err(error) => Err(error.to_string()),
+            });
+        }
+        let mut bound = point.bind(&asked)?;
+        let slots = point.add_tags(&mut bound, tags)?;
+        let slots = slots.into_iter().map(|slot| slot as usize).collect();
+        let mut question = selections::question(context, point, &bound).await;
+        if question.as_ref().is_err_and(is_of_a_set) {
+            leave_out_failing(context, point, &mut bound, &mut places).await?;
+            question = selections::question(context, point, &bound).await;
+        }
+        Ok(Self {
+            question: question?,
+            places,
+            slots,
+        })
+    }
+
+    /// What each of `people` is in; those who are not alive, or of no shard that there is, are left
+    /// out.
+    ///
+    /// # Errors
+    /// Those of asking their shards.
+    pub(super) async fn ask(
+        &self,
+        context: &Context,
+        point: &ReadPoint,
+        people: &[OneId],
+    ) -> Result<BTreeMap<OneId, PersonAnswers>> {
+        let people = people.iter().copied();
+        let people = people.filter(|person| point.catalog.shards.contains_key(&person.shard()));
+        let mut people: Vec<OneId> = people.collect();
+        people.sort_unstable();
+        people.dedup();
+        let with_values = !self.slots.is_empty();
+        let found = context.router.people(&self.question, &people, with_values);
+        let alive = found.await?.into_iter().filter(|(_, sets)| sets.alive);
+        Ok(alive
+            .map(|(person, sets)| (person, self.answers(&sets)))
+            .collect())
+    }
+
+    fn answers(&self, sets: &PersonSets) -> PersonAnswers {
+        let holds = self.places.iter().map(|place| match place {
+            Ok(place) => sets.holds.get(*place).cloned().unwrap_or(Ok(false)),
+            Err(problem) => Err(problem.clone()),
+        });
+        let value = |slot: &usize| sets.values.get(*slot).cloned().flatten();
+        PersonAnswers {
+            holds: holds.collect(),
+            values: self.slots.iter().map(value).collect(),
+        }
+    }
+}
+
+/// Puts nobody in the place of each set that fails alone. Who is chosen by `top()` takes all
+/// shards, and has no answer where somebody there has none.
+async fn leave_out_failing(
+    context: &Context,
+    point: &ReadPoint,
+    bound: &mut Bound,
+    places: &mut [Result<usize, String>],
+) -> Result<()> {
+    for place in places {
+        let Ok(number) = *place else {
+            continue;
+        };
+        let alone = bound.asking(vec![bound.predicates[number].clone()]);
+        let tried = selections::question(context, point, &alone).await;
+        match tried {
+            Ok(_) => {}
+            Err(error) if is_of_a_set(&error) => {
+                bound.predicates[number] = Predicate::Nothing;
+                *place = Err(error.to_string());
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
+/// Whether an error is one of what is asked, and no trouble of the cluster.
+fn is_of_a_set(error: &Error) -> bool {
+    matches!(error.kind(), ErrorKind::Invalid | ErrorKind::NotFound)
+}

@@ -1,0 +1,252 @@
+//! Everything that is known of one person, at one index; a template says what of it is shown.
+
+use std::collections::BTreeMap;
+
+use futures::future::try_join3;
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex, OneId, TagVersion,
+    schema::{Name, TableKind, TableSchema, TemplateDefinition},
+    segment::Expr,
+};
+
+use super::{
+    person_sets::{AskedSets, PersonAnswers},
+    templates::fitting,
+};
+use crate::{
+    error::{Error, Result},
+    query::{Recent, RecentRow},
+    service::{
+        Context, IdentityService, KnownIdentifier, KnownMerge, PersonName, ReadRequest,
+        SegmentService, read::point::ReadPoint,
+    },
+};
+
+/// Rows of each table unless told otherwise.
+const ROWS_DEFAULT: u32 = 10;
+
+/// Rows of each table at most.
+const ROWS_MAX: u32 = 100;
+
+/// Shows people.
+#[derive(Clone)]
+pub(crate) struct ProfileService {
+    context: Context,
+}
+
+/// Who is wanted, and what of that person.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ProfileQuery {
+    pub(crate) person: String,
+    pub(crate) read: ReadRequest,
+    /// The template; `None`: the first that fits the person.
+    pub(crate) template: Option<String>,
+    /// Rows of each table.
+    pub(crate) rows: Option<u32>,
+}
+
+/// What is known of somebody.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Profile {
+    pub(crate) oneid: OneId,
+    pub(crate) identifiers: Vec<KnownIdentifier>,
+    pub(crate) merges: Vec<KnownMerge>,
+    pub(crate) tags: Vec<TagOfPerson>,
+    /// The newest rows of each table.
+    pub(crate) tables: Vec<(Name, Vec<RecentRow>)>,
+    /// Segments that the person is in, and those without an answer.
+    pub(crate) segments: Vec<SegmentOfPerson>,
+    pub(crate) template: Option<TemplateDefinition>,
+    /// What is wrong with templates.
+    pub(crate) problems: Vec<String>,
+    pub(crate) index: LogIndex,
+    pub(crate) as_of: AsOf,
+}
+
+/// Display names by language code.
+type Display = BTreeMap<String, String>;
+
+/// A tag and the person's value.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct TagOfPerson {
+    pub(crate) name: Name,
+    pub(crate) category: Option<String>,
+    pub(crate) display: Display,
+    /// As text.
+    pub(crate) value: Option<String>,
+    /// The version that was read, and what `now()` meant in it.
+    pub(crate) version: Option<(TagVersion, AsOf)>,
+}
+
+/// A saved segment that the person is in, unless there is a problem.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct SegmentOfPerson {
+    pub(crate) name: Name,
+    pub(crate) display: Display,
+    /// Why it has no answer.
+    pub(crate) problem: Option<String>,
+}
+
+/// What is shown, in order; all of it is there at the index.
+#[derive(Debug, Default)]
+struct Shown {
+    tags: Vec<Name>,
+    tables: Vec<TableSchema>,
+    segments: Vec<Name>,
+}
+
+impl ProfileService {
+    pub(crate) fn new(context: Context) -> Self {
+        Self { context }
+    }
+
+    /// What is known of one person.
+    ///
+    /// # Errors
+    /// As [`SegmentService::contains`]; NotFound for an unknown template.
+    pub(crate) async fn profile(&self, query: ProfileQuery) -> Result<Profile> {
+        let rows = query.rows.unwrap_or(ROWS_DEFAULT);
+        if rows > ROWS_MAX {
+            let message = format!("{rows} rows of each table: at most {ROWS_MAX}");
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        let name = PersonName::parse(&query.person)?;
+        let point = ReadPoint::resolve(&self.context, &query.read).await?;
+        let _place = self.context.gates.counts.enter().await?;
+        let identity = IdentityService::new(self.context.clone());
+        let person = identity.person(&name, point.index).await?;
+        let template = query.template.as_deref();
+        let fitting = fitting(&self.context, &point, person, template).await?;
+        let shown = Shown::new(&point, fitting.template.as_ref());
+        let name = PersonName::OneId(person);
+        let (explained, answers, rows) = try_join3(
+            identity.explain(&name, point.index),
+            self.answers(&point, person, &shown),
+            self.rows(&point, person, &shown, rows),
+        )
+        .await?;
+        let tables = shown.tables.iter().map(|table| table.name.clone());
+        Ok(Profile {
+            oneid: person,
+            identifiers: explained.identifiers,
+            merges: explained.merges,
+            tags: shown.tags_of(&point, answers.values),
+            tables: tables.zip(rows).collect(),
+            segments: shown.segments_of(&point, answers.holds),
+            template: fitting.template,
+            problems: fitting.problems,
+            index: point.index,
+            as_of: point.as_of,
+        })
+    }
+
+    /// What the person has of the tags, and in which of the segments it is.
+    async fn answers(
+        &self,
+        point: &ReadPoint,
+        person: OneId,
+        shown: &Shown,
+    ) -> Result<PersonAnswers> {
+        let segments = shown.segments.iter().cloned().map(Expr::Segment);
+        let segments: Vec<Expr> = segments.collect();
+        let tags: Vec<String> = shown.tags.iter().map(Name::to_string).collect();
+        let sets = AskedSets::new(&self.context, point, &segments, &tags).await?;
+        let mut found = sets.ask(&self.context, point, &[person]).await?;
+        found.remove(&person).ok_or_else(|| {
+            let message = format!("nobody has OneID {person} at index {}", point.index);
+            Error::new(ErrorKind::NotFound, message)
+        })
+    }
+
+    /// The newest rows of each table.
+    async fn rows(
+        &self,
+        point: &ReadPoint,
+        person: OneId,
+        shown: &Shown,
+        limit: u32,
+    ) -> Result<Vec<Vec<RecentRow>>> {
+        if shown.tables.is_empty() || limit == 0 {
+            return Ok(vec![Vec::new(); shown.tables.len()]);
+        }
+        let recent = Recent {
+            person,
+            tables: shown.tables.clone(),
+            limit,
+        };
+        let (router, catalog) = (&self.context.router, &point.catalog);
+        router.recent_rows(catalog, point.index, &recent).await
+    }
+}
+
+impl Shown {
+    /// What the template names; without one all tags, segments and tables of events.
+    fn new(point: &ReadPoint, template: Option<&TemplateDefinition>) -> Self {
+        let (catalog, index) = (&point.catalog, point.index);
+        let Some(template) = template else {
+            let category = |name: &Name| {
+                let tag = catalog.tag_at(name.as_str(), index);
+                tag.and_then(|tag| tag.category.clone())
+            };
+            let mut tags: Vec<Name> = catalog.tag_names_at(index).into_iter().cloned().collect();
+            tags.sort_by_cached_key(category);
+            let tables = catalog.table_names_at(index).into_iter();
+            let tables = tables.filter_map(|name| point.table(name.as_str()));
+            return Self {
+                tags,
+                tables: tables.filter(|t| t.kind == TableKind::Events).collect(),
+                segments: point.saved_segments(),
+            };
+        };
+        // Definitions of an older index may not have all of it yet.
+        let tags = template.tags().into_iter();
+        let tags = tags.filter(|name| catalog.tag_at(name.as_str(), index).is_some());
+        let tables = template.tables().into_iter();
+        let segments = template.segments().into_iter();
+        let segments = segments.filter(|name| catalog.segment_at(name.as_str(), index).is_some());
+        Self {
+            tags: tags.cloned().collect(),
+            tables: tables
+                .filter_map(|name| point.table(name.as_str()))
+                .collect(),
+            segments: segments.cloned().collect(),
+        }
+    }
+
+    fn tags_of(&self, point: &ReadPoint, values: Vec<Option<String>>) -> Vec<TagOfPerson> {
+        let tags = self.tags.iter().zip(values).filter_map(|(name, value)| {
+            let definition = point.catalog.tag_at(name.as_str(), point.index)?;
+            let version = point.catalog.version_at(name.as_str(), point.index);
+            Some(TagOfPerson {
+                name: name.clone(),
+                category: definition.category.clone(),
+                display: definition.display.clone(),
+                value,
+                version: version.map(|published| (published.version, published.as_of)),
+            })
+        });
+        tags.collect()
+    }
+
+    fn segments_of(
+        &self,
+        point: &ReadPoint,
+        answers: Vec<Result<bool, String>>,
+    ) -> Vec<SegmentOfPerson> {
+        let segments = self.segments.iter().zip(answers);
+        let segments = segments.filter_map(|(name, answer)| {
+            let problem = match answer {
+                Ok(true) => None,
+                Ok(false) => return None,
+                Err(problem) => Some(problem),
+            };
+            let definition = point.catalog.segment_at(name.as_str(), point.index)?;
+            Some(SegmentOfPerson {
+                name: name.clone(),
+                display: definition.display.clone(),
+                problem,
+            })
+        });
+        segments.collect()
+    }
+}

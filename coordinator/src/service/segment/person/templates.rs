@@ -1,0 +1,111 @@
+//! Templates of profiles: listed, removed, and which of them fits somebody.
+
+use tagma_core::{
+    ErrorKind, LogIndex, OneId,
+    catalog::{Command, RequestId},
+    schema::{Name, TemplateDefinition},
+    segment::{Expr, nearest},
+};
+
+use super::person_sets::AskedSets;
+use crate::{
+    error::{Error, Result},
+    proposal::propose_accepted,
+    service::{CatalogService, Context, read::point::ReadPoint},
+};
+
+impl CatalogService {
+    /// Templates of an index, those first that are used first; `None`: as they are now.
+    ///
+    /// # Errors
+    /// Expired; Unavailable where no leader is heard of.
+    pub(crate) async fn templates(
+        &self,
+        index: Option<LogIndex>,
+    ) -> Result<Vec<TemplateDefinition>> {
+        let (catalog, index) = self.context.defined_at(index).await?;
+        Ok(catalog.templates_at(index).into_iter().cloned().collect())
+    }
+
+    /// Removes a template.
+    ///
+    /// # Errors
+    /// NotFound, and those of proposing.
+    pub(crate) async fn delete_template(
+        &self,
+        name: &str,
+        request: Option<RequestId>,
+    ) -> Result<LogIndex> {
+        let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        let command = Command::DeleteTemplate { name };
+        self.context.reaches(command.level()).await;
+        let applied = propose_accepted(&self.context.raft, command, request).await?;
+        Ok(applied.index)
+    }
+}
+
+/// The template that is used for somebody, if any; and what is wrong with those before it.
+#[derive(Debug, Default)]
+pub(super) struct Fitting {
+    pub(super) template: Option<TemplateDefinition>,
+    pub(super) problems: Vec<String>,
+}
+
+/// The template of that name, or the first that fits the person.
+///
+/// # Errors
+/// NotFound for a name that there is not, with the nearest one; those of asking.
+pub(super) async fn fitting(
+    context: &Context,
+    point: &ReadPoint,
+    person: OneId,
+    name: Option<&str>,
+) -> Result<Fitting> {
+    let templates = point.catalog.templates_at(point.index);
+    if let Some(name) = name {
+        return named(&templates, name);
+    }
+    if templates.is_empty() {
+        return Ok(Fitting::default());
+    }
+    // Whom a template fits does not depend on who looks.
+    let point = ReadPoint {
+        zone: point.cluster_zone.clone(),
+        ..point.clone()
+    };
+    let sets: Vec<Expr> = templates.iter().map(|known| known.expr.clone()).collect();
+    let sets = AskedSets::new(context, &point, &sets, &[]).await?;
+    let found = sets.ask(context, &point, &[person]).await?;
+    let answers = found.into_values().flat_map(|answers| answers.holds);
+    let mut fitting = Fitting::default();
+    for (template, fits) in templates.iter().zip(answers) {
+        match fits {
+            Ok(false) => {}
+            Ok(true) => {
+                fitting.template = Some((*template).clone());
+                break;
+            }
+            Err(problem) => {
+                let name = &template.name;
+                let problem = format!("whether template `{name}` fits cannot be told: {problem}");
+                fitting.problems.push(problem);
+            }
+        }
+    }
+    Ok(fitting)
+}
+
+fn named(templates: &[&TemplateDefinition], name: &str) -> Result<Fitting> {
+    let name = name.to_lowercase();
+    let found = templates.iter().find(|known| known.name.as_str() == name);
+    if let Some(template) = found {
+        return Ok(Fitting {
+            template: Some((*template).clone()),
+            problems: Vec::new(),
+        });
+    }
+    let near = nearest(&name, templates.iter().map(|known| known.name.as_str()));
+    let hint = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
+    let message = format!("there is no template `{name}`{hint}");
+    Err(Error::new(ErrorKind::NotFound, message))
+}

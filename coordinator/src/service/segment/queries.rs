@@ -1,0 +1,364 @@
+//! Audience questions: how many, who, why.
+
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex, OneId,
+    schema::Name,
+    segment::{Bound, Expr, Order, Predicate, conjuncts, leaves, print},
+};
+
+use crate::{
+    error::{Error, Result},
+    gates::holding,
+    lists::HeldPeople,
+    query::MemberParts,
+    service::{
+        Context, IdentityService, PersonName, ReadRequest, SegmentAt, Written,
+        read::{point::ReadPoint, selections},
+    },
+};
+
+/// Answers how many, who, and why.
+#[derive(Clone)]
+pub(crate) struct SegmentService {
+    context: Context,
+}
+
+/// How many.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Counted {
+    pub(crate) count: u64,
+    pub(crate) population: u64,
+    pub(crate) index: LogIndex,
+    pub(crate) as_of: AsOf,
+    pub(crate) steps: Vec<Step>,
+    pub(crate) warnings: Vec<String>,
+}
+
+/// Size after a conjunct; no text for the population.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Step {
+    pub(crate) expr: Option<String>,
+    pub(crate) count: u64,
+}
+
+/// What to send with each member.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct MembersQuery {
+    pub(crate) expr: Written,
+    pub(crate) read: ReadRequest,
+    pub(crate) with: Vec<String>,
+    pub(crate) identifiers: Vec<String>,
+    pub(crate) after: Option<OneId>,
+    /// Only those who were in another segment, or with `true` those who were not.
+    pub(crate) earlier: Option<(SegmentAt, bool)>,
+}
+
+/// Members, and what every part repeats.
+pub(crate) struct MembersStream {
+    pub(crate) parts: MemberParts,
+    pub(crate) index: LogIndex,
+    pub(crate) as_of: AsOf,
+    pub(crate) count: u64,
+    /// Members after the person that was named: those who come.
+    pub(crate) remaining: u64,
+}
+
+/// Why a person is in or not.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Explained {
+    pub(crate) normalized: String,
+    pub(crate) person: Option<(OneId, bool)>,
+    pub(crate) leaves: Vec<LeafAnswer>,
+    pub(crate) tags: Vec<(String, u64)>,
+    pub(crate) index: LogIndex,
+    pub(crate) as_of: AsOf,
+}
+
+/// A leaf for one person.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct LeafAnswer {
+    pub(crate) expr: String,
+    pub(crate) holds: bool,
+    /// (tag, value).
+    pub(crate) values: Vec<(String, String)>,
+    /// (subquery, value).
+    pub(crate) subqueries: Vec<(String, String)>,
+}
+
+impl SegmentService {
+    pub(crate) fn new(context: Context) -> Self {
+        Self { context }
+    }
+
+    pub(in crate::service) fn context(&self) -> &Context {
+        &self.context
+    }
+
+    /// How many people, and after each conjunct if asked.
+    ///
+    /// # Errors
+    /// Invalid expressions, Expired or Unavailable indexes, and those of the workers.
+    pub(crate) async fn count(
+        &self,
+        written: Written,
+        read: &ReadRequest,
+        waterfall: bool,
+    ) -> Result<Counted> {
+        let point = ReadPoint::resolve(&self.context, read).await?;
+        let expr = written.read()?;
+        let parts = if waterfall {
+            conjuncts(&expr)
+        } else {
+            vec![&expr]
+        };
+        if waterfall {
+            // The limits are those of the whole, not of each step.
+            point.bind(&[&expr])?;
+        }
+        let bound = point.bind(&parts)?;
+        let _place = self.context.gates.count(&bound).await?;
+        let question = selections::question(&self.context, &point, &bound).await?;
+        let answer = self.context.router.count(&question).await?;
+        let count = answer.counts.last().copied().unwrap_or(answer.population);
+        let mut steps = Vec::new();
+        if waterfall {
+            steps.push(Step {
+                expr: None,
+                count: answer.population,
+            });
+            let sized = parts.iter().zip(&answer.counts);
+            steps.extend(sized.map(|(e, n)| Step {
+                expr: Some(print(e)),
+                count: *n,
+            }));
+        }
+        let mut warnings: Vec<String> = bound.warnings.iter().map(ToString::to_string).collect();
+        warnings.extend(point.missing_rows());
+        warnings.extend(answer.warnings);
+        Ok(Counted {
+            count,
+            population: answer.population,
+            index: point.index,
+            as_of: point.as_of,
+            steps,
+            warnings,
+        })
+    }
+
+    /// Who, in OneID order.
+    ///
+    /// # Errors
+    /// As [`SegmentService::count`], NotFound for an unknown tag or identifier type.
+    pub(crate) async fn members(&self, query: MembersQuery) -> Result<MembersStream> {
+        let point = ReadPoint::resolve(&self.context, &query.read).await?;
+        let expr = query.expr.read()?;
+        let mut bound = point.bind(&[&expr])?;
+        let place = self.context.gates.exports.enter().await?;
+        let mut held = Vec::new();
+        if let Some((earlier, excluded)) = query.earlier {
+            let (people, _) = self.earlier(earlier, &point).await?;
+            let wanted = match excluded {
+                true => Predicate::Not(Box::new(people.predicate())),
+                false => people.predicate(),
+            };
+            let all = std::mem::take(&mut bound.predicates).into_iter();
+            bound.predicates = vec![Predicate::And(all.chain([wanted]).collect())];
+            held = people.held;
+        }
+        let with_slots = point.add_tags(&mut bound, &query.with)?;
+        for name in &query.identifiers {
+            if !point
+                .catalog
+                .identifiers
+                .contains_key(name.to_lowercase().as_str())
+            {
+                let message = format!("there is no identifier type `{name}`");
+                return Err(Error::new(ErrorKind::NotFound, message));
+            }
+        }
+        let question = selections::question_naming(&self.context, &point, &bound, &held).await?;
+        let (count, remaining) = match query.after {
+            None => {
+                let counted = self.context.router.count(&question).await?;
+                let count = counted.counts.last().copied().unwrap_or(0);
+                (count, count)
+            }
+            Some(after) => self.count_after((&point, &bound, &held), after).await?,
+        };
+        let identifiers = query
+            .identifiers
+            .iter()
+            .map(|name| name.to_lowercase())
+            .collect();
+        let parts = self
+            .context
+            .router
+            .members(question, with_slots, identifiers, query.after);
+        Ok(MembersStream {
+            parts: holding(place, parts),
+            index: point.index,
+            as_of: point.as_of,
+            count,
+            remaining,
+        })
+    }
+
+    /// How many are in the one set of `bound`, and how many of them come after a person.
+    async fn count_after(
+        &self,
+        (point, bound, held): (&ReadPoint, &Bound, &[HeldPeople]),
+        after: OneId,
+    ) -> Result<(u64, u64)> {
+        let before = Predicate::Below(after.get() + 1);
+        let mut sets = bound.predicates.clone();
+        sets.push(Predicate::Not(Box::new(before)));
+        // Each count is that of the set within those before it.
+        let sets = bound.asking(sets);
+        let question = selections::question_naming(&self.context, point, &sets, held).await?;
+        let counted = self.context.router.count(&question).await?;
+        let size = |place: usize| counted.counts.get(place).copied().unwrap_or(0);
+        Ok((size(0), size(1)))
+    }
+
+    /// Whether one person is in.
+    ///
+    /// # Errors
+    /// As [`SegmentService::count`], NotFound for an unknown person.
+    pub(crate) async fn contains(
+        &self,
+        written: Written,
+        person: &str,
+        read: &ReadRequest,
+    ) -> Result<(bool, OneId, LogIndex, AsOf)> {
+        let point = ReadPoint::resolve(&self.context, read).await?;
+        let expr = written.read()?;
+        let bound = point.bind(&[&expr])?;
+        let (oneid, answer) = self.ask_person(&point, &bound, person).await?;
+        Ok((
+            answer.holds.first().copied().unwrap_or(false),
+            oneid,
+            point.index,
+            point.as_of,
+        ))
+    }
+
+    /// The expression as Tagma reads it, and every leaf for one person.
+    ///
+    /// # Errors
+    /// As [`SegmentService::contains`].
+    pub(crate) async fn explain(
+        &self,
+        written: Written,
+        person: Option<&str>,
+        read: &ReadRequest,
+    ) -> Result<Explained> {
+        let point = ReadPoint::resolve(&self.context, read).await?;
+        let expr = written.read()?;
+        let parts = leaves(&expr);
+        let mut exprs = vec![&expr];
+        exprs.extend(&parts);
+        let bound = point.bind(&exprs)?;
+        let tags = bound.tags.iter().map(|slot| {
+            (
+                slot.name.to_string(),
+                slot.version.map_or(0, |version| version.0),
+            )
+        });
+        let mut explained = Explained {
+            normalized: print(&expr),
+            person: None,
+            leaves: Vec::new(),
+            tags: tags.collect(),
+            index: point.index,
+            as_of: point.as_of,
+        };
+        let Some(person) = person else {
+            return Ok(explained);
+        };
+        let (oneid, answer) = self.ask_person(&point, &bound, person).await?;
+        explained.person = Some((oneid, answer.holds.first().copied().unwrap_or(false)));
+        let asked = bound.predicates.iter().zip(&answer.holds).skip(1);
+        explained.leaves = parts
+            .iter()
+            .zip(asked)
+            .map(|(leaf, (set, holds))| LeafAnswer {
+                expr: print(leaf),
+                holds: *holds,
+                values: values_of(leaf, &bound, &answer.values),
+                subqueries: subqueries_of(leaf, set, &bound, &answer.row_values),
+            })
+            .collect();
+        Ok(explained)
+    }
+
+    /// The index at which a plain read runs now.
+    pub(crate) async fn read_index(&self, index: Option<LogIndex>) -> Result<LogIndex> {
+        let read = ReadRequest {
+            index,
+            ..ReadRequest::default()
+        };
+        Ok(ReadPoint::resolve(&self.context, &read).await?.index)
+    }
+
+    async fn ask_person(
+        &self,
+        point: &ReadPoint,
+        bound: &Bound,
+        person: &str,
+    ) -> Result<(OneId, crate::query::PersonAnswer)> {
+        let name = PersonName::parse(person)?;
+        let identity = IdentityService::new(self.context.clone());
+        let oneid = identity.person(&name, point.index).await?;
+        let nobody = || {
+            let message = format!("nobody has OneID {oneid} at index {}", point.index);
+            Error::new(ErrorKind::NotFound, message)
+        };
+        if !point.catalog.shards.contains_key(&oneid.shard()) {
+            return Err(nobody());
+        }
+        let router = &self.context.router;
+        let _place = self.context.gates.counts.enter().await?;
+        let question = selections::question(&self.context, point, bound).await?;
+        let answer = router.person(&question, oneid).await?;
+        if !answer.alive {
+            return Err(nobody());
+        }
+        Ok((oneid, answer))
+    }
+}
+
+/// What the person's rows answer to the subqueries of a leaf.
+fn subqueries_of(
+    leaf: &Expr,
+    set: &Predicate,
+    bound: &Bound,
+    values: &[String],
+) -> Vec<(String, String)> {
+    let node = match (leaf, set) {
+        (Expr::Leaf(_), Predicate::Leaf(node)) => node,
+        (Expr::Top { .. }, Predicate::Selected(selection)) => match &selection.by {
+            Order::Greatest(metric) => metric,
+            Order::Lot(_) => return Vec::new(),
+        },
+        _ => return Vec::new(),
+    };
+    let asked = node.row_queries().into_iter();
+    let answered = asked.filter_map(|number| {
+        let query = bound.rows.queries.get(number)?;
+        Some((query.text.clone(), values.get(number)?.clone()))
+    });
+    answered.collect()
+}
+
+/// The person's values of the tags that a leaf names.
+fn values_of(leaf: &Expr, bound: &Bound, values: &[String]) -> Vec<(String, String)> {
+    let (Expr::Leaf(scalar) | Expr::Top { metric: scalar, .. }) = leaf else {
+        return Vec::new();
+    };
+    let named: Vec<&Name> = scalar.tags();
+    let slots = bound.tags.iter().zip(values);
+    let shown = slots.filter(|(slot, _)| named.contains(&&slot.name));
+    shown
+        .map(|(slot, value)| (slot.name.to_string(), value.clone()))
+        .collect()
+}

@@ -1,0 +1,74 @@
+//! Deleting a tag that nothing reads.
+//!
+//! Owns the search for readers in SQL, which the catalog cannot understand: it takes the deletion
+//! only if the definitions are still those that were searched.
+
+use tagma_core::{
+    ErrorKind, LogIndex,
+    catalog::{ApplyDocuments, Catalog, Command, RequestId},
+    schema::{Name, TagDefinition},
+};
+
+use super::TagService;
+use crate::{
+    error::{Error, Result},
+    proposal::propose_accepted,
+    service::catalog::{sql_dependencies::sql_reads, staged::Staged},
+};
+
+/// How often definitions may change while somebody looks who reads a tag.
+const ATTEMPTS: u32 = 5;
+
+impl TagService {
+    /// Removes a tag. Its versions are read as long as indexes are at which there was one.
+    ///
+    /// # Errors
+    /// NotFound, Conflict where something reads it, and those of proposing.
+    pub(crate) async fn delete(&self, name: &str, request: Option<RequestId>) -> Result<LogIndex> {
+        let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        self.context.leads().await;
+        let mut attempt = 1;
+        loop {
+            let catalog = self.context.catalog();
+            // Where there is no such tag, the catalog says so, or that this request has deleted it.
+            if catalog.tag_at(name.as_str(), catalog.applied).is_some() {
+                self.refuse_used(&catalog, &name).await?;
+            }
+            let command = Command::DeleteTag {
+                name: name.clone(),
+                checked: catalog.defined,
+            };
+            let deleted = propose_accepted(&self.context.raft, command, request.clone()).await;
+            let has_moved = self.context.catalog().defined != catalog.defined;
+            match deleted {
+                Err(error) if is_overtaken(&error, has_moved) && attempt < ATTEMPTS => attempt += 1,
+                deleted => return Ok(deleted?.index),
+            }
+        }
+    }
+
+    /// # Errors
+    /// Conflict, naming everything that reads the tag.
+    async fn refuse_used(&self, catalog: &Catalog, name: &Name) -> Result<()> {
+        let zone = self.context.cluster()?.zone;
+        let nothing = ApplyDocuments::default();
+        let staged = Staged::new(catalog, &nothing, &zone);
+        let mut users = catalog.tag_users(name);
+        let tags = catalog.tags.values();
+        let tags = tags.filter_map(|tag| tag.definitions.current());
+        let tags: Vec<&TagDefinition> = tags.filter(|tag| tag.name != *name).collect();
+        let reads = sql_reads(self.context.sql.sql(), &staged, &tags).await;
+        let readers = reads.iter().filter(|(_, reads)| reads.tags.contains(name));
+        users.extend(readers.map(|(reader, _)| format!("tag {reader}")));
+        if users.is_empty() {
+            return Ok(());
+        }
+        let message = format!("tag `{name}` is used by {}", users.join(", "));
+        Err(Error::new(ErrorKind::Conflict, message))
+    }
+}
+
+/// Whether the catalog has refused a deletion because others changed definitions meanwhile.
+fn is_overtaken(error: &Error, has_moved: bool) -> bool {
+    has_moved && error.kind() == ErrorKind::Conflict
+}

@@ -1,0 +1,294 @@
+//! Tags of a run whose SQL takes everybody (ranks, thresholds by an average).
+//!
+//! Owns their order: each is computed after the tags of the run that it reads, whose new values
+//! are computed for it in a **step**, a run over some tags that publishes nothing. Then the shards
+//! compute the run as if these values had always been there. What lies in the store meanwhile is
+//! deleted when the run has ended.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use futures::future::join_all;
+use tagma_core::{
+    ErrorKind,
+    catalog::{JobId, codec},
+    job::{GivenTag, ShardJobResult, TagJobSpec, TagManifest},
+    schema::{Name, TagDefinition, TagKind},
+    time::zone,
+};
+use tagma_sql::{TagPart, TagSpec, analyse::Reach, check_tag};
+use tagma_store::{Nonce, ObjectKind, encode_single};
+
+use super::{super::Context, global_rows::RowWriter, values::empty_entry};
+use crate::{
+    error::{Error, Result},
+    query::RunTagsCall,
+    service::read::global_sql::Seen,
+};
+
+/// Definitions that are looked at together.
+const CHECKS: usize = 4;
+
+/// How often a tag is computed where a worker goes away meanwhile.
+const ATTEMPTS: u32 = 3;
+
+/// Values that are there before the shards begin.
+#[derive(Debug, Default)]
+pub(super) struct GivenTags {
+    pub(super) tags: Vec<GivenTag>,
+    objects: Vec<String>,
+}
+
+impl GivenTags {
+    /// Deletes what nobody reads any more; what stays goes with the run.
+    pub(super) async fn forget(&self, context: &Context) {
+        for key in &self.objects {
+            if let Err(error) = context.store.delete(key).await {
+                tracing::debug!(%error, key, "rows of a tag run were not deleted");
+            }
+        }
+    }
+}
+
+/// Computes those tags of the run that take everybody; none where there are none.
+///
+/// # Errors
+/// Those of their SQL; Invalid where tags read each other in a circle.
+pub(super) async fn given_tags(
+    context: &Context,
+    job: JobId,
+    seen: Seen,
+    spec: &TagJobSpec,
+) -> Result<GivenTags> {
+    let found = reads(context, spec).await;
+    let mut open: Vec<&TagDefinition> = spec.tags.iter().collect();
+    open.retain(|tag| found.get(&tag.name).is_some_and(|reads| reads.everybody));
+    let mut run = Run {
+        context,
+        job,
+        base: seen.manifests.clone(),
+        seen,
+        spec,
+        given: GivenTags::default(),
+    };
+    while !open.is_empty() {
+        let names: BTreeSet<&Name> = open.iter().map(|tag| &tag.name).collect();
+        let is_ready = |tag: &&TagDefinition| behind(&found, &tag.name).is_disjoint(&names);
+        let (ready, later): (Vec<_>, Vec<_>) = open.iter().copied().partition(is_ready);
+        if ready.is_empty() {
+            let names: Vec<&str> = names.into_iter().map(Name::as_str).collect();
+            let names = names.join(", ");
+            let message =
+                format!("tags read each other in a circle, {names}: run one of them alone");
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        let needed = ready.iter().flat_map(|tag| behind(&found, &tag.name));
+        run.step(&needed.collect()).await?;
+        for tag in ready {
+            run.tell(Some(&tag.name));
+            run.compute(tag).await?;
+            run.tell(None);
+        }
+        open = later;
+    }
+    Ok(run.given)
+}
+
+/// What a tag of the run reads.
+struct Reads {
+    everybody: bool,
+    /// Others of the run.
+    tags: BTreeSet<Name>,
+}
+
+/// What each tag of the run reads. Of one whose SQL is wrong nothing is said: the shards say it.
+async fn reads(context: &Context, spec: &TagJobSpec) -> BTreeMap<Name, Reads> {
+    let mut found = BTreeMap::new();
+    for tags in spec.tags.chunks(CHECKS) {
+        let reads = join_all(tags.iter().map(|tag| reads_of(context, spec, tag))).await;
+        let names = tags.iter().map(|tag| tag.name.clone());
+        found.extend(
+            names
+                .zip(reads)
+                .filter_map(|(name, reads)| Some((name, reads?))),
+        );
+    }
+    found
+}
+
+async fn reads_of(context: &Context, spec: &TagJobSpec, tag: &TagDefinition) -> Option<Reads> {
+    let (everybody, read) = match spec.rules.iter().find(|plan| plan.tag == tag.name) {
+        Some(plan) => {
+            let slots = plan.conditions.tags.iter();
+            (false, slots.map(|slot| slot.name.to_string()).collect())
+        }
+        None => sql_reads(context, spec, tag).await?,
+    };
+    let others = spec.tags.iter().map(|other| &other.name);
+    let others = others.filter(|name| **name != tag.name && read.contains(name.as_str()));
+    Some(Reads {
+        everybody,
+        tags: others.cloned().collect(),
+    })
+}
+
+async fn sql_reads(
+    context: &Context,
+    spec: &TagJobSpec,
+    tag: &TagDefinition,
+) -> Option<(bool, BTreeSet<String>)> {
+    let own_zone = zone(tag.timezone.as_deref().unwrap_or(&spec.zone)).ok()?;
+    let query = TagSpec {
+        name: tag.name.clone(),
+        kind: tag.kind,
+        sql: tag.sql.clone(),
+        zone: own_zone,
+        timeout: None,
+        part: TagPart::Values,
+        only: None,
+    };
+    let kinds = spec.published.iter().map(|slot| {
+        let mut others = spec.tags.iter().filter(|other| other.name != tag.name);
+        let computed = others.find(|other| other.name == slot.name);
+        (
+            slot.name.clone(),
+            computed.map_or(slot.kind, |other| other.kind),
+        )
+    });
+    let kinds: Vec<(Name, TagKind)> = kinds.collect();
+    let found = check_tag(context.sql.sql(), &query, &spec.tables, kinds)
+        .await
+        .ok()?;
+    Some((found.reach == Reach::Everybody, found.reads_tags))
+}
+
+/// The tags of the run that must have been computed before `tag`, itself where there is a circle.
+fn behind<'a>(found: &'a BTreeMap<Name, Reads>, tag: &Name) -> BTreeSet<&'a Name> {
+    let reads = |name: &Name| found.get(name).into_iter().flat_map(|reads| &reads.tags);
+    let mut behind = BTreeSet::new();
+    let mut open: Vec<&Name> = reads(tag).collect();
+    while let Some(name) = open.pop() {
+        if behind.insert(name) {
+            open.extend(reads(name));
+        }
+    }
+    behind
+}
+
+/// A run whose tags over everybody are being computed.
+struct Run<'a> {
+    context: &'a Context,
+    job: JobId,
+    /// With the new values of those tags that a step has computed.
+    seen: Seen,
+    /// Manifests as they were published before the run.
+    base: Vec<String>,
+    spec: &'a TagJobSpec,
+    given: GivenTags,
+}
+
+impl Run<'_> {
+    /// Tells whoever looks which tag is being computed.
+    fn tell(&self, tag: Option<&Name>) {
+        if let Some(progress) = self.context.runs.progress(self.job) {
+            progress.is_over_everybody(tag.cloned());
+        }
+    }
+
+    /// Computes `needed` on every shard, for those who read them.
+    async fn step(&mut self, needed: &BTreeSet<&Name>) -> Result<()> {
+        if needed.is_empty() {
+            return Ok(());
+        }
+        let (spec, is_needed) = (self.spec, |name: &Name| needed.contains(name));
+        let tags = spec.tags.iter().filter(|tag| is_needed(&tag.name));
+        let tags: Vec<TagDefinition> = tags.cloned().collect();
+        let rules = spec.rules.iter().filter(|plan| is_needed(&plan.tag));
+        let given = self.given.tags.iter().filter(|given| is_needed(&given.tag));
+        let step = TagJobSpec {
+            tags: tags.clone(),
+            rules: rules.cloned().collect(),
+            given: given.cloned().collect(),
+            ..spec.clone()
+        };
+        let step = bytes::Bytes::from(codec::encode(&step));
+        let call = |shard, epoch| RunTagsCall {
+            cluster_id: self.seen.cluster_id.clone(),
+            job: self.job.0,
+            index: self.seen.index,
+            as_of: self.seen.as_of,
+            shard: (shard, epoch),
+            spec: step.clone(),
+            tag_manifests: self.base.clone(),
+        };
+        let results = self.context.router.run_tags(&call, &|| {}).await?;
+        let mut manifest = TagManifest {
+            tags: tags.iter().map(empty_entry).collect(),
+        };
+        for (shard, pack, result) in results {
+            let result: ShardJobResult = codec::decode(&result, "tag run result")
+                .map_err(|error| Error::wrap(error.kind(), &error))?;
+            for (entry, tag) in manifest.tags.iter_mut().zip(result.tags) {
+                let section = tag.placed(shard, &pack);
+                if !self.given.objects.contains(&section.pack) {
+                    self.given.objects.push(section.pack.clone());
+                }
+                entry.shards.push(section);
+            }
+        }
+        let nonce = Nonce::random();
+        let key = format!("tag/{:020}/step-{nonce}", self.job.0);
+        let object = encode_single(ObjectKind::TagManifest, nonce, &codec::encode(&manifest));
+        self.given.objects.push(key.clone());
+        self.context.store.create(&key, object, nonce).await?;
+        for tag in &tags {
+            let slots = self.seen.published.iter_mut().zip(&mut self.seen.manifests);
+            for (slot, manifest) in slots.filter(|(slot, _)| slot.name == tag.name) {
+                slot.kind = tag.kind;
+                manifest.clone_from(&key);
+            }
+        }
+        Ok(())
+    }
+
+    /// Computes a tag over everybody, again where a worker goes away meanwhile.
+    async fn compute(&mut self, tag: &TagDefinition) -> Result<()> {
+        let own_zone = tag.timezone.clone();
+        let own_zone = own_zone.unwrap_or_else(|| self.seen.cluster_zone.clone());
+        let named = |error: Error| {
+            let message = format!("tag `{}` cannot be computed: {error}", tag.name);
+            // That nothing came of it is certain, as it is of what takes too much memory.
+            let kind = match error.kind() {
+                ErrorKind::Timeout => ErrorKind::Exhausted,
+                kind => kind,
+            };
+            Error::new(kind, message)
+        };
+        for attempt in 1.. {
+            let mut rows = Vec::new();
+            let asked = (tag.sql.as_str(), own_zone.as_str(), Some(tag.kind));
+            let computed = async {
+                let answer = self.seen.ask(self.context, asked, Duration::MAX).await?;
+                let writer = RowWriter::new(&self.context.store, self.job, &mut rows);
+                writer.write(answer).await
+            };
+            let computed = computed.await;
+            let keys = rows.iter().map(|(_, key)| key.clone());
+            self.given.objects.extend(keys);
+            match computed {
+                Ok(()) => {
+                    let tag = tag.name.clone();
+                    self.given.tags.push(GivenTag { tag, rows });
+                    return Ok(());
+                }
+                Err(error) if error.kind() == ErrorKind::Unavailable && attempt < ATTEMPTS => {
+                    tracing::warn!(%error, tag = %tag.name, attempt, "a tag is computed again");
+                }
+                Err(error) => return Err(named(error)),
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,22 @@
+//! Tags: their versions, the runs that make new ones, and what is due.
+//!
+//! Owns the way from a definition to published values. How shards compute them is the workers'.
+
+pub(super) mod active_runs;
+mod checks;
+mod deletion;
+mod due;
+mod finalize;
+mod global;
+mod global_rows;
+mod inputs;
+mod rules;
+mod runs;
+mod values;
+mod versions;
+
+pub(crate) use self::due::DueTags;
+pub(super) use self::rules::check_rules;
+pub(crate) use self::runs::{OpenTagRun, TagRunService};
+pub(crate) use self::values::OpenRun;
+pub(crate) use self::versions::{ListedTag, PublishedVersion, TagService};

@@ -1,0 +1,93 @@
+//! Runs of tags: which go on and how far they are, how the last ones ended, and their end by hand.
+
+use std::sync::Arc;
+
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex,
+    catalog::{Command, EndedRun, JobEnd, JobId},
+    limits::ENDED_RUN_TAGS_MAX,
+    schema::Name,
+};
+
+use super::{super::Context, active_runs::Progress};
+use crate::{
+    error::{Error, Result},
+    proposal::propose_accepted,
+};
+
+/// Tells of runs, and cancels them.
+#[derive(Clone)]
+pub(crate) struct TagRunService {
+    context: Context,
+}
+
+/// A run that goes on.
+#[derive(Debug, Clone)]
+pub(crate) struct OpenTagRun {
+    pub(crate) job: JobId,
+    /// The first tags.
+    pub(crate) tags: Vec<Name>,
+    pub(crate) tag_count: u32,
+    pub(crate) as_of: AsOf,
+    pub(crate) is_due: bool,
+    pub(crate) opened: i64,
+    pub(crate) shards: u32,
+    /// `None`: nobody carries it out any more, it is about to end.
+    pub(crate) progress: Option<Arc<Progress>>,
+}
+
+impl TagRunService {
+    pub(crate) fn new(context: Context) -> Self {
+        Self { context }
+    }
+
+    /// Runs that go on, and the last ones that have ended, newest first each. How far they are is
+    /// known to the leader alone.
+    ///
+    /// # Errors
+    /// Unavailable where no leader is heard of.
+    pub(crate) fn list(&self) -> Result<(Vec<OpenTagRun>, Vec<EndedRun>)> {
+        self.context.in_touch()?;
+        let catalog = self.context.catalog();
+        let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
+        let open = catalog.jobs.iter().rev().map(|(job, run)| {
+            let tags = run.tags.iter().map(|tag| tag.name.clone());
+            OpenTagRun {
+                job: *job,
+                tags: tags.take(ENDED_RUN_TAGS_MAX).collect(),
+                tag_count: count(run.tags.len()),
+                as_of: run.as_of,
+                is_due: run.is_due,
+                opened: run.opened,
+                shards: count(catalog.shards.len()),
+                progress: self.context.runs.progress(*job),
+            }
+        });
+        let ended = catalog.ended_runs.iter().rev().cloned();
+        Ok((open.collect(), ended.collect()))
+    }
+
+    /// Ends a run: it publishes nothing and leaves nothing behind.
+    ///
+    /// # Errors
+    /// NotFound where it is not open, and those of proposing.
+    pub(crate) async fn cancel(&self, job: JobId) -> Result<LogIndex> {
+        self.context.leads().await;
+        let progress = self.context.runs.progress(job);
+        if !self.context.catalog().jobs.contains_key(&job) {
+            let message = format!("no run {} goes on: see `tagma tag runs`", job.0);
+            return Err(Error::new(ErrorKind::NotFound, message));
+        }
+        let command = Command::FailJob {
+            job,
+            reason: "cancelled".to_owned(),
+            end: JobEnd::Cancelled,
+        };
+        // Refused where it has ended in the meantime: then what it has published stays.
+        let applied = propose_accepted(&self.context.raft, command, None).await?;
+        if let Some(progress) = progress {
+            progress.stop();
+        }
+        Ok(applied.index)
+    }
+}

@@ -1,0 +1,458 @@
+//! Values of tags: a run opens, computes on every shard, and publishes once or not at all.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex, ShardId,
+    catalog::{
+        Catalog, Command, FailedTag, FailureReason, JobId, ObjectRef, PublishTags, PublishedTag,
+        TagFailure, codec,
+    },
+    gate::held,
+    job::{
+        RulePlan, ShardJobResult, TagInputs, TagJobSpec, TagManifest, TagManifestEntry, TagStats,
+    },
+    schedule::DueRun,
+    schema::{Name, TagDefinition, TagTest},
+    segment::Scope,
+};
+use tagma_store::{Nonce, ObjectKind, Store, crash_point, encode_single};
+use tokio::time::Instant;
+
+use super::{
+    PublishedVersion, TagService,
+    active_runs::Running,
+    checks::{Gate, Last},
+    finalize::settle,
+    global::given_tags,
+    inputs::Reader,
+    rules::rule_plans,
+};
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    lists::ListPeople,
+    proposal::propose_accepted,
+    query::{CatalogScope, RunTagsCall},
+    service::read::{global_sql::Seen, point::ReadPoint, selections},
+};
+
+/// What a run has come to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct RunAnswer {
+    pub(crate) job: JobId,
+    /// Index of the entry that says so.
+    pub(crate) index: LogIndex,
+    pub(crate) versions: Vec<PublishedVersion>,
+    /// Tags whose values were not taken: their last version stays.
+    pub(crate) failures: Vec<(Name, TagFailure)>,
+}
+
+/// An open run.
+pub(crate) struct OpenRun {
+    pub(crate) job: JobId,
+    index: LogIndex,
+    as_of: AsOf,
+    tags: Vec<TagDefinition>,
+    catalog: Arc<Catalog>,
+    started: Instant,
+    /// While this lives, nobody takes the job for one that was left behind.
+    running: Running,
+}
+
+impl TagService {
+    /// Opens a run of tags at the current index; to be carried out. `request` is the client's name
+    /// for it.
+    ///
+    /// # Errors
+    /// NotFound for an unknown tag, and those of proposing.
+    pub(crate) async fn begin(
+        &self,
+        names: &[String],
+        as_of: Option<AsOf>,
+        request: String,
+    ) -> Result<OpenRun> {
+        self.context.leads().await;
+        let tags = self.wanted(names)?;
+        let as_of = as_of.unwrap_or_else(|| AsOf(now_micros()));
+        let command = Command::OpenJob {
+            tags,
+            as_of: as_of.0,
+        };
+        let run = self.open(command, as_of).await?;
+        run.running.progress().is_of(request);
+        Ok(run)
+    }
+
+    /// Opens the run of tags that are due; to be carried out.
+    ///
+    /// # Errors
+    /// Conflict where they have been fired already, and those of proposing.
+    pub(crate) async fn fire(&self, due: DueRun) -> Result<OpenRun> {
+        let command = Command::FireTags {
+            as_of: due.as_of.0,
+            tags: due.tags,
+        };
+        self.open(command, due.as_of).await
+    }
+
+    async fn open(&self, command: Command, as_of: AsOf) -> Result<OpenRun> {
+        self.context.room.check()?;
+        let opening = self.context.runs.opening();
+        let opened = propose_accepted(&self.context.raft, command, None).await?;
+        let catalog = self.context.catalog();
+        let job = JobId(opened.index.0);
+        let running = opening.opened(job);
+        let tags = catalog
+            .jobs
+            .get(&job)
+            .map(|open| open.tags.clone())
+            .unwrap_or_default();
+        Ok(OpenRun {
+            job,
+            index: opened.index,
+            as_of,
+            tags,
+            catalog,
+            started: Instant::now(),
+            running,
+        })
+    }
+
+    /// Computes the tags of an open run and publishes them in one entry.
+    ///
+    /// # Errors
+    /// Invalid for SQL that cannot run, Conflict where the run was cancelled, and those of
+    /// proposing. After an error no version has changed. Values that fail a test are no error.
+    pub(crate) async fn carry_out(&self, run: OpenRun) -> Result<RunAnswer> {
+        let worked = tokio::select! {
+            worked = self.compute_and_publish(&run) => worked,
+            () = run.running.progress().stopped() => {
+                discard(&self.context.store, run.job).await;
+                let message = format!("run {} was cancelled: nothing is published", run.job.0);
+                return Err(Error::new(ErrorKind::Conflict, message));
+            }
+        };
+        if let Err(error) = worked {
+            settle(&self.context.raft, run.job, error).await?;
+        }
+        self.concluded(&run).await
+    }
+
+    fn wanted(&self, names: &[String]) -> Result<Vec<Name>> {
+        let catalog = self.context.catalog();
+        if names.is_empty() {
+            let all: Vec<Name> = catalog
+                .tag_names_at(catalog.applied)
+                .into_iter()
+                .cloned()
+                .collect();
+            if all.is_empty() {
+                return Err(Error::new(
+                    ErrorKind::NotFound,
+                    "no tag is defined: apply one first",
+                ));
+            }
+            return Ok(all);
+        }
+        let mut wanted = Vec::with_capacity(names.len());
+        for name in names {
+            let name = Name::new(name).map_err(|e| Error::wrap(ErrorKind::Invalid, &e))?;
+            if !wanted.contains(&name) {
+                wanted.push(name);
+            }
+        }
+        Ok(wanted)
+    }
+
+    async fn compute_and_publish(&self, run: &OpenRun) -> Result<()> {
+        let mut manifest = self.compute(run).await?;
+        let draft = self.put_manifest(run, &manifest).await?;
+        let failed = self.judge(run, &mut manifest, &draft.key).await?;
+        let is_whole = manifest.tags.iter().all(|tag| tag.stats.deciles.is_empty());
+        let object = match is_whole {
+            true => draft,
+            false => self.put_manifest(run, &manifest).await?,
+        };
+        let good = manifest.tags.iter();
+        let good = good.filter(|tag| !failed.contains_key(&tag.name));
+        let tags = good.map(|tag| PublishedTag {
+            name: tag.name.clone(),
+            rows: tag.stats.rows,
+        });
+        let publish = PublishTags {
+            job: run.job,
+            manifest: object,
+            tags: tags.collect(),
+            failed: failed
+                .into_iter()
+                .map(|(name, reason)| FailedTag { name, reason })
+                .collect(),
+            reads: reads_in_run(&manifest),
+        };
+        crash_point("publish.before_propose");
+        let command = Command::PublishTags(publish);
+        propose_accepted(&self.context.raft, command, None).await?;
+        crash_point("publish.after_propose");
+        Ok(())
+    }
+
+    /// Completes the statistics of a run's values, and says which tags do not take them: those that
+    /// fail a test, and those that stand on them. `draft` is the object of the manifest so far.
+    async fn judge(
+        &self,
+        run: &OpenRun,
+        manifest: &mut TagManifest,
+        draft: &str,
+    ) -> Result<BTreeMap<Name, FailureReason>> {
+        let gate = Gate {
+            router: &self.context.router,
+            cluster_id: run.catalog.cluster_id(),
+            index: run.index,
+            as_of: run.as_of,
+            draft,
+        };
+        gate.part(&mut manifest.tags).await?;
+        let mut failed = BTreeMap::new();
+        for (tag, entry) in run.tags.iter().zip(&manifest.tags) {
+            let last = self.last(run, tag).await?;
+            let tests = gate.failed_tests(tag, entry, last.as_ref()).await?;
+            if !tests.is_empty() {
+                failed.insert(tag.name.clone(), FailureReason::Tests(tests));
+            }
+        }
+        let names = run.tags.iter().map(|tag| tag.name.clone());
+        let good: BTreeSet<Name> = names.filter(|tag| !failed.contains_key(tag)).collect();
+        let reads = manifest.tags.iter().map(|entry| {
+            let inputs = entry.inputs.tags.keys().cloned().collect();
+            (entry.name.clone(), inputs)
+        });
+        let waiting = held(&good, &reads.collect(), |input| {
+            let before = run.catalog.failing_at(input.as_str(), run.index);
+            failed.contains_key(input) || before.is_some()
+        });
+        let waiting = waiting.into_iter();
+        failed.extend(waiting.map(|(tag, input)| (tag, FailureReason::Input(input))));
+        Ok(failed)
+    }
+
+    /// The version that new values are compared with, where a test does that.
+    async fn last(&self, run: &OpenRun, tag: &TagDefinition) -> Result<Option<Last>> {
+        let compares = |test: &TagTest| matches!(test, TagTest::Drift { .. });
+        let live = run.catalog.version_at(tag.name.as_str(), run.index);
+        let Some(live) = live.filter(|_| tag.tests.iter().any(compares)) else {
+            return Ok(None);
+        };
+        Ok(Some(Last {
+            manifest: live.manifest.key.clone(),
+            stats: self.with_stats(live.clone()).await?.stats,
+        }))
+    }
+
+    /// What has become of each of a run's tags.
+    async fn concluded(&self, run: &OpenRun) -> Result<RunAnswer> {
+        let catalog = self.context.catalog();
+        let found = catalog.published_by(run.job);
+        let mut answer = RunAnswer {
+            job: run.job,
+            index: found.first().map_or(LogIndex::ZERO, |p| p.index),
+            versions: Vec::with_capacity(run.tags.len()),
+            failures: Vec::new(),
+        };
+        for tag in &run.tags {
+            if let Some(version) = found.iter().find(|p| p.definition.name == tag.name) {
+                let version = self.with_stats((*version).clone()).await?;
+                answer.versions.push(version);
+                continue;
+            }
+            let state = catalog.tags.get(&tag.name);
+            let mut failures = state.into_iter().flat_map(|state| &state.failures);
+            let failure = failures.find(|failure| failure.job == run.job);
+            let failure = failure.cloned();
+            let failure = failure.or_else(|| run.deleted(&catalog, &tag.name));
+            let failure = failure.ok_or_else(|| {
+                Error::new(ErrorKind::Internal, "a published version has vanished")
+            })?;
+            answer.index = answer.index.max(failure.index);
+            answer.failures.push((tag.name.clone(), failure));
+        }
+        Ok(answer)
+    }
+
+    async fn compute(&self, run: &OpenRun) -> Result<TagManifest> {
+        let cluster = self.context.cluster()?;
+        let catalog = &run.catalog;
+        let scope = CatalogScope::new(catalog, run.index, &cluster.zone);
+        let names = catalog.tag_names_at(run.index);
+        let published: Vec<_> = names
+            .iter()
+            .filter_map(|name| scope.tag(name.as_str()))
+            .collect();
+        let manifests = published.iter().map(|slot| {
+            let version = catalog.version_at(slot.name.as_str(), run.index);
+            version
+                .map(|published| published.manifest.key.clone())
+                .unwrap_or_default()
+        });
+        let manifests: Vec<String> = manifests.collect();
+        let tables = catalog
+            .tables
+            .values()
+            .filter_map(|table| table.at(run.index))
+            .cloned();
+        let rules = self.rules(run, &cluster.zone).await?;
+        let reader = Reader {
+            sql: self.context.sql.sql(),
+            catalog,
+            index: run.index,
+            zone: &cluster.zone,
+        };
+        let inputs = reader.inputs(&run.tags, &rules).await;
+        let mut spec = TagJobSpec {
+            tags: run.tags.clone(),
+            tables: tables.collect(),
+            published,
+            zone: cluster.zone.clone(),
+            rules,
+            given: Vec::new(),
+        };
+        let seen = Seen::at(catalog, (run.index, run.as_of), &cluster.zone);
+        let given = given_tags(&self.context, run.job, seen, &spec).await?;
+        spec.given = given.tags.clone();
+        let spec = bytes::Bytes::from(codec::encode(&spec));
+        let call = |shard, epoch| RunTagsCall {
+            cluster_id: cluster.cluster_id.clone(),
+            job: run.job.0,
+            index: run.index,
+            as_of: run.as_of,
+            shard: (shard, epoch),
+            spec: spec.clone(),
+            tag_manifests: manifests.clone(),
+        };
+        let done = || run.running.progress().shard_done();
+        let mut leadership = self.context.raft.leadership();
+        let results = tokio::select! {
+            results = self.context.router.run_tags(&call, &done) => results,
+            // Whoever leads next closes the run, and begins it anew for who waits for it.
+            _ = leadership.wait_for(|now| !now.is_leader) => Err(Error::not_leader(None)),
+        };
+        given.forget(&self.context).await;
+        let mut manifest = manifest_of(run, results?)?;
+        for (entry, inputs) in manifest.tags.iter_mut().zip(inputs) {
+            entry.inputs = inputs;
+        }
+        Ok(manifest)
+    }
+
+    /// The conditions of the tags of rules, with everybody said who is in a list.
+    async fn rules(&self, run: &OpenRun, zone: &str) -> Result<Vec<RulePlan>> {
+        let scope = CatalogScope::new(&run.catalog, run.index, zone);
+        let mut rules = rule_plans(&run.tags, &scope, run.as_of, zone)?;
+        let point = ReadPoint {
+            catalog: Arc::clone(&run.catalog),
+            index: run.index,
+            as_of: run.as_of,
+            zone: zone.to_owned(),
+            cluster_zone: zone.to_owned(),
+        };
+        for plan in &mut rules {
+            let conditions = &mut plan.conditions.predicates;
+            let said = ListPeople::said_predicate;
+            selections::name_people(&self.context, &point, conditions, said).await?;
+        }
+        Ok(rules)
+    }
+
+    async fn put_manifest(&self, run: &OpenRun, manifest: &TagManifest) -> Result<ObjectRef> {
+        let nonce = Nonce::random();
+        let key = format!("tag/{:020}/manifest-{nonce}", run.job.0);
+        let object = encode_single(ObjectKind::TagManifest, nonce, &codec::encode(manifest));
+        let bytes = object.len() as u64;
+        self.context.store.create(&key, object, nonce).await?;
+        crash_point("publish.after_manifest");
+        Ok(ObjectRef { key, bytes })
+    }
+}
+
+impl OpenRun {
+    /// What is told of a tag that was deleted meanwhile; `None`: it was not.
+    fn deleted(&self, catalog: &Catalog, tag: &Name) -> Option<TagFailure> {
+        let is_there = catalog.is_same_tag_since(tag, self.index);
+        (!is_there).then(|| TagFailure {
+            index: LogIndex::ZERO,
+            job: self.job,
+            as_of: self.as_of,
+            reason: FailureReason::Error("it was deleted while the run went on".to_owned()),
+        })
+    }
+}
+
+/// Which others of the run each of its tags was computed from.
+fn reads_in_run(manifest: &TagManifest) -> BTreeMap<Name, BTreeSet<Name>> {
+    let names: BTreeSet<&Name> = manifest.tags.iter().map(|tag| &tag.name).collect();
+    let reads = manifest.tags.iter().map(|tag| {
+        let others = tag.inputs.tags.keys();
+        let others = others.filter(|input| **input != tag.name && names.contains(input));
+        (
+            tag.name.clone(),
+            others.cloned().collect::<BTreeSet<Name>>(),
+        )
+    });
+    reads.filter(|(_, others)| !others.is_empty()).collect()
+}
+
+/// Deletes what a cancelled run has stored: its job is closed, so that nothing will ever name it.
+/// What a shard stores at this very moment goes with the next clean-up.
+async fn discard(store: &Store, job: JobId) {
+    for folder in [format!("tag/{}", job.0), format!("tag/{:020}", job.0)] {
+        let listed = store.list(&folder).await.unwrap_or_default();
+        for (key, _) in listed {
+            if let Err(error) = store.delete(&key).await {
+                tracing::debug!(key, %error, "clean-up will delete it");
+            }
+        }
+    }
+}
+
+/// What the shards, ascending, have made of the tags: each with its pack and its result.
+fn manifest_of(
+    run: &OpenRun,
+    results: Vec<(ShardId, String, bytes::Bytes)>,
+) -> Result<TagManifest> {
+    let mut tags: Vec<TagManifestEntry> = run.tags.iter().map(empty_entry).collect();
+    let mut stats: Vec<Vec<TagStats>> = tags.iter().map(|_| Vec::new()).collect();
+    for (shard, pack, result) in results {
+        let result: ShardJobResult = codec::decode(&result, "tag run result")
+            .map_err(|error| Error::wrap(error.kind(), &error))?;
+        let entries = tags.iter_mut().zip(&mut stats);
+        for ((entry, stats), tag) in entries.zip(result.tags) {
+            entry.population += result.population;
+            entry.shards.push(tag.placed(shard, &pack));
+            // Every shard says the same.
+            entry.live = entry.live.take().or(tag.live);
+            stats.push(tag.stats);
+        }
+    }
+    let elapsed = u64::try_from(run.started.elapsed().as_millis()).unwrap_or(u64::MAX);
+    for (entry, stats) in tags.iter_mut().zip(&stats) {
+        entry.duration_ms = elapsed;
+        entry.stats = TagStats::of_shards(stats);
+    }
+    Ok(TagManifest { tags })
+}
+
+pub(super) fn empty_entry(tag: &TagDefinition) -> TagManifestEntry {
+    TagManifestEntry {
+        name: tag.name.clone(),
+        kind: tag.kind,
+        stats: TagStats::default(),
+        population: 0,
+        duration_ms: 0,
+        shards: Vec::new(),
+        inputs: TagInputs::default(),
+        live: None,
+    }
+}

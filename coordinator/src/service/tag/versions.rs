@@ -1,0 +1,182 @@
+//! Tags and their versions: listed, shown with their past, brought back.
+
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex, TagVersion,
+    catalog::{Catalog, Command, Due, Published, RequestId, TagFailure, codec},
+    job::{TagInputs, TagManifest, TagStats},
+    schedule::next_due,
+    schema::{Name, TagDefinition},
+};
+use tagma_store::{ObjectKind, decode_single};
+
+use super::super::Context;
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    proposal::propose_accepted,
+};
+
+/// Runs tags and tells their versions.
+#[derive(Clone)]
+pub(crate) struct TagService {
+    pub(super) context: Context,
+}
+
+/// A published version with what its manifest says.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct PublishedVersion {
+    pub(crate) published: Published,
+    pub(crate) stats: TagStats,
+    pub(crate) population: u64,
+    pub(crate) duration_ms: u64,
+    pub(crate) inputs: TagInputs,
+}
+
+/// A tag in a list.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ListedTag {
+    pub(crate) definition: TagDefinition,
+    pub(crate) newest: Option<Published>,
+    /// The last run, where its values were not taken.
+    pub(crate) failing: Option<TagFailure>,
+    /// How far its schedule was followed; `None`: it has none.
+    pub(crate) due: Option<Due>,
+    /// When it is due next.
+    pub(crate) next_due: Option<AsOf>,
+}
+
+/// A tag with its past, newest first.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ShownTag {
+    pub(crate) tag: ListedTag,
+    pub(crate) versions: Vec<PublishedVersion>,
+    pub(crate) failures: Vec<TagFailure>,
+}
+
+impl TagService {
+    pub(crate) fn new(context: Context) -> Self {
+        Self { context }
+    }
+
+    /// All tags of an index by name, with their newest version there; `None`: as they are now.
+    ///
+    /// # Errors
+    /// Expired; Unavailable where no leader is heard of.
+    pub(crate) async fn list(&self, index: Option<LogIndex>) -> Result<Vec<ListedTag>> {
+        let (catalog, index) = self.context.defined_at(index).await?;
+        let names = catalog.tags.keys();
+        let tags = names.filter_map(|name| listed(&catalog, name.as_str(), index));
+        Ok(tags.collect())
+    }
+
+    /// The newest index that questions are answered at: live tags hold every row up to it.
+    pub(crate) fn served(&self) -> LogIndex {
+        *self.context.served.watch().borrow()
+    }
+
+    /// A tag and its kept versions, newest first.
+    ///
+    /// # Errors
+    /// NotFound for an unknown tag, Corrupt where a manifest is damaged, Unavailable where no
+    /// leader is heard of.
+    pub(crate) async fn show(&self, name: &str) -> Result<ShownTag> {
+        self.context.in_touch()?;
+        let catalog = self.context.catalog();
+        let name = name.to_lowercase();
+        let tag = listed(&catalog, &name, catalog.applied)
+            .ok_or_else(|| Error::new(ErrorKind::NotFound, format!("there is no tag `{name}`")))?;
+        let state = catalog.tags.get(name.as_str()).cloned().unwrap_or_default();
+        let kept: Vec<Published> = state.versions_at(catalog.applied).cloned().collect();
+        let mut versions = Vec::with_capacity(kept.len());
+        for published in kept.into_iter().rev() {
+            versions.push(self.with_stats(published).await?);
+        }
+        let failures = state.failures_at(catalog.applied).rev();
+        Ok(ShownTag {
+            tag,
+            versions,
+            failures: failures.cloned().collect(),
+        })
+    }
+
+    /// Makes an older version's values the newest version; `None`: those before the newest.
+    ///
+    /// # Errors
+    /// NotFound where there is no such version.
+    pub(crate) async fn rollback(
+        &self,
+        name: &str,
+        version: Option<TagVersion>,
+        request: Option<RequestId>,
+    ) -> Result<(LogIndex, PublishedVersion)> {
+        let none = |what: &str| {
+            let message = format!("tag `{name}` has no version{what}");
+            Error::new(ErrorKind::NotFound, message)
+        };
+        let catalog = self.context.catalog();
+        let tag = catalog.tags.get(name.to_lowercase().as_str());
+        let kept = tag.into_iter();
+        let kept = kept.flat_map(|tag| tag.versions_at(catalog.applied));
+        let kept: Vec<&Published> = kept.collect();
+        let newest = kept.last().ok_or_else(|| none(""))?;
+        let before = kept.iter().rev().nth(1).map(|published| published.version);
+        let version = version.or(before);
+        let version = version.ok_or_else(|| none(" before this one"))?;
+        let name = newest.definition.name.clone();
+        let command = Command::RollbackTag {
+            name: name.clone(),
+            version,
+        };
+        let applied = propose_accepted(&self.context.raft, command, request).await?;
+        let newest = self.newest(&name)?;
+        Ok((applied.index, self.with_stats(newest).await?))
+    }
+
+    fn newest(&self, name: &Name) -> Result<Published> {
+        let catalog = self.context.catalog();
+        let newest = catalog.version_at(name.as_str(), catalog.applied);
+        newest
+            .cloned()
+            .ok_or_else(|| Error::new(ErrorKind::Internal, "a published version has vanished"))
+    }
+
+    /// A version with what its manifest says.
+    ///
+    /// # Errors
+    /// Corrupt where the manifest is damaged; those of the store.
+    pub(super) async fn with_stats(&self, published: Published) -> Result<PublishedVersion> {
+        let key = published.manifest.key.clone();
+        let object = self.context.store.read(&key).await?;
+        let (_, bytes) = decode_single(ObjectKind::TagManifest, object, &key)?;
+        let manifest: TagManifest = codec::decode(&bytes, "tag manifest")
+            .map_err(|error| Error::wrap(error.kind(), &error))?;
+        let name = &published.definition.name;
+        let entry = manifest
+            .tags
+            .into_iter()
+            .find(|tag| tag.name == *name)
+            .ok_or_else(|| {
+                Error::new(
+                    ErrorKind::Corrupt,
+                    format!("object {key} does not name tag `{name}`"),
+                )
+            })?;
+        Ok(PublishedVersion {
+            published,
+            stats: entry.stats,
+            population: entry.population,
+            duration_ms: entry.duration_ms,
+            inputs: entry.inputs,
+        })
+    }
+}
+
+fn listed(catalog: &Catalog, name: &str, index: LogIndex) -> Option<ListedTag> {
+    Some(ListedTag {
+        definition: catalog.tag_at(name, index)?.clone(),
+        newest: catalog.version_at(name, index).cloned(),
+        failing: catalog.failing_at(name, index).cloned(),
+        due: catalog.tags.get(name)?.due.clone(),
+        next_due: next_due(catalog, name, now_micros()),
+    })
+}
