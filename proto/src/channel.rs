@@ -22,10 +22,10 @@ pub type GrpcChannel = BoxCloneSyncService<http::Request<Body>, http::Response<B
 #[derive(Debug, thiserror::Error)]
 pub enum ChannelError {
     /// The network's word.
-    #[error("the other side cannot be reached")]
+    #[error("the remote node cannot be reached")]
     Transport(#[from] tonic::transport::Error),
     /// A service of this process refused to take it.
-    #[error("the service did not take the request")]
+    #[error("the service did not accept the request")]
     Refused,
 }
 

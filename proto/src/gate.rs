@@ -52,10 +52,7 @@ pub struct Place {
 
 /// Too many requests of a class are there already. Nothing of this one was begun.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "{at_once} {class} are worked on at once here, and as many as may wait do so: send it again \
-     in a moment"
-)]
+#[error("too many concurrent `{class}` requests on this node (limit {at_once}): retry shortly")]
 pub struct Full {
     class: &'static str,
     at_once: usize,
@@ -165,7 +162,12 @@ mod tests {
         let mut second = pin!(gate.enter());
         assert!(waits(&mut second).await);
         let refused = gate.enter().await.err().expect("nobody else may wait");
-        assert!(refused.to_string().starts_with("1 questions"), "{refused}");
+        assert!(
+            refused
+                .to_string()
+                .starts_with("too many concurrent `questions` requests on this node (limit 1)"),
+            "{refused}"
+        );
         drop(first);
         assert!(second.await.is_ok(), "it is its turn");
     }

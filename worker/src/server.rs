@@ -31,7 +31,7 @@ const HAND_OVER_PAUSE: Duration = Duration::from_millis(50);
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// A setting that makes no sense.
-    #[error("the worker cannot be set to {0}")]
+    #[error("invalid worker settings: {0}")]
     Settings(&'static str),
     /// The system starts no more threads.
     #[error("threads cannot be started")]
@@ -76,7 +76,7 @@ impl Worker {
             return Err(Error::Settings(fault));
         }
         if settings.capacity == 0 {
-            return Err(Error::Settings("a capacity of 0"));
+            return Err(Error::Settings("the capacity must be greater than 0"));
         }
         let threads = Arc::new(SqlThreads::new(
             sql(&settings, &store)?,
@@ -218,7 +218,8 @@ fn check_store(store: Option<&str>, coordinators: &str) {
         tracing::error!(
             store,
             coordinators,
-            "the store is another cluster's: give this worker the --store of its coordinators"
+            "the store belongs to a different cluster: start this worker with the same --store as \
+             its coordinators"
         );
         std::process::exit(1);
     }

@@ -197,7 +197,7 @@ async fn limits_that_never_rest_are_refused() {
     let refused = Worker::start(settings, world.store.clone(), home).err();
     let error = refused.expect("refused");
     assert_eq!(error.kind(), ErrorKind::Invalid);
-    let expected = "the worker cannot be set to 0 rows to flush at";
+    let expected = "invalid worker settings: the flush row threshold must be greater than 0";
     assert_eq!(error.to_string(), expected);
 }
 

@@ -104,7 +104,7 @@ impl OrdinalSet {
         if bytes.is_empty() {
             return Ok(Self(bitmap));
         }
-        let left_over = io::Error::new(io::ErrorKind::InvalidData, "bytes left over");
+        let left_over = io::Error::new(io::ErrorKind::InvalidData, "trailing bytes");
         Err(InvalidSet(left_over))
     }
 }

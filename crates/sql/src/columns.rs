@@ -45,5 +45,5 @@ impl<'a> Ids<'a> {
 }
 
 fn missing(name: &str) -> ArrowError {
-    ArrowError::SchemaError(format!("there is no column `{name}` of the type needed"))
+    ArrowError::SchemaError(format!("column `{name}` is missing or has the wrong type"))
 }

@@ -34,13 +34,13 @@ pub enum Error {
         key: String,
     },
     /// The bytes given to `create` are not a framed object that carries the nonce given.
-    #[error("object {key} was not built with the nonce that it is created under")]
+    #[error("object {key} does not contain the nonce that was passed to create it")]
     WrongNonce {
         /// Key of the object.
         key: String,
     },
     /// Stored bytes are damaged.
-    #[error("object {object} is damaged: {what}")]
+    #[error("object {object} is corrupt: {what}")]
     Corrupt {
         /// Key of the object.
         object: String,
@@ -48,7 +48,7 @@ pub enum Error {
         what: String,
     },
     /// The object is intact but written in a format version that this build does not read.
-    #[error("object {object} has format version {found}, this build reads {supported}")]
+    #[error("object {object} has format version {found}, but this build supports {supported}")]
     Version {
         /// Key of the object.
         object: String,
@@ -69,15 +69,15 @@ pub enum Error {
     /// The store lets a second create of the same key succeed.
     #[error(
         "{store} ignores create-only puts, so acknowledged data could be overwritten: use a \
-         volume or bucket whose conditional puts work (name a bucket of OSS oss://, one of COS \
-         cos://, and keep no versions there)"
+         volume or bucket that supports conditional puts (use oss:// for an OSS bucket and cos:// \
+         for a COS bucket, with versioning disabled)"
     )]
     NotCreateOnly {
         /// What the store calls itself.
         store: String,
     },
     /// The store did not give back what was put a moment before.
-    #[error("{store} gave back other bytes than were put: check the volume or bucket")]
+    #[error("{store} returned different bytes than were written: check the volume or bucket")]
     NotFaithful {
         /// What the store calls itself.
         store: String,
@@ -91,7 +91,7 @@ pub enum Error {
         what: String,
     },
     /// The bucket does not let us in, and will not until somebody acts.
-    #[error("{store} refuses: {advice}")]
+    #[error("{store} rejected the request: {advice}")]
     Refused {
         /// What the store calls itself.
         store: String,

@@ -57,7 +57,7 @@ mod tests {
         let error = decode_single(ObjectKind::Run, builder.finish(), "m").expect_err("refused");
         assert_eq!(
             error.to_string(),
-            "object m is damaged: it has 2 sections instead of one"
+            "object m is corrupt: it has 2 sections instead of one"
         );
     }
 }

@@ -99,7 +99,9 @@ impl Heartbeats {
                 }
                 Err(error) if !silent => {
                     silent = true;
-                    tracing::warn!(coordinator, %error, "coordinator does not answer heartbeats");
+                    tracing::warn!(coordinator, %error,
+                        "coordinator is not responding to heartbeats"
+                    );
                 }
                 Err(_) => {}
             }

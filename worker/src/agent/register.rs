@@ -27,19 +27,15 @@ pub async fn register(
         match answer {
             Ok(registration) => {
                 let node = registration.node.0;
-                tracing::info!(
-                    node,
-                    cluster = registration.cluster_id,
-                    "worker is registered"
-                );
+                tracing::info!(node, cluster = registration.cluster_id, "worker registered");
                 return Some(registration);
             }
             // It goes on asking all the same: whoever looks at it has to find it alive.
             Err(error) if !is_refused && needs_somebody(error.kind) => {
                 is_refused = true;
-                tracing::error!(%error, "the cluster does not take this worker");
+                tracing::error!(%error, "the cluster rejected this worker's registration");
             }
-            Err(error) => tracing::debug!(%error, "no coordinator registers this worker yet"),
+            Err(error) => tracing::debug!(%error, "worker registration failed, retrying"),
         }
         tokio::select! {
             () = stop.cancelled() => return None,

@@ -18,13 +18,13 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 #[non_exhaustive]
 pub enum Error {
     /// The plan's bytes are of another version, or damaged.
-    #[error("the plan cannot be read")]
+    #[error("the plan cannot be decoded")]
     Plan(#[from] codec::Error),
     /// The request does not fit together.
-    #[error("the request is wrong: {0}")]
+    #[error("invalid request: {0}")]
     Request(&'static str),
     /// The index is below what is kept.
-    #[error("the people at the index cannot be read")]
+    #[error("the set of people at the requested index cannot be read")]
     Alive(#[from] alive::Error),
     /// A tag version cannot be read.
     #[error("a tag version cannot be read")]
@@ -39,22 +39,22 @@ pub enum Error {
     #[error("the tags cannot be computed")]
     RunTags(#[from] run_tags::Error),
     /// The rows of people cannot be asked.
-    #[error("the rows of people cannot be asked")]
+    #[error("the rows of people cannot be queried")]
     PersonRows(#[from] person_rows::Error),
     /// A part of a query over everybody has no answer here.
-    #[error("the shard cannot answer the SQL")]
+    #[error("the shard cannot execute the SQL")]
     Everybody(#[from] everybody::Error),
     /// A zone is not known here.
-    #[error("a time zone is unknown")]
+    #[error("unknown time zone")]
     Zone(#[from] TimeError),
     /// The answer cannot be written as Arrow.
-    #[error("the answer cannot be written")]
+    #[error("the result cannot be encoded")]
     Arrow(#[from] arrow::error::ArrowError),
     /// Values of a tag are not of its kind.
-    #[error("the values of a tag cannot be written")]
+    #[error("the values of a tag cannot be encoded")]
     Values(#[from] tagma_sql::tables::PeopleError),
     /// The computation panicked.
-    #[error("the answer was not computed")]
+    #[error("the query did not complete")]
     BrokenOff(#[from] BrokenOff),
 }
 

@@ -62,7 +62,9 @@ pub async fn members(
     of: MembersOf,
 ) -> Result<MemberStream> {
     if target.plan().predicates.len() != 1 {
-        return Err(Error::Request("members are those of one predicate"));
+        return Err(Error::Request(
+            "listing members requires exactly one predicate",
+        ));
     }
     let schema = schema(&target.plan().tags, &of)?;
     let targets = [Arc::clone(&target)];
@@ -104,7 +106,7 @@ fn schema(tags: &[TagSlot], of: &MembersOf) -> Result<SchemaRef> {
     for slot in &of.slots {
         let tag = tags
             .get(*slot)
-            .ok_or(Error::Request("a tag to send is not in the plan"))?;
+            .ok_or(Error::Request("a requested tag is not in the plan"))?;
         let data_type = tag_array(tag.kind, &[])?.data_type().clone();
         fields.push(Field::new(tag.name.as_str(), data_type, true));
     }

@@ -27,7 +27,7 @@ pub(super) async fn by_rules(
 ) -> Result<Computed> {
     let conditions = &plan.conditions;
     if conditions.predicates.len() != tag.rules.len() {
-        return Err(Error::Request("there is not one condition for each rule"));
+        return Err(Error::Request("each rule must have exactly one condition"));
     }
     // Rows are read once for all rules.
     let leaves = RowLeaves::of(&conditions.predicates);

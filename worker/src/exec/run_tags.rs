@@ -38,7 +38,7 @@ use crate::tags::Tags;
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// A zone is not known here.
-    #[error("a time zone of the job is unknown")]
+    #[error("the job uses an unknown time zone")]
     Zone(#[from] TimeError),
     /// A tag's SQL failed.
     #[error("tag `{tag}` cannot be computed")]
@@ -50,7 +50,7 @@ pub enum Error {
         source: Box<tag_run::Error>,
     },
     /// Values do not fit the tag.
-    #[error("the values of tag `{tag}` do not fit")]
+    #[error("the values of tag `{tag}` are invalid")]
     Values {
         /// The tag.
         tag: Name,
@@ -59,7 +59,7 @@ pub enum Error {
         source: tagma_engine::section::Error,
     },
     /// A condition has no answer for somebody.
-    #[error("rule {rule} of tag `{tag}` cannot be decided")]
+    #[error("rule {rule} of tag `{tag}` cannot be evaluated")]
     Rule {
         /// The tag.
         tag: Name,
@@ -70,7 +70,7 @@ pub enum Error {
         source: Box<tagma_engine::eval::Error>,
     },
     /// None of them can be computed first.
-    #[error("tags read each other in a circle, {circle}: run one of them alone")]
+    #[error("tags have a circular dependency, {circle}: run one of them separately")]
     Circle {
         /// The tags.
         circle: String,
@@ -82,7 +82,7 @@ pub enum Error {
         tag: Name,
     },
     /// Values that were computed over everybody cannot be read.
-    #[error("the values of tag `{tag}` that were computed over everybody cannot be read")]
+    #[error("the precomputed values of global tag `{tag}` cannot be read")]
     Given {
         /// The tag.
         tag: Name,
@@ -92,8 +92,8 @@ pub enum Error {
     },
     /// The values of one tag are more than a pack may hold.
     #[error(
-        "the values of tag `{tag}` have more than {PACK_BYTES_MAX} bytes in one shard: a cluster \
-         with more shards has fewer people in each"
+        "the values of tag `{tag}` exceed {PACK_BYTES_MAX} bytes in one shard: use a cluster with \
+         more shards, so that each has fewer people"
     )]
     Full {
         /// The tag.

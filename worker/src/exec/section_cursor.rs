@@ -213,7 +213,7 @@ impl Cursor {
         let oneid = batch.column_by_name("oneid");
         let oneid = oneid.and_then(|oneid| oneid.as_primitive_opt::<Int64Type>());
         let oneid = oneid.ok_or_else(|| {
-            self.failed(ParquetError::General("there is no column `oneid`".into()))
+            self.failed(ParquetError::General("column `oneid` is missing".into()))
         })?;
         Ok(Some(oneid.values().slice(*start, oneid.len() - start)))
     }

@@ -40,7 +40,7 @@ impl Snapshot {
         manifests: &[String],
     ) -> Result<Sections> {
         if slots.len() != manifests.len() {
-            return Err(Error::Request("there is not one manifest for each tag"));
+            return Err(Error::Request("each tag must have exactly one manifest"));
         }
         let sections = slots.iter().zip(manifests);
         let sections = sections.map(|(slot, key)| self.section(tags, slot, key));

@@ -19,7 +19,7 @@ pub enum Error {
     #[error(transparent)]
     Run(#[from] section_cursor::Error),
     /// Rows are not as stored rows are.
-    #[error("they are not as stored rows are")]
+    #[error("the rows do not have the expected storage schema")]
     Rows(#[from] ArrowError),
 }
 

@@ -31,7 +31,7 @@ pub async fn tally(pool: &Pool, targets: &[Arc<Target>], spec: &TallySpec) -> Re
         .iter()
         .any(|target| target.plan().predicates.len() < 2)
     {
-        return Err(Error::Request("a tally is of two sets or more"));
+        return Err(Error::Request("a tally requires at least two sets"));
     }
     let tallier = Arc::new(Tallier::new(spec));
     let counted = spread_apart(pool, targets, move |evaluator, chunks| {

@@ -67,7 +67,7 @@ pub(super) fn shard_epoch(shard: Option<pb::ShardEpoch>) -> Result<(ShardId, Sha
 
 pub(super) fn shard_id(number: u32) -> Result<ShardId, String> {
     let shard = u16::try_from(number).ok().and_then(ShardId::new);
-    shard.ok_or_else(|| format!("shard number {number} is outside 1 to 32767"))
+    shard.ok_or_else(|| format!("shard number {number} must be from 1 to 32767"))
 }
 
 pub(super) fn one_id(raw: i64) -> Result<OneId, Status> {
@@ -126,7 +126,7 @@ pub(super) fn recent_rows(rows: Vec<RecentRow>) -> pb::RecentRows {
 
 /// Which rows of a query over everybody are asked for.
 pub(super) fn part_of(request: pb::SqlPartRequest) -> Result<PartOf, Status> {
-    let question = codec::decode(&request.question, "SQL question");
+    let question = codec::decode(&request.question, "SQL query");
     let answers = match request.answers_ipc.is_empty() {
         true => None,
         false => Some(from_ipc(&request.answers_ipc[..]).map_err(|e| invalid(e.to_string()))?),

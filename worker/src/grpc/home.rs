@@ -70,7 +70,7 @@ impl GrpcHome {
     fn channel(&self, coordinator: usize) -> Result<GrpcChannel, HomeError> {
         self.lines.channel(coordinator).ok_or_else(|| HomeError {
             kind: ErrorKind::Unavailable,
-            message: "it is no coordinator any more".to_owned(),
+            message: "the node is no longer a coordinator".to_owned(),
         })
     }
 
@@ -86,7 +86,7 @@ impl GrpcHome {
         let in_turn = lines.iter().cycle().skip(first.unwrap_or(0));
         let mut failed = HomeError {
             kind: ErrorKind::Unavailable,
-            message: "there is no coordinator".to_owned(),
+            message: "no coordinator is known".to_owned(),
         };
         for (coordinator, channel) in in_turn.take(lines.len()) {
             match within(limit, call(channel.clone())).await {
@@ -115,7 +115,7 @@ async fn within<T>(limit: Duration, call: impl Future<Output = Answer<T>>) -> Re
         Err(_) => Err(HomeError {
             kind: ErrorKind::Timeout,
             message: format!(
-                "the coordinator did not answer within {} s",
+                "the coordinator did not respond within {} s",
                 limit.as_secs()
             ),
         }),

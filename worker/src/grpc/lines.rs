@@ -91,7 +91,7 @@ impl Lines {
                     let number = known.next;
                     known.next += 1;
                     known.lines.insert(number, line);
-                    tracing::info!(address, "there is one more coordinator");
+                    tracing::info!(address, "discovered a new coordinator");
                 }
                 Err(error) => tracing::warn!(error, "a coordinator cannot be reached"),
             }
@@ -105,7 +105,7 @@ impl Lines {
 
 fn line(address: &str) -> Result<Line, String> {
     let channel =
-        connect(address).map_err(|error| format!("`{address}` is no address: {error}"))?;
+        connect(address).map_err(|error| format!("`{address}` is not a valid address: {error}"))?;
     Ok(Line {
         address: address.to_owned(),
         channel,

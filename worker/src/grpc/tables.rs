@@ -6,7 +6,7 @@ use tagma_proto::pb::catalog::v1 as pb;
 /// The schema of a table as `CatalogService.ListTables` tells it.
 pub(super) fn schema(table: pb::Table) -> Result<TableSchema, String> {
     let kind = TableKind::named(&table.kind)
-        .ok_or_else(|| format!("table `{}` is of unknown kind `{}`", table.name, table.kind))?;
+        .ok_or_else(|| format!("table `{}` has unknown kind `{}`", table.name, table.kind))?;
     let columns = table.columns.iter().map(|column| {
         Ok(Column {
             name: name(&column.name)?,
@@ -48,7 +48,7 @@ fn optional(text: &str) -> Result<Option<Name>, String> {
 }
 
 fn column_type(text: &str) -> Result<ColumnType, String> {
-    let unknown = || format!("`{text}` is no type of a column");
+    let unknown = || format!("`{text}` is not a column type");
     Ok(match text {
         "bool" => ColumnType::Bool,
         "int" => ColumnType::Int,

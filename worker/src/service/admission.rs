@@ -108,7 +108,9 @@ async fn reach(shard: &Shard, address: &Address) -> Result<()> {
     if applied >= index {
         return Ok(());
     }
-    tracing::debug!(shard = %id, %epoch, %applied, %index, "index was not reached in time");
+    tracing::debug!(shard = %id, %epoch, %applied, %index,
+        "timed out waiting for the shard to reach the index"
+    );
     match shard.status() {
         Status::Stopped(source) => Err(Error::Stopped {
             shard: id,

@@ -16,8 +16,8 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 pub enum Error {
     /// The worker is not in touch with its cluster.
     #[error(
-        "this worker has heard of no coordinator with a leader lately, so its shards may be \
-         another's by now: ask again, or see `tagma cluster status`"
+        "this worker has had no recent contact with a coordinator that has a leader, so its \
+         shards may have been reassigned: retry, or check `tagma cluster status`"
     )]
     OutOfContact,
     /// The request is for another cluster.
@@ -41,7 +41,7 @@ pub enum Error {
         shard: ShardId,
     },
     /// The shard is known under another epoch.
-    #[error("shard {shard} is at epoch {own} here, not {asked}")]
+    #[error("shard {shard} is at epoch {own} on this worker, but the request is for epoch {asked}")]
     Epoch {
         /// The shard.
         shard: ShardId,
@@ -51,7 +51,7 @@ pub enum Error {
         asked: ShardEpoch,
     },
     /// The shard did not get as far as the index in time.
-    #[error("shard {shard} has applied {applied}, not {index} yet")]
+    #[error("shard {shard} has applied index {applied} and has not reached index {index} yet")]
     NotYet {
         /// The shard.
         shard: ShardId,
@@ -61,7 +61,7 @@ pub enum Error {
         index: LogIndex,
     },
     /// The shard stands still before the index.
-    #[error("shard {shard} stands still at {applied}, before {index}")]
+    #[error("shard {shard} is stalled at index {applied} and cannot reach index {index}")]
     Stopped {
         /// The shard.
         shard: ShardId,
@@ -84,25 +84,28 @@ pub enum Error {
         floor: LogIndex,
     },
     /// The answer was not there when the caller stopped waiting.
-    #[error("rows could not be read within the deadline: ask about a shorter time, or wait longer")]
+    #[error(
+        "rows could not be read within the deadline: query a shorter time range or increase the \
+         timeout"
+    )]
     Late,
     /// Too much is under way: nothing of it was begun.
     #[error(transparent)]
     Full(#[from] Full),
     /// The plan names people whom this worker was not told, or has forgotten.
-    #[error("this worker does not know people whom the question names")]
+    #[error("the query refers to a list of people that is not cached on this worker")]
     PeopleMissing,
     /// The person is of another shard.
-    #[error("the person is not of shard {shard}")]
+    #[error("the person is not in shard {shard}")]
     Stranger {
         /// The shard.
         shard: ShardId,
     },
     /// The request does not fit together.
-    #[error("the request is wrong: {0}")]
+    #[error("invalid request: {0}")]
     Request(&'static str),
     /// The answer could not be computed.
-    #[error("the answer cannot be computed")]
+    #[error("the result cannot be computed")]
     Exec(#[from] exec::Error),
 }
 

@@ -45,7 +45,7 @@ impl Service {
     pub fn hold_people(&self, cluster_id: &str, name: String, people: &[u8]) -> Result<()> {
         self.check_cluster(cluster_id)?;
         let people = PeopleList::decode(people);
-        let people = people.ok_or(Error::Request("these are no people"))?;
+        let people = people.ok_or(Error::Request("the list of people cannot be decoded"))?;
         let bytes = size_of_val(people.as_slice());
         self.people.0.insert(name, people, bytes);
         Ok(())

@@ -36,7 +36,7 @@ impl Service {
         let spec: TagJobSpec = codec::decode(&run.spec, "tag job").map_err(exec::Error::from)?;
         if spec.published.len() != run.tag_manifests.len() {
             return Err(Error::Request(
-                "there is not one manifest for each published tag",
+                "each published tag must have exactly one manifest",
             ));
         }
         let snapshot = self.admit(&run.address, run.shard).await?;

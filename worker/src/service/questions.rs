@@ -117,7 +117,10 @@ impl Service {
         let by_shard = targets.map(|target| (target.snapshot().shard, target));
         let by_shard: BTreeMap<ShardId, Arc<Target>> = by_shard.collect();
         let homes = people.iter().map(|person| by_shard.get(&person.shard()));
-        let homes = homes.map(|home| home.cloned().ok_or(Error::Request("a shard is missing")));
+        let homes = homes.map(|home| {
+            home.cloned()
+                .ok_or(Error::Request("the shard of a requested person is missing"))
+        });
         let homes: Vec<Arc<Target>> = homes.collect::<Result<_>>()?;
         let asked = people.iter().zip(&homes);
         let asked =
@@ -193,7 +196,7 @@ impl Service {
     ) -> Result<Moving> {
         let leavers = &collect.leavers;
         if !leavers.is_sorted_by(|a, b| a.person < b.person) {
-            return Err(Error::Request("people are not in ascending order"));
+            return Err(Error::Request("people must be in ascending order"));
         }
         for leaver in leavers {
             check_shard(shard.0, leaver.person)?;
@@ -290,7 +293,7 @@ impl Service {
 fn only<T>(mut targets: Vec<T>) -> Result<T> {
     match (targets.pop(), targets.is_empty()) {
         (Some(target), true) => Ok(target),
-        _ => Err(Error::Request("it is a question about one shard")),
+        _ => Err(Error::Request("this request must name exactly one shard")),
     }
 }
 

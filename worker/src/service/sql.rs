@@ -20,7 +20,7 @@ impl Service {
     ) -> Result<PartStream> {
         if of.question.published.len() != of.manifests.len() {
             return Err(Error::Request(
-                "there is not one manifest for each published tag",
+                "each published tag must have exactly one manifest",
             ));
         }
         let snapshot = self.admit(&address, shard).await?;

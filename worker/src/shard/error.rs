@@ -13,7 +13,7 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 #[non_exhaustive]
 pub enum Error {
     /// A journal entry is damaged: the shard stands still at the index before it.
-    #[error("shard {shard}: its part of journal entry {index} is damaged")]
+    #[error("shard {shard}: its section of journal entry {index} is corrupt")]
     Entry {
         /// The shard.
         shard: ShardId,
@@ -35,7 +35,9 @@ pub enum Error {
         source: HomeError,
     },
     /// A journal entry does not follow the one before it.
-    #[error("shard {shard}: journal entry {index} does not fit what was applied before")]
+    #[error(
+        "shard {shard}: journal entry {index} is inconsistent with the entries applied before it"
+    )]
     Step {
         /// The shard.
         shard: ShardId,
@@ -46,7 +48,7 @@ pub enum Error {
         source: OutOfStep,
     },
     /// A manifest cannot be read.
-    #[error("object {key} is no shard manifest")]
+    #[error("object {key} is not a valid shard manifest")]
     Manifest {
         /// Its key.
         key: String,
@@ -55,7 +57,7 @@ pub enum Error {
         source: codec::Error,
     },
     /// A manifest belongs to another shard.
-    #[error("object {key} is the manifest of shard {shard}")]
+    #[error("object {key} is the manifest of a different shard ({shard})")]
     ForeignManifest {
         /// Its key.
         key: String,
@@ -66,13 +68,13 @@ pub enum Error {
     #[error("the people of a shard cannot be read")]
     People(#[from] tagma_engine::alive::Error),
     /// The object store failed.
-    #[error("an object of a shard cannot be stored or loaded")]
+    #[error("a shard object cannot be stored or loaded")]
     Store(#[from] tagma_store::Error),
     /// A run could not be written or merged.
     #[error("a run cannot be written")]
     Run(#[from] tagma_sql::run::Error),
     /// No coordinator took the manifest.
-    #[error("no coordinator took the manifest of shard {shard}")]
+    #[error("no coordinator committed the manifest of shard {shard}")]
     Commit {
         /// The shard.
         shard: ShardId,
@@ -81,16 +83,16 @@ pub enum Error {
         source: HomeError,
     },
     /// The declared tables could not be learnt.
-    #[error("the declared tables cannot be learnt")]
+    #[error("the table definitions cannot be fetched")]
     Tables(#[source] HomeError),
     /// Rows came for a table that the coordinator asked does not know yet.
-    #[error("table `{table}` is not known at the coordinator asked")]
+    #[error("table `{table}` is not yet known to the coordinator that was queried")]
     UnknownTable {
         /// Its name.
         table: String,
     },
     /// The rows of a built-in table have a type that no column can have.
-    #[error("column `{column}` of table `{table}` has a type that is not stored")]
+    #[error("column `{column}` of table `{table}` has a type that cannot be stored")]
     ColumnType {
         /// The table.
         table: String,
@@ -106,7 +108,7 @@ pub enum Error {
         epoch: ShardEpoch,
     },
     /// A task of the shard ended in a panic.
-    #[error("a task of shard {shard} broke off")]
+    #[error("a task of shard {shard} panicked")]
     Panicked {
         /// The shard.
         shard: ShardId,

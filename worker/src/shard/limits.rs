@@ -61,12 +61,27 @@ impl UpkeepLimits {
     /// without rest, with 0 runs merge one run for ever.
     pub fn fault(&self) -> Option<&'static str> {
         let faults = [
-            (self.rows == 0, "0 rows to flush at"),
-            (self.bytes == 0, "0 bytes to flush at"),
-            (self.age.is_zero(), "an age of 0 to flush at"),
-            (self.section_rows == 0, "0 rows to a section"),
-            (self.runs_per_level == 0, "0 runs in a level"),
-            (self.clean_interval.is_zero(), "0 s between clean-ups"),
+            (
+                self.rows == 0,
+                "the flush row threshold must be greater than 0",
+            ),
+            (
+                self.bytes == 0,
+                "the flush byte threshold must be greater than 0",
+            ),
+            (self.age.is_zero(), "the flush age must be greater than 0"),
+            (
+                self.section_rows == 0,
+                "rows per section must be greater than 0",
+            ),
+            (
+                self.runs_per_level == 0,
+                "runs per level must be greater than 0",
+            ),
+            (
+                self.clean_interval.is_zero(),
+                "the cleanup interval must be greater than 0",
+            ),
         ];
         let mut faults = faults.into_iter();
         faults.find(|(wrong, _)| *wrong).map(|(_, what)| what)
@@ -101,11 +116,11 @@ mod tests {
             runs_per_level: 0,
             ..usual.clone()
         };
-        assert_eq!(wrong.fault(), Some("0 runs in a level"));
+        assert_eq!(wrong.fault(), Some("runs per level must be greater than 0"));
         let wrong = UpkeepLimits {
             age: Duration::ZERO,
             ..usual
         };
-        assert_eq!(wrong.fault(), Some("an age of 0 to flush at"));
+        assert_eq!(wrong.fault(), Some("the flush age must be greater than 0"));
     }
 }

@@ -71,7 +71,7 @@ async fn check_run(store: Store, key: String, end: u64) -> Result<(), StoreError
     if size < end {
         return Err(StoreError::Corrupt {
             object: key,
-            what: format!("it has {size} bytes, its run ends at {end}"),
+            what: format!("it has {size} bytes, but its run ends at offset {end}"),
         });
     }
     Ok(())
@@ -82,7 +82,7 @@ fn missing(error: StoreError) -> StoreError {
     match error {
         StoreError::NotFound { key } => StoreError::Corrupt {
             object: key,
-            what: "it is gone although it is referred to".to_owned(),
+            what: "it is referenced but does not exist".to_owned(),
         },
         other => other,
     }

@@ -73,7 +73,11 @@ pub(super) async fn or_take_back<T>(
     if written.is_err() {
         for key in put {
             if let Err(error) = upkeep.store.delete(key).await {
-                tracing::debug!(key, %error, "the next owner will delete it");
+                tracing::debug!(
+                    key,
+                    %error,
+                    "failed to delete an unused object, the shard's next owner will delete it"
+                );
             }
         }
     }

@@ -40,7 +40,7 @@ pub struct Section {
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// They are not the bytes that were written.
-    #[error("its checksum is {found:08x}, not {expected:08x}")]
+    #[error("its checksum is {found:08x}, expected {expected:08x}")]
     Checksum {
         /// Of the bytes.
         found: u32,
@@ -48,7 +48,7 @@ pub enum Error {
         expected: u32,
     },
     /// The outline is damaged.
-    #[error("its outline cannot be read")]
+    #[error("its metadata cannot be decoded")]
     Outline(#[from] journal::Error),
     /// A table's stream is damaged.
     #[error("its rows of table `{table}` cannot be decoded")]
@@ -60,7 +60,7 @@ pub enum Error {
         source: ArrowError,
     },
     /// A table's rows are not what a section may hold.
-    #[error("its rows of table `{table}` are wrong: {reason}")]
+    #[error("its rows of table `{table}` are invalid: {reason}")]
     Rows {
         /// The table.
         table: Name,
@@ -68,7 +68,7 @@ pub enum Error {
         reason: String,
     },
     /// It creates people elsewhere.
-    #[error("it creates people of shard {found}")]
+    #[error("it creates people in a different shard ({found})")]
     Shard {
         /// The shard named.
         found: ShardId,
@@ -226,7 +226,9 @@ fn identifiers(batch: &RecordBatch, name: &str) -> Result<ArrayRef, String> {
         Some(column) if *column.data_type() == wanted => Ok(Arc::clone(column)),
         Some(column) => {
             let found = column.data_type();
-            Err(format!("column `{name}` is {found}, not {wanted}"))
+            Err(format!(
+                "column `{name}` has type {found}, expected {wanted}"
+            ))
         }
     }
 }
@@ -244,10 +246,13 @@ fn as_stored(field: &Arc<Field>, column: &ArrayRef) -> Result<(Arc<Field>, Array
 
 fn numbers<'a>(batch: &'a RecordBatch, name: &str) -> Result<&'a Int64Array, String> {
     let column = batch.column_by_name(name);
-    let column = column.ok_or_else(|| format!("there is no column `{name}`"))?;
-    column
-        .as_primitive_opt::<Int64Type>()
-        .ok_or_else(|| format!("column `{name}` is {}, not Int64", column.data_type()))
+    let column = column.ok_or_else(|| format!("column `{name}` is missing"))?;
+    column.as_primitive_opt::<Int64Type>().ok_or_else(|| {
+        format!(
+            "column `{name}` has type {}, expected Int64",
+            column.data_type()
+        )
+    })
 }
 
 fn whole_numbers<'a>(batch: &'a RecordBatch, name: &str) -> Result<&'a Int64Array, String> {
@@ -267,7 +272,7 @@ fn check_owner(shard: ShardId, oneid: &Int64Array) -> Result<(), String> {
         .find(|raw| **raw != 0 && !of_shard(**raw))
     {
         None => Ok(()),
-        Some(raw) => Err(format!("oneid {raw} is of another shard")),
+        Some(raw) => Err(format!("oneid {raw} belongs to a different shard")),
     }
 }
 
@@ -289,7 +294,7 @@ fn earlier(index: LogIndex, seqs: &Int64Array) -> Result<Int64Array, String> {
     match seqs.values().iter().find(|seq| !is_earlier(seq)) {
         None => Ok(seqs.clone()),
         Some(seq) => Err(format!(
-            "arrival {seq} of a row that moves is not before the entry"
+            "sequence number {seq} of a moved row does not precede the entry"
         )),
     }
 }

@@ -68,7 +68,7 @@ pub struct ShardState {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum OutOfStep {
     /// People are numbered without gaps.
-    #[error("it creates people from ordinal {found} on where {expected} is next")]
+    #[error("it creates people starting at ordinal {found}, but the next ordinal is {expected}")]
     Ordinal {
         /// What the entry says.
         found: Ordinal,
@@ -79,7 +79,7 @@ pub enum OutOfStep {
     #[error("it creates more people than the shard has ordinals")]
     Full,
     /// Nobody comes back who was never there.
-    #[error("it brings back ordinal {found}, and {next} is the next person's")]
+    #[error("it restores ordinal {found}, which was never assigned (the next ordinal is {next})")]
     Unborn {
         /// What the entry says.
         found: Ordinal,
@@ -87,7 +87,7 @@ pub enum OutOfStep {
         next: Ordinal,
     },
     /// The entry is older than the newest applied.
-    #[error("it comes after a later entry")]
+    #[error("a later entry was already applied")]
     Order(#[source] tagma_engine::alive::Error),
 }
 

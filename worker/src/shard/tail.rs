@@ -45,12 +45,14 @@ pub async fn follow(shard: Arc<Shard>, home: Arc<dyn Home>, cluster_id: String) 
         };
         match ended {
             Ended::Line(Some(error)) if error.kind == ErrorKind::Expired => {
-                tracing::info!(shard = %shard.id(), %error, "shard is to be opened anew");
+                tracing::info!(shard = %shard.id(), %error, "reopening shard");
                 return shard.closed().cancel();
             }
             Ended::Line(error) => {
-                let reason = error.map_or_else(|| "it ended".to_owned(), |e| e.to_string());
-                tracing::debug!(shard = %shard.id(), coordinator, reason, "journal line broke");
+                let reason = error.map_or_else(|| "the stream ended".to_owned(), |e| e.to_string());
+                tracing::debug!(shard = %shard.id(), coordinator, reason,
+                    "journal stream disconnected"
+                );
             }
             Ended::Entry(index, error) => {
                 let known = damaged.take().filter(|(at, _)| *at == index);
@@ -84,7 +86,7 @@ fn next(coordinators: &[usize], last: usize) -> usize {
 
 fn report(error: &Error) {
     let cause = std::error::Error::source(error).map(ToString::to_string);
-    tracing::error!(%error, cause, "shard stands still");
+    tracing::error!(%error, cause, "shard is stalled");
 }
 
 async fn follow_one(

@@ -34,7 +34,7 @@ pub enum Error {
         source: tagma_store::Error,
     },
     /// A manifest cannot be read.
-    #[error("object {key} is no tag manifest")]
+    #[error("object {key} is not a valid tag manifest")]
     Manifest {
         /// Its key.
         key: String,
@@ -43,7 +43,7 @@ pub enum Error {
         source: codec::Error,
     },
     /// A manifest does not name the tag that was published by it.
-    #[error("object {key} does not name tag `{tag}`")]
+    #[error("manifest {key} does not list tag `{tag}`")]
     Missing {
         /// The manifest's key.
         key: String,

@@ -85,12 +85,12 @@ impl Ownership {
             return;
         }
         let (id, applied) = (shard.id(), shard.state().applied);
-        tracing::info!(shard = %id, epoch = %shard.epoch(), %applied, "shard is open");
+        tracing::info!(shard = %id, epoch = %shard.epoch(), %applied, "shard opened");
         let (home, cluster) = (Arc::clone(&self.home), self.cluster_id.clone());
         self.tracker
             .spawn(shard::follow(Arc::clone(&shard), home, cluster));
         self.serve(&shard, Some(standing)).await;
-        tracing::info!(shard = %id, "shard is closed");
+        tracing::info!(shard = %id, "shard closed");
         self.owned.close(&shard);
     }
 
@@ -134,7 +134,7 @@ impl Ownership {
     /// nobody else puts a manifest.
     async fn own(&self, shard: &Arc<Shard>, epoch: ShardEpoch, standing: Standing) {
         let id = shard.id();
-        tracing::info!(shard = %id, %epoch, "shard is owned");
+        tracing::info!(shard = %id, %epoch, "shard ownership acquired");
         let upkeep = self.upkeep(Arc::clone(shard), epoch, standing);
         let mut answers = self.answers.clone();
         let is_over = |answer: &Arc<BeatAnswer>| {
@@ -146,7 +146,7 @@ impl Ownership {
             // Whatever it is at, nothing of it is committed any more.
             _ = answers.wait_for(is_over) => true,
         };
-        tracing::info!(shard = %id, %epoch, lost, "shard is owned no longer");
+        tracing::info!(shard = %id, %epoch, lost, "shard ownership ended");
     }
 
     /// Takes what another worker has written: the manifest that stands now. `None`: the shard does
@@ -249,7 +249,7 @@ impl Ownership {
 
 fn report(shard: ShardId, error: &shard::Error) {
     let cause = std::error::Error::source(error).map(ToString::to_string);
-    tracing::error!(%shard, %error, cause, "a shard's manifest cannot be taken");
+    tracing::error!(%shard, %error, cause, "failed to load a shard's manifest");
 }
 
 async fn pause(shard: &Shard, pause: Duration) {

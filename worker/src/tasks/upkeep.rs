@@ -44,7 +44,7 @@ pub(super) async fn keep_up(mut upkeep: Upkeep, tags: &Tags) -> bool {
         }
         metrics::upkeep_failed(error.kind());
         let cause = std::error::Error::source(&error).map(ToString::to_string);
-        tracing::warn!(shard = %upkeep.shard.id(), %error, cause, "upkeep of a shard failed");
+        tracing::warn!(shard = %upkeep.shard.id(), %error, cause, "shard maintenance failed");
         tokio::select! {
             () = closed.cancelled() => return false,
             () = tokio::time::sleep(pause) => {}
@@ -83,14 +83,16 @@ async fn work(upkeep: &mut Upkeep, tags: &Tags) -> Result<(), Error> {
     // Before what a damaged run may make fail again and again.
     let objects = clean(upkeep, Instant::now()).await?;
     if objects > 0 {
-        tracing::info!(shard = %upkeep.shard.id(), objects, "objects that nobody reads are gone");
+        tracing::info!(shard = %upkeep.shard.id(), objects, "deleted unreferenced objects");
     }
     let expired = upkeep.owned.borrow().letters_expired;
     if expire_letters(upkeep, expired).await? {
-        tracing::info!(shard = %upkeep.shard.id(), through = %expired, "dead letters have expired");
+        tracing::info!(shard = %upkeep.shard.id(), through = %expired,
+            "removed expired dead letters"
+        );
     }
     if drop_undone(upkeep).await? {
-        tracing::info!(shard = %upkeep.shard.id(), "rows of undone loads are gone");
+        tracing::info!(shard = %upkeep.shard.id(), "removed rows of undone loads");
     }
     Ok(())
 }

@@ -6,7 +6,7 @@ use tagma_core::{ErrorKind, LogIndex};
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// Entries are applied in order.
-    #[error("entry {index} comes after entry {newest}")]
+    #[error("entry {index} is out of order: entry {newest} was already applied")]
     OutOfOrder {
         /// The entry.
         index: LogIndex,
@@ -14,7 +14,7 @@ pub enum Error {
         newest: LogIndex,
     },
     /// The history of that index is folded away.
-    #[error("index {index} is below the floor {floor}")]
+    #[error("index {index} is below the oldest readable index, {floor}")]
     Expired {
         /// The index asked for.
         index: LogIndex,
@@ -22,7 +22,7 @@ pub enum Error {
         floor: LogIndex,
     },
     /// Bytes are damaged.
-    #[error("{object}: live state is damaged: {what}")]
+    #[error("{object}: the set of live people is corrupt: {what}")]
     Corrupt {
         /// The name that the caller gave the bytes.
         object: String,
@@ -30,7 +30,10 @@ pub enum Error {
         what: &'static str,
     },
     /// The bytes are of another version of the format.
-    #[error("{object}: live state of format version {found}, this build reads {supported}")]
+    #[error(
+        "{object}: the set of live people has format version {found}, but this build supports \
+         {supported}"
+    )]
     Incompatible {
         /// The name that the caller gave the bytes.
         object: String,

@@ -59,12 +59,12 @@ impl LiveBitmap {
         };
         let (body, crc) = bytes.split_last_chunk::<4>().ok_or(corrupt("too short"))?;
         if crc32c::crc32c(body) != u32::from_le_bytes(*crc) {
-            return Err(corrupt("checksum"));
+            return Err(corrupt("checksum mismatch"));
         }
         let mut rest = Reader(body);
         let header = rest.take::<HEADER_BYTES>().ok_or(corrupt("too short"))?;
         if header[..8] != MAGIC {
-            return Err(corrupt("not live state"));
+            return Err(corrupt("wrong magic number"));
         }
         let found = u16::from_le_bytes([header[8], header[9]]);
         if found != FORMAT_VERSION {
@@ -82,7 +82,8 @@ impl LiveBitmap {
         }
         if !rest.0.is_empty() || floor > newest {
             return Err(corrupt(
-                "more bytes than chunks, or a floor beyond the newest entry",
+                "trailing bytes after the chunks, or the oldest readable index is after the \
+                 newest entry",
             ));
         }
         Ok(Self {
@@ -117,7 +118,7 @@ fn decode_chunk(
         .take::<CHUNK_HEADER_BYTES>()
         .ok_or("too short for its chunks")?;
     let [count, payload_len, changes_len] = [0, 8, 12].map(|at| number(header, at) as u32);
-    let form = ContainerForm::from_number(header[4]).ok_or("form of a set")?;
+    let form = ContainerForm::from_number(header[4]).ok_or("unknown container type")?;
     let payload = rest
         .slice(payload_len as usize)
         .ok_or("too short for a set")?;
@@ -150,7 +151,7 @@ fn decode_chunk(
     }
     check_history(&chunk)
         .then_some(chunk)
-        .ok_or("history does not lead to the set")
+        .ok_or("the change history does not match the set")
 }
 
 /// A set of the first n is kept as that.

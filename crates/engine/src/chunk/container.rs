@@ -39,24 +39,24 @@ impl<'a> Container<'a> {
             ContainerForm::Full if payload.is_empty() => Ok(Self::Prefix(len)),
             ContainerForm::Array => match payload.as_chunks::<2>() {
                 (values, []) => Ok(Self::Array(values)),
-                _ => Err(Malformed("array of odd length")),
+                _ => Err(Malformed("array container has an odd length")),
             },
             ContainerForm::Bitmap => payload
                 .try_into()
                 .map(Self::Bitmap)
-                .map_err(|_| Malformed("bitmap of wrong length")),
+                .map_err(|_| Malformed("bitmap container has the wrong length")),
             ContainerForm::Runs => {
                 let (count, runs) = payload
                     .split_first_chunk::<2>()
-                    .ok_or(Malformed("runs without a count"))?;
+                    .ok_or(Malformed("run container has no count"))?;
                 match runs.as_chunks::<4>() {
                     (runs, []) if runs.len() == usize::from(u16::from_le_bytes(*count)) => {
                         Ok(Self::Runs(runs))
                     }
-                    _ => Err(Malformed("runs do not match their count")),
+                    _ => Err(Malformed("run container does not match its count")),
                 }
             }
-            _ => Err(Malformed("payload where there should be none")),
+            _ => Err(Malformed("unexpected container payload")),
         }
     }
 

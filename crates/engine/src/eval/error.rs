@@ -15,10 +15,10 @@ pub enum Error {
     #[error("a tag section cannot be read")]
     Section(#[from] section::Error),
     /// A condition has no value for somebody.
-    #[error("a condition cannot be computed")]
+    #[error("a condition cannot be evaluated")]
     Condition(#[from] EvalError),
     /// The plan and the sections do not belong together.
-    #[error("the plan reads tag {tag} as {expected}, its section is {found}")]
+    #[error("the plan reads tag {tag} as {expected}, but its section is {found}")]
     KindMismatch {
         /// The tag.
         tag: Name,
@@ -28,13 +28,13 @@ pub enum Error {
         found: TagKind,
     },
     /// What the plan asks of people's rows was not answered.
-    #[error("the plan asks about rows that were not read")]
+    #[error("the plan queries rows that were not read")]
     Rows,
     /// The plan chooses the first people of a set, or names a list: no shard knows who that is.
-    #[error("the plan has a selection or a list whose people were not found before")]
+    #[error("the plan contains a selection or list that has not been resolved to people")]
     Undecided,
     /// The plan reads more tags than there are sections given.
-    #[error("the plan reads tag number {slot}, {given} sections are given")]
+    #[error("the plan reads tag number {slot}, but only {given} sections were provided")]
     NoSuchSlot {
         /// The slot.
         slot: usize,

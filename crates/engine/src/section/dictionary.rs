@@ -105,7 +105,7 @@ impl Dictionary {
     pub(super) fn decode(block: &Bytes, len: u32) -> Result<Self, &'static str> {
         let len = len as usize;
         let table = len.checked_mul(12).filter(|table| *table <= block.len());
-        let table = table.ok_or("too short for its texts")?;
+        let table = table.ok_or("too short for its strings")?;
         let column = |index: usize| -> Vec<u32> {
             let (words, _) = block[index * len * 4..(index + 1) * len * 4].as_chunks::<4>();
             words.iter().map(|word| u32::from_le_bytes(*word)).collect()
@@ -131,15 +131,18 @@ impl Dictionary {
 
     fn check_texts(&self) -> Result<(), &'static str> {
         if self.ends.last().map_or(0, |end| *end as usize) != self.texts.len() {
-            return Err("length of the texts");
+            return Err("wrong total string length");
         }
         let mut before: Option<&str> = None;
         for rank in 0..self.ends.len() {
             let (start, end) = self.bounds(rank);
-            let bytes = self.texts.get(start..end).ok_or("text out of order")?;
-            let text = std::str::from_utf8(bytes).map_err(|_| "text is not UTF-8")?;
+            let bytes = self
+                .texts
+                .get(start..end)
+                .ok_or("string offsets out of order")?;
+            let text = std::str::from_utf8(bytes).map_err(|_| "a string is not valid UTF-8")?;
             if before.is_some_and(|before| before >= text) {
-                return Err("texts are not sorted");
+                return Err("strings are not sorted");
             }
             before = Some(text);
         }

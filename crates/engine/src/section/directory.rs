@@ -8,13 +8,15 @@ use crate::chunk::chunk_count;
 /// The entries, after checking that directory, chunks and dictionary fill the bytes exactly.
 pub(super) fn parse_directory(bytes: &Bytes, header: &Header) -> Result<Vec<Entry>, &'static str> {
     let Block { offset, len, crc } = header.directory;
-    let end = offset.checked_add(len).ok_or("beyond the section")?;
+    let end = offset
+        .checked_add(len)
+        .ok_or("extends beyond the section")?;
     if end != bytes.len() as u64 {
-        return Err("does not end the section");
+        return Err("does not end at the end of the section");
     }
     let block = &bytes[offset as usize..];
     if crc32c::crc32c(block) != crc {
-        return Err("checksum");
+        return Err("checksum mismatch");
     }
     let chunks = chunk_count(header.population) as usize;
     let table = chunks * ENTRY_BYTES;
@@ -29,10 +31,10 @@ pub(super) fn parse_directory(bytes: &Bytes, header: &Header) -> Result<Vec<Entr
         .iter()
         .enumerate()
     {
-        let entry = Entry::decode(entry).ok_or("unknown form or layout")?;
+        let entry = Entry::decode(entry).ok_or("unknown container type or layout")?;
         entry.check(header, chunk as u32)?;
         if entry.offset != start as u64 || entry.first_page as usize != page {
-            return Err("chunks do not follow each other");
+            return Err("chunks are not contiguous");
         }
         start = entry.parts()[3];
         page = entry.pages()[3];
@@ -40,7 +42,7 @@ pub(super) fn parse_directory(bytes: &Bytes, header: &Header) -> Result<Vec<Entr
         entries.push(entry);
     }
     if block.len() - table != page * 4 {
-        return Err("number of checksums");
+        return Err("wrong number of checksums");
     }
     let dictionary = header.dictionary;
     let dictionary_end = dictionary.offset.checked_add(dictionary.len);

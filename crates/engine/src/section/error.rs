@@ -12,7 +12,7 @@ pub enum Error {
         ordinal: u32,
     },
     /// Values do not come in ascending order of ordinals.
-    #[error("ordinal {ordinal} comes after ordinal {after}")]
+    #[error("ordinal {ordinal} is out of order: it follows ordinal {after}")]
     OutOfOrder {
         /// The ordinal pushed.
         ordinal: u32,
@@ -28,7 +28,7 @@ pub enum Error {
         population: u32,
     },
     /// The value is of another type than the tag.
-    #[error("ordinal {ordinal} has a {found} value, the tag is {kind}")]
+    #[error("ordinal {ordinal} has a value of type {found}, but the tag is of kind {kind}")]
     WrongType {
         /// The person's ordinal.
         ordinal: u32,
@@ -46,7 +46,7 @@ pub enum Error {
         kind: TagKind,
     },
     /// The person has more texts than a set can hold.
-    #[error("ordinal {ordinal} has {found} texts in a set, the limit is {limit}")]
+    #[error("ordinal {ordinal} has {found} strings in a set, the limit is {limit}")]
     TooManyTexts {
         /// The person's ordinal.
         ordinal: u32,
@@ -56,13 +56,13 @@ pub enum Error {
         limit: usize,
     },
     /// The texts are more than a section can hold.
-    #[error("the texts of the tag exceed {limit_bytes} bytes")]
+    #[error("the strings of the tag exceed the limit of {limit_bytes} bytes")]
     DictionaryFull {
         /// The limit.
         limit_bytes: u64,
     },
     /// Bytes are damaged.
-    #[error("{object}: {part} is damaged: {what}")]
+    #[error("{object}: {part} is corrupt: {what}")]
     Corrupt {
         /// The name that the caller gave the bytes.
         object: String,
@@ -72,7 +72,10 @@ pub enum Error {
         what: &'static str,
     },
     /// The bytes are of another version of the format.
-    #[error("{object}: tag section of format version {found}, this build reads 1 to {supported}")]
+    #[error(
+        "{object}: the tag section has format version {found}, but this build supports 1 to \
+         {supported}"
+    )]
     Incompatible {
         /// The name that the caller gave the bytes.
         object: String,

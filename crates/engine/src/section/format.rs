@@ -92,7 +92,7 @@ impl Header {
         let version = u16::from_le_bytes(read(header, 8));
         let crc = crc32c::crc32c(&header[..HEADER_BYTES - 4]);
         if crc != u32::from_le_bytes(read(header, HEADER_BYTES - 4)) {
-            return Err(Damaged("checksum"));
+            return Err(Damaged("checksum mismatch"));
         }
         if !(1..=FORMAT_VERSION).contains(&version) {
             return Err(BadHeader::Version(version));
@@ -102,7 +102,7 @@ impl Header {
             .ok_or(Damaged("unknown kind"))?;
         let population = u32::from_le_bytes(read(header, 16));
         if u32::from_le_bytes(read(header, 20)) != chunk_count(population) {
-            return Err(Damaged("number of chunks"));
+            return Err(Damaged("wrong number of chunks"));
         }
         Ok(Self {
             kind,
@@ -266,17 +266,17 @@ impl Entry {
             return if *self == empty {
                 Ok(())
             } else {
-                Err("an empty chunk with data")
+                Err("an empty chunk has data")
             };
         }
         if (self.presence == ContainerForm::Full) != (self.rows == len)
             || !container_len_fits(self.presence, self.presence_len, self.rows)
         {
-            return Err("presence does not fit the number of values");
+            return Err("the presence bitmap does not match the number of values");
         }
         let (floor, ceiling) = kind::raw_limits(header.kind, header.texts);
         if self.min > self.max || self.min < floor || self.max > ceiling {
-            return Err("bounds outside the kind");
+            return Err("minimum or maximum is out of range for the tag kind");
         }
         match header.kind {
             TagKind::Bool => self.check_truth(),
@@ -287,7 +287,8 @@ impl Entry {
 
     fn check_truth(&self) -> Result<(), &'static str> {
         let trues = u32::try_from(self.sum).map_err(|_| "more true values than values")?;
-        let form = ContainerForm::from_number(self.extra).ok_or("form of the true values")?;
+        let form = ContainerForm::from_number(self.extra)
+            .ok_or("unknown container type for the true values")?;
         let fits = self.layout == CodeLayout::None
             && self.codes_len == 0
             && trues <= self.rows
@@ -295,21 +296,21 @@ impl Entry {
         if fits {
             Ok(())
         } else {
-            Err("true values do not fit")
+            Err("the true values do not match the chunk entry")
         }
     }
 
     fn check_lists(&self) -> Result<(), &'static str> {
         let texts = u32::try_from(self.sum).ok();
         let texts = texts.filter(|texts| *texts >= self.rows);
-        let texts = texts.ok_or("fewer texts than people")?;
-        let codes_len = packed_len(texts, self.width).ok_or("width of the codes")?;
+        let texts = texts.ok_or("fewer strings than people")?;
+        let codes_len = packed_len(texts, self.width).ok_or("invalid code width")?;
         let len = codes_len as u64 + u64::from(texts) * 2;
         if self.layout != CodeLayout::Lists || len != u64::from(self.codes_len) {
-            return Err("length of the lists");
+            return Err("wrong length of the string lists");
         }
         if self.extra != 1 || self.extra_len == 0 {
-            return Err("value index");
+            return Err("invalid value index");
         }
         self.check_span()
     }
@@ -317,7 +318,7 @@ impl Entry {
     fn check_span(&self) -> Result<(), &'static str> {
         let span = self.max.wrapping_sub(self.min).cast_unsigned();
         if self.width < 64 && span >> self.width != 0 {
-            return Err("bounds wider than the codes");
+            return Err("the value range exceeds the code width");
         }
         Ok(())
     }
@@ -326,16 +327,16 @@ impl Entry {
         let count = match self.layout {
             CodeLayout::Dense => len,
             CodeLayout::Sparse if self.presence == ContainerForm::Array => self.rows,
-            _ => return Err("layout of the codes"),
+            _ => return Err("invalid code layout"),
         };
-        let codes_len = packed_len(count, self.width).ok_or("width of the codes")?;
+        let codes_len = packed_len(count, self.width).ok_or("invalid code width")?;
         if codes_len != self.codes_len as usize {
-            return Err("length of the codes");
+            return Err("wrong length of the codes");
         }
         self.check_span()?;
         let indexed = kind == TagKind::Category && self.extra == 1;
         if indexed == (self.extra_len == 0) || (!indexed && self.extra != 0) {
-            return Err("value index");
+            return Err("invalid value index");
         }
         Ok(())
     }

@@ -128,7 +128,7 @@ impl TagSection {
         let codes = Codes::new(codes, entry.width, texts, entry.min);
         let lists = Lists::new(positions.as_chunks().0, codes);
         if !self.checks.knows(chunk, Whole::Codes) {
-            let damaged = || self.corrupt(Part::Chunk(chunk), "lists of texts");
+            let damaged = || self.corrupt(Part::Chunk(chunk), "invalid string lists");
             lists.check(presence).ok_or_else(damaged)?;
             self.checks.remember(chunk, Whole::Codes);
         }
@@ -200,7 +200,7 @@ impl TagSection {
             return Ok(());
         }
         if crc32c::crc32c(bytes) != self.page_crc(page) {
-            return Err(self.corrupt(Part::Chunk(chunk), "checksum"));
+            return Err(self.corrupt(Part::Chunk(chunk), "checksum mismatch"));
         }
         known.fetch_or(bit, Relaxed);
         Ok(())

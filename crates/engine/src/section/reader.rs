@@ -223,7 +223,7 @@ impl TagSection {
             return Ok(None);
         };
         let bytes = self.whole_part(chunk, Whole::Extra)?;
-        let damaged = || self.corrupt(Part::Chunk(chunk), "value index");
+        let damaged = || self.corrupt(Part::Chunk(chunk), "invalid value index");
         let index = ValueIndex::view(bytes, self.chunk_len(chunk)).ok_or_else(damaged)?;
         if !self.checks.knows(chunk, Whole::Extra) {
             let listed = match self.kind() {
@@ -274,7 +274,7 @@ impl TagSection {
         let block = self.bytes.slice(offset as usize..(offset + len) as usize);
         match crc32c::crc32c(&block) == crc {
             true => Ok(block),
-            false => Err(self.corrupt(Part::Dictionary, "checksum")),
+            false => Err(self.corrupt(Part::Dictionary, "checksum mismatch")),
         }
     }
 
@@ -294,7 +294,7 @@ impl TagSection {
             (Ok(code), _) => self.dictionary()?.text(code).map(str::to_owned),
             (Err(_), _) => None,
         };
-        text.ok_or_else(|| self.corrupt(Part::Chunk(chunk), "code without a text"))
+        text.ok_or_else(|| self.corrupt(Part::Chunk(chunk), "a code has no dictionary entry"))
     }
 
     pub(super) fn corrupt(&self, part: Part, what: &'static str) -> Error {

@@ -173,7 +173,7 @@ impl TextDictionary {
     /// Reads the block of `len` texts, checking all that later reading relies on.
     pub(super) fn decode(block: &Bytes, len: u32) -> Result<Self, &'static str> {
         let table = (len as usize).div_ceil(BLOCK_TEXTS) * 4;
-        let ends = block.get(..table).ok_or("too short for its texts")?;
+        let ends = block.get(..table).ok_or("too short for its strings")?;
         let (ends, _) = ends.as_chunks::<4>();
         let dictionary = Self {
             len,
@@ -186,27 +186,27 @@ impl TextDictionary {
 
     fn check(&self) -> Result<(), &'static str> {
         if self.ends.last().map_or(0, |end| *end as usize) != self.blocks.len() {
-            return Err("length of the texts");
+            return Err("wrong total string length");
         }
         let mut before: Option<Vec<u8>> = None;
         for block in 0..self.ends.len() {
-            let bytes = self.block(block).ok_or("texts out of order")?;
+            let bytes = self.block(block).ok_or("string blocks out of order")?;
             let mut walk = Walk {
                 rest: bytes,
                 text: Vec::new(),
             };
             for _ in self.codes(block) {
-                let text = walk.step().ok_or("a text is cut off")?;
-                std::str::from_utf8(text).map_err(|_| "text is not UTF-8")?;
+                let text = walk.step().ok_or("a string is truncated")?;
+                std::str::from_utf8(text).map_err(|_| "a string is not valid UTF-8")?;
                 if before.as_deref().is_some_and(|before| before >= text) {
-                    return Err("texts are not sorted");
+                    return Err("strings are not sorted");
                 }
                 let last = before.get_or_insert_default();
                 last.clear();
                 last.extend_from_slice(text);
             }
             if !walk.rest.is_empty() {
-                return Err("bytes behind the texts");
+                return Err("trailing bytes after the strings");
             }
         }
         Ok(())

@@ -44,7 +44,8 @@ impl Checkpoint {
             });
         }
         let (generations, state) = open_files(dir, files)?;
-        let incomplete = || Error::corrupt("the list of files", "a file of it is missing");
+        let incomplete =
+            || Error::corrupt("the checkpoint file list", "a required file is missing");
         let state = state.ok_or_else(incomplete)?;
         let identifiers: u64 = generations.iter().map(Generation::identifiers).sum();
         let is_complete = !generations.is_empty()
@@ -91,7 +92,7 @@ impl Checkpoint {
     pub(crate) fn read_state(&self) -> Result<State, Error> {
         let state = state::read(&self.state)?;
         if state.order.count() != self.files.creation_count {
-            let reason = "it counts other people than the list of files";
+            let reason = "its person count does not match the checkpoint file list";
             return Err(self.state.corrupt(reason));
         }
         Ok(state)
@@ -159,7 +160,10 @@ fn open_files(
     let mut state = None;
     for file in &files.files {
         if !is_map_file(&file.name) {
-            return Err(Error::corrupt(&file.name, "not the name of a map file"));
+            return Err(Error::corrupt(
+                &file.name,
+                "not a valid identity map file name",
+            ));
         }
         let pages = Pages::open(dir, &file.name, file.bytes)?;
         let footer = *pages.footer();
@@ -169,7 +173,9 @@ fn open_files(
             _ => newest.map_or(footer.index <= files.index, |last| footer.index <= last),
         };
         if !is_next || state.is_some() || footer.fingerprint != files.fingerprint {
-            return Err(pages.corrupt("it belongs to another checkpoint or place"));
+            return Err(
+                pages.corrupt("it belongs to a different checkpoint or position in the file list")
+            );
         }
         if footer.kind == Kind::State {
             state = Some(pages);

@@ -10,7 +10,7 @@ use crate::key::KeyFingerprint;
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// Bytes are not those that were written.
-    #[error("{file} is damaged: {what}")]
+    #[error("{file} is corrupt: {what}")]
     Corrupt {
         /// Name of the file.
         file: String,
@@ -18,7 +18,7 @@ pub enum Error {
         what: &'static str,
     },
     /// Another Tagma wrote it.
-    #[error("{file} has format version {version}")]
+    #[error("{file} has unsupported format version {version}")]
     Version {
         /// Name of the file.
         file: String,
@@ -26,7 +26,7 @@ pub enum Error {
         version: u16,
     },
     /// Hashes in the checkpoint were made with another key.
-    #[error("the checkpoint was made with key {found}, this node has {expected}")]
+    #[error("the checkpoint was created with hash key {found}, but this node has key {expected}")]
     OtherKey {
         /// Key of the checkpoint.
         found: KeyFingerprint,

@@ -71,7 +71,10 @@ impl CheckpointFile {
 /// [`Error::Corrupt`] where it differs, [`Error::Io`].
 pub fn verify_file(dir: &Path, file: &CheckpointFile) -> Result<(), Error> {
     if !is_map_file(&file.name) {
-        return Err(Error::corrupt(&file.name, "not the name of a map file"));
+        return Err(Error::corrupt(
+            &file.name,
+            "not a valid identity map file name",
+        ));
     }
     let mut source = File::open(dir.join(&file.name)).map_err(Error::io(&file.name, "opening"))?;
     let mut buffer = vec![0; 1 << 20];
@@ -88,10 +91,7 @@ pub fn verify_file(dir: &Path, file: &CheckpointFile) -> Result<(), Error> {
     }
     match (bytes, crc32c) == (file.bytes, file.crc32c) {
         true => Ok(()),
-        false => Err(Error::corrupt(
-            &file.name,
-            "not the bytes that were written",
-        )),
+        false => Err(Error::corrupt(&file.name, "size or checksum mismatch")),
     }
 }
 

@@ -102,13 +102,13 @@ impl Sealed {
             .split_at_checked(CHECKSUM_AT)
             .ok_or_else(|| damaged("too short for a footer"))?;
         if masked_crc32c(covered).to_le_bytes() != *checksum {
-            return Err(damaged("the footer's checksum is wrong"));
+            return Err(damaged("footer checksum mismatch"));
         }
         let mut reader = Reader::new(covered);
-        let parsed = Self::parse(&mut reader).map_err(|Short| damaged("short footer"))?;
+        let parsed = Self::parse(&mut reader).map_err(|Short| damaged("truncated footer"))?;
         let (magic, version, sealed) = parsed;
         if magic != MAGIC {
-            return Err(damaged("not a map file"));
+            return Err(damaged("not an identity map file"));
         }
         if version != VERSION {
             return Err(Error::Version {
@@ -116,7 +116,7 @@ impl Sealed {
                 version,
             });
         }
-        sealed.ok_or_else(|| damaged("an unknown kind or page size"))
+        sealed.ok_or_else(|| damaged("unknown file kind or page size"))
     }
 
     fn parse(reader: &mut Reader<'_>) -> Result<([u8; 8], u16, Option<Self>), Short> {

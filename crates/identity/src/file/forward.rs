@@ -61,7 +61,7 @@ impl Forward {
                     marks: OnceLock::new(),
                 })
             }
-            _ => Err(pages.corrupt("its counts do not fit its size")),
+            _ => Err(pages.corrupt("its counts do not match its size")),
         }
     }
 
@@ -120,7 +120,7 @@ impl Forward {
             _ => (0, 0),
         };
         if from > to || to as usize > self.entries {
-            return Err(self.pages.corrupt("a bucket beyond its entries"));
+            return Err(self.pages.corrupt("a bucket points outside the entries"));
         }
         let length = (to - from) as usize * Entry::BYTES;
         let bytes = self.pages.read(from as usize * Entry::BYTES, length)?;
@@ -128,7 +128,7 @@ impl Forward {
     }
 
     fn decode(&self, bytes: &[u8; Entry::BYTES]) -> Result<Entry, Error> {
-        Entry::from_bytes(bytes).ok_or_else(|| self.pages.corrupt("an entry without a OneID"))
+        Entry::from_bytes(bytes).ok_or_else(|| self.pages.corrupt("an entry has no valid OneID"))
     }
 
     /// The newest entry of a hash with an index at or below `at`, in the hash's bucket.

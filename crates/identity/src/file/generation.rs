@@ -58,7 +58,9 @@ impl Generation {
             Kind::State => (0, false),
         };
         if !fits || footer.index != self.index || footer.partition as usize != next {
-            return Err(pages.corrupt("it belongs to another checkpoint or place"));
+            return Err(
+                pages.corrupt("it belongs to a different checkpoint or position in the file list")
+            );
         }
         match footer.kind {
             Kind::Reverse => self.reverse.push(Reverse::open(pages)?),
@@ -212,7 +214,7 @@ impl Generation {
                 entries.extend(Some(entry?).filter(|entry| entry.origin == link.origin));
             }
             if entries.len() == before {
-                let reason = "a link to an identifier that is not there";
+                let reason = "a link refers to a missing identifier";
                 return Err(of.pages().corrupt(reason));
             }
         }

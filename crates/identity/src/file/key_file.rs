@@ -25,7 +25,10 @@ pub enum KeyFileError {
         source: io::Error,
     },
     /// Others than its owner can read it.
-    #[error("the key file {path} has mode {mode:03o}: only its owner may have access (600)")]
+    #[error(
+        "the key file {path} has mode {mode:03o}, but only its owner may have access: set the \
+         mode to 600"
+    )]
     Permissions {
         /// Where.
         path: String,
@@ -33,7 +36,7 @@ pub enum KeyFileError {
         mode: u32,
     },
     /// Its bytes are no key.
-    #[error("the key file {path} holds no key")]
+    #[error("the key file {path} does not contain a valid key")]
     Invalid {
         /// Where.
         path: String,
@@ -41,7 +44,7 @@ pub enum KeyFileError {
         source: InvalidKey,
     },
     /// The system has no randomness.
-    #[error("no random bytes for a key")]
+    #[error("cannot get random bytes to generate a key")]
     Random(#[source] rand::rand_core::OsError),
 }
 

@@ -33,21 +33,21 @@ impl Pages {
             .metadata()
             .map_err(Error::io(name, "reading the size of"))?;
         if metadata.len() != bytes || bytes < FOOTER_BYTES as u64 {
-            return Err(damaged("its size is not the one that was written"));
+            return Err(damaged("its size differs from the recorded size"));
         }
         let mapping = Mapping::new(&file).map_err(Error::io(name, "mapping"))?;
         let whole = mapping.bytes();
         let footer_at = whole.len().saturating_sub(FOOTER_BYTES);
         let sealed = Sealed::from_bytes(&whole[footer_at..], name)?;
         let body_bytes =
-            usize::try_from(sealed.body_bytes).map_err(|_| damaged("its body size"))?;
+            usize::try_from(sealed.body_bytes).map_err(|_| damaged("invalid body size"))?;
         let table_bytes = body_bytes.div_ceil(PAGE_BYTES) * 4;
         if body_bytes.checked_add(table_bytes) != Some(footer_at) {
             return Err(damaged("its sections do not add up to its size"));
         }
         let table = &whole[body_bytes..footer_at];
         if masked_crc32c(table) != sealed.table_checksum {
-            return Err(damaged("the page table's checksum is wrong"));
+            return Err(damaged("page table checksum mismatch"));
         }
         let (words, _) = table.as_chunks::<4>();
         let checksums: Vec<u32> = words.iter().map(|word| u32::from_le_bytes(*word)).collect();
@@ -133,7 +133,7 @@ impl Pages {
         let start = page * PAGE_BYTES;
         let end = (start + PAGE_BYTES).min(self.body_bytes);
         if masked_crc32c(&self.mapping.bytes()[start..end]) != self.checksums[page] {
-            return Err(self.corrupt("the checksum of a page is wrong"));
+            return Err(self.corrupt("page checksum mismatch"));
         }
         Ok(())
     }

@@ -49,7 +49,7 @@ impl Reverse {
         });
         match links {
             Some(links) if body_bytes == Some(pages.body_bytes()) => Ok(Self { pages, links }),
-            _ => Err(pages.corrupt("its count does not fit its size")),
+            _ => Err(pages.corrupt("its count does not match its size")),
         }
     }
 
@@ -138,7 +138,7 @@ impl Reverse {
     }
 
     fn decode(&self, bytes: &[u8; Link::BYTES]) -> Result<Link, Error> {
-        Link::from_bytes(bytes).ok_or_else(|| self.pages.corrupt("a link without a OneID"))
+        Link::from_bytes(bytes).ok_or_else(|| self.pages.corrupt("a link has no valid OneID"))
     }
 
     /// The first OneID of each page.

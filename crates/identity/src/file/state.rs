@@ -27,21 +27,21 @@ pub(crate) struct State {
 pub(super) fn read(pages: &Pages) -> Result<State, Error> {
     let body = pages.read(0, pages.body_bytes())?;
     let mut reader = Reader::new(body);
-    let ends = |Short| pages.corrupt("it ends too early");
+    let ends = |Short| pages.corrupt("unexpected end of data");
     let order = CreationOrder::decode(&mut reader)
         .map_err(ends)?
-        .ok_or_else(|| pages.corrupt("a creation order that contradicts itself"))?;
-    let forest = Forest::read(&mut reader).map_err(|_| pages.corrupt("its edges are no forest"))?;
+        .ok_or_else(|| pages.corrupt("inconsistent creation order"))?;
+    let forest = Forest::read(&mut reader).map_err(|_| pages.corrupt("invalid merge forest"))?;
     let days = Days::decode(&mut reader)
         .map_err(ends)?
-        .ok_or_else(|| pages.corrupt("days that do not ascend"))?;
+        .ok_or_else(|| pages.corrupt("days are not in ascending order"))?;
     match reader.remaining() {
         0 => Ok(State {
             order,
             forest,
             days,
         }),
-        _ => Err(pages.corrupt("bytes after its end")),
+        _ => Err(pages.corrupt("trailing bytes")),
     }
 }
 

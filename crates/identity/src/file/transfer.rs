@@ -25,7 +25,7 @@ pub fn receive_file(dir: &Path, file: &CheckpointFile, bytes: &[u8]) -> Result<(
     let name = &file.name;
     check_name(name)?;
     if (bytes.len() as u64, crc32c::crc32c(bytes)) != (file.bytes, file.crc32c) {
-        return Err(Error::corrupt(name, "not the bytes that were written"));
+        return Err(Error::corrupt(name, "size or checksum mismatch"));
     }
     fs::create_dir_all(dir).map_err(Error::io(name, "creating the directory of"))?;
     let temporary = dir.join(format!("{name}{TEMPORARY}"));
@@ -43,5 +43,5 @@ fn check_name(name: &str) -> Result<(), Error> {
     if is_map_file(name) {
         return Ok(());
     }
-    Err(Error::corrupt(name, "not the name of a map file"))
+    Err(Error::corrupt(name, "not a valid identity map file name"))
 }

@@ -8,10 +8,10 @@ use crate::key::IdentifierHash;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The loser is merged already: the change speaks of an older state.
-    #[error("{0} is merged already")]
+    #[error("{0} is already merged")]
     AlreadyMerged(OneId),
     /// The edge would close a circle.
-    #[error("merging {loser} into {survivor} would close a circle")]
+    #[error("merging {loser} into {survivor} would create a cycle")]
     Circle {
         /// Who would be merged away.
         loser: OneId,
@@ -22,10 +22,10 @@ pub enum Error {
     #[error("{0} is not merged")]
     NotMerged(OneId),
     /// The merge has landed before.
-    #[error("the merge of {0} has landed already")]
+    #[error("the merge of {0} has already been applied")]
     AlreadyLanded(OneId),
     /// Two people that are kept apart already, or the same person.
-    #[error("{loser} and {survivor} are separated already, or one person")]
+    #[error("{loser} and {survivor} are already separated or are the same person")]
     AlreadySeparated {
         /// As in the change.
         loser: OneId,
@@ -41,10 +41,10 @@ pub enum Error {
         survivor: OneId,
     },
     /// An identifier that is in quarantine already, or not in it.
-    #[error("the quarantine of identifier {0} is as it should become")]
+    #[error("identifier {0} is already in the requested quarantine state")]
     Quarantine(IdentifierHash),
     /// Changes come in log order.
-    #[error("a change at {index} after one at {newest}")]
+    #[error("the change at index {index} is out of order: it follows a change at index {newest}")]
     OutOfOrder {
         /// Index of the change.
         index: LogIndex,
@@ -52,7 +52,7 @@ pub enum Error {
         newest: LogIndex,
     },
     /// Encoded edges are damaged.
-    #[error("the encoded forest is damaged: {0}")]
+    #[error("the encoded merge forest is corrupt: {0}")]
     Damaged(&'static str),
 }
 

@@ -185,7 +185,7 @@ impl Forest {
         let forest = Self::read(&mut reader)?;
         match reader.remaining() {
             0 => Ok(forest),
-            _ => Err(Error::Damaged("bytes after its end")),
+            _ => Err(Error::Damaged("trailing bytes")),
         }
     }
 
@@ -194,7 +194,7 @@ impl Forest {
         let mut forest = Self::new();
         let mut last: Option<Edge> = None;
         for bytes in records::<EDGE_BYTES>(reader)? {
-            let edge = Edge::from_bytes(bytes).ok_or(Error::Damaged("not an edge"))?;
+            let edge = Edge::from_bytes(bytes).ok_or(Error::Damaged("invalid edge"))?;
             if !last.is_none_or(|last| follows(&last, &edge)) {
                 return Err(Error::Damaged("edges out of order"));
             }
@@ -202,10 +202,10 @@ impl Forest {
             forest.insert(edge);
         }
         if forest.has_circle() {
-            return Err(Error::Damaged("a circle"));
+            return Err(Error::Damaged("the edges form a cycle"));
         }
         for bytes in records::<SEPARATION_BYTES>(reader)? {
-            let pair = separation(bytes).ok_or(Error::Damaged("not a separation"))?;
+            let pair = separation(bytes).ok_or(Error::Damaged("invalid separation"))?;
             if forest
                 .separations
                 .get_max()
@@ -349,10 +349,10 @@ fn in_order(edge: &Edge, index: LogIndex) -> Result<(), Error> {
 
 /// Records after their number.
 fn records<'a, const N: usize>(reader: &mut Reader<'a>) -> Result<&'a [[u8; N]], Error> {
-    let short = |_| Error::Damaged("it ends too early");
+    let short = |_| Error::Damaged("unexpected end of data");
     let count = usize::try_from(reader.u64().map_err(short)?).ok();
     let length = count.and_then(|count| count.checked_mul(N));
-    let length = length.ok_or(Error::Damaged("more records than there can be"))?;
+    let length = length.ok_or(Error::Damaged("record count out of range"))?;
     let (records, _) = reader.bytes(length).map_err(short)?.as_chunks::<N>();
     Ok(records)
 }

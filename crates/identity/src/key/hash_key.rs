@@ -28,10 +28,10 @@ pub struct KeyFingerprint(pub [u8; 16]);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidKey {
     /// A key has 32 bytes.
-    #[error("a hash key has 32 bytes, this has {0}")]
+    #[error("a hash key must have 32 bytes, but this one has {0}")]
     Length(usize),
     /// All bytes are zero: an empty file padded, never a drawn key.
-    #[error("the hash key is all zero")]
+    #[error("the hash key must not be all zeros")]
     Zero,
 }
 
@@ -112,8 +112,9 @@ impl TryFrom<String> for KeyFingerprint {
 
     fn try_from(text: String) -> Result<Self, String> {
         let mut bytes = [0; 16];
-        hex::decode_to_slice(&text, &mut bytes)
-            .map_err(|_| format!("`{text}` is not a key fingerprint: 32 hexadecimal digits"))?;
+        hex::decode_to_slice(&text, &mut bytes).map_err(|_| {
+            format!("`{text}` is not a key fingerprint: expected 32 hexadecimal digits")
+        })?;
         Ok(Self(bytes))
     }
 }

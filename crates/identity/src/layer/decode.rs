@@ -13,7 +13,7 @@ use crate::key::IdentifierHash;
 
 impl From<Short> for Error {
     fn from(_: Short) -> Self {
-        Self::Damaged("it ends too early")
+        Self::Damaged("unexpected end of data")
     }
 }
 
@@ -48,10 +48,10 @@ impl Layer {
             read_records(kind, count as usize, &mut reader, &mut builder)?;
         }
         if reader.remaining() > 0 {
-            return Err(Error::Damaged("bytes after the last section"));
+            return Err(Error::Damaged("trailing bytes after the last section"));
         }
         let layer = builder.finish().map_err(|error| match error {
-            Error::Twice(_) => Error::Damaged("one identifier twice"),
+            Error::Twice(_) => Error::Damaged("duplicate identifier"),
             other => other,
         })?;
         let fits = match layer.people.is_empty() {
@@ -59,7 +59,7 @@ impl Layer {
             false => (1..=SHARDS_MAX).contains(&shard_count),
         };
         fits.then_some(layer)
-            .ok_or(Error::Damaged("a shard count that does not fit"))
+            .ok_or(Error::Damaged("invalid shard count"))
     }
 }
 
@@ -98,7 +98,7 @@ fn read_records(
             }
             _ => {
                 let change = ForestChange::from_bytes(&records.array()?);
-                builder.change(change.ok_or(Error::Damaged("not a change of the forest"))?);
+                builder.change(change.ok_or(Error::Damaged("invalid merge forest change"))?);
             }
         }
     }
@@ -106,5 +106,5 @@ fn read_records(
 }
 
 fn one_id(records: &mut Reader<'_>) -> Result<OneId, Error> {
-    OneId::from_i64(records.i64()?).ok_or(Error::Damaged("not a OneID"))
+    OneId::from_i64(records.i64()?).ok_or(Error::Damaged("invalid OneID"))
 }

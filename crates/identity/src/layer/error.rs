@@ -6,10 +6,10 @@ use tagma_core::{ErrorKind, OneId};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The bytes are not an identity section.
-    #[error("the identity section is damaged: {0}")]
+    #[error("the identity section is corrupt: {0}")]
     Damaged(&'static str),
     /// Another Tagma wrote it.
-    #[error("an identity section of version {version} with section kind {kind}")]
+    #[error("unsupported identity section: version {version}, section kind {kind}")]
     Version {
         /// Version in the header.
         version: u16,
@@ -17,10 +17,10 @@ pub enum Error {
         kind: u16,
     },
     /// One identifier twice in one batch.
-    #[error("one identifier is attached twice, to {0} and to another person")]
+    #[error("an identifier is attached to both {0} and another person")]
     Twice(OneId),
     /// More than 2³² − 1 identifiers or people.
-    #[error("a layer holds at most 2^32 - 1 identifiers and people")]
+    #[error("an identity layer can contain at most 2^32 - 1 identifiers and people")]
     TooLarge,
 }
 

@@ -30,7 +30,7 @@ pub struct Entries {
 
 /// Bytes are no list, or one of another version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("not a list of this version: {0}")]
+#[error("the list is corrupt or has an unsupported version: {0}")]
 pub struct Damaged(&'static str);
 
 impl Damaged {
@@ -116,18 +116,18 @@ impl Entries {
     /// # Errors
     /// [`Damaged`].
     pub fn decode(bytes: &[u8]) -> Result<Self, Damaged> {
-        let short = |_| Damaged("it ends too early");
+        let short = |_| Damaged("unexpected end of data");
         let mut reader = Reader::new(bytes);
         if reader.array::<8>().map_err(short)? != MAGIC {
-            return Err(Damaged("another beginning"));
+            return Err(Damaged("wrong magic number"));
         }
         let version = reader.u16().map_err(short)?;
         if version != VERSION || reader.array::<6>().map_err(short)? != [0; 6] {
-            return Err(Damaged("another version"));
+            return Err(Damaged("unknown format version"));
         }
         let count = usize::try_from(reader.u64().map_err(short)?).ok();
         let length = count.and_then(|count| count.checked_mul(HASH_BYTES));
-        let length = length.ok_or(Damaged("more entries than there can be"))?;
+        let length = length.ok_or(Damaged("entry count out of range"))?;
         let (hashes, _) = reader
             .bytes(length)
             .map_err(short)?
@@ -137,7 +137,7 @@ impl Entries {
             return Err(Damaged("identifiers out of order"));
         }
         let rest = reader.bytes(reader.remaining()).map_err(short)?;
-        let people = PeopleList::decode(rest).ok_or(Damaged("not a list of people"))?;
+        let people = PeopleList::decode(rest).ok_or(Damaged("invalid list of people"))?;
         Ok(Self {
             identifiers,
             people,

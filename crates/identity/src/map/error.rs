@@ -11,13 +11,13 @@ pub enum Error {
     #[error("the identity checkpoint could not be read")]
     File(#[from] file::Error),
     /// A merge step of a layer does not fit.
-    #[error("a merge step of the layer does not fit the map")]
+    #[error("a merge step in the layer is inconsistent with the identity map")]
     Forest(#[from] forest::Error),
     /// People of a layer are not those that come next.
-    #[error("the layer does not continue the creation order")]
+    #[error("the people in the identity layer do not continue the creation order")]
     Order(#[source] Box<resolve::Error>),
     /// The map has not reached the index.
-    #[error("the identity map is at {at}, not yet at {index}")]
+    #[error("the identity map is at index {at} and has not reached index {index} yet")]
     NotReached {
         /// Index asked for.
         index: LogIndex,
@@ -25,7 +25,7 @@ pub enum Error {
         at: LogIndex,
     },
     /// Indexes only grow, and have 40 bits.
-    #[error("index {index} does not follow {at}")]
+    #[error("index {index} must be greater than the identity map's index {at} and fit in 40 bits")]
     OutOfOrder {
         /// Index given.
         index: LogIndex,
@@ -33,13 +33,15 @@ pub enum Error {
         at: LogIndex,
     },
     /// A layer from the journal cannot be pushed past staged ones, nor committed where none is.
-    #[error("{staged} layers are staged")]
+    #[error("the operation is not allowed while {staged} identity layers are staged")]
     Staged {
         /// How many.
         staged: usize,
     },
     /// A checkpoint that this map cannot stand on.
-    #[error("a checkpoint at {checkpoint} under a map at {at}")]
+    #[error(
+        "the checkpoint at index {checkpoint} cannot be the base of the identity map at index {at}"
+    )]
     Checkpoint {
         /// Index of the checkpoint.
         checkpoint: LogIndex,

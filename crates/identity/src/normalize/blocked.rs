@@ -12,17 +12,17 @@ const MASK: &str = "***";
 pub(super) fn general(value: &str) -> Option<&'static str> {
     let value = value.trim();
     if value.bytes().all(|byte| byte == b'0') && !value.is_empty() {
-        return Some("zeros");
+        return Some("all zeros");
     }
     if value == "-1" {
-        return Some("minus one");
+        return Some("the placeholder -1");
     }
     if value.len() <= 9 && WORDS.iter().any(|word| value.eq_ignore_ascii_case(word)) {
-        return Some("place-holder word");
+        return Some("a placeholder word");
     }
     // Searching for a text costs more than all the rest, and hardly any value has a star.
     if value.as_bytes().contains(&b'*') && value.contains(MASK) {
-        return Some("masked value");
+        return Some("a masked value");
     }
     None
 }

@@ -16,9 +16,11 @@ use unicode_normalization::UnicodeNormalization;
 use super::Normalized;
 use super::region::Region;
 
-const NOT_A_NUMBER: &str = "a phone number has digits, separators and at most one leading `+`";
-const WRONG_LENGTH: &str = "no phone number of its region has this many digits";
-const NO_REGION: &str = "without a default region a phone number starts with `+`";
+const NOT_A_NUMBER: &str =
+    "not a valid phone number (only digits, separators and one leading `+` are allowed)";
+const WRONG_LENGTH: &str = "not a valid phone number (wrong number of digits for its region)";
+const NO_REGION: &str =
+    "not a valid phone number (it must start with `+` if there is no default region)";
 
 /// Digits after `+` in E.164; seven is the shortest number in use.
 const E164_DIGITS: std::ops::RangeInclusive<usize> = 7..=15;
@@ -56,7 +58,7 @@ fn strip(raw: &str) -> Result<String, Normalized<'static>> {
         match c {
             '0'..='9' => stripped.push(c),
             '+' if stripped.is_empty() => stripped.push(c),
-            '*' => return Err(Normalized::Blocked("masked value")),
+            '*' => return Err(Normalized::Blocked("a masked value")),
             _ if is_separator(c) => {}
             _ => return Err(Normalized::Invalid(NOT_A_NUMBER)),
         }
@@ -64,7 +66,7 @@ fn strip(raw: &str) -> Result<String, Normalized<'static>> {
     let digits = stripped.trim_start_matches('+');
     match digits.len() {
         0 => Err(Normalized::Invalid(NOT_A_NUMBER)),
-        _ if digits.bytes().all(|digit| digit == b'0') => Err(Normalized::Blocked("zeros")),
+        _ if digits.bytes().all(|digit| digit == b'0') => Err(Normalized::Blocked("all zeros")),
         _ => Ok(stripped),
     }
 }

@@ -23,7 +23,9 @@ pub struct TypeRule {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidRule {
     /// The type's hashes were made by other normalisers than this version has.
-    #[error("normalisers of version {wanted}, this version has {NORMALIZE_VERSION}")]
+    #[error(
+        "it requires normaliser version {wanted}, but this build has version {NORMALIZE_VERSION}"
+    )]
     Version {
         /// Version that the type names.
         wanted: u16,
@@ -35,7 +37,7 @@ pub enum InvalidRule {
         region: String,
     },
     /// A blocked pattern is no regular expression.
-    #[error("its blocked patterns cannot be used")]
+    #[error("its blocked patterns are invalid")]
     Pattern(#[from] InvalidPattern),
 }
 
@@ -101,10 +103,10 @@ impl TypeRule {
     pub fn normalize<'a>(&self, raw: &'a str) -> Normalized<'a> {
         match normalize(self.normalizer, self.region.as_deref(), raw) {
             Normalized::Value(value) if self.blocked.contains(value.as_ref()) => {
-                Normalized::Blocked("blocked for its type")
+                Normalized::Blocked("a blocked value of its identifier type")
             }
             Normalized::Value(value) if self.patterns.block(&value) => {
-                Normalized::Blocked("blocked by a pattern of its type")
+                Normalized::Blocked("blocked by a pattern of its identifier type")
             }
             other => other,
         }

@@ -134,7 +134,7 @@ fn place_holders_and_masked_values_identify_nobody() {
         Normalized::Blocked(_)
     ));
     let masked = normalize(Normalizer::Phone, Some("CN"), "138**1234");
-    assert_eq!(masked, Normalized::Blocked("masked value"));
+    assert_eq!(masked, Normalized::Blocked("a masked value"));
     for normalizer in ALL {
         assert_eq!(
             normalize(normalizer, None, " \u{3000}\t"),
@@ -169,7 +169,7 @@ fn a_type_blocks_its_own_values_however_they_are_written() {
     for raw in ["13800138000", "+86 138 0013 8000"] {
         assert_eq!(
             rule.normalize(raw),
-            Normalized::Blocked("blocked for its type")
+            Normalized::Blocked("a blocked value of its identifier type")
         );
     }
     assert!(matches!(
@@ -185,7 +185,7 @@ fn a_type_blocks_whole_normalised_values_by_pattern() {
     let mut phone = declared(Normalizer::Phone, Some("CN"));
     phone.blocked_patterns = vec![r"\+86170\d{8}".to_owned(), "800".to_owned()];
     let rule = TypeRule::new(&phone).expect("a rule");
-    let blocked = Normalized::Blocked("blocked by a pattern of its type");
+    let blocked = Normalized::Blocked("blocked by a pattern of its identifier type");
     assert_eq!(rule.normalize("170 0000 0000"), blocked);
     for raw in ["13800138001", "13800170000"] {
         assert!(matches!(rule.normalize(raw), Normalized::Value(_)));

@@ -44,13 +44,15 @@ pub(super) fn email(raw: &str) -> Normalized<'_> {
     let mut parts = value.split('@');
     let sides = (parts.next(), parts.next(), parts.next());
     let (Some(local), Some(domain), None) = sides else {
-        return Normalized::Invalid("an e-mail address has one `@`");
+        return Normalized::Invalid("not a valid email address (it must contain exactly one `@`)");
     };
     if local.is_empty() || domain.is_empty() {
-        return Normalized::Invalid("an e-mail address has text on both sides of `@`");
+        return Normalized::Invalid(
+            "not a valid email address (it must have text on both sides of `@`)",
+        );
     }
     if value.chars().any(char::is_whitespace) {
-        return Normalized::Invalid("an e-mail address has no white space");
+        return Normalized::Invalid("not a valid email address (it must not contain whitespace)");
     }
     Normalized::Value(value)
 }
@@ -69,5 +71,5 @@ fn settle(trimmed: &str, fold: fn(&str) -> String) -> Normalized<'_> {
         }
         current = folded;
     }
-    Normalized::Invalid("the text has no normal form")
+    Normalized::Invalid("a string that cannot be normalised")
 }

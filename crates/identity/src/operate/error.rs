@@ -12,16 +12,16 @@ pub enum Error {
     #[error("the identifier could not be looked up")]
     Map(#[from] map::Error),
     /// The layer could not be built.
-    #[error("the layer of the change could not be built")]
+    #[error("the identity layer for the change could not be built")]
     Layer(#[from] layer::Error),
     /// Nobody was ever created with this OneID.
-    #[error("there is no person {0}")]
+    #[error("person {0} does not exist")]
     UnknownPerson(OneId),
     /// The person was never merged into another one, or no longer is.
-    #[error("{0} is not merged into anybody")]
+    #[error("{0} is not merged into another person")]
     NotMerged(OneId),
     /// A merge on the way from the person to who it is now has not landed.
-    #[error("the merge of {loser} into {survivor} has not landed yet: try again shortly")]
+    #[error("the merge of {loser} into {survivor} has not been applied yet: retry shortly")]
     Pending {
         /// Whose rows have not moved.
         loser: OneId,
@@ -29,16 +29,16 @@ pub enum Error {
         survivor: OneId,
     },
     /// The two are one person already.
-    #[error("{0} and {1} are one person already")]
+    #[error("{0} and {1} are already the same person")]
     SamePerson(OneId, OneId),
     /// The two were separated.
-    #[error("{0} and {1} were separated: lift the separation first")]
+    #[error("{0} and {1} were separated: remove the separation first")]
     Separated(OneId, OneId),
     /// There is no separation to lift.
     #[error("{0} and {1} are not separated")]
     NotSeparated(OneId, OneId),
     /// Nobody has this identifier.
-    #[error("nobody has this identifier")]
+    #[error("no person has this identifier")]
     UnknownIdentifier,
     /// The identifier is not in quarantine.
     #[error("identifier {0} is not in quarantine")]

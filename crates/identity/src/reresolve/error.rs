@@ -11,10 +11,10 @@ pub enum Error {
     #[error("the identity map could not be read")]
     Map(#[from] map::Error),
     /// A layer could not be built.
-    #[error("a layer could not be built")]
+    #[error("an identity layer could not be built")]
     Layer(#[from] layer::Error),
     /// The rows could not be resolved.
-    #[error("rows could not be resolved anew")]
+    #[error("rows could not be re-resolved")]
     Resolve(#[from] resolve::Error),
 }
 

@@ -11,16 +11,16 @@ pub enum Error {
     #[error("identifiers of the batch could not be looked up")]
     Map(#[from] map::Error),
     /// A merge does not fit the forest.
-    #[error("a merge of the batch does not fit the map")]
+    #[error("a merge in the batch is inconsistent with the identity map")]
     Forest(#[from] forest::Error),
     /// The batch's layer could not be built.
-    #[error("the layer of the batch could not be built")]
+    #[error("the identity layer for the batch could not be built")]
     Layer(#[from] layer::Error),
     /// A shard has given its last ordinal.
-    #[error("shard {0} has no ordinal left: add shards")]
+    #[error("shard {0} has run out of ordinals: add shards")]
     OrdinalsExhausted(ShardId),
     /// The placement names no shard, more than there can be, or not one ordinal for each.
-    #[error("a placement over {shard_count} shards with {ordinals} next ordinals")]
+    #[error("invalid placement: {shard_count} shards with {ordinals} next ordinals")]
     Placement {
         /// Shards that it names.
         shard_count: u16,
@@ -28,7 +28,7 @@ pub enum Error {
         ordinals: usize,
     },
     /// The creation order does not continue with these people.
-    #[error("people are not those that follow creation number {creation_count}")]
+    #[error("the new people do not continue the creation order at number {creation_count}")]
     CreationOrder {
         /// People created so far.
         creation_count: u64,

@@ -7,22 +7,22 @@ use tagma_core::schema::TagKind;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The result has other columns than a tag's.
-    #[error("tag SQL returns the columns `oneid` and `value`, not {found}")]
+    #[error("tag SQL must return the columns `oneid` and `value`, but it returns {found}")]
     Columns {
         /// What it returns.
         found: String,
     },
     /// The people of one shard do not suffice.
-    #[error("not computable person by person: {reason}")]
+    #[error("the query cannot be computed per person: {reason}")]
     NotLocal {
         /// What takes more than one person, and what to write instead.
         reason: String,
     },
     /// Nobody knows whose the values are.
-    #[error("`oneid` in the result must be the column of a table, unchanged")]
+    #[error("`oneid` in the result must be the unchanged `oneid` column of a table")]
     NoPerson,
     /// The values are of another type than the tag's.
-    #[error("`value` is {found}, which is no value of a tag of kind {kind}: {instead}")]
+    #[error("`value` has type {found}, which is not valid for a tag of kind {kind}: {instead}")]
     Type {
         /// Arrow's name of the type.
         found: String,
@@ -33,22 +33,25 @@ pub enum Error {
     },
     /// The query does not go on from its values.
     #[error(
-        "`live: true` does not go with {part}: a live tag is SELECT oneid, aggregate AS value FROM \
-         one table of events [WHERE …] GROUP BY oneid, the aggregate count, sum, min, max, \
-         first_value or last_value (… ORDER BY ts); without `live: true` this SQL works"
+        "`live: true` does not support {part}: a live tag must have the form SELECT oneid, \
+         <aggregate> AS value FROM <one events table> [WHERE …] GROUP BY oneid, where the \
+         aggregate is count, sum, min, max, first_value or last_value (… ORDER BY ts); without \
+         `live: true` this SQL works"
     )]
     NotLive {
         /// What stands against it.
         part: String,
     },
     /// A date would become an instant by way of nanoseconds.
-    #[error("`{expression}` is mixed with a timestamp: CAST it to TIMESTAMP")]
+    #[error("the date `{expression}` is mixed with a timestamp: CAST it to TIMESTAMP")]
     MixedTimes {
         /// The date.
         expression: String,
     },
     /// An IN list mixes types.
-    #[error("`{list}` mixes types: the values of an IN list are of the type of its left side")]
+    #[error(
+        "`{list}` mixes types: the values in an IN list must have the type of the left operand"
+    )]
     MixedList {
         /// The list.
         list: String,

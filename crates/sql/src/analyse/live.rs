@@ -58,12 +58,12 @@ pub(crate) fn live_query<'a>(
     let LogicalPlan::Aggregate(aggregate) = projection.input.as_ref() else {
         return Err(against(match projection.input.as_ref() {
             LogicalPlan::Filter(filter) if is_grouped(&filter.input) => "HAVING",
-            LogicalPlan::Filter(_) | LogicalPlan::TableScan(_) => "rows that are not grouped",
+            LogicalPlan::Filter(_) | LogicalPlan::TableScan(_) => "a query without GROUP BY",
             other => part_of(other),
         }));
     };
     if aggregate.group_expr.len() != 1 {
-        return Err(against("GROUP BY of more than oneid"));
+        return Err(against("GROUP BY with keys other than oneid"));
     }
     let table = table_of(&aggregate.input, tables)?;
     let function = function_of(projection, aggregate)?;
@@ -128,7 +128,7 @@ fn part_of(plan: &LogicalPlan) -> &'static str {
         LogicalPlan::Sort(_) => "ORDER BY",
         LogicalPlan::Limit(_) => "LIMIT",
         LogicalPlan::Values(_) => "VALUES",
-        _ => "a query within the query",
+        _ => "a nested query",
     }
 }
 
@@ -144,7 +144,10 @@ fn check_stillness(plan: &LogicalPlan) -> Result<(), Error> {
             expr.apply(|part| {
                 let moves = match part {
                     Expr::ScalarFunction(call) if ["now", "today"].contains(&call.name()) => {
-                        format!("`{}()`, which moves while no row comes", call.name())
+                        format!(
+                            "`{}()`, which changes even when no rows arrive",
+                            call.name()
+                        )
                     }
                     Expr::ScalarVariable(_, names) => format!("`{}`", names.join(".")),
                     Expr::Exists(_) | Expr::InSubquery(_) | Expr::ScalarSubquery(_) => {
@@ -171,7 +174,7 @@ fn table_of(plan: &LogicalPlan, tables: &[TableAt]) -> Result<String, Error> {
         LogicalPlan::Filter(filter) => table_of(&filter.input, tables),
         LogicalPlan::SubqueryAlias(alias) => match alias.input.as_ref() {
             scan @ LogicalPlan::TableScan(_) => table_of(scan, tables),
-            _ => Err(against("a query within the query")),
+            _ => Err(against("a nested query")),
         },
         LogicalPlan::TableScan(scan) => {
             let name = scan.table_name.table();
@@ -200,7 +203,7 @@ fn function_of<'a>(
         .and_then(|number| aggregate.aggr_expr.get(number));
     match function.map(unaliased) {
         Some(Expr::AggregateFunction(function)) => Ok(function),
-        _ => Err(against("a value that is no aggregate")),
+        _ => Err(against("a value that is not an aggregate")),
     }
 }
 
@@ -214,7 +217,7 @@ fn value_place(projection: &Projection, aggregate: &Aggregate) -> Result<usize, 
             Expr::Cast(Cast { expr, .. }) => Some(expr.as_ref()),
             Expr::Column(column) => {
                 let place = aggregate.schema.maybe_index_of_column(column);
-                return place.ok_or_else(|| against("a value that is no aggregate"));
+                return place.ok_or_else(|| against("a value that is not an aggregate"));
             }
             _ => None,
         };
@@ -237,7 +240,7 @@ fn joining_of(function: &AggregateFunction, input: &LogicalPlan) -> Result<Joini
         }
         "count" | "sum" => Joining::Sum,
         "min" | "max" if is_text(function, input) => {
-            return Err(against("the least or greatest of texts"));
+            return Err(against("min or max of strings"));
         }
         "min" => Joining::Least,
         "max" => Joining::Greatest,
@@ -255,7 +258,7 @@ fn joining_of(function: &AggregateFunction, input: &LogicalPlan) -> Result<Joini
             _ => false,
         };
         if !by_moment {
-            let part = format!("`{name}` in another order than ORDER BY ts");
+            let part = format!("`{name}` with an ordering other than ORDER BY ts");
             return Err(against(part));
         }
     }
@@ -281,7 +284,7 @@ fn check_moment(
         _ => {
             let name = function.func.name();
             Err(against(format!(
-                "`{name}` in another order than ORDER BY ts"
+                "`{name}` with an ordering other than ORDER BY ts"
             )))
         }
     }
@@ -307,9 +310,7 @@ fn check_digits(
         (Some(summed), Some(shown)) if summed <= shown => Ok(()),
         _ => {
             let name = function.func.name();
-            Err(against(format!(
-                "a CAST around `{name}` that cuts digits off"
-            )))
+            Err(against(format!("a CAST of `{name}` that drops digits")))
         }
     }
 }
@@ -322,7 +323,7 @@ fn check_kind(kind: TagKind, joining: Joining) -> Result<(), Error> {
     };
     match fits {
         true => Ok(()),
-        false if kind == TagKind::Category => Err(against("the least or greatest of texts")),
+        false if kind == TagKind::Category => Err(against("min or max of strings")),
         false => Err(against(format!("a tag of kind {kind}"))),
     }
 }

@@ -11,14 +11,15 @@ use super::keys::{Columns, Outer, Rows, is_oneid, joins, oneids_among, pins, una
 use super::subqueries::check_subqueries;
 use crate::arrow_types::ONEID;
 
-const GROUP: &str = "GROUP BY must contain oneid, or its groups hold people of several shards";
-const DISTINCT: &str = "DISTINCT must keep oneid, or it looks at people of several shards";
-const LIMIT: &str = "LIMIT takes rows of the whole population";
-const WINDOW: &str = "OVER needs PARTITION BY oneid, or its windows hold people of several shards";
-const JOIN: &str = "tables are joined ON a.oneid = b.oneid, or people of several shards meet";
-const OUTER: &str =
-    "an outer join must keep the rows of one table of people: use LEFT JOIN from it";
-const UNKNOWN: &str = "this form is not known to stay within one person";
+const GROUP: &str = "GROUP BY must contain oneid, otherwise groups span several shards";
+const DISTINCT: &str = "DISTINCT must include oneid, otherwise it compares rows across shards";
+const LIMIT: &str = "LIMIT applies to the rows of all people";
+const WINDOW: &str = "OVER requires PARTITION BY oneid, otherwise windows span several shards";
+const JOIN: &str =
+    "tables must be joined ON a.oneid = b.oneid, otherwise the join spans several shards";
+const OUTER: &str = "an outer join must preserve the rows of exactly one table of people: \
+     LEFT JOIN from that table";
+const UNKNOWN: &str = "this construct cannot be proven to read only one person's rows";
 
 /// What is known of the rows of `plan`; `outer` where it is a subquery.
 pub(crate) fn rows_of(plan: &LogicalPlan, outer: Option<Outer>) -> Result<Rows, Error> {

@@ -19,7 +19,7 @@ use crate::tables::PEOPLE;
 /// The column that holds a tag's values.
 pub(super) const VALUE: &str = "value";
 
-const COMPUTED: &str = "`oneid` in the result must be the column of a table, unchanged";
+const COMPUTED: &str = "`oneid` in the result must be the unchanged `oneid` column of a table";
 
 /// Whom a query has to see for the value of one person.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -151,9 +151,9 @@ fn check_type(kind: TagKind, found: &DataType) -> Result<(), Error> {
 
 fn instead(kind: TagKind) -> String {
     match kind {
-        TagKind::Bool => "write a condition".into(),
+        TagKind::Bool => "use a boolean expression".into(),
         TagKind::Category | TagKind::Text => "CAST(… AS TEXT)".into(),
-        TagKind::Set => "CAST(… AS TEXT), a row for each text of a person".into(),
+        TagKind::Set => "CAST(… AS TEXT) and return one row per element of a person's set".into(),
         TagKind::Int => "CAST(… AS BIGINT)".into(),
         TagKind::Decimal { precision, scale } => {
             format!("CAST(… AS DECIMAL({precision}, {scale}))")

@@ -8,7 +8,7 @@ use super::error::{Error, not_local};
 use super::keys::{Outer, is_oneid};
 use super::local::rows_of;
 
-const UNCORRELATED: &str = "a subquery over the whole population: correlate it with \
+const UNCORRELATED: &str = "a subquery reads the whole population: correlate it with \
      WHERE inner.oneid = outer.oneid, or GROUP BY oneid and join it";
 
 /// Checks the subqueries in the expressions of `plan`, whose input rows are `around`.

@@ -10,10 +10,10 @@ use crate::{analyse, guard};
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The text is not allowed.
-    #[error("the SQL is refused")]
+    #[error("the SQL was rejected")]
     Refused(#[from] guard::Error),
     /// The plan mixes what must not be mixed, or computes no tag.
-    #[error("the SQL cannot be answered")]
+    #[error("the SQL is not supported")]
     Unfit(#[from] analyse::Error),
     /// It cannot be planned: an unknown table or column, a wrong type.
     #[error("the SQL cannot be planned: {reason}")]
@@ -28,21 +28,23 @@ pub enum Error {
     Execute(#[source] DataFusionError),
     /// It would hold more than queries may.
     #[error(
-        "the SQL needs more memory or disk than it may have: read fewer rows or columns, or give \
-         queries more with --sql-memory and --sql-spill"
+        "the SQL exceeded its memory or disk limit: read fewer rows or columns, or increase \
+         --sql-memory and --sql-spill"
     )]
     TooBig(#[source] DataFusionError),
     /// It took too long.
     #[error(transparent)]
     TimedOut(#[from] Late),
     /// A subquery in the place of a value has several.
-    #[error("a subquery that stands for one value gives several rows: aggregate them, or LIMIT 1")]
+    #[error("a scalar subquery returned more than one row: aggregate the rows or add LIMIT 1")]
     SeveralRows,
     /// Who asks plans the text in another way than who answers.
-    #[error("the shard runs another version of Tagma: ask again when all nodes run the same")]
+    #[error(
+        "the shard runs a different version of Tagma: retry when all nodes run the same version"
+    )]
     OtherVersion,
     /// A thread died.
-    #[error("the SQL was not computed")]
+    #[error("the SQL did not complete")]
     BrokenOff(#[from] BrokenOff),
 }
 

@@ -90,7 +90,9 @@ fn is_everything(frame: &WindowFrame) -> bool {
 fn complete(expr: Expr, input: &LogicalPlan) -> Result<Expr> {
     let name = expr.schema_name().to_string();
     let Expr::WindowFunction(mut function) = expr.unalias_nested().data else {
-        return Err(DataFusionError::Internal("no window function".into()));
+        return Err(DataFusionError::Internal(
+            "expected a window function".into(),
+        ));
     };
     let frame = &function.params.window_frame;
     let is_near = |bound: &WindowFrameBound| match bound {
@@ -101,7 +103,7 @@ fn complete(expr: Expr, input: &LogicalPlan) -> Result<Expr> {
         && (is_near(&frame.start_bound) || is_near(&frame.end_bound))
     {
         return Err(DataFusionError::Plan(format!(
-            "`{}` over RANGE leaves open which of equal rows it means: use ROWS",
+            "`{}` with a RANGE frame is ambiguous when rows tie: use ROWS",
             function.fun.name()
         )));
     }

@@ -38,7 +38,7 @@ pub(super) fn answered(plan: LogicalPlan, answers: Option<&RecordBatch>) -> Resu
     let answers = answers.map_or(&[][..], RecordBatch::columns);
     if asked.len() != answers.len() {
         return Err(DataFusionError::Internal(format!(
-            "{} answers to {} subqueries",
+            "got {} results for {} subqueries",
             answers.len(),
             asked.len()
         )));

@@ -44,7 +44,7 @@ impl From<Span> for Place {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// Too many bytes.
-    #[error("the SQL has {bytes} bytes, at most {max} are read")]
+    #[error("the SQL has {bytes} bytes, the maximum is {max}")]
     TooLong {
         /// Its bytes.
         bytes: usize,
@@ -52,7 +52,7 @@ pub enum Error {
         max: usize,
     },
     /// Too many words and signs.
-    #[error("the SQL has {count} words and signs, at most {max} are read")]
+    #[error("the SQL has {count} tokens, the maximum is {max}")]
     TooMany {
         /// How many.
         count: usize,
@@ -69,8 +69,8 @@ pub enum Error {
     },
     /// Too many tables.
     #[error(
-        "the SQL reads more than {max} tables{place}, each WITH counted wherever it is used: use \
-         it once, or make a tag of it"
+        "the SQL reads more than {max} tables{place}, counting a WITH query each time it is \
+         referenced: reference it once, or define it as a tag"
     )]
     TooManyTables {
         /// The limit.
@@ -79,13 +79,13 @@ pub enum Error {
         place: Place,
     },
     /// Not SQL.
-    #[error("the SQL cannot be read: {reason}")]
+    #[error("the SQL cannot be parsed: {reason}")]
     Syntax {
         /// What the parser says, with its place.
         reason: String,
     },
     /// None or several.
-    #[error("write exactly one query, without `;` between")]
+    #[error("the SQL must contain exactly one query, not several separated by `;`")]
     NotOneQuery,
     /// A statement that is no query.
     #[error("only SELECT is allowed, not {what}")]
@@ -104,7 +104,7 @@ pub enum Error {
         instead: String,
     },
     /// A function that does not exist here.
-    #[error("there is no function `{name}`{place}{hint}")]
+    #[error("unknown function `{name}`{place}{hint}")]
     UnknownFunction {
         /// Its name.
         name: String,

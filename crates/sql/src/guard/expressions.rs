@@ -69,7 +69,7 @@ pub(super) fn check(expr: &Expr) -> Result<(), Error> {
         other => Err(refused(
             format!("`{}`", shown(other)),
             place_of(other),
-            "write it with comparisons, arithmetic, CASE and the listed functions",
+            "use comparisons, arithmetic, CASE and the supported functions",
         )),
     }
 }
@@ -90,7 +90,7 @@ fn check_identifier(name: &Ident) -> Result<(), Error> {
         return Err(refused(
             format!("the variable `{}`", name.value),
             name.span,
-            "the one variable is @as_of",
+            "the only variable is @as_of",
         ));
     }
     Ok(())
@@ -104,7 +104,7 @@ fn check_value(value: &Value, expr: &Expr) -> Result<(), Error> {
         other => Err(refused(
             format!("the literal `{other}`"),
             place_of(expr),
-            "write numbers, texts in single quotes, TRUE, FALSE or NULL",
+            "use numbers, single-quoted strings, TRUE, FALSE or NULL",
         )),
     }
 }

@@ -55,7 +55,7 @@ fn check_form(function: &Function, name: &str, place: Place) -> Result<(), Error
         (function.uses_odbc_syntax, "{fn …}"),
         (
             !matches!(function.parameters, FunctionArguments::None),
-            "a second list of arguments",
+            "a second argument list",
         ),
         (!function.within_group.is_empty(), "WITHIN GROUP"),
     ];
@@ -73,7 +73,7 @@ fn check_arguments(function: &Function, place: Place) -> Result<(), Error> {
         FunctionArguments::None => return Ok(()),
         FunctionArguments::Subquery(_) => {
             return Err(refused(
-                "a subquery as argument",
+                "a subquery as an argument",
                 place,
                 "put it in parentheses",
             ));
@@ -85,7 +85,7 @@ fn check_arguments(function: &Function, place: Place) -> Result<(), Error> {
             return Err(refused(
                 format!("the argument `{arg}`"),
                 place,
-                "write plain arguments",
+                "use positional arguments",
             ));
         };
     }
@@ -97,7 +97,7 @@ fn check_arguments(function: &Function, place: Place) -> Result<(), Error> {
                 return Err(refused(
                     format!("`{other}`"),
                     place,
-                    "only ORDER BY stands there",
+                    "only ORDER BY may follow the arguments",
                 ));
             }
         }
@@ -112,23 +112,19 @@ fn check_use(function: &Function, name: &str, place: Place) -> Result<(), Error>
         return Err(refused(
             format!("OVER with `{name}`"),
             place,
-            "it is no window function",
+            "it is not a window function",
         ));
     }
     if !windowed && !is_aggregate && NAMES.windows.contains(name) {
         return Err(refused(
             format!("`{name}` without OVER"),
             place,
-            "add OVER (ORDER BY …), of each person alone OVER (PARTITION BY oneid …)",
+            "add OVER (ORDER BY …), or OVER (PARTITION BY oneid …) to compute it per person",
         ));
     }
     if !windowed && ORDERED.contains(&name) && !has_order(function) {
         let what = format!("`{name}` without ORDER BY");
-        return Err(refused(
-            what,
-            place,
-            "which row comes first must be said: add ORDER BY",
-        ));
+        return Err(refused(what, place, "add ORDER BY to define the row order"));
     }
     Ok(())
 }
@@ -144,11 +140,13 @@ fn has_order(function: &Function) -> bool {
 
 fn unknown(name: &str, place: Place) -> Error {
     let hint = match name {
-        "approx_distinct" => ": approximate functions are refused, write count(DISTINCT x)".into(),
-        _ if name.starts_with("approx_") || name.contains("percentile") || name == "median" => {
-            ": write quantile(x, 0.5), which is exact".into()
+        "approx_distinct" => {
+            ": approximate functions are not supported, use count(DISTINCT x)".into()
         }
-        "random" | "rand" | "uuid" => ": tags are a function of their input".into(),
+        _ if name.starts_with("approx_") || name.contains("percentile") || name == "median" => {
+            ": use quantile(x, 0.5), which is exact".into()
+        }
+        "random" | "rand" | "uuid" => ": results must be deterministic".into(),
         _ => match nearest(name, NAMES.all.iter().map(String::as_str)) {
             Some(near) => format!("; did you mean `{near}`?"),
             None => String::new(),

@@ -35,9 +35,9 @@ fn check_body(body: &SetExpr) -> Result<(), Error> {
         }
         SetExpr::Insert(_) | SetExpr::Update(_) | SetExpr::Delete(_) | SetExpr::Merge(_) => {
             Err(refused(
-                "a statement that changes rows",
+                "a statement that modifies rows",
                 place_of(body),
-                "only SELECT reads",
+                "use SELECT",
             ))
         }
         SetExpr::Table(_) => Err(refused("TABLE", place_of(body), "write SELECT * FROM")),
@@ -47,8 +47,8 @@ fn check_body(body: &SetExpr) -> Result<(), Error> {
 /// The clauses of a SELECT.
 pub(super) fn check_select(select: &Select) -> Result<(), Error> {
     let clauses = [
-        (!select.optimizer_hints.is_empty(), "a hint"),
-        (select.select_modifiers.is_some(), "a modifier of SELECT"),
+        (!select.optimizer_hints.is_empty(), "an optimizer hint"),
+        (select.select_modifiers.is_some(), "a SELECT modifier"),
         (select.top.is_some(), "TOP"),
         (select.exclude.is_some(), "EXCLUDE"),
         (select.into.is_some(), "INTO"),
@@ -100,12 +100,12 @@ pub(super) fn check_table(table: &TableFactor) -> Result<(), Error> {
         } => Err(refused(
             format!("the table function `{name}`"),
             place_of(table),
-            "read a table by its name",
+            "refer to a table by name",
         )),
         _ => Err(refused(
-            "this form of a table reference",
+            "this kind of table reference",
             place_of(table),
-            "read a table by its name, or a subquery in parentheses",
+            "use a table name or a subquery in parentheses",
         )),
     }
 }
@@ -118,7 +118,7 @@ fn check_name(name: &ObjectName, table: &TableFactor) -> Result<(), Error> {
         return Err(refused(
             format!("`{name}`"),
             place_of(table),
-            &format!("tables have a single name, or one behind `{SCHEMA}.`"),
+            &format!("a table name must be unqualified or prefixed with `{SCHEMA}.`"),
         ));
     };
     let file_like = *quote_style == Some('\'') || value.contains(['/', '\\', '.', ':']);
@@ -126,7 +126,7 @@ fn check_name(name: &ObjectName, table: &TableFactor) -> Result<(), Error> {
         return Err(refused(
             format!("reading `{value}`"),
             place_of(table),
-            "SQL reads tables, not files or addresses",
+            "SQL can only read tables, not files or URLs",
         ));
     }
     Ok(())

@@ -41,7 +41,7 @@ fn only_one_query_is_read() {
     ] {
         refused_with(sql, word);
     }
-    refused_with("SELECT a FROM", "cannot be read");
+    refused_with("SELECT a FROM", "cannot be parsed");
 }
 
 #[test]
@@ -49,8 +49,11 @@ fn nothing_but_tables_is_read() {
     refused_with("SELECT * FROM '/etc/passwd'", "not files");
     refused_with("SELECT * FROM \"/etc/passwd\"", "not files");
     refused_with("SELECT * FROM \"https://x/y.parquet\"", "not files");
-    refused_with("SELECT * FROM information_schema.tables", "single name");
-    refused_with("SELECT * FROM other.public.people", "single name");
+    refused_with(
+        "SELECT * FROM information_schema.tables",
+        "must be unqualified",
+    );
+    refused_with("SELECT * FROM other.public.people", "must be unqualified");
     refused_with("SELECT * FROM public.\"/etc/passwd\"", "not files");
     refused_with(
         "SELECT * FROM generate_series(1, 1000000000)",
@@ -71,19 +74,19 @@ fn nothing_but_tables_is_read() {
 fn only_listed_functions_are_called() {
     refused_with(
         "SELECT random()",
-        "no function `random` at line 1, column 8",
+        "unknown function `random` at line 1, column 8",
     );
-    refused_with("SELECT uuid()", "no function `uuid`");
-    refused_with("SELECT version()", "no function `version`");
+    refused_with("SELECT uuid()", "unknown function `uuid`");
+    refused_with("SELECT version()", "unknown function `version`");
     refused_with("SELECT approx_distinct(a) FROM t", "count(DISTINCT x)");
     refused_with(
         "SELECT approx_percentile_cont(a, 0.5) FROM t",
         "quantile(x, 0.5)",
     );
-    refused_with("SELECT generate_series(1, 9)", "no function");
-    refused_with("SELECT repeat('x', 1000000000)", "no function");
+    refused_with("SELECT generate_series(1, 9)", "unknown function");
+    refused_with("SELECT repeat('x', 1000000000)", "unknown function");
     refused_with("SELECT row_number() FROM t", "without OVER");
-    refused_with("SELECT lower(a) OVER () FROM t", "no window function");
+    refused_with("SELECT lower(a) OVER () FROM t", "not a window function");
     refused_with("SELECT first_value(a) FROM t", "without ORDER BY");
     refused_with("SELECT $1", "literal");
     refused_with("SELECT @other", "@as_of");
@@ -116,7 +119,7 @@ fn size_and_nesting_are_bounded() {
         let terms: Vec<String> = (0..terms).map(|n| format!("a = {n}")).collect();
         format!("SELECT a FROM t WHERE {}", terms.join(word))
     };
-    refused_with(&long_chain(20_000, " OR "), "words and signs");
+    refused_with(&long_chain(20_000, " OR "), "tokens, the maximum is");
     assert_eq!(refusal(&long_chain(2_000, " OR ")), None);
     assert_eq!(refusal(&long_chain(2_000, " AND ")), None);
     let nested = |levels: usize| format!("SELECT {}1{}", "(".repeat(levels), ")".repeat(levels));

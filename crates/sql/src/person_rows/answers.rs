@@ -93,7 +93,7 @@ impl RowAnswers for ChunkAnswers<'_> {
     }
 
     fn answer(&self, query: usize, position: Option<u16>) -> Result<Value, EvalError> {
-        let unknown = || EvalError::Malformed("question about rows");
+        let unknown = || EvalError::Malformed("row query");
         let asked = self.plan.queries.get(query).ok_or_else(unknown)?;
         match position {
             Some(position) => {

@@ -75,7 +75,7 @@ impl RowBatch {
     fn value(&self, place: usize, row: usize, node: &Node) -> Result<Value, EvalError> {
         let column = self.columns.get(place);
         let cells = column.and_then(|column| Cells::of(column).ok());
-        let cells = cells.ok_or(EvalError::Malformed("column of a row"))?;
+        let cells = cells.ok_or(EvalError::Malformed("row column"))?;
         Ok(cells.cell(row)?.value(node.value_type))
     }
 
@@ -90,7 +90,7 @@ impl RowBatch {
             let column = types.iter().find(|(own, _)| *own == place);
             let value = match column {
                 Some((_, node)) => self.value(place, row, node),
-                None => Err(EvalError::Malformed("column of a row")),
+                None => Err(EvalError::Malformed("row column")),
             };
             value.unwrap_or_else(|error| {
                 failed.get_or_insert(error);

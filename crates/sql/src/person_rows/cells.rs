@@ -60,7 +60,7 @@ impl<'a> Cells<'a> {
             DataType::Timestamp(TimeUnit::Microsecond, _) => {
                 Self::Timestamp(array.as_primitive::<TimestampMicrosecondType>())
             }
-            _ => return Err(Error::Shape("a column has a type that no table has")),
+            _ => return Err(Error::Shape("a column has an unsupported type")),
         })
     }
 

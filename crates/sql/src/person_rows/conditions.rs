@@ -84,7 +84,11 @@ fn truth(batch: &RowBatch, node: &Node) -> Result<BooleanArray, Error> {
     let fast = match &node.kind {
         NodeKind::Column(place) => {
             let truth = column(batch, *place)?.as_boolean_opt();
-            Some(truth.ok_or(Error::Shape("a condition is no bool"))?.clone())
+            Some(
+                truth
+                    .ok_or(Error::Shape("a condition is not boolean"))?
+                    .clone(),
+            )
         }
         NodeKind::And(parts) => Some(joined(batch, parts, and_kleene)?),
         NodeKind::Or(parts) => Some(joined(batch, parts, or_kleene)?),
@@ -148,7 +152,9 @@ type Join = fn(&BooleanArray, &BooleanArray) -> Result<BooleanArray, arrow::erro
 
 fn joined(batch: &RowBatch, parts: &[Node], join: Join) -> Result<BooleanArray, Error> {
     let mut parts = parts.iter();
-    let first = parts.next().ok_or(Error::Shape("an empty connective"))?;
+    let first = parts
+        .next()
+        .ok_or(Error::Shape("AND or OR has no operands"))?;
     let mut all = truth(batch, first)?;
     for part in parts {
         all = join(&all, &truth(batch, part)?)?;
@@ -275,7 +281,9 @@ fn by_row(batch: &RowBatch, node: &Node) -> Result<BooleanArray, Error> {
     let truths = (0..batch.rows()).map(|row| match batch.eval(node, row) {
         Ok(Value::Bool(truth)) => Ok(Some(truth)),
         Ok(Value::Null) => Ok(None),
-        _ => Err(Error::Shape("a condition that cannot fail has no truth")),
+        _ => Err(Error::Shape(
+            "an infallible condition did not produce a boolean",
+        )),
     });
     truths.collect()
 }

@@ -15,13 +15,13 @@ pub enum Error {
     #[error("rows cannot be read")]
     Read(#[from] DataFusionError),
     /// The plan asks about a table that was not given.
-    #[error("table `{0}` was not given")]
+    #[error("table `{0}` was not provided")]
     NoTable(Name),
     /// Rows are not as the plan says.
-    #[error("rows are not as the plan says: {0}")]
+    #[error("rows do not match the plan: {0}")]
     Shape(&'static str),
     /// A condition has no value for somebody.
-    #[error("a condition on rows cannot be computed")]
+    #[error("a row condition cannot be evaluated")]
     Evaluate(#[from] eval::Error),
 }
 

@@ -203,7 +203,9 @@ fn instants(
     fail: &mut dyn FnMut(usize, EvalError),
 ) -> Result<TimestampMicrosecondArray, Error> {
     let time = batch.time.as_ref();
-    let time = time.ok_or(Error::Shape("rows in order have no time"))?;
+    let time = time.ok_or(Error::Shape(
+        "the rows of a sequence or funnel have no time column",
+    ))?;
     if let Some(times) = time.as_primitive_opt::<TimestampMicrosecondType>() {
         if times.null_count() > 0 {
             seen.retain(|row| times.is_valid(*row as usize));
@@ -211,7 +213,9 @@ fn instants(
         return Ok(times.clone());
     }
     let days = time.as_primitive_opt::<Date32Type>();
-    let days = days.ok_or(Error::Shape("a declared time is no time"))?;
+    let days = days.ok_or(Error::Shape(
+        "the declared time column is not a date or timestamp",
+    ))?;
     let mut times = vec![0; days.len()];
     seen.retain(|row| {
         let row = *row as usize;

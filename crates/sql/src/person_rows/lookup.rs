@@ -136,6 +136,6 @@ fn taken(numbers: &Int64Array, rows: &UInt32Array) -> Result<Int64Array, Error> 
 
 fn data_type(join: &JoinedTable, name: &Name) -> Result<DataType, Error> {
     let column = join.table.column(name.as_str());
-    let column = column.ok_or(Error::Shape("a column of a JOIN is not declared"))?;
+    let column = column.ok_or(Error::Shape("a JOIN column is not declared"))?;
     Ok(column_data_type(column.column_type))
 }

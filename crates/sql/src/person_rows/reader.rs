@@ -84,7 +84,7 @@ impl<'p> Reader<'p> {
         let in_order: Vec<_> = in_order.collect();
         let is_in_order = |number: usize| in_order.iter().any(|(other, _)| *other == number);
         let zone = source.table.timezone.as_deref().unwrap_or("UTC");
-        let memory = MemoryConsumer::new("rows in order");
+        let memory = MemoryConsumer::new("sequence and funnel rows");
         let at = table(tables, &source.table)?;
         let streams = ShardTable::new(at, Zone::UTC).streams(state, &names, &filters)?;
         Ok(Self {
@@ -95,7 +95,7 @@ impl<'p> Reader<'p> {
                 .collect(),
             in_order,
             memory: memory.register(&state.runtime_env().memory_pool),
-            zone: zone_named(zone).map_err(|_| Error::Shape("a table has no known zone"))?,
+            zone: zone_named(zone).map_err(|_| Error::Shape("a table has an unknown time zone"))?,
             feeds: streams.into_iter().map(Feed::new).collect(),
             lookup,
         })

@@ -75,7 +75,9 @@ impl Tally {
         let times = Times::of(batch)?;
         match self {
             Self::Exists(_) | Self::Steps(_) => {
-                return Err(Error::Shape("what is no aggregate has an argument"));
+                return Err(Error::Shape(
+                    "a query that is not an aggregate has an argument",
+                ));
             }
             Self::Count(counts) => cells.for_each(rows, fail, |row, _| counts[place(row)] += 1),
             Self::Distinct(distinct) => {

@@ -124,7 +124,7 @@ fn conformed(
         } else {
             return Err(Error::Shape {
                 table: table.name.to_string(),
-                reason: format!("column `{name}` is {found}, not {wanted}"),
+                reason: format!("column `{name}` has type {found}, expected {wanted}"),
             });
         }
     }

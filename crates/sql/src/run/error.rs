@@ -8,7 +8,7 @@ use tagma_core::ErrorKind;
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The rows are not rows of the table.
-    #[error("rows do not fit table `{table}`: {reason}")]
+    #[error("rows do not match the schema of table `{table}`: {reason}")]
     Shape {
         /// The table.
         table: String,
@@ -16,7 +16,7 @@ pub enum Error {
         reason: String,
     },
     /// The bytes of a stored run are not those that were written.
-    #[error("object `{key}` is damaged: its bytes {range:?} fail their checksum")]
+    #[error("object `{key}` is corrupt: checksum mismatch in bytes {range:?}")]
     Damaged {
         /// Key of the object.
         key: String,
@@ -24,7 +24,7 @@ pub enum Error {
         range: Range<u64>,
     },
     /// A stored run cannot be what its manifest says, although its bytes are as written.
-    #[error("object `{key}` does not hold the run that its manifest describes: {reason}")]
+    #[error("object `{key}` does not contain the run that its manifest describes: {reason}")]
     Mismatch {
         /// Key of the object.
         key: String,
@@ -41,7 +41,7 @@ pub enum Error {
         source: object_store::Error,
     },
     /// A section was asked for that no registered run has.
-    #[error("`{path}` is no section of a run of this query")]
+    #[error("`{path}` is not a section of any run registered for this query")]
     Unregistered {
         /// The path.
         path: String,
@@ -61,7 +61,7 @@ pub enum Error {
     #[error("a section could not be encoded")]
     Encode(#[from] parquet::errors::ParquetError),
     /// Rows could not be sorted or sliced.
-    #[error("rows could not be rearranged")]
+    #[error("rows could not be sorted or sliced")]
     Arrange(#[from] arrow::error::ArrowError),
 }
 

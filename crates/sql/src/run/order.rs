@@ -44,6 +44,6 @@ pub(super) fn column<'a>(
 ) -> Result<&'a ArrayRef, Error> {
     batch.column_by_name(name).ok_or_else(|| Error::Shape {
         table: table.name.to_string(),
-        reason: format!("there is no column `{name}`"),
+        reason: format!("column `{name}` is missing"),
     })
 }

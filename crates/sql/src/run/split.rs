@@ -59,7 +59,10 @@ pub(super) fn events<'a>(
     let texts = array.as_any().downcast_ref::<StringArray>();
     texts.map(Some).ok_or_else(|| Error::Shape {
         table: table.name.to_string(),
-        reason: format!("the event column `{name}` is {}", array.data_type()),
+        reason: format!(
+            "the event column `{name}` has type {}, expected a string",
+            array.data_type()
+        ),
     })
 }
 

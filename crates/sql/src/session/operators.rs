@@ -79,7 +79,7 @@ impl ExprPlanner for Operators {
             BinaryOperator::And | BinaryOperator::Or | BinaryOperator::StringConcat => {
                 Ok(PlannerResult::Original(expr))
             }
-            ref other => plan_error(format!("there is no operator `{other}` here")),
+            ref other => plan_error(format!("the operator `{other}` is not supported")),
         }
     }
 }
@@ -107,12 +107,13 @@ impl Operators {
             }
             (Interval, Op::Add | Op::Subtract, Interval) => Ok(PlannerResult::Original(expr)),
             (Date | Instant, Op::Subtract, Date | Instant) => plan_error(format!(
-                "dates and timestamps are not subtracted: write days_between({r}, {l})"
+                "dates and timestamps cannot be subtracted from each other: use days_between({r}, \
+                 {l})"
             )),
             (Date | Instant, _, _) | (_, _, Date | Instant) => plan_error(format!(
-                "`{l} {op} {r}`: a date or timestamp takes `+` and `-` with an INTERVAL only"
+                "`{l} {op} {r}`: dates and timestamps only support `+` and `-` with an INTERVAL"
             )),
-            _ => plan_error(format!("`{l} {op} {r}`: arithmetic takes numbers")),
+            _ => plan_error(format!("`{l} {op} {r}`: arithmetic requires numbers")),
         }
     }
 
@@ -122,7 +123,7 @@ impl Operators {
             (Set, _) | (_, Set) => {
                 let set = if left == Set { &expr.left } else { &expr.right };
                 plan_error(format!(
-                    "`{set}` has several texts: write has_any({set}, 'a') or has_all({set}, 'a')"
+                    "`{set}` is a set of strings: use has_any({set}, 'a') or has_all({set}, 'a')"
                 ))
             }
             (Null | Other, _) | (_, Null | Other) => Ok(PlannerResult::Original(expr)),
@@ -143,7 +144,7 @@ impl Operators {
                     expr.right = self.typed(text, left)?;
                 } else {
                     return plan_error(format!(
-                        "`{}` ({left}) is not compared with `{}` ({right}): CAST one of them",
+                        "`{}` ({left}) cannot be compared with `{}` ({right}): CAST one of them",
                         expr.left, expr.right
                     ));
                 }
@@ -176,7 +177,7 @@ impl Operators {
             }
             _ => {
                 return Err(invalid(format!(
-                    "the text '{text}' is not compared with a {family}"
+                    "the string '{text}' cannot be compared with a {family}"
                 )));
             }
         };
@@ -208,7 +209,7 @@ impl std::fmt::Display for Family {
             Self::Date => "date",
             Self::Instant => "timestamp",
             Self::Interval => "interval",
-            Self::Set => "set of texts",
+            Self::Set => "set of strings",
             Self::Null => "null",
             Self::Other => "value of another type",
         })

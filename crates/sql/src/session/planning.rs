@@ -48,7 +48,7 @@ impl OptimizerRule for Until {
         if let LogicalPlan::Filter(filter) = &plan
             && parts(&filter.predicate)? > CONDITION_PARTS_MAX
         {
-            let reason = "a condition on columns that are computed from each other grows too large";
+            let reason = "a condition is too large after its computed columns are expanded";
             return Err(DataFusionError::ResourcesExhausted(reason.into()));
         }
         self.rule.rewrite(plan, config)

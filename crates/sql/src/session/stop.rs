@@ -48,7 +48,7 @@ impl Drop for Waiting<'_> {
 
 /// The time of a query is over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the SQL ran longer than {}: read fewer rows, or give it more time", spelled(*limit))]
+#[error("the SQL ran longer than {}: read fewer rows or increase the timeout", spelled(*limit))]
 pub struct Late {
     /// How long it might run.
     pub limit: Duration,
@@ -140,7 +140,7 @@ impl Hash for Stop {
 
 /// Why work ended before it was done.
 #[derive(Debug, thiserror::Error)]
-#[error("the query was stopped")]
+#[error("the query was cancelled")]
 pub(crate) struct Stopped;
 
 /// TRUE until the query is to end, then an error.

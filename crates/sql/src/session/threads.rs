@@ -21,7 +21,7 @@ const AHEAD: usize = 2;
 
 /// A piece of work ended in a panic, or its threads are gone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a computation broke off")]
+#[error("a computation panicked or its thread pool was shut down")]
 pub struct BrokenOff;
 
 /// The runtime and what queries share.

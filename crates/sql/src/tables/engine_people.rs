@@ -92,7 +92,8 @@ impl PeopleSource for EnginePeople {
             return Err(PeopleError {
                 kind: ErrorKind::Invalid,
                 reason: format!(
-                    "tag `{name}` is declared as {kind}, its last version holds {}: run it again",
+                    "tag `{name}` is declared as {kind}, but its latest version is {}: run the \
+                     tag again",
                     section.kind()
                 ),
             });

@@ -136,7 +136,7 @@ impl ExecutionPlan for ShardScanExec {
     ) -> Result<SendableRecordBatchStream> {
         if partition != 0 {
             return Err(DataFusionError::Internal(format!(
-                "no partition {partition}"
+                "partition {partition} does not exist"
             )));
         }
         let pool = Arc::clone(context.memory_pool());

@@ -61,7 +61,7 @@ impl Latest {
 /// Start and end of each person's rows.
 fn people_of(rows: &RecordBatch) -> Result<Vec<(usize, usize)>> {
     let oneids = rows.column_by_name(ONEID).ok_or_else(|| {
-        DataFusionError::Internal("rows of an attribute table without oneid".into())
+        DataFusionError::Internal("rows of an attribute table have no `oneid` column".into())
     })?;
     let oneids = oneids.as_primitive::<Int64Type>().values();
     let mut people = Vec::new();

@@ -253,6 +253,6 @@ fn numbers<'a>(batch: &'a RecordBatch, name: &str) -> Result<&'a [i64]> {
     let column = columns::numbers(batch, name).ok();
     let column = column.filter(|column| column.null_count() == 0);
     column.map(|column| &column.values()[..]).ok_or_else(|| {
-        DataFusionError::Internal(format!("rows of a table with a key have no `{name}`"))
+        DataFusionError::Internal(format!("rows of a keyed table have no `{name}` column"))
     })
 }

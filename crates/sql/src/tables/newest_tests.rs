@@ -242,5 +242,8 @@ fn a_reference_table_is_joined_by_its_newest_versions_and_has_no_people() {
         world.error(alone);
     }
     let error = world.error("SELECT qty AS oneid, qty AS value FROM t");
-    assert!(error.contains("must be the column of a table"), "{error}");
+    assert!(
+        error.contains("must be the unchanged `oneid` column of a table"),
+        "{error}"
+    );
 }

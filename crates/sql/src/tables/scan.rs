@@ -165,5 +165,5 @@ fn ordering(table: &TableSchema, schema: &Schema) -> Result<LexOrdering> {
         keys.push(PhysicalSortExpr { expr, options });
     }
     LexOrdering::new(keys)
-        .ok_or_else(|| DataFusionError::Internal("a table without an order".into()))
+        .ok_or_else(|| DataFusionError::Internal("the table has no sort order".into()))
 }

@@ -77,7 +77,7 @@ fn misfit(kind: TagKind, value: &Value) -> PeopleError {
     PeopleError {
         kind: ErrorKind::Internal,
         reason: format!(
-            "a value of type {} in a tag of kind {kind}",
+            "unexpected value of type {} in a tag of kind {kind}",
             value.value_type()
         ),
     }

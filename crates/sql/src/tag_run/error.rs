@@ -14,7 +14,7 @@ use crate::{analyse, guard};
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The text is not allowed.
-    #[error("the SQL of tag `{tag}` is refused")]
+    #[error("the SQL of tag `{tag}` was rejected")]
     Refused {
         /// The tag.
         tag: Name,
@@ -23,7 +23,7 @@ pub enum Error {
         source: guard::Error,
     },
     /// The query does not compute a tag.
-    #[error("the SQL of tag `{tag}` does not compute it")]
+    #[error("the SQL of tag `{tag}` is not a valid tag query")]
     Unfit {
         /// The tag.
         tag: Name,
@@ -52,8 +52,8 @@ pub enum Error {
     },
     /// The query would hold more than queries may.
     #[error(
-        "the SQL of tag `{tag}` needs more memory or disk than it may have: read fewer rows or \
-         columns, or give queries more with --sql-memory and --sql-spill"
+        "the SQL of tag `{tag}` exceeded its memory or disk limit: read fewer rows or columns, or \
+         increase --sql-memory and --sql-spill"
     )]
     TooBig {
         /// The tag.
@@ -71,7 +71,7 @@ pub enum Error {
         examples: Vec<String>,
     },
     /// A value is not one of the tag's.
-    #[error("a value of tag `{tag}` does not fit, of person {person}: {reason}")]
+    #[error("tag `{tag}` has an invalid value for person {person}: {reason}")]
     Value {
         /// The tag.
         tag: Name,
@@ -81,7 +81,7 @@ pub enum Error {
         reason: String,
     },
     /// A row belongs to nobody, or to another shard.
-    #[error("tag `{tag}` got a row of oneid {oneid}, which is no person of this shard")]
+    #[error("the SQL of tag `{tag}` returned oneid {oneid}, which is not a person in this shard")]
     Stranger {
         /// The tag.
         tag: Name,
@@ -92,7 +92,7 @@ pub enum Error {
     #[error("the people of the shard could not be read")]
     People(#[from] PeopleError),
     /// The sink refused a value.
-    #[error("a value of tag `{tag}` could not be kept")]
+    #[error("a value of tag `{tag}` could not be stored")]
     Sink {
         /// The tag.
         tag: Name,
@@ -109,7 +109,7 @@ pub enum Error {
         limit: Duration,
     },
     /// The planning thread died.
-    #[error("the SQL of tag `{tag}` brought its planner down")]
+    #[error("the query planner crashed on the SQL of tag `{tag}`")]
     Planner {
         /// The tag.
         tag: Name,

@@ -123,7 +123,7 @@ impl<'a> Rows<'a> {
             return Err(Error::Value {
                 tag: self.spec.name.clone(),
                 person,
-                reason: format!("the set has more than {SET_TEXTS_MAX} texts"),
+                reason: format!("the set has more than {SET_TEXTS_MAX} strings"),
             });
         }
         Ok(())

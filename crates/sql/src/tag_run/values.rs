@@ -86,7 +86,7 @@ impl ValueReader {
             return Ok(());
         }
         Err(format!(
-            "the text has {bytes} bytes, one of a {kind} tag at most {limit}"
+            "the string has {bytes} bytes, the maximum for a {kind} tag is {limit}"
         ))
     }
 
@@ -108,15 +108,15 @@ impl ValueReader {
 fn int(number: Decimal) -> std::result::Result<Value, String> {
     match i64::try_from(number.unscaled()) {
         Ok(int) => Ok(Value::Int(int.into())),
-        Err(_) => Err(format!("{number} is no 64-bit integer")),
+        Err(_) => Err(format!("{number} is not a 64-bit integer")),
     }
 }
 
 fn decimal(number: Decimal, precision: u8, scale: u8) -> std::result::Result<Value, String> {
     let Some(exact) = number.rescale_exact(scale) else {
         return Err(format!(
-            "{number} has more than {scale} digits after the point: \
-             CAST(… AS DECIMAL({precision}, {scale})) rounds"
+            "{number} has more than {scale} digits after the decimal point: round it with CAST(… \
+             AS DECIMAL({precision}, {scale}))"
         ));
     };
     let bound = power_of_ten(precision.into()).unwrap_or(i128::MAX);

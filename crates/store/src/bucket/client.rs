@@ -96,7 +96,9 @@ fn address(
         // Those who name an endpoint of their own need no region; requests are signed with one.
         (None, Some(_), Provider::S3) => "us-east-1".to_owned(),
         (None, Some(_), _) => "default".to_owned(),
-        (None, None, _) => return Err("its region is not known: set it".to_owned()),
+        (None, None, _) => {
+            return Err("its region is not set: specify it with --s3-region".to_owned());
+        }
     };
     let service = given.unwrap_or_else(|| url.provider.endpoint(&region));
     let endpoint = endpoint(&service, url, options)?;
@@ -110,19 +112,23 @@ fn endpoint(service: &str, url: &BucketUrl, options: &BucketOptions) -> Result<S
         Some(("https", host)) => ("https", host),
         Some(("http", host)) if options.allow_http => ("http", host),
         Some(("http", _)) => {
-            let why = "has no TLS: use https, or, where nobody listens, allow plain HTTP \
-                       (--s3-allow-http)";
+            let why = "does not use TLS: use https or, on a trusted network, allow plain HTTP \
+                 (--s3-allow-http)";
             return Err(format!("its endpoint {service} {why}"));
         }
-        _ => return Err(format!("its endpoint `{service}` is no http or https URL")),
+        _ => {
+            return Err(format!(
+                "its endpoint `{service}` is not an http or https URL"
+            ));
+        }
     };
     if options.path_style {
         return Ok(service.to_owned());
     }
     let name = host.rsplit_once(':').map_or(host, |(name, _)| name);
     if name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok() {
-        let why = "is an address, before which no bucket can stand: use the path style \
-                   (--s3-path-style)";
+        let why = "is an IP address, which cannot be prefixed with a bucket name: use path-style \
+             addressing (--s3-path-style)";
         return Err(format!("its endpoint {service} {why}"));
     }
     Ok(format!("{scheme}://{}.{host}", url.bucket))
@@ -193,12 +199,12 @@ mod tests {
     fn an_endpoint_of_ones_own_needs_tls_and_a_place_for_the_bucket() {
         let mut own = options(Some("http://127.0.0.1:9000/"), None);
         let said = |own: &BucketOptions| endpoint_of("s3://b", own);
-        assert!(said(&own).expect_err("no TLS").contains("has no TLS"));
+        assert!(said(&own).expect_err("no TLS").contains("does not use TLS"));
         own.allow_http = true;
         assert!(
             said(&own)
                 .expect_err("no host")
-                .contains("use the path style")
+                .contains("use path-style addressing")
         );
         own.path_style = true;
         assert_eq!(said(&own).as_deref(), Ok("http://127.0.0.1:9000"));
@@ -207,6 +213,10 @@ mod tests {
         let unknown = endpoint_of("s3://b", &options(None, None));
         assert!(unknown.expect_err("no region").contains("region"));
         let wrong = endpoint_of("s3://b", &options(Some("minio:9000"), None));
-        assert!(wrong.expect_err("no URL").contains("no http or https URL"));
+        assert!(
+            wrong
+                .expect_err("no URL")
+                .contains("not an http or https URL")
+        );
     }
 }

@@ -12,7 +12,7 @@ const ADVICE: [(&str, &str); 8] = [
     (
         "169.254.169.254",
         "no credentials were found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (and \
-         AWS_SESSION_TOKEN), or give the machine a role",
+         AWS_SESSION_TOKEN), or attach an IAM role to the machine",
     ),
     ("NoSuchBucket", NO_BUCKET),
     ("status code: 404", NO_BUCKET),
@@ -20,24 +20,25 @@ const ADVICE: [(&str, &str); 8] = [
     ("status code: 403", CREDENTIALS),
     (
         "redirect without LOCATION",
-        "the bucket lies elsewhere: correct its region or the endpoint",
+        "the bucket is in a different location: correct its region or the endpoint",
     ),
     (
         "status code: 400",
-        "the endpoint does not take the request: check region, endpoint and path style",
+        "the endpoint does not accept the request: check the region, endpoint and path style",
     ),
     (
         "status code: 501",
-        "the endpoint does not know create-only puts: use s3://, oss:// or cos:// as fits it",
+        "the endpoint does not support create-only puts: use the scheme that matches the provider \
+         (s3://, oss:// or cos://)",
     ),
 ];
 
 const NO_BUCKET: &str =
-    "there is no such bucket: create it, or correct its name, its region or the endpoint";
+    "the bucket does not exist: create it, or correct its name, its region or the endpoint";
 
-const CREDENTIALS: &str = "the credentials are not accepted, or may not do this: check \
-     AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and the clock, and allow to get, put, delete \
-     and list objects";
+const CREDENTIALS: &str = "the credentials are invalid or lack permission: check \
+     AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and the system clock, and grant permission to get, \
+     put, delete and list objects";
 
 /// What to do, if the error is a bucket's refusal.
 pub(crate) fn advice(error: &Error) -> Option<&'static str> {

@@ -62,7 +62,7 @@ pub struct BucketUrl {
 
 /// A text that names no bucket.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{text}` names no bucket: write s3://BUCKET or s3://BUCKET/FOLDER (or oss://, cos://)")]
+#[error("`{text}` is not a bucket URL: use s3://BUCKET or s3://BUCKET/PREFIX (or oss://, cos://)")]
 pub struct WrongUrl {
     text: String,
 }
@@ -150,7 +150,7 @@ mod tests {
             "gs://a",
         ] {
             let error = text.parse::<BucketUrl>().expect_err(text);
-            assert!(error.to_string().contains("names no bucket"), "{error}");
+            assert!(error.to_string().contains("is not a bucket URL"), "{error}");
         }
         assert!(!BucketUrl::is_meant("/s3/a"));
         assert!(!BucketUrl::is_meant("gs://a"));

@@ -17,7 +17,7 @@ pub const VARIABLE: &str = "TAGMA_FAILPOINTS";
 #[non_exhaustive]
 pub enum Error {
     /// The variable is set for a build that has no crash points.
-    #[error("{VARIABLE} is set, but this binary was built without the feature failpoints")]
+    #[error("{VARIABLE} is set, but this binary was built without the `failpoints` feature")]
     NotBuilt,
     /// The variable is not UTF-8.
     #[error("{VARIABLE} is not valid UTF-8")]
@@ -29,13 +29,13 @@ pub enum Error {
         item: String,
     },
     /// A name that no crash point and no known bug has.
-    #[error("{VARIABLE}: there is no crash point and no known bug {name:?}")]
+    #[error("{VARIABLE}: {name:?} is not a crash point or a known bug")]
     UnknownPoint {
         /// The name.
         name: String,
     },
     /// Actions that the `fail` crate does not understand.
-    #[error("{VARIABLE}: actions {actions:?} of {name} are not understood: {reason}")]
+    #[error("{VARIABLE}: invalid actions {actions:?} for {name}: {reason}")]
     Actions {
         /// Name of the crash point.
         name: String,
@@ -134,8 +134,8 @@ mod tests {
         let error = set(("put.after_link", "explode")).expect_err("no such action");
         assert_eq!(
             error.to_string(),
-            "TAGMA_FAILPOINTS: actions \"explode\" of put.after_link are not understood: \
-             unrecognized command \"explode\""
+            "TAGMA_FAILPOINTS: invalid actions \"explode\" for put.after_link: unrecognized \
+             command \"explode\""
         );
     }
 }

@@ -46,7 +46,7 @@ pub(super) fn fsync_or_die(outcome: io::Result<()>, path: &Path) {
         tracing::error!(
             path = %path.display(),
             error = %error,
-            "fsync failed, what was written may be lost: ending the process"
+            "fsync failed and written data may be lost: terminating the process"
         );
         std::process::abort();
     }

@@ -83,7 +83,9 @@ impl Drop for Staging {
     fn drop(&mut self) {
         // What cannot be removed now is removed when the directory is next opened.
         if let Err(error) = fs::remove_dir_all(&self.folder) {
-            tracing::debug!(%error, folder = %self.folder.display(), "staging folder stays");
+            tracing::debug!(%error, folder = %self.folder.display(),
+                "failed to remove the staging directory"
+            );
         }
     }
 }
@@ -124,7 +126,7 @@ impl Drop for StagePath {
     fn drop(&mut self) {
         match fs::remove_file(&self.0) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                tracing::warn!(%error, path = %self.0.display(), "staging file stays");
+                tracing::warn!(%error, path = %self.0.display(), "failed to remove a staging file");
             }
             _ => {}
         }

@@ -106,7 +106,7 @@ impl MultipartUpload for Upload {
 }
 
 fn ended() -> object_store::Error {
-    refused("the upload was completed or aborted before".to_owned())
+    refused("the upload was already completed or aborted".to_owned())
 }
 
 fn refused(why: String) -> object_store::Error {

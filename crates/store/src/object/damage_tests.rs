@@ -61,7 +61,7 @@ fn every_flipped_bit_of_every_kind_is_detected() {
             });
             assert_eq!(error.kind(), ErrorKind::Corrupt, "TAGMA_SEED={seed}");
             assert!(
-                error.to_string().starts_with("object o is damaged: "),
+                error.to_string().starts_with("object o is corrupt: "),
                 "{error}"
             );
         }

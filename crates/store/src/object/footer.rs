@@ -49,13 +49,13 @@ impl Footer {
         let at = bytes.len().saturating_sub(FOOTER_LENGTH);
         let tail = &bytes[at..];
         if at < HEADER_LENGTH {
-            let what = format!("{} bytes are less than header and footer", bytes.len());
+            let what = format!("{} bytes is too short for a header and footer", bytes.len());
             return Err(Error::corrupt(object, what));
         }
         let damaged = |how: &str| Error::corrupt(object, format!("footer at offset {at} {how}"));
         if array(tail, 40) != MAGIC {
             return Err(damaged(
-                "has a wrong magic, so the object is cut or overwritten",
+                "has a wrong magic number, so the object is truncated or overwritten",
             ));
         }
         if crc32c::crc32c(&tail[..CHECKED]) != u32::from_le_bytes(array(tail, CHECKED)) {
@@ -69,7 +69,7 @@ impl Footer {
             header_crc: u32::from_le_bytes(array(tail, 28)),
         };
         if !footer.fits(bytes.len()) || footer.encode() != *tail {
-            return Err(damaged("does not fit the object"));
+            return Err(damaged("does not match the object"));
         }
         Ok(footer)
     }

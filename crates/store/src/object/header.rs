@@ -53,13 +53,13 @@ impl Header {
     /// `Corrupt` if it is short or damaged, `Version` if it is intact but of another format.
     pub(crate) fn decode(bytes: &[u8], object: &str) -> Result<Self> {
         let Some(bytes) = bytes.get(..HEADER_LENGTH) else {
-            let what = format!("{} bytes are less than a header", bytes.len());
+            let what = format!("{} bytes is too short for a header", bytes.len());
             return Err(Error::corrupt(object, what));
         };
         if array(bytes, 0) != MAGIC {
             return Err(Error::corrupt(
                 object,
-                "header at offset 0 has a wrong magic",
+                "header at offset 0 has a wrong magic number",
             ));
         }
         if crc32c::crc32c(&bytes[..CHECKED]) != u32::from_le_bytes(array(bytes, CHECKED)) {

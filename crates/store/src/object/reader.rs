@@ -52,7 +52,7 @@ impl ObjectReader {
         if crc32c::crc32c(&bytes[..HEADER_LENGTH]) != footer.header_crc {
             return Err(Error::corrupt(
                 name,
-                "header at offset 0 is not the one of the footer",
+                "header at offset 0 does not match the header checksum in the footer",
             ));
         }
         let directory = read_directory(&bytes, &footer, name)?;
@@ -60,7 +60,7 @@ impl ObjectReader {
         let order = directory.iter().map(|(id, _)| *id).collect();
         let sections: BTreeMap<_, _> = directory.iter().copied().collect();
         if sections.len() != directory.len() {
-            return Err(Error::corrupt(name, "directory names a section twice"));
+            return Err(Error::corrupt(name, "directory lists a section twice"));
         }
         Ok(Self {
             name: name.to_owned(),
@@ -144,19 +144,19 @@ fn check_places(
         let (Some(next), Some(expected)) = (next, align_up(end, alignment)) else {
             return Err(Error::corrupt(
                 name,
-                format!("section {id} lies outside the object"),
+                format!("section {id} is outside the object"),
             ));
         };
         if section.offset != expected {
             let SectionRef { offset, .. } = section;
-            let what = format!("section {id} lies at offset {offset}, not at {expected}");
+            let what = format!("section {id} is at offset {offset}, expected {expected}");
             return Err(Error::corrupt(name, what));
         }
         check_zeros(bytes, end, expected, name)?;
         end = next;
     }
     if align_up(end, WORD) != Some(limit) {
-        let what = format!("directory lies at offset {limit}, not after the last section");
+        let what = format!("directory is at offset {limit}, not directly after the last section");
         return Err(Error::corrupt(name, what));
     }
     check_zeros(bytes, end, limit, name)

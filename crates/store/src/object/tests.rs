@@ -77,7 +77,7 @@ fn a_section_read_by_its_range_is_verified() {
         "seven"
     );
     let short = verify_section(slice.slice(..4), &section, "j").expect_err("short");
-    let message = "object j is damaged: section at offset 64 has 4 of its 5 bytes";
+    let message = "object j is corrupt: section at offset 64 has 4 of its 5 bytes";
     assert_eq!(short.to_string(), message);
     let other = verify_section(bytes::Bytes::from_static(b"Seven"), &section, "j");
     assert_eq!(other.expect_err("differs").kind(), ErrorKind::Corrupt);
@@ -87,14 +87,14 @@ fn a_section_read_by_its_range_is_verified() {
 fn another_kind_a_missing_section_and_another_version_are_named() {
     let (bytes, _) = object(ObjectKind::Run);
     let error = ObjectReader::parse(bytes.clone(), ObjectKind::Pack, "r/1").expect_err("a run");
-    let message = "object r/1 is damaged: header at offset 0 says it is a run, not a pack";
+    let message = "object r/1 is corrupt: header at offset 0 says it is a run, not a pack";
     assert_eq!(error.to_string(), message);
 
     let reader = ObjectReader::parse(bytes.clone(), ObjectKind::Run, "r/1").expect("parses");
     let error = reader.section(2).expect_err("there is none");
     assert_eq!(
         error.to_string(),
-        "object r/1 is damaged: section 2 is missing"
+        "object r/1 is corrupt: section 2 is missing"
     );
 
     let mut newer = bytes.to_vec();
@@ -120,7 +120,7 @@ fn a_damaged_section_names_object_section_and_offset() {
     damaged[65] ^= 1;
     let reader = ObjectReader::parse(damaged.into(), ObjectKind::Run, "r/1").expect("parses");
     let message = reader.section(7).expect_err("damaged").to_string();
-    let start = "object r/1 is damaged: section id 7: section at offset 64 of 5 bytes fails";
+    let start = "object r/1 is corrupt: section id 7: section at offset 64 of 5 bytes fails";
     assert!(message.starts_with(start), "{message}");
     assert_eq!(reader.section(u64::MAX).expect("intact"), "the last one");
 }

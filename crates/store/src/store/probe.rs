@@ -19,7 +19,7 @@ pub(super) async fn probe(store: &dyn ObjectStore) -> Result<()> {
     if let Err(error) = store.delete(&location).await
         && !matches!(error, object_store::Error::NotFound { .. })
     {
-        tracing::warn!(key, %error, "probe object stays");
+        tracing::warn!(key, %error, "failed to delete the probe object");
     }
     outcome
 }

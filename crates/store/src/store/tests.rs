@@ -110,7 +110,7 @@ async fn a_range_past_the_end_is_damage() {
             .read_range("a", range.clone())
             .await
             .expect_err("past the end");
-        let message = format!("object a is damaged: it ends before offset {}", range.end);
+        let message = format!("object a is corrupt: it ends before offset {}", range.end);
         assert_eq!(error.to_string(), message);
     }
 }

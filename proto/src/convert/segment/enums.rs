@@ -13,7 +13,7 @@ pub(super) fn refused(number: i32, field: &str, place: Place<'_>) -> WireTreeErr
     match number {
         0 => place.wrong(format!("`{field}` is unspecified")),
         _ => place.wrong(format!(
-            "`{field}` is {number}, which this server does not know"
+            "`{field}` has the value {number}, which this server does not support"
         )),
     }
 }

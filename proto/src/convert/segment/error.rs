@@ -14,7 +14,7 @@ pub enum WireTreeError {
         problem: String,
     },
     /// Too large, too deep, or with constants that no text spells.
-    #[error("the tree cannot be used")]
+    #[error("invalid segment tree")]
     Tree(#[source] TreeError),
 }
 

@@ -14,7 +14,7 @@ pub(super) fn literal_from(literal: pb::Literal, place: Place<'_>) -> Result<Lit
         None => return Err(place.says_nothing("value")),
         Some(Value::Null(true)) => Literal::Null,
         Some(Value::Null(false)) => {
-            return Err(place.wrong("`null` is false; it is true or not set"));
+            return Err(place.wrong("`null` must be true or unset, not false"));
         }
         Some(Value::Boolean(value)) => Literal::Bool(value),
         Some(Value::Number(digits)) => number_from(&digits, place)?,

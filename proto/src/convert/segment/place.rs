@@ -27,7 +27,7 @@ impl Place<'_> {
     /// The error that a `oneof` is empty; so is one that holds a case of a newer version.
     pub(super) fn says_nothing(self, oneof: &str) -> WireTreeError {
         self.wrong(format!(
-            "`{oneof}` is not set, or set to something that this server does not know"
+            "`{oneof}` is not set, or has a value that this server does not support"
         ))
     }
 }

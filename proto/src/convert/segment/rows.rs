@@ -54,7 +54,7 @@ fn rows_from(
     let filter = operands.next();
     if operands.len() > 0 {
         let found = operands.len() + 1;
-        return Err(wrong_count(place, "a WHERE", &["condition"], found));
+        return Err(wrong_count(place, "a WHERE clause", &["condition"], found));
     }
     let join = rows.join.map(|join| {
         let on = join.on.iter().map(|pair| {

@@ -122,7 +122,7 @@ fn operation(kind: Kind, operands: Operands<'_>) -> Result<Scalar> {
             }
         }
         Kind::Shift(by) => {
-            let [value] = operands.exactly("a step", ["value"])?;
+            let [value] = operands.exactly("an interval shift", ["value"])?;
             let by = interval_from(by);
             Scalar::Shift { value, by }
         }

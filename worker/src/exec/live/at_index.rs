@@ -49,7 +49,7 @@ pub async fn keep_up_live(tags: &Tags, shard: &Shard) {
         if let Err(error) = state_at(&snapshot, tags, &followed).await {
             // Whoever asks next is told.
             let (tag, shard) = (&followed.key.tag, shard.id());
-            tracing::debug!(%shard, %tag, %error, "a live tag could not be kept up");
+            tracing::debug!(%shard, %tag, %error, "failed to update a live tag");
         }
     }
 }

@@ -166,7 +166,7 @@ impl Follower {
                 is_full = values.len() >= NEW_MAX;
                 values.insert(person.ordinal(), value);
                 match is_full {
-                    true => Err("more people than are held at once".into()),
+                    true => Err("too many people for one in-memory update".into()),
                     false => Ok(()),
                 }
             };

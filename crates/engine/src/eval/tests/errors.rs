@@ -171,7 +171,7 @@ fn a_damaged_section_fails_what_reads_it_and_names_it() {
     let source = std::error::Error::source(&error).expect("the section's own error");
     assert_eq!(
         source.to_string(),
-        "pack 3, n: chunk 0 is damaged: checksum"
+        "pack 3, n: chunk 0 is corrupt: checksum mismatch"
     );
     let error = Evaluator::new(&view).contains(3).expect_err("damaged");
     assert_eq!(error.kind(), ErrorKind::Corrupt);

@@ -76,7 +76,10 @@ fn a_damaged_chunk_is_named_and_the_others_still_read() {
     let section = TagSection::parse(damaged, "t").expect("header and directory are intact");
     assert_eq!(section.value(65_535), Ok(Value::Int(65_535 * 7)));
     let error = section.value(65_536).expect_err("damaged");
-    assert_eq!(error.to_string(), "t: chunk 1 is damaged: checksum");
+    assert_eq!(
+        error.to_string(),
+        "t: chunk 1 is corrupt: checksum mismatch"
+    );
     // Another page of the same chunk.
     assert_eq!(section.value(131_071), Ok(Value::Int(131_071 * 7)));
     assert!(section.column(1).is_err());
@@ -101,14 +104,14 @@ fn another_version_is_incompatible() {
     assert_eq!(error.kind(), ErrorKind::Incompatible);
     assert_eq!(
         error.to_string(),
-        "t: tag section of format version 3, this build reads 1 to 2"
+        "t: the tag section has format version 3, but this build supports 1 to 2"
     );
     let mut bytes = encode(TagKind::Set, 0, &Model::new()).bytes.to_vec();
     assert_eq!(bytes[8], 2);
     bytes[8] = 1;
     seal_header(&mut bytes);
     let error = TagSection::parse(bytes.into(), "t").expect_err("version 1 has no sets");
-    assert_eq!(error.to_string(), "t: header is damaged: unknown kind");
+    assert_eq!(error.to_string(), "t: header is corrupt: unknown kind");
 }
 
 fn seal_header(bytes: &mut [u8]) {

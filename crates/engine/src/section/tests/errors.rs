@@ -77,7 +77,7 @@ fn sets_have_an_end() {
     let error = push(TagKind::Set, vec![(1, texts(10_001))]).expect_err("too many");
     assert_eq!(
         error.to_string(),
-        "ordinal 1 has 10001 texts in a set, the limit is 10000"
+        "ordinal 1 has 10001 strings in a set, the limit is 10000"
     );
     assert_eq!(error.kind(), ErrorKind::Invalid);
     // No text is no value: another one may still come.

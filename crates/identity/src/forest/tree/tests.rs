@@ -123,7 +123,10 @@ fn a_circle_in_bytes_is_damage() {
         bytes
     };
     let bytes = forest([edge(1, 2), edge(2, 1)]);
-    assert_eq!(Forest::decode(&bytes), Err(Error::Damaged("a circle")));
+    assert_eq!(
+        Forest::decode(&bytes),
+        Err(Error::Damaged("the edges form a cycle"))
+    );
     let bytes = forest([edge(2, 1), edge(1, 3)]);
     assert_eq!(
         Forest::decode(&bytes),

@@ -124,5 +124,11 @@ fn a_condition_that_doubles_while_it_is_planned_is_refused() {
     let sum = nested("k + k", 40, "SELECT count(*) FROM").replace("kind", "qty");
     let error = within(ROOMY, 1, &format!("{sum} WHERE k > 0")).expect_err("2^40 parts");
     assert_eq!(error.0, ErrorKind::Exhausted, "{}", error.1);
-    assert!(error.1.contains("grows too large"), "{}", error.1);
+    assert!(
+        error
+            .1
+            .contains("too large after its computed columns are expanded"),
+        "{}",
+        error.1
+    );
 }

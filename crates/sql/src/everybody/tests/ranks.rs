@@ -143,7 +143,7 @@ fn a_value_has_to_be_somebodys() {
     ] {
         let error = asked(&people(), 3, (sql, kind)).expect_err(sql);
         assert!(
-            chain(&error).contains("must be the column of a table"),
+            chain(&error).contains("must be the unchanged `oneid` column of a table"),
             "{}",
             chain(&error)
         );
@@ -151,7 +151,7 @@ fn a_value_has_to_be_somebodys() {
     let sql = "SELECT oneid, (SELECT spent FROM people) AS value FROM people";
     let error = asked(&people(), 3, (sql, kind)).expect_err(sql);
     assert!(
-        chain(&error).contains("gives several rows"),
+        chain(&error).contains("returned more than one row"),
         "{}",
         chain(&error)
     );

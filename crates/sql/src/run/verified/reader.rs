@@ -37,7 +37,7 @@ impl BlockReader {
         if range.start > range.end || range.end > run.data_bytes {
             return Err(Error::Mismatch {
                 key: run.key.clone(),
-                reason: format!("bytes {} to {} are outside it", range.start, range.end),
+                reason: format!("bytes {} to {} are outside the run", range.start, range.end),
             });
         }
         if range.is_empty() {

@@ -64,7 +64,10 @@ impl VerifiedStore {
         if wanted.end > section.end {
             return Err(failed(Error::Mismatch {
                 key: run.key.clone(),
-                reason: format!("a read of bytes {} to {}", range.start, range.end),
+                reason: format!(
+                    "bytes {} to {} are outside the section",
+                    range.start, range.end
+                ),
             }));
         }
         self.reader.read(run, wanted).await.map_err(failed)
@@ -80,7 +83,7 @@ fn failed(error: Error) -> object_store::Error {
 
 fn read_only() -> object_store::Error {
     object_store::Error::NotSupported {
-        source: "runs are read-only here".into(),
+        source: "runs are read-only in queries".into(),
     }
 }
 

@@ -49,7 +49,7 @@ impl ExactAggregate {
 
     fn outcome(&self, args: &AccumulatorArgs) -> Result<Outcome> {
         let input = args.expr_fields.first().map(|f| f.data_type());
-        let input = input.ok_or_else(|| DataFusionError::Internal("no argument".into()))?;
+        let input = input.ok_or_else(|| DataFusionError::Internal("missing argument".into()))?;
         let (_, scale) = digits_and_scale(input)?;
         Ok(Outcome {
             which: self.which,
@@ -114,20 +114,24 @@ impl AggregateUDFImpl for ExactAggregate {
     fn coerce_types(&self, arg_types: &[DataType]) -> Result<Vec<DataType>> {
         let [input] = arg_types else {
             return Err(DataFusionError::Plan(format!(
-                "{} takes one argument",
+                "{} requires one argument",
                 self.name()
             )));
         };
         let number = coerced(input).ok_or_else(|| {
-            DataFusionError::Plan(format!("{} takes numbers, not {input}", self.name()))
+            DataFusionError::Plan(format!(
+                "{} requires a numeric argument, not {input}",
+                self.name()
+            ))
         })?;
         Ok(vec![number])
     }
 
     fn return_type(&self, arg_types: &[DataType]) -> Result<DataType> {
         let input = arg_types.first().and_then(coerced);
-        let input = input
-            .ok_or_else(|| DataFusionError::Plan(format!("{} takes a number", self.name())))?;
+        let input = input.ok_or_else(|| {
+            DataFusionError::Plan(format!("{} requires a numeric argument", self.name()))
+        })?;
         let (_, scale) = digits_and_scale(&input)?;
         let scale = match self.which {
             Which::Sum => scale,

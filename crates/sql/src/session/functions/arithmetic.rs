@@ -78,7 +78,8 @@ impl Arithmetic {
             Op::Multiply => {
                 let scale = product_scale(left.1, right.1).ok_or_else(|| {
                     DataFusionError::Plan(format!(
-                        "`{}` has more than 38 digits after the point: CAST an operand",
+                        "`{}` has more than 38 digits after the decimal point: CAST an operand to \
+                         a smaller scale",
                         self.text
                     ))
                 })?;
@@ -135,7 +136,7 @@ impl ScalarUDFImpl for Arithmetic {
     fn return_type(&self, arg_types: &[DataType]) -> Result<DataType> {
         let [left, right] = arg_types else {
             return Err(DataFusionError::Internal(
-                "an operator takes two operands".into(),
+                "an operator requires two operands".into(),
             ));
         };
         let (digits, scale) = self.result(digits_and_scale(left)?, digits_and_scale(right)?)?;
@@ -145,7 +146,7 @@ impl ScalarUDFImpl for Arithmetic {
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let [left, right] = args.args.as_slice() else {
             return Err(DataFusionError::Internal(
-                "an operator takes two operands".into(),
+                "an operator requires two operands".into(),
             ));
         };
         let left = left.to_array(args.number_rows)?;

@@ -26,7 +26,7 @@ fn out_of_range(error: TimeError) -> DataFusionError {
 }
 
 fn arity(name: &str) -> DataFusionError {
-    DataFusionError::Plan(format!("{name} takes two arguments"))
+    DataFusionError::Plan(format!("{name} requires two arguments"))
 }
 
 /// `days_between(a, b)`: local calendar days from a to b.
@@ -151,7 +151,7 @@ impl ScalarUDFImpl for DateTrunc {
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let [ColumnarValue::Scalar(text), at] = args.args.as_slice() else {
             return Err(DataFusionError::Execution(
-                "date_trunc takes its unit as a text literal".into(),
+                "the unit of date_trunc must be a string literal".into(),
             ));
         };
         let unit = unit(text.try_as_str().flatten().unwrap_or_default())?;

@@ -138,7 +138,8 @@ impl Accumulator for ExactDistinct {
 
     fn merge_batch(&mut self, states: &[ArrayRef]) -> Result<()> {
         let lists = states[0].as_list_opt::<i32>();
-        let lists = lists.ok_or_else(|| DataFusionError::Internal("a state is no list".into()))?;
+        let lists = lists
+            .ok_or_else(|| DataFusionError::Internal("the aggregate state is not a list".into()))?;
         for list in lists.iter().flatten() {
             self.values
                 .extend(valid(list.as_primitive::<Decimal128Type>()));

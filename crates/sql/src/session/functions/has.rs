@@ -48,7 +48,8 @@ impl ScalarUDFImpl for Has {
         if !fits {
             let name = self.name();
             return Err(DataFusionError::Plan(format!(
-                "{name} asks a set tag of `people` about texts: write {name}(tag, 'a', 'b')"
+                "{name} requires a set tag of `people` followed by strings: write {name}(tag, \
+                 'a', 'b')"
             )));
         }
         let texts = vec![DataType::Utf8; arg_types.len() - 1];
@@ -64,7 +65,7 @@ impl ScalarUDFImpl for Has {
         let columns = args.args.iter().map(|arg| arg.to_array(rows));
         let columns = columns.collect::<Result<Vec<ArrayRef>>>()?;
         let Some((sets, texts)) = columns.split_first() else {
-            return Err(DataFusionError::Internal("no arguments".into()));
+            return Err(DataFusionError::Internal("missing arguments".into()));
         };
         let sets = sets.as_list::<i32>();
         let answers = (0..rows).map(|row| {

@@ -117,7 +117,7 @@ impl InSteps {
         self.allowance.stop.check()?;
         match bytes > ROW_BYTES {
             true => Err(DataFusionError::ResourcesExhausted(format!(
-                "`{}` over texts as long as these",
+                "the strings are too long for `{}`",
                 self.name()
             ))),
             false => Ok(()),
@@ -216,7 +216,7 @@ fn told(values: ArrayRef, memory: &Arc<dyn MemoryPool>) -> Result<ArrayRef> {
     if bytes < SMALL_BYTES {
         return Ok(values);
     }
-    let reservation = MemoryConsumer::new("texts that a function made").register(memory);
+    let reservation = MemoryConsumer::new("string function results").register(memory);
     reservation.try_grow(bytes)?;
     let reservation = Arc::new(reservation);
     let data = values.to_data();

@@ -42,7 +42,9 @@ impl ScalarUDFImpl for Mean {
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let columns = ColumnarValue::values_to_arrays(&args.args)?;
         let [sums, counts] = columns.as_slice() else {
-            return Err(DataFusionError::Internal("a sum and a count".into()));
+            return Err(DataFusionError::Internal(
+                "expected a sum and a count".into(),
+            ));
         };
         let (_, scale) = digits_and_scale(sums.data_type())?;
         let (sums, counts) = (

@@ -48,7 +48,7 @@ impl ScalarUDFImpl for Midnight {
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let zone = zone(self.zone).map_err(|e| DataFusionError::Plan(e.to_string()))?;
         let [date] = args.args.as_slice() else {
-            return Err(DataFusionError::Internal("midnight takes a date".into()));
+            return Err(DataFusionError::Internal("midnight requires a date".into()));
         };
         let dates = date.to_array(args.number_rows)?;
         let instants = midnights(dates.as_primitive::<Date32Type>(), zone, zone)?;

@@ -17,7 +17,8 @@ use tagma_core::number::power_of_ten;
 
 use crate::session::{Family, Stop, family};
 
-const SHARE: &str = "quantile takes its share as a number from 0 to 1: quantile(x, 0.5)";
+const SHARE: &str =
+    "the second argument of quantile must be a number from 0 to 1, as in quantile(x, 0.5)";
 
 /// The aggregate.
 #[derive(Debug, PartialEq, Eq, Hash)]
@@ -82,7 +83,7 @@ impl AggregateUDFImpl for Quantile {
         );
         if !is_ordered {
             return Err(DataFusionError::Plan(format!(
-                "quantile takes numbers, dates and timestamps, not {values}"
+                "quantile requires numbers, dates or timestamps, not {values}"
             )));
         }
         if family(share) != Family::Number {
@@ -97,7 +98,8 @@ impl AggregateUDFImpl for Quantile {
 
     fn accumulator(&self, args: AccumulatorArgs) -> Result<Box<dyn Accumulator>> {
         if args.is_distinct {
-            let reason = "quantile(DISTINCT …): take the quantile of a subquery with DISTINCT";
+            let reason =
+                "quantile(DISTINCT …) is not supported: apply quantile to a subquery with DISTINCT";
             return Err(DataFusionError::Plan(reason.into()));
         }
         let nothing = RecordBatch::new_empty(Arc::new(Schema::empty()));
@@ -185,7 +187,8 @@ impl Accumulator for Values {
 
     fn merge_batch(&mut self, states: &[ArrayRef]) -> Result<()> {
         let lists = states.first().and_then(|state| state.as_list_opt::<i32>());
-        let lists = lists.ok_or_else(|| DataFusionError::Internal("a state is no list".into()))?;
+        let lists = lists
+            .ok_or_else(|| DataFusionError::Internal("the aggregate state is not a list".into()))?;
         for list in lists.iter().flatten() {
             self.keep(&list)?;
         }

@@ -71,7 +71,9 @@ impl RoundingFunction {
             Rounding::Round => {
                 let digits = digits.unwrap_or(0);
                 let digits = u8::try_from(digits).map_err(|_| {
-                    DataFusionError::Plan(format!("round: {digits} digits are none from 0 to 38"))
+                    DataFusionError::Plan(format!(
+                        "round: the number of digits must be from 0 to 38, not {digits}"
+                    ))
                 })?;
                 digits.min(scale)
             }
@@ -85,7 +87,7 @@ fn literal(argument: Option<&ScalarValue>) -> Result<Option<i64>> {
     match argument {
         Some(ScalarValue::Int64(Some(digits))) => Ok(Some(*digits)),
         _ => Err(DataFusionError::Plan(
-            "round takes its digits as a number, from 0".into(),
+            "round: the number of digits must be a non-negative integer literal".into(),
         )),
     }
 }
@@ -105,15 +107,16 @@ impl ScalarUDFImpl for RoundingFunction {
             _ => arg_types.len() == 1,
         };
         let number = arg_types.first().and_then(coerced).filter(|_| fits);
-        let number = number
-            .ok_or_else(|| DataFusionError::Plan(format!("{} takes a number", self.name())))?;
+        let number = number.ok_or_else(|| {
+            DataFusionError::Plan(format!("{} requires a numeric argument", self.name()))
+        })?;
         let digits = arg_types.iter().skip(1).map(|_| DataType::Int64);
         Ok([number].into_iter().chain(digits).collect())
     }
 
     fn return_type(&self, _arg_types: &[DataType]) -> Result<DataType> {
         Err(DataFusionError::Internal(
-            "the digits decide the type".into(),
+            "the return type depends on the digits argument".into(),
         ))
     }
 
@@ -137,8 +140,9 @@ impl ScalarUDFImpl for RoundingFunction {
             .first()
             .map(|a| a.to_array(args.number_rows))
             .transpose()?;
-        let argument = argument
-            .ok_or_else(|| DataFusionError::Internal(format!("{} takes a number", self.name())))?;
+        let argument = argument.ok_or_else(|| {
+            DataFusionError::Internal(format!("{} requires a numeric argument", self.name()))
+        })?;
         let (_, from) = digits_and_scale(argument.data_type())?;
         let (precision, to) = digits_and_scale(args.return_field.data_type())?;
         let unit = power_of_ten(u32::from(from - to)).unwrap_or(1);

@@ -45,7 +45,7 @@ impl Shift {
         let (months, days, nanos) = parts;
         if nanos % 1_000 != 0 {
             return Err(DataFusionError::Execution(
-                "an INTERVAL has no parts below a microsecond here".into(),
+                "an INTERVAL must be a whole number of microseconds".into(),
             ));
         }
         Ok(Interval {
@@ -58,7 +58,8 @@ impl Shift {
     fn date(&self, day: i32, by: Interval) -> Result<i32> {
         if by.micros != 0 {
             return Err(DataFusionError::Execution(
-                "a date takes an INTERVAL of whole days: CAST it to TIMESTAMP".into(),
+                "an INTERVAL applied to a date must be whole days: CAST the date to TIMESTAMP"
+                    .into(),
             ));
         }
         shift_date(day, by.months, by.days).map_err(out_of_range)
@@ -88,13 +89,15 @@ impl ScalarUDFImpl for Shift {
 
     fn return_type(&self, arg_types: &[DataType]) -> Result<DataType> {
         let at = arg_types.first().cloned();
-        at.ok_or_else(|| DataFusionError::Internal("a shift takes two arguments".into()))
+        at.ok_or_else(|| {
+            DataFusionError::Internal("interval arithmetic requires two arguments".into())
+        })
     }
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let [at, by] = args.args.as_slice() else {
             return Err(DataFusionError::Internal(
-                "a shift takes two arguments".into(),
+                "interval arithmetic requires two arguments".into(),
             ));
         };
         let at = at.to_array(args.number_rows)?;

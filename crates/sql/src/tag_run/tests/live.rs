@@ -92,7 +92,7 @@ const REFUSED: [(&str, &str); 17] = [
     ),
     (
         "count(*) AS value FROM events GROUP BY oneid, day",
-        "GROUP BY of more than oneid",
+        "GROUP BY with keys other than oneid",
     ),
     (
         "count(*) AS value FROM events WHERE oneid IN (SELECT oneid FROM profile) GROUP BY oneid",
@@ -102,7 +102,7 @@ const REFUSED: [(&str, &str); 17] = [
         "1 AS value FROM events WHERE qty = 1 UNION ALL SELECT oneid, 2 AS value FROM profile",
         "UNION",
     ),
-    ("qty AS value FROM events WHERE qty = 1", "not grouped"),
+    ("qty AS value FROM events WHERE qty = 1", "without GROUP BY"),
     (
         "count(*) + 1 AS value FROM events GROUP BY oneid",
         "calculated from aggregates",
@@ -117,7 +117,7 @@ const REFUSED: [(&str, &str); 17] = [
     ),
     (
         "CAST(sum(amount) AS BIGINT) AS value FROM events GROUP BY oneid",
-        "cuts digits off",
+        "drops digits",
     ),
     (
         "last_value(qty ORDER BY qty) AS value FROM events GROUP BY oneid",
@@ -125,7 +125,7 @@ const REFUSED: [(&str, &str); 17] = [
     ),
     (
         "CAST(max(CAST(qty AS VARCHAR)) AS BIGINT) AS value FROM events GROUP BY oneid",
-        "greatest of texts",
+        "min or max of strings",
     ),
     (
         "count(*) AS value FROM profile GROUP BY oneid",
@@ -134,7 +134,7 @@ const REFUSED: [(&str, &str); 17] = [
     ("count(*) AS value FROM people GROUP BY oneid", "`people`"),
     (
         "count(*) AS value FROM (SELECT oneid FROM events) e GROUP BY oneid",
-        "a query within the query",
+        "a nested query",
     ),
 ];
 
@@ -159,7 +159,7 @@ fn what_stands_against_a_live_tag_is_named() {
     assert!(told.contains("a join"), "{told}");
     let texts = "SELECT oneid, max(event) AS value FROM events GROUP BY oneid";
     let told = live(&world, TagKind::Category, texts).expect_err("of texts");
-    assert!(told.contains("greatest of texts"), "{told}");
+    assert!(told.contains("min or max of strings"), "{told}");
     let last = "SELECT oneid, last_value(event ORDER BY ts) AS value FROM events GROUP BY oneid";
     let told = live(&world, TagKind::Text, last).expect_err("a text tag");
     assert!(told.contains("a tag of kind text"), "{told}");

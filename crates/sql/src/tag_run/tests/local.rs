@@ -86,7 +86,7 @@ fn refused(reason: &str, queries: &[&str]) {
 #[test]
 fn groups_windows_and_limits_over_several_people_are_refused() {
     refused(
-        "LIMIT takes rows",
+        "LIMIT applies to the rows",
         &["SELECT oneid, qty AS value FROM events ORDER BY qty LIMIT 10"],
     );
     refused(
@@ -106,7 +106,7 @@ fn groups_windows_and_limits_over_several_people_are_refused() {
         ],
     );
     refused(
-        "DISTINCT must keep oneid",
+        "DISTINCT must include oneid",
         &["SELECT DISTINCT qty AS oneid, 1 AS value FROM events"],
     );
 }

@@ -254,12 +254,12 @@ fn columns_are_never_cast() {
     let world = world();
     for (condition, part) in [
         ("kind = 5", "CAST one of them"),
-        ("qty = 'abc'", "not compared with a number"),
+        ("qty = 'abc'", "cannot be compared with a number"),
         ("ts > 5", "CAST one of them"),
         ("ts = 'soon'", "timestamp"),
         ("kind IN (1, 2)", "mixes types"),
         ("qty IN ('1', '2')", "mixes types"),
-        ("qty + kind > 1", "takes numbers"),
+        ("qty + kind > 1", "requires numbers"),
         ("ts + 1 > now()", "INTERVAL"),
         ("nope = 1", "nope"),
     ] {

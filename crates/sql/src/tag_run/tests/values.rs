@@ -93,7 +93,7 @@ fn the_rows_of_a_person_are_a_set() {
     let expected = [(1, set(&["pay", "view"])), (2, set(&["pay"]))];
     assert_eq!(again.expect("runs").0, expected);
     for (condition, part) in [
-        ("did = 'pay'", "write has_any("),
+        ("did = 'pay'", "use has_any("),
         ("has_any(did)", "has_any(tag, 'a', 'b')"),
         ("has_all(oneid, 'a')", "has_all(tag, 'a', 'b')"),
     ] {
@@ -156,7 +156,7 @@ fn values_that_do_not_fit_name_the_person() {
     ] {
         let sql = format!("SELECT oneid, {expr} AS value FROM events");
         let error = chain(&world.run(kind, &sql).expect_err(&sql));
-        assert!(error.contains("no value of a tag of kind"), "{error}");
+        assert!(error.contains("not valid for a tag of kind"), "{error}");
     }
 }
 

@@ -50,7 +50,7 @@ fn assert_told(tree: Expression, expected: &str) {
 
 #[test]
 fn messages_that_say_nothing() {
-    let silent = "is not set, or set to something that this server does not know";
+    let silent = "is not set, or has a value that this server does not support";
     assert_told(Expression::default(), &format!("tree: `kind` {silent}"));
     let not = set(SetOperator::Not.into(), vec![leaf(Scalar::default())]);
     assert_told(not, &format!("tree.operands[0].leaf: `kind` {silent}"));
@@ -62,7 +62,7 @@ fn messages_that_say_nothing() {
     let null = leaf(constant(literal::Value::Null(false)));
     assert_told(
         null,
-        "tree.leaf.literal: `null` is false; it is true or not set",
+        "tree.leaf.literal: `null` must be true or unset, not false",
     );
     let literals = vec![Literal::default()];
     let list = value(
@@ -83,7 +83,7 @@ fn unspecified_and_unknown_operators() {
     assert_told(set(0, vec![]), "tree: `operator` is unspecified");
     assert_told(
         set(77, vec![]),
-        "tree: `operator` is 77, which this server does not know",
+        "tree: `operator` has the value 77, which this server does not support",
     );
     let kinds = [
         (Kind::Function(0), "function"),
@@ -98,7 +98,7 @@ fn unspecified_and_unknown_operators() {
     }
     assert_told(
         leaf(value(Kind::Compare(-1), vec![])),
-        "tree.leaf: `compare` is -1, which this server does not know",
+        "tree.leaf: `compare` has the value -1, which this server does not support",
     );
 }
 
@@ -159,7 +159,7 @@ fn subqueries_that_no_text_spells() {
         };
         value(Kind::Column(column), vec![])
     };
-    let bad = "the tree cannot be used: the expression is malformed: ";
+    let bad = "invalid segment tree: the expression is malformed: ";
     assert_told(
         subquery(AggregateFunction::Unspecified, vec![]),
         "tree.leaf.subquery: `aggregate` is unspecified",
@@ -174,7 +174,7 @@ fn subqueries_that_no_text_spells() {
     );
     assert_told(
         subquery(AggregateFunction::CountRows, vec![column(), column()]),
-        "tree.leaf.subquery.rows: a WHERE takes one operand (condition), not 2",
+        "tree.leaf.subquery.rows: a WHERE clause takes one operand (condition), not 2",
     );
     assert_told(
         leaf(column()),
@@ -202,7 +202,7 @@ fn names_and_constants_that_no_text_spells() {
         assert!(expr_from_wire(number(digits)).is_err(), "{digits}");
     }
     assert!(expr_from_wire(number(&"9".repeat(39))).is_err());
-    let bad = "the tree cannot be used: the expression is malformed: ";
+    let bad = "invalid segment tree: the expression is malformed: ";
     let range = "numbers have up to 38 digits, times lie in years 1 to 9999";
     let far = leaf(constant(literal::Value::DateDays(i32::MAX)));
     assert_told(far, &format!("{bad}{range}"));
