@@ -12,10 +12,10 @@ use tokio::sync::{
 };
 
 use super::{
-    landing::Leaving,
-    operate::{ChangeReply, PeopleChange},
-    prepare::PreparedWrite,
-    still::{Still, StillReply},
+    barrier::{Still, StillReply},
+    identity::{apply_merges::Leaving, operations::PeopleChange},
+    waiting::ChangeReply,
+    write::request::PreparedWrite,
 };
 use crate::error::{Error, Result};
 

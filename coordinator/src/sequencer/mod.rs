@@ -8,47 +8,35 @@
 //! prepared write ─▶ queue ─▶ batch ─▶ resolve ─▶ put (≤ 4) ─▶ propose in order ─▶ ack
 //!                             └ closes at 8 MiB, 1,000 requests, 50 ms, or when none is under way
 //! ```
+//!
+//! `write` and `identity` build entries and know nothing of the queue; the files beside them order
+//! those entries and commit them.
 
-mod batch_rows;
-mod build;
-mod built_in_rows;
-mod checks;
-mod cleared;
-mod early;
-#[cfg(test)]
-mod fixture;
+mod barrier;
 mod handle;
-mod landing;
-mod lead;
-mod letters;
-mod moved_rows;
-mod operate;
-mod original;
+mod identity;
+mod identity_entries;
+mod out_of_order;
 mod pending;
-mod people;
-mod people_rows;
-mod prepare;
-mod remembered;
-mod repeated;
-mod reread;
-mod reresolving;
-mod rows;
-mod settling;
-mod single_rows;
-mod still;
-mod tally;
+mod state;
 mod task;
+mod term_loop;
 #[cfg(test)]
 mod tests;
 mod waiting;
+mod write;
 
+pub(crate) use self::barrier::Looked;
 pub(crate) use self::handle::SequencerHandle;
-pub(crate) use self::landing::{Leaving, Returning};
-pub(crate) use self::letters::{Letter, Replayed};
-pub(crate) use self::operate::{Named, NamedIdentifier, PeopleChange};
-pub(crate) use self::prepare::{DeadRow, PreparedWrite, Preparer, RawWrite};
-pub(crate) use self::remembered::{Remembered, ReresolveGround, foresee};
-pub(crate) use self::settling::Touched;
-pub(crate) use self::single_rows::{Given, SingleRow};
-pub(crate) use self::still::Looked;
-pub(crate) use self::task::Sequencer;
+pub(crate) use self::identity::apply_merges::{Leaving, Returning};
+pub(crate) use self::identity::history::{Remembered, ReresolveGround, foresee};
+pub(crate) use self::identity::operations::{Named, NamedIdentifier, PeopleChange};
+pub(crate) use self::identity::undo_repair::Touched;
+pub(crate) use self::state::Sequencer;
+pub(crate) use self::write::dead_letter_rows::{Letter, Replayed};
+pub(crate) use self::write::single_rows::{Given, SingleRow};
+pub(crate) use self::write::{
+    dead_row::DeadRow,
+    prepare::Preparer,
+    request::{PreparedWrite, RawWrite},
+};

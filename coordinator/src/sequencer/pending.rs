@@ -11,7 +11,7 @@ use tagma_core::{
 };
 use tokio::sync::oneshot;
 
-use super::prepare::PreparedWrite;
+use super::write::request::PreparedWrite;
 use crate::error::{Error, Result};
 
 /// Where the answer to a write goes.
@@ -150,7 +150,8 @@ fn recorded(producer: &Producer, sequence: u64) -> Recorded {
 
 #[cfg(test)]
 mod tests {
-    use super::{super::fixture::write, *};
+    use super::*;
+    use crate::sequencer::write::fixture::write;
 
     /// A catalog in which producer 1 has epoch 1 and has sent 1 and 2.
     fn catalog() -> Catalog {

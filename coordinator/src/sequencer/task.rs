@@ -8,10 +8,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-use super::{
-    handle::{QUEUE_REQUESTS, Request, SequencerHandle},
-    lead::Lead,
-};
+use super::{state::Sequencer, term_loop::Lead};
 use crate::{
     error::{Error, Result},
     identity::Directory,
@@ -23,34 +20,7 @@ use crate::{
 /// Pause after leading failed at once, as without a quorum.
 const START_OVER_PAUSE: Duration = Duration::from_millis(50);
 
-/// Owns the queue; at most one runs in a process.
-pub(crate) struct Sequencer {
-    pub(super) raft: RaftNode,
-    pub(super) store: Store,
-    pub(super) directory: Arc<Directory>,
-    pub(super) journal: Arc<JournalCache>,
-    pub(super) queue: mpsc::Receiver<Request>,
-}
-
 impl Sequencer {
-    /// A sequencer and the way to reach it.
-    pub(crate) fn new(
-        raft: RaftNode,
-        store: Store,
-        directory: Arc<Directory>,
-        journal: Arc<JournalCache>,
-    ) -> (Self, SequencerHandle) {
-        let (sender, queue) = mpsc::channel(QUEUE_REQUESTS);
-        let sequencer = Self {
-            raft,
-            store,
-            directory,
-            journal,
-            queue,
-        };
-        (sequencer, SequencerHandle::new(sender))
-    }
-
     /// Runs until `stop`.
     pub(crate) async fn run(mut self, stop: CancellationToken) {
         tokio::select! {

@@ -2,15 +2,18 @@
 
 use tagma_core::{
     LogIndex,
-    catalog::{BatchRequest, Recorded, RequestId},
+    catalog::{BatchRequest, PeopleChanged, Recorded, RequestId},
 };
 use tokio::sync::oneshot;
 
-use super::{operate::ChangeReply, pending::Reply};
+use super::pending::Reply;
 use crate::error::{Error, Result};
 
 /// Where the index of a landing goes.
 pub(super) type LandingReply = oneshot::Sender<Result<LogIndex>>;
+
+/// Where the outcome of a change goes.
+pub(super) type ChangeReply = oneshot::Sender<Result<PeopleChanged>>;
 
 /// Who waits for an entry.
 pub(super) enum Waiting {

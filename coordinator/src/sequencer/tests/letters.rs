@@ -14,7 +14,7 @@ use super::desk::Desk;
 use crate::{
     journal::JournalCache,
     proposal::propose,
-    sequencer::{Letter, Preparer, RawWrite, Replayed, prepare::PreparedWrite},
+    sequencer::{Letter, Preparer, RawWrite, Replayed, write::request::PreparedWrite},
 };
 
 const ORDERS: &str = "table: orders

@@ -7,9 +7,9 @@ use super::{
     desk::Desk,
     tables::{prepare, raw, text},
 };
-use crate::sequencer::{
+use crate::sequencer::write::{
     build::{Ground, build},
-    prepare::PreparedWrite,
+    request::PreparedWrite,
 };
 
 /// Rows that may name a person twice.

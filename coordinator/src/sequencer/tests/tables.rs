@@ -16,7 +16,7 @@ use tagma_core::{
 use super::desk::Desk;
 use crate::{
     error::Result,
-    sequencer::{Preparer, RawWrite, prepare::PreparedWrite},
+    sequencer::{Preparer, RawWrite, write::request::PreparedWrite},
 };
 
 const LINES: &str = "table: lines

@@ -14,17 +14,34 @@ use tagma_core::OneId;
 use tagma_identity::IdentifierHash;
 
 use super::{
-    batch_rows::{Hidden, MergeRow},
-    prepare::{DeadRow, KnownAs, PreparedWrite},
+    dead_row::DeadRow,
+    hidden_columns::Hidden,
+    request::{KnownAs, PreparedWrite},
 };
 
 /// The source of what an operator did; such a row has no `source_row`.
 const OPERATOR: &str = "operator";
 
+/// A merge, for the table of merges.
+pub(super) struct MergeRow<'w> {
+    /// The write whose row led to it.
+    pub(in crate::sequencer) write: &'w PreparedWrite,
+    /// The row.
+    pub(in crate::sequencer) row: usize,
+    /// The identifier that brought the loser.
+    pub(in crate::sequencer) known: &'w KnownAs,
+    /// Who is merged away.
+    pub(in crate::sequencer) loser: OneId,
+    /// Into whom.
+    pub(in crate::sequencer) survivor: OneId,
+    /// Who the survivor is at the end of the batch.
+    pub(in crate::sequencer) root: OneId,
+}
+
 /// Identifiers that a batch attaches, or that rules leave out: `type, value, source, source_row`.
 #[derive(Debug, Default)]
-pub(super) struct Identities {
-    pub(super) hidden: Hidden,
+pub(in crate::sequencer) struct Identities {
+    pub(in crate::sequencer) hidden: Hidden,
     types: StringBuilder,
     values: StringBuilder,
     evidence: Evidence,
@@ -32,7 +49,7 @@ pub(super) struct Identities {
 
 /// Merges that a batch decides: `loser, survivor, type, value, source, source_row`.
 #[derive(Debug, Default)]
-pub(super) struct Merges {
+pub(in crate::sequencer) struct Merges {
     hidden: Hidden,
     losers: Vec<i64>,
     survivors: Vec<i64>,
@@ -60,16 +77,16 @@ struct Evidence {
 
 /// What was told of an identifier by a row that named it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Told {
-    pub(super) kind: String,
-    pub(super) value: String,
-    pub(super) source: String,
-    pub(super) source_row: u64,
+pub(in crate::sequencer) struct Told {
+    pub(in crate::sequencer) kind: String,
+    pub(in crate::sequencer) value: String,
+    pub(in crate::sequencer) source: String,
+    pub(in crate::sequencer) source_row: u64,
 }
 
 impl Told {
     /// `type, value, source, source_row`.
-    pub(super) fn columns(told: Vec<Self>) -> [(&'static str, ArrayRef); 4] {
+    pub(in crate::sequencer) fn columns(told: Vec<Self>) -> [(&'static str, ArrayRef); 4] {
         let texts = |text: fn(&Self) -> &str| -> ArrayRef {
             Arc::new(StringArray::from_iter_values(told.iter().map(text)))
         };
@@ -85,7 +102,7 @@ impl Told {
 
 impl Identities {
     /// None yet; `hidden` says whether they are new or move.
-    pub(super) fn of(hidden: Hidden) -> Self {
+    pub(in crate::sequencer) fn of(hidden: Hidden) -> Self {
         Self {
             hidden,
             ..Self::default()
@@ -93,14 +110,20 @@ impl Identities {
     }
 
     /// An identifier that came with a row; its hidden columns are pushed apart.
-    pub(super) fn push(&mut self, kind: &str, known: &KnownAs, write: &PreparedWrite, row: usize) {
+    pub(in crate::sequencer) fn push(
+        &mut self,
+        kind: &str,
+        known: &KnownAs,
+        write: &PreparedWrite,
+        row: usize,
+    ) {
         self.types.append_value(kind);
         self.values.append_value(write.value_of(known));
         self.evidence.push(write, write.source_rows[row]);
     }
 
     /// An identifier that rules let count again, as number `number` of the entry's rows.
-    pub(super) fn push_told(
+    pub(in crate::sequencer) fn push_told(
         &mut self,
         told: Told,
         hash: IdentifierHash,
@@ -116,7 +139,7 @@ impl Identities {
 
     /// An operator has made an identifier nobody's, as number `number` of the entry's rows: it was
     /// `person`'s, and came to `origin` first.
-    pub(super) fn push_unbound(
+    pub(in crate::sequencer) fn push_unbound(
         &mut self,
         (kind, value): (String, String),
         hash: IdentifierHash,
@@ -134,7 +157,7 @@ impl Identities {
     ///
     /// # Errors
     /// Those of Arrow.
-    pub(super) fn into_batch(self) -> Result<RecordBatch, ArrowError> {
+    pub(in crate::sequencer) fn into_batch(self) -> Result<RecordBatch, ArrowError> {
         let columns = vec![("type", text(self.types)), ("value", text(self.values))];
         self.hidden.before(&self.evidence.after(columns)?)
     }
@@ -142,7 +165,7 @@ impl Identities {
 
 impl Merges {
     /// A merge, as number `number` of the entry's rows.
-    pub(super) fn push(&mut self, merge: &MergeRow<'_>, kind: &str, number: i64) {
+    pub(in crate::sequencer) fn push(&mut self, merge: &MergeRow<'_>, kind: &str, number: i64) {
         self.hidden.push(merge.root, number, merge.survivor);
         self.losers.push(merge.loser.get());
         self.survivors.push(merge.survivor.get());
@@ -154,7 +177,12 @@ impl Merges {
 
     /// A merge by rules that have changed, as number `number` of the entry's rows: `told` is of an
     /// identifier of the loser.
-    pub(super) fn push_told(&mut self, told: Told, (loser, survivor): (OneId, OneId), number: i64) {
+    pub(in crate::sequencer) fn push_told(
+        &mut self,
+        told: Told,
+        (loser, survivor): (OneId, OneId),
+        number: i64,
+    ) {
         self.hidden.push(survivor, number, survivor);
         self.losers.push(loser.get());
         self.survivors.push(survivor.get());
@@ -164,7 +192,7 @@ impl Merges {
     }
 
     /// A merge by an operator, as number `number` of the entry's rows.
-    pub(super) fn push_said(&mut self, loser: OneId, survivor: OneId, number: i64) {
+    pub(in crate::sequencer) fn push_said(&mut self, loser: OneId, survivor: OneId, number: i64) {
         self.hidden.push(survivor, number, survivor);
         self.losers.push(loser.get());
         self.survivors.push(survivor.get());
@@ -177,7 +205,7 @@ impl Merges {
     ///
     /// # Errors
     /// Those of Arrow.
-    pub(super) fn into_batch(self) -> Result<RecordBatch, ArrowError> {
+    pub(in crate::sequencer) fn into_batch(self) -> Result<RecordBatch, ArrowError> {
         let columns = vec![
             ("loser", Arc::new(Int64Array::from(self.losers)) as ArrayRef),
             ("survivor", Arc::new(Int64Array::from(self.survivors))),
@@ -198,12 +226,12 @@ impl DeadLetters {
     }
 
     /// Whether there are none.
-    pub(super) fn is_empty(&self) -> bool {
+    pub(in crate::sequencer) fn is_empty(&self) -> bool {
         self.tables.is_empty()
     }
 
     /// A row of a write, as number `number` of the entry's rows.
-    pub(super) fn push(&mut self, write: &PreparedWrite, dead: DeadRow, number: i64) {
+    pub(in crate::sequencer) fn push(&mut self, write: &PreparedWrite, dead: DeadRow, number: i64) {
         self.hidden.push_nobody(number);
         self.tables.append_value(write.table.name.as_str());
         self.reasons.append_value(dead.reason);
@@ -215,7 +243,7 @@ impl DeadLetters {
     ///
     /// # Errors
     /// Those of Arrow.
-    pub(super) fn into_batch(self) -> Result<RecordBatch, ArrowError> {
+    pub(in crate::sequencer) fn into_batch(self) -> Result<RecordBatch, ArrowError> {
         let columns = vec![
             ("table_name", text(self.tables)),
             ("reason", text(self.reasons)),

@@ -22,7 +22,7 @@ pub(super) struct Cleared<'a> {
 
 impl<'a> Cleared<'a> {
     /// Of the stored columns of rows; `None` where the table has no column for that.
-    pub(super) fn of(table: &'a TableSchema, rows: &'a RecordBatch) -> Option<Self> {
+    pub(in crate::sequencer) fn of(table: &'a TableSchema, rows: &'a RecordBatch) -> Option<Self> {
         if table.kind != TableKind::Attributes {
             return None;
         }

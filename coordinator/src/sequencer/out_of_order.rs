@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 use tagma_core::{catalog::ProducerId, limits::BATCH_BYTES};
 use tokio::time::Instant;
 
-use super::{pending::Reply, prepare::PreparedWrite};
+use super::{pending::Reply, write::request::PreparedWrite};
 use crate::error::Error;
 
 /// How long a write waits for its predecessor, which is on its way or never comes.
@@ -98,5 +98,5 @@ impl Early {
 }
 
 #[cfg(test)]
-#[path = "early_tests.rs"]
+#[path = "out_of_order_tests.rs"]
 mod tests;

@@ -3,7 +3,8 @@
 use tagma_core::ErrorKind;
 use tokio::sync::oneshot;
 
-use super::{super::fixture::write, *};
+use super::*;
+use crate::sequencer::write::fixture::write;
 
 fn refusal() -> Error {
     Error::new(ErrorKind::Conflict, "out of sequence")

@@ -13,6 +13,7 @@ use arrow::{
     compute::filter_record_batch,
     datatypes::{Field, Schema},
 };
+use serde_json::{Map, Value};
 use tagma_cells::column_data_type;
 use tagma_core::{
     ErrorKind,
@@ -21,7 +22,7 @@ use tagma_core::{
     time::{self, TimestampText, Zone},
 };
 
-use super::{original, prepare::DeadRow};
+use super::dead_row::DeadRow;
 use crate::error::{Error, Result};
 
 /// A row by column; absent columns are null.
@@ -46,18 +47,18 @@ pub(crate) enum Given {
 /// Rows as columns.
 pub(super) struct SingleRows {
     /// The rows that can be read.
-    pub(super) rows: RecordBatch,
+    pub(in crate::sequencer) rows: RecordBatch,
     /// Their numbers.
-    pub(super) numbers: Vec<u64>,
+    pub(in crate::sequencer) numbers: Vec<u64>,
     /// Where they are among the rows that came one by one; empty for those of a stream.
-    pub(super) places: Vec<usize>,
+    pub(in crate::sequencer) places: Vec<usize>,
     /// The others.
-    pub(super) dead: Vec<DeadRow>,
+    pub(in crate::sequencer) dead: Vec<DeadRow>,
 }
 
 impl SingleRow {
     /// Bytes that it takes, about.
-    pub(super) fn bytes(&self) -> usize {
+    pub(in crate::sequencer) fn bytes(&self) -> usize {
         let value = |given: &Given| match given {
             Given::Text(text) => text.len(),
             _ => 8,
@@ -85,7 +86,7 @@ impl fmt::Display for Given {
 ///
 /// # Errors
 /// Invalid for a column that the table does not have.
-pub(super) fn columns(
+pub(in crate::sequencer) fn columns(
     table: &TableSchema,
     zone: Zone,
     rows: &[SingleRow],
@@ -121,7 +122,7 @@ pub(super) fn columns(
         Some(DeadRow {
             source_row: *number,
             reason: reason?,
-            original: original::of_given(table, row),
+            original: original(table, row),
         })
     });
     Ok(SingleRows {
@@ -133,7 +134,7 @@ pub(super) fn columns(
 }
 
 /// Every column that a row may bring: the stored ones, and identifiers as text.
-pub(super) fn wanted(table: &TableSchema) -> Vec<(&str, ColumnType)> {
+pub(in crate::sequencer) fn wanted(table: &TableSchema) -> Vec<(&str, ColumnType)> {
     let stored = table
         .columns
         .iter()
@@ -269,6 +270,16 @@ fn to_timestamp(given: &Given, zone: Zone) -> Option<i64> {
         },
         _ => None,
     }
+}
+
+/// A row that came by itself, as a JSON object.
+pub(in crate::sequencer) fn original(table: &TableSchema, row: &SingleRow) -> String {
+    let mut object = Map::new();
+    for (name, _) in wanted(table) {
+        let given = row.0.get(name).map(ToString::to_string);
+        object.insert(name.to_owned(), given.map_or(Value::Null, Value::from));
+    }
+    Value::Object(object).to_string()
 }
 
 fn internal(error: arrow::error::ArrowError) -> Error {

@@ -52,7 +52,7 @@ pub(crate) struct Remembered {
 
 /// The rules by which people are resolved anew.
 pub(crate) struct ReresolveGround {
-    pub(super) ground: Ground,
+    pub(in crate::sequencer) ground: Ground,
     rules: Rules,
     /// By number.
     types: BTreeMap<u16, TypeRule>,
@@ -102,7 +102,7 @@ impl ReresolveGround {
     }
 
     /// Name of a type.
-    pub(super) fn name(&self, type_number: u16) -> String {
+    pub(in crate::sequencer) fn name(&self, type_number: u16) -> String {
         let name = self.names.get(&type_number);
         name.map(Name::to_string).unwrap_or_default()
     }
@@ -223,7 +223,7 @@ fn blocked(batch: &Batch, ground: &ReresolveGround) -> ArrowResult<Vec<Identifie
 }
 
 /// What rules have left out, by the arrival of its row.
-pub(super) fn left_out(
+pub(in crate::sequencer) fn left_out(
     batch: &Batch,
     ground: &ReresolveGround,
 ) -> ArrowResult<Vec<(RowSeq, RecordIdentifier)>> {

@@ -17,8 +17,8 @@ use tagma_core::{
 use tagma_identity::{ForestChange, IdentityMap, LayerBuilder};
 
 use super::{
+    entry::BuiltPeople,
     moved_rows::{self, MovedRows, unreadable},
-    people::BuiltPeople,
 };
 use crate::error::{Error, Result};
 
@@ -56,7 +56,7 @@ pub(crate) struct Returning {
 ///
 /// # Errors
 /// Corrupt where the rows are not as workers send them, Conflict where somebody is not merged.
-pub(super) fn build_landing(
+pub(in crate::sequencer) fn build_landing(
     leaving: &Leaving,
     map: &IdentityMap,
     place: (Term, u64),

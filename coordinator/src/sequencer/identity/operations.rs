@@ -18,16 +18,11 @@ use tagma_core::{
 use tagma_identity::{IdentifierHash, IdentityMap, Layer, operate};
 use tokio::sync::oneshot;
 
-use super::{
-    built_in_rows::{Identities, Merges},
-    lead::{Lead, not_committed},
-    people::BuiltPeople,
-    waiting::Waiting,
+use super::entry::BuiltPeople;
+use crate::{
+    error::{Error, Result},
+    sequencer::write::built_in_rows::{Identities, Merges},
 };
-use crate::error::{Error, Result};
-
-/// Where the outcome of a change goes.
-pub(super) type ChangeReply = oneshot::Sender<Result<PeopleChanged>>;
 
 /// What an operator asks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -67,45 +62,6 @@ pub(crate) struct NamedIdentifier {
     pub(crate) hash: IdentifierHash,
 }
 
-impl Lead<'_> {
-    /// Carries a change out behind everything that came before it. What cannot be is answered; an
-    /// error ends this stretch of leading.
-    pub(super) async fn change(
-        &mut self,
-        change: PeopleChange,
-        request: RequestId,
-        reply: ChangeReply,
-    ) -> Result<()> {
-        if let Err(error) = self.drain().await {
-            let _ = reply.send(Err(not_committed(&error)));
-            return Err(error);
-        }
-        if let Some(known) = self.known_outcome(&request) {
-            let _ = reply.send(known);
-            return Ok(());
-        }
-        let catalog = self.sequencer.raft.catalog();
-        self.stage_people(
-            move |map, place| build_change(&change, &catalog, map, place).map(Some),
-            Waiting::Change(request, reply),
-        )
-        .await
-    }
-
-    /// What came of a request that was carried out before.
-    fn known_outcome(&self, request: &RequestId) -> Option<Result<PeopleChanged>> {
-        let catalog = self.sequencer.raft.catalog();
-        let (_, outcome) = catalog.requests.get(request)?;
-        Some(match outcome {
-            Outcome::People(changed) => Ok(*changed),
-            _ => {
-                let message = "this request identifier was used for something else";
-                Err(Error::new(ErrorKind::Conflict, message))
-            }
-        })
-    }
-}
-
 /// What a change is made of before it is laid out.
 type Parts = (Layer, PeopleOperation, BTreeMap<ShardId, SectionParts>);
 
@@ -113,7 +69,7 @@ type Parts = (Layer, PeopleOperation, BTreeMap<ShardId, SectionParts>);
 ///
 /// # Errors
 /// Those of [`operate`], NotFound for a name that nobody has, those of [`Catalog::undoable`].
-fn build_change(
+pub(in crate::sequencer) fn build_change(
     change: &PeopleChange,
     catalog: &Catalog,
     map: &IdentityMap,
@@ -278,7 +234,7 @@ fn refused(error: &operate::Error, identifier: Option<&NamedIdentifier>) -> Erro
 ///
 /// # Errors
 /// Those of Arrow.
-pub(super) fn table(
+pub(in crate::sequencer) fn table(
     name: &str,
     rows: &RecordBatch,
 ) -> std::result::Result<(Name, Vec<u8>), ArrowError> {

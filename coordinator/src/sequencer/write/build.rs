@@ -17,11 +17,7 @@ use tagma_core::{
 };
 use tagma_identity::{IdentityMap, Layer, Merge, Placement, Records, Resolved, Resolver, Rules};
 
-use super::{
-    batch_rows::{BatchRows, MergeRow},
-    prepare::PreparedWrite,
-    tally,
-};
+use super::{batch_rows::BatchRows, built_in_rows::MergeRow, request::PreparedWrite, tally};
 use crate::{
     error::{Error, Result},
     journal::JournalObject,
@@ -29,52 +25,52 @@ use crate::{
 
 /// A batch that is ready to be put.
 #[derive(Debug)]
-pub(super) struct Built {
+pub(in crate::sequencer) struct Built {
     /// The object.
-    pub(super) object: JournalObject,
+    pub(in crate::sequencer) object: JournalObject,
     /// What it adds to the identity map; `None`: nothing.
-    pub(super) layer: Option<Arc<Layer>>,
+    pub(in crate::sequencer) layer: Option<Arc<Layer>>,
     /// People created, ascending by shard.
-    pub(super) created: Vec<CreatedPeople>,
+    pub(in crate::sequencer) created: Vec<CreatedPeople>,
     /// People merged away whose rows have still to move.
-    pub(super) decided: PeopleList,
+    pub(in crate::sequencer) decided: PeopleList,
     /// How often each rule fired.
-    pub(super) rules: RuleCounts,
+    pub(in crate::sequencer) rules: RuleCounts,
     /// One per write, in order.
-    pub(super) requests: Vec<BatchRequest>,
+    pub(in crate::sequencer) requests: Vec<BatchRequest>,
     /// What comes to each table.
-    pub(super) tables: Vec<TableRows>,
+    pub(in crate::sequencer) tables: Vec<TableRows>,
     /// Where producers stand in their sources after it, ascending by producer.
-    pub(super) positions: Vec<(ProducerId, String)>,
+    pub(in crate::sequencer) positions: Vec<(ProducerId, String)>,
     /// What was found in rows of loads, ascending by load.
-    pub(super) counts: Vec<(ProducerId, LoadCounts)>,
+    pub(in crate::sequencer) counts: Vec<(ProducerId, LoadCounts)>,
     /// Those of the writes whose rows were dead letters, ascending.
-    pub(super) replays: Vec<LetterReplay>,
+    pub(in crate::sequencer) replays: Vec<LetterReplay>,
 }
 
 /// What a batch is built upon.
-pub(super) struct Ground {
+pub(in crate::sequencer) struct Ground {
     /// Identity with all staged layers.
-    pub(super) map: IdentityMap,
+    pub(in crate::sequencer) map: IdentityMap,
     /// Where the next person goes.
-    pub(super) placement: Placement,
+    pub(in crate::sequencer) placement: Placement,
     /// What keeps people apart.
-    pub(super) rules: Rules,
+    pub(in crate::sequencer) rules: Rules,
     /// UTC days since 1970 of the batch.
-    pub(super) day: i32,
+    pub(in crate::sequencer) day: i32,
     /// Names of identifier types by number.
-    pub(super) type_names: BTreeMap<u16, Name>,
+    pub(in crate::sequencer) type_names: BTreeMap<u16, Name>,
     /// Part of the object's key.
-    pub(super) term: Term,
+    pub(in crate::sequencer) term: Term,
     /// Part of the object's key.
-    pub(super) chain: u64,
+    pub(in crate::sequencer) chain: u64,
 }
 
 /// Resolves `writes` in order and lays out their object.
 ///
 /// # Errors
 /// Exhausted where a shard is full, Corrupt where the identity map is damaged.
-pub(super) fn build(writes: &[PreparedWrite], ground: &mut Ground) -> Result<Built> {
+pub(in crate::sequencer) fn build(writes: &[PreparedWrite], ground: &mut Ground) -> Result<Built> {
     let resolved = resolve(writes, ground)?;
     let mut batch = BatchRows::new(
         ground.placement.shard_count,
@@ -244,7 +240,7 @@ fn rule_counts(resolved: &Resolved) -> RuleCounts {
 }
 
 /// New people as ranges, ascending by shard.
-pub(super) fn created_people(people: &[OneId]) -> Vec<CreatedPeople> {
+pub(in crate::sequencer) fn created_people(people: &[OneId]) -> Vec<CreatedPeople> {
     let mut ranges: BTreeMap<ShardId, CreatedPeople> = BTreeMap::new();
     for person in people {
         let shard = person.shard();

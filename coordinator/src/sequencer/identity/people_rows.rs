@@ -22,15 +22,15 @@ use crate::{error::Result, identity::Directory};
 pub(super) type ArrowResult<T> = std::result::Result<T, ArrowError>;
 
 /// What the catalog says that reading rows of people needs.
-pub(super) struct Ground {
-    pub(super) shard_count: u16,
+pub(in crate::sequencer) struct Ground {
+    pub(in crate::sequencer) shard_count: u16,
     /// Numbers of identifier types by name.
-    pub(super) types: BTreeMap<String, u16>,
-    pub(super) directory: Arc<Directory>,
+    pub(in crate::sequencer) types: BTreeMap<String, u16>,
+    pub(in crate::sequencer) directory: Arc<Directory>,
 }
 
 impl Ground {
-    pub(super) fn new(catalog: &Catalog, directory: &Arc<Directory>) -> Self {
+    pub(in crate::sequencer) fn new(catalog: &Catalog, directory: &Arc<Directory>) -> Self {
         let types = catalog.identifiers.values();
         let cluster = catalog.cluster.as_ref();
         Self {
@@ -54,11 +54,11 @@ pub(super) fn read_all<'a>(tables: &'a [(Name, Bytes)], ground: &Ground) -> Resu
 }
 
 /// Rows of one table and schema.
-pub(super) struct Rows<'a> {
-    pub(super) table: &'a Name,
+pub(in crate::sequencer) struct Rows<'a> {
+    pub(in crate::sequencer) table: &'a Name,
     /// Set for tables about people themselves.
     pub(super) about: Option<About>,
-    pub(super) batches: Vec<Batch>,
+    pub(in crate::sequencer) batches: Vec<Batch>,
 }
 
 /// What rows about people tell of.
@@ -69,13 +69,13 @@ pub(super) enum About {
 }
 
 /// Rows of one table.
-pub(super) struct Batch {
-    pub(super) rows: RecordBatch,
+pub(in crate::sequencer) struct Batch {
+    pub(in crate::sequencer) rows: RecordBatch,
     /// Whose each row is, and what it came in under.
-    pub(super) places: Vec<Address>,
+    pub(in crate::sequencer) places: Vec<Address>,
     /// Of rows about identifiers, those that were left out among them: which one each is about;
     /// `None` for one of an unknown type.
-    pub(super) identifiers: Vec<Option<IdentifierHash>>,
+    pub(in crate::sequencer) identifiers: Vec<Option<IdentifierHash>>,
 }
 
 impl<'a> Rows<'a> {
@@ -83,7 +83,7 @@ impl<'a> Rows<'a> {
     ///
     /// # Errors
     /// `SchemaError` where a column is missing.
-    pub(super) fn of(
+    pub(in crate::sequencer) fn of(
         table: &'a Name,
         batches: Vec<RecordBatch>,
         ground: &Ground,
@@ -133,7 +133,7 @@ pub(super) type Known = BTreeMap<(OneId, IdentifierHash), ((String, String), One
 ///
 /// # Errors
 /// `SchemaError` where a column is missing.
-pub(super) fn known(tables: &[Rows<'_>]) -> ArrowResult<Known> {
+pub(in crate::sequencer) fn known(tables: &[Rows<'_>]) -> ArrowResult<Known> {
     let mut known = Known::new();
     let about = |rows: &&Rows<'_>| rows.about == Some(About::Identifiers);
     for batch in tables.iter().filter(about).flat_map(|rows| &rows.batches) {

@@ -30,27 +30,13 @@ use tagma_core::{
 use tagma_identity::{Dropped, IdentifierHash, Layer, Resolution, Resolved};
 
 use super::{
-    built_in_rows::{DeadLetters, Identities, Merges},
+    built_in_rows::{DeadLetters, Identities, MergeRow, Merges},
+    dead_row::DeadRow,
+    hidden_columns::Hidden,
     original::Originals,
-    prepare::{DeadRow, KnownAs, PreparedWrite},
-    reread::Reread,
+    replayed_ranges::Reread,
+    request::{KnownAs, PreparedWrite},
 };
-
-/// A merge, for the table of merges.
-pub(super) struct MergeRow<'w> {
-    /// The write whose row led to it.
-    pub(super) write: &'w PreparedWrite,
-    /// The row.
-    pub(super) row: usize,
-    /// The identifier that brought the loser.
-    pub(super) known: &'w KnownAs,
-    /// Who is merged away.
-    pub(super) loser: OneId,
-    /// Into whom.
-    pub(super) survivor: OneId,
-    /// Who the survivor is at the end of the batch.
-    pub(super) root: OneId,
-}
 
 /// Rows of a batch by shard and table.
 pub(super) struct BatchRows<'a> {
@@ -91,25 +77,6 @@ impl Arrival {
 struct Addressed {
     take: Vec<u32>,
     hidden: Hidden,
-}
-
-/// The hidden columns of rows.
-#[derive(Debug, Default)]
-pub(super) struct Hidden {
-    oneids: Vec<i64>,
-    /// `_row` of new rows, `_seq` of those that move.
-    rows: Vec<i64>,
-    moves: bool,
-    origins: Vec<Option<i64>>,
-    ids: Ids,
-}
-
-/// The column `_ids`: for all rows, or for none.
-#[derive(Debug, Default)]
-struct Ids {
-    bytes: Vec<u8>,
-    /// Of each row, in bytes.
-    lengths: Vec<usize>,
 }
 
 /// Identifiers that rules have left out, given out record by record.
@@ -170,7 +137,7 @@ impl<'a, 'w> Named<'a, 'w> {
 
 impl<'a> BatchRows<'a> {
     /// No rows yet; `resolved` is what the batch came to.
-    pub(super) fn new(
+    pub(in crate::sequencer) fn new(
         shard_count: u16,
         chain: u64,
         resolved: &'a Resolved,
@@ -202,7 +169,7 @@ impl<'a> BatchRows<'a> {
     ///
     /// # Errors
     /// Those of Arrow: rows that are no rows.
-    pub(super) fn add(
+    pub(in crate::sequencer) fn add(
         &mut self,
         write: &PreparedWrite,
         resolutions: &[Resolution],
@@ -265,7 +232,7 @@ impl<'a> BatchRows<'a> {
 
     /// Rows of nobody: every shard has them, with the same numbers.
     fn copy_to_all(&mut self, write: &PreparedWrite) -> Result<(), ArrowError> {
-        let mut hidden = Hidden::of(write);
+        let mut hidden = hidden_columns(write);
         for row in 0..write.source_rows.len() {
             let number = self.number();
             hidden.push_nobody(self.leave_letters(write, row).unwrap_or(number));
@@ -281,7 +248,7 @@ impl<'a> BatchRows<'a> {
     }
 
     /// Adds a merge, on the survivor's side.
-    pub(super) fn merged(&mut self, merge: &MergeRow<'_>) {
+    pub(in crate::sequencer) fn merged(&mut self, merge: &MergeRow<'_>) {
         let number = self.number();
         let kind = self.type_name(merge.known);
         let told = self.merges.entry(merge.root.shard()).or_default();
@@ -320,7 +287,7 @@ impl<'a> BatchRows<'a> {
         for lost in named.lost_to_types() {
             let kind = self.type_name(lost);
             let told = self.lost.entry((oneid.shard(), Arrival::of(write)));
-            let told = told.or_insert_with(|| Identities::of(Hidden::of(write)));
+            let told = told.or_insert_with(|| Identities::of(hidden_columns(write)));
             told.hidden.push(oneid, number, origin);
             told.hidden
                 .name(named.kept().map(|known| known.identifier.hash));
@@ -415,7 +382,7 @@ impl<'a> BatchRows<'a> {
     ///
     /// # Errors
     /// Those of Arrow.
-    pub(super) fn finish(
+    pub(in crate::sequencer) fn finish(
         mut self,
         created: &[CreatedPeople],
         absorbed: &[OneId],
@@ -458,92 +425,19 @@ fn bytes_of(rows: &RecordBatch) -> Result<usize, ArrowError> {
     Ok(bytes.sum::<Result<usize, _>>()? + beside)
 }
 
+/// Empty hidden columns for the rows of `write`.
+fn hidden_columns(write: &PreparedWrite) -> Hidden {
+    match Arrival::of(write) {
+        Arrival::New => Hidden::default(),
+        Arrival::Moved => Hidden::of_moved(),
+    }
+}
+
 impl Addressed {
     fn of(write: &PreparedWrite) -> Self {
         Self {
             take: Vec::new(),
-            hidden: Hidden::of(write),
+            hidden: hidden_columns(write),
         }
-    }
-}
-
-impl Hidden {
-    /// Of rows that keep the `_seq` that they have.
-    pub(super) fn of_moved() -> Self {
-        Self {
-            moves: true,
-            ..Self::default()
-        }
-    }
-
-    fn of(write: &PreparedWrite) -> Self {
-        match Arrival::of(write) {
-            Arrival::New => Self::default(),
-            Arrival::Moved => Self::of_moved(),
-        }
-    }
-
-    /// A row that goes to `oneid` and came in under `origin`.
-    pub(super) fn push(&mut self, oneid: OneId, row: i64, origin: OneId) {
-        self.oneids.push(oneid.get());
-        self.rows.push(row);
-        self.origins.push((origin != oneid).then_some(origin.get()));
-    }
-
-    /// What the row that was pushed last is known by.
-    pub(super) fn name(&mut self, identifiers: impl IntoIterator<Item = IdentifierHash>) {
-        self.ids.push(identifiers);
-    }
-
-    /// A row of nobody.
-    pub(super) fn push_nobody(&mut self, row: i64) {
-        self.oneids.push(0);
-        self.rows.push(row);
-        self.origins.push(None);
-    }
-
-    /// `oneid`, `_row` or `_seq`, `_origin`, and `_ids` where rows have been named, before the
-    /// columns.
-    ///
-    /// # Errors
-    /// Where there are not as many rows.
-    pub(super) fn before(self, columns: &RecordBatch) -> Result<RecordBatch, ArrowError> {
-        let [_, seq, ..] = HIDDEN_COLUMNS;
-        let number = if self.moves { seq } else { "_row" };
-        let mut fields = vec![
-            Arc::new(Field::new("oneid", DataType::Int64, false)),
-            Arc::new(Field::new(number, DataType::Int64, false)),
-            Arc::new(Field::new("_origin", DataType::Int64, true)),
-        ];
-        fields.extend(columns.schema().fields().iter().cloned());
-        let mut arrays: Vec<ArrayRef> = vec![
-            Arc::new(Int64Array::from(self.oneids)),
-            Arc::new(Int64Array::from(self.rows)),
-            Arc::new(Int64Array::from(self.origins)),
-        ];
-        arrays.extend(columns.columns().iter().cloned());
-        if !self.ids.lengths.is_empty() {
-            let [.., ids] = HIDDEN_COLUMNS;
-            fields.push(Arc::new(Field::new(ids, DataType::Binary, true)));
-            arrays.push(Arc::new(self.ids.into_array()));
-        }
-        RecordBatch::try_new(Arc::new(Schema::new(fields)), arrays)
-    }
-}
-
-impl Ids {
-    fn push(&mut self, identifiers: impl IntoIterator<Item = IdentifierHash>) {
-        let start = self.bytes.len();
-        for hash in identifiers {
-            self.bytes.extend_from_slice(&hash.start());
-        }
-        let (own, _) = self.bytes[start..].as_chunks_mut::<MARK_BYTES>();
-        own.sort_unstable();
-        self.lengths.push(self.bytes.len() - start);
-    }
-
-    fn into_array(self) -> BinaryArray {
-        let offsets = OffsetBuffer::from_lengths(self.lengths);
-        BinaryArray::new(offsets, self.bytes.into(), None)
     }
 }

@@ -4,9 +4,7 @@
 use arrow::{array::RecordBatch, error::ArrowError};
 
 use super::{
-    built_in_rows::DeadLetters,
-    letters::Letter,
-    prepare::{DeadRow, PreparedWrite},
+    built_in_rows::DeadLetters, dead_letter_rows::Letter, dead_row::DeadRow, request::PreparedWrite,
 };
 
 /// Half-open ranges of `_seq`, ascending and apart.
@@ -29,12 +27,17 @@ impl Default for Reread {
 
 impl Reread {
     /// A letter is a row of its table now.
-    pub(super) fn leaves(&mut self, number: i64) {
+    pub(in crate::sequencer) fn leaves(&mut self, number: i64) {
         self.numbers.push(number);
     }
 
     /// A letter stays, for the reason of `dead`.
-    pub(super) fn stays(&mut self, write: &PreparedWrite, letter: &Letter, dead: DeadRow) {
+    pub(in crate::sequencer) fn stays(
+        &mut self,
+        write: &PreparedWrite,
+        letter: &Letter,
+        dead: DeadRow,
+    ) {
         let number = dead.source_row.cast_signed();
         let original = letter.original.clone();
         self.numbers.push(number);
@@ -46,7 +49,7 @@ impl Reread {
     ///
     /// # Errors
     /// Those of Arrow.
-    pub(super) fn finish(self) -> Result<(Ranges, Option<RecordBatch>), ArrowError> {
+    pub(in crate::sequencer) fn finish(self) -> Result<(Ranges, Option<RecordBatch>), ArrowError> {
         let staying = match self.staying.is_empty() {
             true => None,
             false => Some(self.staying.into_batch()?),

@@ -8,10 +8,10 @@ use tagma_core::{
     schema::{Name, TableKind, TableSchema},
 };
 
-use super::prepare::{PreparedWrite, RawWrite};
+use super::request::{PreparedWrite, RawWrite};
 
 /// A write under epoch 1 that counts as `bytes`.
-pub(super) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite {
+pub(in crate::sequencer) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite {
     let table = TableSchema {
         name: Name::new("t").expect("a name"),
         kind: TableKind::Events,

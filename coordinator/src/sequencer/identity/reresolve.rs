@@ -27,15 +27,19 @@ use tagma_identity::{
 use tagma_sql::columns::{numbers, texts};
 
 use super::{
-    build::created_people,
-    built_in_rows::{Identities, Merges, Told},
+    entry::BuiltPeople,
+    history::{Remembered, ReresolveGround, decide},
     moved_rows::{Address, MovedRows, unreadable},
-    operate::table,
-    people::BuiltPeople,
+    operations::table,
     people_rows::{About, ArrowResult, Batch, Rows, read_all},
-    remembered::{Remembered, ReresolveGround, decide},
 };
-use crate::error::{Error, Result};
+use crate::{
+    error::{Error, Result},
+    sequencer::write::{
+        build::created_people,
+        built_in_rows::{Identities, Merges, Told},
+    },
+};
 
 /// Lays out the entry that makes people what the rules say, upon `map`, staged layers included;
 /// `None` where they are so.
@@ -43,7 +47,7 @@ use crate::error::{Error, Result};
 /// # Errors
 /// Unavailable where somebody has changed whose rows are not there: look again. Corrupt where rows
 /// are not as workers send them; those of the identity map.
-pub(super) fn build_reresolution(
+pub(in crate::sequencer) fn build_reresolution(
     remembered: &Remembered,
     ground: &ReresolveGround,
     map: &IdentityMap,

@@ -24,7 +24,7 @@ struct Named {
 
 impl Repeated {
     /// Nothing yet, of a request with so many rows.
-    pub(super) fn new(rows: usize) -> Self {
+    pub(in crate::sequencer) fn new(rows: usize) -> Self {
         let slots = rows.clamp(1, TEXTS_MAX).next_power_of_two();
         Self {
             slots: vec![None; slots],
@@ -33,14 +33,14 @@ impl Repeated {
 
     /// Position of the identifier that the same text of `column` has become; `None` where the text
     /// has to be judged.
-    pub(super) fn find(&self, column: &StringArray, text: &str) -> Option<usize> {
+    pub(in crate::sequencer) fn find(&self, column: &StringArray, text: &str) -> Option<usize> {
         let named = self.slots[self.slot_of(text)]?;
         let is_same = column.value(named.row as usize) == text;
         is_same.then_some(named.position as usize)
     }
 
     /// The text of a row has become the identifier at `position`.
-    pub(super) fn note(&mut self, text: &str, row: usize, position: usize) {
+    pub(in crate::sequencer) fn note(&mut self, text: &str, row: usize, position: usize) {
         let slot = self.slot_of(text);
         self.slots[slot] = Some(Named {
             row: row as u32,

@@ -9,7 +9,7 @@ use tagma_core::{
 };
 use tagma_identity::{Normalized, Rejection, Resolution};
 
-use super::prepare::PreparedWrite;
+use super::request::PreparedWrite;
 
 /// Counts of one request, while it is prepared.
 #[derive(Debug, Default)]
@@ -22,7 +22,7 @@ pub(super) struct Tally {
 
 impl Tally {
     /// Of so many identifier columns.
-    pub(super) fn new(columns: usize) -> Self {
+    pub(in crate::sequencer) fn new(columns: usize) -> Self {
         Self {
             columns: vec![IdentifierCounts::default(); columns],
             ..Self::default()
@@ -35,7 +35,7 @@ impl Tally {
     }
 
     /// What became of the row's value in an identifier column.
-    pub(super) fn count(&mut self, column: usize, normalized: &Normalized<'_>) {
+    pub(in crate::sequencer) fn count(&mut self, column: usize, normalized: &Normalized<'_>) {
         let Some(counts) = self.columns.get_mut(column) else {
             return;
         };
@@ -53,7 +53,7 @@ impl Tally {
     }
 
     /// All of it, its columns being of these types.
-    pub(super) fn of<'n>(self, kinds: impl Iterator<Item = &'n Name>) -> LoadCounts {
+    pub(in crate::sequencer) fn of<'n>(self, kinds: impl Iterator<Item = &'n Name>) -> LoadCounts {
         LoadCounts {
             rows: self.rows,
             identifiers: kinds.cloned().zip(self.columns).collect(),
@@ -64,7 +64,7 @@ impl Tally {
 }
 
 /// Adds what was found in a write, where it is a file's, and which of its records were rejected.
-pub(super) fn add(
+pub(in crate::sequencer) fn add(
     all: &mut BTreeMap<ProducerId, LoadCounts>,
     write: &PreparedWrite,
     resolutions: &[Resolution],
@@ -88,7 +88,7 @@ pub(super) fn add(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sequencer::fixture;
+    use crate::sequencer::write::fixture;
 
     #[test]
     fn rows_are_counted_by_what_became_of_their_identifiers() {

@@ -35,7 +35,7 @@ impl MovedRows {
     ///
     /// # Errors
     /// `SchemaError` where a hidden column is missing.
-    pub(super) fn add(
+    pub(in crate::sequencer) fn add(
         &mut self,
         batch: &RecordBatch,
         addresses: &[Option<Address>],
@@ -67,7 +67,7 @@ impl MovedRows {
     ///
     /// # Errors
     /// Those of Arrow.
-    pub(super) fn finish(self) -> Result<Vec<(ShardId, Vec<u8>)>, ArrowError> {
+    pub(in crate::sequencer) fn finish(self) -> Result<Vec<(ShardId, Vec<u8>)>, ArrowError> {
         let streams = self.writers.into_iter();
         streams
             .map(|(shard, writer)| Ok((shard, writer.into_inner()?)))
@@ -99,7 +99,7 @@ impl Part {
 ///
 /// # Errors
 /// Those of Arrow.
-pub(super) fn read(stream: &[u8]) -> Result<Vec<RecordBatch>, ArrowError> {
+pub(in crate::sequencer) fn read(stream: &[u8]) -> Result<Vec<RecordBatch>, ArrowError> {
     StreamReader::try_new(Cursor::new(stream), None)?.collect()
 }
 
@@ -107,7 +107,10 @@ pub(super) fn read(stream: &[u8]) -> Result<Vec<RecordBatch>, ArrowError> {
 ///
 /// # Errors
 /// `SchemaError` where a row has none.
-pub(super) fn people(batch: &RecordBatch, name: &str) -> Result<Vec<OneId>, ArrowError> {
+pub(in crate::sequencer) fn people(
+    batch: &RecordBatch,
+    name: &str,
+) -> Result<Vec<OneId>, ArrowError> {
     let wrong = || ArrowError::SchemaError(format!("{name} is no whole number"));
     let column = numbers(batch, name)?;
     if column.null_count() > 0 {

@@ -21,14 +21,18 @@ use tagma_identity::{
 use tagma_sql::columns::Ids;
 
 use super::{
-    build::created_people,
-    built_in_rows::{Identities, Merges},
+    entry::BuiltPeople,
     moved_rows::{Address, MovedRows, unreadable},
-    operate::table,
-    people::BuiltPeople,
+    operations::table,
     people_rows::{About, ArrowResult, Batch, Ground, Rows, known, read_all},
 };
-use crate::error::{Error, Result};
+use crate::{
+    error::{Error, Result},
+    sequencer::write::{
+        build::created_people,
+        built_in_rows::{Identities, Merges},
+    },
+};
 
 /// People of one shard who may not be the same without an undone load.
 #[derive(Debug, Clone)]
@@ -48,7 +52,7 @@ pub(crate) struct Touched {
 ///
 /// # Errors
 /// Corrupt where the rows are not as workers send them; those of the identity map.
-pub(super) fn build_settling(
+pub(in crate::sequencer) fn build_settling(
     touched: &Touched,
     ground: &Ground,
     map: &IdentityMap,

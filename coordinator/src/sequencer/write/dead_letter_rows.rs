@@ -22,7 +22,7 @@ use tagma_core::{
 };
 
 use super::{
-    prepare::DeadRow,
+    dead_row::DeadRow,
     single_rows::{SingleRows, wanted},
 };
 use crate::error::{Error, Result};
@@ -53,12 +53,12 @@ pub(crate) struct Letter {
 
 impl Replayed {
     /// The letter of a row that is numbered so.
-    pub(super) fn get(&self, number: u64) -> Option<&Letter> {
+    pub(in crate::sequencer) fn get(&self, number: u64) -> Option<&Letter> {
         self.letters.get(&RowSeq(number.cast_signed()))
     }
 
     /// Bytes of the rows.
-    pub(super) fn bytes(&self) -> usize {
+    pub(in crate::sequencer) fn bytes(&self) -> usize {
         let originals = self.letters.values();
         originals.map(|letter| letter.original.len()).sum()
     }
@@ -67,7 +67,7 @@ impl Replayed {
     ///
     /// # Errors
     /// Internal where the columns do not fit together.
-    pub(super) fn read(&self, table: &TableSchema, zone: Zone) -> Result<SingleRows> {
+    pub(in crate::sequencer) fn read(&self, table: &TableSchema, zone: Zone) -> Result<SingleRows> {
         let wanted = wanted(table);
         let mut rows = Rows::new(table, &wanted, zone);
         let (mut is_good, mut numbers, mut dead) = (Vec::new(), Vec::new(), Vec::new());

@@ -23,141 +23,16 @@ use tagma_identity::{HashKey, Normalized, RecordIdentifier, TypeRule};
 
 use super::{
     checks::Checks,
-    letters::Replayed,
+    dead_letter_rows::Replayed,
+    dead_row::DeadRow,
     original,
     repeated::Repeated,
-    rows,
+    request::{KnownAs, PreparedWrite, RawWrite},
     single_rows::{self, SingleRow, SingleRows},
+    stored_columns,
     tally::Tally,
 };
 use crate::error::{Error, Result};
-
-/// A client's request as it came.
-#[derive(Debug)]
-pub(crate) struct RawWrite {
-    /// Who sends.
-    pub(crate) producer: ProducerId,
-    /// Under which epoch.
-    pub(crate) epoch: u64,
-    /// The producer's next sequence.
-    pub(crate) sequence: u64,
-    /// The table's name.
-    pub(crate) table: String,
-    /// Arrow IPC stream.
-    pub(crate) rows_ipc: bytes::Bytes,
-    /// Number of the first row in the source.
-    pub(crate) first_row: u64,
-    /// Row numbers where they are not consecutive.
-    pub(crate) source_rows: Vec<u64>,
-    /// Rows that the client could not read.
-    pub(crate) rejected: Vec<DeadRow>,
-    /// Rows one by one, instead of the stream.
-    pub(crate) rows: Vec<SingleRow>,
-    /// Where the sender stands in its source once the rows are taken.
-    pub(crate) position: Option<String>,
-    /// Dead letters, which are read again instead of rows.
-    pub(crate) letters: Option<Replayed>,
-}
-
-impl RawWrite {
-    /// Bytes of its rows.
-    fn bytes(&self) -> usize {
-        let single = self.rows.iter().map(SingleRow::bytes).sum::<usize>();
-        self.rows_ipc.len() + single + self.letters.as_ref().map_or(0, Replayed::bytes)
-    }
-}
-
-/// A row that goes to no table.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct DeadRow {
-    /// Its number in the source.
-    pub(crate) source_row: u64,
-    /// Why.
-    pub(crate) reason: String,
-    /// The row as it came.
-    pub(crate) original: String,
-}
-
-/// A write that is ready to be resolved.
-#[derive(Debug)]
-pub(crate) struct PreparedWrite {
-    /// Who sends.
-    pub(crate) producer: ProducerId,
-    /// Under which epoch.
-    pub(crate) epoch: u64,
-    /// The producer's next sequence.
-    pub(crate) sequence: u64,
-    /// Where the rows come from, for dead letters.
-    pub(crate) source: String,
-    /// The table.
-    pub(crate) table: Arc<TableSchema>,
-    /// Stored columns of the rows that count, in the schema's order.
-    pub(crate) columns: RecordBatch,
-    /// Source row numbers of the same rows.
-    pub(crate) source_rows: Vec<u64>,
-    /// Identifiers of the same rows, one row after the other.
-    pub(crate) identifiers: Vec<KnownAs>,
-    /// Their normalised values; rows that name the same mostly share one.
-    pub(super) values: String,
-    /// Where each row's identifiers end; empty where rows are of nobody: they are not resolved.
-    pub(crate) ends: Vec<usize>,
-    /// Rows that go to no table.
-    pub(crate) dead: Vec<DeadRow>,
-    /// What was found in the rows, where they are those of a file.
-    pub(crate) counts: Option<LoadCounts>,
-    /// Bytes of the request.
-    pub(crate) bytes: usize,
-    /// How often its rows lie in the batch: once for each shard, where they are of nobody.
-    pub(crate) copies: usize,
-    /// The request, to be prepared again where definitions have changed since.
-    pub(super) raw: Arc<RawWrite>,
-    /// The identifier types that it was prepared by.
-    pub(super) types: OrdMap<Name, IdentifierType>,
-}
-
-impl PreparedWrite {
-    /// Where the sender stands in its source once the rows are taken, if it tells.
-    pub(super) fn position(&self) -> Option<&str> {
-        self.raw.position.as_deref()
-    }
-
-    /// Dead letters that were read again: then rows have the letters' numbers instead of those in
-    /// their source.
-    pub(super) fn letters(&self) -> Option<&Replayed> {
-        self.raw.letters.as_ref()
-    }
-
-    /// Whether writing it would change anything.
-    pub(crate) fn changes_something(&self) -> bool {
-        let is_news = |dead: &DeadRow| {
-            let known = self
-                .letters()
-                .and_then(|letters| letters.get(dead.source_row));
-            known.is_none_or(|letter| letter.reason != dead.reason)
-        };
-        !self.source_rows.is_empty() || self.dead.iter().any(is_news)
-    }
-
-    /// The normalised value of one of its identifiers.
-    pub(super) fn value_of(&self, known: &KnownAs) -> &str {
-        &self.values[known.value.0 as usize..known.value.1 as usize]
-    }
-
-    /// Identifiers of a row.
-    pub(super) fn identifiers_of(&self, row: usize) -> &[KnownAs] {
-        let start = if row == 0 { 0 } else { self.ends[row - 1] };
-        &self.identifiers[start..self.ends[row]]
-    }
-}
-
-/// An identifier of a row: the hash that counts, and the value for the `identities` table.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct KnownAs {
-    /// Type, priority, hash.
-    pub(crate) identifier: RecordIdentifier,
-    /// Where the value begins and ends: [`PreparedWrite::value_of`].
-    value: (u32, u32),
-}
 
 /// Prepares writes by the definitions of one catalog.
 pub(crate) struct Preparer<'a> {
@@ -172,15 +47,6 @@ struct IdentifierColumn {
     name: String,
     values: StringArray,
     repeated: Repeated,
-}
-
-impl PreparedWrite {
-    /// Whether `catalog` has the very definitions that this was prepared by.
-    pub(super) fn is_current(&self, catalog: &Catalog) -> bool {
-        let table = catalog.table_at(self.table.name.as_str(), catalog.applied);
-        table == Some(self.table.as_ref())
-            && (self.types.ptr_eq(&catalog.identifiers) || self.types == catalog.identifiers)
-    }
 }
 
 impl<'a> Preparer<'a> {
@@ -205,7 +71,7 @@ impl<'a> Preparer<'a> {
             dead,
         } = self.read(&raw, &table)?;
         refuse_too_many(rows.num_rows() + dead.len())?;
-        let columns = rows::stored_columns(&table, &rows)?;
+        let columns = stored_columns::stored_columns(&table, &rows)?;
         let copies = self.copies(&raw, &table, bytes as u64)?;
         let mut identifier_columns = self.identifier_columns(&table, &rows)?;
         let checks = Checks::of(&table, &columns);

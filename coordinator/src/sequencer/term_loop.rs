@@ -19,14 +19,17 @@ use tokio::{
 };
 
 use super::{
-    build::{Built, Ground, build},
-    early::Early,
     handle::{Defined, Request},
-    landing::{Leaving, build_landing},
+    identity::apply_merges::{Leaving, build_landing},
+    out_of_order::Early,
     pending::{Pending, Reply, Sequences, Verdict},
-    prepare::{PreparedWrite, Preparer},
-    task::Sequencer,
+    state::Sequencer,
     waiting::{LandingReply, Waiting, answer},
+    write::{
+        build::{Built, Ground, build},
+        prepare::Preparer,
+        request::PreparedWrite,
+    },
 };
 use crate::{
     clock::now_micros,

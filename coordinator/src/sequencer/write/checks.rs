@@ -29,7 +29,7 @@ pub(super) struct Checks<'a> {
 
 impl<'a> Checks<'a> {
     /// Those of stored columns of `table`.
-    pub(super) fn of(table: &'a TableSchema, columns: &'a RecordBatch) -> Self {
+    pub(in crate::sequencer) fn of(table: &'a TableSchema, columns: &'a RecordBatch) -> Self {
         let key = table.key.iter();
         let key = key.filter_map(|name| Some((name, columns.column_by_name(name.as_str())?)));
         let key: Vec<_> = key.collect();

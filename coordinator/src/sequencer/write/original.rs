@@ -9,12 +9,11 @@ use std::collections::HashMap;
 use arrow::{
     array::RecordBatch, compute::concat_batches, error::ArrowError, ipc::reader::StreamReader,
 };
-use serde_json::{Map, Value};
 use tagma_cells::original_of_row;
 use tagma_core::schema::TableSchema;
 
 use super::{
-    prepare::{PreparedWrite, RawWrite},
+    request::{PreparedWrite, RawWrite},
     single_rows::{self, SingleRow},
 };
 
@@ -36,7 +35,7 @@ impl<'w> Originals<'w> {
     ///
     /// # Errors
     /// Those of Arrow, for rows that could not be prepared either.
-    pub(super) fn of(write: &'w PreparedWrite) -> Result<Self, ArrowError> {
+    pub(in crate::sequencer) fn of(write: &'w PreparedWrite) -> Result<Self, ArrowError> {
         let raw: &RawWrite = &write.raw;
         let (rows, count) = match raw.rows.as_slice() {
             [] => {
@@ -64,7 +63,7 @@ impl<'w> Originals<'w> {
         };
         match &self.rows {
             Rows::Stream(rows) => original_of_row(rows, *place),
-            Rows::Given(table, rows) => of_given(table, &rows[*place]),
+            Rows::Given(table, rows) => single_rows::original(table, &rows[*place]),
         }
     }
 }
@@ -76,21 +75,11 @@ fn read(raw: &RawWrite) -> Result<RecordBatch, ArrowError> {
     concat_batches(&schema, &batches)
 }
 
-/// A row that came by itself, as a JSON object.
-pub(super) fn of_given(table: &TableSchema, row: &SingleRow) -> String {
-    let mut object = Map::new();
-    for (name, _) in single_rows::wanted(table) {
-        let given = row.0.get(name).map(ToString::to_string);
-        object.insert(name.to_owned(), given.map_or(Value::Null, Value::from));
-    }
-    Value::Object(object).to_string()
-}
-
 #[cfg(test)]
 mod tests {
     use std::{collections::BTreeMap, sync::Arc};
 
-    use serde_json::json;
+    use serde_json::{Value, json};
     use tagma_core::schema::Name;
 
     use super::{

@@ -1,0 +1,55 @@
+//! Standing still: people are looked at while nothing about anybody can change.
+//!
+//! What an undone load leaves of people, and what other rules make of them, depends on every row
+//! that they have, and rows of others arrive all the while. The sequencer brings everything that is
+//! under way to its end, gives out the index, and takes nothing else of the chain until it is
+//! answered, or a timeout is over.
+
+use std::time::Duration;
+
+use tagma_core::{ErrorKind, LogIndex};
+use tagma_identity::IdentityMap;
+use tokio::sync::oneshot;
+
+use super::{
+    identity::{history::Remembered, undo_repair::Touched},
+    waiting::LandingReply,
+};
+use crate::error::{Error, Result};
+
+/// Where the sequencer says that it stands still.
+pub(super) type StillReply = oneshot::Sender<Result<Still>>;
+
+/// The sequencer stands still until this is used or dropped.
+#[derive(Debug)]
+pub(crate) struct Still {
+    /// Everything of the chain is applied up to here, and nothing is under way.
+    pub(crate) index: LogIndex,
+    pub(super) answer: oneshot::Sender<(Box<Looked>, LandingReply)>,
+}
+
+/// People who were looked at, and why.
+#[derive(Debug)]
+pub(crate) enum Looked {
+    /// A load was undone that they had rows of.
+    Undone(Touched),
+    /// They are resolved anew.
+    Anew(Remembered),
+}
+
+impl Still {
+    /// Puts people right who were looked at; answers with an index at which they are.
+    ///
+    /// # Errors
+    /// Unavailable where the sequencer has gone on; those of the entry.
+    pub(crate) async fn settle(self, looked: Looked) -> Result<LogIndex> {
+        let (reply, settled) = oneshot::channel();
+        let gone_on = || {
+            let message = "people were looked at for too long: they are looked at again";
+            Error::new(ErrorKind::Unavailable, message)
+        };
+        let sent = self.answer.send((Box::new(looked), reply));
+        sent.map_err(|_| gone_on())?;
+        settled.await.map_err(|_| gone_on())?
+    }
+}

@@ -1,0 +1,153 @@
+//! How the leader's loop stages entries that change people: applied merges, operator changes, and
+//! repairs behind a write barrier. `identity` builds their content.
+
+use std::time::Duration;
+
+use tagma_core::{
+    ErrorKind, Term,
+    catalog::{Command, Outcome, PeopleChanged, RequestId},
+};
+use tagma_identity::IdentityMap;
+use tokio::sync::oneshot;
+
+use super::{
+    barrier::{Looked, Still, StillReply},
+    identity::{
+        entry::BuiltPeople,
+        history::ReresolveGround,
+        operations::{PeopleChange, build_change},
+        people_rows::Ground,
+        reresolve::build_reresolution,
+        undo_repair::build_settling,
+    },
+    term_loop::{Lead, not_committed},
+    waiting::{ChangeReply, Waiting},
+};
+use crate::error::{Error, Result};
+
+/// Longest time for which writes wait for somebody who looks at people.
+const STILL_MAX: Duration = Duration::from_secs(10);
+
+/// What building an entry comes to; `None`: there is nothing to do.
+type MaybeBuilt = Result<Option<BuiltPeople>>;
+
+impl Lead<'_> {
+    /// Carries a change out behind everything that came before it. What cannot be is answered; an
+    /// error ends this stretch of leading.
+    pub(super) async fn change(
+        &mut self,
+        change: PeopleChange,
+        request: RequestId,
+        reply: ChangeReply,
+    ) -> Result<()> {
+        if let Err(error) = self.drain().await {
+            let _ = reply.send(Err(not_committed(&error)));
+            return Err(error);
+        }
+        if let Some(known) = self.known_outcome(&request) {
+            let _ = reply.send(known);
+            return Ok(());
+        }
+        let catalog = self.sequencer.raft.catalog();
+        self.stage_people(
+            move |map, place| build_change(&change, &catalog, map, place).map(Some),
+            Waiting::Change(request, reply),
+        )
+        .await
+    }
+
+    /// What came of a request that was carried out before.
+    fn known_outcome(&self, request: &RequestId) -> Option<Result<PeopleChanged>> {
+        let catalog = self.sequencer.raft.catalog();
+        let (_, outcome) = catalog.requests.get(request)?;
+        Some(match outcome {
+            Outcome::People(changed) => Ok(*changed),
+            _ => {
+                let message = "this request identifier was used for something else";
+                Err(Error::new(ErrorKind::Conflict, message))
+            }
+        })
+    }
+
+    /// Lets somebody look at people, and settles them.
+    ///
+    /// # Errors
+    /// What ends this stretch of leading.
+    pub(super) async fn stand_still(&mut self, reply: StillReply) -> Result<()> {
+        if let Err(error) = self.drain().await {
+            let _ = reply.send(Err(not_committed(&error)));
+            return Err(error);
+        }
+        let (answer, looked) = oneshot::channel();
+        let index = self.sequencer.raft.catalog().applied;
+        if reply.send(Ok(Still { index, answer })).is_err() {
+            return Ok(());
+        }
+        let (mut leadership, term) = (self.sequencer.raft.leadership(), self.term);
+        let looked = tokio::select! {
+            looked = looked => looked,
+            // Whoever leads next knows nothing of it.
+            _ = leadership.wait_for(|now| !now.is_leader || now.term != term) => return Ok(()),
+            () = tokio::time::sleep(STILL_MAX) => return Ok(()),
+        };
+        let Ok((looked, reply)) = looked else {
+            return Ok(());
+        };
+        let catalog = self.sequencer.raft.catalog();
+        let directory = self.sequencer.directory.clone();
+        let build = move |map: &IdentityMap, place| match *looked {
+            Looked::Undone(touched) => {
+                build_settling(&touched, &Ground::new(&catalog, &directory), map, place)
+            }
+            Looked::Anew(remembered) => build_reresolution(
+                &remembered,
+                &ReresolveGround::new(&catalog, &directory)?,
+                map,
+                place,
+            ),
+        };
+        self.stage_people(build, Waiting::Landing(reply)).await
+    }
+
+    /// Builds an entry on top of everything staged, off the async threads, and starts its put.
+    /// Where it cannot be built, or there is none to build, who waits is told: nothing is staged.
+    ///
+    /// # Errors
+    /// What ends this stretch of leading.
+    pub(super) async fn stage_people(
+        &mut self,
+        build: impl FnOnce(&IdentityMap, (Term, u64)) -> MaybeBuilt + Send + 'static,
+        waiting: Waiting,
+    ) -> Result<()> {
+        let map = self.sequencer.directory.snapshot();
+        let place = (self.term, self.chain + 1);
+        let built = match self.beside(move || build(&map, place)).await {
+            Ok(built) => built,
+            Err(error) => {
+                waiting.fail(&not_committed(&error));
+                return Err(error);
+            }
+        };
+        let built = match built {
+            Ok(Some(built)) => built,
+            Ok(None) => {
+                waiting.spare(self.sequencer.raft.catalog().applied);
+                return Ok(());
+            }
+            Err(error) => {
+                waiting.fail(&error);
+                return Ok(());
+            }
+        };
+        let command = Command::ChangePeople(Box::new(built.entry));
+        if let Err(refusal) = self.sequencer.raft.check_level(&command) {
+            waiting.fail(&refusal.into());
+            return Ok(());
+        }
+        let (nonce, day) = (built.object.layout.nonce, self.today());
+        self.sequencer.directory.stage(nonce, built.layer, day)?;
+        self.chain += 1;
+        self.put(built.object, command, waiting);
+        Ok(())
+    }
+}
