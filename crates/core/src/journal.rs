@@ -162,7 +162,7 @@ pub struct ShardSection<'a> {
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// Lengths do not add up.
-    #[error("a journal section of {length} bytes ends where its {part} should be")]
+    #[error("a journal section of {length} bytes is truncated: its {part} is incomplete")]
     Short {
         /// Bytes in all.
         length: usize,
@@ -170,7 +170,7 @@ pub enum Error {
         part: &'static str,
     },
     /// The header is damaged.
-    #[error("a journal section's header cannot be read")]
+    #[error("cannot read the header of a journal section")]
     Header {
         /// The decoder's word.
         #[from]

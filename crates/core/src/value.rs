@@ -110,11 +110,11 @@ impl fmt::Display for ValueType {
         match self {
             Self::Bool => f.write_str("bool"),
             Self::Int => f.write_str("int"),
-            Self::Decimal(scale) => write!(f, "decimal with {scale} digits after the point"),
+            Self::Decimal(scale) => write!(f, "decimal with scale {scale}"),
             Self::Text => f.write_str("text"),
             Self::Date => f.write_str("date"),
             Self::Timestamp => f.write_str("timestamp"),
-            Self::Set => f.write_str("a set of texts"),
+            Self::Set => f.write_str("set"),
             Self::Null => f.write_str("null"),
         }
     }

@@ -16,13 +16,15 @@ const FORMAT: u8 = 1;
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// Written by a newer version.
-    #[error("format {found} is newer than {FORMAT}: upgrade this node")]
+    #[error(
+        "format version {found} is newer than the supported version {FORMAT}: upgrade this node"
+    )]
     Format {
         /// The byte found.
         found: u8,
     },
     /// Not what was written.
-    #[error("bytes are not a {what}")]
+    #[error("cannot decode the {what}: the data is corrupt")]
     Damaged {
         /// The type expected.
         what: &'static str,
@@ -31,7 +33,7 @@ pub enum Error {
         source: rmp_serde::decode::Error,
     },
     /// No bytes at all.
-    #[error("no bytes where a {what} was expected")]
+    #[error("cannot decode the {what}: the data is empty")]
     Empty {
         /// The type expected.
         what: &'static str,

@@ -77,14 +77,18 @@ impl<'a> Fields<'a> {
         let items = match entry.value.content {
             Content::List(items) if !items.is_empty() => items,
             _ => {
-                self.fault(entry.line, format!("`{key}` is no list of maps"), hint);
+                self.fault(
+                    entry.line,
+                    format!("`{key}` must be a non-empty list of maps"),
+                    hint,
+                );
                 return Vec::new();
             }
         };
         let mut found = Vec::with_capacity(items.len());
         for (number, item) in (1..).zip(items) {
             let Content::Map(entries) = item.content else {
-                self.fault(item.line, format!("{part} {number} is no map"), hint);
+                self.fault(item.line, format!("{part} {number} must be a map"), hint);
                 continue;
             };
             let mut fields = Fields::new(self.number, item.line, entries, self.faults);
@@ -141,11 +145,11 @@ impl<'a> Fields<'a> {
                 return Some(text.trim().to_owned());
             }
             Content::Scalar(..) => {
-                let hint = "leave the key out, or quote the text";
+                let hint = "remove the key, or quote the value";
                 self.fault(value.line, format!("{what} has no value"), hint);
             }
             Content::List(_) | Content::Map(_) => {
-                let problem = format!("{what} is a list or map, not text");
+                let problem = format!("{what} must be a single value, not a list or map");
                 self.fault(value.line, problem, "");
             }
         }
@@ -181,11 +185,11 @@ impl<'a> Fields<'a> {
         match text.parse::<u32>() {
             Ok(value) if (least..=most).contains(&value) => Some(value),
             _ => {
-                let problem = format!("`{key}` is `{text}`");
+                let problem = format!("invalid value `{text}` for `{key}`");
                 self.fault(
                     line,
                     problem,
-                    &format!("write a whole number, {least} to {most}"),
+                    &format!("expected an integer from {least} to {most}"),
                 );
                 None
             }
@@ -199,7 +203,11 @@ impl<'a> Fields<'a> {
             "true" => Some((true, line)),
             "false" => Some((false, line)),
             _ => {
-                self.fault(line, format!("`{key}` is `{text}`"), "write true or false");
+                self.fault(
+                    line,
+                    format!("invalid value `{text}` for `{key}`"),
+                    "expected true or false",
+                );
                 None
             }
         }
@@ -218,9 +226,9 @@ impl<'a> Fields<'a> {
         let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
         let hint = match nearest(&text, words.iter().copied()) {
             Some(near) => format!("did you mean `{near}`?"),
-            None => format!("write one of {}", words.join(", ")),
+            None => format!("expected one of {}", words.join(", ")),
         };
-        self.fault(line, format!("`{key}` is `{text}`"), &hint);
+        self.fault(line, format!("invalid value `{text}` for `{key}`"), &hint);
         None
     }
 
@@ -248,8 +256,8 @@ impl<'a> Fields<'a> {
             return Vec::new();
         };
         let Content::List(items) = &entry.value.content else {
-            let problem = format!("`{key}` is not a list");
-            self.fault(entry.line, problem, "write [a, b]");
+            let problem = format!("`{key}` must be a list");
+            self.fault(entry.line, problem, "for example [a, b]");
             return Vec::new();
         };
         let what = format!("an item of `{key}`");
@@ -261,7 +269,7 @@ impl<'a> Fields<'a> {
 
     /// A map of texts in written order, with the lines of its keys.
     pub(super) fn map(&mut self, key: &'static str) -> Option<Vec<(String, String, u32)>> {
-        self.map_like(key, "write {a: b, c: d}")
+        self.map_like(key, "for example {a: b, c: d}")
     }
 
     /// [`Fields::map`] with what to write instead of something else.
@@ -272,7 +280,7 @@ impl<'a> Fields<'a> {
     ) -> Option<Vec<(String, String, u32)>> {
         let entry = self.take(key)?;
         let Content::Map(entries) = &entry.value.content else {
-            let problem = format!("`{key}` is not a map");
+            let problem = format!("`{key}` must be a map");
             self.fault(entry.line, problem, hint);
             return None;
         };
@@ -294,8 +302,10 @@ impl<'a> Fields<'a> {
                 names.insert(language, text);
                 continue;
             }
-            let problem = format!("`display.{language}` is no display name");
-            self.fault(line, problem, "write {zh: …, en: …}");
+            let problem = format!(
+                "`display.{language}` must be a language code with a non-empty display name"
+            );
+            self.fault(line, problem, "for example {zh: …, en: …}");
         }
         names
     }
@@ -306,10 +316,10 @@ impl<'a> Fields<'a> {
         for entry in entries.into_values() {
             let hint = match nearest(&entry.key, self.known.iter().copied()) {
                 Some(near) => format!("did you mean `{near}`?"),
-                None => format!("keys are {}", self.known.join(", ")),
+                None => format!("valid keys are {}", self.known.join(", ")),
             };
             let shown: String = entry.key.chars().take(64).collect();
-            self.fault(entry.line, format!("there is no key `{shown}` here"), &hint);
+            self.fault(entry.line, format!("unknown key `{shown}`"), &hint);
         }
     }
 }

@@ -129,8 +129,9 @@ pub(super) fn identifier(fields: &mut Fields<'_>) -> Option<IdentifierSpec> {
 fn unique(fields: &mut Fields<'_>, limit: Option<PersonLimit>) -> bool {
     let (unique, line) = fields.flag("unique").unwrap_or_default();
     if unique && limit.is_some() {
-        let hint = "leave `limit` out: a unique type has one value per person, ever";
-        fields.fault(line, "`unique: true` beside a `limit`", hint);
+        let hint = "remove `limit`: a unique identifier type already allows only one value per \
+                    person, with no time window";
+        fields.fault(line, "`unique: true` cannot be combined with `limit`", hint);
     }
     unique
 }
@@ -139,7 +140,7 @@ fn blocked_patterns(fields: &mut Fields<'_>) -> Vec<String> {
     let mut patterns = Vec::new();
     for (pattern, line) in fields.lines("blocked_patterns") {
         if let Err(error) = BlockedPatterns::new(std::slice::from_ref(&pattern)) {
-            let hint = "write a regular expression for whole values, such as 'test.*'";
+            let hint = "use a regular expression that matches the whole value, such as 'test.*'";
             fields.fault(line, error.to_string(), hint);
         }
         patterns.push(pattern);
@@ -152,15 +153,15 @@ fn region(fields: &mut Fields<'_>, normalize: Normalizer) -> Option<String> {
     if text.len() != 2 || !text.bytes().all(|b| b.is_ascii_alphabetic()) {
         fields.fault(
             line,
-            format!("`region` is `{text}`"),
-            "write two letters, such as CN",
+            format!("invalid value `{text}` for `region`"),
+            "expected a two-letter country code, such as CN",
         );
         return None;
     }
     if normalize != Normalizer::Phone {
         fields.fault(
             line,
-            "`region` is for phone numbers",
+            "`region` applies only to phone numbers",
             "set `normalize: phone`",
         );
         return None;

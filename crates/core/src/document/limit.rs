@@ -8,7 +8,7 @@ use crate::{
     segment::nearest,
 };
 
-const HINT: &str = "write {per_person: 3, window: ever}";
+const HINT: &str = "for example {per_person: 3, window: ever}";
 
 /// Windows by name; any other is a number of days.
 const WINDOWS: [(&str, LimitWindow); 5] = [
@@ -38,9 +38,9 @@ impl Fields<'_> {
                 _ => {
                     let hint = match nearest(&key, ["per_person", "window"]) {
                         Some(near) => format!("did you mean `{near}`?"),
-                        None => "keys are per_person, window".to_owned(),
+                        None => "valid keys are per_person, window".to_owned(),
                     };
-                    self.fault(line, format!("there is no key `limit.{key}`"), &hint);
+                    self.fault(line, format!("unknown key `limit.{key}`"), &hint);
                     None
                 }
             };
@@ -57,8 +57,12 @@ impl Fields<'_> {
         let value = text.parse().ok();
         let value = value.filter(|value| (1..=PER_PERSON_MAX).contains(value));
         if value.is_none() {
-            let hint = format!("write a whole number, 1 to {PER_PERSON_MAX}");
-            self.fault(line, format!("`limit.per_person` is `{text}`"), &hint);
+            let hint = format!("expected an integer from 1 to {PER_PERSON_MAX}");
+            self.fault(
+                line,
+                format!("invalid value `{text}` for `limit.per_person`"),
+                &hint,
+            );
         }
         value
     }
@@ -75,11 +79,15 @@ impl Fields<'_> {
         let hint = match nearest(text, names) {
             Some(near) => format!("did you mean `{near}`?"),
             None => format!(
-                "write {} or a number of days, 1 to {WINDOW_DAYS_MAX}",
+                "expected {} or a number of days from 1 to {WINDOW_DAYS_MAX}",
                 names.join(", ")
             ),
         };
-        self.fault(line, format!("`limit.window` is `{text}`"), &hint);
+        self.fault(
+            line,
+            format!("invalid value `{text}` for `limit.window`"),
+            &hint,
+        );
         None
     }
 }

@@ -10,7 +10,7 @@ use crate::{
 
 const KEYS: [&str; 3] = ["sql", "rules", "source"];
 
-const RULES_HINT: &str = "write a list of {when: condition, value: value}";
+const RULES_HINT: &str = "each rule has the form {when: condition, value: value}";
 
 /// SQL, and what it was made of; or rules.
 #[derive(Debug, Default)]
@@ -25,12 +25,12 @@ impl Fields<'_> {
     pub(super) fn origin(&mut self, kind: Option<TagKind>) -> Option<Origin> {
         let given: Vec<&str> = KEYS.into_iter().filter(|key| self.has(key)).collect();
         if let [first, second, ..] = given.as_slice() {
-            let problem = format!("`{second}` stands beside `{first}`");
-            let hint = "a tag is computed in one way: keep one of them";
+            let problem = format!("`{second}` cannot be combined with `{first}`");
+            let hint = "keep only one of `sql`, `rules` and `source`";
             self.fault(self.line_of(second), problem, hint);
         }
         if given.is_empty() {
-            let hint = "or say by `rules` or `source` where the values come from";
+            let hint = "define the tag's values with `sql`, `rules` or `source`";
             self.fault(self.first_line(), "the key `sql` is missing", hint);
         }
         let sql = self.sql();
@@ -57,7 +57,7 @@ impl Fields<'_> {
     fn sql(&mut self) -> Option<String> {
         let (sql, line) = self.text("sql")?;
         if sql.is_empty() {
-            let hint = "write SELECT oneid, … AS value FROM …";
+            let hint = "expected SELECT oneid, … AS value FROM …";
             self.fault(line, "`sql` is empty", hint);
         }
         Some(sql)
@@ -72,8 +72,8 @@ impl Fields<'_> {
             Some(TagSource { table, column })
         });
         if names.is_none() {
-            let hint = "write table.column, of a table of kind attributes";
-            self.fault(line, format!("`source` is `{text}`"), hint);
+            let hint = "expected table.column, where the table is of kind attributes";
+            self.fault(line, format!("invalid value `{text}` for `source`"), hint);
         }
         names
     }
@@ -82,7 +82,10 @@ impl Fields<'_> {
         let line = self.line_of("rules");
         let rules = self.records("rules", ("rule", RULES_HINT), |fields| fields.rule(kind));
         if rules.len() > TAG_RULES_MAX {
-            let problem = format!("{} rules, the limit is {TAG_RULES_MAX}", rules.len());
+            let problem = format!(
+                "the tag has {} rules, the limit is {TAG_RULES_MAX}",
+                rules.len()
+            );
             self.fault(line, problem, "load a reference table and join it in SQL");
         }
         rules
@@ -114,7 +117,7 @@ impl Fields<'_> {
             _ => self.text("value").into_iter().collect(),
         };
         if !is_there {
-            let hint = "every rule says the value of its people";
+            let hint = "every rule needs a value to assign to the people it matches";
             self.fault(line, "the key `value` is missing", hint);
         }
         let kind = kind?;
@@ -123,7 +126,7 @@ impl Fields<'_> {
             match value_of(kind, &text) {
                 Ok(value) => values.push(value),
                 Err(hint) => {
-                    let problem = format!("`{text}` is no value of a tag of kind {kind}");
+                    let problem = format!("`{text}` is not a valid value for a tag of kind {kind}");
                     self.fault(line, problem, &hint);
                     return None;
                 }

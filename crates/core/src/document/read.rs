@@ -77,7 +77,7 @@ pub fn parse_documents(text: &str, file_name: &str) -> Result<Vec<Document>, Doc
                 document: number,
                 line,
                 problem: format!(
-                    "{} `{}` is there twice",
+                    "{} `{}` is defined more than once",
                     document.kind_name(),
                     document.name()
                 ),
@@ -107,10 +107,10 @@ fn document(root: Root, faults: &mut Vec<Fault>) -> Option<Document> {
         });
     };
     let Content::Map(entries) = root.tree.content else {
-        let problem = String::from("a document is a map of keys");
+        let problem = String::from("a document must be a YAML map");
         refuse(
             problem,
-            String::from("begin it with `tag: name` or the like"),
+            String::from("start it with a key such as `tag: name`"),
         );
         return None;
     };
@@ -125,13 +125,16 @@ fn document(root: Root, faults: &mut Vec<Fault>) -> Option<Document> {
             let first = entries.first().map_or("", |entry| entry.key.as_str());
             let hint = match nearest(first, KINDS) {
                 Some(near) => format!("did you mean `{near}`?"),
-                None => format!("one of the keys {} names it", KINDS.join(", ")),
+                None => format!("add one of the keys {}", KINDS.join(", ")),
             };
-            refuse(String::from("the document does not say what it is"), hint);
+            refuse(String::from("cannot determine the document type"), hint);
             return None;
         }
         several => {
-            let problem = format!("the document has the keys {}", several.join(" and "));
+            let problem = format!(
+                "the document has more than one type key: {}",
+                several.join(" and ")
+            );
             refuse(problem, String::from("put `---` between documents"));
             return None;
         }

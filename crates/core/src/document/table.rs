@@ -71,9 +71,9 @@ fn kind(fields: &mut Fields<'_>) -> Option<TableKind> {
         let kinds = TableKind::ALL.map(TableKind::name);
         let hint = match nearest(&text, kinds) {
             Some(near) => format!("did you mean `{near}`?"),
-            None => format!("write one of {}", kinds.join(", ")),
+            None => format!("expected one of {}", kinds.join(", ")),
         };
-        fields.fault(line, format!("`kind` is `{text}`"), &hint);
+        fields.fault(line, format!("invalid value `{text}` for `kind`"), &hint);
     }
     kind
 }
@@ -88,14 +88,14 @@ fn columns(fields: &mut Fields<'_>) -> Vec<(Column, u32)> {
         if HIDDEN_COLUMNS.contains(&name.as_str()) {
             fields.fault(
                 line,
-                format!("the column `{name}` is Tagma's own"),
+                format!("the column name `{name}` is reserved"),
                 "rename it",
             );
         } else if columns.iter().any(|(column, _)| column.name == name) {
             fields.fault(
                 line,
-                format!("the column `{name}` is there twice"),
-                "names fold to lower case",
+                format!("duplicate column `{name}`"),
+                "names are case-insensitive",
             );
         } else {
             columns.push((Column { name, column_type }, line));
@@ -113,8 +113,10 @@ fn check_clear(fields: &mut Fields<'_>, columns: &[(Column, u32)], kind: Option<
     };
     let is_attributes = kind.is_none_or(|kind| kind == TableKind::Attributes);
     if column.column_type != ColumnType::Text || !is_attributes {
-        let problem = format!("the column `{CLEAR_COLUMN}` names what a row takes away");
-        let hint = "it is text, in a table of kind attributes; rename any other";
+        let problem = format!(
+            "the column name `{CLEAR_COLUMN}` is reserved for the list of columns that a row clears"
+        );
+        let hint = "it must be a text column in a table of kind attributes; otherwise rename it";
         fields.fault(*line, problem, hint);
     }
 }
@@ -126,13 +128,14 @@ fn identifiers(fields: &mut Fields<'_>, kind: Option<TableKind>) -> Vec<Mapped> 
     let written = fields.map("identifiers");
     if kind.is_some_and(|kind| !kind.is_of_people()) {
         if written.is_some() {
-            let problem = "rows of a reference table are of nobody: it has no `identifiers`";
-            fields.fault(line, problem, "leave them out, or make it `kind: keyed`");
+            let problem =
+                "a reference table cannot have `identifiers`: its rows do not belong to people";
+            fields.fault(line, problem, "remove `identifiers`, or use `kind: keyed`");
         }
         return Vec::new();
     }
     if written.as_ref().is_none_or(Vec::is_empty) {
-        let hint = "map identifier types to columns: {phone: mobile}";
+        let hint = "map identifier types to columns, for example {phone: mobile}";
         fields.fault(fields.first_line(), "a table needs `identifiers`", hint);
     }
     let mut mapped: Vec<Mapped> = Vec::new();
@@ -142,8 +145,8 @@ fn identifiers(fields: &mut Fields<'_>, kind: Option<TableKind>) -> Vec<Mapped> 
             continue;
         };
         if mapped.iter().any(|((known, _), _)| *known == identifier) {
-            let problem = format!("the identifier type `{identifier}` is there twice");
-            fields.fault(line, problem, "names fold to lower case");
+            let problem = format!("duplicate identifier type `{identifier}`");
+            fields.fault(line, problem, "names are case-insensitive");
             continue;
         }
         mapped.push(((identifier, column), line));
@@ -168,20 +171,20 @@ fn key_and_version(
         let given = [!written.is_empty(), version.is_some()];
         let given = ["key", "version"].into_iter().zip(lines).zip(given);
         for ((what, line), _) in given.filter(|(_, is_given)| *is_given) {
-            let problem = format!("a table of kind {} has no `{what}`", kind.name());
-            fields.fault(line, problem, "leave it out, or make it `kind: keyed`");
+            let problem = format!("a table of kind {} cannot have `{what}`", kind.name());
+            fields.fault(line, problem, "remove it, or use `kind: keyed`");
         }
         return (Vec::new(), None);
     }
     if written.is_empty() {
         let problem = format!("a {} table needs a `key`", kind.name());
-        let hint = "name the columns by which a row replaces another: [order_id, line]";
+        let hint = "list the columns that uniquely identify a row, for example [order_id, line]";
         fields.fault(lines[0], problem, hint);
     }
     let key = key(fields, written, columns, named);
     let version = version.map(|(name, line)| {
         imply(columns, named, (&name, line), ColumnType::Timestamp);
-        let hint = "the version is an int, a decimal, a date, a timestamp or a text";
+        let hint = "the version column must be of type int, decimal, date, timestamp or text";
         check_column(
             fields,
             columns,
@@ -206,11 +209,11 @@ fn key(
             continue;
         };
         imply(columns, named, (&name, line), ColumnType::Text);
-        let hint = "floats are not compared for equality: make it a decimal or a text";
+        let hint = "a key column cannot be a float: use decimal or text";
         check_column(fields, columns, (&name, line), hint, ColumnType::fits_key);
         if key.contains(&name) {
-            let problem = format!("the column `{name}` is twice in the key");
-            fields.fault(line, problem, "names fold to lower case");
+            let problem = format!("the column `{name}` appears twice in the key");
+            fields.fault(line, problem, "names are case-insensitive");
         } else if key.len() == KEY_COLUMNS_MAX {
             let problem = format!("the key has more than {KEY_COLUMNS_MAX} columns");
             fields.fault(line, problem, "");
@@ -245,7 +248,7 @@ fn imply(
 fn instead(columns: &[(Column, u32)], name: &Name, else_write: &str) -> String {
     let known = columns.iter().map(|(column, _)| column.name.as_str());
     match nearest(name.as_str(), known) {
-        Some(near) => format!("did you mean `{near}`? Else {else_write}"),
+        Some(near) => format!("did you mean `{near}`? If not, {else_write}"),
         None => else_write.to_owned(),
     }
 }
@@ -253,7 +256,7 @@ fn instead(columns: &[(Column, u32)], name: &Name, else_write: &str) -> String {
 /// What the values of columns look like.
 fn patterns(fields: &mut Fields<'_>, columns: &[(Column, u32)]) -> Vec<(Name, String)> {
     let mut patterns: Vec<(Name, String)> = Vec::new();
-    let written = fields.map_like("patterns", "write {postcode: '[0-9]{6}'}");
+    let written = fields.map_like("patterns", "for example {postcode: '[0-9]{6}'}");
     for (column, pattern, line) in written.unwrap_or_default() {
         let Some(name) = fields.name(&column, line) else {
             continue;
@@ -263,14 +266,14 @@ fn patterns(fields: &mut Fields<'_>, columns: &[(Column, u32)]) -> Vec<(Name, St
             fields,
             columns,
             (&name, line),
-            "patterns are for text",
+            "patterns apply only to text columns",
             is_text,
         );
         if let Err(error) = ValuePattern::new(&pattern) {
             fields.fault(line, error.to_string(), "");
         } else if patterns.iter().any(|(known, _)| *known == name) {
             let problem = format!("the column `{name}` has two patterns");
-            fields.fault(line, problem, "names fold to lower case");
+            fields.fault(line, problem, "names are case-insensitive");
         } else {
             patterns.push((name, pattern));
         }
@@ -288,9 +291,9 @@ fn check_column(
 ) {
     match columns.iter().find(|(column, _)| column.name == *name) {
         None => {
-            let add = "add it to `columns`; an identifier column also stays with `keep_ids: true`";
+            let add = "add it to `columns`, or set `keep_ids: true` if it is an identifier column";
             let hint = instead(columns, name, add);
-            fields.fault(line, format!("there is no column `{name}`"), &hint);
+            fields.fault(line, format!("unknown column `{name}`"), &hint);
         }
         Some((column, _)) if !fits(column.column_type) => {
             let problem = format!("the column `{name}` is of type {}", column.column_type);
@@ -314,14 +317,18 @@ fn check_role(
     match columns.iter().find(|(column, _)| column.name == *name) {
         None => {
             let hint = instead(columns, name, "add it to `columns`");
-            fields.fault(*line, format!("there is no column `{name}`"), &hint);
+            fields.fault(*line, format!("unknown column `{name}`"), &hint);
         }
         Some((column, _)) if !types.contains(&column.column_type) => {
             let hint = match alias {
-                TIME_ALIAS => "the time is a timestamp or a date",
-                _ => "the event is text",
+                TIME_ALIAS => "the `time` column must be a timestamp or a date",
+                _ => "the `event` column must be text",
             };
-            fields.fault(*line, format!("the column `{name}` has another type"), hint);
+            fields.fault(
+                *line,
+                format!("the column `{name}` has the wrong type"),
+                hint,
+            );
         }
         Some(_) => {}
     }
@@ -330,7 +337,7 @@ fn check_role(
         .find(|(column, _)| column.name.as_str() == alias);
     if let Some((column, line)) = other.filter(|(column, _)| column.name != *name) {
         let problem = format!(
-            "the column `{}` hides what `{name}` is also called",
+            "the column name `{}` conflicts with the built-in alias of `{name}`",
             column.name
         );
         fields.fault(*line, problem, "rename it");
@@ -345,7 +352,7 @@ fn check_dropped(fields: &mut Fields<'_>, columns: &[(Column, u32)], identifiers
             fields.fault(
                 *line,
                 problem,
-                "leave it out there, or set `keep_ids: true`",
+                "remove it from `columns`, or set `keep_ids: true`",
             );
         }
     }

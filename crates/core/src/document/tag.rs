@@ -74,13 +74,14 @@ fn live(fields: &mut Fields<'_>) -> bool {
     };
     for key in ["source", "rules"] {
         if fields.has(key) {
-            let problem = format!("`live: true` is for tags of SQL, not for `{key}`");
-            fields.fault(line, problem, "leave `live` out, or write `sql`");
+            let problem =
+                format!("`live: true` requires `sql` and cannot be combined with `{key}`");
+            fields.fault(line, problem, "remove `live`, or define the tag with `sql`");
         }
     }
     if fields.has("on_missing") {
-        let problem = "`live: true` leaves nobody out, so `on_missing` says nothing";
-        fields.fault(line, problem, "leave one of them out");
+        let problem = "`on_missing` does not apply to a tag with `live: true`";
+        fields.fault(line, problem, "remove one of them");
     }
     true
 }
@@ -91,9 +92,13 @@ impl Fields<'_> {
         match Schedule::new(&text, Zone::UTC) {
             Ok(_) => Some(text),
             Err(problem) => {
-                let hint = "write minute, hour, day of the month, month and day of the week: \
-                            '0 3 * * *' is every day at 03:00";
-                self.fault(line, format!("`schedule` is `{text}`: {problem}"), hint);
+                let hint = "expected a cron expression (minute, hour, day of month, month, day of \
+                            week): '0 3 * * *' is every day at 03:00";
+                self.fault(
+                    line,
+                    format!("invalid value `{text}` for `schedule`: {problem}"),
+                    hint,
+                );
                 None
             }
         }

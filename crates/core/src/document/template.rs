@@ -11,7 +11,7 @@ use crate::{
 const PRIORITY_MAX: u32 = 1_000_000;
 
 const SECTIONS_HINT: &str =
-    "write a list of {heading: text, tags: [a], tables: [b], segments: [c]}";
+    "each section has the form {heading: text, tags: [a], tables: [b], segments: [c]}";
 
 /// Reads the document; `None` where something is wrong, which is noted.
 pub(super) fn template(fields: &mut Fields<'_>) -> Option<TemplateDefinition> {
@@ -58,7 +58,7 @@ fn sections(fields: &mut Fields<'_>) -> Option<Vec<TemplateSection>> {
     let sections = fields.records("sections", ("section", SECTIONS_HINT), section);
     if sections.len() > TEMPLATE_SECTIONS_MAX {
         let problem = format!(
-            "{} sections, the limit is {TEMPLATE_SECTIONS_MAX}",
+            "the template has {} sections, the limit is {TEMPLATE_SECTIONS_MAX}",
             sections.len()
         );
         fields.fault(line, problem, "");
@@ -73,7 +73,11 @@ fn section(fields: &mut Fields<'_>) -> Option<TemplateSection> {
     let segments = names(fields, "segments");
     if tags.is_empty() && tables.is_empty() && segments.is_empty() {
         let line = fields.first_line();
-        fields.fault(line, "it shows nothing", "name tags, tables or segments");
+        fields.fault(
+            line,
+            "the section is empty",
+            "add `tags`, `tables` or `segments`",
+        );
     }
     let (heading, _) = heading?;
     Some(TemplateSection {

@@ -148,19 +148,19 @@ fn keys_are_known_or_refused() {
     refused(
         &format!("{tag}ownr: me\n"),
         4,
-        &["no key `ownr`", "did you mean `owner`?"],
+        &["unknown key `ownr`", "did you mean `owner`?"],
     );
     refused(
         &format!("{tag}zzzzz: me\n"),
         4,
-        &["no key `zzzzz`", "keys are tag, kind"],
+        &["unknown key `zzzzz`", "keys are tag, kind"],
     );
     refused(
         &format!("{tag}on_missing: keep\n"),
         4,
-        &["`on_missing` is `keep`"],
+        &["invalid value `keep` for `on_missing`"],
     );
-    refused(&format!("{tag}kind: int\n"), 4, &["`kind` is there twice"]);
+    refused(&format!("{tag}kind: int\n"), 4, &["duplicate key `kind`"]);
     refused(
         "segment: s\nexpr: 'TRUE'\nstanding: often\n",
         3,
@@ -191,7 +191,7 @@ fn a_template_says_what_is_shown_of_whom() {
     refused(
         "template: t\nsections:\n- {heading: a}\n",
         3,
-        &["section 1: it shows nothing"],
+        &["section 1: the section is empty"],
     );
     refused(
         &format!("template: t\nwhen: a ==\n{shown}"),
@@ -210,34 +210,38 @@ fn identifiers_and_segments_are_checked() {
     refused(
         "identifier: a\nregion: CHN\nnormalize: phone\n",
         2,
-        &["two letters"],
+        &["two-letter country code"],
     );
-    refused("identifier: a\nregion: CN\n", 2, &["for phone numbers"]);
+    refused("identifier: a\nregion: CN\n", 2, &["only to phone numbers"]);
     refused("identifier: a\npriority: 0\n", 2, &["1 to 1000"]);
     refused(
         "identifier: a\nblocked: x\n",
         2,
-        &["`blocked` is not a list"],
+        &["`blocked` must be a list"],
     );
     refused("segment: s\n", 1, &["`expr` is missing"]);
     refused(
         "segment: s\nexpr: age == 1\n",
         2,
-        &["`expr`: line 1, column 5", "written `=`"],
+        &["`expr`: line 1, column 5", "use `=` for equality"],
     );
 }
 
 #[test]
 fn files_are_checked_as_a_whole() {
-    refused("a\n", 1, &["a map of keys"]);
+    refused("a\n", 1, &["must be a YAML map"]);
     refused(
         "tga: t\n",
         1,
-        &["does not say what it is", "did you mean `tag`?"],
+        &["cannot determine the document type", "did you mean `tag`?"],
     );
     refused("tag: t\nsegment: s\n", 1, &["tag and segment", "put `---`"]);
     let twice = "segment: s\nexpr: 'TRUE'\n---\nsegment: S\nexpr: 'FALSE'\n";
-    refused(twice, 4, &["document 2", "segment `s` is there twice"]);
+    refused(
+        twice,
+        4,
+        &["document 2", "segment `s` is defined more than once"],
+    );
     refused("tag: &a t\nowner: *a\n", 2, &["aliases are not supported"]);
     refused("tag: !!str t\n", 1, &["tags are not supported"]);
     refused(&("[".repeat(20) + &"]".repeat(20)), 1, &["nested deeper"]);
@@ -259,7 +263,7 @@ fn everything_that_is_wrong_is_said_at_once() {
     assert!(
         error
             .to_string()
-            .starts_with("bad.yaml:1: document 1: the key `sql` is missing; or say by `rules`")
+            .starts_with("bad.yaml:1: document 1: the key `sql` is missing; define the tag")
     );
 }
 
@@ -362,13 +366,17 @@ fn limits_of_identifiers_are_read_and_printed() {
 #[test]
 fn limits_of_identifiers_are_checked() {
     let cases: [(&str, u32, &[&str]); 9] = [
-        ("limit: 3", 2, &["`limit` is not a map", "{per_person: 3"]),
+        ("limit: 3", 2, &["`limit` must be a map", "{per_person: 3"]),
         (
             "limit: {window: ever}",
             2,
             &["`limit.per_person` is missing"],
         ),
-        ("limit: {per_person: 0}", 2, &["is `0`", "1 to 1000000"]),
+        (
+            "limit: {per_person: 0}",
+            2,
+            &["invalid value `0`", "1 to 1000000"],
+        ),
         (
             "limit: {per_person: 1, window: weakly}",
             2,
@@ -377,23 +385,36 @@ fn limits_of_identifiers_are_checked() {
         (
             "limit: {per_person: 1, window: 0}",
             2,
-            &["`limit.window` is `0`", "number of days"],
+            &["invalid value `0` for `limit.window`", "number of days"],
         ),
         (
             "limit: {per_persn: 1}",
             2,
-            &["no key `limit.per_persn`", "did you mean `per_person`?"],
+            &[
+                "unknown key `limit.per_persn`",
+                "did you mean `per_person`?",
+            ],
         ),
         (
             "limit: {per_person: 1}\nunique: true",
             3,
-            &["`unique: true` beside a `limit`", "leave `limit` out"],
+            &[
+                "`unique: true` cannot be combined with `limit`",
+                "remove `limit`",
+            ],
         ),
-        ("quarantine: 0", 2, &["`quarantine` is `0`", "whole number"]),
+        (
+            "quarantine: 0",
+            2,
+            &["invalid value `0` for `quarantine`", "an integer"],
+        ),
         (
             "blocked_patterns:\n  - fine\n  - '['",
             4,
-            &["`[` is not a pattern", "regular expression"],
+            &[
+                "`[` is not a valid regular expression",
+                "use a regular expression",
+            ],
         ),
     ];
     for (text, line, parts) in cases {

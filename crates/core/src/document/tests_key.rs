@@ -6,7 +6,7 @@ use crate::{
     schema::{Millionths, TagKind, TagTest},
 };
 
-const HINT: &str = "write {range: {min: 0}}, {coverage: {min: 0.3}}, {rows: {min: 1000}}, \
+const HINT: &str = "for example {range: {min: 0}}, {coverage: {min: 0.3}}, {rows: {min: 1000}}, \
                     {drift: {psi_max: 0.2}} or {accepted: [a, b]}";
 
 const KEYS: [&str; 5] = ["range", "coverage", "rows", "drift", "accepted"];
@@ -25,14 +25,15 @@ impl Fields<'_> {
         match given.as_slice() {
             [key] => {
                 if let Some(kind) = kind.filter(|kind| !has_test(*kind, key)) {
-                    let problem = format!("a tag of kind {kind} has no test `{key}`");
+                    let problem =
+                        format!("the `{key}` test does not apply to a tag of kind {kind}");
                     self.fault(line, problem, "");
                 }
             }
-            [] => self.fault(line, "it is none of the tests that exist", HINT),
+            [] => self.fault(line, "unknown test type", HINT),
             [..] => {
-                let problem = format!("it is {} at once", given.join(" and "));
-                self.fault(line, problem, "write each as an item of its own");
+                let problem = format!("one item contains several tests: {}", given.join(" and "));
+                self.fault(line, problem, "put each test in a separate list item");
             }
         }
         let range = self.range(kind);
@@ -44,14 +45,14 @@ impl Fields<'_> {
     }
 
     fn range(&mut self, kind: Option<TagKind>) -> Option<TagTest> {
-        let [min, max] = self.figures("range", ENDS, "write {min: 0, max: 100}", |text| {
+        let [min, max] = self.figures("range", ENDS, "for example {min: 0, max: 100}", |text| {
             value_of(kind.unwrap_or(TagKind::Text), text)
         })?;
         Some(TagTest::Range { min, max })
     }
 
     fn coverage(&mut self) -> Option<TagTest> {
-        let [min, max] = self.figures("coverage", ENDS, "write {min: 0.3}", part)?;
+        let [min, max] = self.figures("coverage", ENDS, "for example {min: 0.3}", part)?;
         Some(TagTest::Coverage {
             min: min.unwrap_or(Millionths(0)),
             max: max.unwrap_or(Millionths::ALL),
@@ -59,9 +60,9 @@ impl Fields<'_> {
     }
 
     fn rows(&mut self) -> Option<TagTest> {
-        let [min, max] = self.figures("rows", ENDS, "write {min: 1000}", |text| {
+        let [min, max] = self.figures("rows", ENDS, "for example {min: 1000}", |text| {
             let number = text.parse::<u32>();
-            number.map_err(|_| "write a whole number of people".to_owned())
+            number.map_err(|_| "expected a number of people as an integer".to_owned())
         })?;
         Some(TagTest::Rows {
             min: min.unwrap_or(0),
@@ -70,7 +71,7 @@ impl Fields<'_> {
     }
 
     fn drift(&mut self) -> Option<TagTest> {
-        let [psi_max] = self.figures("drift", ["psi_max"], "write {psi_max: 0.2}", part)?;
+        let [psi_max] = self.figures("drift", ["psi_max"], "for example {psi_max: 0.2}", part)?;
         psi_max.map(|psi_max| TagTest::Drift { psi_max })
     }
 
@@ -81,11 +82,17 @@ impl Fields<'_> {
         for (text, line) in self.lines("accepted") {
             match value_of(kind.unwrap_or(TagKind::Text), &text) {
                 Ok(value) => values.push(value),
-                Err(hint) => self.fault(line, format!("`accepted` names `{text}`"), &hint),
+                Err(hint) => {
+                    self.fault(line, format!("invalid value `{text}` in `accepted`"), &hint)
+                }
             }
         }
         if is_there && values.is_empty() {
-            self.fault(line, "`accepted` names no value", "write [a, b]");
+            self.fault(
+                line,
+                "`accepted` must list at least one value",
+                "for example [a, b]",
+            );
         }
         values.sort();
         values.dedup();
@@ -103,18 +110,22 @@ impl Fields<'_> {
         let line = self.line_of(key);
         let given = self.map_like(key, hint)?;
         if given.is_empty() {
-            self.fault(line, format!("`{key}` says nothing"), hint);
+            self.fault(line, format!("`{key}` is empty"), hint);
         }
         let mut found = [const { None }; N];
         for (name, text, line) in given {
             let Some(place) = names.iter().position(|known| *known == name) else {
-                let hint = format!("write {}", names.join(" or "));
-                self.fault(line, format!("`{key}` has no `{name}`"), &hint);
+                let hint = format!("expected {}", names.join(" or "));
+                self.fault(line, format!("unknown key `{key}.{name}`"), &hint);
                 continue;
             };
             match read(&text) {
                 Ok(value) => found[place] = Some(value),
-                Err(hint) => self.fault(line, format!("`{key}.{name}` is `{text}`"), &hint),
+                Err(hint) => self.fault(
+                    line,
+                    format!("invalid value `{text}` for `{key}.{name}`"),
+                    &hint,
+                ),
             }
         }
         found.iter().any(Option::is_some).then_some(found)
@@ -128,7 +139,7 @@ fn part(text: &str) -> Result<Millionths, String> {
     let number = number.and_then(|number| u32::try_from(number.unscaled()).ok());
     number
         .map(Millionths)
-        .ok_or_else(|| "write a number such as 0.3".to_owned())
+        .ok_or_else(|| "expected a number such as 0.3".to_owned())
 }
 
 fn has_test(kind: TagKind, test: &str) -> bool {

@@ -75,9 +75,9 @@ impl Fields<'_> {
     fn unknown_type(&mut self, what: &str, text: &str, line: u32, known: &[&str]) {
         let hint = match nearest(text, known.iter().copied()) {
             Some(near) => format!("did you mean `{near}`?"),
-            None => format!("write one of {}", known.join(", ")),
+            None => format!("expected one of {}", known.join(", ")),
         };
-        self.fault(line, format!("`{text}` is no {what}"), &hint);
+        self.fault(line, format!("unknown {what} `{text}`"), &hint);
     }
 
     /// Precision and scale of `decimal(p,s)`.
@@ -97,9 +97,10 @@ impl Fields<'_> {
             }
             _ => {
                 let hint = format!(
-                    "write decimal(p,s) with 1 to {digits} digits p, s of them after the point"
+                    "expected decimal(p,s) with precision p from 1 to {digits} and scale s from 0 \
+                     to p"
                 );
-                self.fault(line, format!("`{text}` is no decimal"), &hint);
+                self.fault(line, format!("invalid decimal type `{text}`"), &hint);
                 None
             }
         }

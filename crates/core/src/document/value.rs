@@ -14,13 +14,13 @@ pub(super) fn value_of(kind: TagKind, text: &str) -> Result<Value, String> {
         TagKind::Bool => match text {
             "true" => Ok(Value::Bool(true)),
             "false" => Ok(Value::Bool(false)),
-            _ => Err("write true or false".to_owned()),
+            _ => Err("expected true or false".to_owned()),
         },
         TagKind::Category | TagKind::Set => short(text, CATEGORY_BYTES_MAX),
         TagKind::Text => short(text, TEXT_BYTES_MAX),
         TagKind::Int => {
             let number = text.parse::<i64>();
-            let number = number.map_err(|_| "write a whole number of 64 bits".to_owned())?;
+            let number = number.map_err(|_| "expected a 64-bit integer".to_owned())?;
             Ok(Value::Int(number.into()))
         }
         TagKind::Decimal { precision, scale } => {
@@ -32,7 +32,7 @@ pub(super) fn value_of(kind: TagKind, text: &str) -> Result<Value, String> {
                     unscaled: exact.unscaled(),
                     scale,
                 }),
-                None => Err(format!("write a number that fits {kind}")),
+                None => Err(format!("expected a number that fits {kind}")),
             }
         }
         TagKind::Date => parse_date(text)
@@ -40,7 +40,9 @@ pub(super) fn value_of(kind: TagKind, text: &str) -> Result<Value, String> {
             .map_err(|error| error.to_string()),
         TagKind::Timestamp => match parse_timestamp(text) {
             Ok(TimestampText::Instant(at)) => Ok(Value::Timestamp(at)),
-            Ok(TimestampText::Local(_)) => Err("write its offset: 2026-01-31T08:00:00Z".to_owned()),
+            Ok(TimestampText::Local(_)) => {
+                Err("include a UTC offset, as in 2026-01-31T08:00:00Z".to_owned())
+            }
             Err(error) => Err(error.to_string()),
         },
     }
@@ -49,6 +51,9 @@ pub(super) fn value_of(kind: TagKind, text: &str) -> Result<Value, String> {
 fn short(text: &str, limit: usize) -> Result<Value, String> {
     match text.len() <= limit {
         true => Ok(Value::Text(text.to_owned())),
-        false => Err(format!("it has {} bytes, the limit is {limit}", text.len())),
+        false => Err(format!(
+            "the value has {} bytes, the limit is {limit}",
+            text.len()
+        )),
     }
 }

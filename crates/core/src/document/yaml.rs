@@ -134,7 +134,7 @@ impl Builder {
             Event::SequenceEnd | Event::MappingEnd => match self.open.pop() {
                 Some(Open::List(line, items)) => self.node(line, Content::List(items)),
                 Some(Open::Map(line, entries, _)) => self.node(line, Content::Map(entries)),
-                None => Err(problem("an end without a start")),
+                None => Err(problem("unexpected end of a list or map")),
             },
             _ => Ok(None),
         }
@@ -150,7 +150,7 @@ impl Builder {
         if let Some(Open::Map(_, _, None)) = self.open.last() {
             return Err(Problem {
                 line: line as usize,
-                what: String::from("a list or map stands where a key belongs"),
+                what: String::from("a list or map cannot be used as a key"),
             });
         }
         self.open.push(open);
@@ -162,7 +162,7 @@ impl Builder {
             if entries.iter().any(|entry| entry.key == text) {
                 return Err(Problem {
                     line: line as usize,
-                    what: format!("the key `{text}` is there twice"),
+                    what: format!("duplicate key `{text}`"),
                 });
             }
             *key = Some((text, line));

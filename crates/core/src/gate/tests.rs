@@ -88,11 +88,11 @@ fn each_test_says_what_it_found_instead() {
     for (test, found) in [
         (
             &range,
-            Some("3 of 30 values lie outside: they go from -5 to 99"),
+            Some("3 of 30 values are out of range: the minimum is -5 and the maximum is 99"),
         ),
         (
             &accepted,
-            Some("3 of 30 people have another one, such as x, y"),
+            Some("3 of 30 people have a value that is not accepted, such as x, y"),
         ),
         (&coverage(300_000, 300_000), None),
         (
@@ -107,7 +107,10 @@ fn each_test_says_what_it_found_instead() {
         (&rows(31, None), Some("30 people have a value")),
         (&rows(0, Some(29)), Some("30 people have a value")),
         (&drift(250_000), None),
-        (&drift(249_999), Some("the index is 0.250")),
+        (
+            &drift(249_999),
+            Some("the population stability index (PSI) is 0.250"),
+        ),
     ] {
         assert_eq!(judge(test, &evidence).as_deref(), found, "{test}");
     }

@@ -32,12 +32,15 @@ pub fn judge(test: &TagTest, evidence: &Evidence<'_>) -> Option<String> {
             let (min, max) = (text(&evidence.stats.min), text(&evidence.stats.max));
             let people = evidence.offenders;
             Some(format!(
-                "{people} of {rows} values lie outside: they go from {min} to {max}"
+                "{people} of {rows} values are out of range: the minimum is {min} and the maximum \
+                 is {max}"
             ))
         }
         TagTest::Accepted(accepted) if evidence.offenders > 0 => {
             let (people, named) = (evidence.offenders, others(accepted, evidence.stats));
-            Some(format!("{people} of {rows} people have another one{named}"))
+            Some(format!(
+                "{people} of {rows} people have a value that is not accepted{named}"
+            ))
         }
         TagTest::Coverage { min, max } => {
             let part = u128::from(rows) * u128::from(Millionths::ALL.0);
@@ -54,7 +57,7 @@ pub fn judge(test: &TagTest, evidence: &Evidence<'_>) -> Option<String> {
         }
         TagTest::Drift { psi_max } => {
             let psi = evidence.psi.filter(|psi| *psi > limit(*psi_max))?;
-            Some(format!("the index is {psi:.3}"))
+            Some(format!("the population stability index (PSI) is {psi:.3}"))
         }
         TagTest::Range { .. } | TagTest::Accepted(_) => None,
     }

@@ -38,7 +38,8 @@ impl TryFrom<u16> for ShardId {
     type Error = String;
 
     fn try_from(number: u16) -> Result<Self, String> {
-        Self::new(number).ok_or_else(|| format!("shard number {number} is outside 1 to 32767"))
+        Self::new(number)
+            .ok_or_else(|| format!("shard number {number} must be between 1 and 32767"))
     }
 }
 

@@ -89,10 +89,10 @@ fn edge(tag: &TagSlot, text: &str, zone: Zone) -> Result<Edge, InsightError> {
     let (edge, form) = match tag.kind {
         TagKind::Int => (of_number(text, 0), "a number, such as 100 or 0.5"),
         TagKind::Decimal { scale, .. } => (of_number(text, scale), "a number, such as 100 or 0.5"),
-        TagKind::Date => (of_date(text), "a day as YYYY-MM-DD"),
+        TagKind::Date => (of_date(text), "a date as YYYY-MM-DD"),
         TagKind::Timestamp => (
             of_timestamp(text, zone),
-            "a time as YYYY-MM-DD or YYYY-MM-DD HH:MM:SS+08:00",
+            "a timestamp as YYYY-MM-DD or YYYY-MM-DD HH:MM:SS+08:00",
         ),
         TagKind::Bool | TagKind::Category | TagKind::Set | TagKind::Text => {
             return Err(InsightError::NoBins {

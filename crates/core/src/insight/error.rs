@@ -16,8 +16,8 @@ pub(super) const QUANTILES_MAX: u32 = 100;
 pub enum InsightError {
     /// Bins for values without an order.
     #[error(
-        "tag `{tag}` is of kind {kind}, which has no bins: ask without them, and each value is \
-         counted"
+        "tag `{tag}` is of kind {kind}, which cannot be binned: omit the bins to get a count for \
+         each value"
     )]
     NoBins {
         /// The tag.
@@ -26,7 +26,7 @@ pub enum InsightError {
         kind: TagKind,
     },
     /// An edge that is no value of the tag.
-    #[error("`{text}` is no edge of a bin for tag `{tag}`: write {form}")]
+    #[error("invalid bin edge `{text}` for tag `{tag}`: expected {form}")]
     Edge {
         /// The tag.
         tag: Name,
@@ -36,7 +36,7 @@ pub enum InsightError {
         form: &'static str,
     },
     /// Edges that do not ascend.
-    #[error("edges of bins ascend, but for tag `{tag}` `{next}` follows `{edge}`")]
+    #[error("bin edges for tag `{tag}` must be in ascending order, but `{next}` follows `{edge}`")]
     Order {
         /// The tag.
         tag: Name,
@@ -46,7 +46,7 @@ pub enum InsightError {
         next: String,
     },
     /// None, or too many.
-    #[error("{asked} bins for tag `{tag}`: between 1 and {limit} are possible")]
+    #[error("{asked} bins requested for tag `{tag}`: the number must be between 1 and {limit}")]
     Bins {
         /// The tag.
         tag: Name,

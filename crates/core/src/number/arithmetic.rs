@@ -1,4 +1,5 @@
-//! `+ − × ÷` and averages: exact where SEMANTICS says exact, truncated where it says truncated.
+//! `+ − × ÷` and averages. Sums, differences and products are exact; quotients and averages are
+//! truncated toward zero.
 
 use super::{
     decimal::{DIGITS_MAX, Decimal, power_of_ten},

@@ -9,13 +9,13 @@ pub enum NumberError {
     #[error("the exact result has more than 38 digits")]
     Overflow,
     /// A scale outside 0 to 38.
-    #[error("a decimal has 0 to 38 digits after the point, not {0}")]
+    #[error("the scale of a decimal must be between 0 and 38, not {0}")]
     Scale(u32),
     /// The text is no number.
-    #[error("not a number: an optional sign, digits, and at most one point are allowed")]
+    #[error("not a number: expected digits with an optional sign and at most one decimal point")]
     Text,
     /// NaN or an infinity.
-    #[error("NaN and infinities are not numbers here")]
+    #[error("NaN and infinity are not supported")]
     NotFinite,
 }
 

@@ -62,11 +62,11 @@ impl fmt::Display for Drift {
             DriftRule::Rows => f.write_str("rows: ")?,
             DriftRule::Rejected => f.write_str("rejected rows: ")?,
             DriftRule::Appeared => return write!(f, "column `{name}` is new"),
-            DriftRule::Vanished => return write!(f, "column `{name}` is gone"),
+            DriftRule::Vanished => return write!(f, "column `{name}` is missing"),
             DriftRule::Nulls => write!(f, "column `{name}`: nulls ")?,
-            DriftRule::Distinct => write!(f, "column `{name}`: different values ")?,
-            DriftRule::Range => write!(f, "column `{name}`: values ")?,
-            DriftRule::Coverage => write!(f, "identifier `{name}`: usable in ")?,
+            DriftRule::Distinct => write!(f, "column `{name}`: distinct values ")?,
+            DriftRule::Range => write!(f, "column `{name}`: value range ")?,
+            DriftRule::Coverage => write!(f, "identifier `{name}`: coverage ")?,
         }
         write!(f, "{} before, {} now", self.before, self.now)
     }

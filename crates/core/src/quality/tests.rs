@@ -103,7 +103,7 @@ fn columns_that_come_and_go_are_flagged_where_all_are_told() {
         lines(&before, &now),
         [
             "appeared: column `c` is new",
-            "vanished: column `b` is gone"
+            "vanished: column `b` is missing"
         ]
     );
     let found = drift(&before, &now);
@@ -171,7 +171,7 @@ fn different_values_are_flagged_unless_rows_explain_them() {
     estimated.profile.columns[0].is_exact = false;
     assert_eq!(
         lines(&of(1_000, 9), &estimated),
-        ["distinct: column `n`: different values 9 before, about 900 now"]
+        ["distinct: column `n`: distinct values 9 before, about 900 now"]
     );
 }
 
@@ -184,7 +184,7 @@ fn values_are_flagged_beyond_twice_the_old_width() {
     }
     assert_eq!(
         lines(&before, &of(("100", "401"))),
-        ["range: column `n`: values 100 to 200 before, 100 to 401 now"]
+        ["range: column `n`: value range 100 to 200 before, 100 to 401 now"]
     );
     assert_eq!(lines(&before, &of(("-101", "200"))).len(), 1);
     assert_eq!(lines(&of(("5", "5")), &of(("6", "6"))), [""; 0], "no width");
@@ -229,7 +229,7 @@ fn coverage_is_flagged_at_five_points() {
     assert_eq!(lines(&of(1_000), &of(951)), [""; 0]);
     assert_eq!(
         lines(&of(1_000), &of(950)),
-        ["coverage: identifier `phone`: usable in 100.0% before, 95.0% now"]
+        ["coverage: identifier `phone`: coverage 100.0% before, 95.0% now"]
     );
     let mut without = of(0);
     without.counts.identifiers.clear();

@@ -33,7 +33,7 @@ impl Schedule {
         let schedule = Self { cron, zone };
         match schedule.next_after(0) {
             Some(_) => Ok(schedule),
-            None => Err("no such day ever comes".to_owned()),
+            None => Err("the schedule never matches a date".to_owned()),
         }
     }
 

@@ -13,7 +13,7 @@ pub struct BlockedPatterns(RegexSet);
 
 /// A text that is no pattern.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{pattern}` is not a pattern: {reason}")]
+#[error("`{pattern}` is not a valid regular expression: {reason}")]
 pub struct InvalidPattern {
     /// As written.
     pub pattern: String,

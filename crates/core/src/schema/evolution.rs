@@ -13,8 +13,8 @@ const INT_DIGITS: u8 = 19;
 pub enum NoSuccessor {
     /// A column is gone.
     #[error(
-        "table `{table}` has a column `{column}`, which the document leaves out: columns stay, \
-         since older rows have it; put it back"
+        "the document omits column `{column}` of table `{table}`: columns cannot be removed, \
+         because existing rows contain them; add it back"
     )]
     Removed {
         /// The table.
@@ -24,8 +24,8 @@ pub enum NoSuccessor {
     },
     /// A column has a type that does not hold all its values.
     #[error(
-        "column `{column}` of table `{table}` is {is} and cannot become {asked}: {hint}; keep the \
-         type, or add a column of another name"
+        "column `{column}` of table `{table}` cannot be changed from {is} to {asked}: {hint}; keep \
+         the type, or add a column with a different name"
     )]
     Narrowed {
         /// The table.
@@ -41,8 +41,9 @@ pub enum NoSuccessor {
     },
     /// Something else than columns differs.
     #[error(
-        "table `{table}` exists, and its `{what}` is {is}, not {asked}: only columns can be added \
-         and types widened; keep it, or declare a table of another name and load into that"
+        "`{what}` of existing table `{table}` cannot be changed from {is} to {asked}: only adding \
+         columns and widening types are allowed; keep the setting, or declare a table with a \
+         different name and load into it"
     )]
     Other {
         /// The table.
@@ -80,15 +81,17 @@ impl ColumnType {
     /// What it may become, for people.
     fn wider_types(self) -> String {
         match self {
-            Self::Int => "an int may become decimal(p,s) with at least 19 digits before the \
-                          point, such as decimal(21,2)"
-                .to_owned(),
+            Self::Int => {
+                "an int can be widened only to decimal(p,s) with at least 19 digits before the \
+                 decimal point, such as decimal(21,2)"
+                    .to_owned()
+            }
             Self::Decimal { precision, scale } => format!(
-                "it may become a decimal with at least {} digits before the point and {scale} \
-                 after it",
+                "it can be widened only to a decimal with at least {} digits before the decimal \
+                 point and {scale} after it",
                 precision.saturating_sub(scale)
             ),
-            _ => "its values would not stay what they are".to_owned(),
+            _ => "existing values would not be preserved".to_owned(),
         }
     }
 }
@@ -124,7 +127,7 @@ impl TableSchema {
     fn check_fixed(&self, new: &Self) -> Result<(), NoSuccessor> {
         let zone = |table: &Self| {
             let own = table.timezone.clone();
-            own.unwrap_or_else(|| "the cluster's".to_owned())
+            own.unwrap_or_else(|| "the cluster default".to_owned())
         };
         let pairs = |table: &Self| {
             let pairs = table.identifiers.iter();
@@ -303,7 +306,7 @@ mod tests {
             }
         };
         let removed = table(&[("a", ColumnType::Int)]);
-        refused(&removed, &["a column `b`", "put it back"]);
+        refused(&removed, &["omits column `b`", "add it back"]);
         let narrowed = table(&[("a", ColumnType::Int), ("b", decimal(12, 1))]);
         refused(
             &narrowed,
@@ -312,7 +315,11 @@ mod tests {
         let inexact = table(&[("a", ColumnType::Float), ("b", decimal(12, 2))]);
         refused(
             &inexact,
-            &["is int", "cannot become float", "decimal(21,2)"],
+            &[
+                "from int",
+                "cannot be changed from int to float",
+                "decimal(21,2)",
+            ],
         );
         let change = |f: &dyn Fn(&mut TableSchema)| {
             let mut new = old.clone();
@@ -321,23 +328,32 @@ mod tests {
         };
         refused(
             &change(&|t| t.kind = TableKind::Reference),
-            &["`kind` is keyed, not reference", "another name"],
+            &[
+                "`kind` of existing table `t` cannot be changed from keyed to reference",
+                "a different name",
+            ],
         );
         refused(
             &change(&|t| t.key = vec![name("a"), name("b")]),
-            &["`key` is [a], not [a, b]"],
+            &["`key` of existing table `t` cannot be changed from [a] to [a, b]"],
         );
         refused(
             &change(&|t| t.version = Some(name("b"))),
-            &["`version` is none, not `b`"],
+            &["`version` of existing table `t` cannot be changed from none to `b`"],
         );
         refused(
             &change(&|t| t.identifiers.push((name("crm_id"), name("crm_id")))),
-            &["`identifiers` is {phone: mobile}, not {crm_id: crm_id, phone: mobile}"],
+            &[
+                "`identifiers` of existing table `t` cannot be changed from {phone: mobile} to \
+                 {crm_id: crm_id, phone: mobile}",
+            ],
         );
         refused(
             &change(&|t| t.timezone = Some("Asia/Shanghai".to_owned())),
-            &["`timezone` is the cluster's, not Asia/Shanghai"],
+            &[
+                "`timezone` of existing table `t` cannot be changed from the cluster default to \
+                 Asia/Shanghai",
+            ],
         );
     }
 }

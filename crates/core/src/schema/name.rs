@@ -13,7 +13,10 @@ pub struct Name(String);
 
 /// Why a text is not a name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{text}` is not a name: letters, digits and `_`, not a digit first, at most 128 bytes")]
+#[error(
+    "`{text}` is not a valid name: use letters, digits and `_`, at most 128 bytes, and do not \
+     start with a digit"
+)]
 pub struct InvalidName {
     /// The text as given.
     pub text: String,

@@ -25,8 +25,8 @@ pub struct Measure {
 pub enum TreeError {
     /// Too many nodes.
     #[error(
-        "the expression has {nodes} nodes, the limit is {SEGMENT_NODES_MAX}; a long list of \
-         values is better a tag of its own"
+        "the expression has {nodes} nodes, the limit is {SEGMENT_NODES_MAX}; replace long lists of \
+         values with a tag"
     )]
     Nodes {
         /// As counted.
@@ -35,14 +35,14 @@ pub enum TreeError {
     /// Nested too deeply.
     #[error(
         "the expression is nested {depth} levels deep, the limit is {SEGMENT_DEPTH_MAX}; save \
-         inner parts as segments"
+         subexpressions as segments"
     )]
     Depth {
         /// As counted.
         depth: usize,
     },
     /// Its text is too long.
-    #[error("as text the expression has {bytes} bytes, the limit is {SEGMENT_TEXT_BYTES_MAX}")]
+    #[error("the expression text has {bytes} bytes, the limit is {SEGMENT_TEXT_BYTES_MAX}")]
     Bytes {
         /// Of the text.
         bytes: usize,
@@ -246,10 +246,10 @@ impl Scalar {
 
 fn misplaced(scalar: &Scalar, place: Place) -> Option<&'static str> {
     match (scalar, place) {
-        (Scalar::Column(_), Place::Leaf) => Some("a column stands outside of a subquery"),
-        (Scalar::Tag(_), Place::Subquery) => Some("a tag stands in a subquery"),
+        (Scalar::Column(_), Place::Leaf) => Some("columns can be used only inside a subquery"),
+        (Scalar::Tag(_), Place::Subquery) => Some("tags cannot be used inside a subquery"),
         (scalar, Place::Subquery) if scalar.asks_about_rows() => {
-            Some("a subquery stands in a subquery")
+            Some("subqueries cannot be nested")
         }
         _ => None,
     }
@@ -262,7 +262,7 @@ fn choice_problem(expr: &Expr) -> Option<&'static str> {
         let problem = match expr {
             Expr::Top { amount, .. } | Expr::Sample { amount, .. } => amount.problem(),
             Expr::Bucket { number, of, .. } if number >= of => {
-                Some("buckets are numbered from 0, below how many there are")
+                Some("the bucket number must be less than the bucket count")
             }
             _ => None,
         };
@@ -278,7 +278,7 @@ fn scalar_problem(scalar: &Scalar) -> Option<&'static str> {
     match scalar {
         Scalar::Subquery(query) => match (&query.argument, query.aggregate) {
             (None, aggregate) if aggregate != Aggregate::Count => {
-                Some("an aggregate has no argument")
+                Some("aggregates other than count(*) require an argument")
             }
             _ => rows_problem(&query.rows),
         },
@@ -286,18 +286,26 @@ fn scalar_problem(scalar: &Scalar) -> Option<&'static str> {
         Scalar::Sequence(sequence) => sequence.problem(),
         Scalar::FunnelStep(funnel) => funnel.problem(),
         Scalar::Literal(literal) => literal_problem(literal),
-        Scalar::In { list, .. } if list.is_empty() => Some("an IN list is empty"),
+        Scalar::In { list, .. } if list.is_empty() => Some("an IN list must not be empty"),
         Scalar::In { list, .. } => list.iter().find_map(literal_problem),
-        Scalar::Has { texts, .. } if texts.is_empty() => Some("has_any or has_all has no text"),
-        Scalar::Case { branches, .. } if branches.is_empty() => Some("a CASE has no branch"),
-        Scalar::Coalesce(items) if items.is_empty() => Some("a COALESCE has no argument"),
+        Scalar::Has { texts, .. } if texts.is_empty() => {
+            Some("has_any and has_all require at least one string")
+        }
+        Scalar::Case { branches, .. } if branches.is_empty() => {
+            Some("CASE requires at least one WHEN branch")
+        }
+        Scalar::Coalesce(items) if items.is_empty() => {
+            Some("COALESCE requires at least one argument")
+        }
         _ => None,
     }
 }
 
 fn rows_problem(rows: &Rows) -> Option<&'static str> {
     let join = rows.join.as_ref()?;
-    join.on.is_empty().then_some("a JOIN has no columns")
+    join.on
+        .is_empty()
+        .then_some("JOIN requires at least one pair of columns")
 }
 
 fn literal_problem(literal: &Literal) -> Option<&'static str> {
@@ -310,5 +318,6 @@ fn literal_problem(literal: &Literal) -> Option<&'static str> {
             check_timestamp(*micros).is_ok()
         }
     };
-    (!fits).then_some("numbers have up to 38 digits, times lie in years 1 to 9999")
+    (!fits)
+        .then_some("numbers are limited to 38 digits, and dates and timestamps to years 1 to 9999")
 }

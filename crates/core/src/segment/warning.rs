@@ -23,7 +23,7 @@ impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::UnknownValue { tag, value } => {
-                write!(f, "nobody has the value '{value}' in tag `{tag}`")
+                write!(f, "no person has the value '{value}' for tag `{tag}`")
             }
         }
     }

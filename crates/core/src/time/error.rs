@@ -6,17 +6,17 @@ use crate::error::ErrorKind;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TimeError {
     /// Outside years 1 to 9999.
-    #[error("the time lies outside years 1 to 9999")]
+    #[error("the date or timestamp is outside years 1 to 9999")]
     OutOfRange,
     /// Not a date.
-    #[error("`{text}` is not a date: write YYYY-MM-DD")]
+    #[error("`{text}` is not a date: expected YYYY-MM-DD")]
     Date {
         /// As given, cut to 64 characters.
         text: String,
     },
     /// Not a timestamp.
     #[error(
-        "`{text}` is not a timestamp: write YYYY-MM-DD HH:MM[:SS[.ffffff]], with or without an \
+        "`{text}` is not a timestamp: expected YYYY-MM-DD HH:MM[:SS[.ffffff]], with an optional \
          offset such as +08:00 or Z"
     )]
     Timestamp {
@@ -24,7 +24,7 @@ pub enum TimeError {
         text: String,
     },
     /// No such zone.
-    #[error("`{name}` is not a time zone of the IANA list{}", hint(nearest.as_deref()))]
+    #[error("`{name}` is not an IANA time zone name{}", hint(nearest.as_deref()))]
     Zone {
         /// As given, cut to 64 characters.
         name: String,

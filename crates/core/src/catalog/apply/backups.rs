@@ -27,6 +27,6 @@ impl Catalog {
 }
 
 fn not_open(backup: LogIndex) -> Outcome {
-    let message = format!("backup {backup} has ended: begin another one");
+    let message = format!("backup {backup} is no longer open: start a new backup");
     Outcome::refused(ErrorKind::NotFound, message)
 }

@@ -73,7 +73,10 @@ impl Catalog {
         if chain == self.chain + 1 {
             return Ok(());
         }
-        let message = format!("chain number {chain} where {} is next", self.chain + 1);
+        let message = format!(
+            "chain number {chain} is out of order: expected {}",
+            self.chain + 1
+        );
         Err(Refusal {
             kind: ErrorKind::Conflict,
             message,
@@ -129,12 +132,15 @@ impl Producer {
             })
         };
         if request.epoch != self.epoch {
-            return refuse(format!("producer {} has a newer epoch", self.name));
+            return refuse(format!(
+                "the request's epoch is stale: producer {} has a newer epoch",
+                self.name
+            ));
         }
         let is_next = request.sequence == self.last_sequence + 1;
         if !is_next && !known_bug("bug.takes_gaps") {
             return refuse(format!(
-                "sequence {} of producer {} where {} is next",
+                "sequence number {} of producer {} is out of order: expected {}",
                 request.sequence,
                 self.name,
                 self.last_sequence + 1
@@ -170,7 +176,8 @@ impl PeopleCounters {
                 (Some(slot), Some(end)) if *slot == people.first => *slot = end,
                 _ => {
                     let message = format!(
-                        "people {} + {} do not continue shard {}",
+                        "new ordinals (first {}, count {}) do not start at the next free ordinal \
+                         of shard {}",
                         people.first, people.count, people.shard
                     );
                     return Err(Refusal {
@@ -188,7 +195,7 @@ impl PeopleCounters {
 fn unknown(producer: ProducerId) -> Refusal {
     Refusal {
         kind: ErrorKind::NotFound,
-        message: format!("producer {} is unknown", producer.0),
+        message: format!("producer {} does not exist", producer.0),
     }
 }
 

@@ -22,7 +22,10 @@ impl Catalog {
                 Some((node, known)) if !known.removed => Outcome::Coordinator(*node),
                 _ => Outcome::refused(
                     ErrorKind::Conflict,
-                    format!("coordinator {old} was removed: add another one instead"),
+                    format!(
+                        "coordinator {old} was removed and cannot be replaced: add a new \
+                         coordinator instead"
+                    ),
                 ),
             };
         }
@@ -59,7 +62,7 @@ impl Catalog {
         let is_same =
             [0, incarnation].contains(&coordinator.incarnation) || known_bug("bug.seats_lost_logs");
         if !is_same || incarnation == 0 {
-            let message = format!("coordinator {node} has its log in another folder");
+            let message = format!("coordinator {node} is bound to a different data directory");
             return Outcome::refused(ErrorKind::Conflict, message);
         }
         coordinator.incarnation = incarnation;

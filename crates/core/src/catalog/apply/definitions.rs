@@ -41,7 +41,7 @@ impl Catalog {
 
     pub(super) fn delete_segment(&mut self, index: LogIndex, name: &Name) -> Outcome {
         if self.segments.get(name).and_then(History::current).is_none() {
-            let message = format!("there is no segment `{name}`");
+            let message = format!("segment `{name}` does not exist");
             return Outcome::refused(ErrorKind::NotFound, message);
         }
         let mut users = self.users(|expr| references(expr).contains(&name));
@@ -65,7 +65,7 @@ impl Catalog {
     pub(super) fn delete_template(&mut self, index: LogIndex, name: &Name) -> Outcome {
         let known = self.templates.get_mut(name);
         let Some(history) = known.filter(|history| history.current().is_some()) else {
-            let message = format!("there is no template `{name}`");
+            let message = format!("template `{name}` does not exist");
             return Outcome::refused(ErrorKind::NotFound, message);
         };
         history.set(index, None);
@@ -96,8 +96,8 @@ impl Catalog {
         self.next_link(documents.chain)?;
         if let Some(planned) = documents.planned.filter(|planned| *planned != self.defined) {
             let message = format!(
-                "definitions have changed since this was planned (at index {}, the plan knows \
-                 those of {planned}): plan again",
+                "definitions have changed since the plan was made (last change at index {}, plan \
+                 based on index {planned}): run the plan again",
                 self.defined
             );
             return Err(Refusal {
@@ -142,9 +142,9 @@ impl Catalog {
         };
         if known.is_some_and(|k| k.normalize != new.normalize || k.region != new.region) {
             let message = format!(
-                "identifier type `{}` cannot change how it is normalised: its values are hashed \
-                 by the old rule, and nobody could be resolved anew; declare a new type beside it, \
-                 and load the rows again that name people by it",
+                "the normalisation of identifier type `{}` cannot be changed: its stored values \
+                 are hashed with the old rule and cannot be re-resolved; declare a new identifier \
+                 type and reload the rows that use this one",
                 new.name
             );
             return Err(Refusal {
@@ -163,7 +163,10 @@ impl Catalog {
     fn define_table(&mut self, index: LogIndex, new: &TableSchema) -> Defined {
         let name = new.name.as_str();
         if name == PEOPLE || BUILT_IN.contains(&name) {
-            let message = format!("`{}` is a table of Tagma's own: use another name", new.name);
+            let message = format!(
+                "`{}` is the name of a built-in table: use another name",
+                new.name
+            );
             return Err(Refusal {
                 kind: ErrorKind::Invalid,
                 message,
@@ -201,7 +204,7 @@ impl Catalog {
             .and_then(|t| t.definitions.current());
         if let Some(known) = known.filter(|known| known.kind != new.kind) {
             let message = format!(
-                "tag `{}` is of kind {} and cannot become {}: use a new name",
+                "the kind of tag `{}` cannot be changed from {} to {}: use a new tag name",
                 new.name, known.kind, new.kind
             );
             return Err(Refusal {
@@ -276,7 +279,7 @@ impl Catalog {
             None => Ok(()),
             Some(name) => Err(Refusal {
                 kind: ErrorKind::Invalid,
-                message: format!("there is no list `{name}`"),
+                message: format!("list `{name}` does not exist"),
             }),
         }
     }

@@ -69,12 +69,16 @@ impl Catalog {
             .owed
             .is_some_and(|owed| self.jobs.contains_key(&owed.job))
         {
-            return Err(conflict(format!("a due run of tag `{name}` goes on")));
+            return Err(conflict(format!(
+                "a scheduled run of tag `{name}` is still in progress"
+            )));
         }
         let is_again = as_of == due.last && due.owed.is_some();
         match as_of > due.last || is_again {
             true => Ok(definition),
-            false => Err(conflict(format!("tag `{name}` has run for this instant"))),
+            false => Err(conflict(format!(
+                "tag `{name}` has already run for this scheduled time"
+            ))),
         }
     }
 

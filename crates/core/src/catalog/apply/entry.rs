@@ -115,11 +115,11 @@ impl Catalog {
 
     fn create_cluster(&mut self, create: &CreateCluster) -> Outcome {
         if self.cluster.is_some() {
-            return Outcome::refused(ErrorKind::AlreadyExists, "the cluster exists");
+            return Outcome::refused(ErrorKind::AlreadyExists, "the cluster already exists");
         }
         if create.shard_count == 0 || create.shard_count > SHARDS_MAX {
             let message = format!(
-                "{} shards: 1 to {SHARDS_MAX} are possible",
+                "invalid shard count {}: must be between 1 and {SHARDS_MAX}",
                 create.shard_count
             );
             return Outcome::refused(ErrorKind::Invalid, message);

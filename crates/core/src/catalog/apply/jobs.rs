@@ -45,12 +45,12 @@ impl Catalog {
 
     pub(super) fn publish(&mut self, index: LogIndex, publish: &PublishTags) -> Outcome {
         let Some(job) = self.jobs.get(&publish.job).cloned() else {
-            let message = format!("job {} is not open", publish.job.0);
+            let message = format!("job {} is not running", publish.job.0);
             return Outcome::refused(ErrorKind::Conflict, message);
         };
         let missing = job.tags.iter().find(|tag| !publish.names(&tag.name));
         if let Some(tag) = missing {
-            let message = format!("job {} lacks a result for `{}`", publish.job.0, tag.name);
+            let message = format!("job {} has no result for tag `{}`", publish.job.0, tag.name);
             return Outcome::refused(ErrorKind::Invalid, message);
         }
         // Others may have their names by now.
@@ -62,7 +62,10 @@ impl Catalog {
         if self.level == 0
             && let Some(tag) = tags.iter().copied().find(is_overtaken)
         {
-            let message = format!("`{}` has another version since the run began", tag.name);
+            let message = format!(
+                "the version of tag `{}` has changed since the run started",
+                tag.name
+            );
             return Outcome::refused(ErrorKind::Conflict, message);
         }
         let failed = self.not_taken((job.index, tags.as_slice()), publish);
@@ -149,7 +152,7 @@ impl Catalog {
         reason: &str,
     ) -> Outcome {
         let Some(open) = self.jobs.remove(&job) else {
-            return Outcome::refused(ErrorKind::Conflict, format!("job {} is not open", job.0));
+            return Outcome::refused(ErrorKind::Conflict, format!("job {} is not running", job.0));
         };
         let ended = match end {
             JobEnd::Cancelled => RunEnd::Cancelled,
@@ -185,7 +188,7 @@ impl Catalog {
         let tag = self.tags.get(name);
         let found = tag.and_then(|tag| tag.versions_at(index).find(is_wanted).cloned());
         let Some(old) = found else {
-            let message = format!("tag `{name}` has no kept version {version}");
+            let message = format!("tag `{name}` has no retained version {version}");
             return Outcome::refused(ErrorKind::NotFound, message);
         };
         let again = Published {
@@ -203,7 +206,7 @@ impl Catalog {
             .and_then(|tag| tag.definitions.current());
         found.ok_or_else(|| Refusal {
             kind: ErrorKind::NotFound,
-            message: format!("there is no tag `{name}`"),
+            message: format!("tag `{name}` does not exist"),
         })
     }
 

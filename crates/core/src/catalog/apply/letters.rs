@@ -51,7 +51,7 @@ impl Catalog {
         decided: Option<Expired>,
     ) -> Outcome {
         if decided.is_some_and(|expired| expired.through >= index) {
-            let message = "letters cannot expire before they have arrived";
+            let message = "cannot expire dead letters at or beyond the current log index";
             return Outcome::refused(ErrorKind::Invalid, message);
         }
         let expired = decided.or_else(|| self.due_letters(kept_us, self.stamp));

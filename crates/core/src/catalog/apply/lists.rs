@@ -19,19 +19,19 @@ impl Catalog {
         match (replaces, known) {
             (None, None) => {}
             (None, Some(_)) => {
-                let message = format!("there is a list `{name}` already");
+                let message = format!("list `{name}` already exists");
                 return Outcome::refused(ErrorKind::AlreadyExists, message);
             }
             (Some(_), None) => {
-                let message = format!("there is no list `{name}`");
+                let message = format!("list `{name}` does not exist");
                 return Outcome::refused(ErrorKind::NotFound, message);
             }
             (Some(_), Some(known)) if known.frozen.is_some() => {
-                let message = format!("list `{name}` is a frozen segment, which never changes");
+                let message = format!("list `{name}` is a frozen segment and cannot be modified");
                 return Outcome::refused(ErrorKind::Conflict, message);
             }
             (Some(before), Some(known)) if *before != known.entries.key => {
-                let message = format!("list `{name}` has been changed meanwhile: try again");
+                let message = format!("list `{name}` was modified concurrently: try again");
                 return Outcome::refused(ErrorKind::Conflict, message);
             }
             (Some(_), Some(_)) => {}
@@ -47,7 +47,7 @@ impl Catalog {
 
     pub(super) fn delete_list(&mut self, index: LogIndex, name: &Name) -> Outcome {
         if self.lists.get(name).and_then(History::current).is_none() {
-            return Outcome::refused(ErrorKind::NotFound, format!("there is no list `{name}`"));
+            return Outcome::refused(ErrorKind::NotFound, format!("list `{name}` does not exist"));
         }
         let users = self.users(|expr| lists(expr).contains(&name));
         if !users.is_empty() {

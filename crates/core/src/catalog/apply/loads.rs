@@ -82,11 +82,12 @@ impl Catalog {
 
     pub(super) fn close_load(&mut self, id: ProducerId, epoch: u64, sequences: u64) -> Outcome {
         let Some(producer) = self.producers.get_mut(&id) else {
-            return Outcome::refused(ErrorKind::NotFound, format!("load {} is unknown", id.0));
+            return Outcome::refused(ErrorKind::NotFound, format!("load {} does not exist", id.0));
         };
         if producer.epoch != epoch || producer.last_sequence != sequences {
             let message = format!(
-                "load {} has taken {} requests of epoch {}, not {sequences} of {epoch}",
+                "cannot close load {}: it has committed {} requests in epoch {}, but the client \
+                 reports {sequences} in epoch {epoch}",
                 id.0, producer.last_sequence, producer.epoch
             );
             return Outcome::refused(ErrorKind::Conflict, message);

@@ -79,9 +79,10 @@ impl Catalog {
         match since.map(|since| since.max(self.rows_returned)) {
             Some(since) if since <= read_at => Ok(()),
             Some(since) => Err(refusal(format!(
-                "rows of {loser} were read at {read_at}, before some moved at {since}"
+                "the rows of person {loser} are stale: they were read at index {read_at}, and rows \
+                 were moved at index {since}"
             ))),
-            None => Err(refusal(format!("no merge of {loser} is pending"))),
+            None => Err(refusal(format!("no merge of person {loser} is pending"))),
         }
     }
 
@@ -125,12 +126,15 @@ impl Catalog {
         let in_part = change.returned_in_part.iter().map(|person| (person, false));
         for (person, is_all) in back.chain(in_part) {
             let unmerge = pending.get(&person);
-            let unmerge =
-                unmerge.ok_or_else(|| refusal(format!("no unmerge of {person} is pending")))?;
+            let unmerge = unmerge
+                .ok_or_else(|| refusal(format!("no unmerge of person {person} is pending")))?;
             let since = unmerge.decided.max(self.rows_moved);
             if change.read_at < since {
                 let read_at = change.read_at;
-                let message = format!("rows of {person} were read at {read_at}, before {since}");
+                let message = format!(
+                    "the rows of person {person} are stale: they were read at index {read_at}, \
+                     before the change at index {since}"
+                );
                 return Err(refusal(message));
             }
             if is_all {
@@ -148,7 +152,9 @@ fn with_decided(
 ) -> Result<Merges, Refusal> {
     for loser in decided.iter() {
         if pending.insert(loser, index).is_some() {
-            return Err(refusal(format!("the merge of {loser} is pending already")));
+            return Err(refusal(format!(
+                "a merge of person {loser} is already pending"
+            )));
         }
     }
     Ok(pending)
@@ -168,7 +174,9 @@ fn with_operation(
     }) = operation
     {
         if merges.contains_key(loser) || unmerges.contains_key(loser) {
-            return Err(refusal(format!("rows of {loser} are on their way")));
+            return Err(refusal(format!(
+                "the rows of person {loser} are still being moved by a merge or an unmerge"
+            )));
         }
         let unmerge = PendingUnmerge {
             holder: *holder,

@@ -17,7 +17,7 @@ impl Catalog {
     pub(super) fn begin_reresolution(&mut self, index: LogIndex) -> Outcome {
         if let Some(running) = self.running_reresolution() {
             let message = format!(
-                "people are being resolved anew since index {}: wait for that",
+                "a re-resolution started at index {} is still running: wait for it to finish",
                 running.begun
             );
             return Outcome::refused(ErrorKind::Conflict, message);
@@ -73,8 +73,8 @@ impl Catalog {
         Err(Refusal {
             kind: ErrorKind::Unavailable,
             message: format!(
-                "identifier type `{name}` cannot change while people are resolved anew (since \
-                 index {}): try again when that has ended, see `tagma identity re-resolve`",
+                "identifier type `{name}` cannot be changed during a re-resolution (started at \
+                 index {}): try again when it has finished; see `tagma identity re-resolve`",
                 running.begun
             ),
         })
@@ -87,7 +87,7 @@ impl Catalog {
         }
         Err(Refusal {
             kind: ErrorKind::Conflict,
-            message: format!("nobody is resolved anew since index {begun}"),
+            message: format!("no running re-resolution was started at index {begun}"),
         })
     }
 }

@@ -9,7 +9,11 @@ use crate::{error::ErrorKind, id::LogIndex, known_bug};
 impl Catalog {
     pub(super) fn advance_floor(&mut self, to: LogIndex) -> Outcome {
         if to > self.applied || to < self.floor {
-            let message = format!("the floor is at {}, not to be moved to {to}", self.floor);
+            let message = format!(
+                "cannot move the oldest readable index from {} to {to}: it can only advance, up to \
+                 the applied index",
+                self.floor
+            );
             return Outcome::refused(ErrorKind::Invalid, message);
         }
         self.floor = to;
@@ -57,7 +61,7 @@ impl Catalog {
     pub(super) fn pin(&mut self, index: LogIndex, owner: &str, expires_at: i64) -> Outcome {
         if index < self.floor || index > self.applied {
             let message = format!(
-                "index {index} is outside [{}, {}]",
+                "index {index} is outside the readable range [{}, {}]",
                 self.floor, self.applied
             );
             return Outcome::refused(ErrorKind::Expired, message);
@@ -77,7 +81,7 @@ impl Catalog {
     pub(super) fn unpin(&mut self, pin: u64) -> Outcome {
         match self.pins.remove(&pin) {
             Some(_) => Outcome::Done,
-            None => Outcome::refused(ErrorKind::NotFound, format!("there is no pin {pin}")),
+            None => Outcome::refused(ErrorKind::NotFound, format!("pin {pin} does not exist")),
         }
     }
 

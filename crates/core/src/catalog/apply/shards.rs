@@ -24,7 +24,8 @@ impl Catalog {
             return Ok(());
         }
         let message = format!(
-            "worker {name} was removed from the cluster for ever: start it under another --name"
+            "worker {name} was permanently removed from the cluster: start it with a different \
+             --name"
         );
         Err(Refusal {
             kind: ErrorKind::Invalid,
@@ -109,7 +110,7 @@ impl Catalog {
 
     pub(super) fn set_replication(&mut self, holders: u16) -> Outcome {
         if holders == 0 {
-            let message = "a shard that no worker holds cannot be read: 1 is the least";
+            let message = "the replication factor must be at least 1";
             return Outcome::refused(ErrorKind::Invalid, message);
         }
         self.replication = holders;
@@ -139,7 +140,7 @@ impl Catalog {
         if held > 0 {
             let name = &known.name;
             let message = format!(
-                "worker {name} still holds {held} shards: `tagma cluster drain {name}` first"
+                "worker {name} still holds {held} shards: run `tagma cluster drain {name}` first"
             );
             return Outcome::refused(ErrorKind::Conflict, message);
         }
@@ -149,19 +150,22 @@ impl Catalog {
 
     pub(super) fn commit_manifest(&mut self, commit: &CommitManifest) -> Outcome {
         let Some(assignment) = self.shards.get_mut(&commit.shard) else {
-            let message = format!("there is no shard {}", commit.shard);
+            let message = format!("shard {} does not exist", commit.shard);
             return Outcome::refused(ErrorKind::NotFound, message);
         };
         if assignment.epoch != commit.epoch && !known_bug("bug.takes_old_epochs") {
             let message = format!(
-                "shard {} is at epoch {}, the manifest comes from epoch {}",
+                "shard {} is at epoch {}, but the manifest is from epoch {}",
                 commit.shard, assignment.epoch, commit.epoch
             );
             return Outcome::refused(ErrorKind::Conflict, message);
         }
         let base = assignment.manifest.as_ref().map(|m| &m.object.key);
         if base != commit.base.as_ref() {
-            let message = format!("shard {} has another manifest than the base", commit.shard);
+            let message = format!(
+                "the new manifest of shard {} is not based on its current manifest",
+                commit.shard
+            );
             return Outcome::refused(ErrorKind::Conflict, message);
         }
         let before = assignment
@@ -170,7 +174,8 @@ impl Catalog {
             .map_or(LogIndex::ZERO, |m| m.flushed);
         if commit.manifest.flushed < before || commit.manifest.flushed > self.applied {
             let message = format!(
-                "shard {} is flushed to {before}, not back or ahead to {}",
+                "shard {} is flushed to index {before}; the new flushed index {} must be between \
+                 that and the applied index",
                 commit.shard, commit.manifest.flushed
             );
             return Outcome::refused(ErrorKind::Invalid, message);
@@ -183,13 +188,18 @@ impl Catalog {
     pub(super) fn commit_checkpoint(&mut self, checkpoint: &CheckpointRef) -> Outcome {
         let before = self.checkpoint.as_ref().map_or(LogIndex::ZERO, |c| c.index);
         if checkpoint.index <= before || checkpoint.index > self.applied {
-            let message = format!("an identity checkpoint at {before} stands already");
+            let message = format!(
+                "a new identity checkpoint must be after the current one (index {before}) and not \
+                 beyond the applied index"
+            );
             return Outcome::refused(ErrorKind::Conflict, message);
         }
         // What the one that stands does not read may be deleted already.
         let stands = |older: &String| self.checkpoint.as_ref().is_some_and(|c| c.reads(older));
         if !checkpoint.older.iter().all(stands) {
-            let message = "it has files of a checkpoint that has been replaced".to_owned();
+            let message =
+                "the identity checkpoint refers to files of a checkpoint that has been replaced"
+                    .to_owned();
             return Outcome::refused(ErrorKind::Conflict, message);
         }
         self.checkpoint = Some(checkpoint.clone());
@@ -199,5 +209,8 @@ impl Catalog {
 }
 
 fn no_worker(worker: NodeId) -> Outcome {
-    Outcome::refused(ErrorKind::NotFound, format!("there is no worker {worker}"))
+    Outcome::refused(
+        ErrorKind::NotFound,
+        format!("worker {worker} does not exist"),
+    )
 }

@@ -18,7 +18,7 @@ impl Catalog {
     pub(super) fn skip_entry(&mut self, index: LogIndex, skip: &SkipEntry) -> Outcome {
         let entry = skip.entry;
         let Some(journal) = self.journal.get(&entry) else {
-            let message = format!("the journal has no entry {entry}, or needs it no more");
+            let message = format!("journal entry {entry} does not exist or is no longer needed");
             return Outcome::refused(ErrorKind::NotFound, message);
         };
         let has_part = |shard: &ShardId| journal.sections.iter().any(|(of, _)| of == shard);

@@ -19,8 +19,8 @@ impl Catalog {
         }
         if checked != self.defined {
             let message = format!(
-                "definitions have changed while it was looked who reads tag `{name}`: delete it \
-                 again"
+                "definitions changed while the dependents of tag `{name}` were being checked: \
+                 retry the deletion"
             );
             return Outcome::refused(ErrorKind::Conflict, message);
         }
@@ -75,7 +75,8 @@ impl Catalog {
             Some((name, _)) => Err(Refusal {
                 kind: ErrorKind::Conflict,
                 message: format!(
-                    "tag `{name}` was deleted while these documents were checked: apply them again"
+                    "tag `{name}` was deleted while these documents were being validated: apply \
+                     them again"
                 ),
             }),
         }

@@ -79,18 +79,19 @@ impl Catalog {
         let refuse = |kind, message| Err(Refusal { kind, message });
         let number = id.0;
         let Some(producer) = self.producers.get(&id) else {
-            let message = format!("there is no load {number}: see `tagma load list`");
+            let message = format!("load {number} does not exist: see `tagma load list`");
             return refuse(ErrorKind::NotFound, message);
         };
         let Some(load) = &producer.load else {
             let name = producer.stream_name().unwrap_or(&producer.name);
-            let message = format!("{number} is the stream `{name}`: only files can be undone");
+            let message =
+                format!("{number} is the ID of stream `{name}`: only file loads can be undone");
             return refuse(ErrorKind::Invalid, message);
         };
         let file = &load.file;
         if let Some(undone) = &load.undone {
             let message = format!(
-                "load {number} ({file}) was undone at index {}",
+                "load {number} ({file}) was already undone at index {}",
                 undone.index
             );
             return refuse(ErrorKind::Conflict, message);
@@ -105,7 +106,8 @@ impl Catalog {
         }
         if load.rows_at.is_none() {
             let message = format!(
-                "load {number} ({file}) was begun by a version that did not keep where its rows lie"
+                "load {number} ({file}) cannot be undone: it was started by an older version that \
+                 did not record where its rows are stored"
             );
             return refuse(ErrorKind::Conflict, message);
         }
@@ -141,7 +143,7 @@ impl Catalog {
         }
         Err(Refusal {
             kind: ErrorKind::Conflict,
-            message: format!("no undoing of load {} is pending", load.0),
+            message: format!("no undo of load {} is pending", load.0),
         })
     }
 

@@ -13,19 +13,23 @@ fn tables_are_checked() {
     refused(
         &format!("table: t\nkind: event\n{ids}"),
         2,
-        &["`kind` is `event`", "did you mean `events`?"],
+        &["invalid value `event` for `kind`", "did you mean `events`?"],
     );
     refused("table: t\nkind: events\n", 1, &["needs `identifiers`"]);
     refused(
         &format!("table: t\nkind: events\n{ids}key: [a]\n"),
         4,
-        &["a table of kind events has no `key`", "kind: keyed"],
+        &["a table of kind events cannot have `key`", "kind: keyed"],
     );
     let with = |columns: &str| format!("table: t\nkind: events\n{ids}columns: {{{columns}}}\n");
-    refused(&with("c: number"), 4, &["no column type", "write one of"]);
+    refused(
+        &with("c: number"),
+        4,
+        &["unknown column type", "expected one of"],
+    );
     refused(&with("c: texte"), 4, &["did you mean `text`?"]);
-    refused(&with("_seq: int"), 4, &["Tagma's own"]);
-    refused(&with("C: int, c: int"), 4, &["`c` is there twice"]);
+    refused(&with("_seq: int"), 4, &["is reserved"]);
+    refused(&with("C: int, c: int"), 4, &["duplicate column `c`"]);
     refused(
         &with("x: text"),
         3,
@@ -34,32 +38,32 @@ fn tables_are_checked() {
     refused(
         &(with("paid_at: date") + "time: piad_at\n"),
         5,
-        &["no column `piad_at`", "did you mean `paid_at`?"],
+        &["unknown column `piad_at`", "did you mean `paid_at`?"],
     );
     refused(
         &(with("c: int") + "time: c\n"),
         5,
-        &["another type", "timestamp or a date"],
+        &["the wrong type", "timestamp or a date"],
     );
     refused(
         &(with("c: int") + "event: c\n"),
         5,
-        &["another type", "the event is text"],
+        &["the wrong type", "the `event` column must be text"],
     );
     refused(
         &(with("at: date, ts: int") + "time: at\n"),
         4,
-        &["hides what `at`"],
+        &["built-in alias of `at`"],
     );
     refused(
         &(with("c: int") + "keep_ids: yes\n"),
         5,
-        &["write true or false"],
+        &["expected true or false"],
     );
     refused(
         "table: t\nkind: events\nidentifiers: {a: x, A: y}\n",
         3,
-        &["`a` is there twice"],
+        &["duplicate identifier type `a`"],
     );
     let kept = with("x: text") + "keep_ids: true\n";
     assert!(parse_documents(&kept, "f").is_ok());
@@ -79,10 +83,18 @@ fn patterns_are_for_columns_of_text() {
     };
     assert_eq!(table.pattern("c"), Some("[0-9]{6}"));
     assert_eq!(table.pattern("n"), None);
-    refused(&with("[c]"), 5, &["`patterns` is not a map", "postcode"]);
-    refused(&with("{d: x}"), 5, &["no column `d`"]);
-    refused(&with("{n: x}"), 5, &["is of type int", "are for text"]);
-    refused(&with("{c: '['}"), 5, &["`[` is not a pattern"]);
+    refused(&with("[c]"), 5, &["`patterns` must be a map", "postcode"]);
+    refused(&with("{d: x}"), 5, &["unknown column `d`"]);
+    refused(
+        &with("{n: x}"),
+        5,
+        &["is of type int", "only to text columns"],
+    );
+    refused(
+        &with("{c: '['}"),
+        5,
+        &["`[` is not a valid regular expression"],
+    );
     refused(&with("{c: x, C: y}"), 5, &["`c` has two patterns"]);
 }
 
@@ -121,37 +133,45 @@ fn keys_and_versions_are_read_and_checked() {
     refused(
         &keyed("key: [id, lines]\n"),
         5,
-        &["no column `lines`", "did you mean `line`?", "keep_ids"],
+        &["unknown column `lines`", "did you mean `line`?", "keep_ids"],
     );
     refused(
         &keyed("key: [id, f]\n"),
         5,
-        &["`f` is of type float", "decimal or a text"],
+        &["`f` is of type float", "decimal or text"],
     );
-    refused(&keyed("key: [id, Id]\n"), 5, &["`id` is twice in the key"]);
-    refused(&keyed("key: id\n"), 5, &["`key` is not a list"]);
+    refused(
+        &keyed("key: [id, Id]\n"),
+        5,
+        &["`id` appears twice in the key"],
+    );
+    refused(&keyed("key: id\n"), 5, &["`key` must be a list"]);
     refused(&keyed("version: at\n"), 1, &["needs a `key`"]);
     refused(
         &keyed("key: [id]\nversion: ok\n"),
         6,
         &["`ok` is of type bool"],
     );
-    refused(&keyed("key: [id]\nversion: x\n"), 6, &["no column `x`"]);
+    refused(
+        &keyed("key: [id]\nversion: x\n"),
+        6,
+        &["unknown column `x`"],
+    );
     let of_people = with("reference", &format!("{ids}key: [id]\n"));
-    refused(&of_people, 4, &["are of nobody", "kind: keyed"]);
+    refused(&of_people, 4, &["do not belong to people", "kind: keyed"]);
     let clearing = |kind: &str, column_type: &str| {
         format!(
             "table: t\nkind: {kind}\nidentifiers: {{a: b}}\ncolumns: {{_clear: {column_type}}}\n"
         )
     };
-    let names = &["`_clear` names what a row takes away"];
+    let names = &["`_clear` is reserved for the list of columns that a row clears"];
     refused(&clearing("events", "text"), 4, names);
     refused(&clearing("attributes", "int"), 4, names);
     let versioned = with("attributes", &format!("{ids}version: at\n"));
     refused(
         &versioned,
         5,
-        &["a table of kind attributes has no `version`"],
+        &["a table of kind attributes cannot have `version`"],
     );
 }
 

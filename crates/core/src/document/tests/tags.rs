@@ -37,11 +37,14 @@ fn tags_of_sql_may_be_live() {
     assert!(!only_tag(sql).live);
     assert!(!only_tag(&format!("{sql}live: false\n")).live);
     assert!(only_tag(&format!("{sql}live: true\n")).live);
-    refused(&format!("{sql}live: x\n"), 4, &["write true or false"]);
+    refused(&format!("{sql}live: x\n"), 4, &["expected true or false"]);
     refused(
         "tag: t\nkind: text\nlive: true\nsource: profile.city\n",
         3,
-        &["tags of SQL, not for `source`", "write `sql`"],
+        &[
+            "requires `sql` and cannot be combined with `source`",
+            "define the tag with `sql`",
+        ],
     );
 }
 
@@ -54,7 +57,7 @@ fn a_schedule_is_cron() {
     refused(
         &format!("{text}daily\n"),
         4,
-        &["`schedule` is `daily`", hint],
+        &["invalid value `daily` for `schedule`", hint],
     );
 }
 
@@ -84,23 +87,26 @@ fn faults_of_tests_name_test_and_line() {
     for (test, part) in [
         (
             "{range: {min: 0}}",
-            "test 1: a tag of kind category has no test `range`",
+            "test 1: the `range` test does not apply to a tag of kind category",
         ),
         (
             "{coverage: {min: x}}",
-            "`coverage.min` is `x`; write a number such as 0.3",
+            "invalid value `x` for `coverage.min`; expected a number such as 0.3",
         ),
         (
             "{coverage: {least: 1}}",
-            "`coverage` has no `least`; write min or max",
+            "unknown key `coverage.least`; expected min or max",
         ),
-        ("{rows: {min: few}}", "`rows.min` is `few`; write a whole"),
-        ("{accepted: []}", "`accepted` names no value"),
-        ("{drift: {}}", "`drift` says nothing"),
-        ("{unique: true}", "none of the tests that exist"),
+        (
+            "{rows: {min: few}}",
+            "invalid value `few` for `rows.min`; expected a number of people",
+        ),
+        ("{accepted: []}", "`accepted` must list at least one value"),
+        ("{drift: {}}", "`drift` is empty"),
+        ("{unique: true}", "unknown test type"),
         (
             "{coverage: {min: 0.1}, drift: {psi_max: 1}}",
-            "coverage and drift at once",
+            "several tests: coverage and drift",
         ),
     ] {
         refused(&format!("{head}{test}\n"), 5, &[part]);
@@ -121,7 +127,7 @@ fn faults_of_rules_name_rule_and_line() {
         (
             "int",
             "{when: a, value: x}",
-            ["rule 2: `x` is no value", "whole number"],
+            ["rule 2: `x` is not a valid value", "64-bit integer"],
         ),
         (
             "int",
@@ -136,22 +142,22 @@ fn faults_of_rules_name_rule_and_line() {
         (
             "int",
             "{wen: a, when: b, value: 1}",
-            ["rule 2: there is no key `wen`", "`when`"],
+            ["rule 2: unknown key `wen`", "`when`"],
         ),
         (
             "int",
             "'a = 1'",
-            ["rule 2 is no map", "{when: condition, value: value}"],
+            ["rule 2 must be a map", "{when: condition, value: value}"],
         ),
         (
             "decimal(3,1)",
             "{when: a, value: 1.25}",
-            ["`1.25` is no value", "decimal(3,1)"],
+            ["`1.25` is not a valid value", "decimal(3,1)"],
         ),
         (
             "timestamp",
             "{when: a, value: 2026-01-01}",
-            ["is no value", "offset"],
+            ["is not a valid value", "offset"],
         ),
     ] {
         let text = rule(kind, text);
@@ -163,9 +169,21 @@ fn faults_of_rules_name_rule_and_line() {
         }
     }
     let both = "tag: t\nkind: int\nsql: x\nsource: a.b\n";
-    refused(both, 4, &["`source` stands beside `sql`", "keep one"]);
-    refused("tag: t\nkind: int\nsource: a\n", 3, &["write table.column"]);
-    refused("tag: t\nkind: int\nrules: []\n", 3, &["is no list of maps"]);
+    refused(
+        both,
+        4,
+        &["`source` cannot be combined with `sql`", "keep only one"],
+    );
+    refused(
+        "tag: t\nkind: int\nsource: a\n",
+        3,
+        &["expected table.column"],
+    );
+    refused(
+        "tag: t\nkind: int\nrules: []\n",
+        3,
+        &["must be a non-empty list of maps"],
+    );
 }
 
 #[test]
@@ -190,7 +208,10 @@ fn a_tag_says_who_may_see_it() {
     refused(
         &format!("{text}zzzz\n"),
         4,
-        &["`sensitivity` is `zzzz`", "write one of public"],
+        &[
+            "invalid value `zzzz` for `sensitivity`",
+            "expected one of public",
+        ],
     );
 }
 
@@ -206,29 +227,37 @@ fn tags_are_checked() {
     refused(
         "tag: t\nkind: list\nsql: x\n",
         2,
-        &["`list` is no kind", "bool, category, set, int"],
+        &["unknown kind `list`", "bool, category, set, int"],
     );
     refused(
         "tag: t\nkind: boool\nsql: x\n",
         2,
-        &["no kind", "did you mean `bool`?"],
+        &["unknown kind", "did you mean `bool`?"],
     );
     refused(
         "tag: t\nkind: decimal(19,2)\nsql: x\n",
         2,
-        &["no decimal", "1 to 18"],
+        &["invalid decimal type", "1 to 18"],
     );
-    refused("tag: t\nkind: decimal(4,5)\nsql: x\n", 2, &["no decimal"]);
-    refused("tag: a b\nkind: int\nsql: x\n", 1, &["`a b` is not a name"]);
+    refused(
+        "tag: t\nkind: decimal(4,5)\nsql: x\n",
+        2,
+        &["invalid decimal type"],
+    );
+    refused(
+        "tag: a b\nkind: int\nsql: x\n",
+        1,
+        &["`a b` is not a valid name"],
+    );
     refused(
         "tag: t\nkind: int\nsql: x\nlevel: top\n",
         4,
-        &["`level` is `top`", "base, derived"],
+        &["invalid value `top` for `level`", "base, derived"],
     );
     refused(
         "tag: t\nkind: int\nsql: x\nhistory: 0\n",
         4,
-        &["whole number, 1 to"],
+        &["an integer from 1 to"],
     );
     refused(
         "tag: t\nkind: int\nsql: x\nowner:\n",
@@ -238,12 +267,12 @@ fn tags_are_checked() {
     refused(
         "tag: t\nkind: int\nsql: x\nowner: [a]\n",
         4,
-        &["list or map, not text"],
+        &["a single value, not a list or map"],
     );
     refused(
         "tag: t\nkind: int\nsql: x\ndisplay: Name\n",
         4,
-        &["`display` is not a map"],
+        &["`display` must be a map"],
     );
     refused(
         "tag: t\nkind: int\nsql: x\ntimezone: Asia/Shangai\n",

@@ -197,30 +197,30 @@ fn impossible_groups_are_refused_with_what_to_write() {
         (
             TagKind::Category,
             GroupBy::Quantiles(4),
-            "which has no bins",
+            "which cannot be binned",
         ),
-        (TagKind::Bool, edges(&["0", "1"]), "which has no bins"),
+        (TagKind::Bool, edges(&["0", "1"]), "which cannot be binned"),
         (
             TagKind::Int,
             GroupBy::Quantiles(0),
-            "0 bins for tag `tag`: between 1 and 100",
+            "0 bins requested for tag `tag`: the number must be between 1 and 100",
         ),
         (TagKind::Int, GroupBy::Quantiles(101), "between 1 and 100"),
         (
             TagKind::Int,
             edges(&["3"]),
-            "0 bins for tag `tag`: between 1 and 1000",
+            "0 bins requested for tag `tag`: the number must be between 1 and 1000",
         ),
         (
             TagKind::Int,
             edges(&["1", "x"]),
-            "`x` is no edge of a bin for tag `tag`: write a number",
+            "invalid bin edge `x` for tag `tag`: expected a number",
         ),
-        (TagKind::Date, edges(&["1", "2"]), "a day as YYYY-MM-DD"),
+        (TagKind::Date, edges(&["1", "2"]), "a date as YYYY-MM-DD"),
         (
             TagKind::Int,
             edges(&["1", "3", "3.0"]),
-            "for tag `tag` `3.0` follows `3`",
+            "for tag `tag` must be in ascending order, but `3.0` follows `3`",
         ),
     ];
     for (kind, by, told) in cases {

@@ -36,8 +36,11 @@ impl Binder<'_> {
         match family(node.value_type) {
             Family::Time | Family::Null => Ok(node),
             _ => {
-                let problem = format!("`{scalar}` is {}, not a time", node.value_type);
-                Err(Self::misfit(part, problem, "dates and timestamps only"))
+                let problem = format!(
+                    "`{scalar}` has type {}, but a date or timestamp is required",
+                    node.value_type
+                );
+                Err(Self::misfit(part, problem, "use a date or timestamp value"))
             }
         }
     }

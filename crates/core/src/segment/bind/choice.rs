@@ -26,7 +26,7 @@ impl Binder<'_> {
         match family(value.value_type) {
             Family::Number | Family::Time => self.first(Order::Greatest(value), amount, within),
             _ => {
-                let problem = format!("{} has no greatest value", value.value_type);
+                let problem = format!("top() cannot rank by a value of type {}", value.value_type);
                 let hint = "rank people by a number, a date or a timestamp";
                 Err(Self::misfit(metric, problem, hint))
             }

@@ -16,16 +16,16 @@ const SHOWN: usize = 120;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BindError {
     /// The tree itself cannot be used.
-    #[error("the segment cannot be used")]
+    #[error("invalid segment")]
     Tree(#[source] TreeError),
     /// The zone does not exist.
-    #[error("the segment's time zone cannot be used")]
+    #[error("invalid segment time zone")]
     Zone(#[source] TimeError),
     /// `as_of` or its local day is outside years 1 to 9999.
-    #[error("`as_of` cannot be used")]
+    #[error("invalid `as_of`")]
     AsOf(#[source] TimeError),
     /// No such tag.
-    #[error("there is no tag `{name}`{}", hint(nearest.as_deref()))]
+    #[error("tag `{name}` does not exist{}", hint(nearest.as_deref()))]
     UnknownTag {
         /// As written, folded.
         name: Name,
@@ -33,7 +33,7 @@ pub enum BindError {
         nearest: Option<String>,
     },
     /// No such segment.
-    #[error("there is no segment `{name}`{}", hint(nearest.as_deref()))]
+    #[error("segment `{name}` does not exist{}", hint(nearest.as_deref()))]
     UnknownSegment {
         /// As written, folded.
         name: Name,
@@ -41,7 +41,7 @@ pub enum BindError {
         nearest: Option<String>,
     },
     /// No such list.
-    #[error("there is no list `{name}`{}", hint(nearest.as_deref()))]
+    #[error("list `{name}` does not exist{}", hint(nearest.as_deref()))]
     UnknownList {
         /// As written, folded.
         name: Name,
@@ -49,7 +49,7 @@ pub enum BindError {
         nearest: Option<String>,
     },
     /// No such table.
-    #[error("there is no table `{name}`{}", hint(nearest.as_deref()))]
+    #[error("table `{name}` does not exist{}", hint(nearest.as_deref()))]
     UnknownTable {
         /// As written, folded.
         name: Name,
@@ -57,7 +57,10 @@ pub enum BindError {
         nearest: Option<String>,
     },
     /// No such column in the tables of a subquery.
-    #[error("{tables} has no column `{name}`{}", column_hint(nearest.as_deref(), *is_tag))]
+    #[error(
+        "column `{name}` does not exist in {tables}{}",
+        column_hint(nearest.as_deref(), *is_tag)
+    )]
     UnknownColumn {
         /// As written, folded.
         name: Name,
@@ -69,15 +72,15 @@ pub enum BindError {
         is_tag: bool,
     },
     /// A segment that contains itself.
-    #[error("segment `{}` contains itself: {}", first(names), arrows(names))]
+    #[error("segment `{}` refers to itself: {}", first(names), arrows(names))]
     Cycle {
         /// The way around, the same name first and last.
         names: Vec<Name>,
     },
     /// With its nested segments the expression is too large.
     #[error(
-        "with its nested segments the expression has more than {SEGMENT_NODES_MAX} nodes; \
-         segment `{name}` is where the limit is passed"
+        "the expression has more than {SEGMENT_NODES_MAX} nodes after expanding nested segments; \
+         the limit is exceeded in segment `{name}`"
     )]
     Nodes {
         /// The segment.
@@ -85,8 +88,8 @@ pub enum BindError {
     },
     /// With its nested segments the expression is too deep.
     #[error(
-        "with its nested segments the expression is nested deeper than {SEGMENT_DEPTH_MAX} \
-         levels; segment `{name}` is where the limit is passed"
+        "the expression is nested deeper than {SEGMENT_DEPTH_MAX} levels after expanding nested \
+         segments; the limit is exceeded in segment `{name}`"
     )]
     Depth {
         /// The segment.
@@ -94,8 +97,8 @@ pub enum BindError {
     },
     /// Too many selections over all shards.
     #[error(
-        "with its nested segments the expression has more than {SEGMENT_SELECTIONS_MAX} uses of \
-         top() and sample()"
+        "the expression uses top() and sample() more than {SEGMENT_SELECTIONS_MAX} times, \
+         including nested segments"
     )]
     Selections,
     /// Types that do not fit.
@@ -109,7 +112,7 @@ pub enum BindError {
         hint: Option<String>,
     },
     /// A literal that is no date or timestamp.
-    #[error("a literal cannot be read in `{}`", shown(fragment))]
+    #[error("invalid literal in `{}`", shown(fragment))]
     Literal {
         /// The part of the expression, printed.
         fragment: String,
@@ -158,7 +161,10 @@ fn hint(nearest: Option<&str>) -> String {
 
 fn column_hint(nearest: Option<&str>, is_tag: bool) -> String {
     match is_tag {
-        true => "; it is a tag, which a subquery cannot read: compare it outside".to_owned(),
+        true => {
+            "; it is a tag, which a subquery cannot read: move the condition outside the subquery"
+                .to_owned()
+        }
         false => hint(nearest),
     }
 }

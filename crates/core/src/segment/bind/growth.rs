@@ -13,7 +13,7 @@ use crate::{
     value::{Value, ValueType},
 };
 
-const FORM: &str = "compare it with a number: growth(…) >= 1.2";
+const FORM: &str = "compare it directly with a number: growth(…) >= 1.2";
 
 /// A side of a comparison with growth.
 enum Side {
@@ -32,10 +32,10 @@ impl Binder<'_> {
     /// The quotient, NULL without a base above 0.
     pub(super) fn growth(&mut self, scalar: &Scalar) -> Result<Node, BindError> {
         let Side::Growth(growth) = self.side(scalar, scalar)? else {
-            return Err(Self::misfit(scalar, "this is no growth", ""));
+            return Err(Self::misfit(scalar, "expected a growth() call", ""));
         };
         if growth.infinite {
-            let problem = "growth that may be infinite is no number";
+            let problem = "growth() with on_zero => 'infinite' cannot be used as a number";
             return Err(Self::misfit(scalar, problem, FORM));
         }
         let Growth { current, base, .. } = growth;
@@ -110,7 +110,7 @@ impl Binder<'_> {
             })),
             Scalar::Literal(Literal::Null) => {
                 let problem = "a comparison with NULL is never true";
-                Err(Self::misfit(part, problem, "write IS NULL or IS NOT NULL"))
+                Err(Self::misfit(part, problem, "use IS NULL or IS NOT NULL"))
             }
             _ => self.number(scalar, part).map(Side::Number),
         }
@@ -132,7 +132,7 @@ impl Binder<'_> {
                 Ok(comparison(op, left.clone(), right.clone()))
             }
             (Side::Growth(_), Side::Growth(_)) => {
-                let problem = "growth does not meet growth";
+                let problem = "two growth() calls cannot be compared with each other";
                 Err(Self::misfit(part, problem, FORM))
             }
         }
@@ -175,8 +175,8 @@ impl Binder<'_> {
         if self.repeated_bytes <= SEGMENT_REPEATED_BYTES_MAX {
             return Ok(());
         }
-        let problem = "with all that growth() compares the expression is too large";
-        let hint = "compute what it compares as tags of their own";
+        let problem = "the expression is too large after expanding growth()";
+        let hint = "compute the operands as separate tags";
         Err(Self::misfit(part, problem, hint))
     }
 }

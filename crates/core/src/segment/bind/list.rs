@@ -64,8 +64,12 @@ impl Binder<'_> {
         for item in list.iter().filter(|item| !matches!(item, Literal::Text(_))) {
             let next = self.literal(item, None, part)?.value_type;
             wanted = common(wanted, next).ok_or_else(|| {
-                let problem = format!("{wanted} and {next} do not compare");
-                Self::misfit(part, problem, "a list has the type of its value")
+                let problem = format!("cannot compare {wanted} with {next}");
+                Self::misfit(
+                    part,
+                    problem,
+                    "the items of an IN list must match the type of the value being tested",
+                )
             })?;
         }
         Ok(wanted)

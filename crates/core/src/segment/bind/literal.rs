@@ -56,12 +56,12 @@ impl Binder<'_> {
                 .map_err(|source| unreadable(part, source)),
             Some(ValueType::Int | ValueType::Decimal(_)) => Err(Self::misfit(
                 part,
-                format!("text '{text}' meets a number"),
+                format!("expected a number but found the string '{text}'"),
                 "write numbers without quotes",
             )),
             Some(ValueType::Bool) => Err(Self::misfit(
                 part,
-                format!("text '{text}' meets a bool"),
+                format!("expected a boolean but found the string '{text}'"),
                 "write TRUE or FALSE without quotes",
             )),
         }

@@ -64,7 +64,7 @@ impl Binder<'_> {
                 value: Box::new(self.text_operand(value, scalar)?),
                 part: part.clone(),
             }),
-            _ => Err(Self::misfit(scalar, "this is no condition", "")),
+            _ => Err(Self::misfit(scalar, "expected a condition", "")),
         }
     }
 
@@ -78,10 +78,13 @@ impl Binder<'_> {
     ) -> Result<NodeKind, BindError> {
         let node = self.any_value(value, None)?;
         if !matches!(family(node.value_type), Family::Set | Family::Null) {
-            let problem = format!("`{value}` is {}, not a set of texts", node.value_type);
+            let problem = format!(
+                "`{value}` has type {}, but a set is required",
+                node.value_type
+            );
             let hint = match family(node.value_type) {
-                Family::Text => "write `=` or IN: only tags of kind set have several texts",
-                _ => "has_any and has_all ask about tags of kind set",
+                Family::Text => "use `=` or IN: only tags of kind set have multiple values",
+                _ => "has_any and has_all require a tag of kind set",
             };
             return Err(Self::misfit(part, problem, hint));
         }
@@ -115,7 +118,7 @@ impl Binder<'_> {
         let null = |side: &Scalar| matches!(side, Scalar::Literal(Literal::Null));
         if null(left) || null(right) {
             let problem = "a comparison with NULL is never true";
-            return Err(Self::misfit(part, problem, "write IS NULL or IS NOT NULL"));
+            return Err(Self::misfit(part, problem, "use IS NULL or IS NOT NULL"));
         }
         let [left, right] = match op {
             CompareOp::Eq | CompareOp::NotEq => {
@@ -139,12 +142,16 @@ impl Binder<'_> {
     ) -> Result<[Node; N], BindError> {
         let (nodes, value_type) = self.unified(operands, None, part)?;
         if family(value_type) == Family::Bool {
-            return Err(Self::misfit(part, "a bool has no order", "use `=` or `<>`"));
+            return Err(Self::misfit(
+                part,
+                "boolean values cannot be ordered",
+                "use `=` or `<>`",
+            ));
         }
         if nodes.iter().any(|node| is_category(node, self.tags())) {
             return Err(Self::misfit(
                 part,
-                "values of a category have no order",
+                "category values cannot be ordered",
                 "use `=`, IN, LIKE, prefix() or contains()",
             ));
         }
@@ -165,8 +172,11 @@ impl Binder<'_> {
         match family(node.value_type) {
             Family::Text | Family::Null => Ok(node),
             _ => {
-                let problem = format!("`{scalar}` is {}, not text", node.value_type);
-                Err(Self::misfit(part, problem, "text and categories only"))
+                let problem = format!(
+                    "`{scalar}` has type {}, but text is required",
+                    node.value_type
+                );
+                Err(Self::misfit(part, problem, "use a text or category value"))
             }
         }
     }

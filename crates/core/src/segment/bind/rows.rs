@@ -43,7 +43,7 @@ impl Binder<'_> {
             Scalar::Exists(rows) => Cow::Borrowed(&**rows),
             Scalar::Sequence(sequence) => Cow::Owned(sequence.rows()),
             Scalar::FunnelStep(funnel) => Cow::Owned(funnel.rows()),
-            _ => return Err(Self::misfit(scalar, "this is no subquery", "")),
+            _ => return Err(Self::misfit(scalar, "expected a subquery", "")),
         };
         let source = self.source(&rows, scalar)?;
         let key = (source, scalar.to_string(), self.zone.name());
@@ -109,7 +109,7 @@ impl Binder<'_> {
         let table = &self.rows.plan.sources[source].table;
         if aggregate.needs_time() && table.time.is_none() {
             let problem = format!(
-                "`{}` has no time, by which {} goes",
+                "table `{}` has no time column, which {}() requires",
                 table.name,
                 aggregate.name()
             );
@@ -130,7 +130,7 @@ impl Binder<'_> {
             (Aggregate::Sum, ValueType::Null) => ValueType::Int,
             (Aggregate::Min | Aggregate::Max, found) if family(found) == Family::Bool => {
                 let hint = "use EXISTS, or count(*) with a condition";
-                return Err(Self::misfit(part, "a bool has no order", hint));
+                return Err(Self::misfit(part, "boolean values cannot be ordered", hint));
             }
             (_, found) => found,
         };
@@ -142,10 +142,10 @@ impl Binder<'_> {
         let table = self.table(&rows.table)?;
         if !table.kind.is_of_people() {
             let problem = format!(
-                "`{}` is a reference table: its rows are nobody's",
+                "cannot select directly from reference table `{}`",
                 table.name
             );
-            let hint = "JOIN it to a table of people";
+            let hint = "its rows do not belong to people: JOIN it to a table whose rows do";
             return Err(Self::misfit(part, problem, hint));
         }
         let join = rows.join.as_ref();
@@ -188,8 +188,9 @@ impl Binder<'_> {
     ) -> Result<JoinedTable, BindError> {
         let table = self.table(&join.table)?;
         if table.kind.is_of_people() {
-            let problem = format!("`{}` is no reference table", table.name);
-            let hint = "its rows are those of people: ask about them in a subquery of their own";
+            let problem = format!("`{}` is not a reference table", table.name);
+            let hint =
+                "only reference tables can be joined: query this table in a separate subquery";
             return Err(Self::misfit(part, problem, hint));
         }
         let mut compared: Vec<&Name> = join
@@ -206,15 +207,19 @@ impl Binder<'_> {
             let right = right.ok_or_else(|| unknown(of_reference, &[&table]))?;
             let (left, right) = (value_type(left.column_type), value_type(right.column_type));
             if left != right {
-                let problem = format!("`{of_people}` is {left}, `{of_reference}` is {right}");
-                let hint = "columns of a JOIN have one type";
+                let problem =
+                    format!("`{of_people}` has type {left} but `{of_reference}` has type {right}");
+                let hint = "joined columns must have the same type";
                 return Err(Self::misfit(part, problem, hint));
             }
         }
         if compared != key {
             let names: Vec<&str> = key.iter().map(|name| name.as_str()).collect();
-            let problem = format!("the JOIN is not by the key of `{}`", table.name);
-            let hint = format!("compare each of its columns once: {}", names.join(", "));
+            let problem = format!(
+                "the JOIN condition does not match the key of `{}`",
+                table.name
+            );
+            let hint = format!("compare each key column exactly once: {}", names.join(", "));
             return Err(Self::misfit(part, problem, &hint));
         }
         let on = join.on.iter().map(|(of_people, of_reference)| {
@@ -228,7 +233,7 @@ impl Binder<'_> {
     fn column(&mut self, column: &ColumnRef, part: &Scalar) -> Result<Node, BindError> {
         let open = self.rows.open;
         let Some(source) = open.and_then(|open| self.rows.plan.sources.get_mut(open)) else {
-            let problem = "a column stands outside of a subquery";
+            let problem = "a column is used outside a subquery";
             return Err(Self::misfit(part, problem, ""));
         };
         let joined = source.join.as_ref().map(|join| &join.table);
@@ -283,13 +288,16 @@ fn meant<'t>(
     match found.as_slice() {
         [found] => Ok(*found),
         [] if named.is_empty() => {
-            let problem = "no table of the subquery has this name";
+            let problem = "unknown table qualifier";
             Err(Binder::misfit(part, problem, ""))
         }
         [] => Err(unknown(&column.name, &named)),
         [(first, _), ..] => {
-            let problem = format!("`{}` is a column of both tables", column.name);
-            let hint = format!("write {}.{}", first.name, column.name);
+            let problem = format!("column `{}` is ambiguous", column.name);
+            let hint = format!(
+                "both tables have it: qualify it, as in {}.{}",
+                first.name, column.name
+            );
             Err(Binder::misfit(part, problem, &hint))
         }
     }

@@ -29,7 +29,7 @@ impl Binder<'_> {
         source: usize,
         part: &Scalar,
     ) -> Result<(RowFigure, ValueType), BindError> {
-        self.refuse_without_time("a funnel", source, part)?;
+        self.refuse_without_time("funnel_step()", source, part)?;
         let exclusion = funnel.exclusion.as_ref();
         let figure = RowFigure::FunnelStep {
             rule: funnel.rule.clone(),
@@ -58,7 +58,10 @@ impl Binder<'_> {
         if table.time.is_some() {
             return Ok(());
         }
-        let problem = format!("`{}` has no time, by which {what} goes", table.name);
+        let problem = format!(
+            "table `{}` has no time column, which {what} requires",
+            table.name
+        );
         Err(Self::misfit(part, problem, "declare `time:` for the table"))
     }
 }

@@ -24,8 +24,8 @@ impl Binder<'_> {
             Family::Bool | Family::Null => Ok(node),
             _ => Err(Self::misfit(
                 scalar,
-                format!("{} is no condition", node.value_type),
-                "compare it with something",
+                format!("expected a condition but found type {}", node.value_type),
+                "compare it with a value",
             )),
         }
     }
@@ -40,8 +40,8 @@ impl Binder<'_> {
         if node.value_type != ValueType::Set {
             return Ok(node);
         }
-        let problem = format!("`{scalar}` has several texts, one value belongs here");
-        let hint = format!("write has_any({scalar}, 'a', 'b'), has_all(…) or IS NULL");
+        let problem = format!("expected a single value but found the set `{scalar}`");
+        let hint = format!("use has_any({scalar}, 'a', 'b'), has_all(…) or IS NULL");
         Err(Self::misfit(scalar, problem, &hint))
     }
 
@@ -134,7 +134,7 @@ impl Binder<'_> {
         let mut whole = ValueType::Null;
         for node in &nodes {
             let Some(wider) = common(whole, node.value_type) else {
-                let problem = format!("{whole} and {} do not meet", node.value_type);
+                let problem = format!("incompatible types {whole} and {}", node.value_type);
                 return Err(Self::misfit(
                     part,
                     problem,
@@ -201,7 +201,7 @@ impl Binder<'_> {
             (_, None, None) => ValueType::Int,
             (ArithmeticOp::Mul, a, b) => {
                 let (a, b) = (a.unwrap_or(0), b.unwrap_or(0));
-                let too_fine = "the product has more than 38 digits after the point";
+                let too_fine = "the product has more than 38 decimal places";
                 let scale = product_scale(a, b);
                 ValueType::Decimal(scale.ok_or_else(|| Self::misfit(part, too_fine, ""))?)
             }
@@ -220,9 +220,12 @@ impl Binder<'_> {
         let hint = match family(node.value_type) {
             Family::Number | Family::Null => return Ok(node),
             Family::Time => "use days_between(from, to), or add an INTERVAL",
-            _ => "arithmetic is over numbers",
+            _ => "arithmetic requires numbers",
         };
-        let problem = format!("`{scalar}` is {}, not a number", node.value_type);
+        let problem = format!(
+            "`{scalar}` has type {}, but a number is required",
+            node.value_type
+        );
         Err(Self::misfit(part, problem, hint))
     }
 }
@@ -245,13 +248,15 @@ fn takes_type(scalar: &Scalar) -> bool {
 
 fn meeting_hint(left: ValueType, right: ValueType) -> &'static str {
     match (family(left), family(right)) {
-        (Family::Bool, _) | (_, Family::Bool) => "a bool meets only a bool: TRUE or FALSE",
+        (Family::Bool, _) | (_, Family::Bool) => {
+            "a boolean is compatible only with another boolean, such as TRUE or FALSE"
+        }
         (Family::Number, Family::Text) | (Family::Text, Family::Number) => {
-            "text is written in single quotes, numbers without"
+            "write strings in single quotes and numbers without quotes"
         }
         (Family::Time, _) | (_, Family::Time) => {
-            "write times as DATE '…', TIMESTAMP '…', now() or today()"
+            "write dates and timestamps as DATE '…', TIMESTAMP '…', now() or today()"
         }
-        _ => "tags compare within a family: numbers, times, text",
+        _ => "the values must be all numbers, all dates or timestamps, or all text",
     }
 }

@@ -86,7 +86,7 @@ pub(super) fn call(at: usize, name: &str, arguments: &[Ast]) -> Parsed<Scalar> {
         "funnel_step" => funnel_step(at, arguments),
         "segment" | "list" | "top" | "sample" | "bucket" => {
             let problem = Problem::new(format!("{name}() is a set of people, not a value"));
-            let hint = "join it to other conditions with AND, OR and NOT only";
+            let hint = "it can be combined with other conditions only by AND, OR and NOT";
             Err(problem.hint(hint).at(at))
         }
         _ => Err(unknown(at, name)),
@@ -114,13 +114,13 @@ fn growth(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
 fn on_zero(form: &str, at: usize, name: &str, value: &Ast) -> Parsed<bool> {
     if name != "on_zero" {
         let shown: String = name.chars().take(40).collect();
-        let problem = Problem::new(format!("growth has no argument `{shown}`"));
-        return Err(problem.hint(format!("write {form}")).at(at));
+        let problem = Problem::new(format!("growth() has no argument `{shown}`"));
+        return Err(problem.hint(format!("usage: {form}")).at(at));
     }
     match text(form, value)? {
         "exclude" => Ok(false),
         "infinite" => Ok(true),
-        _ => Err(Problem::new("on_zero is 'exclude' or 'infinite'").at(value.at)),
+        _ => Err(Problem::new("on_zero must be 'exclude' or 'infinite'").at(value.at)),
     }
 }
 
@@ -145,11 +145,11 @@ fn date_trunc(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
     let wanted = text(form, unit)?.to_lowercase();
     let Some((_, found)) = UNITS.iter().find(|(name, _)| *name == wanted) else {
         let shown: String = wanted.chars().take(40).collect();
-        let problem = Problem::new(format!("`{shown}` is no unit of date_trunc"));
+        let problem = Problem::new(format!("unknown date_trunc unit `{shown}`"));
         let names = UNITS.map(|(name, _)| name);
         let hint = match nearest(&wanted, names) {
             Some(name) => format!("did you mean '{name}'?"),
-            None => format!("units are {}", names.join(", ")),
+            None => format!("valid units are {}", names.join(", ")),
         };
         return Err(problem.hint(hint).at(unit.at));
     };
@@ -161,16 +161,16 @@ fn date_trunc(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
 
 fn unknown(at: usize, name: &str) -> Box<crate::segment::parse::Placed> {
     if Aggregate::NAMES.iter().any(|(known, _)| *known == name) {
-        let problem = Problem::new(format!("{name}() stands in a subquery"));
+        let problem = Problem::new(format!("{name}() can be used only in a subquery"));
         let hint = format!("write (SELECT {name}(…) FROM table WHERE …)");
         return problem.hint(hint).at(at);
     }
     let shown: String = name.chars().take(40).collect();
-    let problem = Problem::new(format!("there is no function `{shown}`"));
+    let problem = Problem::new(format!("unknown function `{shown}`"));
     match nearest(name, FUNCTIONS) {
         Some(near) => problem.hint(format!("did you mean `{near}`?")).at(at),
         None => problem
-            .hint(format!("functions are {}", FUNCTIONS.join(", ")))
+            .hint(format!("available functions are {}", FUNCTIONS.join(", ")))
             .at(at),
     }
 }
@@ -185,15 +185,15 @@ pub(super) fn take<'a, const N: usize>(
 
 fn wrong_count(at: usize, form: &str, given: usize) -> Box<crate::segment::parse::Placed> {
     Problem::new(format!("wrong number of arguments: {given}"))
-        .hint(format!("write {form}"))
+        .hint(format!("usage: {form}"))
         .at(at)
 }
 
 pub(super) fn text<'a>(form: &str, argument: &'a Ast) -> Parsed<&'a str> {
     match &argument.kind {
         AstKind::Text(text) => Ok(text),
-        _ => Err(Problem::new("text in single quotes belongs here")
-            .hint(format!("write {form}"))
+        _ => Err(Problem::new("expected a string in single quotes")
+            .hint(format!("usage: {form}"))
             .at(argument.at)),
     }
 }

@@ -10,12 +10,12 @@ use crate::{
     },
 };
 
-const TOP: &str = "top(metric, n => 1000) or top(metric, percent => 10), with within => … if only \
-                   some people are ranked";
-const SAMPLE: &str = "sample(n => 1000, seed => 7) or sample(percent => 10, seed => 7), with \
-                      within => … to draw among some people only";
+const TOP: &str = "top(metric, n => 1000) or top(metric, percent => 10); add within => … to rank \
+                   only the people who match a condition";
+const SAMPLE: &str = "sample(n => 1000, seed => 7) or sample(percent => 10, seed => 7); add within \
+                      => … to sample only the people who match a condition";
 const BUCKET: &str =
-    "bucket(0, 10, 7): the number of the bucket from 0, how many there are, the seed";
+    "bucket(number, count, seed), as in bucket(0, 10, 7); buckets are numbered from 0";
 
 /// The people that the function chooses; `None` for any other function.
 pub(super) fn choice(at: usize, name: &str, arguments: &[Ast]) -> Option<Parsed<Expr>> {
@@ -31,8 +31,8 @@ fn top(at: usize, arguments: &[Ast]) -> Parsed<Expr> {
     let metric = arguments.first();
     let metric = metric.filter(|first| !matches!(first.kind, AstKind::Named(..)));
     let Some(metric) = metric else {
-        let problem = Problem::new("top() begins with what people are ranked by");
-        return Err(problem.hint(format!("write {TOP}")).at(at));
+        let problem = Problem::new("the first argument of top() must be the metric to rank by");
+        return Err(problem.hint(format!("usage: {TOP}")).at(at));
     };
     let options = Options::read(at, (TOP, &["n", "percent", "within"]), &arguments[1..])?;
     Ok(Expr::Top {
@@ -46,12 +46,12 @@ fn sample(at: usize, arguments: &[Ast]) -> Parsed<Expr> {
     let names = &["n", "percent", "seed", "within"];
     let options = Options::read(at, (SAMPLE, names), arguments)?;
     let Some(seed) = options.find("seed") else {
-        let problem = Problem::new("sample() lacks a seed: the same one draws the same people");
-        return Err(problem.hint(format!("write {SAMPLE}")).at(at));
+        let problem = Problem::new("sample() requires a seed, which makes the sample repeatable");
+        return Err(problem.hint(format!("usage: {SAMPLE}")).at(at));
     };
     Ok(Expr::Sample {
         amount: options.amount()?,
-        seed: whole(seed, "a seed")?,
+        seed: whole(seed, "the seed")?,
         within: options.within()?,
     })
 }
@@ -59,13 +59,15 @@ fn sample(at: usize, arguments: &[Ast]) -> Parsed<Expr> {
 fn bucket(at: usize, arguments: &[Ast]) -> Parsed<Expr> {
     let [number, of, seed] = take(at, BUCKET, arguments)?;
     let chosen = Expr::Bucket {
-        number: whole(number, "the number of a bucket")?,
-        of: whole(of, "how many buckets there are")?,
-        seed: whole(seed, "a seed")?,
+        number: whole(number, "the bucket number")?,
+        of: whole(of, "the bucket count")?,
+        seed: whole(seed, "the seed")?,
     };
     match chosen {
         Expr::Bucket { number, of, .. } if number >= of => {
-            let problem = Problem::new(format!("there is no bucket {number} of {of}"));
+            let problem = Problem::new(format!(
+                "bucket number {number} must be less than the bucket count {of}"
+            ));
             let hint = "buckets are numbered from 0";
             Err(problem.hint(hint).at(arguments[0].at))
         }
@@ -79,8 +81,8 @@ impl Options<'_> {
             (Some(n), None) => (n.at, Amount::People(whole(n, "`n`")?)),
             (None, Some(part)) => (part.at, percent(part)?),
             _ => {
-                let problem = Problem::new("say how many: either `n` or `percent`");
-                return Err(problem.hint(format!("write {}", self.form)).at(self.at));
+                let problem = Problem::new("specify either `n` or `percent`, but not both");
+                return Err(problem.hint(format!("usage: {}", self.form)).at(self.at));
             }
         };
         match amount.problem() {
@@ -106,7 +108,7 @@ fn whole<T: TryFrom<i128>>(ast: &Ast, what: &str) -> Parsed<T> {
             4 => u64::from(u32::MAX),
             _ => u64::MAX,
         };
-        Problem::new(format!("{what} is a whole number from 0 to {most}")).at(ast.at)
+        Problem::new(format!("{what} must be an integer from 0 to {most}")).at(ast.at)
     })
 }
 
@@ -119,7 +121,7 @@ fn percent(ast: &Ast) -> Parsed<Amount> {
     let units = number.and_then(|number| number.rescale_exact(Amount::DIGITS));
     let Some(units) = units.map(|units| units.unscaled()) else {
         let problem = format!(
-            "`percent` is a number of at most {} digits after the point",
+            "`percent` must be a number with at most {} decimal places",
             Amount::DIGITS
         );
         return Err(Problem::new(problem).at(ast.at));

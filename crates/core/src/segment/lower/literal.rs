@@ -33,7 +33,7 @@ fn number(at: usize, digits: &str, negative: bool) -> Parsed<Literal> {
         let shown: String = digits.chars().take(40).collect();
         let problem = refused(format!("`{shown}`: {error}"));
         match digits.contains(['e', 'E']) {
-            true => problem.hint("write the digits without an exponent").at(at),
+            true => problem.hint("write the number without an exponent").at(at),
             false => problem.at(at),
         }
     })?;

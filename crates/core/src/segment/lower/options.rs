@@ -31,15 +31,16 @@ impl<'a> Options<'a> {
                     }
                     let shown: String = name.chars().take(40).collect();
                     match (twice, nearest(name, known.iter().copied())) {
-                        (true, _) => Problem::new(format!("`{shown}` is given twice")),
+                        (true, _) => Problem::new(format!("duplicate argument `{shown}`")),
                         (_, near) => {
-                            let problem = Problem::new(format!("there is no argument `{shown}`"));
+                            let problem = Problem::new(format!("unknown argument `{shown}`"));
                             let hint = near.map(|near| format!("did you mean `{near}`?"));
-                            problem.hint(hint.unwrap_or_else(|| format!("write {form}")))
+                            problem.hint(hint.unwrap_or_else(|| format!("usage: {form}")))
                         }
                     }
                 }
-                _ => Problem::new("an argument lacks its name").hint(format!("write {form}")),
+                _ => Problem::new("expected a named argument (name => value)")
+                    .hint(format!("usage: {form}")),
             };
             return Err(problem.at(argument.at));
         }

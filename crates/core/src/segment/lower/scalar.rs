@@ -63,19 +63,19 @@ pub(super) fn scalar(ast: &Ast) -> Parsed<Scalar> {
             branches,
             otherwise,
         } => case(ast.at, operand.as_deref(), branches, otherwise.as_deref()),
-        AstKind::Interval(_) => Err(Problem::new("an interval stands alone")
-            .hint("add it to a date or timestamp: now() - INTERVAL '30 days'")
+        AstKind::Interval(_) => Err(Problem::new("an interval cannot be used on its own")
+            .hint("add it to or subtract it from a date or timestamp: now() - INTERVAL '30 days'")
             .at(ast.at)),
         AstKind::Select(Some(aggregated), source) => subquery(aggregated, source),
         AstKind::Select(None, source) => exists(source),
         AstKind::Qualified(table, column) => qualified(ast.at, table, column),
         AstKind::Named(name, _) => {
             let shown: String = name.chars().take(40).collect();
-            let problem = Problem::new(format!("there is no argument `{shown}` here"));
+            let problem = Problem::new(format!("named argument `{shown}` is not allowed here"));
             Err(problem.at(ast.at))
         }
         // Literals were answered above.
-        _ => Err(Problem::new("this is no value").at(ast.at)),
+        _ => Err(Problem::new("expected a value").at(ast.at)),
     }
 }
 
@@ -110,7 +110,7 @@ fn compare(op: CompareOp, left: Scalar, right: Scalar, at: usize) -> Parsed<Scal
     let null = Scalar::Literal(Literal::Null);
     if left == null || right == null {
         let problem = Problem::new("a comparison with NULL is never true");
-        let hint = "write `x IS NULL` or `x IS NOT NULL`";
+        let hint = "use `x IS NULL` or `x IS NOT NULL`";
         return Err(problem.hint(hint).at(at));
     }
     Ok(Scalar::Compare {
@@ -122,16 +122,16 @@ fn compare(op: CompareOp, left: Scalar, right: Scalar, at: usize) -> Parsed<Scal
 
 fn listed(item: &Ast) -> Parsed<Literal> {
     literal(item)?.ok_or_else(|| {
-        Problem::new("IN takes literals only")
-            .hint("compare with `=` and join with OR")
+        Problem::new("an IN list can contain only literals")
+            .hint("use `=` comparisons combined with OR")
             .at(item.at)
     })
 }
 
 fn like(value: &Ast, pattern: &Ast, negated: bool) -> Parsed<Scalar> {
     let AstKind::Text(text) = &pattern.kind else {
-        let problem = Problem::new("LIKE takes a pattern in single quotes");
-        return Err(problem.hint("write x LIKE 'start%'").at(pattern.at));
+        let problem = Problem::new("LIKE requires a pattern in single quotes");
+        return Err(problem.hint("for example x LIKE 'start%'").at(pattern.at));
     };
     Ok(Scalar::Like {
         value: boxed(value)?,
@@ -153,9 +153,10 @@ fn case(
         .map_or(0, |operand| operand.measure().nodes);
     if copies.saturating_mul(branches.len()) > SEGMENT_NODES_MAX {
         let problem = Problem::new(format!(
-            "with its operand in every branch the CASE has more than {SEGMENT_NODES_MAX} nodes"
+            "the CASE has more than {SEGMENT_NODES_MAX} nodes after its operand is copied into \
+             every branch"
         ));
-        return Err(problem.hint("make the operand a tag of its own").at(at));
+        return Err(problem.hint("compute the operand as a separate tag").at(at));
     }
     let mut lowered = Vec::with_capacity(branches.len());
     for (condition, value) in branches {

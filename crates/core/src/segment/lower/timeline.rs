@@ -31,11 +31,11 @@ pub(super) fn sequence(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
         found.map_err(|error| Problem::new(error.problem).at(pattern.at + 1 + error.offset))?;
     if found.conditions() > conditions.len() {
         let problem = format!(
-            "the pattern names condition {}, of {}",
+            "the pattern refers to condition {}, but the number of conditions is {}",
             found.conditions(),
             conditions.len()
         );
-        let hint = format!("write {SEQUENCE}");
+        let hint = format!("usage: {SEQUENCE}");
         return Err(Problem::new(problem).hint(hint).at(pattern.at));
     }
     Ok(Scalar::Sequence(Box::new(Sequence {
@@ -81,7 +81,7 @@ fn parted(arguments: &[Ast]) -> (&[Ast], &[Ast]) {
 
 fn table_name(ast: &Ast) -> Parsed<Name> {
     let AstKind::Name(name) = &ast.kind else {
-        return Err(Problem::new("the name of a table belongs here").at(ast.at));
+        return Err(Problem::new("expected a table name").at(ast.at));
     };
     Name::new(name).map_err(|error| Problem::new(error.to_string()).at(ast.at))
 }
@@ -92,7 +92,7 @@ fn rows(at: usize, form: &str, conditions: &[Ast]) -> Parsed<Vec<Scalar>> {
         0 => Err(incomplete(at, form)),
         1..=CONDITIONS_MAX => conditions.iter().map(of_row).collect(),
         given => {
-            let problem = format!("{given} conditions are given, {CONDITIONS_MAX} is the limit");
+            let problem = format!("too many conditions: {given}, the limit is {CONDITIONS_MAX}");
             Err(Problem::new(problem).at(at))
         }
     }
@@ -110,8 +110,10 @@ fn seconds(ast: &Ast) -> Parsed<i64> {
         _ => None,
     };
     seconds.ok_or_else(|| {
-        let problem = Problem::new("a whole number of seconds belongs here");
-        problem.hint("write 86400 or INTERVAL '1 day'").at(ast.at)
+        let problem = Problem::new("expected a whole number of seconds");
+        problem
+            .hint("for example 86400 or INTERVAL '1 day'")
+            .at(ast.at)
     })
 }
 
@@ -128,15 +130,15 @@ fn mode(wanted: &str) -> Result<FunnelMode, Problem> {
     found.map(|(_, mode)| *mode).ok_or_else(|| {
         let shown: String = wanted.chars().take(40).collect();
         let names = FunnelMode::NAMES.map(|(name, _)| name);
-        let problem = Problem::new(format!("a funnel has no mode `{shown}`"));
+        let problem = Problem::new(format!("unknown funnel mode `{shown}`"));
         problem.hint(match nearest(wanted, names) {
             Some(name) => format!("did you mean '{name}'?"),
-            None => format!("modes are {}", names.join(", ")),
+            None => format!("valid modes are {}", names.join(", ")),
         })
     })
 }
 
 fn incomplete(at: usize, form: &str) -> Box<Placed> {
     let problem = Problem::new("arguments are missing");
-    problem.hint(format!("write {form}")).at(at)
+    problem.hint(format!("usage: {form}")).at(at)
 }

@@ -99,7 +99,7 @@ pub(super) fn too_deep() -> Problem {
     Problem::new(format!(
         "the expression is nested deeper than {SEGMENT_DEPTH_MAX} levels"
     ))
-    .hint("save inner parts as segments and name them with segment('…')")
+    .hint("save subexpressions as segments and refer to them with segment('…')")
 }
 
 impl AstKind {

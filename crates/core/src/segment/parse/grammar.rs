@@ -39,7 +39,7 @@ impl Grammar {
     pub(super) fn whole(mut self) -> Parsed<Ast> {
         if self.tokens.is_empty() {
             let problem = Problem::new("the expression is empty");
-            return Err(problem.hint("`TRUE` means everybody").at(0));
+            return Err(problem.hint("use `TRUE` to select all people").at(0));
         }
         let ast = self.disjunction()?;
         match self.peek() {
@@ -211,10 +211,10 @@ impl Grammar {
     /// The error for the next token where something else belongs.
     pub(super) fn unexpected(&self, wanted: &str) -> Box<super::error::Placed> {
         let problem = match self.peek() {
-            None => Problem::new(format!("the text ends where {wanted} belongs")),
+            None => Problem::new(format!("expected {wanted}, but the expression ends")),
             Some(token) => {
                 let shown: String = token.to_string().chars().take(40).collect();
-                let problem = Problem::new(format!("`{shown}` stands where {wanted} belongs"));
+                let problem = Problem::new(format!("expected {wanted}, found `{shown}`"));
                 match advice(token) {
                     Some(hint) => problem.hint(hint),
                     None => problem,
@@ -228,18 +228,18 @@ impl Grammar {
 /// What to write instead of a token that the language does not have.
 fn advice(token: &Token) -> Option<&'static str> {
     Some(match token {
-        Token::DoubleEq => "equality is written `=`",
-        Token::Ampersand | Token::Overlap => "write AND",
-        Token::Pipe | Token::StringConcat => "write OR; text is not concatenated here",
-        Token::ExclamationMark => "write NOT",
-        Token::DoubleColon => "values are never cast: compare with a literal of the tag's type",
+        Token::DoubleEq => "use `=` for equality",
+        Token::Ampersand | Token::Overlap => "use AND",
+        Token::Pipe | Token::StringConcat => "use OR; string concatenation is not supported",
+        Token::ExclamationMark => "use NOT",
+        Token::DoubleColon => "casts are not supported: compare with a literal of the tag's type",
         Token::Eq | Token::Neq | Token::Lt | Token::LtEq | Token::Gt | Token::GtEq => {
-            "comparisons do not chain: join two with AND, or use parentheses"
+            "comparisons cannot be chained: combine them with AND, or use parentheses"
         }
-        Token::SemiColon => "a segment is one expression, without `;`",
-        Token::Mod => "there is no remainder operator",
+        Token::SemiColon => "a segment is a single expression: remove the `;`",
+        Token::Mod => "the modulo operator is not supported",
         Token::Char('，' | '（' | '）' | '＝' | '‘' | '’' | '“' | '”') => {
-            "punctuation is written in its ASCII form"
+            "use ASCII punctuation"
         }
         _ => return None,
     })

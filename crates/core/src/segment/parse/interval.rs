@@ -76,12 +76,15 @@ fn read(text: &str) -> Result<Interval, Problem> {
     let mut any = false;
     while let Some(amount) = words.next() {
         let amount: i64 = amount.parse().map_err(|_| {
-            Problem::new(format!("`{}` is no whole number of units", short(amount)))
-                .hint("write pairs such as '1 month 3 days' or '90 minutes'")
+            Problem::new(format!(
+                "the interval amount `{}` is not an integer",
+                short(amount)
+            ))
+            .hint("use pairs of a number and a unit, such as '1 month 3 days' or '90 minutes'")
         })?;
-        let unit = words
-            .next()
-            .ok_or_else(|| Problem::new("the interval lacks a unit").hint("write '30 days'"))?;
+        let unit = words.next().ok_or_else(|| {
+            Problem::new("the interval has no unit").hint("for example '30 days'")
+        })?;
         let unit = find_unit(unit).ok_or_else(|| unknown_unit(unit))?;
         total = add(total, amount, unit).ok_or_else(too_long)?;
         any = true;
@@ -89,7 +92,7 @@ fn read(text: &str) -> Result<Interval, Problem> {
     if any {
         return Ok(total);
     }
-    Err(Problem::new("the interval is empty").hint("write '30 days'"))
+    Err(Problem::new("the interval is empty").hint("for example '30 days'"))
 }
 
 fn add(total: Interval, amount: i64, unit: (i32, i32, i64)) -> Option<Interval> {
@@ -102,10 +105,12 @@ fn add(total: Interval, amount: i64, unit: (i32, i32, i64)) -> Option<Interval> 
 }
 
 fn unknown_unit(unit: &str) -> Problem {
-    let problem = Problem::new(format!("`{}` is no unit of time", short(unit)));
+    let problem = Problem::new(format!("unknown interval unit `{}`", short(unit)));
     match nearest(unit, UNITS.iter().map(|(name, ..)| *name)) {
         Some(name) => problem.hint(format!("did you mean `{name}`?")),
-        None => problem.hint("units are year, quarter, month, week, day, hour, minute, second"),
+        None => {
+            problem.hint("valid units are year, quarter, month, week, day, hour, minute, second")
+        }
     }
 }
 

@@ -36,9 +36,11 @@ impl Grammar {
             "in" => self.in_list(left, negated),
             "between" => self.between(left, negated),
             "like" => self.like(left, negated),
-            _ => Err(Problem::new(format!("there is no {}", word.to_uppercase()))
-                .hint("write lower(x) LIKE '…', prefix(x, '…') or contains(x, '…')")
-                .at(at)),
+            _ => Err(
+                Problem::new(format!("{} is not supported", word.to_uppercase()))
+                    .hint("use lower(x) LIKE '…', prefix(x, '…') or contains(x, '…')")
+                    .at(at),
+            ),
         }
     }
 
@@ -53,7 +55,7 @@ impl Grammar {
     /// A side of a predicate: NOT and nested predicates need parentheses there.
     fn operand(&mut self) -> Parsed<Ast> {
         if self.at_word("not") {
-            let problem = Problem::new("NOT stands inside an operand");
+            let problem = Problem::new("NOT cannot start an operand");
             return Err(problem
                 .hint("put it in parentheses: (NOT …)")
                 .at(self.offset()));
@@ -67,17 +69,17 @@ impl Grammar {
             let at = value.at;
             return Ast::new(at, AstKind::IsNull(Box::new(value), negated));
         }
-        let problem = Problem::new("after IS only NULL and NOT NULL are known");
+        let problem = Problem::new("IS must be followed by NULL or NOT NULL");
         Err(problem
-            .hint("for a boolean write `x` or `x = false`")
+            .hint("to test a boolean, use `x` or `x = false`")
             .at(self.offset()))
     }
 
     fn in_list(&mut self, value: Ast, negated: bool) -> Parsed<Ast> {
         self.expect(&Token::LParen)?;
         if self.at_select() {
-            let problem = Problem::new("IN takes literals only");
-            let hint = "write EXISTS (SELECT 1 FROM table WHERE column = …)";
+            let problem = Problem::new("an IN list can contain only literals");
+            let hint = "use EXISTS (SELECT 1 FROM table WHERE column = …)";
             return Err(problem.hint(hint).at(self.offset()));
         }
         let mut list = Vec::new();
@@ -104,7 +106,7 @@ impl Grammar {
     fn like(&mut self, value: Ast, negated: bool) -> Parsed<Ast> {
         let pattern = self.operand()?;
         if self.at_word("escape") {
-            let problem = Problem::new("LIKE has no ESCAPE clause");
+            let problem = Problem::new("LIKE does not support ESCAPE");
             return Err(problem
                 .hint("`\\` escapes `%`, `_` and itself")
                 .at(self.offset()));

@@ -47,8 +47,8 @@ impl Grammar {
         }
         let inner = self.nested(at, Self::disjunction)?;
         if self.peek() == Some(&Token::Comma) {
-            let problem = Problem::new("a list stands where one value belongs");
-            return Err(problem.hint("lists follow IN").at(at));
+            let problem = Problem::new("expected a single value, found a list");
+            return Err(problem.hint("a list is allowed only after IN").at(at));
         }
         self.expect(&Token::RParen)?;
         Ok(inner)
@@ -95,7 +95,7 @@ impl Grammar {
         self.skip();
         let text = match self.peek() {
             Some(Token::SingleQuotedString(text)) => text.clone(),
-            _ => return Err(self.unexpected("text in single quotes")),
+            _ => return Err(self.unexpected("a string in single quotes")),
         };
         self.skip();
         Ast::new(at, AstKind::Moment(moment, text))
@@ -103,11 +103,11 @@ impl Grammar {
 
     fn reserved(&self, word: &str) -> Box<super::error::Placed> {
         if let Some(instead) = clock(word) {
-            let problem = Problem::new(format!("{} is not known", word.to_uppercase()));
-            return problem.hint(format!("write {instead}")).at(self.offset());
+            let problem = Problem::new(format!("{} is not supported", word.to_uppercase()));
+            return problem.hint(format!("use {instead}")).at(self.offset());
         }
         if word == "select" || word == "exists" || word == "with" {
-            let problem = Problem::new("a subquery stands in parentheses of its own");
+            let problem = Problem::new("a subquery must be enclosed in its own parentheses");
             let hint = "write (SELECT count(*) FROM table) or EXISTS (SELECT 1 FROM table)";
             return problem.hint(hint).at(self.offset());
         }
@@ -125,8 +125,8 @@ impl Grammar {
             return self.qualified(at, &name);
         }
         if self.peek() == Some(&Token::Period) {
-            let problem = Problem::new("names have one part");
-            return Err(problem.hint("write the tag's name alone").at(at));
+            let problem = Problem::new("qualified names are not allowed here");
+            return Err(problem.hint("use the tag name without a prefix").at(at));
         }
         Ast::new(at, AstKind::Name(name))
     }
@@ -134,14 +134,14 @@ impl Grammar {
     fn quoted(&mut self, at: usize) -> Parsed<Ast> {
         let name = self.name(at)?;
         if self.peek() == Some(&Token::LParen) {
-            return Err(Problem::new("function names are not quoted").at(at));
+            return Err(Problem::new("function names must not be quoted").at(at));
         }
         Ok(name)
     }
 
     fn call(&mut self, at: usize, word: &str) -> Parsed<Ast> {
         if word == "cast" || word == "try_cast" || word == "convert" {
-            let problem = Problem::new("values are never cast");
+            let problem = Problem::new("casts are not supported");
             let hint = "compare with a literal of the tag's type";
             return Err(problem.hint(hint).at(at));
         }
@@ -150,8 +150,10 @@ impl Grammar {
         }
         let asks_about_rows = word == "sequence" || word == "funnel_step";
         if asks_about_rows && self.in_rows {
-            let problem = Problem::new(format!("{word}() is about a person, not about a row"));
-            return Err(problem.hint("put it outside of the subquery").at(at));
+            let problem = Problem::new(format!(
+                "{word}() cannot be used in an expression on a single row"
+            ));
+            return Err(problem.hint("move it outside the subquery").at(at));
         }
         self.skip();
         self.skip();

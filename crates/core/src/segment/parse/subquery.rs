@@ -58,13 +58,13 @@ impl Grammar {
 
     fn begin_rows(&mut self) -> Parsed<()> {
         if self.in_rows {
-            let problem = Problem::new("a subquery stands in a subquery");
-            let hint = "JOIN a reference table, or compute the inner one as a tag";
+            let problem = Problem::new("subqueries cannot be nested");
+            let hint = "JOIN a reference table, or compute the inner subquery as a tag";
             return Err(problem.hint(hint).at(self.offset()));
         }
         if self.at_word("with") {
-            let problem = Problem::new("a subquery has no WITH");
-            let hint = "compute the value as a tag and name the tag here";
+            let problem = Problem::new("WITH is not supported in a subquery");
+            let hint = "compute the value as a tag and use the tag here";
             return Err(problem.hint(hint).at(self.offset()));
         }
         self.expect_word("select")?;
@@ -77,7 +77,10 @@ impl Grammar {
             .word()
             .filter(|_| self.peek_at(1) == Some(&Token::LParen));
         if called.is_some_and(|word| aggregate(&word).is_some()) {
-            let problem = Problem::new("an aggregate gives a row also where there is none");
+            let problem = Problem::new(
+                "EXISTS over an aggregate is always true, because an aggregate always returns a \
+                 row",
+            );
             let hint = "write EXISTS (SELECT 1 FROM …)";
             return Err(problem.hint(hint).at(self.offset()));
         }
@@ -101,7 +104,7 @@ impl Grammar {
         let aggregate = match (aggregate, self.take_word("distinct")) {
             (Aggregate::Count, true) => Aggregate::CountDistinct,
             (_, true) => {
-                let problem = Problem::new("DISTINCT stands only in count(DISTINCT x)");
+                let problem = Problem::new("DISTINCT is supported only in count(DISTINCT x)");
                 return Err(problem.at(at));
             }
             (other, false) => other,
@@ -121,7 +124,8 @@ impl Grammar {
     fn source(&mut self) -> Parsed<Source> {
         if !self.at_word("from") {
             let unexpected = self.unexpected("FROM");
-            return Err(unexpected.or_hint("a subquery answers one aggregate, without a name"));
+            return Err(unexpected
+                .or_hint("a subquery must select exactly one aggregate, without an alias"));
         }
         self.skip();
         let table = self.table()?;
@@ -150,7 +154,7 @@ impl Grammar {
             _ => false,
         };
         if renamed || self.at_word("as") {
-            let problem = Problem::new("a table has no other name here");
+            let problem = Problem::new("table aliases are not supported");
             let hint = format!("write {table}.column");
             return Err(problem.hint(hint).at(self.offset()));
         }
@@ -177,7 +181,7 @@ impl Grammar {
         }
         let reference = self.table()?;
         if self.at_word("using") {
-            let problem = Problem::new("a JOIN has no USING");
+            let problem = Problem::new("JOIN does not support USING");
             let hint = format!("write ON {table}.column = {reference}.column");
             return Err(problem.hint(hint).at(self.offset()));
         }
@@ -193,8 +197,8 @@ impl Grammar {
             }
         }
         if self.at_word("join") || self.at_word("inner") {
-            let problem = Problem::new("a subquery has one JOIN");
-            let hint = "load what belongs together as one reference table";
+            let problem = Problem::new("a subquery can have only one JOIN");
+            let hint = "combine the data into one reference table before loading it";
             return Err(problem.hint(hint).at(self.offset()));
         }
         let table = reference;
@@ -237,11 +241,11 @@ fn aggregate(word: &str) -> Option<Aggregate> {
 
 fn no_aggregate(called: Option<&str>) -> Problem {
     let Some(name) = called else {
-        let problem = Problem::new("a subquery answers an aggregate of the person's rows");
+        let problem = Problem::new("a subquery must select an aggregate of the person's rows");
         return problem.hint(format!("select {FORMS}"));
     };
     let shown: String = name.chars().take(40).collect();
-    let problem = Problem::new(format!("there is no aggregate `{shown}`"));
+    let problem = Problem::new(format!("unknown aggregate function `{shown}`"));
     match nearest(name, Aggregate::NAMES.map(|(name, _)| name)) {
         Some(near) => problem.hint(format!("did you mean `{near}`?")),
         None => problem.hint(format!("select {FORMS}")),
@@ -253,7 +257,7 @@ fn pair(left: Side, right: Side, table: &Name, reference: &Name) -> Parsed<(Name
     for side in [&left, &right] {
         let named = side.table.as_ref();
         if let Some(other) = named.filter(|named| *named != table && *named != reference) {
-            let problem = Problem::new(format!("`{other}` is no table of the subquery"));
+            let problem = Problem::new(format!("`{other}` is not a table of this subquery"));
             return Err(problem.at(side.at));
         }
     }
@@ -264,7 +268,7 @@ fn pair(left: Side, right: Side, table: &Name, reference: &Name) -> Parsed<(Name
         (true, false) => Ok((left.column, right.column)),
         (false, true) => Ok((right.column, left.column)),
         _ => {
-            let problem = Problem::new("a JOIN compares a column of each table");
+            let problem = Problem::new("a JOIN condition must compare one column from each table");
             let hint = format!("write {table}.column = {reference}.column");
             Err(problem.hint(hint).at(left.at))
         }
@@ -274,19 +278,23 @@ fn pair(left: Side, right: Side, table: &Name, reference: &Name) -> Parsed<(Name
 /// What to write instead of a clause that a subquery has not.
 fn missing_clause(word: &str) -> Option<Problem> {
     let hint = match word {
-        "group" | "having" => "it speaks of one person already; conditions on rows stand in WHERE",
+        "group" | "having" => {
+            "a subquery already aggregates the rows of one person; filter rows with WHERE"
+        }
         "order" | "limit" | "offset" | "fetch" => {
-            "first(x) and last(x) go by time, min(x) and max(x) by value"
+            "use first(x) or last(x) to select by time, min(x) or max(x) to select by value"
         }
-        "union" | "intersect" | "except" => "combine subqueries outside of them",
+        "union" | "intersect" | "except" => {
+            "use separate subqueries and combine their results in the outer expression"
+        }
         "left" | "right" | "full" | "cross" | "natural" => {
-            "write JOIN reference ON table.column = reference.column"
+            "use an inner join: JOIN reference ON table.column = reference.column"
         }
-        "window" | "qualify" => "compute the value as a tag and name the tag here",
+        "window" | "qualify" => "compute the value as a tag and use the tag here",
         _ => return None,
     };
     let what = word.to_ascii_uppercase();
-    Some(Problem::new(format!("a subquery has no {what}")).hint(hint))
+    Some(Problem::new(format!("{what} is not supported in a subquery")).hint(hint))
 }
 
 impl Placed {

@@ -25,7 +25,7 @@ pub fn parse(text: &str) -> Result<Expr, ParseError> {
 fn parse_placed(text: &str) -> Parsed<Expr> {
     if text.len() > SEGMENT_TEXT_BYTES_MAX {
         let problem = format!(
-            "the text has {} bytes, the limit is {SEGMENT_TEXT_BYTES_MAX}",
+            "the expression text has {} bytes, the limit is {SEGMENT_TEXT_BYTES_MAX}",
             text.len()
         );
         return Err(Problem::new(problem)

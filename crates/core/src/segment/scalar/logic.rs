@@ -8,7 +8,7 @@ fn truth(value: &Value) -> Result<Option<bool>, EvalError> {
     match value {
         Value::Bool(value) => Ok(Some(*value)),
         Value::Null => Ok(None),
-        _ => Err(EvalError::Malformed("operand of a connective")),
+        _ => Err(EvalError::Malformed("operand of a logical operator")),
     }
 }
 

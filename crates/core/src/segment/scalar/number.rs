@@ -67,7 +67,7 @@ pub(super) fn as_type(value: Value, value_type: ValueType) -> Result<Value, Eval
         return Ok(value);
     };
     typed(number, value_type).map_err(|source| EvalError::Number {
-        operation: format!("{number} with {scale} digits after the point"),
+        operation: format!("{number} with {scale} decimal places"),
         source,
     })
 }

@@ -45,7 +45,7 @@ pub fn contains_person(set: &Predicate, value_of: ValueOf<'_>) -> Result<bool, E
         | Predicate::Held(_)
         | Predicate::Listed(_)
         | Predicate::Selected(_) => Err(EvalError::Malformed(
-            "set, which depends on more than values",
+            "set that cannot be evaluated from tag values alone",
         )),
         Predicate::Or(items) => {
             let mut inside = false;

@@ -265,7 +265,7 @@ fn calendars_are_local() {
     let error = holds("day + INTERVAL '9000 years' > now()").expect_err("too late");
     assert_eq!(
         error.to_string(),
-        "`a step of 1970-01-31` cannot be computed"
+        "`interval shift of 1970-01-31` cannot be computed"
     );
 }
 

@@ -32,13 +32,13 @@ pub(super) fn shift(value: &Value, by: Interval, zone: &str) -> Result<Value, Ev
         Value::Null => Ok(Value::Null),
         Value::Date(days) if by.micros == 0 => {
             let moved = || time::shift_date(*days, by.months, by.days);
-            named("a step", value, moved).map(Value::Date)
+            named("interval shift", value, moved).map(Value::Date)
         }
         Value::Timestamp(micros) => {
             let moved = || time::shift(*micros, by, time::zone(zone)?);
-            named("a step", value, moved).map(Value::Timestamp)
+            named("interval shift", value, moved).map(Value::Timestamp)
         }
-        _ => Err(EvalError::Malformed("operand of a step in time")),
+        _ => Err(EvalError::Malformed("operand of interval arithmetic")),
     }
 }
 
@@ -70,7 +70,7 @@ fn local_day(value: &Value, zone: &str) -> Result<i32, EvalError> {
         Value::Date(days) => Ok(*days),
         Value::Timestamp(micros) => {
             let day = || time::local_date(*micros, time::zone(zone)?);
-            named("the local day", value, day)
+            named("local date", value, day)
         }
         _ => Err(EvalError::Malformed("operand of days_between")),
     }
@@ -81,8 +81,10 @@ pub(super) fn midnight(value: &Value, zone: &str) -> Result<Value, EvalError> {
         Value::Null => Ok(Value::Null),
         Value::Date(days) => {
             let start = || time::local_midnight(*days, time::zone(zone)?);
-            named("the local midnight", value, start).map(Value::Timestamp)
+            named("local midnight", value, start).map(Value::Timestamp)
         }
-        _ => Err(EvalError::Malformed("operand of a local midnight")),
+        _ => Err(EvalError::Malformed(
+            "operand of a date-to-timestamp conversion",
+        )),
     }
 }

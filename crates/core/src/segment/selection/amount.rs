@@ -25,9 +25,11 @@ impl Amount {
     /// What is wrong with it, if anything.
     pub fn problem(self) -> Option<&'static str> {
         match self {
-            Self::People(0) => Some("`n` is at least 1"),
-            Self::Percent(0) => Some("`percent` is more than 0"),
-            Self::Percent(percent) if percent > Self::WHOLE => Some("`percent` is at most 100"),
+            Self::People(0) => Some("`n` must be at least 1"),
+            Self::Percent(0) => Some("`percent` must be greater than 0"),
+            Self::Percent(percent) if percent > Self::WHOLE => {
+                Some("`percent` must be at most 100")
+            }
             _ => None,
         }
     }

@@ -26,42 +26,46 @@ fn places_are_lines_columns_and_bytes() {
 
 #[test]
 fn wrong_operators_say_what_to_write() {
-    refused("x == 1", 3, &["`==`", "equality is written `=`"]);
-    refused("x = 1 && y = 2", 7, &["write AND"]);
-    refused("x = 1 || y = 2", 7, &["write OR"]);
-    refused("! x", 1, &["write NOT"]);
-    refused("x::int = 1", 2, &["never cast"]);
-    refused("CAST(x AS INT) = 1", 1, &["never cast"]);
-    refused("x = y = z", 7, &["comparisons do not chain"]);
-    refused("x = 1;", 6, &["without `;`"]);
-    refused("x % 2 = 1", 3, &["no remainder"]);
+    refused("x == 1", 3, &["`==`", "use `=` for equality"]);
+    refused("x = 1 && y = 2", 7, &["use AND"]);
+    refused("x = 1 || y = 2", 7, &["use OR"]);
+    refused("! x", 1, &["use NOT"]);
+    refused("x::int = 1", 2, &["casts are not supported"]);
+    refused("CAST(x AS INT) = 1", 1, &["casts are not supported"]);
+    refused("x = y = z", 7, &["comparisons cannot be chained"]);
+    refused("x = 1;", 6, &["remove the `;`"]);
+    refused("x % 2 = 1", 3, &["modulo operator is not supported"]);
     refused("x = NULL", 5, &["x IS NULL"]);
     refused("NULL <> x", 9, &["x IS NULL"]);
-    refused("x ILIKE 'a'", 3, &["no ILIKE", "lower(x)"]);
-    refused("x LIKE 'a' ESCAPE '!'", 12, &["no ESCAPE"]);
+    refused("x ILIKE 'a'", 3, &["ILIKE is not supported", "lower(x)"]);
+    refused("x LIKE 'a' ESCAPE '!'", 12, &["does not support ESCAPE"]);
     refused("x LIKE y", 8, &["pattern in single quotes"]);
-    refused("x IS TRUE", 6, &["only NULL and NOT NULL"]);
+    refused("x IS TRUE", 6, &["followed by NULL or NOT NULL"]);
     refused("x = NOT y", 5, &["(NOT …)"]);
-    refused("x IN (1, y)", 10, &["literals only"]);
+    refused("x IN (1, y)", 10, &["only literals"]);
     refused("x = 1 ， y", 7, &["ASCII"]);
 }
 
 #[test]
 fn what_is_missing_is_named() {
-    refused("", 1, &["empty", "`TRUE` means everybody"]);
+    refused("", 1, &["empty", "`TRUE` to select all people"]);
     refused("  -- nothing", 1, &["empty"]);
-    refused("x =", 4, &["the text ends", "(at the end)"]);
-    refused("(x = 1", 7, &["the text ends where `)`"]);
-    refused("x = 1)", 6, &["`)` stands where the end"]);
+    refused("x =", 4, &["the expression ends", "(at the end)"]);
+    refused("(x = 1", 7, &["expected `)`, but the expression ends"]);
+    refused(
+        "x = 1)",
+        6,
+        &["expected the end of the expression, found `)`"],
+    );
     refused("x BETWEEN 1", 12, &["AND"]);
     refused("CASE x END", 8, &["WHEN"]);
     refused("CASE WHEN x THEN y", 19, &["END"]);
-    refused("x IN ()", 7, &["`)` stands where"]);
-    refused("x y", 3, &["`y` stands where the end"]);
-    refused("(1, 2) = x", 1, &["lists follow IN"]);
+    refused("x IN ()", 7, &[", found `)`"]);
+    refused("x y", 3, &["expected the end of the expression, found `y`"]);
+    refused("(1, 2) = x", 1, &["only after IN"]);
     refused("x = 'open", 5, &["unterminated"]);
-    refused("a.b = 1", 1, &["one part"]);
-    refused("AND x", 1, &["`AND` stands where"]);
+    refused("a.b = 1", 1, &["qualified names"]);
+    refused("AND x", 1, &[", found `AND`"]);
 }
 
 #[test]
@@ -74,9 +78,9 @@ fn numbers_and_times_are_checked() {
     );
     refused("x = DATE '2024-02-30'", 5, &["YYYY-MM-DD"]);
     refused("x = TIMESTAMP 'now'", 5, &["not a timestamp"]);
-    refused("x > now() - INTERVAL 'soon'", 13, &["whole number"]);
+    refused("x > now() - INTERVAL 'soon'", 13, &["not an integer"]);
     refused("x > now() - INTERVAL '3 dayz'", 13, &["did you mean `day`"]);
-    refused("x > now() - INTERVAL '30'", 13, &["lacks a unit"]);
+    refused("x > now() - INTERVAL '30'", 13, &["has no unit"]);
     refused("x > now() - INTERVAL 30", 24, &["a unit (DAY"]);
     refused("x > now() - INTERVAL ''", 13, &["empty"]);
     refused(
@@ -87,7 +91,7 @@ fn numbers_and_times_are_checked() {
     refused(
         "x > INTERVAL '1 day'",
         5,
-        &["stands alone", "now() - INTERVAL"],
+        &["on its own", "now() - INTERVAL"],
     );
 }
 
@@ -96,9 +100,13 @@ fn functions_are_known_by_name_and_form() {
     refused(
         "lowr(x) = 'a'",
         1,
-        &["no function `lowr`", "did you mean `lower`?"],
+        &["unknown function `lowr`", "did you mean `lower`?"],
     );
-    refused("paths(x) = 1", 1, &["no function `paths`", "functions are"]);
+    refused(
+        "paths(x) = 1",
+        1,
+        &["unknown function `paths`", "functions are"],
+    );
     refused(
         "lower(x, y) = 'a'",
         1,
@@ -107,15 +115,15 @@ fn functions_are_known_by_name_and_form() {
     refused("now(1) > x", 1, &["now()"]);
     refused("coalesce() = 1", 1, &["coalesce(a, b, …)"]);
     refused("prefix(x, y)", 11, &["single quotes"]);
-    let form = "write has_any(set, 'a', 'b', …)";
+    let form = "usage: has_any(set, 'a', 'b', …)";
     refused("has_any(x)", 1, &["number of arguments: 1", form]);
     refused("has_any(x, 'a', 1)", 17, &["single quotes", form]);
-    refused("has(x, 'a')", 1, &["no function `has`"]);
+    refused("has(x, 'a')", 1, &["unknown function `has`"]);
     refused("date_trunc('moth', x) = y", 12, &["did you mean 'month'?"]);
     refused("date_trunc('century', x) = y", 12, &["units are year"]);
-    refused("CURRENT_DATE > x", 1, &["write today()"]);
-    refused("x < current_timestamp", 5, &["write now()"]);
-    refused("\"now\"() > x", 1, &["not quoted"]);
+    refused("CURRENT_DATE > x", 1, &["use today()"]);
+    refused("x < current_timestamp", 5, &["use now()"]);
+    refused("\"now\"() > x", 1, &["must not be quoted"]);
 }
 
 #[test]
@@ -124,8 +132,8 @@ fn segments_are_sets() {
     refused("coalesce(segment('a'), TRUE)", 10, &["a set of people"]);
     refused("segment(vip)", 9, &["single quotes"]);
     refused("list('a') = TRUE", 1, &["a set of people"]);
-    refused("list()", 1, &["write list('name')"]);
-    refused("segment('not a name')", 9, &["is not a name"]);
+    refused("list()", 1, &["usage: list('name')"]);
+    refused("segment('not a name')", 9, &["is not a valid name"]);
 }
 
 #[test]
@@ -138,7 +146,7 @@ fn subqueries_answer_one_aggregate_of_rows() {
     refused(
         "(SELECT smu(qty) FROM t) > 1",
         9,
-        &["no aggregate `smu`", "did you mean `sum`?"],
+        &["unknown aggregate function `smu`", "did you mean `sum`?"],
     );
     refused(
         "(SELECT sum(DISTINCT qty) FROM t) > 1",
@@ -150,83 +158,95 @@ fn subqueries_answer_one_aggregate_of_rows() {
         "(SELECT sum(a), sum(b) FROM t) > 1",
         15,
         &[
-            "`,` stands where FROM belongs",
-            "one aggregate, without a name",
+            "expected FROM, found `,`",
+            "one aggregate, without an alias",
         ],
     );
-    refused("(SELECT sum(a) AS s FROM t) > 1", 16, &["without a name"]);
+    refused("(SELECT sum(a) AS s FROM t) > 1", 16, &["without an alias"]);
     refused(
         "sum(qty) > 1",
         1,
-        &["sum() stands in a subquery", "(SELECT sum(…)"],
+        &["sum() can be used only in a subquery", "(SELECT sum(…)"],
     );
     refused(
         "EXISTS (SELECT count(*) FROM t)",
         16,
-        &["gives a row also where there is none", "SELECT 1"],
+        &["an aggregate always returns a row", "SELECT 1"],
     );
-    refused("SELECT 1", 1, &["in parentheses of its own"]);
-    refused("EXISTS SELECT 1", 1, &["in parentheses of its own"]);
-    refused("coalesce(SELECT 1)", 10, &["in parentheses of its own"]);
+    refused("SELECT 1", 1, &["in its own parentheses"]);
+    refused("EXISTS SELECT 1", 1, &["in its own parentheses"]);
+    refused("coalesce(SELECT 1)", 10, &["in its own parentheses"]);
     refused(
         "x IN (SELECT 1)",
         7,
-        &["IN takes literals only", "write EXISTS"],
+        &["an IN list can contain only literals", "use EXISTS"],
     );
 }
 
 #[test]
 fn clauses_that_a_subquery_has_not_say_what_to_write() {
     let rows = |rest: &str| format!("(SELECT count(*) FROM t {rest}) > 1");
-    refused(&rows("GROUP BY a"), 25, &["no GROUP", "one person already"]);
+    refused(
+        &rows("GROUP BY a"),
+        25,
+        &["GROUP is not supported", "rows of one person"],
+    );
     refused(
         &rows("WHERE a = 1 ORDER BY b"),
         37,
-        &["no ORDER", "first(x)"],
+        &["ORDER is not supported", "first(x)"],
     );
-    refused(&rows("LIMIT 1"), 25, &["no LIMIT"]);
+    refused(&rows("LIMIT 1"), 25, &["LIMIT is not supported"]);
     refused(
         &rows("UNION SELECT 1"),
         25,
-        &["no UNION", "outside of them"],
+        &["UNION is not supported", "in the outer expression"],
     );
     refused(
         &rows("LEFT JOIN p ON t.a = p.a"),
         25,
-        &["no LEFT", "JOIN reference"],
+        &["LEFT is not supported", "JOIN reference"],
     );
-    refused(&rows("CROSS JOIN p"), 25, &["no CROSS", "JOIN reference"]);
+    refused(
+        &rows("CROSS JOIN p"),
+        25,
+        &["CROSS is not supported", "JOIN reference"],
+    );
     refused(
         &rows("u"),
         25,
-        &["a table has no other name", "write t.column"],
+        &["table aliases are not supported", "write t.column"],
     );
     refused(
         &rows("JOIN p USING (a)"),
         32,
-        &["no USING", "ON t.column = p.column"],
+        &["does not support USING", "ON t.column = p.column"],
     );
     refused(
         &rows("JOIN p ON a = b"),
         35,
-        &["a column of each table", "t.column = p.column"],
+        &["one column from each table", "t.column = p.column"],
     );
     refused(
         &rows("JOIN p ON x.a = p.a"),
         35,
-        &["`x` is no table of the subquery"],
+        &["`x` is not a table of this subquery"],
     );
     refused(
         &rows("JOIN p ON t.a = p.a JOIN q ON t.b = q.b"),
         45,
-        &["has one JOIN"],
+        &["only one JOIN"],
     );
     refused(
         &rows("WHERE a > (SELECT avg(a) FROM t)"),
         36,
-        &["a subquery stands in a subquery"],
+        &["subqueries cannot be nested"],
     );
-    refused("(WITH t AS (SELECT 1) SELECT 1) = 1", 2, &["no WITH"]);
+    refused(
+        "(WITH t AS (SELECT 1) SELECT 1) = 1",
+        2,
+        &["WITH is not supported"],
+    );
     refused(
         "(SELECT count(*) FROM 'a') > 1",
         23,
@@ -240,7 +260,10 @@ fn growth_has_one_option() {
     refused(
         "growth(a) > 1",
         1,
-        &["wrong number of arguments: 1", "write growth(current, base"],
+        &[
+            "wrong number of arguments: 1",
+            "usage: growth(current, base",
+        ],
     );
     refused(
         "growth(a, b, on_null => 'x') > 1",
@@ -252,64 +275,90 @@ fn growth_has_one_option() {
         25,
         &["'exclude' or 'infinite'"],
     );
-    refused("lower(x => 'a') = 'a'", 7, &["no argument `x` here"]);
+    refused(
+        "lower(x => 'a') = 'a'",
+        7,
+        &["argument `x` is not allowed here"],
+    );
 }
 
 #[test]
 fn people_are_chosen_as_their_forms_say() {
-    refused("top(n => 10)", 1, &["ranked by", "top(metric, n => 1000)"]);
+    refused("top(n => 10)", 1, &["to rank by", "top(metric, n => 1000)"]);
     refused("top(ltv)", 1, &["either `n` or `percent`"]);
     refused("top(ltv, n => 1, percent => 1)", 1, &["either"]);
-    refused("top(ltv, 10)", 10, &["lacks its name", "n => 1000"]);
-    refused("top(ltv, n => 0)", 15, &["`n` is at least 1"]);
-    refused("top(ltv, n => -1)", 15, &["whole number"]);
-    refused("top(ltv, n => ltv)", 15, &["whole number"]);
+    refused(
+        "top(ltv, 10)",
+        10,
+        &["expected a named argument", "n => 1000"],
+    );
+    refused("top(ltv, n => 0)", 15, &["`n` must be at least 1"]);
+    refused("top(ltv, n => -1)", 15, &["must be an integer"]);
+    refused("top(ltv, n => ltv)", 15, &["must be an integer"]);
     refused("top(ltv, percent => 101)", 21, &["at most 100"]);
-    refused("top(ltv, percent => 0.0000001)", 21, &["6 digits"]);
-    refused("top(ltv, nn => 1)", 10, &["no argument `nn`", "`n`"]);
-    refused("top(ltv, n => 1, n => 2)", 18, &["`n` is given twice"]);
-    refused("sample(n => 10)", 1, &["lacks a seed", "seed => 7"]);
-    refused("bucket(10, 10, 7)", 8, &["no bucket 10 of 10", "from 0"]);
+    refused("top(ltv, percent => 0.0000001)", 21, &["6 decimal places"]);
+    refused("top(ltv, nn => 1)", 10, &["unknown argument `nn`", "`n`"]);
+    refused("top(ltv, n => 1, n => 2)", 18, &["duplicate argument `n`"]);
+    refused("sample(n => 10)", 1, &["requires a seed", "seed => 7"]);
+    refused(
+        "bucket(10, 10, 7)",
+        8,
+        &[
+            "bucket number 10 must be less than the bucket count 10",
+            "from 0",
+        ],
+    );
     refused("bucket(1, 10)", 1, &["number of arguments: 2"]);
     refused("top(ltv, n => 1) = 3", 1, &["a set of people, not a value"]);
 }
 
 #[test]
 fn sequences_say_what_their_pattern_lacks() {
-    let form = "write sequence('(?1)(?2)', table";
+    let form = "usage: sequence('(?1)(?2)', table";
     refused("sequence('(?1)', t)", 1, &["arguments are missing", form]);
     refused("sequence(a, t, a = 1)", 10, &["single quotes", form]);
-    refused("sequence('(?1)', 't', a = 1)", 18, &["the name of a table"]);
+    refused(
+        "sequence('(?1)', 't', a = 1)",
+        18,
+        &["expected a table name"],
+    );
     refused(
         "sequence('(?1)(?3)', t, a, b)",
         10,
-        &["the pattern names condition 3, of 2"],
+        &["refers to condition 3, but the number of conditions is 2"],
     );
     refused("sequence('', t, a)", 11, &["the pattern is empty"]);
     refused("sequence('.*', t, a)", 11, &["at least one condition"]);
-    let unknown = "is no item of a pattern: (?1), ., .* or (?t<=60)";
+    let unknown = "is not a valid pattern item: expected (?1), ., .* or (?t<=60)";
     refused("sequence('(?1)a', t, a)", 15, &["`a`", unknown]);
     refused("sequence('(?1)(?t=5)(?1)', t, a)", 15, &[unknown]);
     refused("sequence('(?0)', t, a)", 11, &[unknown]);
-    let between = "a time stands between two conditions";
+    let between = "a time constraint must be between two conditions";
     refused("sequence('(?1)(?t<5)', t, a)", 11, &[between]);
     refused("sequence('(?t<5)(?1)', t, a)", 11, &[between]);
     refused(
         "sequence('(?1)', t, a, within => b)",
         24,
-        &["no argument `within`", form],
+        &["unknown argument `within`", form],
     );
     refused(
         "EXISTS (SELECT 1 FROM t WHERE sequence('(?1)', t, a))",
         31,
-        &["about a person, not about a row", "outside of the subquery"],
+        &[
+            "cannot be used in an expression on a single row",
+            "outside the subquery",
+        ],
     );
     refused(
         "sequence('(?1)', t, sequence('(?1)', t, a))",
         21,
-        &["about a person"],
+        &["on a single row"],
     );
-    refused("t.a = 1 AND sequence('(?1)', t, t.a)", 1, &["one part"]);
+    refused(
+        "t.a = 1 AND sequence('(?1)', t, t.a)",
+        1,
+        &["qualified names"],
+    );
 }
 
 #[test]
@@ -319,7 +368,7 @@ fn funnels_say_which_times_and_modes_there_are() {
         1,
         &[
             "arguments are missing",
-            "write funnel_step(INTERVAL '7 days'",
+            "usage: funnel_step(INTERVAL '7 days'",
         ],
     );
     let seconds = ["a whole number of seconds", "INTERVAL '1 day'"];
@@ -329,15 +378,19 @@ fn funnels_say_which_times_and_modes_there_are() {
     refused(
         "funnel_step(INTERVAL '-1 day', t, a) > 1",
         13,
-        &["from 0 seconds"],
+        &["between 0 seconds"],
     );
     refused(
         "funnel_step(60, t, a, gap => 1, b) > 1",
         33,
-        &["lacks its name"],
+        &["expected a named argument"],
     );
     let mode = |name: &str| format!("funnel_step(60, t, a, mode => '{name}') > 1");
-    refused(&mode("onc"), 31, &["no mode `onc`", "did you mean 'once'?"]);
+    refused(
+        &mode("onc"),
+        31,
+        &["unknown funnel mode `onc`", "did you mean 'once'?"],
+    );
     refused(
         &mode("x"),
         31,
@@ -346,12 +399,12 @@ fn funnels_say_which_times_and_modes_there_are() {
     refused(
         &mode("once, reentry"),
         31,
-        &["'reentry' goes with 'strict_order'"],
+        &["'reentry' requires 'strict_order'"],
     );
     let many = vec!["a"; 33].join(", ");
     refused(
         &format!("funnel_step(60, t, {many}) > 1"),
         1,
-        &["33 conditions are given, 32 is the limit"],
+        &["too many conditions: 33, the limit is 32"],
     );
 }

@@ -57,10 +57,10 @@ impl Sequence {
     pub(in crate::segment) fn problem(&self) -> Option<&'static str> {
         match self.conditions.len() {
             1..=CONDITIONS_MAX if self.pattern.conditions() > self.conditions.len() => {
-                Some("the pattern of a sequence names a condition that is not given")
+                Some("the sequence pattern refers to a condition that does not exist")
             }
             1..=CONDITIONS_MAX => None,
-            _ => Some("a sequence has 1 to 32 conditions"),
+            _ => Some("a sequence must have 1 to 32 conditions"),
         }
     }
 }
@@ -79,7 +79,7 @@ impl FunnelStep {
     pub(in crate::segment) fn problem(&self) -> Option<&'static str> {
         match self.steps.len() {
             1..=CONDITIONS_MAX => self.rule.problem(),
-            _ => Some("a funnel has 1 to 32 steps"),
+            _ => Some("a funnel must have 1 to 32 steps"),
         }
     }
 }

@@ -54,7 +54,7 @@ impl SequencePattern {
             let offset = text.len() - rest.len();
             let wrong = |problem: String| InvalidPattern { offset, problem };
             if items.len() == PATTERN_ITEMS_MAX {
-                let problem = format!("a pattern has at most {PATTERN_ITEMS_MAX} items");
+                let problem = format!("a pattern can have at most {PATTERN_ITEMS_MAX} items");
                 return Err(wrong(problem));
             }
             let (item, behind) = item(rest).map_err(wrong)?;
@@ -78,18 +78,21 @@ impl SequencePattern {
 
     fn problem(&self) -> Option<&'static str> {
         if self.items.is_empty() {
-            return Some("the pattern is empty: write (?1)(?2) for one row after the other");
+            return Some(
+                "the pattern is empty: for example, (?1)(?2) matches one row followed by another",
+            );
         }
         let is_row = |item: &PatternItem| matches!(item, PatternItem::Row(_));
         if !self.items.iter().any(is_row) {
-            return Some("a pattern names at least one condition: (?1)");
+            return Some("a pattern must refer to at least one condition, such as (?1)");
         }
         let is_time = |item: &PatternItem| matches!(item, PatternItem::After(..));
         let first_time = self.items.iter().position(is_time)?;
         let last_time = self.items.iter().rposition(is_time)?;
         let stands_between = self.items[..first_time].iter().any(is_row)
             && self.items[last_time..].iter().any(is_row);
-        (!stands_between).then_some("a time stands between two conditions: (?1)(?t<=60)(?2)")
+        (!stands_between)
+            .then_some("a time constraint must be between two conditions, as in (?1)(?t<=60)(?2)")
     }
 
     /// The greatest condition that is named; 0 for none.
@@ -111,7 +114,7 @@ fn item(text: &str) -> Result<(PatternItem, &str), String> {
         return Ok((PatternItem::Any, rest));
     }
     let shown: String = text.chars().take(12).collect();
-    let unknown = || format!("`{shown}` is no item of a pattern: {FORMS}");
+    let unknown = || format!("`{shown}` is not a valid pattern item: expected {FORMS}");
     let inside = text.strip_prefix("(?").ok_or_else(unknown)?;
     let (inside, rest) = inside.split_once(')').ok_or_else(unknown)?;
     let Some(time) = inside.strip_prefix('t') else {
@@ -134,7 +137,7 @@ fn item(text: &str) -> Result<(PatternItem, &str), String> {
     let number = seconds.parse::<i64>().ok().filter(|_| is_digits(seconds));
     match number.filter(|seconds| *seconds <= SECONDS_MAX) {
         Some(seconds) => Ok((PatternItem::After(op, seconds), rest)),
-        None => Err(format!("`{seconds}` is no number of seconds")),
+        None => Err(format!("`{seconds}` is not a valid number of seconds")),
     }
 }
 

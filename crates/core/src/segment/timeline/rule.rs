@@ -61,10 +61,12 @@ impl FunnelRule {
     pub fn problem(&self) -> Option<&'static str> {
         let is_time = |seconds: i64| (0..=SECONDS_MAX).contains(&seconds);
         if !is_time(self.window) || !self.gap.is_none_or(is_time) {
-            return Some("the times of a funnel are from 0 seconds to 10,000 years");
+            return Some(
+                "the window and gap of a funnel must be between 0 seconds and 10,000 years",
+            );
         }
         let has = |mode| self.modes.contains(&mode);
         let alone = has(FunnelMode::Reentry) && !has(FunnelMode::StrictOrder);
-        alone.then_some("'reentry' goes with 'strict_order': without it nothing has to be let pass")
+        alone.then_some("mode 'reentry' requires 'strict_order'")
     }
 }

@@ -87,16 +87,16 @@ fn growth_meets_numbers() {
     refused(
         "growth(age, order) > growth(order, age)",
         1,
-        &["growth does not meet growth"],
+        &["two growth() calls cannot be compared"],
     );
     refused(
         "growth(age, order, on_zero => 'infinite') + 1 > 2",
         1,
-        &["may be infinite is no number", "compare it"],
+        &["'infinite' cannot be used as a number", "compare it"],
     );
     refused(
         "growth(city, age) > 1",
         1,
-        &["`city` is text, not a number"],
+        &["`city` has type text, but a number is required"],
     );
 }

@@ -97,12 +97,15 @@ fn names_are_looked_for_in_the_tables_only() {
     refused(
         "EXISTS (SELECT 1 FROM evnts)",
         23,
-        &["no table `evnts`", "did you mean `events`?"],
+        &["table `evnts` does not exist", "did you mean `events`?"],
     );
     refused(
         "EXISTS (SELECT 1 FROM events WHERE amuont > 1)",
         36,
-        &["`events` has no column `amuont`", "did you mean `amount`?"],
+        &[
+            "column `amuont` does not exist in `events`",
+            "did you mean `amount`?",
+        ],
     );
     refused(
         "EXISTS (SELECT 1 FROM events WHERE gender = 'f')",
@@ -112,12 +115,12 @@ fn names_are_looked_for_in_the_tables_only() {
     refused(
         "EXISTS (SELECT 1 FROM events WHERE orders.amount > 1)",
         36,
-        &["no table of the subquery has this name"],
+        &["unknown table qualifier"],
     );
     refused(
         "EXISTS (SELECT 1 FROM events JOIN products ON events.sku = products.sku WHERE price > 1)",
         79,
-        &["a column of both tables", "write events.price"],
+        &["is ambiguous", "as in events.price"],
     );
     refused(
         "EXISTS (SELECT 1 FROM products)",
@@ -127,17 +130,17 @@ fn names_are_looked_for_in_the_tables_only() {
     refused(
         "EXISTS (SELECT 1 FROM events JOIN orders ON events.sku = orders.id)",
         1,
-        &["`orders` is no reference table"],
+        &["`orders` is not a reference table"],
     );
     refused(
         "EXISTS (SELECT 1 FROM events JOIN products ON events.sku = products.brand)",
         1,
-        &["not by the key of `products`", "sku"],
+        &["does not match the key of `products`", "sku"],
     );
     refused(
         "EXISTS (SELECT 1 FROM events JOIN products ON events.qty = products.sku)",
         1,
-        &["`qty` is int, `sku` is text"],
+        &["`qty` has type int but `sku` has type text"],
     );
 }
 
@@ -146,19 +149,23 @@ fn aggregates_take_what_they_can_compute() {
     refused(
         "(SELECT sum(sku) FROM events) > 1",
         1,
-        &["`sku` is text, not a number"],
+        &["`sku` has type text, but a number is required"],
     );
     refused(
         "(SELECT max(paid) FROM events)",
         1,
-        &["a bool has no order", "use EXISTS"],
+        &["boolean values cannot be ordered", "use EXISTS"],
     );
     refused(
         "(SELECT last(level) FROM profile) > 1",
         1,
-        &["`profile` has no time, by which last goes"],
+        &["`profile` has no time column, which last() requires"],
     );
-    refused("(SELECT count(*) FROM events)", 1, &["int is no condition"]);
+    refused(
+        "(SELECT count(*) FROM events)",
+        1,
+        &["expected a condition but found type int"],
+    );
 }
 
 #[test]
@@ -191,12 +198,16 @@ fn rows_without_a_time_have_no_order() {
     refused(
         "sequence('(?1)', products, brand = 'a')",
         1,
-        &["a reference table"],
+        &["from reference table"],
     );
     refused(
         "sequence('(?1)', events, gender = 'f')",
         26,
-        &["no column `gender`", "it is a tag"],
+        &["column `gender` does not exist", "it is a tag"],
     );
-    refused("sequence('(?1)', events, qty)", 26, &["is no condition"]);
+    refused(
+        "sequence('(?1)', events, qty)",
+        26,
+        &["expected a condition but found"],
+    );
 }

@@ -89,7 +89,7 @@ fn cycles_name_the_way_around() {
     ]);
     let text = "segment('a')";
     let error = bound(&world, text).expect_err("a cycle");
-    assert_eq!(error.to_string(), "segment `b` contains itself: b → c → b");
+    assert_eq!(error.to_string(), "segment `b` refers to itself: b → c → b");
     assert_eq!(
         bound(&world, "segment('b')")
             .expect_err("a cycle")
@@ -106,7 +106,7 @@ fn unknown_segments_name_the_nearest() {
     let error = bound(&world, text).expect_err("unknown");
     assert_eq!(
         error.to_string(),
-        "there is no segment `sleping`; did you mean `sleeping`?"
+        "segment `sleping` does not exist; did you mean `sleeping`?"
     );
     assert_eq!(error.position(text).map(|place| place.column), Some(20));
 }
@@ -207,6 +207,6 @@ fn a_list_is_bound_by_name_and_gets_its_people_later() {
     refused(
         "is_vip OR list('stuff')",
         16,
-        &["no list `stuff`", "`staff`"],
+        &["list `stuff` does not exist", "`staff`"],
     );
 }

@@ -154,45 +154,71 @@ fn misfits_say_what_to_write() {
     refused(
         "age = '25'",
         1,
-        &["text '25' meets a number", "without quotes"],
+        &[
+            "expected a number but found the string '25'",
+            "without quotes",
+        ],
     );
-    refused("is_vip AND age = city", 12, &["int and text do not meet"]);
-    refused("is_vip = 1", 1, &["a bool meets only a bool"]);
-    refused("is_vip < TRUE", 1, &["a bool has no order"]);
-    refused("city < 'b'", 1, &["values of a category have no order"]);
-    refused("city BETWEEN 'a' AND 'b'", 1, &["no order"]);
-    refused("COALESCE(city, 'x') >= 'b'", 1, &["no order"]);
-    refused("age", 1, &["int is no condition"]);
-    refused("age LIKE 'a%'", 1, &["`age` is int, not text"]);
-    refused("prefix(birthday, 'a')", 1, &["not text"]);
-    refused("city + 1 > 2", 1, &["`city` is text, not a number"]);
+    refused(
+        "is_vip AND age = city",
+        12,
+        &["incompatible types int and text"],
+    );
+    refused("is_vip = 1", 1, &["only with another boolean"]);
+    refused("is_vip < TRUE", 1, &["boolean values cannot be ordered"]);
+    refused("city < 'b'", 1, &["category values cannot be ordered"]);
+    refused("city BETWEEN 'a' AND 'b'", 1, &["cannot be ordered"]);
+    refused("COALESCE(city, 'x') >= 'b'", 1, &["cannot be ordered"]);
+    refused("age", 1, &["expected a condition but found type int"]);
+    refused(
+        "age LIKE 'a%'",
+        1,
+        &["`age` has type int, but text is required"],
+    );
+    refused("prefix(birthday, 'a')", 1, &["text is required"]);
+    refused(
+        "city + 1 > 2",
+        1,
+        &["`city` has type text, but a number is required"],
+    );
     refused("last_order - first_order > 3", 1, &["use days_between"]);
     refused("birthday + 1 > now()", 1, &["add an INTERVAL"]);
     refused(
         "age + INTERVAL '1 day' > now()",
         1,
-        &["`age` is int, not a time"],
+        &["`age` has type int, but a date or timestamp is required"],
     );
-    refused("date_trunc('day', city) = now()", 1, &["not a time"]);
-    refused("CASE WHEN age THEN 1 END = 1", 11, &["no condition"]);
+    refused(
+        "date_trunc('day', city) = now()",
+        1,
+        &["a date or timestamp is required"],
+    );
+    refused(
+        "CASE WHEN age THEN 1 END = 1",
+        11,
+        &["expected a condition"],
+    );
     refused(
         "CASE WHEN is_vip THEN 1 ELSE 'a' END = 1",
         1,
-        &["meets a number"],
+        &["expected a number but found the string"],
     );
-    refused("COALESCE(age, is_vip) = 1", 1, &["do not meet"]);
-    refused("city IN (1)", 1, &["text and int do not compare"]);
+    refused("COALESCE(age, is_vip) = 1", 1, &["incompatible types"]);
+    refused("city IN (1)", 1, &["cannot compare text with int"]);
     refused(
         "last_order > 'yesterday'",
         1,
-        &["cannot be read", "not a timestamp"],
+        &["invalid literal", "not a timestamp"],
     );
     refused("birthday = '2024-05-17 10:00'", 1, &["not a date"]);
 }
 
 #[test]
 fn sets_are_asked_by_functions_of_their_own() {
-    let several = ["`interests` has several texts", "write has_any(interests, "];
+    let several = [
+        "expected a single value but found the set `interests`",
+        "use has_any(interests, ",
+    ];
     for (text, column) in [
         ("interests = 'a'", 1),
         ("age = 1 AND 'a' <> interests", 20),
@@ -212,12 +238,12 @@ fn sets_are_asked_by_functions_of_their_own() {
     refused(
         "has_any(city, 'a')",
         1,
-        &["`city` is text", "write `=` or IN"],
+        &["`city` has type text", "use `=` or IN"],
     );
     refused(
         "has_all(age, 'a')",
         1,
-        &["`age` is int", "tags of kind set"],
+        &["`age` has type int", "a tag of kind set"],
     );
     let NodeKind::Has { texts, all, .. } = leaf("has_all(interests, 'b', 'a', 'b')").kind else {
         panic!("no question about a set");
@@ -235,12 +261,12 @@ fn unknown_tags_name_the_nearest_and_their_place() {
     refused(
         "is_vip AND  gendr = 'f'",
         13,
-        &["there is no tag `gendr`; did you mean `gender`?"],
+        &["tag `gendr` does not exist; did you mean `gender`?"],
     );
     refused(
         "is_vip AND \"Zzzzz\" = 'f'",
         12,
-        &["there is no tag `zzzzz`"],
+        &["tag `zzzzz` does not exist"],
     );
 }
 
