@@ -13,7 +13,7 @@ use tracing::{info, warn};
 use crate::{
     error::{Error, Result},
     raft::Seat,
-    service::{Admission, Application, AskAdmission},
+    service::{Admission, AdmissionClient, JoinApplication},
     settings::Settings,
 };
 
@@ -36,7 +36,7 @@ pub(crate) fn raft_folder(settings: &Settings) -> PathBuf {
 pub(crate) async fn take_seat(
     settings: &Settings,
     store: &Store,
-    others: &dyn AskAdmission,
+    others: &dyn AdmissionClient,
 ) -> Result<Seat> {
     let folder = raft_folder(settings);
     let seat = Seat::open(&folder, &settings.cluster, settings.node);
@@ -59,7 +59,7 @@ pub(crate) async fn take_seat(
 }
 
 /// Asks the other coordinators until one of them gives a number.
-async fn apply(settings: &Settings, seat: &Seat, others: &dyn AskAdmission) -> Result<u64> {
+async fn apply(settings: &Settings, seat: &Seat, others: &dyn AdmissionClient) -> Result<u64> {
     let application = application(settings, seat.incarnation());
     let peers = settings.members.values().chain(&settings.join);
     let peers: Vec<&String> = peers.filter(|peer| **peer != settings.address).collect();
@@ -101,8 +101,8 @@ fn is_final(error: &Error) -> bool {
 }
 
 /// What this coordinator tells those that it asks about its place.
-pub(crate) fn application(settings: &Settings, incarnation: u64) -> Application {
-    Application {
+pub(crate) fn application(settings: &Settings, incarnation: u64) -> JoinApplication {
+    JoinApplication {
         cluster_id: settings.cluster.clone(),
         node: settings.node,
         address: settings.address.clone(),

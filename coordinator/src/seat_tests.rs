@@ -21,8 +21,8 @@ impl Others {
 }
 
 #[async_trait::async_trait]
-impl AskAdmission for Others {
-    async fn ask(&self, address: &str, _application: &Application) -> Result<Admission> {
+impl AdmissionClient for Others {
+    async fn ask(&self, address: &str, _application: &JoinApplication) -> Result<Admission> {
         self.asked.lock().push(address.to_owned());
         let answer = self.answers.iter().find(|(of, _)| *of == address);
         answer

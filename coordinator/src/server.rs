@@ -30,7 +30,7 @@ use crate::{
     seat::{application, mark_founded, raft_folder, take_seat},
     sequencer::Sequencer,
     served::Served,
-    service::{AskAdmission, Context, Looks, Moves, Runs, hand_over},
+    service::{ActiveRuns, AdmissionClient, Context, MergeWaiters, SegmentPolls, hand_over},
     settings::Settings,
     tasks,
 };
@@ -57,7 +57,7 @@ impl Coordinator {
     ) -> Result<Self> {
         check(&settings)?;
         let settings = as_restored(settings, &store).await?;
-        let others: Arc<dyn AskAdmission> = Arc::new(OverNetwork);
+        let others: Arc<dyn AdmissionClient> = Arc::new(OverNetwork);
         let seat = take_seat(&settings, &store, others.as_ref()).await?;
         let raft = start_raft(&settings, &seat, &store).await?;
         check_key(&raft, &key)?;
@@ -86,11 +86,11 @@ impl Coordinator {
             served,
             committed_at_start: Arc::default(),
             sequencer: handle,
-            runs: Arc::new(Runs::default()),
+            runs: Arc::new(ActiveRuns::default()),
             room: Arc::new(room(&settings, &store)),
             gates: Arc::new(Gates::new(&settings.at_once, processors())),
-            looks: Arc::new(Looks::new()),
-            moves: Arc::new(Moves::new()),
+            looks: Arc::new(SegmentPolls::new()),
+            moves: Arc::new(MergeWaiters::new()),
             people_left: Arc::default(),
             reresolve_left: Arc::default(),
             lists: Arc::new(Lists::new(store.clone(), directory.clone())),

@@ -13,7 +13,7 @@ use tonic::Request;
 use super::convert::error;
 use crate::{
     error::{Error, Result},
-    service::{Admission, Application, AskAdmission},
+    service::{Admission, AdmissionClient, JoinApplication},
 };
 
 /// Time for one coordinator to answer, and to pass the question on.
@@ -23,8 +23,8 @@ const PATIENCE: Duration = Duration::from_secs(5);
 pub(crate) struct OverNetwork;
 
 #[async_trait]
-impl AskAdmission for OverNetwork {
-    async fn ask(&self, address: &str, application: &Application) -> Result<Admission> {
+impl AdmissionClient for OverNetwork {
+    async fn ask(&self, address: &str, application: &JoinApplication) -> Result<Admission> {
         let channel = connect(address).map_err(|wrong| {
             let message = format!("coordinator {address} is no address: {wrong}");
             Error::new(ErrorKind::Invalid, message)

@@ -30,7 +30,8 @@ use super::{
     insight::value_tgi,
 };
 use crate::service::{
-    self, DeclaredTable, Drafts, Foreseen, PlanExtent, Planned, SegmentDraft, Telling,
+    self, DeclaredTable, DistinctiveValues, Drafts, PlanExtent, Planned, ReresolvePreview,
+    SegmentDraft,
 };
 
 /// People that a plan names of those who enter a segment, and of those who leave it, and values
@@ -239,7 +240,7 @@ fn plan_to_wire(planned: Planned) -> PlanResponse {
     }
 }
 
-fn values(telling: &Telling) -> Vec<ValueTgi> {
+fn values(telling: &DistinctiveValues) -> Vec<ValueTgi> {
     let values = telling.values.iter();
     values
         .map(|value| value_tgi(value, &telling.tags))
@@ -253,7 +254,7 @@ fn reader(reader: &DefinitionRef) -> Reader {
     }
 }
 
-fn people_effect(foreseen: Foreseen) -> PeopleEffect {
+fn people_effect(foreseen: ReresolvePreview) -> PeopleEffect {
     let merged = foreseen.merged_sample.into_iter();
     let merged = merged.map(|(person, survivor)| MergedPerson {
         oneid: person.get(),

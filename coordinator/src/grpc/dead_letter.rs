@@ -15,7 +15,7 @@ use tonic::{Request, Response, Status, async_trait};
 use super::{convert::status, forward::Forwarder};
 use crate::{
     query::Letters,
-    service::{self, DeadLetter, SegmentService, WantedLetters},
+    service::{self, DeadLetter, DeadLetterFilter, SegmentService},
 };
 
 /// The service on the wire.
@@ -56,7 +56,7 @@ impl DeadLetters {
             after: request.after,
             limit: request.page_size as usize,
         };
-        let wanted = WantedLetters {
+        let wanted = DeadLetterFilter {
             letters,
             load: load(request.load),
         };
@@ -87,7 +87,7 @@ impl DeadLetterService for DeadLetters {
             after: request.after,
             limit: request.page_size as usize,
         };
-        let wanted = WantedLetters {
+        let wanted = DeadLetterFilter {
             letters,
             load: load(request.load),
         };

@@ -15,14 +15,14 @@ use tagma_proto::{
 use tonic::Status;
 
 use super::convert::{invalid, status};
-use crate::{error::Error, service::Written};
+use crate::{error::Error, service::ExpressionInput};
 
 /// The expression that a request must have.
 #[allow(clippy::result_large_err, reason = "tonic's own error type")]
-pub(super) fn written<G: Given>(given: Option<G>) -> Result<Written, Status> {
+pub(super) fn written<G: Given>(given: Option<G>) -> Result<ExpressionInput, Status> {
     match given.map(Given::parts) {
-        Some(Parts::Text(text)) => Ok(Written::Text(text)),
-        Some(Parts::Tree(tree)) => Ok(Written::Tree(tree_from(tree)?)),
+        Some(Parts::Text(text)) => Ok(ExpressionInput::Text(text)),
+        Some(Parts::Tree(tree)) => Ok(ExpressionInput::Tree(tree_from(tree)?)),
         None => Err(invalid("there is no expression: set `expr` or `tree`")),
     }
 }

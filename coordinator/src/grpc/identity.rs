@@ -14,7 +14,7 @@ use super::{
     convert::{request_id, status},
     forward::Forwarder,
 };
-use crate::service::{self, Operation, PersonName, Reresolving, Settled};
+use crate::service::{self, AppliedChange, Operation, PersonName, ReresolveProgress};
 
 pub(super) struct Identity {
     service: service::IdentityService,
@@ -35,7 +35,11 @@ impl Identity {
         }
     }
 
-    async fn operate(&self, operation: Operation, request: String) -> Result<Settled, Status> {
+    async fn operate(
+        &self,
+        operation: Operation,
+        request: String,
+    ) -> Result<AppliedChange, Status> {
         let settled = self.service.operate(operation, request_id(request));
         settled.await.map_err(status)
     }
@@ -59,7 +63,7 @@ fn number(person: Option<OneId>) -> i64 {
 impl Identity {
     async fn merge_here(&self, request: pb::MergeRequest) -> Result<pb::MergeResponse, Status> {
         let merge = Operation::Merge(person(&request.person)?, person(&request.other_person)?);
-        let Settled { changed, landed } = self.operate(merge, request.request_id).await?;
+        let AppliedChange { changed, landed } = self.operate(merge, request.request_id).await?;
         Ok(pb::MergeResponse {
             survivor_oneid: number(changed.person),
             loser_oneid: number(changed.other),
@@ -73,7 +77,7 @@ impl Identity {
         request: pb::UnmergeRequest,
     ) -> Result<pb::UnmergeResponse, Status> {
         let unmerge = Operation::Unmerge(person(&request.person)?);
-        let Settled { changed, landed } = self.operate(unmerge, request.request_id).await?;
+        let AppliedChange { changed, landed } = self.operate(unmerge, request.request_id).await?;
         Ok(pb::UnmergeResponse {
             oneid: number(changed.person),
             holder_oneid: number(changed.other),
@@ -84,7 +88,7 @@ impl Identity {
 
     async fn lift_here(&self, request: pb::LiftRequest) -> Result<pb::LiftResponse, Status> {
         let lift = Operation::Lift(person(&request.person)?, person(&request.other_person)?);
-        let Settled { changed, .. } = self.operate(lift, request.request_id).await?;
+        let AppliedChange { changed, .. } = self.operate(lift, request.request_id).await?;
         Ok(pb::LiftResponse {
             oneid: number(changed.person),
             other_oneid: number(changed.other),
@@ -94,7 +98,7 @@ impl Identity {
 
     async fn unbind_here(&self, request: pb::UnbindRequest) -> Result<pb::UnbindResponse, Status> {
         let unbind = Operation::Unbind(person(&request.identifier)?);
-        let Settled { changed, .. } = self.operate(unbind, request.request_id).await?;
+        let AppliedChange { changed, .. } = self.operate(unbind, request.request_id).await?;
         Ok(pb::UnbindResponse {
             oneid: number(changed.person),
             log_index: changed.index.0,
@@ -106,7 +110,7 @@ impl Identity {
         request: pb::ReleaseRequest,
     ) -> Result<pb::ReleaseResponse, Status> {
         let release = Operation::Release(person(&request.identifier)?);
-        let Settled { changed, .. } = self.operate(release, request.request_id).await?;
+        let AppliedChange { changed, .. } = self.operate(release, request.request_id).await?;
         Ok(pb::ReleaseResponse {
             log_index: changed.index.0,
         })
@@ -118,7 +122,7 @@ impl Identity {
     ) -> Result<pb::ReresolveResponse, Status> {
         let begun = Some(request.begun_log_index).filter(|begun| *begun > 0);
         let reresolving = self.service.reresolve(begun.map(LogIndex)).await;
-        let Reresolving {
+        let ReresolveProgress {
             reresolution,
             people_left,
         } = reresolving.map_err(status)?;

@@ -30,8 +30,8 @@ use super::{
 };
 use crate::{
     error::Error,
-    sequencer::{DeadRow, Given, RawWrite, SingleRow},
-    service::{self, MergesOf, Settling},
+    sequencer::{DeadRow, RawWrite, RowValue, SingleRow},
+    service::{self, MergeProgress, MergeWait},
 };
 
 /// Durability of every ack of a local store.
@@ -90,8 +90,8 @@ impl Ingest {
         let producer = ProducerId(request.producer);
         let profile = request.profile.map(quality::told).transpose()?;
         let merges = match request.leaves_merges {
-            true => MergesOf::AreLeft,
-            false => MergesOf::AreAwaited,
+            true => MergeWait::AreLeft,
+            false => MergeWait::AreAwaited,
         };
         let sent = (request.epoch, request.sequences);
         let closed = self
@@ -113,8 +113,8 @@ impl Ingest {
         let through = LogIndex(request.log_index);
         let settling = self.service.await_merges(through).await.map_err(status)?;
         let (settled_log_index, pending) = match settling {
-            Settling::Done(index) => (index.0, 0),
-            Settling::Pending(pending) => (0, pending),
+            MergeProgress::Done(index) => (index.0, 0),
+            MergeProgress::Pending(pending) => (0, pending),
         };
         Ok(AwaitMergesResponse {
             settled_log_index,
@@ -333,7 +333,7 @@ fn response(message: Answer) -> StreamResponse {
     StreamResponse { message }
 }
 
-fn opened_response(opened: service::Opened) -> OpenProducerResponse {
+fn opened_response(opened: service::OpenedProducer) -> OpenProducerResponse {
     OpenProducerResponse {
         producer: opened.producer.0,
         epoch: opened.epoch,
@@ -367,11 +367,11 @@ fn raw_write(request: WriteRequest) -> RawWrite {
 /// A value without a kind is none.
 fn single_row(row: Row) -> SingleRow {
     let given = |kind| match kind {
-        Kind::BoolValue(value) => Given::Bool(value),
-        Kind::IntValue(value) => Given::Int(value),
-        Kind::FloatValue(value) => Given::Float(value),
-        Kind::TextValue(value) => Given::Text(value),
-        Kind::TimestampUnixUs(micros) => Given::Timestamp(micros),
+        Kind::BoolValue(value) => RowValue::Bool(value),
+        Kind::IntValue(value) => RowValue::Int(value),
+        Kind::FloatValue(value) => RowValue::Float(value),
+        Kind::TextValue(value) => RowValue::Text(value),
+        Kind::TimestampUnixUs(micros) => RowValue::Timestamp(micros),
     };
     let values = row.values.into_iter();
     let values = values.filter_map(|(name, value)| Some((name, given(value.kind?))));

@@ -19,7 +19,7 @@ use super::{
     convert::{invalid, read_request, status},
     expression::written,
 };
-use crate::service::{self, Baseline, CountedTag, RetentionQuery, TagGroups, Written};
+use crate::service::{self, Baseline, CountedTag, ExpressionInput, RetentionQuery, TagGroups};
 
 pub(super) struct Insights {
     service: service::InsightService,
@@ -200,7 +200,7 @@ fn micros_since(started: Instant) -> u64 {
 }
 
 #[allow(clippy::result_large_err, reason = "tonic's own error type")]
-fn audience(audience: pb::Audience) -> Result<Written, Status> {
+fn audience(audience: pb::Audience) -> Result<ExpressionInput, Status> {
     written(audience.expression)
 }
 

@@ -19,7 +19,7 @@ use super::{
     expression::written,
     forward::{Forwarder, forwarded, relayed},
 };
-use crate::service::{self, KeptByName, ListChange, ListDraft};
+use crate::service::{self, ListChange, ListDraft, NamedList};
 
 pub(super) struct Lists {
     service: service::ListService,
@@ -152,7 +152,7 @@ fn change_of(header: &ListHeader) -> Result<ListChange, Status> {
     }
 }
 
-fn to_wire((name, kept): KeptByName) -> KeptList {
+fn to_wire((name, kept): NamedList) -> KeptList {
     KeptList {
         name: name.to_string(),
         identifiers: kept.identifiers,

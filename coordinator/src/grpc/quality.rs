@@ -11,7 +11,7 @@ use tagma_proto::pb::ingest::v1::{
 use tonic::{Request, Response, Status, async_trait};
 
 use super::convert::{invalid, status};
-use crate::service::{self, JudgedLoad};
+use crate::service::{self, EvaluatedLoad};
 
 /// The service on the wire.
 pub(super) struct Quality {
@@ -38,8 +38,8 @@ impl QualityService for Quality {
 }
 
 /// A load on the wire.
-pub(super) fn judged(judged: JudgedLoad) -> LoadQuality {
-    let JudgedLoad {
+pub(super) fn judged(judged: EvaluatedLoad) -> LoadQuality {
+    let EvaluatedLoad {
         table,
         quality,
         previous,

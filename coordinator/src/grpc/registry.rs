@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     served::Progress,
-    service::{self, Admission, Application},
+    service::{self, Admission, JoinApplication},
 };
 
 pub(super) struct Registry {
@@ -63,7 +63,7 @@ impl RegistryService for Registry {
         if request.name.is_empty() || request.address.is_empty() {
             return Err(invalid("a worker needs a name and an address"));
         }
-        let worker = service::Announced {
+        let worker = service::WorkerRegistration {
             name: request.name,
             address: request.address,
             zone: request.zone,
@@ -91,7 +91,7 @@ impl RegistryService for Registry {
             };
             shards.push((shard_id(shard.shard)?, progress));
         }
-        let beat = service::Beat {
+        let beat = service::WorkerHeartbeat {
             node: NodeId(request.node),
             is_leaving: request.leaving,
             shards,
@@ -155,7 +155,7 @@ impl RegistryService for Registry {
         if request.incarnation == 0 {
             return Err(invalid("a coordinator needs a random number of its folder"));
         }
-        let application = Application {
+        let application = JoinApplication {
             cluster_id: request.cluster_id,
             node: request.node,
             address: request.address,
@@ -176,7 +176,7 @@ impl RegistryService for Registry {
     }
 }
 
-fn held((shard, epoch, key, flushed): service::Held) -> OwnedShard {
+fn held((shard, epoch, key, flushed): service::AssignedShard) -> OwnedShard {
     OwnedShard {
         shard: shard.get().into(),
         epoch: epoch.0,

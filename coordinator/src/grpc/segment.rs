@@ -25,7 +25,7 @@ use super::{
     expression::{tree_from, written},
 };
 use crate::service::{
-    self, MembersQuery, Moment, Moved, SegmentAt, Written, person::Membership, read_text,
+    self, ExpressionInput, MembersQuery, Moment, Moved, SegmentAt, person::Membership, read_text,
 };
 
 /// People of one message about a watched segment.
@@ -132,7 +132,11 @@ impl SegmentService for Segments {
     ) -> Result<Response<ContainsManyResponse>, Status> {
         let request = request.into_inner();
         let read = read_request(request.at);
-        let exprs = request.exprs.into_iter().map(Written::Text).collect();
+        let exprs = request
+            .exprs
+            .into_iter()
+            .map(ExpressionInput::Text)
+            .collect();
         let found = self
             .service
             .memberships(exprs, &request.people, &read)
@@ -252,7 +256,9 @@ impl SegmentService for Segments {
     ) -> Result<Response<PrintResponse>, Status> {
         let tree = request.into_inner().tree;
         let tree = tree.ok_or_else(|| invalid("there is no expression: set `tree`"))?;
-        let expr = Written::Tree(tree_from(tree)?).read().map_err(status)?;
+        let expr = ExpressionInput::Tree(tree_from(tree)?)
+            .read()
+            .map_err(status)?;
         let expr = print(&expr);
         Ok(Response::new(PrintResponse { expr }))
     }

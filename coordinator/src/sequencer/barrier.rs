@@ -12,37 +12,37 @@ use tagma_identity::IdentityMap;
 use tokio::sync::oneshot;
 
 use super::{
-    identity::{history::Remembered, undo_repair::Touched},
-    waiting::LandingReply,
+    identity::{history::PeopleHistory, undo_repair::AffectedPeople},
+    waiting::IndexReply,
 };
 use crate::error::{Error, Result};
 
 /// Where the sequencer says that it stands still.
-pub(super) type StillReply = oneshot::Sender<Result<Still>>;
+pub(super) type BarrierReply = oneshot::Sender<Result<WriteBarrier>>;
 
 /// The sequencer stands still until this is used or dropped.
 #[derive(Debug)]
-pub(crate) struct Still {
+pub(crate) struct WriteBarrier {
     /// Everything of the chain is applied up to here, and nothing is under way.
     pub(crate) index: LogIndex,
-    pub(super) answer: oneshot::Sender<(Box<Looked>, LandingReply)>,
+    pub(super) answer: oneshot::Sender<(Box<IdentityRepair>, IndexReply)>,
 }
 
 /// People who were looked at, and why.
 #[derive(Debug)]
-pub(crate) enum Looked {
+pub(crate) enum IdentityRepair {
     /// A load was undone that they had rows of.
-    Undone(Touched),
+    Undone(AffectedPeople),
     /// They are resolved anew.
-    Anew(Remembered),
+    Anew(PeopleHistory),
 }
 
-impl Still {
+impl WriteBarrier {
     /// Puts people right who were looked at; answers with an index at which they are.
     ///
     /// # Errors
     /// Unavailable where the sequencer has gone on; those of the entry.
-    pub(crate) async fn settle(self, looked: Looked) -> Result<LogIndex> {
+    pub(crate) async fn settle(self, looked: IdentityRepair) -> Result<LogIndex> {
         let (reply, settled) = oneshot::channel();
         let gone_on = || {
             let message = "people were looked at for too long: they are looked at again";

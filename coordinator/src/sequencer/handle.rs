@@ -12,8 +12,8 @@ use tokio::sync::{
 };
 
 use super::{
-    barrier::{Still, StillReply},
-    identity::{apply_merges::Leaving, operations::PeopleChange},
+    barrier::{BarrierReply, WriteBarrier},
+    identity::{apply_merges::MergedRows, operations::PeopleChange},
     waiting::ChangeReply,
     write::request::PreparedWrite,
 };
@@ -44,11 +44,11 @@ pub(super) enum Request {
         oneshot::Sender<Result<Defined>>,
     ),
     /// Merges whose rows have been collected.
-    Land(Box<Leaving>, oneshot::Sender<Result<LogIndex>>),
+    Land(Box<MergedRows>, oneshot::Sender<Result<LogIndex>>),
     /// An operator's word about people.
     Change(Box<PeopleChange>, RequestId, ChangeReply),
     /// Somebody looks at people, whom nothing may change meanwhile.
-    Still(StillReply),
+    Still(BarrierReply),
 }
 
 /// Index of the entry, and what became of each document.
@@ -133,7 +133,7 @@ impl SequencerHandle {
     ///
     /// # Errors
     /// As [`SequencerHandle::write`]; Conflict where one of the merges is not pending.
-    pub(crate) async fn land(&self, leaving: Leaving) -> Result<LogIndex> {
+    pub(crate) async fn land(&self, leaving: MergedRows) -> Result<LogIndex> {
         let (reply, answer) = oneshot::channel();
         self.send(Request::Land(Box::new(leaving), reply))?;
         answered(answer, ANSWER_PATIENCE).await
@@ -144,7 +144,7 @@ impl SequencerHandle {
     ///
     /// # Errors
     /// As [`SequencerHandle::write`].
-    pub(crate) async fn still(&self) -> Result<Still> {
+    pub(crate) async fn still(&self) -> Result<WriteBarrier> {
         let (reply, answer) = oneshot::channel();
         let room = self.queue.reserve().await.map_err(|_| stopped())?;
         room.send(Request::Still(reply));

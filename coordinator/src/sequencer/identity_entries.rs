@@ -11,16 +11,16 @@ use tagma_identity::IdentityMap;
 use tokio::sync::oneshot;
 
 use super::{
-    barrier::{Looked, Still, StillReply},
+    barrier::{BarrierReply, IdentityRepair, WriteBarrier},
     identity::{
         entry::BuiltPeople,
-        history::ReresolveGround,
+        history::ReresolveContext,
         operations::{PeopleChange, build_change},
-        people_rows::Ground,
+        people_rows::PeopleContext,
         reresolve::build_reresolution,
         undo_repair::build_settling,
     },
-    term_loop::{Lead, not_committed},
+    term_loop::{TermLoop, not_committed},
     waiting::{ChangeReply, Waiting},
 };
 use crate::error::{Error, Result};
@@ -31,7 +31,7 @@ const STILL_MAX: Duration = Duration::from_secs(10);
 /// What building an entry comes to; `None`: there is nothing to do.
 type MaybeBuilt = Result<Option<BuiltPeople>>;
 
-impl Lead<'_> {
+impl TermLoop<'_> {
     /// Carries a change out behind everything that came before it. What cannot be is answered; an
     /// error ends this stretch of leading.
     pub(super) async fn change(
@@ -73,14 +73,14 @@ impl Lead<'_> {
     ///
     /// # Errors
     /// What ends this stretch of leading.
-    pub(super) async fn stand_still(&mut self, reply: StillReply) -> Result<()> {
+    pub(super) async fn stand_still(&mut self, reply: BarrierReply) -> Result<()> {
         if let Err(error) = self.drain().await {
             let _ = reply.send(Err(not_committed(&error)));
             return Err(error);
         }
         let (answer, looked) = oneshot::channel();
         let index = self.sequencer.raft.catalog().applied;
-        if reply.send(Ok(Still { index, answer })).is_err() {
+        if reply.send(Ok(WriteBarrier { index, answer })).is_err() {
             return Ok(());
         }
         let (mut leadership, term) = (self.sequencer.raft.leadership(), self.term);
@@ -96,12 +96,15 @@ impl Lead<'_> {
         let catalog = self.sequencer.raft.catalog();
         let directory = self.sequencer.directory.clone();
         let build = move |map: &IdentityMap, place| match *looked {
-            Looked::Undone(touched) => {
-                build_settling(&touched, &Ground::new(&catalog, &directory), map, place)
-            }
-            Looked::Anew(remembered) => build_reresolution(
+            IdentityRepair::Undone(touched) => build_settling(
+                &touched,
+                &PeopleContext::new(&catalog, &directory),
+                map,
+                place,
+            ),
+            IdentityRepair::Anew(remembered) => build_reresolution(
                 &remembered,
-                &ReresolveGround::new(&catalog, &directory)?,
+                &ReresolveContext::new(&catalog, &directory)?,
                 map,
                 place,
             ),

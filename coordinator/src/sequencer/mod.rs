@@ -26,15 +26,15 @@ mod tests;
 mod waiting;
 mod write;
 
-pub(crate) use self::barrier::Looked;
+pub(crate) use self::barrier::IdentityRepair;
 pub(crate) use self::handle::SequencerHandle;
-pub(crate) use self::identity::apply_merges::{Leaving, Returning};
-pub(crate) use self::identity::history::{Remembered, ReresolveGround, foresee};
-pub(crate) use self::identity::operations::{Named, NamedIdentifier, PeopleChange};
-pub(crate) use self::identity::undo_repair::Touched;
+pub(crate) use self::identity::apply_merges::{MergedRows, UnmergedRows};
+pub(crate) use self::identity::history::{PeopleHistory, ReresolveContext, foresee};
+pub(crate) use self::identity::operations::{NamedIdentifier, NamedPerson, PeopleChange};
+pub(crate) use self::identity::undo_repair::AffectedPeople;
 pub(crate) use self::state::Sequencer;
-pub(crate) use self::write::dead_letter_rows::{Letter, Replayed};
-pub(crate) use self::write::single_rows::{Given, SingleRow};
+pub(crate) use self::write::dead_letter_rows::{ReplayedLetters, StoredDeadLetter};
+pub(crate) use self::write::single_rows::{RowValue, SingleRow};
 pub(crate) use self::write::{
     dead_row::DeadRow,
     prepare::Preparer,

@@ -23,14 +23,14 @@ type Key = (ProducerId, u64, u64);
 
 /// Writes that wait for their predecessors.
 #[derive(Debug, Default)]
-pub(super) struct Early {
-    held: BTreeMap<Key, Held>,
+pub(super) struct OutOfOrderWrites {
+    held: BTreeMap<Key, BufferedWrite>,
     bytes: usize,
 }
 
 /// A write whose turn has not come.
 #[derive(Debug)]
-pub(super) struct Held {
+pub(super) struct BufferedWrite {
     pub(super) write: PreparedWrite,
     /// Where the answer goes; a retry adds to it.
     pub(super) replies: Vec<Reply>,
@@ -39,20 +39,20 @@ pub(super) struct Held {
     until: Instant,
 }
 
-impl Early {
+impl OutOfOrderWrites {
     /// Holds a write; gives it back at once where there is no room.
     pub(super) fn hold(
         &mut self,
         write: PreparedWrite,
         replies: Vec<Reply>,
         refusal: Error,
-    ) -> Option<Held> {
+    ) -> Option<BufferedWrite> {
         let key = (write.producer, write.epoch, write.sequence);
         if let Some(held) = self.held.get_mut(&key) {
             held.replies.extend(replies);
             return None;
         }
-        let held = Held {
+        let held = BufferedWrite {
             until: Instant::now() + PATIENCE,
             write,
             replies,
@@ -67,20 +67,20 @@ impl Early {
     }
 
     /// Takes out a write whose predecessor is there; `last` tells a producer's last sequence.
-    pub(super) fn take_ready(&mut self, last: impl Fn(ProducerId) -> u64) -> Option<Held> {
+    pub(super) fn take_ready(&mut self, last: impl Fn(ProducerId) -> u64) -> Option<BufferedWrite> {
         let mut keys = self.held.keys();
         let ready = *keys.find(|(producer, _, sequence)| *sequence <= last(*producer) + 1)?;
         self.take(ready)
     }
 
     /// Takes out a write that has waited long enough.
-    pub(super) fn take_expired(&mut self, now: Instant) -> Option<Held> {
+    pub(super) fn take_expired(&mut self, now: Instant) -> Option<BufferedWrite> {
         let expired = self.held.iter().find(|(_, held)| held.until <= now);
         self.take(*expired?.0)
     }
 
     /// Takes out any write.
-    pub(super) fn take_any(&mut self) -> Option<Held> {
+    pub(super) fn take_any(&mut self) -> Option<BufferedWrite> {
         let first = *self.held.keys().next()?;
         self.take(first)
     }
@@ -90,7 +90,7 @@ impl Early {
         self.held.values().map(|held| held.until).min()
     }
 
-    fn take(&mut self, key: Key) -> Option<Held> {
+    fn take(&mut self, key: Key) -> Option<BufferedWrite> {
         let held = self.held.remove(&key)?;
         self.bytes -= held.write.bytes;
         Some(held)

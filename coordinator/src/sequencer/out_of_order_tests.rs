@@ -10,19 +10,19 @@ fn refusal() -> Error {
     Error::new(ErrorKind::Conflict, "out of sequence")
 }
 
-fn hold(early: &mut Early, producer: u64, sequence: u64, bytes: usize) -> bool {
+fn hold(early: &mut OutOfOrderWrites, producer: u64, sequence: u64, bytes: usize) -> bool {
     let (reply, _answer) = oneshot::channel();
     let write = write(producer, sequence, bytes);
     early.hold(write, vec![reply], refusal()).is_none()
 }
 
-fn key(held: Option<Held>) -> Option<(u64, u64)> {
+fn key(held: Option<BufferedWrite>) -> Option<(u64, u64)> {
     held.map(|held| (held.write.producer.0, held.write.sequence))
 }
 
 #[tokio::test]
 async fn a_write_comes_out_when_its_predecessor_is_there() {
-    let mut early = Early::default();
+    let mut early = OutOfOrderWrites::default();
     for (producer, sequence) in [(1, 4), (1, 3), (2, 9)] {
         assert!(hold(&mut early, producer, sequence, 10));
     }
@@ -39,7 +39,7 @@ async fn a_write_comes_out_when_its_predecessor_is_there() {
 
 #[tokio::test]
 async fn a_retry_joins_the_write_that_is_held() {
-    let mut early = Early::default();
+    let mut early = OutOfOrderWrites::default();
     assert!(hold(&mut early, 1, 3, 10) && hold(&mut early, 1, 3, 10));
     assert_eq!(early.bytes, 10);
     let held = early.take_any().expect("held");
@@ -49,7 +49,7 @@ async fn a_retry_joins_the_write_that_is_held() {
 
 #[tokio::test]
 async fn patience_ends() {
-    let mut early = Early::default();
+    let mut early = OutOfOrderWrites::default();
     assert!(hold(&mut early, 1, 3, 10));
     let until = early.expires_at().expect("one is held");
     assert!(hold(&mut early, 1, 3, 10));
@@ -61,7 +61,7 @@ async fn patience_ends() {
 
 #[tokio::test]
 async fn room_is_bounded_in_bytes_and_in_writes() {
-    let mut early = Early::default();
+    let mut early = OutOfOrderWrites::default();
     assert!(hold(&mut early, 1, 3, BYTES_MAX));
     assert!(!hold(&mut early, 1, 4, 1));
     assert!(early.take_any().is_some());

@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-use super::{state::Sequencer, term_loop::Lead};
+use super::{state::Sequencer, term_loop::TermLoop};
 use crate::{
     error::{Error, Result},
     identity::Directory,
@@ -80,7 +80,7 @@ impl Sequencer {
             log_index = barrier.index.0,
             "sequencer leads"
         );
-        let outcome = Lead::new(self, term).run().await;
+        let outcome = TermLoop::new(self, term).run().await;
         self.directory.unstage();
         outcome
     }

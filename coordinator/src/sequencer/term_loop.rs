@@ -20,13 +20,13 @@ use tokio::{
 
 use super::{
     handle::{Defined, Request},
-    identity::apply_merges::{Leaving, build_landing},
-    out_of_order::Early,
+    identity::apply_merges::{MergedRows, build_landing},
+    out_of_order::OutOfOrderWrites,
     pending::{Pending, Reply, Sequences, Verdict},
     state::Sequencer,
-    waiting::{LandingReply, Waiting, answer},
+    waiting::{IndexReply, Waiting, answer},
     write::{
-        build::{Built, Ground, build},
+        build::{BatchContext, BuiltBatch, build},
         prepare::Preparer,
         request::PreparedWrite,
     },
@@ -41,7 +41,7 @@ use crate::{
 };
 
 /// State of one stretch of leading.
-pub(super) struct Lead<'a> {
+pub(super) struct TermLoop<'a> {
     pub(super) sequencer: &'a mut Sequencer,
     pub(super) term: Term,
     /// Last number of the chain, staged batches included.
@@ -51,9 +51,9 @@ pub(super) struct Lead<'a> {
     closes_at: Instant,
     in_flight: VecDeque<InFlight>,
     /// A landing that waits for room.
-    landing: Option<(Box<Leaving>, LandingReply)>,
+    landing: Option<(Box<MergedRows>, IndexReply)>,
     sequences: Sequences,
-    early: Early,
+    early: OutOfOrderWrites,
 }
 
 /// An entry of the chain between "resolved" and "applied", one of [`BATCHES_IN_FLIGHT`] at most.
@@ -74,7 +74,7 @@ enum Step {
     Proposed(Result<Applied>),
 }
 
-impl<'a> Lead<'a> {
+impl<'a> TermLoop<'a> {
     pub(super) fn new(sequencer: &'a mut Sequencer, term: Term) -> Self {
         let chain = sequencer.raft.catalog().chain;
         Self {
@@ -86,7 +86,7 @@ impl<'a> Lead<'a> {
             in_flight: VecDeque::new(),
             landing: None,
             sequences: Sequences::default(),
-            early: Early::default(),
+            early: OutOfOrderWrites::default(),
         }
     }
 
@@ -281,8 +281,8 @@ impl<'a> Lead<'a> {
     /// Resolves the writes on top of everything staged; the inner error is their own.
     ///
     /// # Errors
-    /// As [`Lead::beside`].
-    async fn stage(&mut self, writes: Vec<PreparedWrite>) -> Result<Result<Built>> {
+    /// As [`TermLoop::beside`].
+    async fn stage(&mut self, writes: Vec<PreparedWrite>) -> Result<Result<BuiltBatch>> {
         let mut ground = match self.ground() {
             Ok(ground) => ground,
             Err(error) => return Ok(Err(error)),
@@ -320,7 +320,7 @@ impl<'a> Lead<'a> {
     }
 
     /// What the next batch is built upon.
-    fn ground(&self) -> Result<Ground> {
+    fn ground(&self) -> Result<BatchContext> {
         let catalog = self.sequencer.raft.catalog();
         let shard_count = catalog
             .cluster
@@ -334,7 +334,7 @@ impl<'a> Lead<'a> {
             .identifiers
             .values()
             .map(|t| (t.number, t.name.clone()));
-        Ok(Ground {
+        Ok(BatchContext {
             map,
             placement,
             rules: Rules::new(catalog.identifiers.values()),
@@ -346,7 +346,7 @@ impl<'a> Lead<'a> {
     }
 
     /// Starts the put of a staged batch.
-    fn launch(&mut self, built: Built, replies: Vec<Vec<Reply>>) {
+    fn launch(&mut self, built: BuiltBatch, replies: Vec<Vec<Reply>>) {
         let layout = built.object.layout.clone();
         let entry = Batch {
             chain: self.chain,

@@ -10,7 +10,7 @@ use super::pending::Reply;
 use crate::error::{Error, Result};
 
 /// Where the index of a landing goes.
-pub(super) type LandingReply = oneshot::Sender<Result<LogIndex>>;
+pub(super) type IndexReply = oneshot::Sender<Result<LogIndex>>;
 
 /// Where the outcome of a change goes.
 pub(super) type ChangeReply = oneshot::Sender<Result<PeopleChanged>>;
@@ -21,7 +21,7 @@ pub(super) enum Waiting {
     /// answered.
     Writes(Vec<BatchRequest>, Vec<Vec<Reply>>),
     /// Who lets merges land.
-    Landing(LandingReply),
+    Landing(IndexReply),
     /// Who changes people, under the name of the request.
     Change(RequestId, ChangeReply),
 }

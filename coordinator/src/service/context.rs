@@ -28,7 +28,7 @@ use crate::{
     room::Room,
     sequencer::SequencerHandle,
     served::Served,
-    service::{Looks, Moves, PeopleLeft, Runs},
+    service::{ActiveRuns, MergeWaiters, SegmentPolls, UndoProgress},
 };
 
 /// Time that a new leader has to apply what came before its term.
@@ -60,17 +60,17 @@ pub(crate) struct Context {
     pub(crate) sequencer: SequencerHandle,
     pub(crate) router: Router,
     /// Tag runs of this process.
-    pub(crate) runs: Arc<Runs>,
+    pub(crate) runs: Arc<ActiveRuns>,
     /// Whether there is room for what is written.
     pub(crate) room: Arc<Room>,
     /// How much is worked on at once.
     pub(crate) gates: Arc<Gates>,
     /// Segments that are watched here.
-    pub(crate) looks: Arc<Looks>,
+    pub(crate) looks: Arc<SegmentPolls>,
     /// Who waits for merges to land.
-    pub(crate) moves: Arc<Moves>,
+    pub(crate) moves: Arc<MergeWaiters>,
     /// How far people are settled after loads were undone.
-    pub(crate) people_left: Arc<PeopleLeft>,
+    pub(crate) people_left: Arc<UndoProgress>,
     /// People who are still to be resolved anew; known on the leader.
     pub(crate) reresolve_left: Arc<AtomicU64>,
     /// Plans SQL, and runs what takes everybody.

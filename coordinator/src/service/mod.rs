@@ -27,36 +27,40 @@ pub(crate) use self::catalog::plan::{PlanExtent, Planned};
 pub(crate) use self::catalog::segment_draft::SegmentDraft;
 pub(crate) use self::cluster::backup::BackupService;
 pub(crate) use self::cluster::coordinators::{
-    Admission, Application, AskAdmission, CoordinatorService, hand_over, removal_notice,
+    Admission, AdmissionClient, CoordinatorService, JoinApplication, hand_over, removal_notice,
 };
 pub(crate) use self::cluster::forward::{Leader, LeaderService};
-pub(crate) use self::cluster::registry::{Announced, Beat, Held, RegistryService};
+pub(crate) use self::cluster::registry::{
+    AssignedShard, RegistryService, WorkerHeartbeat, WorkerRegistration,
+};
 pub(crate) use self::cluster::status::{COORDINATOR, ClusterService, NodeStatus, ShardStatus};
 pub(crate) use self::context::Context;
 pub(crate) use self::identity::evidence::{Evidence, KnownIdentifier, KnownMerge};
-pub(crate) use self::identity::history_scan::{Groups, Rereading, halve};
+pub(crate) use self::identity::history_scan::{Groups, HistoryScan, halve};
 pub(crate) use self::identity::lookup::{IdentityService, PersonName};
-pub(crate) use self::identity::merge_waiters::Moves;
-pub(crate) use self::identity::operations::{Operation, Settled};
-pub(crate) use self::identity::reresolve::{Foreseen, Reresolving, population};
-pub(crate) use self::ingest::dead_letters::{DeadLetter, DeadLetterService, WantedLetters};
-pub(crate) use self::ingest::loads::{IngestService, Load, MergesOf, Opened, Settling};
-pub(crate) use self::ingest::quality::{JudgedLoad, QualityService};
-pub(crate) use self::ingest::undo::PeopleLeft;
-pub(crate) use self::insight::distinctive_values::Telling;
+pub(crate) use self::identity::merge_waiters::MergeWaiters;
+pub(crate) use self::identity::operations::{AppliedChange, Operation};
+pub(crate) use self::identity::reresolve::{ReresolvePreview, ReresolveProgress, population};
+pub(crate) use self::ingest::dead_letters::{DeadLetter, DeadLetterFilter, DeadLetterService};
+pub(crate) use self::ingest::loads::{
+    IngestService, Load, MergeProgress, MergeWait, OpenedProducer,
+};
+pub(crate) use self::ingest::quality::{EvaluatedLoad, QualityService};
+pub(crate) use self::ingest::undo::UndoProgress;
+pub(crate) use self::insight::distinctive_values::DistinctiveValues;
 pub(crate) use self::insight::distributions::{
     Baseline, CountedTag, Insight, InsightService, TagGroups,
 };
 pub(crate) use self::insight::retention::RetentionQuery;
-pub(crate) use self::read::expression_input::{Written, read_text};
+pub(crate) use self::read::expression_input::{ExpressionInput, read_text};
 pub(crate) use self::read::point::ReadRequest;
 pub(crate) use self::read::sql::{CATALOG, SCHEMA, SqlQuery, SqlRows, SqlService, to_ipc};
-pub(crate) use self::segment::changes::{Looks, Moment, Moved, SegmentAt};
+pub(crate) use self::segment::changes::{Moment, Moved, SegmentAt, SegmentPolls};
 pub(crate) use self::segment::list_draft::ListDraft;
-pub(crate) use self::segment::lists::{KeptByName, ListChange, ListService};
+pub(crate) use self::segment::lists::{ListChange, ListService, NamedList};
 pub(crate) use self::segment::person;
 pub(crate) use self::segment::queries::{MembersQuery, SegmentService};
-pub(crate) use self::tag::active_runs::Runs;
+pub(crate) use self::tag::active_runs::ActiveRuns;
 pub(crate) use self::tag::{
     DueTags, ListedTag, OpenRun, OpenTagRun, PublishedVersion, TagRunService, TagService,
 };

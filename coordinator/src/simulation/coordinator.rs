@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     raft::{Disk, RaftNode, RaftSettings},
-    service::{Admission, Application, Context, CoordinatorService},
+    service::{Admission, Context, CoordinatorService, JoinApplication},
     tasks::{keep_members, place_shards},
 };
 
@@ -66,7 +66,7 @@ impl Coordinator {
 
 /// Gives the coordinator that comes later its place.
 async fn admit(context: Context, incarnation: u64) -> Option<u64> {
-    let application = Application {
+    let application = JoinApplication {
         cluster_id: CLUSTER.to_owned(),
         node: 0,
         address: LATE_ADDRESS.to_owned(),

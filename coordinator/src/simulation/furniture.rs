@@ -19,7 +19,7 @@ use crate::{
     room::Room,
     sequencer::Sequencer,
     served::Served,
-    service::{Context, Looks, Moves, Runs},
+    service::{ActiveRuns, Context, MergeWaiters, SegmentPolls},
     settings::AtOnce,
 };
 
@@ -72,11 +72,11 @@ impl Furniture {
             served,
             committed_at_start: Arc::default(),
             sequencer: handle,
-            runs: Arc::new(Runs::default()),
+            runs: Arc::new(ActiveRuns::default()),
             room: Arc::new(Room::new(Vec::new(), 0, |_| Ok(0))),
             gates: Arc::new(Gates::new(&AtOnce::default(), 1)),
-            looks: Arc::new(Looks::new()),
-            moves: Arc::new(Moves::new()),
+            looks: Arc::new(SegmentPolls::new()),
+            moves: Arc::new(MergeWaiters::new()),
             people_left: Arc::default(),
             reresolve_left: Arc::default(),
             lists: Arc::new(Lists::new(store.clone(), directory.clone())),

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     served::Progress,
-    service::{Announced, Beat, Context, Held, RegistryService},
+    service::{AssignedShard, Context, RegistryService, WorkerHeartbeat, WorkerRegistration},
 };
 
 /// Interval of heartbeats to each coordinator.
@@ -47,8 +47,8 @@ struct Hands {
 #[derive(Default)]
 struct Given {
     applied: LogIndex,
-    owned: Vec<Held>,
-    replicas: Vec<Held>,
+    owned: Vec<AssignedShard>,
+    replicas: Vec<AssignedShard>,
 }
 
 /// Works until the process ends.
@@ -57,7 +57,7 @@ pub(super) async fn work(client: Client) {
         true => "a",
         false => "b",
     };
-    let announced = Announced {
+    let announced = WorkerRegistration {
         name: format!("worker-{}", client.number),
         address: format!("http://worker-{}", client.number),
         zone: zone.to_owned(),
@@ -76,7 +76,7 @@ pub(super) async fn work(client: Client) {
     flush(worker).await;
 }
 
-async fn register(context: Context, worker: Announced) -> Option<NodeId> {
+async fn register(context: Context, worker: WorkerRegistration) -> Option<NodeId> {
     // A new cluster does not know zones in its first moments.
     if context.catalog().level == 0 {
         return None;
@@ -101,7 +101,7 @@ async fn tell(worker: Arc<Worker>, coordinator: u64) {
     }
 }
 
-fn heartbeat(context: Context, beat: Beat) -> Option<Given> {
+fn heartbeat(context: Context, beat: WorkerHeartbeat) -> Option<Given> {
     let answer = RegistryService::new(context).heartbeat(CLUSTER, beat);
     let answer = answer.ok()?;
     Some(Given {
@@ -148,7 +148,7 @@ async fn put(context: Context, mut commit: CommitManifest, bug: Option<Bug>) -> 
 }
 
 impl Worker {
-    fn beat(&self) -> Beat {
+    fn beat(&self) -> WorkerHeartbeat {
         let hands = self.hands.lock();
         let held = hands.given.owned.iter().chain(&hands.given.replicas);
         let open = held.filter(|(shard, ..)| hands.has_opened(*shard));
@@ -161,7 +161,7 @@ impl Worker {
             };
             (*shard, progress)
         });
-        Beat {
+        WorkerHeartbeat {
             node: self.node,
             is_leaving: false,
             shards: shards.collect(),
@@ -188,7 +188,7 @@ impl Worker {
     fn next_manifest(&self, dice: &mut StdRng) -> Option<CommitManifest> {
         let hands = self.hands.lock();
         let owned = hands.given.owned.iter();
-        let open: Vec<&Held> = owned
+        let open: Vec<&AssignedShard> = owned
             .filter(|(shard, ..)| hands.has_opened(*shard))
             .collect();
         let chosen = dice.random_range(0..open.len().max(1));

@@ -23,8 +23,8 @@ use tracing::{debug, warn};
 use crate::{
     error::Result,
     query::{Leavers, named},
-    sequencer::{Leaving, Returning},
-    service::{Context, Moves},
+    sequencer::{MergedRows, UnmergedRows},
+    service::{Context, MergeWaiters},
 };
 
 /// How often pending merges are looked at.
@@ -89,7 +89,7 @@ impl Pace {
         }
     }
 
-    async fn next_round(self, moves: &Moves) {
+    async fn next_round(self, moves: &MergeWaiters) {
         sleep_until(self.earliest).await;
         tokio::select! {
             () = sleep_until(self.latest) => {}
@@ -187,7 +187,7 @@ async fn give_back(
     let collected = context.router.collect_rows(catalog, served, &leavers);
     let rows = collected.await?;
     let is_all = rows.people > 0;
-    let back = Returning {
+    let back = UnmergedRows {
         person,
         holder: unmerge.holder,
         origins: leavers.origins,
@@ -198,7 +198,7 @@ async fn give_back(
         },
         is_all,
     };
-    let leaving = Leaving {
+    let leaving = MergedRows {
         people: Vec::new(),
         portion: None,
         back: Some(back),
@@ -248,7 +248,7 @@ async fn land(
         .people
         .split_at(rows.people.min(leavers.people.len()));
     let portion = rest.first().filter(|_| whole.is_empty());
-    let leaving = Leaving {
+    let leaving = MergedRows {
         people: whole.to_vec(),
         portion: portion.map(|person| (*person, rows.below)),
         back: None,

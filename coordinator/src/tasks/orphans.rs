@@ -10,14 +10,14 @@ use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-use crate::{proposal::propose, raft::RaftNode, service::Runs};
+use crate::{proposal::propose, raft::RaftNode, service::ActiveRuns};
 
 /// How often the leader looks.
 const TICK: Duration = Duration::from_secs(1);
 
 /// Runs until `stop`. The leader alone can carry out runs, so what it does not carry out nobody
 /// does: runs opened before its term, and those whose opening it took for failed.
-pub(crate) async fn close_orphans(raft: RaftNode, runs: Arc<Runs>, stop: CancellationToken) {
+pub(crate) async fn close_orphans(raft: RaftNode, runs: Arc<ActiveRuns>, stop: CancellationToken) {
     let mut ticks = interval(TICK);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut leadership = raft.leadership();
@@ -70,7 +70,7 @@ mod tests {
         let oldest = node.raft.catalog().oldest_kept();
         assert_eq!(oldest.0, left.0, "it pins its index");
 
-        let runs = Arc::new(Runs::default());
+        let runs = Arc::new(ActiveRuns::default());
         let running = runs.opening();
         let kept = node.open_job("vip").await;
         let running = running.opened(kept);
@@ -92,7 +92,7 @@ mod tests {
     #[tokio::test]
     async fn a_job_that_is_being_opened_is_nobodys_orphan() {
         let node = Alone::start().await;
-        let runs = Arc::new(Runs::default());
+        let runs = Arc::new(ActiveRuns::default());
         let opening = runs.opening();
         let job = node.open_job("vip").await;
         assert!(runs.orphans(&node.raft.catalog()).is_empty());

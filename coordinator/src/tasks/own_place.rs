@@ -9,7 +9,7 @@ use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
-use crate::service::{Admission, Application, AskAdmission, Context, removal_notice};
+use crate::service::{Admission, AdmissionClient, Context, JoinApplication, removal_notice};
 
 /// How often it is looked at.
 const TICK: Duration = Duration::from_secs(2);
@@ -21,8 +21,8 @@ const SILENCE: Duration = Duration::from_secs(4);
 /// nothing but that.
 pub(crate) async fn watch_own_place(
     context: Context,
-    own: Application,
-    others: Arc<dyn AskAdmission>,
+    own: JoinApplication,
+    others: Arc<dyn AdmissionClient>,
     stop: CancellationToken,
 ) {
     let mut ticks = interval(TICK);
@@ -60,8 +60,8 @@ pub(crate) async fn watch_own_place(
 /// Why this coordinator takes no part any more; `None`: it does, or nobody can tell.
 async fn removed(
     context: &Context,
-    own: &Application,
-    others: &dyn AskAdmission,
+    own: &JoinApplication,
+    others: &dyn AdmissionClient,
 ) -> Option<String> {
     if context.raft.leadership().borrow().is_leader {
         return None;

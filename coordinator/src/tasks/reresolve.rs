@@ -22,8 +22,8 @@ use tracing::{info, warn};
 use crate::{
     error::Result,
     proposal::propose_accepted,
-    sequencer::{Looked, Remembered},
-    service::{Context, Groups, Rereading, halve, population},
+    sequencer::{IdentityRepair, PeopleHistory},
+    service::{Context, Groups, HistoryScan, halve, population},
 };
 
 /// Pause after people could not be looked at, and longest wait for rows on their way.
@@ -75,7 +75,7 @@ async fn carry_out(context: &Context, reresolution: &Reresolution) -> Result<()>
     let _waiting = context.moves.wait();
     others_have_landed(context, reresolution.begun).await;
     crash_point("reresolve.after_begin");
-    let parts = Rereading::new(context, &context.catalog()).await?;
+    let parts = HistoryScan::new(context, &context.catalog()).await?;
     let parts = parts.concerned().await?;
     let people = |part: &Groups| {
         part.iter()
@@ -128,7 +128,7 @@ async fn change(context: &Context, begun: LogIndex, part: Groups) -> Result<u64>
         // Writes wait while people are changed. So their rows are read once before: what takes long
         // or fails does so while writes go on, and what is read again is at hand.
         let begin = Instant::now();
-        let reading = Rereading::new(context, &context.catalog()).await?;
+        let reading = HistoryScan::new(context, &context.catalog()).await?;
         let (part, seen) = match remember(&reading, part.clone()).await {
             Err(error) if error.kind() == ErrorKind::Exhausted => {
                 kept += halve(part, &mut left);
@@ -157,7 +157,7 @@ async fn change(context: &Context, begun: LogIndex, part: Groups) -> Result<u64>
             }
             still => still?,
         };
-        let reading = Rereading::at(context, &context.catalog(), still.index).await?;
+        let reading = HistoryScan::at(context, &context.catalog(), still.index).await?;
         // Meanwhile some may have begun to move, or have got more rows.
         if !are_at_rest(context, &seen.people) {
             left.push(part);
@@ -169,7 +169,7 @@ async fn change(context: &Context, begun: LogIndex, part: Groups) -> Result<u64>
         };
         crash_point("reresolve.before_change");
         still
-            .settle(Looked::Anew(Remembered {
+            .settle(IdentityRepair::Anew(PeopleHistory {
                 begun,
                 ..remembered
             }))
@@ -185,9 +185,9 @@ async fn change(context: &Context, begun: LogIndex, part: Groups) -> Result<u64>
 /// # Errors
 /// Exhausted where they have too many rows for one entry.
 async fn remember(
-    reading: &Rereading<'_>,
+    reading: &HistoryScan<'_>,
     mut part: Groups,
-) -> Result<(Groups, Option<Remembered>)> {
+) -> Result<(Groups, Option<PeopleHistory>)> {
     let (remembered, outcome) = reading.look(&part).await?;
     if outcome.changed.is_empty() {
         return Ok((part, None));

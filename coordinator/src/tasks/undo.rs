@@ -25,7 +25,7 @@ use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
     query::{CollectedRows, Leavers, UndoneLoad, named},
-    sequencer::{Looked, Touched},
+    sequencer::{AffectedPeople, IdentityRepair},
     service::Context,
 };
 
@@ -201,13 +201,13 @@ impl Look {
                 continue;
             }
             crash_point("undo.before_settle");
-            let touched = Touched {
+            let touched = AffectedPeople {
                 load: self.load,
                 people: some.clone(),
                 read_at: still.index,
                 tables: named(rows.tables)?,
             };
-            still.settle(Looked::Undone(touched)).await?;
+            still.settle(IdentityRepair::Undone(touched)).await?;
             crash_point("undo.after_settle");
             people.retain(|person| some.binary_search(person).is_err());
         }

@@ -24,13 +24,13 @@ use crate::error::{Error, Result};
 
 /// Rows that leave people, as their shard's owner collected them.
 #[derive(Debug, Clone)]
-pub(crate) struct Leaving {
+pub(crate) struct MergedRows {
     /// Those all of whose rows leave; none of theirs can arrive any more.
     pub(crate) people: Vec<OneId>,
     /// Somebody whose rows before a `_seq` leave: all are too many for one entry.
     pub(crate) portion: Option<(OneId, i64)>,
     /// An unmerge whose rows come back; nobody else's do then.
-    pub(crate) back: Option<Returning>,
+    pub(crate) back: Option<UnmergedRows>,
     /// Index at which the rows were read.
     pub(crate) read_at: LogIndex,
     /// (table, Arrow IPC stream): `oneid`, `_seq`, `_origin`, the columns.
@@ -39,7 +39,7 @@ pub(crate) struct Leaving {
 
 /// Rows that come back to somebody who was merged away.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Returning {
+pub(crate) struct UnmergedRows {
     /// Who is alive again.
     pub(crate) person: OneId,
     /// Who has the rows.
@@ -57,7 +57,7 @@ pub(crate) struct Returning {
 /// # Errors
 /// Corrupt where the rows are not as workers send them, Conflict where somebody is not merged.
 pub(in crate::sequencer) fn build_landing(
-    leaving: &Leaving,
+    leaving: &MergedRows,
     map: &IdentityMap,
     place: (Term, u64),
 ) -> Result<BuiltPeople> {
@@ -106,7 +106,7 @@ pub(in crate::sequencer) fn build_landing(
     Ok(built)
 }
 
-fn returned(leaving: &Leaving, is_all: bool) -> PeopleList {
+fn returned(leaving: &MergedRows, is_all: bool) -> PeopleList {
     let back = leaving.back.iter().filter(|back| back.is_all == is_all);
     PeopleList::new(back.map(|back| back.person))
 }

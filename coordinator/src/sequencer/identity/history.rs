@@ -1,4 +1,4 @@
-//! `Remembered`: the rows of people who hang together, and what they named when they arrived.
+//! `PeopleHistory`: the rows of people who hang together, and what they named when they arrived.
 //!
 //! Rows know their identifiers by the beginnings of their hashes, and what rules have left out by
 //! the built-in table of that: together they are the records as they came.
@@ -25,7 +25,7 @@ use tagma_identity::{
 };
 use tagma_sql::columns::{Ids, numbers, texts};
 
-use super::people_rows::{About, ArrowResult, Batch, Ground, Rows, read_all};
+use super::people_rows::{About, ArrowResult, Batch, PeopleContext, Rows, read_all};
 use crate::{
     error::{Error, Result},
     identity::Directory,
@@ -33,7 +33,7 @@ use crate::{
 
 /// People whom rules could join or part only together, with their rows.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Remembered {
+pub(crate) struct PeopleHistory {
     /// Living people.
     pub(crate) people: BTreeSet<OneId>,
     /// Those of them whom nothing may join with others.
@@ -51,8 +51,8 @@ pub(crate) struct Remembered {
 }
 
 /// The rules by which people are resolved anew.
-pub(crate) struct ReresolveGround {
-    pub(in crate::sequencer) ground: Ground,
+pub(crate) struct ReresolveContext {
+    pub(in crate::sequencer) ground: PeopleContext,
     rules: Rules,
     /// By number.
     types: BTreeMap<u16, TypeRule>,
@@ -62,7 +62,7 @@ pub(crate) struct ReresolveGround {
     has_patterns: bool,
 }
 
-impl ReresolveGround {
+impl ReresolveContext {
     /// The rules of a catalog.
     ///
     /// # Errors
@@ -75,7 +75,7 @@ impl ReresolveGround {
         };
         let names = declared().map(|one| (one.number, one.name.clone()));
         Ok(Self {
-            ground: Ground::new(catalog, directory),
+            ground: PeopleContext::new(catalog, directory),
             rules: Rules::new(declared()),
             types: declared().map(rule).collect::<Result<_>>()?,
             names: names.collect(),
@@ -145,8 +145,8 @@ fn blocked_of(declared: &IdentifierType, directory: &Directory) -> Vec<Identifie
 /// # Errors
 /// Corrupt where rows are not as workers send them; those of the identity map.
 pub(crate) fn foresee(
-    remembered: &Remembered,
-    ground: &ReresolveGround,
+    remembered: &PeopleHistory,
+    ground: &ReresolveContext,
     map: &IdentityMap,
 ) -> Result<Outcome> {
     let rows = read_all(&remembered.hidden, &ground.ground)?;
@@ -159,9 +159,9 @@ pub(crate) fn foresee(
 /// # Errors
 /// As [`foresee`].
 pub(super) fn decide(
-    remembered: &Remembered,
+    remembered: &PeopleHistory,
     rows: &[Rows<'_>],
-    ground: &ReresolveGround,
+    ground: &ReresolveContext,
     map: &IdentityMap,
 ) -> Result<(Outcome, LayerBuilder)> {
     let shard_count = ground.ground.shard_count;
@@ -176,9 +176,9 @@ pub(super) fn decide(
 
 /// The records that the rows came from.
 fn past(
-    remembered: &Remembered,
+    remembered: &PeopleHistory,
     tables: &[Rows<'_>],
-    ground: &ReresolveGround,
+    ground: &ReresolveContext,
     map: &IdentityMap,
 ) -> Result<Past> {
     let mut past = Past {
@@ -214,7 +214,7 @@ fn past(
 }
 
 /// Identifiers of a batch that mean nobody any more.
-fn blocked(batch: &Batch, ground: &ReresolveGround) -> ArrowResult<Vec<IdentifierHash>> {
+fn blocked(batch: &Batch, ground: &ReresolveContext) -> ArrowResult<Vec<IdentifierHash>> {
     let (kinds, values) = (texts(&batch.rows, "type")?, texts(&batch.rows, "value")?);
     let judged = (0..batch.rows.num_rows())
         .filter_map(|row| ground.judge(kinds.value(row), values.value(row)));
@@ -225,7 +225,7 @@ fn blocked(batch: &Batch, ground: &ReresolveGround) -> ArrowResult<Vec<Identifie
 /// What rules have left out, by the arrival of its row.
 pub(in crate::sequencer) fn left_out(
     batch: &Batch,
-    ground: &ReresolveGround,
+    ground: &ReresolveContext,
 ) -> ArrowResult<Vec<(RowSeq, RecordIdentifier)>> {
     let [_, seq, ..] = HIDDEN_COLUMNS;
     let (seqs, kinds) = (numbers(&batch.rows, seq)?, texts(&batch.rows, "type")?);
@@ -247,7 +247,7 @@ struct Known {
 }
 
 impl Known {
-    fn of(people: &BTreeSet<OneId>, ground: &ReresolveGround, map: &IdentityMap) -> Result<Self> {
+    fn of(people: &BTreeSet<OneId>, ground: &ReresolveContext, map: &IdentityMap) -> Result<Self> {
         let mut known = Self {
             by_mark: BTreeMap::new(),
             by_origin: BTreeMap::new(),

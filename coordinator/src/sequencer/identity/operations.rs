@@ -28,12 +28,12 @@ use crate::{
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum PeopleChange {
     /// Two people become one.
-    Merge(Named, Named),
+    Merge(NamedPerson, NamedPerson),
     /// The merge of a person is undone: of the OneID, or of the one that an identifier came to
     /// first.
-    Unmerge(Named),
+    Unmerge(NamedPerson),
     /// Two people may be joined again.
-    Lift(Named, Named),
+    Lift(NamedPerson, NamedPerson),
     /// An identifier becomes nobody's.
     Unbind(NamedIdentifier),
     /// An identifier leaves quarantine.
@@ -44,7 +44,7 @@ pub(crate) enum PeopleChange {
 
 /// A person, by whatever name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Named {
+pub(crate) enum NamedPerson {
     /// By number.
     OneId(OneId),
     /// By an identifier.
@@ -103,7 +103,7 @@ pub(in crate::sequencer) fn build_change(
     Ok(built)
 }
 
-fn merge(map: &IdentityMap, a: &Named, b: &Named) -> Result<Parts> {
+fn merge(map: &IdentityMap, a: &NamedPerson, b: &NamedPerson) -> Result<Parts> {
     let (a, b) = (origin(map, a)?, origin(map, b)?);
     let joined = operate::merge(map, a, b).map_err(|error| refused(&error, None))?;
     let mut rows = Merges::default();
@@ -123,7 +123,7 @@ fn merge(map: &IdentityMap, a: &Named, b: &Named) -> Result<Parts> {
     Ok((joined.layer, operation, sections))
 }
 
-fn unmerge(map: &IdentityMap, person: &Named) -> Result<Parts> {
+fn unmerge(map: &IdentityMap, person: &NamedPerson) -> Result<Parts> {
     let loser = origin(map, person)?;
     let parted = operate::unmerge(map, loser).map_err(|error| refused(&error, None))?;
     if parted.origins.len() > ORIGINS_PER_UNMERGE {
@@ -145,7 +145,7 @@ fn unmerge(map: &IdentityMap, person: &Named) -> Result<Parts> {
     Ok((parted.layer, operation, sections))
 }
 
-fn lift(map: &IdentityMap, a: &Named, b: &Named) -> Result<Parts> {
+fn lift(map: &IdentityMap, a: &NamedPerson, b: &NamedPerson) -> Result<Parts> {
     let (a, b) = (origin(map, a)?, origin(map, b)?);
     let layer = operate::lift(map, a, b).map_err(|error| refused(&error, None))?;
     let operation = PeopleOperation::Lift {
@@ -197,10 +197,10 @@ fn unsettled(why: &str) -> Error {
 }
 
 /// The OneID that a name came to first.
-fn origin(map: &IdentityMap, name: &Named) -> Result<OneId> {
+fn origin(map: &IdentityMap, name: &NamedPerson) -> Result<OneId> {
     match name {
-        Named::OneId(oneid) => Ok(*oneid),
-        Named::Identifier(identifier) => {
+        NamedPerson::OneId(oneid) => Ok(*oneid),
+        NamedPerson::Identifier(identifier) => {
             let known = map.lookup(identifier.hash);
             let known = known.map_err(|error| Error::wrap(error.kind(), &error))?;
             known

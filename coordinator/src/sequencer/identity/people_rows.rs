@@ -22,14 +22,14 @@ use crate::{error::Result, identity::Directory};
 pub(super) type ArrowResult<T> = std::result::Result<T, ArrowError>;
 
 /// What the catalog says that reading rows of people needs.
-pub(in crate::sequencer) struct Ground {
+pub(in crate::sequencer) struct PeopleContext {
     pub(in crate::sequencer) shard_count: u16,
     /// Numbers of identifier types by name.
     pub(in crate::sequencer) types: BTreeMap<String, u16>,
     pub(in crate::sequencer) directory: Arc<Directory>,
 }
 
-impl Ground {
+impl PeopleContext {
     pub(in crate::sequencer) fn new(catalog: &Catalog, directory: &Arc<Directory>) -> Self {
         let types = catalog.identifiers.values();
         let cluster = catalog.cluster.as_ref();
@@ -45,7 +45,10 @@ impl Ground {
 ///
 /// # Errors
 /// Corrupt where they are not so.
-pub(super) fn read_all<'a>(tables: &'a [(Name, Bytes)], ground: &Ground) -> Result<Vec<Rows<'a>>> {
+pub(super) fn read_all<'a>(
+    tables: &'a [(Name, Bytes)],
+    ground: &PeopleContext,
+) -> Result<Vec<Rows<'a>>> {
     let read = tables.iter().map(|(name, stream)| {
         let rows = moved_rows::read(stream).and_then(|batches| Rows::of(name, batches, ground));
         rows.map_err(|error| unreadable(name, &error))
@@ -86,7 +89,7 @@ impl<'a> Rows<'a> {
     pub(in crate::sequencer) fn of(
         table: &'a Name,
         batches: Vec<RecordBatch>,
-        ground: &Ground,
+        ground: &PeopleContext,
     ) -> ArrowResult<Self> {
         let about = match table.as_str() {
             IDENTITIES => Some(About::Identifiers),
@@ -116,7 +119,10 @@ impl<'a> Rows<'a> {
     }
 }
 
-fn identifiers(rows: &RecordBatch, ground: &Ground) -> ArrowResult<Vec<Option<IdentifierHash>>> {
+fn identifiers(
+    rows: &RecordBatch,
+    ground: &PeopleContext,
+) -> ArrowResult<Vec<Option<IdentifierHash>>> {
     let (kinds, values) = (texts(rows, "type")?, texts(rows, "value")?);
     let hash = |row| {
         let number = *ground.types.get(kinds.value(row))?;

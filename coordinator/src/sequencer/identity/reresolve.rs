@@ -28,7 +28,7 @@ use tagma_sql::columns::{numbers, texts};
 
 use super::{
     entry::BuiltPeople,
-    history::{Remembered, ReresolveGround, decide},
+    history::{PeopleHistory, ReresolveContext, decide},
     moved_rows::{Address, MovedRows, unreadable},
     operations::table,
     people_rows::{About, ArrowResult, Batch, Rows, read_all},
@@ -37,7 +37,7 @@ use crate::{
     error::{Error, Result},
     sequencer::write::{
         build::created_people,
-        built_in_rows::{Identities, Merges, Told},
+        built_in_rows::{IdentifierEvidence, Identities, Merges},
     },
 };
 
@@ -48,8 +48,8 @@ use crate::{
 /// Unavailable where somebody has changed whose rows are not there: look again. Corrupt where rows
 /// are not as workers send them; those of the identity map.
 pub(in crate::sequencer) fn build_reresolution(
-    remembered: &Remembered,
-    ground: &ReresolveGround,
+    remembered: &PeopleHistory,
+    ground: &ReresolveContext,
     map: &IdentityMap,
     place: (Term, u64),
 ) -> Result<Option<BuiltPeople>> {
@@ -95,8 +95,8 @@ pub(in crate::sequencer) fn build_reresolution(
 }
 
 /// What is told of identifiers by the first rows that named them.
-fn told(tables: &[Rows<'_>]) -> ArrowResult<BTreeMap<IdentifierHash, Told>> {
-    let mut first: BTreeMap<IdentifierHash, (i64, Told)> = BTreeMap::new();
+fn told(tables: &[Rows<'_>]) -> ArrowResult<BTreeMap<IdentifierHash, IdentifierEvidence>> {
+    let mut first: BTreeMap<IdentifierHash, (i64, IdentifierEvidence)> = BTreeMap::new();
     let tells = |rows: &&Rows<'_>| {
         rows.about == Some(About::Identifiers) || rows.table.as_str() == LEFT_OUT
     };
@@ -117,7 +117,7 @@ fn told(tables: &[Rows<'_>]) -> ArrowResult<BTreeMap<IdentifierHash, Told>> {
                 .get(&hash)
                 .is_none_or(|(seq, _)| seqs.value(row) < *seq);
             if is_first {
-                let told = Told {
+                let told = IdentifierEvidence {
                     kind: kinds.value(row).to_owned(),
                     value: values.value(row).to_owned(),
                     source: sources.value(row).to_owned(),
@@ -135,8 +135,8 @@ fn told(tables: &[Rows<'_>]) -> ArrowResult<BTreeMap<IdentifierHash, Told>> {
 
 /// The entry in the making.
 struct Writing<'a> {
-    told: BTreeMap<IdentifierHash, Told>,
-    ground: &'a ReresolveGround,
+    told: BTreeMap<IdentifierHash, IdentifierEvidence>,
+    ground: &'a ReresolveContext,
     outcome: Outcome,
     /// What rules have left out of rows, as far as it is written.
     lost: BTreeSet<(RowSeq, IdentifierHash)>,
@@ -293,11 +293,11 @@ impl Writing<'_> {
         Ok(())
     }
 
-    fn tell_of(&self, hash: IdentifierHash, type_number: u16) -> Told {
+    fn tell_of(&self, hash: IdentifierHash, type_number: u16) -> IdentifierEvidence {
         let told = self.told.get(&hash).cloned();
-        told.unwrap_or_else(|| Told {
+        told.unwrap_or_else(|| IdentifierEvidence {
             kind: self.ground.name(type_number),
-            ..Told::default()
+            ..IdentifierEvidence::default()
         })
     }
 }
@@ -334,11 +334,11 @@ struct Lost {
     seqs: Vec<i64>,
     origins: Vec<i64>,
     ids: Vec<Vec<u8>>,
-    told: Vec<Told>,
+    told: Vec<IdentifierEvidence>,
 }
 
 impl Lost {
-    fn push(&mut self, seq: RowSeq, after: &RowAfter, told: Told) {
+    fn push(&mut self, seq: RowSeq, after: &RowAfter, told: IdentifierEvidence) {
         self.people.push(after.person.get());
         self.seqs.push(seq.0);
         self.origins.push(after.origin.get());
@@ -355,7 +355,9 @@ impl Lost {
             (origin, Arc::new(Int64Array::from(self.origins))),
             (ids, Arc::new(marks)),
         ];
-        let columns = hidden.into_iter().chain(Told::columns(self.told));
+        let columns = hidden
+            .into_iter()
+            .chain(IdentifierEvidence::columns(self.told));
         RecordBatch::try_from_iter_with_nullable(columns.map(|(name, column)| (name, column, true)))
     }
 }

@@ -24,7 +24,7 @@ use super::{
     entry::BuiltPeople,
     moved_rows::{Address, MovedRows, unreadable},
     operations::table,
-    people_rows::{About, ArrowResult, Batch, Ground, Rows, known, read_all},
+    people_rows::{About, ArrowResult, Batch, PeopleContext, Rows, known, read_all},
 };
 use crate::{
     error::{Error, Result},
@@ -36,7 +36,7 @@ use crate::{
 
 /// People of one shard who may not be the same without an undone load.
 #[derive(Debug, Clone)]
-pub(crate) struct Touched {
+pub(crate) struct AffectedPeople {
     /// The load.
     pub(crate) load: ProducerId,
     /// Living people into or out of whom no merge is pending, ascending.
@@ -53,8 +53,8 @@ pub(crate) struct Touched {
 /// # Errors
 /// Corrupt where the rows are not as workers send them; those of the identity map.
 pub(in crate::sequencer) fn build_settling(
-    touched: &Touched,
-    ground: &Ground,
+    touched: &AffectedPeople,
+    ground: &PeopleContext,
     map: &IdentityMap,
     place: (Term, u64),
 ) -> Result<Option<BuiltPeople>> {
@@ -66,7 +66,7 @@ pub(in crate::sequencer) fn build_settling(
     if people.is_empty() {
         return Ok(None);
     }
-    let mut settling = Settling::of(people, &tables);
+    let mut settling = RepairEntry::of(people, &tables);
     settling.leave(touched.read_at);
     for rows in &tables {
         settling
@@ -94,7 +94,7 @@ pub(in crate::sequencer) fn build_settling(
 
 /// Who people are by the rows that are left; those who are as before are left out.
 fn regroup(
-    touched: &Touched,
+    touched: &AffectedPeople,
     tables: &[Rows<'_>],
     map: &IdentityMap,
     (placement, layer): (&mut Placement, &mut LayerBuilder),
@@ -123,7 +123,7 @@ fn regroup(
 }
 
 /// The entry in the making.
-struct Settling {
+struct RepairEntry {
     people: BTreeMap<OneId, Regrouped>,
     /// Of people who stay: rows that came in under these leave, to come back under another origin
     /// or to go to somebody else.
@@ -131,7 +131,7 @@ struct Settling {
     sections: BTreeMap<ShardId, SectionParts>,
 }
 
-impl Settling {
+impl RepairEntry {
     fn of(people: BTreeMap<OneId, Regrouped>, tables: &[Rows<'_>]) -> Self {
         let mut settling = Self {
             people,

@@ -14,7 +14,9 @@ use super::desk::Desk;
 use crate::{
     journal::JournalCache,
     proposal::propose,
-    sequencer::{Letter, Preparer, RawWrite, Replayed, write::request::PreparedWrite},
+    sequencer::{
+        Preparer, RawWrite, ReplayedLetters, StoredDeadLetter, write::request::PreparedWrite,
+    },
 };
 
 const ORDERS: &str = "table: orders
@@ -36,7 +38,7 @@ async fn open(desk: &Desk) -> (ProducerId, u64) {
 /// Letters of shard 2 numbered from 0: why each is one, and its row.
 fn prepare(desk: &Desk, by: (ProducerId, u64), letters: &[(&str, &str)]) -> PreparedWrite {
     let letter = |(number, (reason, original)): (i64, &(&str, &str))| {
-        let letter = Letter {
+        let letter = StoredDeadLetter {
             shard: ShardId::new(2).expect("a shard"),
             source_row: 70 + number.cast_unsigned(),
             reason: (*reason).to_owned(),
@@ -44,7 +46,7 @@ fn prepare(desk: &Desk, by: (ProducerId, u64), letters: &[(&str, &str)]) -> Prep
         };
         (RowSeq(number), letter)
     };
-    let letters: BTreeMap<RowSeq, Letter> = (0..).zip(letters).map(letter).collect();
+    let letters: BTreeMap<RowSeq, StoredDeadLetter> = (0..).zip(letters).map(letter).collect();
     let raw = RawWrite {
         producer: by.0,
         epoch: by.1,
@@ -56,7 +58,7 @@ fn prepare(desk: &Desk, by: (ProducerId, u64), letters: &[(&str, &str)]) -> Prep
         rejected: Vec::new(),
         rows: Vec::new(),
         position: None,
-        letters: Some(Replayed {
+        letters: Some(ReplayedLetters {
             of: Some(desk.producer.0),
             source: "a.csv".to_owned(),
             letters,

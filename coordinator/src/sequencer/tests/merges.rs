@@ -8,7 +8,7 @@ use super::{
     tables::{prepare, raw, text},
 };
 use crate::sequencer::write::{
-    build::{Ground, build},
+    build::{BatchContext, build},
     request::PreparedWrite,
 };
 
@@ -42,7 +42,7 @@ async fn who_is_merged_away_lives_until_the_rows_have_moved() {
     }
     let (catalog, map) = (desk.node.raft.catalog(), desk.directory.snapshot());
     let types = || catalog.identifiers.values();
-    let mut ground = Ground {
+    let mut ground = BatchContext {
         placement: map.placement(2).expect("two shards"),
         map,
         rules: Rules::new(types()),

@@ -20,7 +20,7 @@ use super::desk::Desk;
 use crate::{
     error::Result,
     journal::JournalCache,
-    sequencer::{Leaving, Named, NamedIdentifier, PeopleChange, Returning},
+    sequencer::{MergedRows, NamedIdentifier, NamedPerson, PeopleChange, UnmergedRows},
 };
 
 fn person(shard: u16) -> OneId {
@@ -54,8 +54,8 @@ async fn merged(desk: &Desk) -> LogIndex {
     let write = desk.handle.write(desk.prepare(1, &["100", "200"])).await;
     assert_eq!(write.expect("taken").created, 2);
     let merge = PeopleChange::Merge(
-        Named::Identifier(phone(desk, "200")),
-        Named::OneId(person(1)),
+        NamedPerson::Identifier(phone(desk, "200")),
+        NamedPerson::OneId(person(1)),
     );
     let merged = change(desk, "merge", merge.clone())
         .await
@@ -72,8 +72,8 @@ async fn merged(desk: &Desk) -> LogIndex {
     merged.index
 }
 
-fn leaving(read_at: LogIndex) -> Leaving {
-    Leaving {
+fn leaving(read_at: LogIndex) -> MergedRows {
+    MergedRows {
         people: Vec::new(),
         portion: None,
         back: None,
@@ -83,7 +83,7 @@ fn leaving(read_at: LogIndex) -> Leaving {
 }
 
 async fn land(desk: &Desk, read_at: LogIndex) -> LogIndex {
-    let landing = Leaving {
+    let landing = MergedRows {
         people: vec![person(2)],
         ..leaving(read_at)
     };
@@ -94,7 +94,7 @@ async fn land(desk: &Desk, read_at: LogIndex) -> LogIndex {
 async fn a_merge_is_undone_once_it_has_landed_and_its_rows_come_back() {
     let desk = Desk::open().await;
     let decided = merged(&desk).await;
-    let unmerge = PeopleChange::Unmerge(Named::Identifier(phone(&desk, "200")));
+    let unmerge = PeopleChange::Unmerge(NamedPerson::Identifier(phone(&desk, "200")));
     assert_eq!(
         refused(&desk, unmerge.clone()).await.0,
         ErrorKind::Unavailable
@@ -116,8 +116,8 @@ async fn a_merge_is_undone_once_it_has_landed_and_its_rows_come_back() {
     let section = section(&desk, parted.index, 2).await;
     assert_eq!(section.people.revived, [0]);
 
-    let back = |is_all, read_at| Leaving {
-        back: Some(Returning {
+    let back = |is_all, read_at| MergedRows {
+        back: Some(UnmergedRows {
             person: person(2),
             holder: person(1),
             origins: vec![person(2)],
@@ -204,8 +204,8 @@ async fn separations_identifiers_and_quarantine_are_judged_where_they_stand_in_t
     let desk = Desk::open().await;
     let decided = merged(&desk).await;
     land(&desk, decided).await;
-    let named = |value| Named::Identifier(phone(&desk, value));
-    let unmerge = PeopleChange::Unmerge(Named::OneId(person(2)));
+    let named = |value| NamedPerson::Identifier(phone(&desk, value));
+    let unmerge = PeopleChange::Unmerge(NamedPerson::OneId(person(2)));
     change(&desk, "unmerge", unmerge).await.expect("merged");
     let merge = PeopleChange::Merge(named("100"), named("200"));
     assert_eq!(refused(&desk, merge.clone()).await.0, ErrorKind::Conflict);
@@ -237,7 +237,7 @@ async fn separations_identifiers_and_quarantine_are_judged_where_they_stand_in_t
     let release = PeopleChange::Release(phone(&desk, "100"));
     let not_in = "phone:100 is not in quarantine".to_owned();
     assert_eq!(refused(&desk, release).await, (ErrorKind::Conflict, not_in));
-    let nobody = PeopleChange::Unmerge(Named::OneId(OneId::new(person(1).shard(), 9)));
+    let nobody = PeopleChange::Unmerge(NamedPerson::OneId(OneId::new(person(1).shard(), 9)));
     assert_eq!(refused(&desk, nobody).await.0, ErrorKind::NotFound);
     // A record brings the identifier again: somebody new.
     let written = desk.handle.write(desk.prepare(2, &["200"])).await;
@@ -262,7 +262,7 @@ async fn a_change_that_cannot_be_put_is_not_made_and_can_be_asked_for_again() {
     let aside = Desk::objects(&desk.node).join("aside");
     std::fs::rename(&journal, &aside).expect("moved aside");
     std::fs::write(&journal, "in the way").expect("written");
-    let merge = PeopleChange::Merge(Named::OneId(person(1)), Named::OneId(person(2)));
+    let merge = PeopleChange::Merge(NamedPerson::OneId(person(1)), NamedPerson::OneId(person(2)));
     let error = change(&desk, "merge", merge.clone()).await;
     error.expect_err("it cannot be put");
     assert!(desk.node.raft.catalog().pending_merges.is_empty());

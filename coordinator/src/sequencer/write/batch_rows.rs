@@ -32,10 +32,10 @@ use tagma_identity::{Dropped, IdentifierHash, Layer, Resolution, Resolved};
 use super::{
     built_in_rows::{DeadLetters, Identities, MergeRow, Merges},
     dead_row::DeadRow,
-    hidden_columns::Hidden,
+    hidden_columns::HiddenColumns,
     original::Originals,
-    replayed_ranges::Reread,
-    request::{KnownAs, PreparedWrite},
+    replayed_ranges::ReplayedRanges,
+    request::{PreparedWrite, RowIdentifier},
 };
 
 /// Rows of a batch by shard and table.
@@ -53,7 +53,7 @@ pub(super) struct BatchRows<'a> {
     lost: BTreeMap<(ShardId, Arrival), Identities>,
     merges: BTreeMap<ShardId, Merges>,
     dead: DeadLetters,
-    reread: BTreeMap<ShardId, Reread>,
+    reread: BTreeMap<ShardId, ReplayedRanges>,
 }
 
 /// How rows come to their tables.
@@ -76,7 +76,7 @@ impl Arrival {
 /// Rows of one write that go to one shard.
 struct Addressed {
     take: Vec<u32>,
-    hidden: Hidden,
+    hidden: HiddenColumns,
 }
 
 /// Identifiers that rules have left out, given out record by record.
@@ -91,7 +91,7 @@ struct LeftOut<'a> {
 /// What a record has named, and what rules have left out of it.
 #[derive(Clone, Copy)]
 struct Named<'a, 'w> {
-    all: &'w [KnownAs],
+    all: &'w [RowIdentifier],
     left_out: &'a [Dropped],
     /// Position of its first identifier within the batch.
     first: u32,
@@ -99,7 +99,7 @@ struct Named<'a, 'w> {
 
 impl<'a> LeftOut<'a> {
     /// The next record, which has named these.
-    fn next<'w>(&mut self, all: &'w [KnownAs]) -> Named<'a, 'w> {
+    fn next<'w>(&mut self, all: &'w [RowIdentifier]) -> Named<'a, 'w> {
         let (record, first) = (self.record, self.first);
         let own = self.rest.iter().take_while(|one| one.record == record);
         let (left_out, rest) = self.rest.split_at(own.count());
@@ -116,7 +116,7 @@ impl<'a> LeftOut<'a> {
 
 impl<'a, 'w> Named<'a, 'w> {
     /// What no rule has left out.
-    fn kept(self) -> impl Iterator<Item = &'w KnownAs> + Clone + use<'a, 'w> {
+    fn kept(self) -> impl Iterator<Item = &'w RowIdentifier> + Clone + use<'a, 'w> {
         self.all.iter().filter(move |known| {
             // The same identifier may stand in two columns.
             let mut left_out = self.left_out.iter().map(|one| self.known(one));
@@ -125,12 +125,12 @@ impl<'a, 'w> Named<'a, 'w> {
     }
 
     /// What rules of types have left out: other rules may let it count again.
-    fn lost_to_types(self) -> impl Iterator<Item = &'w KnownAs> + use<'a, 'w> {
+    fn lost_to_types(self) -> impl Iterator<Item = &'w RowIdentifier> + use<'a, 'w> {
         let lost = self.left_out.iter().filter(|one| one.why.is_of_type());
         lost.map(move |one| self.known(one))
     }
 
-    fn known(self, one: &Dropped) -> &'w KnownAs {
+    fn known(self, one: &Dropped) -> &'w RowIdentifier {
         &self.all[(one.identifier - self.first) as usize]
     }
 }
@@ -259,7 +259,7 @@ impl<'a> BatchRows<'a> {
     fn tell<'w>(
         &mut self,
         (write, row): (&PreparedWrite, usize),
-        kept: impl Iterator<Item = &'w KnownAs>,
+        kept: impl Iterator<Item = &'w RowIdentifier>,
         (oneid, origin): (OneId, OneId),
         number: i64,
     ) {
@@ -295,7 +295,7 @@ impl<'a> BatchRows<'a> {
         }
     }
 
-    fn type_name(&self, known: &KnownAs) -> &'a str {
+    fn type_name(&self, known: &RowIdentifier) -> &'a str {
         let name = self.type_names.get(&known.identifier.type_number);
         name.map_or("", Name::as_str)
     }
@@ -426,10 +426,10 @@ fn bytes_of(rows: &RecordBatch) -> Result<usize, ArrowError> {
 }
 
 /// Empty hidden columns for the rows of `write`.
-fn hidden_columns(write: &PreparedWrite) -> Hidden {
+fn hidden_columns(write: &PreparedWrite) -> HiddenColumns {
     match Arrival::of(write) {
-        Arrival::New => Hidden::default(),
-        Arrival::Moved => Hidden::of_moved(),
+        Arrival::New => HiddenColumns::default(),
+        Arrival::Moved => HiddenColumns::of_moved(),
     }
 }
 

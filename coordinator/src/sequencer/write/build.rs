@@ -25,7 +25,7 @@ use crate::{
 
 /// A batch that is ready to be put.
 #[derive(Debug)]
-pub(in crate::sequencer) struct Built {
+pub(in crate::sequencer) struct BuiltBatch {
     /// The object.
     pub(in crate::sequencer) object: JournalObject,
     /// What it adds to the identity map; `None`: nothing.
@@ -49,7 +49,7 @@ pub(in crate::sequencer) struct Built {
 }
 
 /// What a batch is built upon.
-pub(in crate::sequencer) struct Ground {
+pub(in crate::sequencer) struct BatchContext {
     /// Identity with all staged layers.
     pub(in crate::sequencer) map: IdentityMap,
     /// Where the next person goes.
@@ -70,7 +70,10 @@ pub(in crate::sequencer) struct Ground {
 ///
 /// # Errors
 /// Exhausted where a shard is full, Corrupt where the identity map is damaged.
-pub(in crate::sequencer) fn build(writes: &[PreparedWrite], ground: &mut Ground) -> Result<Built> {
+pub(in crate::sequencer) fn build(
+    writes: &[PreparedWrite],
+    ground: &mut BatchContext,
+) -> Result<BuiltBatch> {
     let resolved = resolve(writes, ground)?;
     let mut batch = BatchRows::new(
         ground.placement.shard_count,
@@ -105,7 +108,7 @@ pub(in crate::sequencer) fn build(writes: &[PreparedWrite], ground: &mut Ground)
         .map(|layer| layer.encode())
         .unwrap_or_default();
     let object = JournalObject::encode((ground.term, ground.chain), &shards, &identity);
-    Ok(Built {
+    Ok(BuiltBatch {
         object,
         layer,
         created,
@@ -143,7 +146,7 @@ fn positions(writes: &[PreparedWrite]) -> Vec<(ProducerId, String)> {
         .collect()
 }
 
-fn resolve(writes: &[PreparedWrite], ground: &mut Ground) -> Result<Resolved> {
+fn resolve(writes: &[PreparedWrite], ground: &mut BatchContext) -> Result<Resolved> {
     let rows = writes.iter().map(|write| write.ends.len()).sum();
     let identifiers = writes.iter().map(|write| write.identifiers.len()).sum();
     let mut records = Records::with_capacity(rows, identifiers);

@@ -15,8 +15,8 @@ use tagma_identity::IdentifierHash;
 
 use super::{
     dead_row::DeadRow,
-    hidden_columns::Hidden,
-    request::{KnownAs, PreparedWrite},
+    hidden_columns::HiddenColumns,
+    request::{PreparedWrite, RowIdentifier},
 };
 
 /// The source of what an operator did; such a row has no `source_row`.
@@ -29,7 +29,7 @@ pub(super) struct MergeRow<'w> {
     /// The row.
     pub(in crate::sequencer) row: usize,
     /// The identifier that brought the loser.
-    pub(in crate::sequencer) known: &'w KnownAs,
+    pub(in crate::sequencer) known: &'w RowIdentifier,
     /// Who is merged away.
     pub(in crate::sequencer) loser: OneId,
     /// Into whom.
@@ -41,7 +41,7 @@ pub(super) struct MergeRow<'w> {
 /// Identifiers that a batch attaches, or that rules leave out: `type, value, source, source_row`.
 #[derive(Debug, Default)]
 pub(in crate::sequencer) struct Identities {
-    pub(in crate::sequencer) hidden: Hidden,
+    pub(in crate::sequencer) hidden: HiddenColumns,
     types: StringBuilder,
     values: StringBuilder,
     evidence: Evidence,
@@ -50,7 +50,7 @@ pub(in crate::sequencer) struct Identities {
 /// Merges that a batch decides: `loser, survivor, type, value, source, source_row`.
 #[derive(Debug, Default)]
 pub(in crate::sequencer) struct Merges {
-    hidden: Hidden,
+    hidden: HiddenColumns,
     losers: Vec<i64>,
     survivors: Vec<i64>,
     types: StringBuilder,
@@ -61,7 +61,7 @@ pub(in crate::sequencer) struct Merges {
 /// Rows that went to no table: `table_name, reason, original, source, source_row`.
 #[derive(Debug, Default)]
 pub(super) struct DeadLetters {
-    hidden: Hidden,
+    hidden: HiddenColumns,
     tables: StringBuilder,
     reasons: StringBuilder,
     originals: StringBuilder,
@@ -77,14 +77,14 @@ struct Evidence {
 
 /// What was told of an identifier by a row that named it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(in crate::sequencer) struct Told {
+pub(in crate::sequencer) struct IdentifierEvidence {
     pub(in crate::sequencer) kind: String,
     pub(in crate::sequencer) value: String,
     pub(in crate::sequencer) source: String,
     pub(in crate::sequencer) source_row: u64,
 }
 
-impl Told {
+impl IdentifierEvidence {
     /// `type, value, source, source_row`.
     pub(in crate::sequencer) fn columns(told: Vec<Self>) -> [(&'static str, ArrayRef); 4] {
         let texts = |text: fn(&Self) -> &str| -> ArrayRef {
@@ -102,7 +102,7 @@ impl Told {
 
 impl Identities {
     /// None yet; `hidden` says whether they are new or move.
-    pub(in crate::sequencer) fn of(hidden: Hidden) -> Self {
+    pub(in crate::sequencer) fn of(hidden: HiddenColumns) -> Self {
         Self {
             hidden,
             ..Self::default()
@@ -113,7 +113,7 @@ impl Identities {
     pub(in crate::sequencer) fn push(
         &mut self,
         kind: &str,
-        known: &KnownAs,
+        known: &RowIdentifier,
         write: &PreparedWrite,
         row: usize,
     ) {
@@ -125,7 +125,7 @@ impl Identities {
     /// An identifier that rules let count again, as number `number` of the entry's rows.
     pub(in crate::sequencer) fn push_told(
         &mut self,
-        told: Told,
+        told: IdentifierEvidence,
         hash: IdentifierHash,
         person: OneId,
         number: i64,
@@ -179,7 +179,7 @@ impl Merges {
     /// identifier of the loser.
     pub(in crate::sequencer) fn push_told(
         &mut self,
-        told: Told,
+        told: IdentifierEvidence,
         (loser, survivor): (OneId, OneId),
         number: i64,
     ) {
@@ -220,7 +220,7 @@ impl DeadLetters {
     /// Letters that stay, and keep their numbers.
     pub(super) fn that_stay() -> Self {
         Self {
-            hidden: Hidden::of_moved(),
+            hidden: HiddenColumns::of_moved(),
             ..Self::default()
         }
     }

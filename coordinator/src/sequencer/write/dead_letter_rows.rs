@@ -29,18 +29,18 @@ use crate::error::{Error, Result};
 
 /// Replayed of one table and source.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Replayed {
+pub(crate) struct ReplayedLetters {
     /// The load or stream that they came of, where it is known.
     pub(crate) of: Option<ProducerId>,
     /// Its name.
     pub(crate) source: String,
     /// By number.
-    pub(crate) letters: BTreeMap<RowSeq, Letter>,
+    pub(crate) letters: BTreeMap<RowSeq, StoredDeadLetter>,
 }
 
 /// A row that went to no table.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Letter {
+pub(crate) struct StoredDeadLetter {
     /// The shard that keeps it.
     pub(crate) shard: ShardId,
     /// Its number in the source.
@@ -51,9 +51,9 @@ pub(crate) struct Letter {
     pub(crate) original: String,
 }
 
-impl Replayed {
+impl ReplayedLetters {
     /// The letter of a row that is numbered so.
-    pub(in crate::sequencer) fn get(&self, number: u64) -> Option<&Letter> {
+    pub(in crate::sequencer) fn get(&self, number: u64) -> Option<&StoredDeadLetter> {
         self.letters.get(&RowSeq(number.cast_signed()))
     }
 

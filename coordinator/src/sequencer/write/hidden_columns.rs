@@ -14,7 +14,7 @@ use tagma_identity::IdentifierHash;
 
 /// The hidden columns of rows.
 #[derive(Debug, Default)]
-pub(super) struct Hidden {
+pub(super) struct HiddenColumns {
     oneids: Vec<i64>,
     /// `_row` of new rows, `_seq` of those that move.
     rows: Vec<i64>,
@@ -31,7 +31,7 @@ struct Ids {
     lengths: Vec<usize>,
 }
 
-impl Hidden {
+impl HiddenColumns {
     /// Of rows that keep the `_seq` that they have.
     pub(super) fn of_moved() -> Self {
         Self {

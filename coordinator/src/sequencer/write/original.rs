@@ -83,11 +83,11 @@ mod tests {
     use tagma_core::schema::Name;
 
     use super::{
-        super::{fixture::write, single_rows::Given},
+        super::{fixture::write, single_rows::RowValue},
         *,
     };
 
-    fn row(values: &[(&str, Given)]) -> SingleRow {
+    fn row(values: &[(&str, RowValue)]) -> SingleRow {
         let values = values.iter();
         let values: BTreeMap<_, _> = values
             .map(|(name, given)| ((*name).to_owned(), given.clone()))
@@ -109,10 +109,10 @@ mod tests {
         raw.source_rows = vec![30, 20];
         raw.rows = vec![
             row(&[
-                ("who", Given::Int(7)),
-                ("mobile", Given::Text(String::new())),
+                ("who", RowValue::Int(7)),
+                ("mobile", RowValue::Text(String::new())),
             ]),
-            row(&[("who", Given::Text("C1".to_owned()))]),
+            row(&[("who", RowValue::Text("C1".to_owned()))]),
         ];
         let originals = Originals::of(&write).expect("rows");
         let original = |number| serde_json::from_str::<Value>(&originals.of_source_row(number));

@@ -23,11 +23,11 @@ use tagma_identity::{HashKey, Normalized, RecordIdentifier, TypeRule};
 
 use super::{
     checks::Checks,
-    dead_letter_rows::Replayed,
+    dead_letter_rows::ReplayedLetters,
     dead_row::DeadRow,
     original,
     repeated::Repeated,
-    request::{KnownAs, PreparedWrite, RawWrite},
+    request::{PreparedWrite, RawWrite, RowIdentifier},
     single_rows::{self, SingleRow, SingleRows},
     stored_columns,
     tally::Tally,
@@ -305,7 +305,7 @@ impl<'a> Preparer<'a> {
                     write.values.push_str(&value);
                     let value = (start, write.values.len() as u32);
                     column.repeated.note(text, row, write.identifiers.len());
-                    write.identifiers.push(KnownAs { identifier, value });
+                    write.identifiers.push(RowIdentifier { identifier, value });
                 }
                 Normalized::Empty => {}
                 Normalized::Blocked(reason) | Normalized::Invalid(reason) => {

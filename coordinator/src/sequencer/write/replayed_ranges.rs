@@ -4,19 +4,20 @@
 use arrow::{array::RecordBatch, error::ArrowError};
 
 use super::{
-    built_in_rows::DeadLetters, dead_letter_rows::Letter, dead_row::DeadRow, request::PreparedWrite,
+    built_in_rows::DeadLetters, dead_letter_rows::StoredDeadLetter, dead_row::DeadRow,
+    request::PreparedWrite,
 };
 
 /// Half-open ranges of `_seq`, ascending and apart.
 pub(super) type Ranges = Vec<(i64, i64)>;
 
 /// Letters of one shard that were read again.
-pub(super) struct Reread {
+pub(super) struct ReplayedRanges {
     numbers: Vec<i64>,
     staying: DeadLetters,
 }
 
-impl Default for Reread {
+impl Default for ReplayedRanges {
     fn default() -> Self {
         Self {
             numbers: Vec::new(),
@@ -25,7 +26,7 @@ impl Default for Reread {
     }
 }
 
-impl Reread {
+impl ReplayedRanges {
     /// A letter is a row of its table now.
     pub(in crate::sequencer) fn leaves(&mut self, number: i64) {
         self.numbers.push(number);
@@ -35,7 +36,7 @@ impl Reread {
     pub(in crate::sequencer) fn stays(
         &mut self,
         write: &PreparedWrite,
-        letter: &Letter,
+        letter: &StoredDeadLetter,
         dead: DeadRow,
     ) {
         let number = dead.source_row.cast_signed();

@@ -11,7 +11,7 @@ use tagma_core::{
 };
 use tagma_identity::RecordIdentifier;
 
-use super::{dead_letter_rows::Replayed, dead_row::DeadRow, single_rows::SingleRow};
+use super::{dead_letter_rows::ReplayedLetters, dead_row::DeadRow, single_rows::SingleRow};
 
 /// A client's request as it came.
 #[derive(Debug)]
@@ -37,14 +37,14 @@ pub(crate) struct RawWrite {
     /// Where the sender stands in its source once the rows are taken.
     pub(crate) position: Option<String>,
     /// Dead letters, which are read again instead of rows.
-    pub(crate) letters: Option<Replayed>,
+    pub(crate) letters: Option<ReplayedLetters>,
 }
 
 impl RawWrite {
     /// Bytes of its rows.
     pub(in crate::sequencer) fn bytes(&self) -> usize {
         let single = self.rows.iter().map(SingleRow::bytes).sum::<usize>();
-        self.rows_ipc.len() + single + self.letters.as_ref().map_or(0, Replayed::bytes)
+        self.rows_ipc.len() + single + self.letters.as_ref().map_or(0, ReplayedLetters::bytes)
     }
 }
 
@@ -66,7 +66,7 @@ pub(crate) struct PreparedWrite {
     /// Source row numbers of the same rows.
     pub(crate) source_rows: Vec<u64>,
     /// Identifiers of the same rows, one row after the other.
-    pub(crate) identifiers: Vec<KnownAs>,
+    pub(crate) identifiers: Vec<RowIdentifier>,
     /// Their normalised values; rows that name the same mostly share one.
     pub(in crate::sequencer) values: String,
     /// Where each row's identifiers end; empty where rows are of nobody: they are not resolved.
@@ -100,7 +100,7 @@ impl PreparedWrite {
 
     /// Dead letters that were read again: then rows have the letters' numbers instead of those in
     /// their source.
-    pub(in crate::sequencer) fn letters(&self) -> Option<&Replayed> {
+    pub(in crate::sequencer) fn letters(&self) -> Option<&ReplayedLetters> {
         self.raw.letters.as_ref()
     }
 
@@ -116,12 +116,12 @@ impl PreparedWrite {
     }
 
     /// The normalised value of one of its identifiers.
-    pub(super) fn value_of(&self, known: &KnownAs) -> &str {
+    pub(super) fn value_of(&self, known: &RowIdentifier) -> &str {
         &self.values[known.value.0 as usize..known.value.1 as usize]
     }
 
     /// Identifiers of a row.
-    pub(in crate::sequencer) fn identifiers_of(&self, row: usize) -> &[KnownAs] {
+    pub(in crate::sequencer) fn identifiers_of(&self, row: usize) -> &[RowIdentifier] {
         let start = if row == 0 { 0 } else { self.ends[row - 1] };
         &self.identifiers[start..self.ends[row]]
     }
@@ -129,7 +129,7 @@ impl PreparedWrite {
 
 /// An identifier of a row: the hash that counts, and the value for the `identities` table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct KnownAs {
+pub(crate) struct RowIdentifier {
     /// Type, priority, hash.
     pub(crate) identifier: RecordIdentifier,
     /// Where the value begins and ends: [`PreparedWrite::value_of`].

@@ -27,11 +27,11 @@ use crate::error::{Error, Result};
 
 /// A row by column; absent columns are null.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct SingleRow(pub(crate) BTreeMap<String, Given>);
+pub(crate) struct SingleRow(pub(crate) BTreeMap<String, RowValue>);
 
 /// A value as it was given.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Given {
+pub(crate) enum RowValue {
     /// A truth value.
     Bool(bool),
     /// A whole number.
@@ -59,8 +59,8 @@ pub(super) struct SingleRows {
 impl SingleRow {
     /// Bytes that it takes, about.
     pub(in crate::sequencer) fn bytes(&self) -> usize {
-        let value = |given: &Given| match given {
-            Given::Text(text) => text.len(),
+        let value = |given: &RowValue| match given {
+            RowValue::Text(text) => text.len(),
             _ => 8,
         };
         self.0
@@ -70,7 +70,7 @@ impl SingleRow {
     }
 }
 
-impl fmt::Display for Given {
+impl fmt::Display for RowValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Bool(value) => value.fmt(f),
@@ -196,7 +196,7 @@ impl Cells<'_> {
         })
     }
 
-    fn read<T>(&mut self, read: impl Fn(&Given) -> Option<T>) -> Vec<Option<T>> {
+    fn read<T>(&mut self, read: impl Fn(&RowValue) -> Option<T>) -> Vec<Option<T>> {
         let mut values = Vec::with_capacity(self.rows.len());
         for (row, reason) in self.rows.iter().zip(self.reasons.iter_mut()) {
             let given = row.0.get(self.name);
@@ -212,48 +212,48 @@ impl Cells<'_> {
     }
 }
 
-fn to_bool(given: &Given) -> Option<bool> {
+fn to_bool(given: &RowValue) -> Option<bool> {
     match given {
-        Given::Bool(value) => Some(*value),
+        RowValue::Bool(value) => Some(*value),
         _ => None,
     }
 }
 
-fn to_int(given: &Given) -> Option<i64> {
+fn to_int(given: &RowValue) -> Option<i64> {
     match given {
-        Given::Int(value) => Some(*value),
+        RowValue::Int(value) => Some(*value),
         _ => None,
     }
 }
 
-fn to_float(given: &Given) -> Option<f64> {
+fn to_float(given: &RowValue) -> Option<f64> {
     match given {
-        Given::Float(value) => Some(*value),
-        Given::Int(value) => Some(*value as f64),
+        RowValue::Float(value) => Some(*value),
+        RowValue::Int(value) => Some(*value as f64),
         _ => None,
     }
 }
 
 /// Numbers as their digits: identifiers often are numbers where they come from.
-fn to_text(given: &Given) -> Option<String> {
+fn to_text(given: &RowValue) -> Option<String> {
     match given {
-        Given::Text(text) => Some(text.clone()),
-        Given::Int(value) => Some(value.to_string()),
+        RowValue::Text(text) => Some(text.clone()),
+        RowValue::Int(value) => Some(value.to_string()),
         _ => None,
     }
 }
 
-fn to_date(given: &Given) -> Option<i32> {
+fn to_date(given: &RowValue) -> Option<i32> {
     match given {
-        Given::Text(text) => time::parse_date(text.trim()).ok(),
+        RowValue::Text(text) => time::parse_date(text.trim()).ok(),
         _ => None,
     }
 }
 
-fn to_decimal(given: &Given, precision: u8, scale: u8) -> Option<i128> {
+fn to_decimal(given: &RowValue, precision: u8, scale: u8) -> Option<i128> {
     let number: Decimal = match given {
-        Given::Text(text) => text.trim().parse().ok()?,
-        Given::Int(value) => Decimal::new(i128::from(*value), 0).ok()?,
+        RowValue::Text(text) => text.trim().parse().ok()?,
+        RowValue::Int(value) => Decimal::new(i128::from(*value), 0).ok()?,
         _ => return None,
     };
     let unscaled = number.rescale_exact(scale)?.unscaled();
@@ -261,10 +261,10 @@ fn to_decimal(given: &Given, precision: u8, scale: u8) -> Option<i128> {
     (unscaled.abs() < bound).then_some(unscaled)
 }
 
-fn to_timestamp(given: &Given, zone: Zone) -> Option<i64> {
+fn to_timestamp(given: &RowValue, zone: Zone) -> Option<i64> {
     match given {
-        Given::Timestamp(micros) => Some(*micros),
-        Given::Text(text) => match time::parse_timestamp(text.trim()).ok()? {
+        RowValue::Timestamp(micros) => Some(*micros),
+        RowValue::Text(text) => match time::parse_timestamp(text.trim()).ok()? {
             TimestampText::Instant(micros) => Some(micros),
             TimestampText::Local(micros) => time::local_to_utc(micros, zone).ok(),
         },

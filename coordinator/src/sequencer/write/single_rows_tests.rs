@@ -42,11 +42,11 @@ fn table() -> TableSchema {
     }
 }
 
-fn text(value: &str) -> Given {
-    Given::Text(value.to_owned())
+fn text(value: &str) -> RowValue {
+    RowValue::Text(value.to_owned())
 }
 
-fn row<const N: usize>(values: [(&str, Given); N]) -> SingleRow {
+fn row<const N: usize>(values: [(&str, RowValue); N]) -> SingleRow {
     let values = values.into_iter();
     SingleRow(
         values
@@ -79,19 +79,19 @@ fn shown(rows: &RecordBatch) -> Vec<String> {
 fn every_type_takes_its_values() {
     let rows = [
         row([
-            ("ok", Given::Bool(true)),
-            ("n", Given::Int(-7)),
-            ("x", Given::Float(1.5)),
+            ("ok", RowValue::Bool(true)),
+            ("n", RowValue::Int(-7)),
+            ("x", RowValue::Float(1.5)),
             ("money", text("123.40")),
             ("day", text("2026-01-31")),
             ("at", text("2026-01-31 08:00:00")),
             ("note", text("上")),
-            ("who", Given::Int(42)),
+            ("who", RowValue::Int(42)),
         ]),
         row([
-            ("x", Given::Int(2)),
-            ("money", Given::Int(5)),
-            ("at", Given::Timestamp(1_500_000)),
+            ("x", RowValue::Int(2)),
+            ("money", RowValue::Int(5)),
+            ("at", RowValue::Timestamp(1_500_000)),
             ("who", text("C1")),
         ]),
         row([("at", text("2026-01-31T08:00:00Z"))]),
@@ -114,10 +114,10 @@ fn a_row_with_a_wrong_value_is_set_aside_and_the_others_are_kept() {
         row([("who", text("C1"))]),
         row([("n", text("1"))]),
         row([("money", text("1.234")), ("who", text("C2"))]),
-        row([("money", Given::Int(1_000))]),
+        row([("money", RowValue::Int(1_000))]),
         row([("day", text("31.01.2026"))]),
-        row([("ok", Given::Int(1))]),
-        row([("who", Given::Bool(true))]),
+        row([("ok", RowValue::Int(1))]),
+        row([("who", RowValue::Bool(true))]),
         row([("who", text("C3"))]),
     ];
     let read = read(&rows);

@@ -9,7 +9,7 @@ use tagma_core::{
     segment::{Expr, SegmentDefinition, bind},
 };
 
-use super::staged::Staged;
+use super::staged::StagedCatalog;
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -147,7 +147,7 @@ impl CatalogService {
     pub(in crate::service) async fn check(&self, documents: &ApplyDocuments) -> Result<()> {
         let catalog = self.context.catalog().without(&documents.removed);
         let zone = self.context.cluster()?.zone;
-        let staged = Staged::new(&catalog, documents, &zone);
+        let staged = StagedCatalog::new(&catalog, documents, &zone);
         let as_of = tagma_core::AsOf(now_micros());
         let mut wrong = Vec::new();
         for segment in &documents.segments {
@@ -183,7 +183,7 @@ impl CatalogService {
     /// tables, their rules by changed segments.
     async fn broken_tags(
         &self,
-        staged: &Staged<'_>,
+        staged: &StagedCatalog<'_>,
         documents: &ApplyDocuments,
     ) -> Result<Vec<String>> {
         let catalog = self.context.catalog().without(&documents.removed);
@@ -201,7 +201,7 @@ impl CatalogService {
         }
         let zone = self.context.cluster()?.zone;
         let nothing = ApplyDocuments::default();
-        let before = Staged::new(&catalog, &nothing, &zone);
+        let before = StagedCatalog::new(&catalog, &nothing, &zone);
         let tags = catalog.tags.values();
         for tag in tags.filter_map(|tag| tag.definitions.current()) {
             let is_concerned = changes_tables || !tag.rules.is_empty();

@@ -10,13 +10,13 @@ use tagma_core::{
     segment::{Bound, Expr, Predicate, RowPlan, bind_each},
 };
 
-use super::{sql_dependencies::sql_reads, staged::Staged};
+use super::{sql_dependencies::sql_reads, staged::StagedCatalog};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
     query::{CatalogScope, people_of},
     service::{
-        CatalogService, Context, Drafts, Foreseen, InsightService, Telling,
+        CatalogService, Context, DistinctiveValues, Drafts, InsightService, ReresolvePreview,
         identity::reresolve::foretell,
         read::{point::ReadPoint, selections},
         segment::changes::Difference,
@@ -47,7 +47,7 @@ pub(crate) struct Planned {
     pub(crate) changes: Vec<PlannedChange>,
     /// What the rules of identifiers would make of people who are known, once they are resolved
     /// anew; `None`: no rule changes.
-    pub(crate) people: Option<Foreseen>,
+    pub(crate) people: Option<ReresolvePreview>,
     /// Segments that would be other sets, or gone, by name.
     pub(crate) segments: Vec<SegmentEffect>,
     /// Index of the sizes.
@@ -77,9 +77,9 @@ pub(crate) struct SegmentEffect {
     /// known.
     pub(crate) awaited: Awaited,
     /// What those who would come in have more often than everybody.
-    pub(crate) entered_values: Telling,
+    pub(crate) entered_values: DistinctiveValues,
     /// The same of those who would go.
-    pub(crate) left_values: Telling,
+    pub(crate) left_values: DistinctiveValues,
 }
 
 impl CatalogService {
@@ -145,7 +145,7 @@ impl CatalogService {
         documents: &ApplyDocuments,
         zone: &str,
     ) -> BTreeMap<Name, SqlReads> {
-        let staged = Staged::new(catalog, documents, zone);
+        let staged = StagedCatalog::new(catalog, documents, zone);
         let stays = |tag: &&TagDefinition| !documents.tags.iter().any(|new| new.name == tag.name);
         let tags = catalog.tags.values();
         let tags = tags.filter_map(|tag| tag.definitions.current());
@@ -217,11 +217,11 @@ impl Comparison<'_> {
             },
             // Into a new one everybody comes: `tagma tgi` tells who they are.
             entered_values: match is_new {
-                true => Telling::default(),
+                true => DistinctiveValues::default(),
                 false => self.telling(&bound, alone(1, 0), entered).await?,
             },
             left_values: match is_gone {
-                true => Telling::default(),
+                true => DistinctiveValues::default(),
                 false => self.telling(&bound, alone(0, 1), left).await?,
             },
             problem: None,
@@ -264,9 +264,9 @@ impl Comparison<'_> {
     }
 
     /// What sets the `size` people of a set apart.
-    async fn telling(&self, bound: &Bound, set: Predicate, size: u64) -> Result<Telling> {
+    async fn telling(&self, bound: &Bound, set: Predicate, size: u64) -> Result<DistinctiveValues> {
         match (self.extent.values, size) {
-            (0, _) | (_, 0) => Ok(Telling::default()),
+            (0, _) | (_, 0) => Ok(DistinctiveValues::default()),
             (values, _) => {
                 let set = (bound, set);
                 self.insights.telling(&self.point, set, values).await

@@ -12,14 +12,14 @@ use tagma_core::{
 
 use crate::{
     error::{Error, Result},
-    service::Written,
+    service::ExpressionInput,
 };
 
 /// What a client wants to save.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SegmentDraft {
     pub(crate) name: String,
-    pub(crate) expression: Written,
+    pub(crate) expression: ExpressionInput,
     pub(crate) display: BTreeMap<String, String>,
     pub(crate) owner: Option<String>,
     pub(crate) description: Option<String>,
@@ -51,8 +51,8 @@ impl SegmentDraft {
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         let written = match &self.expression {
-            Written::Text(text) => Some(text.clone()),
-            Written::Tree(_) => None,
+            ExpressionInput::Text(text) => Some(text.clone()),
+            ExpressionInput::Tree(_) => None,
         };
         let expr = self.expression.read()?;
         Ok(SegmentDefinition {

@@ -9,13 +9,13 @@ use tagma_core::{
 };
 use tagma_sql::SqlRuntime;
 
-use super::staged::Staged;
+use super::staged::StagedCatalog;
 
 /// What each of the tags that are computed by SQL of their own reads, by the definitions in
 /// `staged`.
 pub(in crate::service) async fn sql_reads(
     sql: &SqlRuntime,
-    staged: &Staged<'_>,
+    staged: &StagedCatalog<'_>,
     tags: &[&TagDefinition],
 ) -> BTreeMap<Name, SqlReads> {
     let mut found = BTreeMap::new();

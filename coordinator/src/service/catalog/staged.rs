@@ -17,14 +17,14 @@ use crate::{
 };
 
 /// The catalog with the documents on top.
-pub(in crate::service) struct Staged<'a> {
+pub(in crate::service) struct StagedCatalog<'a> {
     current: CatalogScope<'a>,
     catalog: &'a Catalog,
     documents: &'a ApplyDocuments,
     zone: &'a str,
 }
 
-impl<'a> Staged<'a> {
+impl<'a> StagedCatalog<'a> {
     pub(in crate::service) fn new(
         catalog: &'a Catalog,
         documents: &'a ApplyDocuments,
@@ -61,7 +61,7 @@ impl<'a> Staged<'a> {
     /// What a tag's SQL is found to be.
     ///
     /// # Errors
-    /// As [`Staged::check_tag`].
+    /// As [`StagedCatalog::check_tag`].
     pub(in crate::service) async fn query(
         &self,
         sql: &SqlRuntime,
@@ -160,7 +160,7 @@ fn hint<'n>(name: &str, known: impl Iterator<Item = &'n str>) -> String {
     nearest(name, known).map_or(String::new(), |near| format!("; did you mean `{near}`?"))
 }
 
-impl Scope for Staged<'_> {
+impl Scope for StagedCatalog<'_> {
     fn tag(&self, name: &str) -> Option<TagSlot> {
         let new = self
             .documents

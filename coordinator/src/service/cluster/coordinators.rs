@@ -22,7 +22,7 @@ const DRAIN_PATIENCE: Duration = Duration::from_secs(5);
 
 /// What a coordinator that looks for its place tells.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Application {
+pub(crate) struct JoinApplication {
     pub(crate) cluster_id: String,
     /// The number in its settings; 0: none.
     pub(crate) node: u64,
@@ -47,13 +47,13 @@ pub(crate) enum Admission {
 
 /// How another coordinator is asked.
 #[async_trait]
-pub(crate) trait AskAdmission: Send + Sync {
+pub(crate) trait AdmissionClient: Send + Sync {
     /// Asks the coordinator at `address`.
     ///
     /// # Errors
     /// Unavailable, NotLeader, Timeout; Incompatible where it has to be upgraded; Invalid for
     /// another cluster.
-    async fn ask(&self, address: &str, application: &Application) -> Result<Admission>;
+    async fn ask(&self, address: &str, application: &JoinApplication) -> Result<Admission>;
 }
 
 /// The use-cases.
@@ -64,7 +64,7 @@ pub(crate) struct CoordinatorService {
 
 /// What follows from an application before anything is written down.
 #[derive(Debug, PartialEq, Eq)]
-enum Judged {
+enum JoinDecision {
     /// That is the answer.
     Answer(Admission),
     /// The place with this number is free for it.
@@ -163,7 +163,7 @@ impl CoordinatorService {
     ///
     /// # Errors
     /// Invalid for another cluster, Incompatible for a version that is too old, those of proposing.
-    pub(crate) async fn admit(&self, application: Application) -> Result<Admission> {
+    pub(crate) async fn admit(&self, application: JoinApplication) -> Result<Admission> {
         let cluster = self.context.cluster()?;
         if cluster.cluster_id != application.cluster_id {
             let message = format!(
@@ -183,8 +183,8 @@ impl CoordinatorService {
             return Err(Error::new(ErrorKind::Incompatible, message));
         }
         let node = match judge(&application, &catalog, &self.context.raft.members()) {
-            Judged::Answer(answer) => return Ok(answer),
-            Judged::Claim(node) => node,
+            JoinDecision::Answer(answer) => return Ok(answer),
+            JoinDecision::Claim(node) => node,
         };
         // The log's level waits for what a founder knows, and a founder's place for the level.
         let level = application.feature_level;
@@ -241,19 +241,23 @@ fn cannot_lose(node: u64, members: &[MemberState]) -> Error {
     Error::new(ErrorKind::Conflict, message)
 }
 
-fn judge(application: &Application, catalog: &Catalog, members: &[MemberState]) -> Judged {
+fn judge(
+    application: &JoinApplication,
+    catalog: &Catalog,
+    members: &[MemberState],
+) -> JoinDecision {
     let known = || catalog.coordinators.iter();
     let own = known().find(|(_, known)| known.incarnation == application.incarnation);
     let nameless = catalog.coordinators.get(&application.node);
     let nameless = nameless.filter(|known| known.removed && known.incarnation == 0);
     if let Some((node, known)) = own {
-        return Judged::Answer(match known.removed {
+        return JoinDecision::Answer(match known.removed {
             true => Admission::Removed(removal_notice(*node)),
             false => Admission::Seat(*node),
         });
     }
     if nameless.is_some() {
-        return Judged::Answer(Admission::Removed(removal_notice(application.node)));
+        return JoinDecision::Answer(Admission::Removed(removal_notice(application.node)));
     }
     let mut here = known().filter(|(_, known)| !known.removed);
     let is_here = |address: &str| address == application.address;
@@ -261,7 +265,7 @@ fn judge(application: &Application, catalog: &Catalog, members: &[MemberState]) 
         .clone()
         .find(|(_, known)| known.incarnation == 0 && is_here(&known.address));
     if let Some((node, _)) = free {
-        return Judged::Claim(*node);
+        return JoinDecision::Claim(*node);
     }
     // One of those that found the cluster may come late, unless it has been there.
     let founder = members.iter().find(|member| {
@@ -272,7 +276,7 @@ fn judge(application: &Application, catalog: &Catalog, members: &[MemberState]) 
     });
     let founder = founder.filter(|member| !catalog.coordinators.contains_key(&member.node));
     if let Some(founder) = founder {
-        return Judged::Claim(founder.node);
+        return JoinDecision::Claim(founder.node);
     }
     let lost = here.find(|(_, known)| is_here(&known.address));
     let lost = lost.map(|(node, _)| *node);
@@ -291,7 +295,7 @@ fn judge(application: &Application, catalog: &Catalog, members: &[MemberState]) 
             application.address
         ),
     };
-    Judged::Answer(Admission::Wait(reason))
+    JoinDecision::Answer(Admission::Wait(reason))
 }
 
 /// What a coordinator is told that was removed.

@@ -10,8 +10,8 @@ use tagma_core::{
 use super::*;
 use crate::raft::Introduction;
 
-fn application(node: u64, address: &str, incarnation: u64) -> Application {
-    Application {
+fn application(node: u64, address: &str, incarnation: u64) -> JoinApplication {
+    JoinApplication {
         cluster_id: "c".to_owned(),
         node,
         address: address.to_owned(),
@@ -74,9 +74,9 @@ fn add(address: &str, replaces: Option<u64>) -> Command {
 }
 
 /// What somebody is told who has to wait.
-fn told_to_wait(judged: Judged) -> String {
+fn told_to_wait(judged: JoinDecision) -> String {
     match judged {
-        Judged::Answer(Admission::Wait(reason)) => reason,
+        JoinDecision::Answer(Admission::Wait(reason)) => reason,
         other => panic!("{other:?}"),
     }
 }
@@ -86,10 +86,10 @@ fn a_founder_may_come_late_and_only_once() {
     let members = [member(1, "a", 11), member(2, "b", 0)];
     let fresh = catalog(vec![seat(1, "a", 11)]);
     let late = judge(&application(2, "b", 12), &fresh, &members);
-    assert_eq!(late, Judged::Claim(2));
+    assert_eq!(late, JoinDecision::Claim(2));
     let seated = catalog(vec![seat(1, "a", 11), seat(2, "b", 12)]);
     let again = judge(&application(2, "b", 12), &seated, &members);
-    assert_eq!(again, Judged::Answer(Admission::Seat(2)));
+    assert_eq!(again, JoinDecision::Answer(Admission::Seat(2)));
     let emptied = told_to_wait(judge(&application(2, "b", 99), &seated, &members));
     let remedy = "tagma cluster replace-coordinator 2 b";
     assert!(emptied.contains(remedy), "{emptied}");
@@ -110,11 +110,11 @@ fn who_was_added_takes_the_place_that_waits_for_it() {
     let stranger = told_to_wait(judge(&new, &catalog(seats()), &members));
     assert!(stranger.contains("add-coordinator d"), "{stranger}");
     let added = catalog([seats(), vec![add("d", None)]].concat());
-    assert_eq!(judge(&new, &added, &members), Judged::Claim(4));
+    assert_eq!(judge(&new, &added, &members), JoinDecision::Claim(4));
     // An empty folder at an address that is known, once it was decided to replace what was there.
     let emptied = application(2, "b", 99);
     let replaced = catalog([seats(), vec![add("b", Some(2))]].concat());
-    assert_eq!(judge(&emptied, &replaced, &members), Judged::Claim(4));
+    assert_eq!(judge(&emptied, &replaced, &members), JoinDecision::Claim(4));
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn who_was_removed_is_told_so() {
     ]);
     for removed in [application(2, "b", 12), application(3, "c", 13)] {
         let judged = judge(&removed, &gone, &members);
-        let is_removed = matches!(judged, Judged::Answer(Admission::Removed(_)));
+        let is_removed = matches!(judged, JoinDecision::Answer(Admission::Removed(_)));
         assert!(is_removed, "{judged:?}");
     }
     // The same machine with an emptied folder is a stranger.

@@ -22,7 +22,7 @@ pub(crate) struct RegistryService {
 
 /// A worker as it announces itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Announced {
+pub(crate) struct WorkerRegistration {
     /// Stable name.
     pub(crate) name: String,
     /// Where coordinators reach it.
@@ -35,7 +35,7 @@ pub(crate) struct Announced {
 
 /// What a worker tells.
 #[derive(Debug, Clone)]
-pub(crate) struct Beat {
+pub(crate) struct WorkerHeartbeat {
     /// The worker.
     pub(crate) node: NodeId,
     /// Whether it is about to stop.
@@ -45,7 +45,7 @@ pub(crate) struct Beat {
 }
 
 /// A shard to hold: its epoch, key of the manifest, the manifest's flushed index.
-pub(crate) type Held = (ShardId, ShardEpoch, Option<String>, LogIndex);
+pub(crate) type AssignedShard = (ShardId, ShardEpoch, Option<String>, LogIndex);
 
 /// What a worker holds.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,9 +61,9 @@ pub(crate) struct Ownership {
     /// For how long no leader has been heard of here; `None`: never heard of one.
     pub(crate) leader_silence: Option<Duration>,
     /// Shards that it owns.
-    pub(crate) owned: Vec<Held>,
+    pub(crate) owned: Vec<AssignedShard>,
     /// Shards that it answers for beside their owner.
-    pub(crate) replicas: Vec<Held>,
+    pub(crate) replicas: Vec<AssignedShard>,
     /// Other workers that can take shards from it.
     pub(crate) takers: usize,
 }
@@ -77,7 +77,7 @@ impl RegistryService {
     ///
     /// # Errors
     /// Invalid for the name of a worker that was removed, and those of proposing.
-    pub(crate) async fn register(&self, worker: Announced) -> Result<(NodeId, String)> {
+    pub(crate) async fn register(&self, worker: WorkerRegistration) -> Result<(NodeId, String)> {
         let cluster = self.context.cluster()?;
         let catalog = self.context.catalog();
         let known = catalog.worker_named(&worker.name).filter(|(_, known)| {
@@ -112,7 +112,7 @@ impl RegistryService {
     /// # Errors
     /// NotFound for a number that was not given, Invalid for another cluster and for a worker that
     /// was removed.
-    pub(crate) fn heartbeat(&self, cluster_id: &str, beat: Beat) -> Result<Ownership> {
+    pub(crate) fn heartbeat(&self, cluster_id: &str, beat: WorkerHeartbeat) -> Result<Ownership> {
         self.check_cluster(cluster_id)?;
         let catalog = self.context.catalog();
         let node = beat.node;
@@ -176,7 +176,7 @@ impl RegistryService {
     }
 }
 
-fn held(shard: ShardId, assignment: &Assignment) -> Held {
+fn held(shard: ShardId, assignment: &Assignment) -> AssignedShard {
     let manifest = assignment.manifest.as_ref();
     let key = manifest.map(|m| m.object.key.clone());
     let flushed = manifest.map_or(LogIndex::ZERO, |m| m.flushed);

@@ -97,7 +97,7 @@ impl IdentityService {
             .collect_rows(&catalog, index, &leavers)
             .await?;
         let map = context.directory.snapshot();
-        let mut told: Vec<Told> = Vec::new();
+        let mut told: Vec<IdentifierRow> = Vec::new();
         let mut merges: Vec<KnownMerge> = Vec::new();
         for (table, stream) in &rows.tables {
             let batches = StreamReader::try_new(Cursor::new(stream), None).map_err(unreadable)?;
@@ -121,7 +121,7 @@ impl IdentityService {
 }
 
 /// A row about an identifier.
-struct Told {
+struct IdentifierRow {
     arrival: i64,
     known: KnownIdentifier,
     /// From here on it is not the person's.
@@ -129,10 +129,10 @@ struct Told {
 }
 
 /// Identifiers that were not unbound after the row that first named them.
-fn still_known(mut told: Vec<Told>) -> Vec<KnownIdentifier> {
+fn still_known(mut told: Vec<IdentifierRow>) -> Vec<KnownIdentifier> {
     told.sort_by_key(|told| told.arrival);
     let mut identifiers: Vec<KnownIdentifier> = Vec::new();
-    for Told {
+    for IdentifierRow {
         known, is_unbound, ..
     } in told
     {
@@ -180,8 +180,8 @@ impl<'a> Rows<'a> {
         })
     }
 
-    fn identifiers(&self) -> impl Iterator<Item = Told> + '_ {
-        (0..self.batch.num_rows()).map(|row| Told {
+    fn identifiers(&self) -> impl Iterator<Item = IdentifierRow> + '_ {
+        (0..self.batch.num_rows()).map(|row| IdentifierRow {
             arrival: self.seqs.value(row),
             known: KnownIdentifier {
                 kind: self.kinds.value(row).to_owned(),

@@ -1,7 +1,7 @@
 //! The rows of people, read once more: whom other rules concern, and what they would make of them.
 //!
 //! Owns how their rows are found and read, some people at a time. Foretelling and doing look at the
-//! same: [`Rereading::look`].
+//! same: [`HistoryScan::look`].
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,7 +25,7 @@ use super::dropped_identifiers::identifiers_of;
 use crate::{
     error::{Error, Result},
     query::{CollectedRows, Leavers, named},
-    sequencer::{Remembered, ReresolveGround, foresee},
+    sequencer::{PeopleHistory, ReresolveContext, foresee},
     service::Context,
 };
 
@@ -42,15 +42,15 @@ pub(crate) type Tables = Vec<(Name, Bytes)>;
 pub(crate) type Groups = Vec<Concerned>;
 
 /// A look at the past of people at an index, by the rules of a catalog.
-pub(crate) struct Rereading<'a> {
+pub(crate) struct HistoryScan<'a> {
     pub(crate) context: &'a Context,
     /// Who has which shard, and what is pending.
     pub(crate) catalog: Arc<Catalog>,
     pub(crate) index: LogIndex,
-    pub(crate) ground: Arc<ReresolveGround>,
+    pub(crate) ground: Arc<ReresolveContext>,
 }
 
-impl<'a> Rereading<'a> {
+impl<'a> HistoryScan<'a> {
     /// At the newest index, by the rules of `rules`.
     ///
     /// # Errors
@@ -63,14 +63,14 @@ impl<'a> Rereading<'a> {
     /// At an index.
     ///
     /// # Errors
-    /// As [`Rereading::new`].
+    /// As [`HistoryScan::new`].
     pub(crate) async fn at(context: &'a Context, rules: &Catalog, index: LogIndex) -> Result<Self> {
         context.directory.reached(index).await?;
         Ok(Self {
             context,
             index,
             catalog: context.catalog(),
-            ground: Arc::new(ReresolveGround::new(rules, &context.directory)?),
+            ground: Arc::new(ReresolveContext::new(rules, &context.directory)?),
         })
     }
 
@@ -152,7 +152,7 @@ impl<'a> Rereading<'a> {
     ///
     /// # Errors
     /// Exhausted where somebody has too many rows; those of workers and of the identity map.
-    pub(crate) async fn look(&self, groups: &[Concerned]) -> Result<(Remembered, Outcome)> {
+    pub(crate) async fn look(&self, groups: &[Concerned]) -> Result<(PeopleHistory, Outcome)> {
         let map = self.context.directory.snapshot();
         let mut remembered = self.remembered(groups, &map);
         remembered.hidden = self
@@ -167,10 +167,10 @@ impl<'a> Rereading<'a> {
     }
 
     /// Who they are now: some may have been merged since.
-    fn remembered(&self, groups: &[Concerned], map: &IdentityMap) -> Remembered {
-        let mut remembered = Remembered {
+    fn remembered(&self, groups: &[Concerned], map: &IdentityMap) -> PeopleHistory {
+        let mut remembered = PeopleHistory {
             read_at: self.index,
-            ..Remembered::default()
+            ..PeopleHistory::default()
         };
         for group in groups {
             let people = group.people.iter().map(|one| map.forest().root(*one));

@@ -6,15 +6,15 @@ use tokio::sync::watch;
 
 /// Everybody on this node who waits for rows to move.
 #[derive(Debug)]
-pub(crate) struct Moves {
+pub(crate) struct MergeWaiters {
     waiting: watch::Sender<usize>,
 }
 
 /// Somebody who waits, until it is dropped.
 #[derive(Debug)]
-pub(crate) struct Waiting(watch::Sender<usize>);
+pub(crate) struct MergeWaitGuard(watch::Sender<usize>);
 
-impl Moves {
+impl MergeWaiters {
     pub(crate) fn new() -> Self {
         Self {
             waiting: watch::Sender::new(0),
@@ -22,9 +22,9 @@ impl Moves {
     }
 
     /// From here on somebody waits.
-    pub(crate) fn wait(&self) -> Waiting {
+    pub(crate) fn wait(&self) -> MergeWaitGuard {
         self.waiting.send_modify(|count| *count += 1);
-        Waiting(self.waiting.clone())
+        MergeWaitGuard(self.waiting.clone())
     }
 
     /// Returns once somebody waits.
@@ -35,7 +35,7 @@ impl Moves {
     }
 }
 
-impl Drop for Waiting {
+impl Drop for MergeWaitGuard {
     fn drop(&mut self) {
         self.0.send_modify(|count| *count -= 1);
     }
@@ -49,7 +49,7 @@ mod tests {
 
     #[tokio::test]
     async fn moves_are_awaited_as_long_as_somebody_waits() {
-        let moves = Moves::new();
+        let moves = MergeWaiters::new();
         assert!(moves.are_awaited().now_or_never().is_none());
         let (one, other) = (moves.wait(), moves.wait());
         drop(one);

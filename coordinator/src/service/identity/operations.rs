@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::{
     error::{Error, Result},
-    sequencer::{Named, NamedIdentifier, PeopleChange},
+    sequencer::{NamedIdentifier, NamedPerson, PeopleChange},
     service::{IdentityService, PersonName},
 };
 
@@ -35,7 +35,7 @@ pub(crate) enum Operation {
 
 /// A change of people whose rows have moved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Settled {
+pub(crate) struct AppliedChange {
     /// Whom it was about, and the index of the decision.
     pub(crate) changed: PeopleChanged,
     /// From this index on all rows are where they belong.
@@ -52,7 +52,7 @@ impl IdentityService {
         &self,
         operation: Operation,
         request: Option<RequestId>,
-    ) -> Result<Settled> {
+    ) -> Result<AppliedChange> {
         let context = self.context();
         context.leads().await;
         if matches!(operation, Operation::Unbind(_)) {
@@ -86,7 +86,7 @@ impl IdentityService {
             }
         };
         let landed = self.moved(changed, &operation, deadline).await?;
-        Ok(Settled { changed, landed })
+        Ok(AppliedChange { changed, landed })
     }
 
     /// Refuses OneIDs that nobody has any more since a load was undone: the sequencer knows only
@@ -110,10 +110,10 @@ impl IdentityService {
         })
     }
 
-    fn named(&self, name: &PersonName) -> Result<Named> {
+    fn named(&self, name: &PersonName) -> Result<NamedPerson> {
         match name {
-            PersonName::OneId(oneid) => Ok(Named::OneId(*oneid)),
-            PersonName::Identifier(..) => self.written(name).map(Named::Identifier),
+            PersonName::OneId(oneid) => Ok(NamedPerson::OneId(*oneid)),
+            PersonName::Identifier(..) => self.written(name).map(NamedPerson::Identifier),
         }
     }
 

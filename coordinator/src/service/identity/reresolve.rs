@@ -13,7 +13,7 @@ use tagma_core::{
 };
 use tagma_identity::reresolve::Outcome;
 
-use super::history_scan::{Groups, Rereading, halve};
+use super::history_scan::{Groups, HistoryScan, halve};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -49,7 +49,7 @@ pub(crate) async fn population(context: &Context) -> Result<u64> {
 
 /// What other rules would make of people.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Foreseen {
+pub(crate) struct ReresolvePreview {
     pub(crate) people: ReresolvedPeople,
     /// Some who would be part of another one: (who, of whom).
     pub(crate) merged_sample: Vec<(OneId, OneId)>,
@@ -57,7 +57,7 @@ pub(crate) struct Foreseen {
     pub(crate) split_sample: Vec<(OneId, u64)>,
 }
 
-impl Foreseen {
+impl ReresolvePreview {
     /// Adds what becomes of some people, and names some until there are `sample` of a kind.
     fn add(&mut self, outcome: &Outcome, sample: usize) {
         self.people.add(&outcome.counts());
@@ -81,9 +81,9 @@ pub(in crate::service) async fn foretell(
     context: &Context,
     rules: &Catalog,
     sample: usize,
-) -> Result<Foreseen> {
-    let reading = Rereading::new(context, rules).await?;
-    let mut foreseen = Foreseen::default();
+) -> Result<ReresolvePreview> {
+    let reading = HistoryScan::new(context, rules).await?;
+    let mut foreseen = ReresolvePreview::default();
     for part in reading.concerned().await? {
         foretell_part(&reading, part, (&mut foreseen, sample)).await?;
     }
@@ -92,9 +92,9 @@ pub(in crate::service) async fn foretell(
 
 /// Tells of a part; where its rows are too many at once, group by group.
 async fn foretell_part(
-    reading: &Rereading<'_>,
+    reading: &HistoryScan<'_>,
     part: Groups,
-    (foreseen, sample): (&mut Foreseen, usize),
+    (foreseen, sample): (&mut ReresolvePreview, usize),
 ) -> Result<()> {
     let mut left = vec![part];
     while let Some(part) = left.pop() {
@@ -122,7 +122,7 @@ async fn foretell_part(
 
 /// How far people are resolved anew.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Reresolving {
+pub(crate) struct ReresolveProgress {
     pub(crate) reresolution: Reresolution,
     /// People who are still to be looked at.
     pub(crate) people_left: u64,
@@ -134,7 +134,7 @@ impl IdentityService {
     ///
     /// # Errors
     /// NotFound where `begun` is not the last one; those of a proposal.
-    pub(crate) async fn reresolve(&self, begun: Option<LogIndex>) -> Result<Reresolving> {
+    pub(crate) async fn reresolve(&self, begun: Option<LogIndex>) -> Result<ReresolveProgress> {
         let context = self.context();
         context.leads().await;
         // Merges that are on their way land first, and at once.
@@ -171,7 +171,7 @@ impl IdentityService {
             let message = format!("nobody was resolved anew from index {begun} on");
             Error::new(ErrorKind::NotFound, message)
         })?;
-        Ok(Reresolving {
+        Ok(ReresolveProgress {
             reresolution,
             people_left: match reresolution.finished {
                 Some(_) => 0,

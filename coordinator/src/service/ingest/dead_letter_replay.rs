@@ -17,11 +17,11 @@ use tagma_core::{
     id::RowSeq,
 };
 
-use super::dead_letters::{Page, WantedLetters};
+use super::dead_letters::{DeadLetterFilter, Page};
 use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
-    sequencer::{Letter, Preparer, RawWrite, Replayed},
+    sequencer::{Preparer, RawWrite, ReplayedLetters, StoredDeadLetter},
     service::{Context, DeadLetter, DeadLetterService},
 };
 
@@ -64,7 +64,7 @@ impl DeadLetterService {
     /// # Errors
     /// NotFound for an unknown table or load; those of the sequencer. What was taken until then is
     /// taken; the same call again goes on.
-    pub(crate) async fn replay(&self, mut wanted: WantedLetters) -> Result<ReplayedPage> {
+    pub(crate) async fn replay(&self, mut wanted: DeadLetterFilter) -> Result<ReplayedPage> {
         if wanted.letters.limit == 0 {
             wanted.letters.limit = PAGE;
         }
@@ -81,7 +81,7 @@ impl DeadLetterService {
         Ok(done)
     }
 
-    async fn replay_once(&self, wanted: &WantedLetters, done: &mut ReplayedPage) -> Result<()> {
+    async fn replay_once(&self, wanted: &DeadLetterFilter, done: &mut ReplayedPage) -> Result<()> {
         let mut replay = Replay::open(&self.context).await?;
         let page = self.list(wanted.clone(), replay.index).await?;
         done.next = page.next;
@@ -102,10 +102,11 @@ impl DeadLetterService {
     }
 
     /// Letters by table and by what they came of. What was no row at all can be none now: it stays.
-    fn grouped(&self, page: Page, done: &mut ReplayedPage) -> Vec<(String, Replayed)> {
+    fn grouped(&self, page: Page, done: &mut ReplayedPage) -> Vec<(String, ReplayedLetters)> {
         let catalog = self.context.catalog();
         let sources = Sources::new(&catalog);
-        let mut groups: BTreeMap<(String, Option<ProducerId>, String), Replayed> = BTreeMap::new();
+        let mut groups: BTreeMap<(String, Option<ProducerId>, String), ReplayedLetters> =
+            BTreeMap::new();
         for letter in page.letters {
             if cells(&letter.original, &mut Vec::new()).is_err() {
                 done.staying += 1;
@@ -114,13 +115,13 @@ impl DeadLetterService {
             let of = sources.of(&letter);
             let key = (letter.table, of, letter.source);
             let source = key.2.clone();
-            let group = groups.entry(key).or_insert_with(|| Replayed {
+            let group = groups.entry(key).or_insert_with(|| ReplayedLetters {
                 of,
                 source,
                 letters: BTreeMap::new(),
             });
             let number = letter.letter;
-            let letter = Letter {
+            let letter = StoredDeadLetter {
                 shard: letter.shard,
                 source_row: letter.source_row,
                 reason: letter.reason,
@@ -164,7 +165,7 @@ impl Replay {
         &mut self,
         context: &Context,
         table: String,
-        letters: Replayed,
+        letters: ReplayedLetters,
     ) -> Result<Option<Recorded>> {
         let raw = RawWrite {
             producer: self.producer,

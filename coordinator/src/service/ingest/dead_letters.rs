@@ -36,7 +36,7 @@ pub(crate) struct DeadLetterService {
 
 /// Which letters are wanted.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct WantedLetters {
+pub(crate) struct DeadLetterFilter {
     /// What shards look for; its limit 0 stands for a usual page.
     pub(crate) letters: Letters,
     /// Those of this load alone.
@@ -85,8 +85,8 @@ impl DeadLetterService {
     ///
     /// # Errors
     /// NotFound for an unknown table or load; Unavailable where a shard cannot be asked.
-    pub(crate) async fn list(&self, wanted: WantedLetters, index: LogIndex) -> Result<Page> {
-        let WantedLetters {
+    pub(crate) async fn list(&self, wanted: DeadLetterFilter, index: LogIndex) -> Result<Page> {
+        let DeadLetterFilter {
             letters: wanted,
             load,
         } = wanted;

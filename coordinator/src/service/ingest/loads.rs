@@ -57,7 +57,7 @@ pub(crate) struct Load {
 
 /// What closing a load does about the merges that its rows decided.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum MergesOf {
+pub(crate) enum MergeWait {
     /// It returns when they have landed.
     AreAwaited,
     /// It does not wait.
@@ -92,7 +92,7 @@ async fn confirmed<T>(raft: &RaftNode, term: Term, answer: Result<T>) -> Result<
 
 /// Whether merges have landed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Settling {
+pub(crate) enum MergeProgress {
     /// All have, from this index on.
     Done(LogIndex),
     /// So many have not.
@@ -101,7 +101,7 @@ pub(crate) enum Settling {
 
 /// Where a producer that was just opened stands.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Opened {
+pub(crate) struct OpenedProducer {
     pub(crate) producer: ProducerId,
     /// As its dead letters tell it.
     pub(crate) name: String,
@@ -146,7 +146,7 @@ impl IngestService {
     ///
     /// # Errors
     /// Invalid for a long name, and those of proposing.
-    pub(crate) async fn open_producer(&self, name: String) -> Result<Opened> {
+    pub(crate) async fn open_producer(&self, name: String) -> Result<OpenedProducer> {
         judge_name(&name)?;
         let command = Command::OpenProducer { name };
         self.context.reaches(command.level()).await;
@@ -157,7 +157,7 @@ impl IngestService {
                 epoch,
                 last_sequence,
                 position,
-            } => Ok(Opened {
+            } => Ok(OpenedProducer {
                 producer: id,
                 name: self.stream_name(id),
                 epoch,
@@ -272,7 +272,7 @@ impl IngestService {
         producer: ProducerId,
         (epoch, sequences): (u64, u64),
         profile: Option<FileProfile>,
-        merges: MergesOf,
+        merges: MergeWait,
     ) -> Result<Load> {
         let profile = profile.and_then(|told| admitted(&self.context.catalog(), producer, told));
         let command = Command::CloseLoad {
@@ -284,8 +284,8 @@ impl IngestService {
         let applied = propose_accepted(&self.context.raft, command, None).await?;
         let load = self.load(applied.outcome)?;
         match merges {
-            MergesOf::AreAwaited => self.settled(load).await,
-            MergesOf::AreLeft => Ok(load),
+            MergeWait::AreAwaited => self.settled(load).await,
+            MergeWait::AreLeft => Ok(load),
         }
     }
 
@@ -294,10 +294,10 @@ impl IngestService {
     ///
     /// # Errors
     /// Unavailable where this node is going down.
-    pub(crate) async fn await_merges(&self, through: LogIndex) -> Result<Settling> {
+    pub(crate) async fn await_merges(&self, through: LogIndex) -> Result<MergeProgress> {
         self.context.leads().await;
         match tokio::time::timeout(SETTLING_STEP, self.landed(through)).await {
-            Ok(Some(index)) => Ok(Settling::Done(index)),
+            Ok(Some(index)) => Ok(MergeProgress::Done(index)),
             Ok(None) => Err(Error::new(
                 ErrorKind::Unavailable,
                 "this node is going down",
@@ -306,7 +306,7 @@ impl IngestService {
                 let catalog = self.context.catalog();
                 let pending = catalog.pending_merges.values();
                 let due = pending.filter(|decided| **decided <= through);
-                Ok(Settling::Pending(due.count() as u64))
+                Ok(MergeProgress::Pending(due.count() as u64))
             }
         }
     }

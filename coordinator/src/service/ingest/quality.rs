@@ -20,7 +20,7 @@ pub(crate) struct QualityService {
 
 /// A finished load, compared with the one before it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct JudgedLoad {
+pub(crate) struct EvaluatedLoad {
     /// The table.
     pub(crate) table: Name,
     /// What is kept of it.
@@ -40,7 +40,7 @@ impl QualityService {
     ///
     /// # Errors
     /// NotFound for an unknown table, Unavailable where no leader is heard of.
-    pub(crate) fn list(&self, table: &str) -> Result<Vec<JudgedLoad>> {
+    pub(crate) fn list(&self, table: &str) -> Result<Vec<EvaluatedLoad>> {
         self.context.in_touch()?;
         let catalog = self.context.catalog();
         if table.is_empty() {
@@ -61,7 +61,7 @@ impl QualityService {
     }
 
     /// A load that was just finished; `None` where its quality is not kept.
-    pub(crate) fn of_load(&self, table: &Name, load: ProducerId) -> Option<JudgedLoad> {
+    pub(crate) fn of_load(&self, table: &Name, load: ProducerId) -> Option<EvaluatedLoad> {
         let mut loads = judged(&self.context.catalog(), table).into_iter();
         loads.find(|judged| judged.quality.load == load)
     }
@@ -79,11 +79,11 @@ pub(in crate::service) fn admitted(
 }
 
 /// Loads of a table that are kept, oldest first.
-fn judged(catalog: &Catalog, table: &Name) -> Vec<JudgedLoad> {
+fn judged(catalog: &Catalog, table: &Name) -> Vec<EvaluatedLoad> {
     let mut before: Option<&LoadQuality> = None;
     let mut all = Vec::new();
     for quality in catalog.load_quality.get(table).into_iter().flatten() {
-        all.push(JudgedLoad {
+        all.push(EvaluatedLoad {
             table: table.clone(),
             quality: quality.clone(),
             previous: before.map(|before| (before.load, before.file.clone())),

@@ -22,9 +22,9 @@ const SETTLING_STEP: Duration = Duration::from_secs(2);
 
 /// People who are still to be looked at, by load; known on the leader.
 #[derive(Debug, Default)]
-pub(crate) struct PeopleLeft(Mutex<BTreeMap<ProducerId, u64>>);
+pub(crate) struct UndoProgress(Mutex<BTreeMap<ProducerId, u64>>);
 
-impl PeopleLeft {
+impl UndoProgress {
     /// So many are left; 0: none.
     pub(crate) fn set(&self, load: ProducerId, people: u64) {
         let mut left = self.0.lock();

@@ -7,7 +7,7 @@ use tagma_core::{
     segment::{Bound, Predicate},
 };
 
-use super::distributions::{Question, TAGS_MAX, published};
+use super::distributions::{InsightQuery, TAGS_MAX, published};
 use crate::{
     error::Result,
     service::{CountedTag, InsightService, read::point::ReadPoint},
@@ -18,7 +18,7 @@ const AVERAGE: f64 = 100.0;
 
 /// Values that people have more often than everybody.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Telling {
+pub(crate) struct DistinctiveValues {
     pub(crate) tags: Vec<CountedTag>,
     /// The most telling first.
     pub(crate) values: Vec<ValueTgi>,
@@ -34,10 +34,10 @@ impl InsightService {
         point: &ReadPoint,
         (bound, set): (&Bound, Predicate),
         limit: usize,
-    ) -> Result<Telling> {
+    ) -> Result<DistinctiveValues> {
         let mut tags = published(point);
         tags.truncate(TAGS_MAX);
-        let question = Question {
+        let question = InsightQuery {
             point,
             bound: bound.asking(vec![Predicate::All, set]),
             tags: &tags,
@@ -47,7 +47,7 @@ impl InsightService {
         let mut values = tgi(&counted.answer, Against::Everybody, SUPPORT_MIN).values;
         values.retain(|value| value.contrast.tgi().is_some_and(|index| index > AVERAGE));
         values.truncate(limit);
-        Ok(Telling {
+        Ok(DistinctiveValues {
             tags: counted.tags,
             values,
         })

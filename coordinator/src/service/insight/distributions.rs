@@ -18,7 +18,7 @@ use tagma_core::{
 use crate::{
     error::{Error, Result},
     service::{
-        Context, ReadRequest, Written,
+        Context, ExpressionInput, ReadRequest,
         read::{point::ReadPoint, selections},
     },
 };
@@ -47,7 +47,7 @@ pub(crate) struct TagGroups {
 pub(crate) enum Baseline {
     Everybody,
     Rest,
-    Audience(Written),
+    Audience(ExpressionInput),
 }
 
 /// A tag that was counted.
@@ -80,7 +80,7 @@ pub(crate) struct Spread {
 }
 
 /// Sets over one list of tags; see [`Inquiry`] for their order, to which the population is added.
-pub(in crate::service) struct Question<'a> {
+pub(in crate::service) struct InsightQuery<'a> {
     pub(in crate::service) point: &'a ReadPoint,
     pub(in crate::service) bound: Bound,
     pub(in crate::service) tags: &'a [TagGroups],
@@ -100,15 +100,15 @@ impl InsightService {
     pub(crate) async fn distribution(
         &self,
         tags: &[TagGroups],
-        audience: Option<Written>,
+        audience: Option<ExpressionInput>,
         read: &ReadRequest,
     ) -> Result<Insight<Spread>> {
         if tags.is_empty() {
             return Err(Error::new(ErrorKind::Invalid, "name a tag"));
         }
         let point = ReadPoint::resolve(&self.context, read).await?;
-        let expr = audience.map_or(Ok(Expr::All), Written::read)?;
-        let question = Question {
+        let expr = audience.map_or(Ok(Expr::All), ExpressionInput::read)?;
+        let question = InsightQuery {
             point: &point,
             bound: point.bind(&[&expr])?,
             tags,
@@ -132,7 +132,7 @@ impl InsightService {
     pub(crate) async fn tgi(
         &self,
         tags: &[TagGroups],
-        (target, baseline): (Written, Baseline),
+        (target, baseline): (ExpressionInput, Baseline),
         support_min: u64,
         read: &ReadRequest,
     ) -> Result<(Insight<Tgi>, Vec<String>)> {
@@ -156,7 +156,7 @@ impl InsightService {
             true => published(&point),
             false => Vec::new(),
         };
-        let question = Question {
+        let question = InsightQuery {
             point: &point,
             bound,
             tags: if tags.is_empty() { &every_tag } else { tags },
@@ -182,7 +182,7 @@ impl InsightService {
     /// than two audiences or more than sixteen.
     pub(crate) async fn compare(
         &self,
-        audiences: Vec<Written>,
+        audiences: Vec<ExpressionInput>,
         tags: &[TagGroups],
         read: &ReadRequest,
     ) -> Result<Insight<Spread>> {
@@ -194,12 +194,12 @@ impl InsightService {
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         let point = ReadPoint::resolve(&self.context, read).await?;
-        let exprs = audiences.into_iter().map(Written::read);
+        let exprs = audiences.into_iter().map(ExpressionInput::read);
         let exprs = exprs.collect::<Result<Vec<_>>>()?;
         let mut bound = point.bind(&exprs.iter().collect::<Vec<_>>())?;
         let anybody = Predicate::Or(bound.predicates.clone());
         bound.predicates.insert(0, anybody);
-        let question = Question {
+        let question = InsightQuery {
             point: &point,
             bound,
             tags,
@@ -233,9 +233,9 @@ impl InsightService {
     /// Asks all shards until every group is known.
     pub(in crate::service) async fn count(
         &self,
-        question: Question<'_>,
+        question: InsightQuery<'_>,
     ) -> Result<Insight<Counted>> {
-        let Question {
+        let InsightQuery {
             point,
             mut bound,
             tags,

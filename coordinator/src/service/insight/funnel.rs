@@ -6,10 +6,12 @@ use tagma_core::{
     segment::{CompareOp, Expr, FunnelStep, Literal, Scalar, print, print_scalar},
 };
 
-use super::distributions::{Question, known, of_audience, refuse_nobody};
+use super::distributions::{InsightQuery, known, of_audience, refuse_nobody};
 use crate::{
     error::{Error, Result},
-    service::{Insight, InsightService, ReadRequest, TagGroups, Written, read::point::ReadPoint},
+    service::{
+        ExpressionInput, Insight, InsightService, ReadRequest, TagGroups, read::point::ReadPoint,
+    },
 };
 
 /// The people of an audience by the step to which they came.
@@ -38,8 +40,8 @@ impl InsightService {
     /// As [`InsightService::distribution`]; Invalid for what is no `funnel_step(…)`.
     pub(crate) async fn funnel(
         &self,
-        funnel: Written,
-        audience: Option<Written>,
+        funnel: ExpressionInput,
+        audience: Option<ExpressionInput>,
         tags: &[TagGroups],
         read: &ReadRequest,
     ) -> Result<Insight<Funnel>> {
@@ -49,13 +51,13 @@ impl InsightService {
                            without comparing it";
             return Err(Error::new(ErrorKind::Invalid, message));
         };
-        let audience = audience.map_or(Ok(Expr::All), Written::read)?;
+        let audience = audience.map_or(Ok(Expr::All), ExpressionInput::read)?;
         let sets: Vec<Expr> = (1..=funnel.steps.len())
             .map(|step| came_to(&funnel, step, &audience))
             .collect();
         let mut exprs = vec![&audience];
         exprs.extend(&sets);
-        let question = Question {
+        let question = InsightQuery {
             point: &point,
             bound: point.bind(&exprs)?,
             tags,

@@ -7,19 +7,19 @@ use tagma_core::{
     time::{TimeError, local_date, print_date, zone},
 };
 
-use super::distributions::{Question, of_audience};
+use super::distributions::{InsightQuery, of_audience};
 use crate::{
     error::{Error, Result},
-    service::{Insight, InsightService, ReadRequest, Written, read::point::ReadPoint},
+    service::{ExpressionInput, Insight, InsightService, ReadRequest, read::point::ReadPoint},
 };
 
 /// Who is asked about, and what they do.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct RetentionQuery {
-    pub(crate) first: Written,
+    pub(crate) first: ExpressionInput,
     /// The same where absent.
-    pub(crate) again: Option<Written>,
-    pub(crate) audience: Option<Written>,
+    pub(crate) again: Option<ExpressionInput>,
+    pub(crate) audience: Option<ExpressionInput>,
     /// A day, a week or a month.
     pub(crate) unit: DateUnit,
     pub(crate) periods: usize,
@@ -60,7 +60,9 @@ impl InsightService {
             .map(|again| rows_of(again, &point))
             .transpose()?;
         let again = again.unwrap_or_else(|| first.clone());
-        let audience = query.audience.map_or(Ok(Expr::All), Written::read)?;
+        let audience = query
+            .audience
+            .map_or(Ok(Expr::All), ExpressionInput::read)?;
         let wrong_time = |error: TimeError| Error::wrap(ErrorKind::Invalid, &error);
         let zone = zone(&point.zone).map_err(wrong_time)?;
         let periods = Periods::until(point.as_of, (query.unit, query.periods), zone);
@@ -72,7 +74,7 @@ impl InsightService {
         let mut bound = point.bind(&sets.iter().collect::<Vec<_>>())?;
         // The first set holds all others.
         bound.predicates.insert(0, Predicate::All);
-        let question = Question {
+        let question = InsightQuery {
             point: &point,
             bound,
             tags: &[],
@@ -99,7 +101,7 @@ impl InsightService {
 }
 
 /// The rows that `EXISTS (SELECT 1 FROM …)` asks about; their table has a time.
-fn rows_of(question: Written, point: &ReadPoint) -> Result<Rows> {
+fn rows_of(question: ExpressionInput, point: &ReadPoint) -> Result<Rows> {
     let Expr::Leaf(Scalar::Exists(rows)) = question.read()? else {
         let message = "what people do is a question about their rows: write EXISTS (SELECT 1 FROM \
                        table WHERE …) alone";

@@ -6,14 +6,14 @@ use crate::error::{Error, Result};
 
 /// An expression that has not been read yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Written {
+pub(crate) enum ExpressionInput {
     /// As text.
     Text(String),
     /// As a tree that nobody has checked.
     Tree(Expr),
 }
 
-impl Written {
+impl ExpressionInput {
     /// The tree: normal, and within all limits.
     ///
     /// # Errors

@@ -22,7 +22,7 @@ use crate::{
 
 /// What SQL sees.
 #[derive(Debug, Clone)]
-pub(in crate::service) struct Seen {
+pub(in crate::service) struct SqlSnapshot {
     /// The cluster's name.
     pub(in crate::service) cluster_id: String,
     /// The index.
@@ -39,7 +39,7 @@ pub(in crate::service) struct Seen {
     pub(in crate::service) manifests: Vec<String>,
 }
 
-impl Seen {
+impl SqlSnapshot {
     /// Everything that is defined and published at an index.
     pub(in crate::service) fn at(
         catalog: &Catalog,

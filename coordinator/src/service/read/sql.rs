@@ -14,7 +14,7 @@ pub(crate) use tagma_sql::{
 };
 
 use super::{
-    global_sql::{Seen, failed},
+    global_sql::{SqlSnapshot, failed},
     point::ReadPoint,
 };
 use crate::{
@@ -78,7 +78,7 @@ impl SqlService {
         let point = ReadPoint::resolve(&self.context, &query.read).await?;
         let place = self.context.gates.sql.enter().await?;
         let at = (point.index, point.as_of);
-        let seen = Seen::at(&point.catalog, at, &point.cluster_zone);
+        let seen = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
         let limit = query.time_max.unwrap_or(Duration::MAX);
         let asked = (query.sql.as_str(), point.zone.as_str(), None);
         let answer = seen.ask(&self.context, asked, limit).await?;
@@ -101,7 +101,7 @@ impl SqlService {
         let point = ReadPoint::resolve(&self.context, read).await?;
         let _place = self.context.gates.sql.enter().await?;
         let at = (point.index, point.as_of);
-        let seen = Seen::at(&point.catalog, at, &point.cluster_zone);
+        let seen = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
         let asked = (sql, point.zone.as_str());
         let schema = seen.answer_columns(&self.context, asked).await?;
         Ok(SqlOutline {
@@ -119,7 +119,7 @@ impl SqlService {
     pub(crate) async fn tables(&self, read: &ReadRequest) -> Result<Vec<(String, SchemaRef)>> {
         let point = ReadPoint::resolve(&self.context, read).await?;
         let at = (point.index, point.as_of);
-        Seen::at(&point.catalog, at, &point.cluster_zone).table_columns(&point.zone)
+        SqlSnapshot::at(&point.catalog, at, &point.cluster_zone).table_columns(&point.zone)
     }
 }
 

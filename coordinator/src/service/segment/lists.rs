@@ -17,7 +17,7 @@ use crate::{
     proposal::{propose, propose_accepted},
     query::people_of,
     service::{
-        Context, ListDraft, ReadRequest, SegmentService, Written,
+        Context, ExpressionInput, ListDraft, ReadRequest, SegmentService,
         read::{point::ReadPoint, selections},
     },
 };
@@ -42,7 +42,7 @@ pub(crate) enum ListChange {
 }
 
 /// A list with its name.
-pub(crate) type KeptByName = (Name, KeptList);
+pub(crate) type NamedList = (Name, KeptList);
 
 impl ListService {
     pub(crate) fn new(context: Context) -> Self {
@@ -73,7 +73,7 @@ impl ListService {
         (name, change): (&str, ListChange),
         draft: ListDraft,
         request: Option<RequestId>,
-    ) -> Result<(LogIndex, KeptByName)> {
+    ) -> Result<(LogIndex, NamedList)> {
         self.context.leads().await;
         let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
         let catalog = self.context.catalog();
@@ -107,11 +107,11 @@ impl ListService {
     /// AlreadyExists, those of [`SegmentService::members`], of the store and of proposing.
     pub(crate) async fn freeze(
         &self,
-        written: Written,
+        written: ExpressionInput,
         read: &ReadRequest,
         name: &str,
         request: Option<RequestId>,
-    ) -> Result<(LogIndex, KeptByName)> {
+    ) -> Result<(LogIndex, NamedList)> {
         self.context.leads().await;
         let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
         let point = ReadPoint::resolve(&self.context, read).await?;
@@ -133,7 +133,7 @@ impl ListService {
     ///
     /// # Errors
     /// Expired; Unavailable where no leader is heard of.
-    pub(crate) async fn lists(&self, index: Option<LogIndex>) -> Result<Vec<KeptByName>> {
+    pub(crate) async fn lists(&self, index: Option<LogIndex>) -> Result<Vec<NamedList>> {
         let (catalog, index) = self.context.defined_at(index).await?;
         let lists = catalog.lists.iter();
         let lists = lists.filter_map(|(name, list)| Some((name.clone(), list.at(index)?.clone())));
@@ -164,7 +164,7 @@ impl ListService {
         mut replaces: Option<String>,
         (entries, frozen): (&Entries, Option<Frozen>),
         request: Option<RequestId>,
-    ) -> Result<(LogIndex, KeptByName)> {
+    ) -> Result<(LogIndex, NamedList)> {
         self.context.room.check()?;
         let term = self.context.raft.leadership().borrow().term;
         let list = KeptList {

@@ -12,7 +12,7 @@ use crate::{
     lists::HeldPeople,
     query::MemberParts,
     service::{
-        Context, IdentityService, PersonName, ReadRequest, SegmentAt, Written,
+        Context, ExpressionInput, IdentityService, PersonName, ReadRequest, SegmentAt,
         read::{point::ReadPoint, selections},
     },
 };
@@ -44,7 +44,7 @@ pub(crate) struct Step {
 /// What to send with each member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MembersQuery {
-    pub(crate) expr: Written,
+    pub(crate) expr: ExpressionInput,
     pub(crate) read: ReadRequest,
     pub(crate) with: Vec<String>,
     pub(crate) identifiers: Vec<String>,
@@ -68,7 +68,7 @@ pub(crate) struct MembersStream {
 pub(crate) struct Explained {
     pub(crate) normalized: String,
     pub(crate) person: Option<(OneId, bool)>,
-    pub(crate) leaves: Vec<LeafAnswer>,
+    pub(crate) leaves: Vec<LeafResult>,
     pub(crate) tags: Vec<(String, u64)>,
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
@@ -76,7 +76,7 @@ pub(crate) struct Explained {
 
 /// A leaf for one person.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct LeafAnswer {
+pub(crate) struct LeafResult {
     pub(crate) expr: String,
     pub(crate) holds: bool,
     /// (tag, value).
@@ -100,7 +100,7 @@ impl SegmentService {
     /// Invalid expressions, Expired or Unavailable indexes, and those of the workers.
     pub(crate) async fn count(
         &self,
-        written: Written,
+        written: ExpressionInput,
         read: &ReadRequest,
         waterfall: bool,
     ) -> Result<Counted> {
@@ -226,7 +226,7 @@ impl SegmentService {
     /// As [`SegmentService::count`], NotFound for an unknown person.
     pub(crate) async fn contains(
         &self,
-        written: Written,
+        written: ExpressionInput,
         person: &str,
         read: &ReadRequest,
     ) -> Result<(bool, OneId, LogIndex, AsOf)> {
@@ -248,7 +248,7 @@ impl SegmentService {
     /// As [`SegmentService::contains`].
     pub(crate) async fn explain(
         &self,
-        written: Written,
+        written: ExpressionInput,
         person: Option<&str>,
         read: &ReadRequest,
     ) -> Result<Explained> {
@@ -281,7 +281,7 @@ impl SegmentService {
         explained.leaves = parts
             .iter()
             .zip(asked)
-            .map(|(leaf, (set, holds))| LeafAnswer {
+            .map(|(leaf, (set, holds))| LeafResult {
                 expr: print(leaf),
                 holds: *holds,
                 values: values_of(leaf, &bound, &answer.values),

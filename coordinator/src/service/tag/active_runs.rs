@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 /// The runs.
 #[derive(Debug, Default)]
-pub(crate) struct Runs {
+pub(crate) struct ActiveRuns {
     known: Mutex<Known>,
 }
 
@@ -45,18 +45,18 @@ pub(crate) struct Progress {
 /// A run whose job is being opened.
 #[derive(Debug)]
 pub(crate) struct Opening {
-    runs: Arc<Runs>,
+    runs: Arc<ActiveRuns>,
 }
 
 /// A run with an open job; it ends when this is dropped.
 #[derive(Debug)]
 pub(crate) struct Running {
-    runs: Arc<Runs>,
+    runs: Arc<ActiveRuns>,
     job: JobId,
     progress: Arc<Progress>,
 }
 
-impl Runs {
+impl ActiveRuns {
     /// A run begins; to be called before its job is proposed.
     pub(crate) fn opening(self: &Arc<Self>) -> Opening {
         self.known.lock().opening += 1;

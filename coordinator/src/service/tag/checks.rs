@@ -29,7 +29,7 @@ const EXAMPLES: usize = 3;
 const TOO_MANY: &str = "there are too many different ones to look at each";
 
 /// Asks about the values of a run.
-pub(super) struct Gate<'a> {
+pub(super) struct PublicationChecks<'a> {
     pub(super) router: &'a Router,
     pub(super) cluster_id: &'a str,
     pub(super) index: LogIndex,
@@ -39,12 +39,12 @@ pub(super) struct Gate<'a> {
 }
 
 /// The version that is live: its manifest object and its statistics.
-pub(super) struct Last {
+pub(super) struct LiveVersion {
     pub(super) manifest: String,
     pub(super) stats: TagStats,
 }
 
-impl Gate<'_> {
+impl PublicationChecks<'_> {
     /// Adds the tenths to the statistics of numbers, dates and timestamps.
     ///
     /// # Errors
@@ -83,7 +83,7 @@ impl Gate<'_> {
         &self,
         tag: &TagDefinition,
         entry: &TagManifestEntry,
-        last: Option<&Last>,
+        last: Option<&LiveVersion>,
     ) -> Result<Vec<FailedTest>> {
         let mut failed = Vec::new();
         for test in &tag.tests {
@@ -140,7 +140,7 @@ impl Gate<'_> {
         &self,
         tag: &TagDefinition,
         test: &TagTest,
-        last: Option<&Last>,
+        last: Option<&LiveVersion>,
     ) -> Result<Option<f64>> {
         let (TagTest::Drift { .. }, Some(last)) = (test, last) else {
             return Ok(None);

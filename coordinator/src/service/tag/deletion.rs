@@ -13,7 +13,7 @@ use super::TagService;
 use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
-    service::catalog::{sql_dependencies::sql_reads, staged::Staged},
+    service::catalog::{sql_dependencies::sql_reads, staged::StagedCatalog},
 };
 
 /// How often definitions may change while somebody looks who reads a tag.
@@ -52,7 +52,7 @@ impl TagService {
     async fn refuse_used(&self, catalog: &Catalog, name: &Name) -> Result<()> {
         let zone = self.context.cluster()?.zone;
         let nothing = ApplyDocuments::default();
-        let staged = Staged::new(catalog, &nothing, &zone);
+        let staged = StagedCatalog::new(catalog, &nothing, &zone);
         let mut users = catalog.tag_users(name);
         let tags = catalog.tags.values();
         let tags = tags.filter_map(|tag| tag.definitions.current());

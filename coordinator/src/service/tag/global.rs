@@ -25,7 +25,7 @@ use super::{super::Context, global_rows::RowWriter, values::empty_entry};
 use crate::{
     error::{Error, Result},
     query::RunTagsCall,
-    service::read::global_sql::Seen,
+    service::read::global_sql::SqlSnapshot,
 };
 
 /// Definitions that are looked at together.
@@ -36,12 +36,12 @@ const ATTEMPTS: u32 = 3;
 
 /// Values that are there before the shards begin.
 #[derive(Debug, Default)]
-pub(super) struct GivenTags {
+pub(super) struct GlobalTags {
     pub(super) tags: Vec<GivenTag>,
     objects: Vec<String>,
 }
 
-impl GivenTags {
+impl GlobalTags {
     /// Deletes what nobody reads any more; what stays goes with the run.
     pub(super) async fn forget(&self, context: &Context) {
         for key in &self.objects {
@@ -59,9 +59,9 @@ impl GivenTags {
 pub(super) async fn given_tags(
     context: &Context,
     job: JobId,
-    seen: Seen,
+    seen: SqlSnapshot,
     spec: &TagJobSpec,
-) -> Result<GivenTags> {
+) -> Result<GlobalTags> {
     let found = reads(context, spec).await;
     let mut open: Vec<&TagDefinition> = spec.tags.iter().collect();
     open.retain(|tag| found.get(&tag.name).is_some_and(|reads| reads.everybody));
@@ -71,7 +71,7 @@ pub(super) async fn given_tags(
         base: seen.manifests.clone(),
         seen,
         spec,
-        given: GivenTags::default(),
+        given: GlobalTags::default(),
     };
     while !open.is_empty() {
         let names: BTreeSet<&Name> = open.iter().map(|tag| &tag.name).collect();
@@ -182,11 +182,11 @@ struct Run<'a> {
     context: &'a Context,
     job: JobId,
     /// With the new values of those tags that a step has computed.
-    seen: Seen,
+    seen: SqlSnapshot,
     /// Manifests as they were published before the run.
     base: Vec<String>,
     spec: &'a TagJobSpec,
-    given: GivenTags,
+    given: GlobalTags,
 }
 
 impl Run<'_> {

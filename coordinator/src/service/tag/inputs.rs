@@ -10,7 +10,7 @@ use tagma_core::{
 };
 use tagma_sql::SqlRuntime;
 
-use crate::service::catalog::staged::Staged;
+use crate::service::catalog::staged::StagedCatalog;
 
 /// Plans the tags of a run.
 pub(super) struct Reader<'a> {
@@ -29,7 +29,7 @@ impl Reader<'_> {
         rules: &[RulePlan],
     ) -> Vec<TagInputs> {
         let nothing = ApplyDocuments::default();
-        let staged = Staged::new(self.catalog, &nothing, self.zone);
+        let staged = StagedCatalog::new(self.catalog, &nothing, self.zone);
         let mut inputs = Vec::with_capacity(tags.len());
         for tag in tags {
             let (tables, names) = match rules.iter().find(|plan| plan.tag == tag.name) {

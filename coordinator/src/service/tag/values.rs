@@ -25,7 +25,7 @@ use tokio::time::Instant;
 use super::{
     PublishedVersion, TagService,
     active_runs::Running,
-    checks::{Gate, Last},
+    checks::{LiveVersion, PublicationChecks},
     finalize::settle,
     global::given_tags,
     inputs::Reader,
@@ -37,7 +37,7 @@ use crate::{
     lists::ListPeople,
     proposal::propose_accepted,
     query::{CatalogScope, RunTagsCall},
-    service::read::{global_sql::Seen, point::ReadPoint, selections},
+    service::read::{global_sql::SqlSnapshot, point::ReadPoint, selections},
 };
 
 /// What a run has come to.
@@ -208,7 +208,7 @@ impl TagService {
         manifest: &mut TagManifest,
         draft: &str,
     ) -> Result<BTreeMap<Name, FailureReason>> {
-        let gate = Gate {
+        let gate = PublicationChecks {
             router: &self.context.router,
             cluster_id: run.catalog.cluster_id(),
             index: run.index,
@@ -240,13 +240,13 @@ impl TagService {
     }
 
     /// The version that new values are compared with, where a test does that.
-    async fn last(&self, run: &OpenRun, tag: &TagDefinition) -> Result<Option<Last>> {
+    async fn last(&self, run: &OpenRun, tag: &TagDefinition) -> Result<Option<LiveVersion>> {
         let compares = |test: &TagTest| matches!(test, TagTest::Drift { .. });
         let live = run.catalog.version_at(tag.name.as_str(), run.index);
         let Some(live) = live.filter(|_| tag.tests.iter().any(compares)) else {
             return Ok(None);
         };
-        Ok(Some(Last {
+        Ok(Some(LiveVersion {
             manifest: live.manifest.key.clone(),
             stats: self.with_stats(live.clone()).await?.stats,
         }))
@@ -319,7 +319,7 @@ impl TagService {
             rules,
             given: Vec::new(),
         };
-        let seen = Seen::at(catalog, (run.index, run.as_of), &cluster.zone);
+        let seen = SqlSnapshot::at(catalog, (run.index, run.as_of), &cluster.zone);
         let given = given_tags(&self.context, run.job, seen, &spec).await?;
         spec.given = given.tags.clone();
         let spec = bytes::Bytes::from(codec::encode(&spec));

@@ -8,7 +8,7 @@ use crate::{
     error::{Error, Result},
     lists::{HeldPeople, ListPeople},
     service::{
-        Context, ReadRequest, SegmentService, Written,
+        Context, ExpressionInput, ReadRequest, SegmentService,
         read::{point::ReadPoint, selections},
         segment::lists::members_of,
     },
@@ -25,7 +25,7 @@ pub(crate) struct Difference {
 /// A segment at a moment of its own.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SegmentAt {
-    pub(crate) expr: Written,
+    pub(crate) expr: ExpressionInput,
     pub(crate) read: ReadRequest,
 }
 

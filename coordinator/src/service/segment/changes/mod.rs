@@ -6,5 +6,5 @@ mod watch;
 
 pub(super) use self::difference::Difference;
 pub(crate) use self::difference::SegmentAt;
-pub(crate) use self::polls::Looks;
+pub(crate) use self::polls::SegmentPolls;
 pub(crate) use self::watch::{Moment, Moved};

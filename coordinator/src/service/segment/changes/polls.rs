@@ -38,27 +38,27 @@ const SEGMENTS_MAX: usize = 100;
 
 /// Who is in a segment at a moment.
 #[derive(Debug, Clone)]
-pub(super) struct Look {
+pub(super) struct SegmentPoll {
     pub(super) moment: Moment,
     /// Ascending.
     pub(super) people: Arc<Vec<OneId>>,
 }
 
 /// The last look at a segment, told to all who watch it.
-type Told = Sender<Option<Result<Look>>>;
+type LatestPoll = Sender<Option<Result<SegmentPoll>>>;
 
 /// A place among those who watch; it is free again once this is dropped.
-pub(super) struct Place {
+pub(super) struct WatchPermit {
     _permit: OwnedSemaphorePermit,
 }
 
 /// Segments that are watched on this node.
-pub(crate) struct Looks {
+pub(crate) struct SegmentPolls {
     places: Arc<Semaphore>,
-    segments: Mutex<BTreeMap<Name, Told>>,
+    segments: Mutex<BTreeMap<Name, LatestPoll>>,
 }
 
-impl Looks {
+impl SegmentPolls {
     pub(crate) fn new() -> Self {
         Self {
             places: Arc::new(Semaphore::new(WATCHERS_MAX)),
@@ -70,7 +70,7 @@ impl Looks {
     ///
     /// # Errors
     /// Exhausted.
-    pub(super) fn place(&self) -> Result<Place> {
+    pub(super) fn place(&self) -> Result<WatchPermit> {
         let permit = self.places.clone().try_acquire_owned();
         let permit = permit.map_err(|_| {
             let message = format!(
@@ -79,7 +79,7 @@ impl Looks {
             );
             Error::new(ErrorKind::Exhausted, message)
         })?;
-        Ok(Place { _permit: permit })
+        Ok(WatchPermit { _permit: permit })
     }
 
     /// The looks at a segment. Where nobody watches it yet, `look` is called again and again from
@@ -91,10 +91,10 @@ impl Looks {
         looks: &Arc<Self>,
         segment: Name,
         look: F,
-    ) -> Result<Receiver<Option<Result<Look>>>>
+    ) -> Result<Receiver<Option<Result<SegmentPoll>>>>
     where
         F: Fn(Option<(Moment, Instant)>) -> R + Send + 'static,
-        R: Future<Output = Result<Look>> + Send + 'static,
+        R: Future<Output = Result<SegmentPoll>> + Send + 'static,
     {
         let mut segments = looks.segments.lock();
         let count = segments.len();
@@ -108,7 +108,7 @@ impl Looks {
                 Err(Error::new(ErrorKind::Exhausted, message))
             }
             Entry::Vacant(free) => {
-                let told = Told::new(None);
+                let told = LatestPoll::new(None);
                 let receiver = told.subscribe();
                 let segment = free.key().clone();
                 free.insert(told.clone());
@@ -118,10 +118,10 @@ impl Looks {
         }
     }
 
-    async fn keep_looking<F, R>(self: Arc<Self>, segment: Name, told: Told, look: F)
+    async fn keep_looking<F, R>(self: Arc<Self>, segment: Name, told: LatestPoll, look: F)
     where
         F: Fn(Option<(Moment, Instant)>) -> R,
-        R: Future<Output = Result<Look>>,
+        R: Future<Output = Result<SegmentPoll>>,
     {
         let mut last = None;
         loop {
@@ -160,10 +160,10 @@ mod tests {
 
     /// Joins those who watch a segment; looks are counted, and the third one fails.
     fn join(
-        looks: &Arc<Looks>,
+        looks: &Arc<SegmentPolls>,
         segment: &str,
         count: &Arc<AtomicU64>,
-    ) -> Result<Receiver<Option<Result<Look>>>> {
+    ) -> Result<Receiver<Option<Result<SegmentPoll>>>> {
         let count = count.clone();
         let look = move |_| {
             let number = count.fetch_add(1, Ordering::SeqCst) + 1;
@@ -172,7 +172,7 @@ mod tests {
                 if number == 3 {
                     return Err(Error::new(ErrorKind::NotFound, "gone"));
                 }
-                Ok(Look {
+                Ok(SegmentPoll {
                     moment: Moment {
                         index: LogIndex(number),
                         as_of: AsOf(0),
@@ -181,16 +181,16 @@ mod tests {
                 })
             }
         };
-        Looks::join(looks, name(segment), look)
+        SegmentPolls::join(looks, name(segment), look)
     }
 
     #[tokio::test]
     async fn all_who_watch_a_segment_share_its_looks() {
-        let (looks, count) = (Arc::new(Looks::new()), Arc::new(AtomicU64::new(0)));
+        let (looks, count) = (Arc::new(SegmentPolls::new()), Arc::new(AtomicU64::new(0)));
         let mut first = join(&looks, "a", &count).expect("a place");
         let mut second = join(&looks, "a", &count).expect("a place");
         for receiver in [&mut first, &mut second] {
-            let failed = |look: &Option<Result<Look>>| matches!(look, Some(Err(_)));
+            let failed = |look: &Option<Result<SegmentPoll>>| matches!(look, Some(Err(_)));
             let told = receiver.wait_for(failed).await.expect("looks");
             drop(told);
         }
@@ -205,8 +205,8 @@ mod tests {
 
     #[tokio::test]
     async fn no_more_may_watch_than_there_are_places() {
-        let (looks, count) = (Arc::new(Looks::new()), Arc::new(AtomicU64::new(4)));
-        let mut places: Vec<Place> = Vec::new();
+        let (looks, count) = (Arc::new(SegmentPolls::new()), Arc::new(AtomicU64::new(4)));
+        let mut places: Vec<WatchPermit> = Vec::new();
         places.extend((0..WATCHERS_MAX).map(|_| looks.place().expect("a place")));
         let refused = looks.place().map(drop).expect_err("refused");
         assert_eq!(refused.kind(), ErrorKind::Exhausted);

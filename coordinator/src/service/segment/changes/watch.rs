@@ -3,7 +3,7 @@
 //! A moment is an index and what `now()` means. Who was in the segment then is a function of both,
 //! so nothing is kept for those who watch: whoever comes back with the last moment that it took
 //! goes on from there, on any node, and is told nothing twice. All who watch one segment here see
-//! the same looks at it ([`Looks`]).
+//! the same looks at it ([`SegmentPolls`]).
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use tokio::{
     time::{Instant, sleep_until, timeout_at},
 };
 
-use super::polls::{CLOCK_PACE, Look, Looks, PACE, Place};
+use super::polls::{CLOCK_PACE, PACE, SegmentPoll, SegmentPolls, WatchPermit};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -44,12 +44,12 @@ pub(crate) struct Moved {
 
 /// Somebody who watches a segment.
 struct Watcher {
-    looks: Receiver<Option<Result<Look>>>,
+    looks: Receiver<Option<Result<SegmentPoll>>>,
     last: Option<Moment>,
     /// Who was in it at the last moment, ascending.
     people: Arc<Vec<OneId>>,
     /// Held for as long as this one watches.
-    _place: Place,
+    _place: WatchPermit,
 }
 
 impl SegmentService {
@@ -78,7 +78,7 @@ impl SegmentService {
             async move { service.look(&segment, last).await }
         };
         let watcher = Watcher {
-            looks: Looks::join(looks, segment, look)?,
+            looks: SegmentPolls::join(looks, segment, look)?,
             last: since,
             people: Arc::new(people),
             _place: place,
@@ -122,12 +122,12 @@ impl SegmentService {
     }
 
     /// The look after `last`.
-    async fn look(&self, segment: &Name, last: Option<(Moment, Instant)>) -> Result<Look> {
+    async fn look(&self, segment: &Name, last: Option<(Moment, Instant)>) -> Result<SegmentPoll> {
         let moment = self.next_moment(last).await?;
         self.check_standing(segment)?;
         let people = self.people_at(segment, moment).await?;
         let people = Arc::new(people);
-        Ok(Look { moment, people })
+        Ok(SegmentPoll { moment, people })
     }
 
     /// Waits until something was written after the last look, or time alone may have moved people.
@@ -157,7 +157,7 @@ impl Watcher {
     async fn next(&mut self) -> Result<Moved> {
         let told = Instant::now();
         loop {
-            let Look { moment, people } = self.look().await?;
+            let SegmentPoll { moment, people } = self.look().await?;
             let entered = without(&people, &self.people);
             let left = without(&self.people, &people);
             let is_first = self.last.replace(moment).is_none();
@@ -175,7 +175,7 @@ impl Watcher {
 
     /// The next look after the last moment: the one that came from another node may have been
     /// ahead of this one's index and clock.
-    async fn look(&mut self) -> Result<Look> {
+    async fn look(&mut self) -> Result<SegmentPoll> {
         let last = self.last;
         let looked = self.looks.wait_for(|look| is_news(look.as_ref(), last));
         let look = looked.await.map(|look| look.clone());
@@ -187,7 +187,7 @@ impl Watcher {
 }
 
 /// Whether a look is one after the moment that was taken last; an error always is.
-fn is_news(look: Option<&Result<Look>>, last: Option<Moment>) -> bool {
+fn is_news(look: Option<&Result<SegmentPoll>>, last: Option<Moment>) -> bool {
     match (look, last) {
         (None, _) => false,
         (Some(Err(_)), _) | (Some(Ok(_)), None) => true,
@@ -237,7 +237,7 @@ mod tests {
             as_of: AsOf(as_of),
         };
         let look = |index, as_of| {
-            Ok(Look {
+            Ok(SegmentPoll {
                 moment: moment(index, as_of),
                 people: Arc::default(),
             })

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use tagma_core::{AsOf, ErrorKind, LogIndex, OneId, schema::Name, segment::Expr};
 
-use super::person_sets::AskedSets;
+use super::person_sets::PersonSetQuery;
 use crate::{
     error::{Error, Result},
     service::{
-        IdentityService, PersonName, ReadRequest, SegmentService, Written,
+        ExpressionInput, IdentityService, PersonName, ReadRequest, SegmentService,
         identity::lookup::type_rule, read::point::ReadPoint,
     },
 };
@@ -53,7 +53,7 @@ impl SegmentService {
     /// identifiers. What is wrong with one person alone is told of that person.
     pub(crate) async fn memberships(
         &self,
-        exprs: Vec<Written>,
+        exprs: Vec<ExpressionInput>,
         people: &[String],
         read: &ReadRequest,
     ) -> Result<Memberships> {
@@ -70,7 +70,7 @@ impl SegmentService {
             }
             false => exprs
                 .into_iter()
-                .map(Written::read)
+                .map(ExpressionInput::read)
                 .collect::<Result<_>>()?,
         };
         if exprs.len() * people.len() > ANSWERS_MAX {
@@ -88,7 +88,7 @@ impl SegmentService {
         }
         let _place = self.context().gates.counts.enter().await?;
         let meant = self.meant(&names, &point).await?;
-        let sets = AskedSets::new(self.context(), &point, &exprs, &[]).await?;
+        let sets = PersonSetQuery::new(self.context(), &point, &exprs, &[]).await?;
         let oneids: Vec<OneId> = meant.iter().flatten().flatten().copied().collect();
         let found = sets.ask(self.context(), &point, &oneids).await?;
         let people = meant.into_iter().map(|meant| match meant {

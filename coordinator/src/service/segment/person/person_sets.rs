@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// Sets that are ready to be asked.
-pub(super) struct AskedSets {
+pub(super) struct PersonSetQuery {
     question: Question,
     /// For each set its place in the question, or why it has none.
     places: Vec<Result<usize, String>>,
@@ -28,13 +28,13 @@ pub(super) struct AskedSets {
 
 /// Somebody, and the answer of each set; an error says why it has none.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct PersonAnswers {
+pub(super) struct PersonResults {
     pub(super) holds: Vec<Result<bool, String>>,
     /// Per tag that is told the value as text.
     pub(super) values: Vec<Option<String>>,
 }
 
-impl AskedSets {
+impl PersonSetQuery {
     /// `sets`, and tags whose values are told with them.
     ///
     /// # Errors
@@ -82,7 +82,7 @@ impl AskedSets {
         context: &Context,
         point: &ReadPoint,
         people: &[OneId],
-    ) -> Result<BTreeMap<OneId, PersonAnswers>> {
+    ) -> Result<BTreeMap<OneId, PersonResults>> {
         let people = people.iter().copied();
         let people = people.filter(|person| point.catalog.shards.contains_key(&person.shard()));
         let mut people: Vec<OneId> = people.collect();
@@ -96,13 +96,13 @@ impl AskedSets {
             .collect())
     }
 
-    fn answers(&self, sets: &PersonSets) -> PersonAnswers {
+    fn answers(&self, sets: &PersonSets) -> PersonResults {
         let holds = self.places.iter().map(|place| match place {
             Ok(place) => sets.holds.get(*place).cloned().unwrap_or(Ok(false)),
             Err(problem) => Err(problem.clone()),
         });
         let value = |slot: &usize| sets.values.get(*slot).cloned().flatten();
-        PersonAnswers {
+        PersonResults {
             holds: holds.collect(),
             values: self.slots.iter().map(value).collect(),
         }

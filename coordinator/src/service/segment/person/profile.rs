@@ -10,7 +10,7 @@ use tagma_core::{
 };
 
 use super::{
-    person_sets::{AskedSets, PersonAnswers},
+    person_sets::{PersonResults, PersonSetQuery},
     templates::fitting,
 };
 use crate::{
@@ -146,11 +146,11 @@ impl ProfileService {
         point: &ReadPoint,
         person: OneId,
         shown: &Shown,
-    ) -> Result<PersonAnswers> {
+    ) -> Result<PersonResults> {
         let segments = shown.segments.iter().cloned().map(Expr::Segment);
         let segments: Vec<Expr> = segments.collect();
         let tags: Vec<String> = shown.tags.iter().map(Name::to_string).collect();
-        let sets = AskedSets::new(&self.context, point, &segments, &tags).await?;
+        let sets = PersonSetQuery::new(&self.context, point, &segments, &tags).await?;
         let mut found = sets.ask(&self.context, point, &[person]).await?;
         found.remove(&person).ok_or_else(|| {
             let message = format!("nobody has OneID {person} at index {}", point.index);

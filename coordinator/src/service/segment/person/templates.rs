@@ -7,7 +7,7 @@ use tagma_core::{
     segment::{Expr, nearest},
 };
 
-use super::person_sets::AskedSets;
+use super::person_sets::PersonSetQuery;
 use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
@@ -74,7 +74,7 @@ pub(super) async fn fitting(
         ..point.clone()
     };
     let sets: Vec<Expr> = templates.iter().map(|known| known.expr.clone()).collect();
-    let sets = AskedSets::new(context, &point, &sets, &[]).await?;
+    let sets = PersonSetQuery::new(context, &point, &sets, &[]).await?;
     let found = sets.ask(context, &point, &[person]).await?;
     let answers = found.into_values().flat_map(|answers| answers.holds);
     let mut fitting = Fitting::default();
