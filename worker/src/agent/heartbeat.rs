@@ -99,7 +99,9 @@ impl Heartbeats {
                 }
                 Err(error) if !silent => {
                     silent = true;
-                    tracing::warn!(coordinator, %error,
+                    tracing::warn!(
+                        coordinator,
+                        %error,
                         "coordinator is not responding to heartbeats"
                     );
                 }

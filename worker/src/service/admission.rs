@@ -108,7 +108,11 @@ async fn reach(shard: &Shard, address: &Address) -> Result<()> {
     if applied >= index {
         return Ok(());
     }
-    tracing::debug!(shard = %id, %epoch, %applied, %index,
+    tracing::debug!(
+        shard = %id,
+        %epoch,
+        %applied,
+        %index,
         "timed out waiting for the shard to reach the index"
     );
     match shard.status() {

@@ -50,7 +50,10 @@ pub async fn follow(shard: Arc<Shard>, home: Arc<dyn Home>, cluster_id: String) 
             }
             Ended::Line(error) => {
                 let reason = error.map_or_else(|| "the stream ended".to_owned(), |e| e.to_string());
-                tracing::debug!(shard = %shard.id(), coordinator, reason,
+                tracing::debug!(
+                    shard = %shard.id(),
+                    coordinator,
+                    reason,
                     "journal stream disconnected"
                 );
             }

@@ -87,7 +87,9 @@ async fn work(upkeep: &mut Upkeep, tags: &Tags) -> Result<(), Error> {
     }
     let expired = upkeep.owned.borrow().letters_expired;
     if expire_letters(upkeep, expired).await? {
-        tracing::info!(shard = %upkeep.shard.id(), through = %expired,
+        tracing::info!(
+            shard = %upkeep.shard.id(),
+            through = %expired,
             "removed expired dead letters"
         );
     }

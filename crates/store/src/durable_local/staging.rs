@@ -83,7 +83,9 @@ impl Drop for Staging {
     fn drop(&mut self) {
         // What cannot be removed now is removed when the directory is next opened.
         if let Err(error) = fs::remove_dir_all(&self.folder) {
-            tracing::debug!(%error, folder = %self.folder.display(),
+            tracing::debug!(
+                %error,
+                folder = %self.folder.display(),
                 "failed to remove the staging directory"
             );
         }

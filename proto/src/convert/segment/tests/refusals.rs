@@ -166,11 +166,11 @@ fn subqueries_that_no_text_spells() {
     );
     assert_told(
         subquery(AggregateFunction::Sum, vec![]),
-        &format!("{bad}an aggregate has no argument"),
+        &format!("{bad}aggregates other than count(*) require an argument"),
     );
     assert_told(
         subquery(AggregateFunction::Sum, vec![tag()]),
-        &format!("{bad}a tag stands in a subquery"),
+        &format!("{bad}tags cannot be used inside a subquery"),
     );
     assert_told(
         subquery(AggregateFunction::CountRows, vec![column(), column()]),
@@ -178,12 +178,12 @@ fn subqueries_that_no_text_spells() {
     );
     assert_told(
         leaf(column()),
-        &format!("{bad}a column stands outside of a subquery"),
+        &format!("{bad}columns can be used only inside a subquery"),
     );
     let inner = value(Kind::Exists(rows()), vec![]);
     assert_told(
         leaf(value(Kind::Exists(rows()), vec![inner])),
-        &format!("{bad}a subquery stands in a subquery"),
+        &format!("{bad}subqueries cannot be nested"),
     );
     let nameless = leaf(value(Kind::Exists(Rows::default()), vec![]));
     assert!(expr_from_wire(nameless).is_err());
@@ -194,8 +194,8 @@ fn names_and_constants_that_no_text_spells() {
     let named = leaf(value(Kind::Tag("a b".to_owned()), vec![]));
     assert_told(
         named,
-        "tree.leaf: `a b` is not a name: letters, digits and `_`, not a digit first, at most 128 \
-         bytes",
+        "tree.leaf: `a b` is not a valid name: use letters, digits and `_`, at most 128 bytes, \
+         and do not start with a digit",
     );
     let number = |digits: &str| leaf(constant(literal::Value::Number(digits.to_owned())));
     for digits in ["", "1e5", "0x1f", "١", ".", "--1"] {
@@ -203,13 +203,19 @@ fn names_and_constants_that_no_text_spells() {
     }
     assert!(expr_from_wire(number(&"9".repeat(39))).is_err());
     let bad = "invalid segment tree: the expression is malformed: ";
-    let range = "numbers have up to 38 digits, times lie in years 1 to 9999";
+    let range = "numbers are limited to 38 digits, and dates and timestamps to years 1 to 9999";
     let far = leaf(constant(literal::Value::DateDays(i32::MAX)));
     assert_told(far, &format!("{bad}{range}"));
     let empty = value(Kind::InList(InList::default()), vec![tag()]);
-    assert_told(leaf(empty), &format!("{bad}an IN list is empty"));
+    assert_told(leaf(empty), &format!("{bad}an IN list must not be empty"));
     let has = value(Kind::HasTexts(HasTexts::default()), vec![tag()]);
-    assert_told(leaf(has), &format!("{bad}has_any or has_all has no text"));
+    assert_told(
+        leaf(has),
+        &format!("{bad}has_any and has_all require at least one string"),
+    );
     let case = value(Kind::Function(Function::Case.into()), vec![tag()]);
-    assert_told(leaf(case), &format!("{bad}a CASE has no branch"));
+    assert_told(
+        leaf(case),
+        &format!("{bad}CASE requires at least one WHEN branch"),
+    );
 }
