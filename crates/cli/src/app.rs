@@ -3,6 +3,7 @@
 use std::{ffi::OsString, io::Write, process::ExitCode, time::Duration};
 
 use clap::{Parser, Subcommand};
+use tagma_client::{Connection, Failure};
 use tokio::runtime::Builder;
 use tokio_util::sync::CancellationToken;
 
@@ -29,9 +30,7 @@ use crate::{
         tag::{self, TagVerb},
         template::{self, TemplateVerb},
     },
-    connection::Connection,
     console::{Console, Format},
-    failure::Failure,
 };
 
 /// Tagma joins customer records into people, computes tags on them by SQL, and answers audience

@@ -5,9 +5,10 @@ use std::sync::atomic::Ordering;
 
 use clap::CommandFactory;
 use rand::{SeedableRng, rngs::StdRng};
+use tagma_fake_cluster::Server;
 
 use super::Cli;
-use crate::fake_server_tests::Server;
+use crate::runner_tests::RunTagma;
 
 #[test]
 fn flags_are_consistent() {

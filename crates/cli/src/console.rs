@@ -3,8 +3,9 @@
 use std::io::{self, IsTerminal, Write};
 
 use serde::Serialize;
+use tagma_client::Failure;
 
-use crate::{failure::Failure, output::Grid};
+use crate::output::Grid;
 
 /// How answers look.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]

@@ -3,6 +3,7 @@
 mod bucket;
 mod duration;
 mod instant;
+mod overwrite;
 mod person;
 mod read_at;
 mod size;
@@ -12,6 +13,7 @@ mod text;
 pub(crate) use self::bucket::{BucketArgs, StorePlace, parse_store};
 pub(crate) use self::duration::parse_duration;
 pub(crate) use self::instant::InstantArg;
+pub(crate) use self::overwrite::OverwriteArgs;
 pub(crate) use self::person::parse_person;
 pub(crate) use self::read_at::{ReadAtArgs, micros, parse_zone};
 pub(crate) use self::size::parse_size;

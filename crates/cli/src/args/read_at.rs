@@ -1,10 +1,10 @@
 //! At which state of the world a question is answered.
 
+use tagma_client::{Connection, Failure};
 use tagma_core::time;
 use tagma_proto::pb::{cluster::v1::StatusRequest, segment::v1::ReadAt};
 
 use super::InstantArg;
-use crate::{connection::Connection, failure::Failure};
 
 /// Index, instant and zone of a read.
 #[derive(Debug, Clone, Default, clap::Args)]

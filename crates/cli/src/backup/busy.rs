@@ -7,11 +7,11 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
+use tagma_client::Failure;
 use tagma_core::ErrorKind;
 use tagma_store::{Nonce, ObjectKind, encode_single};
 
 use super::place::BackupPlace;
-use crate::failure::Failure;
 
 const FOLDER: &str = "busy";
 

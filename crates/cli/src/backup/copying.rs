@@ -10,6 +10,7 @@ use std::{
 
 use bytes::{Bytes, BytesMut};
 use futures::{StreamExt, TryStreamExt, stream};
+use tagma_client::{Connection, Failure};
 use tagma_core::{
     ErrorKind,
     catalog::{Catalog, NamedObject, Names, codec},
@@ -24,7 +25,7 @@ use super::{
     place::{BackupPlace, failed},
     record::{Backup, StoredObject},
 };
-use crate::{connection::Connection, failure::Failure, output::Progress};
+use crate::output::Bar;
 
 /// Objects that are copied at the same time: each is held in memory.
 const AT_ONCE: usize = 4;
@@ -47,7 +48,7 @@ pub(crate) async fn copy(
     connection: &Connection,
     place: &BackupPlace,
     busy: &mut Busy<'_>,
-    progress: &Progress,
+    progress: &Bar,
 ) -> Result<Copied, Failure> {
     let (earlier, present) = (place.backups().await?, place.copies().await?);
     let begun = connection.begin_backup().await?;
@@ -102,7 +103,7 @@ async fn stay(
 struct Copying<'a> {
     connection: &'a Connection,
     place: &'a BackupPlace,
-    progress: &'a Progress,
+    progress: &'a Bar,
     backup: u64,
     /// Sizes of the copies that were there at the beginning.
     present: BTreeMap<String, u64>,

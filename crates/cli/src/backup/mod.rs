@@ -12,7 +12,6 @@
 
 mod busy;
 mod copying;
-mod grpc;
 mod named;
 mod place;
 mod record;

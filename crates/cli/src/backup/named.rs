@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use tagma_client::Failure;
 use tagma_coordinator::backup::{map_files, packs};
 use tagma_core::catalog::{NamedObject, Names};
 use tagma_worker::shard::Checkpoint;
 
-use crate::{commands::serve::parts::failed, failure::Failure};
+use crate::stores::failed;
 
 /// Keys of the objects that an object of the catalog names.
 ///

@@ -5,14 +5,14 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use tagma_client::Failure;
 use tagma_core::{ErrorKind, catalog::Catalog};
 use tagma_store::{Nonce, Store, WholeObject, verify_object};
 
 use super::record::{Backup, StoredObject};
 use crate::{
     args::{BucketArgs, StorePlace},
-    commands::serve::parts,
-    failure::Failure,
+    stores,
 };
 
 const OBJECTS: &str = "objects";
@@ -34,7 +34,7 @@ impl BackupPlace {
     /// # Errors
     /// Where it cannot be written, or is the store of a cluster.
     pub(crate) async fn make(place: &StorePlace, bucket: &BucketArgs) -> Result<Self, Failure> {
-        let store = parts::open_store(place.clone(), bucket).await?;
+        let store = stores::open_store(place.clone(), bucket).await?;
         let made = Self {
             store,
             shown: place.to_string(),
@@ -60,7 +60,7 @@ impl BackupPlace {
             return Err(Failure::local(ErrorKind::NotFound, message));
         }
         Ok(Self {
-            store: parts::reach_store(place.clone(), bucket).await?,
+            store: stores::reach_store(place.clone(), bucket).await?,
             shown: place.to_string(),
         })
     }
@@ -219,5 +219,5 @@ fn backup_key(index: u64) -> String {
 
 /// An error of a store with all its causes; `what` is "cannot read …" or the like.
 pub(crate) fn failed(what: &str, error: &tagma_store::Error) -> Failure {
-    parts::failed(what, error.kind(), error)
+    stores::failed(what, error.kind(), error)
 }

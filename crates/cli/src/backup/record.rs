@@ -9,6 +9,7 @@
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use tagma_client::Failure;
 use tagma_core::{
     ErrorKind,
     catalog::{Catalog, codec},
@@ -16,7 +17,6 @@ use tagma_core::{
 use tagma_store::{Nonce, ObjectBuilder, ObjectKind, ObjectReader};
 
 use super::place::failed;
-use crate::failure::Failure;
 
 const CATALOG: u64 = 0;
 const OUTLINE: u64 = 1;

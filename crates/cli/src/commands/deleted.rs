@@ -1,8 +1,9 @@
 //! What every verb that deletes something by its name answers.
 
 use serde::{Serialize, Serializer, ser::SerializeMap};
+use tagma_client::{Connection, Failure};
 
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Something that is gone.
 #[derive(Debug)]

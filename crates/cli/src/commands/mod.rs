@@ -13,7 +13,6 @@ pub(crate) mod insight;
 pub(crate) mod list;
 pub(crate) mod load;
 pub(crate) mod person;
-mod request_id;
 pub(crate) mod segment;
 pub(crate) mod serve;
 pub(crate) mod shell;
@@ -22,5 +21,3 @@ pub(crate) mod stream;
 pub(crate) mod table;
 pub(crate) mod tag;
 pub(crate) mod template;
-
-pub(crate) use self::request_id::request_id;

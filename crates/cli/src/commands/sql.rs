@@ -7,15 +7,15 @@ use arrow::{
     datatypes::{DataType, SchemaRef},
     ipc::reader::StreamReader,
 };
+use tagma_client::{Connection, Failure, Messages, thousands};
 use tagma_core::time::print_timestamp;
+use tagma_load::export::{CsvMembers, JsonRows, text_of};
 use tagma_proto::pb::sql::v1::{QueryRequest, QueryResponse};
 
 use crate::{
     args::{ReadAtArgs, parse_duration},
-    connection::{Connection, Messages},
     console::{Console, Format},
-    failure::Failure,
-    output::{CsvMembers, Grid, Instant, JsonRows, text_of, thousands},
+    output::{Grid, Instant},
 };
 
 /// Rows of a table, unless told otherwise.

@@ -6,9 +6,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use tagma_client::Failure;
 use tagma_core::ErrorKind;
-
-use crate::failure::Failure;
 
 /// Where queries write what does not fit into memory, by the roles that a server may have.
 const SCRATCH: [&str; 2] = ["spill", "coordinator/spill"];

@@ -4,7 +4,7 @@ use std::{
     borrow::Cow,
     fmt::Write,
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -12,6 +12,8 @@ use std::{
 use indicatif::{
     HumanCount, MultiProgress, ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle,
 };
+use tagma_client::{Progress, ProgressSink};
+use tagma_load::{LoadProgress, LoadStep};
 
 const ROWS: &str = "{msg:30!} {wide_bar} {human_pos}/{human_len}, {rate}/s, {eta} left";
 const BYTES: &str = "{msg:30!} {wide_bar} {bytes}/{total_bytes}, {bytes_per_sec}, {eta} left";
@@ -24,7 +26,7 @@ const ALL: &str = "{msg:30!} {wide_bar} {bytes}/{total_bytes}, {eta} left";
 
 /// A bar, or nothing where nobody looks.
 #[derive(Clone)]
-pub(crate) struct Progress {
+pub(crate) struct Bar {
     bar: ProgressBar,
     overall: Option<Overall>,
 }
@@ -39,7 +41,7 @@ struct Overall {
     done: Arc<(AtomicU64, AtomicU64)>,
 }
 
-impl Progress {
+impl Bar {
     /// Shows nothing.
     pub(crate) fn hidden() -> Self {
         Self {
@@ -74,11 +76,6 @@ impl Progress {
         self.bar.set_position(done);
     }
 
-    /// Counts time from now on: it was made ahead.
-    pub(crate) fn begin(&self) {
-        self.bar.reset_eta();
-    }
-
     pub(crate) fn advance(&self, by: u64) {
         self.bar.inc(by);
         if let Some(overall) = &self.overall {
@@ -88,6 +85,20 @@ impl Progress {
 
     pub(crate) fn done(&self) {
         self.bar.finish_and_clear();
+    }
+}
+
+impl ProgressSink for Bar {
+    fn begin(&self) {
+        self.bar.reset_eta();
+    }
+
+    fn advance(&self, by: u64) {
+        Self::advance(self, by);
+    }
+
+    fn done(&self) {
+        Self::done(self);
     }
 }
 
@@ -106,7 +117,7 @@ impl Overall {
 pub(crate) struct Bars {
     shown: bool,
     all: MultiProgress,
-    overall: Option<ProgressBar>,
+    overall: OnceLock<ProgressBar>,
 }
 
 impl Bars {
@@ -119,86 +130,83 @@ impl Bars {
         Self {
             shown,
             all: MultiProgress::with_draw_target(target),
-            overall: None,
-        }
-    }
-
-    /// Shows a bar of all files, where there are several.
-    pub(crate) fn expect(&mut self, bytes: u64, files: usize) {
-        if self.shown && files > 1 {
-            let bar = styled(bytes, ALL, format!("all {files} files"));
-            self.overall = Some(self.all.add(bar));
+            overall: OnceLock::new(),
         }
     }
 
     /// Counts the bytes of one file.
-    pub(crate) fn bytes(&self, total: u64, what: impl Into<Cow<'static, str>>) -> Progress {
+    pub(crate) fn bytes(&self, total: u64, what: impl Into<Cow<'static, str>>) -> Bar {
         self.one(total, BYTES, what)
     }
 
     /// Counts the rows of one file of so many bytes.
-    pub(crate) fn rows(
-        &self,
-        total: u64,
-        bytes: u64,
-        what: impl Into<Cow<'static, str>>,
-    ) -> Progress {
-        let overall = self.overall.as_ref().map(|bar| Overall {
+    fn rows(&self, total: u64, bytes: u64, what: impl Into<Cow<'static, str>>) -> Bar {
+        let overall = self.overall.get().map(|bar| Overall {
             bar: bar.clone(),
             rows: total,
             bytes,
             done: Arc::default(),
         });
-        Progress {
+        Bar {
             overall,
             ..self.one(total, ROWS, what)
         }
     }
 
-    /// Counts merges of people that land.
-    pub(crate) fn merges(&self, total: u64, what: impl Into<Cow<'static, str>>) -> Progress {
-        self.one(total, MERGES, what)
-    }
-
     /// Counts people that are looked at.
-    pub(crate) fn people(&self, total: u64, what: impl Into<Cow<'static, str>>) -> Progress {
+    pub(crate) fn people(&self, total: u64, what: impl Into<Cow<'static, str>>) -> Bar {
         self.one(total, PEOPLE, what)
     }
 
     /// Counts rows of which nobody knows how many there are.
-    pub(crate) fn count(&self, what: impl Into<Cow<'static, str>>) -> Progress {
+    pub(crate) fn count(&self, what: impl Into<Cow<'static, str>>) -> Bar {
         self.one(0, COUNT, what)
     }
 
     /// Counts bytes of which nobody knows how many there are.
-    pub(crate) fn fetched(&self, what: impl Into<Cow<'static, str>>) -> Progress {
+    pub(crate) fn fetched(&self, what: impl Into<Cow<'static, str>>) -> Bar {
         self.one(0, FETCHED, what)
     }
 
-    /// Says something while the bars are away.
-    pub(crate) fn suspended<T>(&self, say: impl FnOnce() -> T) -> T {
-        self.all.suspend(say)
-    }
-
-    fn one(
-        &self,
-        total: u64,
-        template: &'static str,
-        what: impl Into<Cow<'static, str>>,
-    ) -> Progress {
+    fn one(&self, total: u64, template: &'static str, what: impl Into<Cow<'static, str>>) -> Bar {
         if !self.shown {
-            return Progress::hidden();
+            return Bar::hidden();
         }
-        Progress {
+        Bar {
             bar: self.all.add(styled(total, template, what)),
             overall: None,
         }
     }
 }
 
+impl LoadProgress for Bars {
+    fn expect(&self, bytes: u64, files: usize) {
+        if self.shown && files > 1 {
+            let bar = || {
+                self.all
+                    .add(styled(bytes, ALL, format!("all {files} files")))
+            };
+            self.overall.get_or_init(bar);
+        }
+    }
+
+    fn start(&self, step: LoadStep, label: String) -> Progress {
+        Progress::new(match step {
+            LoadStep::Bytes(total) => self.bytes(total, label),
+            LoadStep::Download => self.fetched(label),
+            LoadStep::Rows { rows, bytes } => self.rows(rows, bytes, label),
+            LoadStep::Merges(total) => self.one(total, MERGES, label),
+        })
+    }
+
+    fn suspended(&self, report: &mut dyn FnMut()) {
+        self.all.suspend(report);
+    }
+}
+
 impl Drop for Bars {
     fn drop(&mut self) {
-        if let Some(overall) = &self.overall {
+        if let Some(overall) = self.overall.get() {
             overall.finish_and_clear();
         }
     }
@@ -217,11 +225,6 @@ fn styled(total: u64, template: &str, what: impl Into<Cow<'static, str>>) -> Pro
     }
 }
 
-/// A count with commas, for people.
-pub(crate) fn thousands(count: u64) -> String {
-    HumanCount(count).to_string()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -232,7 +235,6 @@ mod tests {
         for template in templates {
             assert!(ProgressStyle::with_template(template).is_ok(), "{template}");
         }
-        assert_eq!(thousands(2_500_315), "2,500,315");
     }
 
     #[test]

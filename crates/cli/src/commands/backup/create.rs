@@ -1,14 +1,13 @@
 //! `tagma backup create`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, thousands};
 
 use crate::{
     args::{BucketArgs, StorePlace, parse_store},
     backup::{BackupPlace, Busy, Work, copy},
-    connection::Connection,
     console::Console,
-    failure::Failure,
-    output::{Bars, Instant, thousands},
+    output::{Bars, Instant},
 };
 
 /// Back the cluster up as it is now

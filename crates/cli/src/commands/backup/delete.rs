@@ -4,14 +4,13 @@ use std::collections::BTreeSet;
 
 use futures::{StreamExt, TryStreamExt, stream};
 use serde::Serialize;
+use tagma_client::{Failure, thousands};
 use tagma_core::ErrorKind;
 
 use crate::{
     args::{BucketArgs, StorePlace, parse_store},
     backup::{BackupPlace, Busy, Work},
     console::Console,
-    failure::Failure,
-    output::thousands,
 };
 
 /// Objects that are deleted at the same time.

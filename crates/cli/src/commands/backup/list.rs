@@ -1,12 +1,12 @@
 //! `tagma backup list`.
 
 use serde::Serialize;
+use tagma_client::Failure;
 
 use crate::{
     args::{BucketArgs, StorePlace, parse_store},
     backup::{Backup, BackupPlace},
     console::Console,
-    failure::Failure,
     output::{Grid, Instant},
 };
 

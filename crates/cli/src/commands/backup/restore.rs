@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 
 use futures::{StreamExt, TryStreamExt, stream};
 use serde::Serialize;
+use tagma_client::{Failure, thousands};
 use tagma_coordinator::{HashKey, backup as restored};
 use tagma_core::{ErrorKind, catalog::Catalog};
 use tagma_store::Store;
@@ -11,10 +12,10 @@ use tagma_store::Store;
 use crate::{
     args::{BucketArgs, StorePlace, parse_store},
     backup::{Backup, BackupPlace, StoredObject, failed, key_fingerprint},
-    commands::serve::{key, parts},
+    commands::serve::key,
     console::Console,
-    failure::Failure,
-    output::{Bars, DataDirectory, Instant, Progress, thousands},
+    output::{Bar, Bars, DataDirectory, Instant},
+    stores,
 };
 
 /// Objects that are copied at the same time: each is held in memory.
@@ -72,7 +73,7 @@ pub(crate) async fn run(args: &RestoreArgs, console: &mut Console) -> Result<(),
         None => None,
     };
     let target = target(args, data.as_ref(), &key)?;
-    let store = parts::open_store(target.clone(), &args.bucket).await?;
+    let store = stores::open_store(target.clone(), &args.bucket).await?;
     let bars = Bars::new(console.shows_progress());
     let progress = bars.bytes(backup.bytes(), "restoring");
     let cluster_id = restore(&place, &backup, &catalog, (&store, &target), &progress).await?;
@@ -134,10 +135,10 @@ async fn restore(
     backup: &Backup,
     catalog: &Catalog,
     (store, target): (&Store, &StorePlace),
-    progress: &Progress,
+    progress: &Bar,
 ) -> Result<String, Failure> {
     let what = format!("cannot restore into `{target}`");
-    let unwritten = |error: tagma_coordinator::Error| parts::failed(&what, error.kind(), &error);
+    let unwritten = |error: tagma_coordinator::Error| stores::failed(&what, error.kind(), &error);
     let present = store
         .list("")
         .await
@@ -172,7 +173,7 @@ struct Copying<'a> {
     store: &'a Store,
     /// Sizes of what the store has already.
     present: BTreeMap<String, u64>,
-    progress: &'a Progress,
+    progress: &'a Bar,
     /// What errors begin with.
     what: &'a str,
 }

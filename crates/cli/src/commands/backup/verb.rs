@@ -1,9 +1,10 @@
 //! The verbs of the noun `backup`.
 
 use clap::Subcommand;
+use tagma_client::{Connection, Failure};
 
 use super::{create, delete, list, restore, verify};
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Back up the whole cluster, and make a new one of a backup
 #[derive(Debug, Subcommand)]

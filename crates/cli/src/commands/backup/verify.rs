@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use futures::{StreamExt, stream};
 use serde::Serialize;
+use tagma_client::{Failure, thousands};
 use tagma_core::ErrorKind;
 
 use crate::{
     args::{BucketArgs, StorePlace, parse_store},
     backup::{BackupPlace, StoredObject},
     console::Console,
-    failure::Failure,
-    output::{Bars, Progress, thousands},
+    output::{Bar, Bars},
 };
 
 /// Objects that are read at the same time: each is held in memory.
@@ -73,7 +73,7 @@ pub(crate) async fn run(args: &VerifyArgs, console: &mut Console) -> Result<(), 
     Ok(())
 }
 
-async fn check(place: &BackupPlace, object: StoredObject, progress: &Progress) -> Option<Failure> {
+async fn check(place: &BackupPlace, object: StoredObject, progress: &Bar) -> Option<Failure> {
     let read = place.read(&object).await;
     progress.advance(object.bytes);
     read.err()

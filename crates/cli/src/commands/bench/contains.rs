@@ -3,10 +3,11 @@
 use std::time::Instant;
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::segment::v1::{ContainsRequest, ReadAt};
 
 use super::latency::{CallArgs, Latency, Times};
-use crate::{args::parse_person, connection::Connection, console::Console, failure::Failure};
+use crate::{args::parse_person, console::Console};
 
 /// Time how long it takes to tell whether one person is in an expression
 ///

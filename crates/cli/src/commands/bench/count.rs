@@ -3,10 +3,11 @@
 use std::time::Instant;
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::segment::v1::{CountRequest, CountResponse, ReadAt};
 
 use super::latency::{CallArgs, Latency, Times};
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Time how long counting an expression takes, as a client sees it
 ///

@@ -3,12 +3,9 @@
 use std::time::Duration;
 
 use serde::Serialize;
+use tagma_client::{Failure, thousands};
 
-use crate::{
-    console::Console,
-    failure::Failure,
-    output::{Grid, thousands},
-};
+use crate::{console::Console, output::Grid};
 
 /// Flags of every measurement.
 #[derive(Debug, Clone, Copy, clap::Args)]

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_core::{ErrorKind, schema::Name};
 use tokio::time::sleep;
 
@@ -11,7 +12,7 @@ use super::{
     latency::{CallArgs, Latency, Times},
     newcomers::Newcomers,
 };
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Between two counts.
 const PAUSE: Duration = Duration::from_millis(1);

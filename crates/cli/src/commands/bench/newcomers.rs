@@ -1,12 +1,11 @@
 //! Rows of people whom nobody knows, sent one after the other.
 
+use tagma_client::{Connection, Failure};
 use tagma_core::schema::Name;
 use tagma_proto::pb::ingest::v1::{
     OpenProducerRequest, OpenProducerResponse, Row, Value, WriteRequest, value::Kind,
 };
 use tagma_store::Nonce;
-
-use crate::{connection::Connection, failure::Failure};
 
 /// Sends rows with nothing but the identifier of a new person.
 pub(super) struct Newcomers<'a> {

@@ -3,18 +3,13 @@
 use std::time::Duration;
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, thousands};
 use tagma_core::{ErrorKind, schema::Name};
 use tagma_proto::pb::segment::v1::ReadAt;
 use tokio::time::{Instant, sleep};
 
 use super::{count::request, newcomers::Newcomers};
-use crate::{
-    args::parse_duration,
-    connection::Connection,
-    console::Console,
-    failure::Failure,
-    output::{Grid, thousands},
-};
+use crate::{args::parse_duration, console::Console, output::Grid};
 
 /// Between a question that failed and the next one.
 const PAUSE: Duration = Duration::from_millis(10);
@@ -272,8 +267,9 @@ impl Answer {
 mod tests {
     use std::sync::atomic::Ordering;
 
+    use tagma_fake_cluster::Server;
+
     use super::*;
-    use crate::fake_server_tests::Server;
 
     /// Sends rows to a cluster that refuses so many attempts: at most six in the time of a request.
     async fn sent_through(refusals: u64, patience: Duration) -> Rows {

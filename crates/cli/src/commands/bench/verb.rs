@@ -1,9 +1,10 @@
 //! The verbs of the noun `bench`.
 
 use clap::Subcommand;
+use tagma_client::{Connection, Failure};
 
 use super::{contains, count, live, outage};
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Measure how fast a running cluster answers, and for how long it does not
 #[derive(Debug, Subcommand)]

@@ -1,9 +1,10 @@
 //! `tagma cluster add-coordinator`.
 
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::cluster::v1::AddCoordinatorRequest;
 
 use super::settled::{Awaited, settled};
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Let one more coordinator take part
 ///

@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::cluster::v1::{DrainWorkerRequest, DrainWorkerResponse};
 use tokio::time::sleep;
 
-use crate::{connection::Connection, console::Console, failure::Failure, output::Progress};
+use crate::{console::Console, output::Bar};
 
 /// Pause between two looks.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -52,8 +53,8 @@ pub(crate) async fn run(
     let mut drained = connection.drain_worker(request.clone()).await?;
     if !args.undo && !args.no_wait {
         let bar = match console.shows_progress() {
-            true => Progress::shards(drained.shards_left.into(), args.worker.clone()),
-            false => Progress::hidden(),
+            true => Bar::shards(drained.shards_left.into(), args.worker.clone()),
+            false => Bar::hidden(),
         };
         let all = drained.shards_left;
         while drained.shards_left > 0 {

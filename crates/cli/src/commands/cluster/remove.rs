@@ -1,9 +1,10 @@
 //! `tagma cluster remove`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::cluster::v1::RemoveWorkerRequest;
 
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Forget a worker for ever
 ///

@@ -1,10 +1,11 @@
 //! `tagma cluster remove-coordinator`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::cluster::v1::RemoveCoordinatorRequest;
 
 use super::settled::{Awaited, settled};
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Let a coordinator take no part any more
 ///

@@ -1,10 +1,11 @@
 //! `tagma cluster replace-coordinator`.
 
+use tagma_client::{Connection, Failure};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::cluster::v1::{AddCoordinatorRequest, StatusRequest};
 
 use super::settled::{Awaited, settled};
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Put a new coordinator in the place of one that is lost
 ///

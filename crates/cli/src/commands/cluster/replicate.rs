@@ -1,9 +1,10 @@
 //! `tagma cluster replicate`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::cluster::v1::SetReplicationRequest;
 
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Say how many workers hold each shard
 ///

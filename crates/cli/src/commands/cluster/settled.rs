@@ -5,9 +5,10 @@
 use std::time::Duration;
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::cluster::v1::{Node, StatusRequest};
 
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Pause between two looks.
 const PAUSE: Duration = Duration::from_millis(500);

@@ -1,9 +1,10 @@
 //! `tagma cluster skip`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::cluster::v1::SkipEntryRequest;
 
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Let shards go on without the rows of a damaged log entry
 ///

@@ -1,12 +1,11 @@
 //! `tagma cluster status`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::cluster::v1::{IdentityRules, ShardHolder, StatusRequest, StatusResponse};
 
 use crate::{
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{Grid, text},
 };
 

@@ -1,12 +1,13 @@
 //! The verbs of the noun `cluster`.
 
 use clap::Subcommand;
+use tagma_client::{Connection, Failure};
 
 use super::{
     add_coordinator, drain, remove, remove_coordinator, replace_coordinator, replicate, skip,
     status,
 };
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Look at the cluster, say which workers hold its shards, change its coordinators
 #[derive(Debug, Subcommand)]

@@ -3,15 +3,14 @@
 use std::{io::Write, path::PathBuf};
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
+use tagma_load::{
+    ONLY_ITS_START,
+    export::{Existing, NewFile},
+};
 
 use super::{chosen::Chosen, pages::Pages};
-use crate::{
-    connection::Connection,
-    console::Console,
-    failure::Failure,
-    load::ONLY_ITS_START,
-    output::{Existing, NewFile},
-};
+use crate::console::Console;
 
 /// Write rows that went to no table to a file: mend them there, then load it
 ///
@@ -38,7 +37,7 @@ pub(crate) struct ExportArgs {
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
     #[command(flatten)]
-    existing: Existing,
+    overwrite: OverwriteArgs,
 }
 
 #[derive(Debug, Default, Serialize)]
@@ -57,7 +56,7 @@ pub(crate) async fn run(
     console: &mut Console,
 ) -> Result<(), Failure> {
     let mut pages = Pages::new(connection, &args.chosen, args.at);
-    let mut file = NewFile::create(&args.out, args.existing)?;
+    let mut file = NewFile::create(&args.out, args.overwrite.existing())?;
     let mut answer = Answer::default();
     while let Some(page) = pages.next(u32::MAX).await? {
         for letter in page {

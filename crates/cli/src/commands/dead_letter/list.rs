@@ -1,13 +1,12 @@
 //! `tagma dead-letter list`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::ingest::v1::StoredDeadLetter;
 
 use super::{chosen::Chosen, pages::Pages};
 use crate::{
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{Grid, Instant},
 };
 

@@ -1,9 +1,9 @@
 //! Dead letters page by page, all at one index.
 
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::ingest::v1::{ListDeadLettersRequest, StoredDeadLetter};
 
 use super::chosen::Chosen;
-use crate::{connection::Connection, failure::Failure};
 
 /// Letters of a page: as many as a server gives at once.
 const PAGE: u32 = 10_000;

@@ -1,16 +1,12 @@
 //! `tagma dead-letter replay`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, thousands};
+use tagma_load::merges_landed;
 use tagma_proto::pb::ingest::v1::ReplayDeadLettersRequest;
 
 use super::chosen::Chosen;
-use crate::{
-    connection::Connection,
-    console::Console,
-    failure::Failure,
-    load::merges_landed,
-    output::{Bars, thousands},
-};
+use crate::{console::Console, output::Bars};
 
 /// Read rows again that went to no table
 ///

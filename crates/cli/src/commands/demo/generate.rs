@@ -2,18 +2,11 @@
 
 use std::path::PathBuf;
 
+use tagma_client::{Failure, Progress, thousands};
 use tagma_core::time::parse_date;
+use tagma_demo::{FileFormat, Settings, Summary, generate};
 
-use crate::{
-    console::Console,
-    demo::{
-        generate::{Summary, generate},
-        plan::Settings,
-        tables::FileFormat,
-    },
-    failure::Failure,
-    output::{Grid, thousands},
-};
+use crate::{console::Console, output::Bar, output::Grid};
 
 /// Write the demo's world: a chain of clinics, five sources, noise, and the truth
 ///
@@ -69,8 +62,15 @@ pub(crate) async fn run(args: &GenerateArgs, console: &mut Console) -> Result<()
         seed: args.seed,
         today: args.today,
     };
-    let shows_progress = console.shows_progress();
-    let summary = generate(settings, args.format, &args.out, args.force, shows_progress).await?;
+    let bar = Bar::rows(console.shows_progress(), settings.people.into(), "people");
+    let summary = generate(
+        settings,
+        args.format,
+        &args.out,
+        args.force,
+        &Progress::new(bar),
+    )
+    .await?;
     if console.json(&summary)? {
         return Ok(());
     }

@@ -2,12 +2,10 @@
 
 use std::path::PathBuf;
 
-use crate::{
-    console::Console,
-    demo::score::{Pairs, Score, score},
-    failure::Failure,
-    output::{Grid, thousands},
-};
+use tagma_client::{Failure, thousands};
+use tagma_demo::{Pairs, Score, score};
+
+use crate::{console::Console, output::Grid};
 
 /// Score OneIDs against the truth of a generated world
 ///

@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use serde_json::Value;
 
-use crate::fake_server_tests::Sink;
+use crate::runner_tests::Sink;
 
 /// Exit code, and the JSON that was answered on either stream.
 async fn tagma(arguments: &[&str]) -> (u8, Value) {

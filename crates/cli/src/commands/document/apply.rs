@@ -3,12 +3,11 @@
 use std::path::PathBuf;
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, request_id};
 use tagma_proto::pb::catalog::v1::ApplyRequest;
 
 use super::{plan_file::PlanFile, source_files};
-use crate::{
-    commands::request_id, connection::Connection, console::Console, failure::Failure, output::Grid,
-};
+use crate::{console::Console, output::Grid};
 
 /// Create or change identifier types, tables, tags and segments from YAML
 ///

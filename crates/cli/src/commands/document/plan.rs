@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, io::Write, path::PathBuf};
 
+use tagma_client::{Connection, Failure, thousands};
+use tagma_load::export::{Existing, NewFile};
 use tagma_proto::pb::catalog::v1::{PlanRequest, PlanResponse, PlannedChange, SegmentEffect};
 
 use super::{
@@ -10,10 +12,8 @@ use super::{
     source_files,
 };
 use crate::{
-    connection::Connection,
     console::Console,
-    failure::Failure,
-    output::{Existing, Grid, Instant, NewFile, thousands},
+    output::{Grid, Instant},
 };
 
 /// Show what YAML documents would change, and whom, without changing anything

@@ -4,9 +4,8 @@
 use std::{fs, path::Path};
 
 use serde::{Deserialize, Serialize};
+use tagma_client::Failure;
 use tagma_proto::pb::catalog::v1::SourceFile;
-
-use crate::failure::Failure;
 
 /// Version of the file; another one is refused.
 const VERSION: u32 = 1;

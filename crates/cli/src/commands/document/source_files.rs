@@ -5,9 +5,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use tagma_client::Failure;
 use tagma_proto::pb::catalog::v1::SourceFile;
-
-use crate::failure::Failure;
 
 /// Texts of files, and of all `*.yaml` and `*.yml` below directories, each directory in the order
 /// of names. Hidden entries and links to directories are passed over.

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, path::PathBuf};
 
 use serde::Serialize;
+use tagma_client::Failure;
 use tagma_core::document::{Document, parse_documents};
 use tagma_proto::pb::catalog::v1::SourceFile;
 use tokio::task::spawn_blocking;
@@ -11,7 +12,7 @@ use super::{
     cross_check::{Findings, cross_check},
     source_files,
 };
-use crate::{console::Console, failure::Failure, output::Grid};
+use crate::{console::Console, output::Grid};
 
 /// Check YAML documents, without a cluster
 ///

@@ -1,13 +1,12 @@
 //! `tagma identity explain`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::identity::v1::{Evidence, ExplainRequest, KnownIdentifier, Merge};
 
 use crate::{
     args::parse_person,
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{Grid, Instant},
 };
 

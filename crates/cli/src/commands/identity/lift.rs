@@ -1,10 +1,11 @@
 //! `tagma identity lift`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, request_id};
 use tagma_proto::pb::identity::v1::LiftRequest;
 
 use super::pair::Pair;
-use crate::{commands::request_id, connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Lift a separation: the next record that names both people merges them
 ///

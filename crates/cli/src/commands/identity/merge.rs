@@ -1,10 +1,11 @@
 //! `tagma identity merge`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, request_id};
 use tagma_proto::pb::identity::v1::MergeRequest;
 
 use super::pair::Pair;
-use crate::{commands::request_id, connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Make two people one: the one created first stays, the other one becomes another name of it
 ///

@@ -1,12 +1,10 @@
 //! `tagma identity release`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, request_id};
 use tagma_proto::pb::identity::v1::ReleaseRequest;
 
-use crate::{
-    args::parse_person, commands::request_id, connection::Connection, console::Console,
-    failure::Failure,
-};
+use crate::{args::parse_person, console::Console};
 
 /// Let an identifier out of quarantine: records that name it count again
 ///

@@ -1,13 +1,12 @@
 //! `tagma identity re-resolve`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, thousands};
 use tagma_proto::pb::identity::v1::{ReresolveRequest, ReresolveResponse};
 
 use crate::{
-    connection::Connection,
     console::Console,
-    failure::Failure,
-    output::{Bars, Progress, thousands},
+    output::{Bar, Bars},
 };
 
 /// Make everybody who the identifier types of now would have made them from the start
@@ -64,7 +63,7 @@ async fn finished(
     console: &Console,
 ) -> Result<ReresolveResponse, Failure> {
     let bars = Bars::new(console.shows_progress());
-    let mut bar: Option<(Progress, u64)> = None;
+    let mut bar: Option<(Bar, u64)> = None;
     let mut begun_log_index = 0;
     loop {
         let request = ReresolveRequest { begun_log_index };

@@ -1,11 +1,10 @@
 //! `tagma identity resolve`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::identity::v1::ResolveRequest;
 
-use crate::{
-    args::parse_person, connection::Connection, console::Console, failure::Failure, output::Grid,
-};
+use crate::{args::parse_person, console::Console, output::Grid};
 
 /// Show the person behind an identifier, with all identifiers
 ///

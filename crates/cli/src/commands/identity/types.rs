@@ -1,12 +1,11 @@
 //! `tagma identity types`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::catalog::v1::ListIdentifierTypesRequest;
 
 use crate::{
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{Grid, text},
 };
 

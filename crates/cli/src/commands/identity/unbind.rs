@@ -1,12 +1,10 @@
 //! `tagma identity unbind`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, request_id};
 use tagma_proto::pb::identity::v1::UnbindRequest;
 
-use crate::{
-    args::parse_person, commands::request_id, connection::Connection, console::Console,
-    failure::Failure,
-};
+use crate::{args::parse_person, console::Console};
 
 /// Take an identifier from its person; the next record that names it attaches it anew
 ///

@@ -1,12 +1,10 @@
 //! `tagma identity unmerge`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, request_id};
 use tagma_proto::pb::identity::v1::UnmergeRequest;
 
-use crate::{
-    args::parse_person, commands::request_id, connection::Connection, console::Console,
-    failure::Failure,
-};
+use crate::{args::parse_person, console::Console};
 
 /// Undo the merge of a person: it gets its identifiers and rows back, and is kept apart
 ///

@@ -1,9 +1,10 @@
 //! The verbs of the noun `identity`.
 
 use clap::Subcommand;
+use tagma_client::{Connection, Failure};
 
 use super::{explain, lift, merge, release, reresolve, resolve, types, unbind, unmerge};
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Look people up, merge them and part them, resolve them anew
 #[derive(Debug, Subcommand)]

@@ -1,9 +1,8 @@
 //! Flags that say in which groups values are counted.
 
+use tagma_client::Failure;
 use tagma_core::schema::Name;
 use tagma_proto::pb::insight::v1::{Edges, TagGroups, tag_groups::Bins};
-
-use crate::failure::Failure;
 
 /// Bins of tags of numbers, dates and timestamps.
 #[derive(Debug, Clone, Default, clap::Args)]

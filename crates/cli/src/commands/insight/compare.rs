@@ -1,6 +1,7 @@
 //! `tagma compare`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::insight::v1::{Audience, CompareRequest, CompareResponse, Overlap};
 
 use super::{
@@ -11,9 +12,7 @@ use super::{
 use crate::{
     args::ReadAtArgs,
     commands::tag::versions::percent,
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{Grid, Instant},
 };
 

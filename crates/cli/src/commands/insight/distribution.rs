@@ -1,6 +1,7 @@
 //! `tagma distribution`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, thousands};
 use tagma_proto::pb::insight::v1::{
     Audience, DistributionRequest, DistributionResponse, TagDistribution,
 };
@@ -13,10 +14,8 @@ use super::{
 use crate::{
     args::ReadAtArgs,
     commands::tag::versions::percent,
-    connection::Connection,
     console::Console,
-    failure::Failure,
-    output::{Grid, Instant, thousands},
+    output::{Grid, Instant},
 };
 
 /// Show how people are spread over the values of tags

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::ValueEnum;
+use tagma_client::{Connection, Failure, thousands};
 use tagma_core::{
     schema::Name,
     segment::{Expr, FunnelMode, FunnelRule, FunnelStep, Scalar},
@@ -20,10 +21,7 @@ use super::{
 };
 use crate::{
     args::{ReadAtArgs, parse_span},
-    connection::Connection,
     console::Console,
-    failure::Failure,
-    output::thousands,
 };
 
 /// Show how far people come through steps that follow each other

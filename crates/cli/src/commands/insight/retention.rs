@@ -2,6 +2,7 @@
 
 use clap::ValueEnum;
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_core::{
     schema::Name,
     segment::{Expr, Rows, Scalar},
@@ -22,9 +23,7 @@ use super::{
 use crate::{
     args::ReadAtArgs,
     commands::tag::versions::percent,
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{Grid, Instant},
 };
 

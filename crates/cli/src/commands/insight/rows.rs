@@ -1,11 +1,10 @@
 //! Conditions on the rows of a table, as flags give them.
 
+use tagma_client::Failure;
 use tagma_core::{
     schema::Name,
     segment::{Expr, Rows, Scalar, parse},
 };
-
-use crate::failure::Failure;
 
 /// Reads the name of a table.
 ///

@@ -1,12 +1,10 @@
 //! What the tables of insights share: names that people know, bars, and how much is shown.
 
+use tagma_client::thousands;
 use tagma_core::time::print_timestamp;
 use tagma_proto::pb::insight::v1::TagInfo;
 
-use crate::{
-    console::Console,
-    output::{called, thousands},
-};
+use crate::{console::Console, output::called};
 
 /// Letters of the longest bar.
 const BAR: usize = 24;

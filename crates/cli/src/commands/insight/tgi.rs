@@ -1,6 +1,7 @@
 //! `tagma tgi`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, thousands};
 use tagma_proto::pb::insight::v1::{
     Audience, Ratio, TgiRequest, TgiResponse, ValueTgi, tgi_request::Against,
 };
@@ -13,10 +14,8 @@ use super::{
 use crate::{
     args::ReadAtArgs,
     commands::tag::versions::percent,
-    connection::Connection,
     console::Console,
-    failure::Failure,
-    output::{Grid, Instant, thousands},
+    output::{Grid, Instant},
 };
 
 /// Show what sets an audience apart: the target group index of every value

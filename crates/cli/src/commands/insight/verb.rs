@@ -1,9 +1,10 @@
 //! The verbs, which stand beside those without a noun.
 
 use clap::Subcommand;
+use tagma_client::{Connection, Failure};
 
 use super::{compare, distribution, funnel, retention, tgi};
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Questions about what audiences are like.
 #[derive(Debug, Subcommand)]

@@ -1,10 +1,11 @@
 //! `tagma list list`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::segment::v1::ListListsRequest;
 
 use super::ListAnswer;
-use crate::{connection::Connection, console::Console, failure::Failure, output::Grid};
+use crate::{console::Console, output::Grid};
 
 /// List what is kept
 #[derive(Debug, clap::Args)]

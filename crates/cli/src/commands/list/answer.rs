@@ -1,9 +1,10 @@
 //! A kept list, as commands tell it.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::segment::v1::{CountRequest, KeptList, ReadAt};
 
-use crate::{connection::Connection, failure::Failure, output::Instant};
+use crate::output::Instant;
 
 /// A kept list.
 #[derive(Debug, Serialize)]

@@ -1,13 +1,9 @@
 //! `tagma list delete`.
 
+use tagma_client::{Connection, Failure, request_id};
 use tagma_proto::pb::segment::v1::DeleteListRequest;
 
-use crate::{
-    commands::{deleted::Deleted, request_id},
-    connection::Connection,
-    console::Console,
-    failure::Failure,
-};
+use crate::{commands::deleted::Deleted, console::Console};
 
 /// Delete a list that no segment and no tag names
 #[derive(Debug, clap::Args)]

@@ -1,11 +1,12 @@
 //! `tagma list show`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, thousands};
 use tagma_core::{ErrorKind, segment::nearest};
 use tagma_proto::pb::segment::v1::ListListsRequest;
 
 use super::{ListAnswer, answer::people};
-use crate::{connection::Connection, console::Console, failure::Failure, output::thousands};
+use crate::console::Console;
 
 /// Show how large a list is, and how many people it means now
 ///

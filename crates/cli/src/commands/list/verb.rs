@@ -1,9 +1,10 @@
 //! The verbs of the noun `list`.
 
 use clap::Subcommand;
+use tagma_client::{Connection, Failure};
 
 use super::{all, delete, show, write};
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Keep lists of people, for `list('name')` in segments
 #[derive(Debug, Subcommand)]

@@ -3,7 +3,9 @@
 use std::{collections::BTreeMap, path::PathBuf};
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, Progress, request_id, thousands};
 use tagma_core::schema::Name;
+use tagma_load::{IdColumn, IdentifierFile, Identifiers};
 use tagma_proto::pb::segment::v1::{
     ListChange, ListEnd, ListEntries, ListHeader, WriteListRequest, WriteListResponse,
     write_list_request::Message,
@@ -12,15 +14,9 @@ use tagma_proto::pb::segment::v1::{
 use super::{ListAnswer, answer::people};
 use crate::{
     args::parse_person,
-    commands::{
-        load::files::{FileFormat, TextArgs},
-        request_id,
-    },
-    connection::Connection,
+    commands::load::files::{FileFormat, TextArgs},
     console::Console,
-    failure::Failure,
-    load::{IdColumn, IdentifierFile, Identifiers},
-    output::{Bars, thousands},
+    output::Bars,
 };
 
 /// Values of one message.
@@ -226,7 +222,7 @@ impl EntriesArgs {
         let bytes = path.metadata().map_or(0, |known| known.len());
         let progress = Bars::new(console.shows_progress()).bytes(bytes, "reading the file");
         let reading = tokio::task::spawn_blocking(move || {
-            let read = file.read(&progress);
+            let read = file.read(&Progress::new(progress.clone()));
             progress.done();
             read
         });

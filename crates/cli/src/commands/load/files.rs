@@ -6,20 +6,19 @@ use clap::ValueEnum;
 use encoding_rs::Encoding;
 use serde::Serialize;
 use tagma_cells::{DateOrder, Spelling};
+use tagma_client::{Connection, Failure, thousands};
 use tagma_core::schema::{Name, TableKind};
+use tagma_load::{
+    Delimiter, FailedFile, IdColumn, LoadDrift, LoadEvent, LoadOptions, LoadOutcome, LoadReport,
+    Normalization, Session, TextOptions, TypedColumn, draft_table, load_files,
+};
 use tokio_util::sync::CancellationToken;
 
 use super::LoadVerb;
 use crate::{
     args::{BucketArgs, Mark, parse_encoding, parse_mark, parse_zone},
-    connection::Connection,
     console::Console,
-    failure::Failure,
-    load::{
-        self, Comparison, Delimiter, IdColumn, LoadDrift, LoadOptions, LoadReport, Loaded,
-        NotLoaded, Session, TextOptions, Told, TypedColumn, draft_table, load_files,
-    },
-    output::{Grid, thousands},
+    output::{Bars, Grid},
 };
 
 /// Load CSV, NDJSON, Parquet and Excel files into a table
@@ -83,7 +82,7 @@ pub(crate) struct LoadArgs {
     /// What makes two texts of an identifier type the same, where --create makes the type: e.g.
     /// phone=phone:CN, email=email, crm_id=upper [default: trim]
     #[arg(long = "normalize", value_name = "TYPE=RULE[:REGION]")]
-    comparisons: Vec<Comparison>,
+    comparisons: Vec<Normalization>,
     /// Keep identifier columns in the table, too
     #[arg(long)]
     keep_ids: bool,
@@ -191,7 +190,7 @@ enum Kind {
 struct Answer {
     loads: Vec<LoadReport>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    failed: Vec<NotLoaded>,
+    failed: Vec<FailedFile>,
 }
 
 /// The table that would be made.
@@ -207,14 +206,15 @@ pub(crate) async fn run(
     stop: &CancellationToken,
 ) -> Result<(), Failure> {
     let options = args.options()?;
+    let bars = Bars::new(console.shows_progress());
     let session = Session {
         connection,
-        shows_progress: console.shows_progress(),
+        progress: &bars,
         stop: stop.clone(),
     };
-    let mut tell = |told: Told<'_>| match told {
-        Told::Note(note) => console.note(note),
-        Told::Loaded(report) => {
+    let mut tell = |told: LoadEvent<'_>| match told {
+        LoadEvent::Note(note) => console.note(note),
+        LoadEvent::Loaded(report) => {
             console.note(&loaded_line(report));
             report
                 .drift
@@ -222,7 +222,7 @@ pub(crate) async fn run(
                 .flat_map(drift_lines)
                 .for_each(|line| console.note(&line));
         }
-        Told::Failed(failed) => {
+        LoadEvent::Failed(failed) => {
             console.note(&format!("error: {}", failed.message));
         }
     };
@@ -235,6 +235,7 @@ pub(crate) async fn run(
         };
     }
     let done = load_files(&session, &args.files, &options, &mut tell).await?;
+    drop(bars);
     summarise(&done, console);
     let outcome = outcome(&done);
     let answer = Answer {
@@ -246,7 +247,7 @@ pub(crate) async fn run(
 }
 
 /// A table of all files, where there are several.
-fn summarise(done: &Loaded, console: &mut Console) {
+fn summarise(done: &LoadOutcome, console: &mut Console) {
     if done.loads.len() + done.failed.len() < 2 {
         return;
     }
@@ -274,7 +275,7 @@ fn summarise(done: &Loaded, console: &mut Console) {
     console.summary(&grid);
 }
 
-fn outcome(done: &Loaded) -> Result<(), Failure> {
+fn outcome(done: &LoadOutcome) -> Result<(), Failure> {
     let Some(first) = done.failed.first() else {
         return Ok(());
     };
@@ -322,12 +323,12 @@ impl LoadArgs {
 
 impl FileFormat {
     /// What loading calls it.
-    pub(crate) fn format(self) -> load::Format {
+    pub(crate) fn format(self) -> tagma_load::Format {
         match self {
-            Self::Csv => load::Format::Text,
-            Self::Ndjson => load::Format::Json,
-            Self::Parquet => load::Format::Parquet,
-            Self::Xlsx => load::Format::Workbook,
+            Self::Csv => tagma_load::Format::Text,
+            Self::Ndjson => tagma_load::Format::Json,
+            Self::Parquet => tagma_load::Format::Parquet,
+            Self::Xlsx => tagma_load::Format::Workbook,
         }
     }
 }

@@ -1,10 +1,11 @@
 //! `tagma load list`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_core::schema::Name;
 use tagma_proto::pb::ingest::v1::{ListLoadsRequest, Load};
 
-use crate::{connection::Connection, console::Console, failure::Failure, output::Grid};
+use crate::{console::Console, output::Grid};
 
 /// List loaded files, newest first
 #[derive(Debug, clap::Args)]

@@ -2,6 +2,8 @@
 
 pub(crate) mod files;
 pub(crate) mod list;
+#[cfg(test)]
+mod tests;
 pub(crate) mod undo;
 
 use clap::Subcommand;

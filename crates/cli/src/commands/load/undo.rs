@@ -1,13 +1,12 @@
 //! `tagma load undo`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, thousands};
 use tagma_proto::pb::ingest::v1::{UndoLoadRequest, UndoLoadResponse};
 
 use crate::{
-    connection::Connection,
     console::Console,
-    failure::Failure,
-    output::{Bars, Progress, thousands},
+    output::{Bar, Bars},
 };
 
 /// Take a file back: from then on everything is as if it had never been loaded
@@ -88,7 +87,7 @@ async fn settled(
     console: &Console,
 ) -> Result<UndoLoadResponse, Failure> {
     let bars = Bars::new(console.shows_progress());
-    let mut bar: Option<(Progress, u64)> = None;
+    let mut bar: Option<(Bar, u64)> = None;
     while answer.settled_log_index == 0 {
         let (bar, left) = bar.get_or_insert_with(|| {
             let all = answer.people_left;

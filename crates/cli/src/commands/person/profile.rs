@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::profile::v1::ProfileRequest;
 
 use super::profile_answer::{ProfileAnswer, SegmentAnswer, TableAnswer, TagAnswer};
 use crate::{
     args::{ReadAtArgs, parse_person},
     commands::identity::explain::{identifiers, merges},
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::Grid,
 };
 

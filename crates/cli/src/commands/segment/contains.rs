@@ -1,14 +1,13 @@
 //! `tagma contains`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::segment::v1::{ContainsManyRequest, ContainsRequest, SegmentProblem};
 
 use crate::{
     args::{ReadAtArgs, parse_person},
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{Grid, Instant, text},
 };
 

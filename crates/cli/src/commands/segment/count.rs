@@ -1,16 +1,15 @@
 //! `tagma count`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, thousands};
 use tagma_core::time::print_timestamp;
 use tagma_proto::pb::segment::v1::{CountRequest, CountResponse};
 
 use crate::{
     args::ReadAtArgs,
     commands::tag::versions::percent,
-    connection::Connection,
     console::Console,
-    failure::Failure,
-    output::{Grid, Instant, thousands},
+    output::{Grid, Instant},
 };
 
 /// Count the people of an expression

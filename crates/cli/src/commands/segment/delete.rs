@@ -1,13 +1,9 @@
 //! `tagma segment delete`.
 
+use tagma_client::{Connection, Failure, request_id};
 use tagma_proto::pb::catalog::v1::DeleteSegmentRequest;
 
-use crate::{
-    commands::{deleted::Deleted, request_id},
-    connection::Connection,
-    console::Console,
-    failure::Failure,
-};
+use crate::{commands::deleted::Deleted, console::Console};
 
 /// Delete a saved segment that no other one uses
 #[derive(Debug, clap::Args)]

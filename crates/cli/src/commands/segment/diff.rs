@@ -1,6 +1,8 @@
 //! `tagma segment diff`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
+use tagma_load::export::{Existing, MemberTarget};
 use tagma_proto::pb::segment::v1::{
     DiffRequest, DiffResponse, Earlier, MembersRequest, ReadAt, SegmentAt,
 };
@@ -11,10 +13,8 @@ use super::{
 };
 use crate::{
     args::{InstantArg, micros, parse_zone},
-    connection::Connection,
     console::Console,
-    failure::Failure,
-    output::{Existing, Grid, Instant, MemberTarget},
+    output::{Grid, Instant},
 };
 
 /// Tell who enters and who leaves between two segments, or two moments of one

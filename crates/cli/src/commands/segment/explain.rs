@@ -1,16 +1,14 @@
 //! `tagma explain`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_core::time::print_timestamp;
 use tagma_proto::pb::segment::v1::{ExplainRequest, ExplainResponse, SubqueryValue, TagValue};
 
 use super::unfold::{Told, unfold};
-
 use crate::{
     args::{ReadAtArgs, parse_person},
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{Grid, Instant},
 };
 

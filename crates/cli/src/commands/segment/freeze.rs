@@ -1,6 +1,7 @@
 //! `tagma segment freeze`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, request_id, thousands};
 use tagma_core::schema::Name;
 use tagma_proto::pb::{
     catalog::v1::ListSegmentsRequest,
@@ -8,14 +9,7 @@ use tagma_proto::pb::{
     segment::v1::{FreezeSegmentRequest, FreezeSegmentResponse},
 };
 
-use crate::{
-    args::ReadAtArgs,
-    commands::{list::ListAnswer, request_id},
-    connection::Connection,
-    console::Console,
-    failure::Failure,
-    output::thousands,
-};
+use crate::{args::ReadAtArgs, commands::list::ListAnswer, console::Console};
 
 /// Keep the people of a segment as they are now
 ///

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::{
     catalog::v1::{ListSegmentsRequest, Segment},
@@ -10,9 +11,7 @@ use tagma_proto::pb::{
 };
 
 use crate::{
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{Grid, called, text},
 };
 

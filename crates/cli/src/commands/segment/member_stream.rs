@@ -3,15 +3,10 @@
 
 use std::time::Duration;
 
+use tagma_client::{Connection, Failure, Messages, Pauses};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::segment::v1::{MembersRequest, MembersResponse};
 use tokio::time::sleep;
-
-use crate::{
-    connection::{Connection, Messages},
-    failure::Failure,
-    retries::Pauses,
-};
 
 /// Times in a row that a stream is opened again though nobody came by the last one. Each opening
 /// has its own patience.

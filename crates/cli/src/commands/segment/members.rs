@@ -8,7 +8,9 @@ use arrow::{
     ipc::reader::StreamReader,
 };
 use serde::Serialize;
+use tagma_client::{Connection, Failure, thousands};
 use tagma_core::{OneId, time::print_timestamp};
+use tagma_load::export::{CsvMembers, Existing, MemberTarget, MemberWriter, open_file};
 use tagma_proto::{
     RemoteError,
     pb::segment::v1::{MembersRequest, MembersResponse},
@@ -17,12 +19,8 @@ use tagma_proto::{
 use super::member_stream::MemberStream;
 use crate::{
     args::ReadAtArgs,
-    connection::Connection,
     console::Console,
-    failure::Failure,
-    output::{
-        CsvMembers, Existing, Instant, MemberTarget, MemberWriter, Progress, open_file, thousands,
-    },
+    output::{Bar, Instant},
 };
 
 /// Write the people of an expression to a file
@@ -159,13 +157,13 @@ async fn receive<'a>(
     let empty = schema_of(&request);
     let mut open = Some(open);
     let mut writer: Option<Box<dyn MemberWriter + 'a>> = None;
-    let mut progress = Progress::hidden();
+    let mut progress = Bar::hidden();
     received.last_oneid = request.after_oneid;
     let mut stream = MemberStream::open(connection, request).await?;
     while let Some(message) = stream.next().await? {
         if !received.is_begun {
             received.begin(&message);
-            progress = Progress::rows(shows_progress, received.expected, "writing members");
+            progress = Bar::rows(shows_progress, received.expected, "writing members");
         }
         for batch in batches(&message)? {
             if let Some(open) = open.take() {

@@ -7,9 +7,10 @@ use arrow::{
     ipc::writer::StreamWriter,
 };
 use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
+use tagma_fake_cluster::{MemberScript, Server};
 
 use super::*;
-use crate::fake_server_tests::{MemberScript, Server};
+use crate::runner_tests::RunTagma;
 
 fn people(oneids: &[i64]) -> RecordBatch {
     let mut phones = ListBuilder::new(StringBuilder::new());

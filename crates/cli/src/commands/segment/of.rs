@@ -1,14 +1,13 @@
 //! `tagma segment of`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::segment::v1::{ContainsManyRequest, PersonSegments};
 
 use crate::{
     args::{ReadAtArgs, parse_person},
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{Grid, Instant, text},
 };
 

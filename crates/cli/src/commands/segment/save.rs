@@ -1,6 +1,7 @@
 //! `tagma segment save`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, Pauses, request_id};
 use tagma_core::{ErrorKind, document::is_language, schema::Name};
 use tagma_proto::{
     RemoteError,
@@ -8,10 +9,7 @@ use tagma_proto::{
 };
 use tokio::time::sleep;
 
-use crate::{
-    args::parse_zone, commands::request_id, connection::Connection, console::Console,
-    failure::Failure, retries::Pauses,
-};
+use crate::{args::parse_zone, console::Console};
 
 /// How often a segment is read again since definitions have changed before it was written.
 const READ_AGAIN: u32 = 7;
@@ -136,8 +134,10 @@ pub(crate) async fn run(
 
 #[cfg(test)]
 mod tests {
+    use tagma_fake_cluster::Server;
+
     use super::*;
-    use crate::fake_server_tests::Server;
+    use crate::runner_tests::RunTagma;
 
     #[test]
     fn a_display_name_has_its_language() {

@@ -1,10 +1,11 @@
 //! `tagma segment show`.
 
+use tagma_client::{Connection, Failure};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::catalog::v1::ListSegmentsRequest;
 
 use super::list::SegmentAnswer;
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Show the expression of a saved segment
 #[derive(Debug, clap::Args)]

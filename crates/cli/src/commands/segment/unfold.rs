@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::{
     catalog::v1::{ListSegmentsRequest, Segment},
     segment::v1::{ExplainRequest, ExplainResponse, LeafTruth, ReadAt},
 };
-
-use crate::{connection::Connection, failure::Failure};
 
 /// A condition and where it stands.
 #[derive(Debug)]

@@ -1,6 +1,7 @@
 //! `tagma segment watch`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, Messages, Pauses};
 use tagma_core::{
     ErrorKind,
     time::{TimestampText, parse_timestamp},
@@ -11,13 +12,7 @@ use tagma_proto::{
 };
 use tokio::time::sleep;
 
-use crate::{
-    connection::{Connection, Messages},
-    console::Console,
-    failure::Failure,
-    output::Instant,
-    retries::Pauses,
-};
+use crate::{console::Console, output::Instant};
 
 /// Tell who enters and who leaves a standing segment, until Ctrl-C
 ///
@@ -174,8 +169,10 @@ fn tell(answer: &Answer, console: &mut Console) -> Result<(), Failure> {
 
 #[cfg(test)]
 mod tests {
+    use tagma_fake_cluster::Server;
+
     use super::*;
-    use crate::fake_server_tests::Server;
+    use crate::runner_tests::RunTagma;
 
     fn moment(index: u64, entered: &[i64]) -> WatchResponse {
         WatchResponse {

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, sync::Arc};
 
+use tagma_client::Failure;
 use tagma_coordinator::{Coordinator, Settings, WorkerConnector};
 use tagma_core::limits::SHARDS_DEFAULT;
 use tagma_proto::channel::connect;
@@ -13,7 +14,7 @@ use super::{
     load_limits::LoadLimitArgs,
     log::LogArgs,
     metrics,
-    parts::{failed, open_store, run_until_left},
+    parts::run_until_left,
     peers::{parse_id, parse_peers},
     sql_limits::SqlLimitArgs,
     tuning::CoordinatorTuning,
@@ -21,8 +22,8 @@ use super::{
 use crate::{
     args::{BucketArgs, StorePlace, parse_store, parse_zone},
     console::Console,
-    failure::Failure,
     output::DataDirectory,
+    stores::{failed, open_store},
 };
 
 /// Run one coordinator of a cluster

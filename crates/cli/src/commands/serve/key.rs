@@ -2,11 +2,10 @@
 
 use std::{io, path::Path};
 
+use tagma_client::Failure;
 use tagma_coordinator::{HashKey, create_key_file, load_key_file, write_key_file};
 use tagma_core::ErrorKind;
 use tagma_core::error::chain;
-
-use crate::failure::Failure;
 
 /// The file in a data directory, where no other is named.
 const FILE_NAME: &str = "identity.key";

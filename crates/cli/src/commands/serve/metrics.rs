@@ -4,10 +4,10 @@ use std::net::SocketAddr;
 
 use axum::{Router, routing::get};
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
+use tagma_client::Failure;
 use tokio::net::TcpListener;
 
 use super::grpc::Listener;
-use crate::failure::Failure;
 
 /// Collects the metrics of this process from now on.
 ///

@@ -7,7 +7,7 @@ pub(crate) mod key;
 mod load_limits;
 mod log;
 pub(crate) mod metrics;
-pub(crate) mod parts;
+mod parts;
 mod peers;
 pub(crate) mod signals;
 mod sql_limits;

@@ -1,7 +1,8 @@
-//! What the roles have in common: opening the store, telling that they are ready, stopping.
+//! What the roles have in common: reporting readiness, and stopping.
 
 use std::{error::Error, future::Future};
 
+use tagma_client::Failure;
 use tagma_core::ErrorKind;
 use tagma_core::error::chain;
 use tagma_store::Store;
@@ -11,47 +12,7 @@ use super::{grpc::RunningListener, signals};
 use crate::{
     args::{BucketArgs, StorePlace},
     console::Console,
-    failure::Failure,
 };
-
-/// Opens the object store and proves that it can be trusted.
-///
-/// # Errors
-/// Where it cannot be used.
-pub(crate) async fn open_store(place: StorePlace, bucket: &BucketArgs) -> Result<Store, Failure> {
-    let store = reach_store(place.clone(), bucket).await?;
-    store.probe().await.map_err(|error| unfit(&place, &error))?;
-    Ok(store)
-}
-
-/// Opens a store to read what is there.
-///
-/// # Errors
-/// Where it cannot be used.
-pub(crate) async fn reach_store(place: StorePlace, bucket: &BucketArgs) -> Result<Store, Failure> {
-    let store = match &place {
-        StorePlace::Directory(path) => {
-            let path = path.clone();
-            let opened = spawn_blocking(move || Store::open_local(&path)).await;
-            opened.map_err(|error| Failure::internal("opening the store", error))?
-        }
-        StorePlace::Bucket(url) => Store::open_bucket(url, &bucket.options()),
-    };
-    store.map_err(|error| unfit(&place, &error))
-}
-
-fn unfit(place: &StorePlace, error: &tagma_store::Error) -> Failure {
-    failed(
-        &format!("cannot use the store `{place}`"),
-        error.kind(),
-        error,
-    )
-}
-
-/// An error of a part, with all its sources.
-pub(crate) fn failed(what: &str, kind: ErrorKind, error: &dyn Error) -> Failure {
-    Failure::local(kind, format!("{what}: {}", chain(error)))
-}
 
 /// Waits until `ready`, says so, waits to be asked to stop, then lets calls finish; `farewell`
 /// comes between being asked to stop and taking no new calls.

@@ -1,8 +1,7 @@
 //! The two ways to ask a server to stop.
 
+use tagma_client::Failure;
 use tokio::signal::unix::{SignalKind, signal};
-
-use crate::failure::Failure;
 
 /// Returns at the first SIGTERM or SIGINT after the call.
 ///

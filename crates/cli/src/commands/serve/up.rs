@@ -6,6 +6,7 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
+use tagma_client::Failure;
 use tagma_coordinator::{Coordinator, WorkerConnector};
 use tagma_core::limits::SHARDS_DEFAULT;
 use tagma_proto::channel::{GrpcChannel, in_process, in_process_routes};
@@ -18,15 +19,15 @@ use super::{
     load_limits::LoadLimitArgs,
     log::LogArgs,
     metrics,
-    parts::{failed, open_store, run_until_left},
+    parts::run_until_left,
     sql_limits::SqlLimitArgs,
     tuning::{CoordinatorTuning, WorkerTuning},
 };
 use crate::{
     args::{BucketArgs, StorePlace, parse_store, parse_zone},
     console::Console,
-    failure::Failure,
     output::DataDirectory,
+    stores::{failed, open_store},
 };
 
 /// Run everything in one process

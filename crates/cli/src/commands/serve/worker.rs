@@ -2,23 +2,19 @@
 
 use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
+use tagma_client::Failure;
 use tagma_proto::channel::Routes;
 use tagma_worker::{GrpcHome, Settings, Worker, WorkerHandle, shard_service};
 
 use super::{
-    grpc::Listener,
-    log::LogArgs,
-    metrics,
-    parts::{failed, open_store, run_until_left},
-    signals,
-    sql_limits::SqlLimitArgs,
-    tuning::WorkerTuning,
+    grpc::Listener, log::LogArgs, metrics, parts::run_until_left, signals,
+    sql_limits::SqlLimitArgs, tuning::WorkerTuning,
 };
 use crate::{
     args::{BucketArgs, StorePlace, parse_duration, parse_store},
     console::Console,
-    failure::Failure,
     output::DataDirectory,
+    stores::{failed, open_store},
 };
 
 /// Run one worker of a cluster

@@ -2,8 +2,9 @@
 
 use clap::CommandFactory;
 use clap_complete::{Shell, generate};
+use tagma_client::Failure;
 
-use crate::{app::Cli, console::Console, failure::Failure};
+use crate::{app::Cli, console::Console};
 
 /// Print the completion script of a shell
 ///

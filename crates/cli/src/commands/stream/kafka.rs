@@ -3,22 +3,19 @@
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use clap::ValueEnum;
+use tagma_client::{Connection, Failure, thousands};
 use tagma_core::{
     ErrorKind,
     schema::{Name, TableSchema},
 };
+use tagma_load::{
+    IdColumn, LoadOptions, declared_table,
+    stream::{KafkaLog, StartFrom, StreamOptions, StreamReport, Streaming, stream},
+    table_zone,
+};
 use tokio_util::sync::CancellationToken;
 
-use crate::{
-    args::parse_duration,
-    commands::serve::metrics,
-    connection::Connection,
-    console::Console,
-    failure::Failure,
-    load::{IdColumn, LoadOptions, declared_table, table_zone},
-    output::{Grid, thousands},
-    stream::{KafkaLog, StartFrom, StreamOptions, StreamReport, Streaming, stream},
-};
+use crate::{args::parse_duration, commands::serve::metrics, console::Console, output::Grid};
 
 /// Stream the messages of a Kafka topic into a table
 ///

@@ -1,9 +1,10 @@
 //! `tagma stream list`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::ingest::v1::{ListProducersRequest, Producer};
 
-use crate::{connection::Connection, console::Console, failure::Failure, output::Grid};
+use crate::{console::Console, output::Grid};
 
 /// List the producers of streams: what they have sent, and where they stand in their sources
 #[derive(Debug, clap::Args)]

@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, thousands};
 use tagma_proto::pb::{catalog::v1::ListTablesRequest, ingest::v1::ListQualityRequest};
 
 use super::{answer::TableAnswer, load_answer::LoadAnswer};
 use crate::{
-    connection::Connection,
     console::Console,
-    failure::Failure,
-    output::{Grid, Instant, thousands},
+    output::{Grid, Instant},
 };
 
 /// List tables, each with its last load and how many differences are flagged in it

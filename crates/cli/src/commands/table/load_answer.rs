@@ -1,9 +1,10 @@
 //! The quality of a load as an answer. Field names are a promise to scripts.
 
 use serde::Serialize;
+use tagma_load::LoadDrift;
 use tagma_proto::pb::ingest::v1::{ColumnProfile, IdentifierCoverage, LoadQuality};
 
-use crate::{load::LoadDrift, output::Instant};
+use crate::output::Instant;
 
 /// A finished load, what its file held, and what is flagged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

@@ -1,12 +1,13 @@
 //! A table and its last loads as tables for people.
 
+use tagma_client::thousands;
 use tagma_core::quality::Share;
 
 use super::{
     answer::{ColumnAnswer, TableAnswer},
     load_answer::{ColumnProfileAnswer, LoadAnswer},
 };
-use crate::output::{Grid, thousands};
+use crate::output::Grid;
 
 /// Columns with their meaning, and what the last load's file held in each.
 pub(super) fn columns(table: &TableAnswer, last: Option<&LoadAnswer>) -> Grid {

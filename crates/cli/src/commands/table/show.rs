@@ -1,11 +1,12 @@
 //! `tagma table show`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, thousands};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::{catalog::v1::ListTablesRequest, ingest::v1::ListQualityRequest};
 
 use super::{answer::TableAnswer, load_answer::LoadAnswer, sheet};
-use crate::{connection::Connection, console::Console, failure::Failure, output::thousands};
+use crate::console::Console;
 
 /// Show a table: its columns, what the last load held in them, its last loads, what differs
 ///

@@ -1,5 +1,6 @@
 //! What `tagma table` shows. JSON texts are a promise: fields are added, never renamed or dropped.
 
+use tagma_fake_cluster::Server;
 use tagma_proto::pb::{
     catalog::v1::{Column, IdentifierColumn, Table},
     ingest::v1::{
@@ -8,7 +9,7 @@ use tagma_proto::pb::{
     },
 };
 
-use crate::fake_server_tests::Server;
+use crate::runner_tests::RunTagma;
 
 fn table() -> Table {
     let column = |name: &str, kind: &str| Column {
@@ -72,7 +73,7 @@ fn quality() -> LoadQuality {
         table: "orders".to_owned(),
         file: "b.csv".to_owned(),
         log_index: 17,
-        finished_unix_us: crate::fake_server_tests::AS_OF,
+        finished_unix_us: tagma_fake_cluster::AS_OF,
         rows: 1_002,
         rejected: 4,
         created: 900,

@@ -1,9 +1,10 @@
 //! `tagma tag cancel`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::tag::v1::CancelRunRequest;
 
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// End a run of tags: it publishes nothing and leaves nothing behind
 ///

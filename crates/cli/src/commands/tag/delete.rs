@@ -1,13 +1,9 @@
 //! `tagma tag delete`.
 
+use tagma_client::{Connection, Failure, request_id};
 use tagma_proto::pb::tag::v1::DeleteRequest;
 
-use crate::{
-    commands::{deleted::Deleted, request_id},
-    connection::Connection,
-    console::Console,
-    failure::Failure,
-};
+use crate::{commands::deleted::Deleted, console::Console};
 
 /// Delete a tag that nothing reads
 #[derive(Debug, clap::Args)]

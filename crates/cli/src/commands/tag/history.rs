@@ -1,13 +1,12 @@
 //! `tagma tag history`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::tag::v1::ShowRequest;
 
 use super::versions;
 use crate::{
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{FailureAnswer, VersionAnswer},
 };
 

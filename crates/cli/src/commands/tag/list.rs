@@ -1,14 +1,13 @@
 //! `tagma tag list`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_core::time::print_timestamp;
 use tagma_proto::pb::tag::v1::{ListRequest, Tag};
 
 use super::versions::{percent, state};
 use crate::{
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{Grid, TagAnswer, called, last_run},
 };
 

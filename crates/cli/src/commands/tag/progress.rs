@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use tagma_client::Connection;
 use tagma_proto::pb::tag::v1::{ListRunsRequest, TagRun};
 use tokio::time::sleep;
 
-use crate::{connection::Connection, console::Console, output::Progress};
+use crate::{console::Console, output::Bar};
 
 /// Pause between two looks.
 const PAUSE: Duration = Duration::from_millis(250);
@@ -25,7 +26,7 @@ pub(super) async fn with_bar<T>(
                 run = next_look(connection, request_id) => {
                     if let Some(run) = run {
                         let shards = u64::from(run.shards);
-                        let bar = bar.get_or_insert_with(|| Progress::shards(shards, ""));
+                        let bar = bar.get_or_insert_with(|| Bar::shards(shards, ""));
                         bar.rename(what(&run));
                         bar.reach(run.shards_done.into());
                     }
@@ -80,11 +81,10 @@ fn what(run: &TagRun) -> String {
 
 #[cfg(test)]
 mod tests {
+    use tagma_fake_cluster::Server;
+
     use super::*;
-    use crate::{
-        console::Format,
-        fake_server_tests::{Server, Sink},
-    };
+    use crate::{console::Format, runner_tests::Sink};
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_run_that_is_watched_tells_each_change_once() {

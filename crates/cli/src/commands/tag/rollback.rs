@@ -1,13 +1,11 @@
 //! `tagma tag rollback`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, request_id};
 use tagma_proto::pb::tag::v1::RollbackRequest;
 
 use super::versions;
-use crate::{
-    commands::request_id, connection::Connection, console::Console, failure::Failure,
-    output::VersionAnswer,
-};
+use crate::{console::Console, output::VersionAnswer};
 
 /// Bring the values of an older version back, as a new version
 ///

@@ -1,6 +1,7 @@
 //! `tagma tag run`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure, request_id};
 use tagma_core::ErrorKind;
 use tagma_proto::{
     RemoteError,
@@ -13,10 +14,7 @@ use super::{
 };
 use crate::{
     args::{InstantArg, micros},
-    commands::request_id,
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{FailureAnswer, VersionAnswer},
 };
 

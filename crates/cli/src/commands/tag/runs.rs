@@ -1,13 +1,12 @@
 //! `tagma tag runs`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_core::time::print_timestamp;
 use tagma_proto::pb::tag::v1::{ListRunsRequest, RunState, TagRun};
 
 use crate::{
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{Grid, Instant, text},
 };
 

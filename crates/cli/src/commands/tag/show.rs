@@ -1,14 +1,13 @@
 //! `tagma tag show`.
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_core::time::print_timestamp;
 use tagma_proto::pb::tag::v1::{ShowRequest, Tag, Version};
 
 use super::versions;
 use crate::{
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{FailureAnswer, Grid, TagAnswer, VersionAnswer},
 };
 

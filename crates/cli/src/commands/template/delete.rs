@@ -1,13 +1,9 @@
 //! `tagma template delete`.
 
+use tagma_client::{Connection, Failure, request_id};
 use tagma_proto::pb::profile::v1::DeleteTemplateRequest;
 
-use crate::{
-    commands::{deleted::Deleted, request_id},
-    connection::Connection,
-    console::Console,
-    failure::Failure,
-};
+use crate::{commands::deleted::Deleted, console::Console};
 
 /// Delete a template
 #[derive(Debug, clap::Args)]

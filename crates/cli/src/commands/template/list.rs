@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
+use tagma_client::{Connection, Failure};
 use tagma_proto::pb::profile::v1::{ListTemplatesRequest, Template};
 
 use crate::{
-    connection::Connection,
     console::Console,
-    failure::Failure,
     output::{Grid, text},
 };
 

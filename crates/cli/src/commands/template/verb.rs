@@ -1,9 +1,10 @@
 //! `tagma template …`.
 
 use clap::Subcommand;
+use tagma_client::{Connection, Failure};
 
 use super::{delete, list};
-use crate::{connection::Connection, console::Console, failure::Failure};
+use crate::console::Console;
 
 /// Look at templates of profiles, delete them
 #[derive(Debug, Subcommand)]

@@ -2,13 +2,12 @@
 
 use std::{net::SocketAddr, time::Duration};
 
+use tagma_client::Failure;
 use tagma_proto::channel::Routes;
 use tokio::{net::TcpListener, task::JoinHandle, time::timeout};
 use tokio_util::sync::CancellationToken;
 use tonic::transport::{Error, Server, server::TcpIncoming};
 use tonic_health::{ServingStatus, server::HealthReporter};
-
-use crate::failure::Failure;
 
 const STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 const CONNECTION_WINDOW_BYTES: u32 = 16 * 1024 * 1024;

@@ -1,3 +1,0 @@
-//! The wire, as far as backups are concerned.
-
-mod calls;

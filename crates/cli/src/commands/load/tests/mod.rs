@@ -1,0 +1,8 @@
+//! Whole loads, from files to the requests that a fake cluster receives.
+
+mod bad_input;
+mod bench;
+mod chunks;
+mod clears;
+mod formats;
+mod several_files;

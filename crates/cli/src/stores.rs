@@ -1,0 +1,49 @@
+//! Opening the object store that a flag names, for servers and for backups.
+
+use std::error::Error;
+
+use tagma_client::Failure;
+use tagma_core::{ErrorKind, error::chain};
+use tagma_store::Store;
+use tokio::task::spawn_blocking;
+
+use crate::args::{BucketArgs, StorePlace};
+
+/// Opens the object store and proves that it can be trusted.
+///
+/// # Errors
+/// Where it cannot be used.
+pub(crate) async fn open_store(place: StorePlace, bucket: &BucketArgs) -> Result<Store, Failure> {
+    let store = reach_store(place.clone(), bucket).await?;
+    store.probe().await.map_err(|error| unfit(&place, &error))?;
+    Ok(store)
+}
+
+/// Opens a store to read what is there.
+///
+/// # Errors
+/// Where it cannot be used.
+pub(crate) async fn reach_store(place: StorePlace, bucket: &BucketArgs) -> Result<Store, Failure> {
+    let store = match &place {
+        StorePlace::Directory(path) => {
+            let path = path.clone();
+            let opened = spawn_blocking(move || Store::open_local(&path)).await;
+            opened.map_err(|error| Failure::internal("opening the store", error))?
+        }
+        StorePlace::Bucket(url) => Store::open_bucket(url, &bucket.options()),
+    };
+    store.map_err(|error| unfit(&place, &error))
+}
+
+fn unfit(place: &StorePlace, error: &tagma_store::Error) -> Failure {
+    failed(
+        &format!("cannot use the store `{place}`"),
+        error.kind(),
+        error,
+    )
+}
+
+/// An error of a part, with all its sources.
+pub(crate) fn failed(what: &str, kind: ErrorKind, error: &dyn Error) -> Failure {
+    Failure::local(kind, format!("{what}: {}", chain(error)))
+}

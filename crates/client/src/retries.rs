@@ -1,0 +1,68 @@
+//! What follows from an error of a call: whether it is sent again, to whom, and when.
+
+use std::time::Duration;
+
+use tagma_core::{ErrorKind, ErrorReason};
+use tagma_proto::RemoteError;
+
+const PAUSE_MIN: Duration = Duration::from_millis(20);
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// Hints followed at once; a longer chain waits between them, as leaders may be changing.
+const HINTS_AT_ONCE: u32 = 3;
+
+/// Whether a call whose outcome is unknown may be sent again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Repeat {
+    Freely,
+    Never,
+}
+
+/// What an error of a call leads to.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Reaction {
+    /// Ask this one, now.
+    Redirect(String),
+    /// Ask the next one, after the pause where there is a hint.
+    Again(Option<Duration>),
+    GiveUp,
+}
+
+/// What to do about an error.
+pub(crate) fn reaction(error: &RemoteError, repeat: Repeat) -> Reaction {
+    let hint = error.retry_after_ms.map(Duration::from_millis);
+    match (error.kind, &error.leader_address) {
+        (ErrorKind::NotLeader, Some(address)) => Reaction::Redirect(address.clone()),
+        // Nothing was done there, so that every call may be sent again.
+        (ErrorKind::NotLeader, None) => Reaction::Again(hint),
+        _ if error.reason == Some(ErrorReason::QueueFull) => Reaction::Again(hint),
+        _ if repeat == Repeat::Never => Reaction::GiveUp,
+        (ErrorKind::Unavailable | ErrorKind::Timeout, _) => Reaction::Again(hint),
+        (ErrorKind::Exhausted, _) if hint.is_some() => Reaction::Again(hint),
+        _ => Reaction::GiveUp,
+    }
+}
+
+/// How long to wait before the next attempt: longer each time.
+#[derive(Default)]
+pub struct Pauses {
+    taken: u32,
+    hints: u32,
+}
+
+impl Pauses {
+    /// After an error, with the server's hint where it gave one.
+    pub fn next(&mut self, hint: Option<Duration>) -> Duration {
+        let grown = PAUSE_MIN.saturating_mul(1 << self.taken.min(10));
+        self.taken += 1;
+        hint.unwrap_or(grown).min(PAUSE_MAX)
+    }
+
+    /// Before another coordinator is asked that the last one named.
+    pub(crate) fn after_hint(&mut self) -> Duration {
+        self.hints += 1;
+        if self.hints <= HINTS_AT_ONCE {
+            return Duration::ZERO;
+        }
+        self.next(None)
+    }
+}

@@ -1,0 +1,45 @@
+//! The demo's world: a chain of clinics for aesthetic medicine (医美连锁) whose five sources know
+//! the same people by different identifiers, with a fixed amount of noise, and the truth beside.
+//!
+//! A pure function of (people, seed, today): integers only, no clock, the same bytes whatever the
+//! machine and the number of threads.
+//!
+//! | module | what it is |
+//! | --- | --- |
+//! | `noise` | how wrong the sources are |
+//! | `plan` | what people do not have each for themselves: shared phones, devices handed on |
+//! | `person` | one person: persona, lifecycle, history, identifiers |
+//! | `sources` | a person's rows in each source |
+//! | `truth` | whose each record is; who is decidable |
+//! | `block` | people by the thousand, ready to be written |
+//! | `generate` | all blocks, written in order |
+//! | `score` | precision and recall of an assignment against the truth |
+
+mod block;
+mod calendar;
+mod data_files;
+mod generate;
+mod history;
+mod identifiers;
+mod lifecycle;
+mod names;
+mod noise;
+mod person;
+mod persona;
+mod places;
+mod plan;
+mod projects;
+mod random;
+mod score;
+mod source;
+mod sources;
+mod spelling;
+mod tables;
+mod truth;
+#[cfg(test)]
+mod world_tests;
+
+pub use self::generate::{Summary, generate};
+pub use self::plan::Settings;
+pub use self::score::{Pairs, Score, score};
+pub use self::tables::FileFormat;

@@ -1,0 +1,18 @@
+//! Export writers: members and rows as CSV, NDJSON, Parquet or Excel, in files that appear
+//! atomically.
+
+mod csv;
+mod excel;
+mod json_lines;
+mod json_rows;
+mod members;
+mod new_file;
+mod parquet;
+
+pub use self::csv::{CsvMembers, text_of};
+pub(crate) use self::excel::ExcelMembers;
+pub(crate) use self::json_lines::JsonLines;
+pub use self::json_rows::JsonRows;
+pub use self::members::{MemberTarget, MemberWriter, open_file};
+pub use self::new_file::{Existing, NewFile};
+pub(crate) use self::parquet::ParquetMembers;

@@ -1,0 +1,43 @@
+//! Moves data into and out of a cluster: file readers, connectors and export writers.
+//!
+//! A load turns files into numbered requests of typed rows, in the order of the file, so that an
+//! interrupted load resumes after the last committed request. This crate does not resolve people
+//! (rows carry identifiers as text), draws nothing on a terminal, and links neither a server nor
+//! DataFusion.
+//!
+//! | module | what it does |
+//! | --- | --- |
+//! | `read` | finds files and reads them: delimited text, NDJSON, Parquet, Excel, PostgreSQL |
+//! | `table` | infers column types, creates the table, and maps a file's columns to it |
+//! | `send` | runs the load: sends chunks in order, several at a time |
+//! | [`stream`] | reads a partitioned log (Kafka) exactly once |
+//! | [`export`] | writes members and rows as CSV, NDJSON, Parquet or Excel |
+//!
+//! Start at [`load_files`].
+
+mod error;
+pub mod export;
+mod options;
+mod progress;
+mod read;
+mod report;
+mod send;
+pub mod stream;
+mod table;
+
+pub use self::error::LoadError;
+pub use self::options::{IdColumn, LoadOptions, TextOptions, TypedColumn};
+pub use self::progress::{LoadProgress, LoadStep, NoProgress};
+pub use self::read::chunk::ROWS_PER_CHUNK;
+pub(crate) use self::read::chunk::stream as encode_stream;
+pub use self::read::list_file::{FoundIdentifiers, IdentifierFile, Identifiers};
+pub use self::read::source::Format;
+pub use self::read::text::Delimiter;
+pub(crate) use self::read::text::LETTER_BYTES_MAX;
+pub use self::read::text::ONLY_ITS_START;
+pub use self::report::{FailedFile, FlaggedDrift, LoadDrift, LoadEvent, LoadOutcome, LoadReport};
+pub use self::send::load_files::{Session, draft_table, load_files};
+pub use self::send::merges::merges_landed;
+pub use self::table::declare::declared as declared_table;
+pub use self::table::normalization::Normalization;
+pub use self::table::target::zone as table_zone;

@@ -1,0 +1,104 @@
+//! A password that is not in the URL, where everybody who lists processes could read it.
+
+use std::{
+    env, fs, io,
+    path::{Path, PathBuf},
+};
+
+use tagma_client::Failure;
+use tokio_postgres::Config;
+
+use super::address::{host, port};
+
+/// `PGPASSWORD`, else the line of the password file that fits; `None`: there is none.
+///
+/// # Errors
+/// Where the file cannot be read, or others can.
+pub(super) fn find(config: &Config) -> Result<Option<String>, Failure> {
+    if let Ok(password) = env::var("PGPASSWORD") {
+        return Ok(Some(password));
+    }
+    let named = env::var_os("PGPASSFILE").map(PathBuf::from);
+    let home = || env::home_dir().map(|home| home.join(".pgpass"));
+    let Some(path) = named.or_else(home) else {
+        return Ok(None);
+    };
+    let text = match fs::read_to_string(&path) {
+        Ok(text) => text,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        Err(error) => return Err(Failure::file("cannot read", &path, &error)),
+    };
+    refuse_readable(&path)?;
+    let wanted = [
+        host(config),
+        port(config).to_string(),
+        config
+            .get_dbname()
+            .or(config.get_user())
+            .unwrap_or_default()
+            .to_owned(),
+        config.get_user().unwrap_or_default().to_owned(),
+    ];
+    Ok(text.lines().find_map(|line| of_line(line, &wanted)))
+}
+
+#[cfg(unix)]
+fn refuse_readable(path: &Path) -> Result<(), Failure> {
+    use std::os::unix::fs::PermissionsExt;
+    let mode = fs::metadata(path).map(|metadata| metadata.permissions().mode());
+    if mode.is_ok_and(|mode| mode & 0o077 != 0) {
+        let shown = path.display();
+        let message = format!("others can read the passwords in `{shown}`: chmod 600 {shown}");
+        return Err(Failure::invalid(message));
+    }
+    Ok(())
+}
+
+#[cfg(not(unix))]
+fn refuse_readable(_: &Path) -> Result<(), Failure> {
+    Ok(())
+}
+
+/// The password of `host:port:database:user:password`, if the line is meant: `*` stands for
+/// anything, `\` takes the meaning of `:` and `\` away.
+fn of_line(line: &str, wanted: &[String; 4]) -> Option<String> {
+    if line.starts_with('#') {
+        return None;
+    }
+    let mut fields = vec![String::new()];
+    let mut characters = line.chars();
+    while let Some(character) = characters.next() {
+        match character {
+            ':' if fields.len() <= wanted.len() => fields.push(String::new()),
+            '\\' => fields.last_mut()?.extend(characters.next()),
+            character => fields.last_mut()?.push(character),
+        }
+    }
+    let password = fields.pop().filter(|_| fields.len() == wanted.len())?;
+    let mut pairs = fields.iter().zip(wanted);
+    pairs
+        .all(|(field, wanted)| field == "*" || field == wanted)
+        .then_some(password)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_line_that_fits_has_the_password() {
+        let wanted = ["db", "5432", "shop", "me"].map(str::to_owned);
+        let of = |line| of_line(line, &wanted);
+        assert_eq!(of("db:5432:shop:me:a:b\\\\c").as_deref(), Some("a:b\\c"));
+        assert_eq!(of("*:*:*:me:secret").as_deref(), Some("secret"));
+        for other in [
+            "# *:*:*:*:x",
+            "db:5433:shop:me:x",
+            "db:5432:shop:x",
+            "",
+            "d\\:b:*:*:*:x",
+        ] {
+            assert_eq!(of(other), None, "{other}");
+        }
+    }
+}

@@ -1,0 +1,215 @@
+//! Loading one file whose plan is made.
+
+use std::time::{Duration, Instant};
+
+use tagma_client::{Failure, Progress, thousands};
+use tagma_core::ErrorKind;
+use tagma_proto::pb::ingest::v1::{ListLoadsRequest, Load, OpenLoadRequest};
+
+use super::{
+    chunks::{self, RejectedRow},
+    file_order::FileTurn,
+};
+use crate::{
+    Format, LoadDrift, LoadError, LoadOptions, LoadReport, Session, TextOptions,
+    read::{
+        chunk::Chunks, clears::Clears, json::JsonChunks, parquet::ParquetChunks, scan::Scan,
+        source::Source, text::TextChunks,
+    },
+    table::{mapping, plan::FilePlan, target::Target},
+};
+
+/// What one file of several needs to be loaded.
+pub(crate) struct OneFile<'a> {
+    pub(crate) session: &'a Session<'a>,
+    pub(crate) options: &'a LoadOptions,
+    pub(crate) target: &'a Target,
+    pub(crate) scan: &'a Scan,
+    /// How long the first pass took.
+    pub(crate) reading: Duration,
+    /// When it may do what.
+    pub(crate) turn: FileTurn<'a>,
+}
+
+impl OneFile<'_> {
+    /// Loads it when it is its turn, or goes on where an earlier load stopped; answers also the
+    /// first wrong rows. Merges that its rows decided may be on their way.
+    ///
+    /// # Errors
+    /// As for every call; what makes the file unfit.
+    pub(crate) async fn load(
+        self,
+        source: &Source,
+        plan: &FilePlan,
+        progress: Progress,
+    ) -> Result<(LoadReport, Vec<RejectedRow>), Failure> {
+        self.turn.to_open().await;
+        let begin = Instant::now();
+        let rules = self.options.text.rules(source);
+        let null_clears = self.options.null_clears;
+        let mapping = mapping::digest(source.format, &rules, self.target, plan, null_clears);
+        let chunks = open_chunks(source, &self.options.text, plan)?;
+        let load = self.open(mapping).await?;
+        if load.finished {
+            self.pass().await;
+            return Ok((self.report(&load, true, begin), Vec::new()));
+        }
+        if source.answer.is_some() {
+            self.refuse_beside_broken(&load).await?;
+        }
+        let sending = chunks::SendRequest {
+            session: self.session,
+            source,
+            plan,
+            table: &self.target.table,
+            clears: null_clears.then(|| Clears::of(plan, &self.target.table)),
+            rows: self.scan.rows,
+            progress,
+            turn: &self.turn,
+        };
+        let chunks::SendResult {
+            load,
+            wrong,
+            quality,
+        } = sending.send(&load, chunks).await?;
+        let report = self.report(&load, false, begin);
+        let drift = quality.as_ref().and_then(LoadDrift::of);
+        Ok((LoadReport { drift, ..report }, wrong))
+    }
+
+    /// Lets the next file begin: there is nothing to read and nothing to send.
+    async fn pass(&self) {
+        self.turn.all_read();
+        self.turn.to_send().await;
+        self.turn.all_taken();
+    }
+
+    /// What a database answers is another text once its rows have changed: a load of it that broke
+    /// can never be completed then, and some of its rows would be there twice.
+    async fn refuse_beside_broken(&self, load: &Load) -> Result<(), Failure> {
+        let connection = self.session.connection;
+        let listed = connection.list_loads(ListLoadsRequest {}).await?;
+        let file = self.scan.file.display().to_string();
+        match broken(load, &file, &listed.loads) {
+            Some(broken) => Err(Failure::local(ErrorKind::Conflict, beside(broken))),
+            None => Ok(()),
+        }
+    }
+
+    async fn open(&self, mapping: String) -> Result<Load, Failure> {
+        let request = OpenLoadRequest {
+            table: self.target.table.name.to_string(),
+            mapping,
+            content: self.scan.content.clone(),
+            file: self.scan.file.display().to_string(),
+            file_bytes: self.scan.bytes,
+        };
+        let opened = self.session.connection.open_load(request).await?.load;
+        let load =
+            opened.ok_or_else(|| Failure::internal("OpenLoad", "the answer holds no load"))?;
+        Ok(Load {
+            table: self.target.table.name.to_string(),
+            ..load
+        })
+    }
+
+    fn report(&self, load: &Load, already_loaded: bool, begin: Instant) -> LoadReport {
+        LoadReport {
+            file: self.scan.file.display().to_string(),
+            table: self.target.table.name.to_string(),
+            rows: load.rows,
+            rejected: load.rejected,
+            created: load.created,
+            index: load.last_log_index,
+            already_loaded,
+            seconds: (self.reading + begin.elapsed()).as_secs_f64(),
+            drift: None,
+        }
+    }
+}
+
+/// Another load of `file` into the same table that has rows and is not complete.
+fn broken<'a>(load: &Load, file: &str, all: &'a [Load]) -> Option<&'a Load> {
+    all.iter().find(|other| {
+        let is_other = other.producer != load.producer && other.table == load.table;
+        let is_broken = !other.finished && other.undone_log_index == 0;
+        is_other && is_broken && other.file == file && other.rows + other.rejected > 0
+    })
+}
+
+fn beside(broken: &Load) -> String {
+    let Load {
+        producer, table, ..
+    } = broken;
+    let rows = thousands(broken.rows + broken.rejected);
+    format!(
+        "`{}`: nothing was sent. Load {producer} of it is not complete: {rows} rows are in table \
+         `{table}`, and the database gives others by now. Where nobody sends it any more, take it \
+         back by `tagma load undo {producer}`, then load again",
+        broken.file
+    )
+}
+
+/// The rows of a file that was looked at.
+///
+/// # Errors
+/// What makes the file unfit.
+pub(crate) fn open_chunks(
+    source: &Source,
+    options: &TextOptions,
+    plan: &FilePlan,
+) -> Result<Box<dyn Chunks>, LoadError> {
+    let rules = options.rules(source);
+    let source = source.clone();
+    Ok(match source.format {
+        Format::Text | Format::Workbook => Box::new(TextChunks::open(source, rules, plan)?),
+        Format::Json => Box::new(JsonChunks::open(source, &rules, plan)?),
+        Format::Parquet => Box::new(ParquetChunks::open(source, plan.clone())?),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_load_of_the_same_rows_that_is_not_complete_is_in_the_way() {
+        let load = |producer, rows| Load {
+            producer,
+            rows,
+            table: "t".to_owned(),
+            file: "postgres://db/shop#orders".to_owned(),
+            ..Load::default()
+        };
+        let own = load(9, 5);
+        let harmless = [
+            own.clone(),
+            // Opened, and refused before anything was sent.
+            load(1, 0),
+            Load {
+                finished: true,
+                ..load(2, 5)
+            },
+            Load {
+                undone_log_index: 7,
+                ..load(3, 5)
+            },
+            Load {
+                table: "u".to_owned(),
+                ..load(4, 5)
+            },
+            Load {
+                file: "a.csv".to_owned(),
+                ..load(5, 5)
+            },
+        ];
+        assert_eq!(broken(&own, &own.file, &harmless), None);
+        let all = [&harmless[..], &[load(6, 65_536)]].concat();
+        let said = beside(broken(&own, &own.file, &all).expect("it is in the way"));
+        assert!(
+            said.contains("Load 6 of it is not complete: 65,536 rows"),
+            "{said}"
+        );
+        assert!(said.contains("`tagma load undo 6`"), "{said}");
+    }
+}

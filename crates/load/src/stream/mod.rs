@@ -1,0 +1,35 @@
+//! Streaming: messages of a partitioned log become rows, each exactly once.
+//!
+//! Owns the way from a log to requests: one producer per partition, whose position is the next
+//! offset to read. The position is committed with the rows that it stands for, so that whoever
+//! opens the producer next goes on exactly behind them: this process keeps nothing. Must not
+//! resolve people, and must not commit offsets anywhere else.
+//!
+//! | step | where |
+//! | --- | --- |
+//! | what a partitioned log is | `log_source`; Kafka as one: `kafka` |
+//! | messages become typed rows, wrong ones dead letters | `rows` |
+//! | one partition: open, read, cut, send | `partition` |
+//! | one request, until it is answered | `send` |
+//! | all partitions, those that are added, the end | `run` |
+
+mod kafka;
+mod log_source;
+mod metrics;
+mod options;
+mod partition;
+mod report;
+mod rows;
+mod run;
+mod send;
+
+#[cfg(test)]
+mod fake_log_tests;
+#[cfg(test)]
+mod run_tests;
+
+pub use self::kafka::KafkaLog;
+pub use self::log_source::{Bounds, FetchLimits, Fetched, LogSource, Message, SourceError};
+pub use self::options::{StartFrom, StreamOptions};
+pub use self::report::{PartitionStatus, StreamProgress, StreamReport};
+pub use self::run::{Streaming, stream};

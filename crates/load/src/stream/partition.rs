@@ -1,0 +1,342 @@
+//! One partition: opened, read, cut into requests, sent.
+
+use std::{sync::Arc, time::Duration};
+
+use futures::{
+    StreamExt,
+    future::{BoxFuture, FutureExt},
+    stream::FuturesOrdered,
+};
+use tagma_client::{Connection, Failure};
+use tagma_core::{ErrorKind, ErrorReason};
+use tagma_proto::pb::ingest::v1::{
+    OpenProducerRequest, OpenProducerResponse, WriteRequest, WriteResponse,
+};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::{
+    StartFrom, StreamOptions,
+    log_source::{Bounds, FetchLimits, Fetched, LogSource, Message, SourceError},
+    metrics,
+    report::StreamProgress,
+    rows::{Rows, RowsBuilder},
+    send::{passes, send},
+};
+
+/// Requests on their way at the same time; one read may make a few more.
+const IN_FLIGHT: usize = 4;
+/// Bytes that one read waits for, up to the time that messages are collected for.
+const READ_BYTES_MIN: i32 = 256 * 1024;
+/// Bytes of one read.
+const READ_BYTES_MAX: i32 = 4 * 1024 * 1024;
+/// Pause before asking again a log that did not answer.
+const PAUSE: Duration = Duration::from_millis(200);
+/// Reads in a row that bring nothing, where the log says that there is something.
+const EMPTY_READS_MAX: u32 = 50;
+
+/// A partition to stream, and all that takes.
+pub(super) struct Partition<S> {
+    pub(super) source: Arc<S>,
+    pub(super) connection: Arc<Connection>,
+    pub(super) options: Arc<StreamOptions>,
+    pub(super) progressed: Arc<StreamProgress>,
+    /// Asks to stop in order.
+    pub(super) stop: CancellationToken,
+    pub(super) partition: i32,
+    /// Where to begin if it was never read.
+    pub(super) from: StartFrom,
+}
+
+/// A request that was taken: its sequence, the offset behind it, what it did.
+struct Taken {
+    sequence: u64,
+    position: i64,
+    skipped: u64,
+    outcome: WriteResponse,
+}
+
+/// How far one partition has come.
+struct Running {
+    producer: OpenProducerResponse,
+    sequence: u64,
+    /// The offset to read next.
+    next: i64,
+    /// Where to stop reading.
+    until: Option<i64>,
+    is_taken: watch::Sender<u64>,
+    in_flight: FuturesOrdered<BoxFuture<'static, Result<Taken, Failure>>>,
+    empty_reads: u32,
+}
+
+impl<S: LogSource> Partition<S> {
+    /// Streams until it is asked to stop, or until the end that the partition has now.
+    ///
+    /// # Errors
+    /// Whatever does not pass by waiting.
+    pub(super) async fn run(self) -> Result<(), Failure> {
+        let started = tokio::select! {
+            started = self.start() => started?,
+            () = self.stop.cancelled() => return Ok(()),
+        };
+        self.stream(started).await
+    }
+
+    async fn start(&self) -> Result<Running, Failure> {
+        let producer = self.open().await?;
+        let bounds = self.bounds().await?;
+        let known = !producer.position.is_empty();
+        let next = match (known, self.from) {
+            (true, _) => self.position(&producer)?,
+            (false, StartFrom::Earliest) => bounds.first,
+            (false, StartFrom::Latest) => bounds.end,
+        };
+        self.progressed.update(self.partition, |standing| {
+            standing.position = next;
+            standing.end = bounds.end;
+        });
+        let mut running = Running {
+            sequence: producer.last_sequence,
+            is_taken: watch::Sender::new(producer.last_sequence),
+            producer,
+            next,
+            until: self.options.until_end.then_some(bounds.end),
+            in_flight: FuturesOrdered::new(),
+            empty_reads: 0,
+        };
+        if !known && self.from == StartFrom::Latest {
+            // What is sent from here on counts, even if this process ends before it comes.
+            self.launch(&mut running, Rows::default(), next);
+        }
+        Ok(running)
+    }
+
+    async fn open(&self) -> Result<OpenProducerResponse, Failure> {
+        loop {
+            let request = OpenProducerRequest {
+                name: self.options.producer(self.partition),
+            };
+            match self.connection.open_producer(request).await {
+                Ok(opened) => return Ok(opened),
+                Err(error) if passes(&error) => tokio::time::sleep(PAUSE).await,
+                Err(error) => return Err(error.into()),
+            }
+        }
+    }
+
+    fn position(&self, producer: &OpenProducerResponse) -> Result<i64, Failure> {
+        producer.position.parse().map_err(|_| {
+            let message = format!(
+                "partition {}: position `{}` is no offset: was its producer used by another \
+                 program?",
+                self.partition, producer.position
+            );
+            Failure::local(ErrorKind::Invalid, message)
+        })
+    }
+
+    async fn bounds(&self) -> Result<Bounds, Failure> {
+        loop {
+            match self.source.bounds(self.partition).await {
+                Ok(bounds) => return Ok(bounds),
+                Err(SourceError::Refused(why)) => return Err(self.refused(&why)),
+                Err(error) if self.stop.is_cancelled() => {
+                    return Err(Failure::Interrupted(error.to_string()));
+                }
+                Err(_) => tokio::time::sleep(PAUSE).await,
+            }
+        }
+    }
+
+    async fn stream(&self, mut running: Running) -> Result<(), Failure> {
+        let mut rows = RowsBuilder::new(&self.options);
+        let mut reading: Option<BoxFuture<'static, Result<Fetched, SourceError>>> = None;
+        let mut is_stopped = false;
+        loop {
+            let is_done = is_stopped || running.until.is_some_and(|end| running.next >= end);
+            if is_done {
+                // What is being read is read again by whoever goes on here.
+                reading = None;
+                if running.in_flight.is_empty() {
+                    return Ok(());
+                }
+            } else if reading.is_none() && running.in_flight.len() < IN_FLIGHT {
+                reading = Some(self.read(running.next));
+            }
+            tokio::select! {
+                biased;
+                () = self.stop.cancelled(), if !is_stopped => is_stopped = true,
+                Some(taken) = running.in_flight.next() => self.taken(&running, &taken?),
+                fetched = poll(&mut reading) => {
+                    reading = None;
+                    self.fetched(&mut running, &mut rows, fetched).await?;
+                }
+            }
+        }
+    }
+
+    fn read(&self, offset: i64) -> BoxFuture<'static, Result<Fetched, SourceError>> {
+        let (source, partition) = (self.source.clone(), self.partition);
+        let limits = FetchLimits {
+            bytes_min: READ_BYTES_MIN,
+            bytes_max: READ_BYTES_MAX,
+            wait: self.options.linger,
+        };
+        async move { source.fetch(partition, offset, limits).await }.boxed()
+    }
+
+    async fn fetched(
+        &self,
+        running: &mut Running,
+        rows: &mut RowsBuilder,
+        fetched: Result<Fetched, SourceError>,
+    ) -> Result<(), Failure> {
+        match fetched {
+            Ok(fetched) => {
+                let end = fetched.end;
+                self.progressed
+                    .update(self.partition, |standing| standing.end = end);
+                self.judge_empty(running, &fetched)?;
+                self.cut(running, rows, fetched.messages);
+            }
+            Err(SourceError::OutOfRange) => self.go_on_behind_deleted(running).await?,
+            Err(SourceError::Refused(why)) => return Err(self.refused(&why)),
+            Err(SourceError::Unavailable(_)) => tokio::time::sleep(PAUSE).await,
+        }
+        Ok(())
+    }
+
+    /// Cuts messages into requests and sends these.
+    fn cut(&self, running: &mut Running, rows: &mut RowsBuilder, messages: Vec<Message>) {
+        // A log may give whole blocks, which begin before the offset asked for.
+        let wanted = running.next..running.until.unwrap_or(i64::MAX);
+        let messages = messages.into_iter().filter(|m| wanted.contains(&m.offset));
+        for message in messages {
+            rows.push(message.offset, message.value.as_deref());
+            running.next = message.offset + 1;
+            if rows.is_full() {
+                self.launch(running, rows.finish(), running.next);
+            }
+        }
+        let rest = rows.finish();
+        if rest != Rows::default() {
+            self.launch(running, rest, running.next);
+        }
+    }
+
+    fn launch(&self, running: &mut Running, rows: Rows, position: i64) {
+        running.sequence += 1;
+        let sequence = running.sequence;
+        let request = WriteRequest {
+            producer: running.producer.producer,
+            epoch: running.producer.epoch,
+            sequence,
+            table: self.options.table.name.to_string(),
+            rows_ipc: rows.rows_ipc.into(),
+            first_row: 0,
+            source_rows: rows.source_rows,
+            rejected: rows.rejected,
+            rows: Vec::new(),
+            position: Some(position.to_string()),
+        };
+        let connection = self.connection.clone();
+        let (taken, stop) = (running.is_taken.subscribe(), self.stop.clone());
+        let (skipped, partition) = (rows.skipped, self.partition);
+        let sending = async move {
+            let sent = send(&connection, request, taken, stop).await;
+            Ok(Taken {
+                sequence,
+                position,
+                skipped,
+                outcome: sent.map_err(|failure| explained(failure, partition))?,
+            })
+        };
+        running.in_flight.push_back(sending.boxed());
+    }
+
+    fn taken(&self, running: &Running, taken: &Taken) {
+        running.is_taken.send_replace(taken.sequence);
+        let outcome = &taken.outcome;
+        metrics::taken(outcome.rows, outcome.rejected, taken.skipped);
+        self.progressed.update(self.partition, |standing| {
+            standing.position = taken.position;
+            standing.end = standing.end.max(taken.position);
+            standing.rows += outcome.rows;
+            standing.rejected += outcome.rejected;
+            standing.skipped += taken.skipped;
+            standing.index = standing.index.max(outcome.log_index);
+        });
+    }
+
+    /// With transactions, a log has places that hold no message; the end may be one of them.
+    fn judge_empty(&self, running: &mut Running, fetched: &Fetched) -> Result<(), Failure> {
+        let until = running.until.unwrap_or(running.next);
+        if !fetched.messages.is_empty() || running.next >= until {
+            running.empty_reads = 0;
+            return Ok(());
+        }
+        running.empty_reads += 1;
+        if running.empty_reads < EMPTY_READS_MAX {
+            return Ok(());
+        }
+        let message = format!(
+            "partition {}: nothing can be read from offset {} to its end at {until}: is a \
+             transaction open, or was the last one marked there? Without --until-end it goes on \
+             with the next message",
+            self.partition, running.next
+        );
+        Err(Failure::local(ErrorKind::Unavailable, message))
+    }
+
+    /// Messages were deleted before they were read, or the log is another one than it was.
+    async fn go_on_behind_deleted(&self, running: &mut Running) -> Result<(), Failure> {
+        let bounds = self.bounds().await?;
+        let next = running.next;
+        if next > bounds.end {
+            let message = format!(
+                "partition {}: {next} was reached before, but it ends at {}: was the topic made \
+                 anew? Stream it under another --cluster name",
+                self.partition, bounds.end
+            );
+            return Err(Failure::local(ErrorKind::Conflict, message));
+        }
+        if next < bounds.first && !self.options.skips_deleted {
+            let message = format!(
+                "partition {}: the messages from {next} to {} were deleted before they were read; \
+                 add --skip-deleted to go on behind them",
+                self.partition,
+                bounds.first - 1
+            );
+            return Err(Failure::local(ErrorKind::Expired, message));
+        }
+        running.next = next.max(bounds.first);
+        Ok(())
+    }
+
+    fn refused(&self, why: &str) -> Failure {
+        let message = format!("partition {}: {why}", self.partition);
+        Failure::local(ErrorKind::Invalid, message)
+    }
+}
+
+/// Waits for what is being read; for ever where nothing is.
+async fn poll<T>(reading: &mut Option<BoxFuture<'static, T>>) -> T {
+    match reading {
+        Some(reading) => reading.await,
+        None => std::future::pending().await,
+    }
+}
+
+fn explained(failure: Failure, partition: i32) -> Failure {
+    let Failure::Remote(error) = &failure else {
+        return failure;
+    };
+    if error.reason != Some(ErrorReason::Fenced) {
+        return failure;
+    }
+    let message = format!(
+        "partition {partition}: another process streams it now; one at a time does, and the last \
+         one that was started wins"
+    );
+    Failure::local(ErrorKind::Conflict, message)
+}

@@ -1,0 +1,249 @@
+//! Messages being collected into one request.
+//!
+//! Owns how a JSON object becomes a row: nested objects flattened as when files are loaded (`a.b`
+//! is column `a_b`), keys matched to the table's columns. What is no row becomes a dead letter with
+//! its offset.
+
+use std::{borrow::Cow, collections::HashMap, sync::Arc};
+
+use arrow::{
+    array::{BooleanArray, RecordBatch, RecordBatchOptions},
+    compute::filter_record_batch,
+    datatypes::{Field, Schema, SchemaRef},
+};
+use tagma_cells::column_data_type;
+use tagma_cells::{Cell, CellRules, ColumnBuilder, Spelling, cells};
+use tagma_core::schema::{ColumnType, Name};
+use tagma_proto::pb::ingest::v1::DeadLetter;
+
+use super::StreamOptions;
+use crate::{LETTER_BYTES_MAX, ONLY_ITS_START, encode_stream};
+
+/// Messages of a request, wrong ones included.
+const MESSAGES_MAX: usize = 8_192;
+/// Bytes of messages after which a request is full.
+const BYTES_MAX: usize = 4 * 1024 * 1024;
+/// A longer message is no row.
+const MESSAGE_BYTES_MAX: usize = 1024 * 1024;
+/// Of a message that is too long even for a dead letter, what is kept.
+const KEPT_CHARS: usize = 1_024;
+/// Paths that are remembered; further ones are looked up each time.
+const PATHS_MAX: usize = 4_096;
+
+/// The messages of one request.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(super) struct Rows {
+    /// An Arrow IPC stream of the good rows; empty where there are none.
+    pub(super) rows_ipc: Vec<u8>,
+    /// Their offsets.
+    pub(super) source_rows: Vec<u64>,
+    /// The others, in order.
+    pub(super) rejected: Vec<DeadLetter>,
+    /// Messages without content.
+    pub(super) skipped: u64,
+}
+
+/// Appends messages to columns.
+pub(super) struct RowsBuilder {
+    schema: SchemaRef,
+    names: Vec<Name>,
+    builders: Vec<ColumnBuilder>,
+    /// Which column a path of keys is. Never walked: order does not leak.
+    paths: HashMap<String, Option<usize>>,
+    ignores_unknown: bool,
+    offsets: Vec<u64>,
+    is_good: Vec<bool>,
+    rejected: Vec<DeadLetter>,
+    skipped: u64,
+    bytes: usize,
+}
+
+impl RowsBuilder {
+    pub(super) fn new(options: &StreamOptions) -> Self {
+        let table = &options.table;
+        let stored = table
+            .columns
+            .iter()
+            .map(|c| (c.name.clone(), c.column_type));
+        let mut columns: Vec<(Name, ColumnType)> = stored.collect();
+        for (_, column) in &table.identifiers {
+            if !columns.iter().any(|(name, _)| name == column) {
+                columns.push((column.clone(), ColumnType::Text));
+            }
+        }
+        let field = |(name, column_type): &(Name, ColumnType)| {
+            Field::new(name.as_str(), column_data_type(*column_type), true)
+        };
+        let builder = |(name, column_type): &(Name, ColumnType)| {
+            ColumnBuilder::new(CellRules {
+                column_type: *column_type,
+                zone: options.zone,
+                has_compact_dates: table.time.as_ref() == Some(name),
+                is_identifier: table.identifiers.iter().any(|(_, column)| column == name),
+                spelling: Spelling::default(),
+            })
+        };
+        Self {
+            schema: Arc::new(Schema::new(columns.iter().map(field).collect::<Vec<_>>())),
+            builders: columns.iter().map(builder).collect(),
+            names: columns.into_iter().map(|(name, _)| name).collect(),
+            paths: HashMap::new(),
+            ignores_unknown: options.ignores_unknown,
+            offsets: Vec::new(),
+            is_good: Vec::new(),
+            rejected: Vec::new(),
+            skipped: 0,
+            bytes: 0,
+        }
+    }
+
+    /// Whether the request is to be sent before another message comes in.
+    pub(super) fn is_full(&self) -> bool {
+        self.offsets.len() >= MESSAGES_MAX || self.bytes >= BYTES_MAX
+    }
+
+    /// Takes a message; one without content counts as skipped.
+    pub(super) fn push(&mut self, offset: i64, value: Option<&[u8]>) {
+        let value = value.unwrap_or_default();
+        if value.trim_ascii().is_empty() {
+            self.skipped += 1;
+            return;
+        }
+        self.bytes += value.len();
+        let number = u64::try_from(offset).unwrap_or_default();
+        self.offsets.push(number);
+        let outcome = self.append(value);
+        self.is_good.push(outcome.is_ok());
+        if let Err((reason, original)) = outcome {
+            self.rejected.push(DeadLetter {
+                source_row: number,
+                reason,
+                original,
+            });
+        }
+    }
+
+    /// The messages so far.
+    pub(super) fn finish(&mut self) -> Rows {
+        let offsets = std::mem::take(&mut self.offsets);
+        let is_good = std::mem::take(&mut self.is_good);
+        let columns = self
+            .builders
+            .iter_mut()
+            .map(ColumnBuilder::finish)
+            .collect();
+        let options = RecordBatchOptions::new().with_row_count(Some(offsets.len()));
+        let batch = RecordBatch::try_new_with_options(self.schema.clone(), columns, &options);
+        let batch = batch.expect("columns are built to the schema and to the same length");
+        let good = offsets
+            .iter()
+            .zip(&is_good)
+            .filter(|(_, is_good)| **is_good);
+        let source_rows: Vec<u64> = good.map(|(offset, _)| *offset).collect();
+        let mut rows_ipc = Vec::new();
+        if !source_rows.is_empty() {
+            let flags = BooleanArray::from(is_good);
+            let good = filter_record_batch(&batch, &flags).expect("as many flags as rows");
+            rows_ipc = encode_stream(&good);
+        }
+        self.bytes = 0;
+        Rows {
+            rows_ipc,
+            source_rows,
+            rejected: std::mem::take(&mut self.rejected),
+            skipped: std::mem::take(&mut self.skipped),
+        }
+    }
+
+    /// Adds one cell to every column, whether or not the message is a row.
+    fn append(&mut self, value: &[u8]) -> Result<(), (String, String)> {
+        let read = self.read(value);
+        let values = match read {
+            Ok(values) => values,
+            Err(error) => {
+                self.builders
+                    .iter_mut()
+                    .for_each(ColumnBuilder::append_null);
+                return Err(error);
+            }
+        };
+        let mut outcome = Ok(());
+        for ((builder, name), cell) in self.builders.iter_mut().zip(&self.names).zip(&values) {
+            let Some(cell) = cell else {
+                builder.append_null();
+                continue;
+            };
+            let appended = builder.append(cell);
+            outcome = outcome.and(appended.map_err(|reason| format!("column `{name}`: {reason}")));
+        }
+        outcome.map_err(|reason| (reason, String::from_utf8_lossy(value).into_owned()))
+    }
+
+    fn read<'v>(&mut self, value: &'v [u8]) -> Result<Vec<Option<Cow<'v, str>>>, (String, String)> {
+        if value.len() > LETTER_BYTES_MAX {
+            let start = String::from_utf8_lossy(&value[..KEPT_CHARS]).into_owned();
+            let reason = format!(
+                "the message is {} bytes long, more than {} MiB: {ONLY_ITS_START}",
+                value.len(),
+                LETTER_BYTES_MAX >> 20
+            );
+            return Err((reason, start));
+        }
+        let original = || String::from_utf8_lossy(value).into_owned();
+        if value.len() > MESSAGE_BYTES_MAX {
+            let reason = format!("the message is {} bytes long, more than 1 MiB", value.len());
+            return Err((reason, original()));
+        }
+        let text = std::str::from_utf8(value).map_err(|error| {
+            (
+                format!("the message is not valid UTF-8: {error}"),
+                original(),
+            )
+        })?;
+        self.values(text).map_err(|reason| (reason, original()))
+    }
+
+    /// One value per column.
+    fn values<'v>(&mut self, text: &'v str) -> Result<Vec<Option<Cow<'v, str>>>, String> {
+        let mut found: Vec<(Cow<'v, str>, Cell<'v>)> = Vec::new();
+        cells(text, &mut found).map_err(|why| format!("the message is no JSON object: {why}"))?;
+        let mut values = vec![None; self.builders.len()];
+        let mut is_given = vec![false; self.builders.len()];
+        for (path, cell) in found {
+            let Some(number) = self.column(&path) else {
+                if self.ignores_unknown {
+                    continue;
+                }
+                return Err(format!("key `{path}` is no column of the table"));
+            };
+            if std::mem::replace(&mut is_given[number], true) {
+                return Err(format!("key `{path}` is there twice"));
+            }
+            values[number] = match cell {
+                Cell::Null => None,
+                Cell::Text(text) => Some(text),
+                Cell::Number(number) => Some(Cow::Borrowed(number)),
+                Cell::Bool(true) => Some(Cow::Borrowed("true")),
+                Cell::Bool(false) => Some(Cow::Borrowed("false")),
+                Cell::List => return Err(format!("key `{path}` holds a list")),
+            };
+        }
+        Ok(values)
+    }
+
+    fn column(&mut self, path: &str) -> Option<usize> {
+        if let Some(known) = self.paths.get(path) {
+            return *known;
+        }
+        let name = Name::new(&path.replace('.', "_")).ok();
+        let found = name.and_then(|name| self.names.iter().position(|known| *known == name));
+        if self.paths.len() < PATHS_MAX {
+            self.paths.insert(path.to_owned(), found);
+        }
+        found
+    }
+}
+
+#[cfg(test)]
+#[path = "rows_tests.rs"]
+mod tests;

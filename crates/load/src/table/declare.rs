@@ -1,0 +1,119 @@
+//! Making a table that does not exist, with the identifier types that it needs.
+
+use tagma_client::{Connection, Failure};
+use tagma_core::{
+    ErrorKind,
+    schema::{Name, TableSchema},
+};
+use tagma_proto::pb::catalog::v1::{
+    ApplyRequest, ListIdentifierTypesRequest, ListTablesRequest, SourceFile,
+};
+
+use super::{
+    document, normalization, schema,
+    target::{self, FirstTypes, Target},
+};
+use crate::{LoadOptions, read::scan::Scan};
+
+/// The declared table, if there is one.
+///
+/// # Errors
+/// As for every call; flags that contradict the table.
+pub async fn declared(
+    connection: &Connection,
+    options: &LoadOptions,
+) -> Result<Option<Target>, Failure> {
+    let listed = connection.list_tables(ListTablesRequest {}).await?;
+    let table = listed
+        .tables
+        .iter()
+        .find(|table| table.name == options.table.as_str());
+    let Some(table) = table else {
+        return Ok(None);
+    };
+    if !options.comparisons.is_empty() {
+        let known = connection.list_identifier_types(ListIdentifierTypesRequest {});
+        normalization::check(options, &known.await?.types)?;
+    }
+    let first_types = target::first_types(table);
+    let table = target::from_wire(table)?;
+    target::check(options, &table)?;
+    Ok(Some(Target { table, first_types }))
+}
+
+/// The declared table; `None` where there is none and it is to be made.
+///
+/// # Errors
+/// As for every call; flags that contradict the table; no table and no `--create`.
+pub(crate) async fn find(
+    connection: &Connection,
+    options: &LoadOptions,
+) -> Result<Option<Target>, Failure> {
+    let declared = declared(connection, options).await?;
+    if declared.is_some() || options.create {
+        return Ok(declared);
+    }
+    let message = format!(
+        "there is no table `{}`: add --create to make it from the file, or declare it in YAML and \
+         `tagma apply` it",
+        options.table
+    );
+    Err(Failure::local(ErrorKind::NotFound, message))
+}
+
+/// A table that can be made.
+pub(crate) struct Draft {
+    table: TableSchema,
+    /// Its document, after those of identifier types that do not exist yet.
+    pub(crate) text: String,
+    /// What people should know about these.
+    pub(crate) notes: Vec<String>,
+}
+
+/// The table that holds the rows of `scans`; nothing is made.
+///
+/// # Errors
+/// As for every call; what [`schema::infer`] finds.
+pub(crate) async fn draft(
+    connection: &Connection,
+    options: &LoadOptions,
+    scans: &[Scan],
+) -> Result<Draft, Failure> {
+    let table = schema::infer(options, scans)?;
+    let known = connection.list_identifier_types(ListIdentifierTypesRequest {});
+    let known = known.await?.types;
+    normalization::check(options, &known)?;
+    let is_new = |name: &Name| !known.iter().any(|known| known.name == name.as_str());
+    let new = table.identifiers.iter().map(|(identifier, _)| identifier);
+    let new = new.filter(|identifier| is_new(identifier));
+    let notes = new.filter_map(|identifier| normalization::note(options, identifier));
+    let notes = notes.collect();
+    let text = document::render(&table, |identifier| {
+        is_new(identifier).then(|| normalization::keys(options, identifier))
+    });
+    Ok(Draft { table, text, notes })
+}
+
+/// Makes a table; identifier types that exist keep their rules.
+///
+/// # Errors
+/// As for every call.
+pub(crate) async fn make(connection: &Connection, draft: Draft) -> Result<Target, Failure> {
+    let file = SourceFile {
+        name: format!("--create {}", draft.table.name),
+        text: draft.text,
+    };
+    let request = ApplyRequest {
+        files: vec![file],
+        request_id: tagma_client::request_id(),
+        // One that somebody else declares in the meantime keeps its rules, too.
+        keep_identifier_types: true,
+        ..ApplyRequest::default()
+    };
+    let log_index = connection.apply(request).await?.log_index;
+    connection.wait_served(log_index).await?;
+    Ok(Target {
+        table: draft.table,
+        first_types: FirstTypes::new(),
+    })
+}

@@ -1,0 +1,185 @@
+//! How identifier types that are made with a table compare their values.
+//!
+//! That stays for as long as a type is there, since only digests of normal values are kept.
+
+use std::str::FromStr;
+
+use tagma_core::schema::{Name, Normalizer};
+use tagma_proto::pb::catalog::v1::IdentifierType;
+
+use crate::{LoadError, LoadOptions};
+
+const NORMALIZERS: [Normalizer; 6] = [
+    Normalizer::None,
+    Normalizer::Trim,
+    Normalizer::Lower,
+    Normalizer::Upper,
+    Normalizer::Email,
+    Normalizer::Phone,
+];
+
+/// Parts of names of types whose values are written in several ways, and what to make them with.
+const WRITTEN_IN_WAYS: [(&str, &str); 6] = [
+    ("phone", "phone:CN"),
+    ("mobile", "phone:CN"),
+    ("手机", "phone:CN"),
+    ("电话", "phone:CN"),
+    ("mail", "email"),
+    ("邮箱", "email"),
+];
+
+/// A type and what makes two of its texts the same: `--normalize TYPE=RULE[:REGION]`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Normalization {
+    /// The identifier type.
+    pub identifier: Name,
+    /// What becomes of its texts.
+    pub normalizer: Normalizer,
+    /// Of phone numbers without a country code.
+    pub region: Option<String>,
+}
+
+impl FromStr for Normalization {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (identifier, rule) = text.split_once('=').ok_or("write TYPE=RULE")?;
+        let (rule, region) = match rule.split_once(':') {
+            Some((rule, region)) => (rule, Some(region.to_uppercase())),
+            None => (rule, None),
+        };
+        let mut known = NORMALIZERS.into_iter();
+        let normalizer = known.find(|known| known.name() == rule.trim());
+        let normalizer = normalizer.ok_or_else(|| {
+            format!("`{rule}` is no rule: phone:REGION, email, lower, upper, trim, none")
+        })?;
+        if region.is_some() && normalizer != Normalizer::Phone {
+            return Err("only phone numbers have a region".to_owned());
+        }
+        Ok(Self {
+            identifier: Name::new(identifier.trim()).map_err(|error| error.to_string())?,
+            normalizer,
+            region,
+        })
+    }
+}
+
+/// The keys of a document that make a type so.
+pub(crate) fn keys(options: &LoadOptions, identifier: &Name) -> String {
+    match find(options, identifier) {
+        None => "normalize: trim\n".to_owned(),
+        Some(comparison) => {
+            let region = comparison.region.as_ref();
+            let region = region.map(|region| format!("region: \"{region}\"\n"));
+            let rule = comparison.normalizer.name();
+            format!("normalize: \"{rule}\"\n{}", region.unwrap_or_default())
+        }
+    }
+}
+
+/// Checks that the flags speak of identifiers of the files, and agree with types that exist.
+///
+/// # Errors
+/// The first that does not.
+pub(crate) fn check(options: &LoadOptions, known: &[IdentifierType]) -> Result<(), LoadError> {
+    for comparison in &options.comparisons {
+        let name = &comparison.identifier;
+        if !options.ids.iter().any(|id| id.identifier == *name) {
+            let message = format!("--normalize names a type `{name}` that no --id names");
+            return Err(LoadError::Options(message));
+        }
+        let Some(known) = known.iter().find(|known| known.name == name.as_str()) else {
+            continue;
+        };
+        let region = comparison.region.as_deref().unwrap_or_default();
+        let is_same = known.normalize == comparison.normalizer.name()
+            && known.region.eq_ignore_ascii_case(region);
+        if !is_same {
+            return Err(LoadError::Options(format!(
+                "identifier type `{name}` exists, and its rule is `{}`, which stays: leave \
+                 --normalize out, or use a type of another name",
+                [known.normalize.as_str(), known.region.as_str()]
+                    .join(":")
+                    .trim_end_matches(':')
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// What people should know about a type that is made without a word on how it compares.
+pub(crate) fn note(options: &LoadOptions, identifier: &Name) -> Option<String> {
+    let mut ways = WRITTEN_IN_WAYS.into_iter();
+    let (_, rule) = ways.find(|(part, _)| identifier.as_str().contains(part))?;
+    find(options, identifier).is_none().then(|| {
+        format!(
+            "identifier type `{identifier}` is made, and will always compare texts as they are \
+             written; --normalize {identifier}={rule} makes one for which other spellings are the \
+             same"
+        )
+    })
+}
+
+fn find<'o>(options: &'o LoadOptions, identifier: &Name) -> Option<&'o Normalization> {
+    let mut comparisons = options.comparisons.iter();
+    comparisons.find(|comparison| comparison.identifier == *identifier)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn options(comparisons: &[&str]) -> LoadOptions {
+        let comparisons = comparisons.iter().map(|text| text.parse().expect("a rule"));
+        LoadOptions {
+            ids: vec!["phone=mobile".parse().expect("an id")],
+            comparisons: comparisons.collect(),
+            ..LoadOptions::new(Name::new("t").expect("a name"))
+        }
+    }
+
+    #[test]
+    fn rules_are_read_and_written_as_documents_have_them() {
+        let phone = Name::new("phone").expect("a name");
+        let keys = |rules: &[&str]| keys(&options(rules), &phone);
+        assert_eq!(keys(&[]), "normalize: trim\n");
+        let expected = "normalize: \"phone\"\nregion: \"CN\"\n";
+        assert_eq!(keys(&["Phone=phone:cn"]), expected);
+        assert_eq!(keys(&["phone=none"]), "normalize: \"none\"\n");
+        for bad in ["", "phone", "phone=e164", "phone=trim:CN", "a b=trim"] {
+            assert!(bad.parse::<Normalization>().is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_type_that_exists_keeps_its_rule() {
+        let known = [IdentifierType {
+            name: "phone".to_owned(),
+            normalize: "phone".to_owned(),
+            region: "CN".to_owned(),
+            ..IdentifierType::default()
+        }];
+        assert!(check(&options(&["phone=phone:CN"]), &known).is_ok());
+        assert!(check(&options(&["phone=trim"]), &[]).is_ok());
+        let refused = |rules: &[&str]| {
+            let error = check(&options(rules), &known).expect_err("refused");
+            error.to_string()
+        };
+        let kept = refused(&["phone=trim"]);
+        assert!(
+            kept.contains("its rule is `phone:CN`, which stays"),
+            "{kept}"
+        );
+        let unknown = refused(&["device=trim"]);
+        assert!(unknown.contains("`device` that no --id names"), "{unknown}");
+    }
+
+    #[test]
+    fn types_whose_values_have_several_spellings_are_told_of() {
+        let name = |text: &str| Name::new(text).expect("a name");
+        let told = note(&options(&[]), &name("phone")).expect("a note");
+        assert!(told.contains("--normalize phone=phone:CN"), "{told}");
+        assert_eq!(note(&options(&[]), &name("crm_id")), None);
+        assert_eq!(note(&options(&["phone=trim"]), &name("phone")), None);
+    }
+}
