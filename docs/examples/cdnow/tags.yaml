@@ -1,5 +1,5 @@
-# Tags over the table `purchases`: one value per customer, computed by SQL. `@as_of` is the moment
-# that a run speaks about; this data ends on 1998-06-30, so the example runs them as of 1998-07-01.
+# Tags over the table `purchases`, with one value per customer. `@as_of` is the reference time of
+# the run. The data ends on 1998-06-30, so the example runs the tags as of 1998-07-01.
 tag: first_purchase
 kind: date
 level: derived
@@ -28,7 +28,7 @@ level: derived
 category: 消费/RFM
 owner: growth-data
 display: {zh: 最近一次消费距今天数, en: Recency}
-description: Days from the latest purchase to the moment of the run
+description: Days from the latest purchase to the reference time of the run
 sql: |
   SELECT oneid, days_between(max(ts), @as_of) AS value
   FROM purchases GROUP BY oneid
@@ -39,7 +39,7 @@ level: derived
 category: 消费/RFM
 owner: growth-data
 display: {zh: 消费次数, en: Frequency}
-description: Number of purchases; two equal rows of the file are two purchases
+description: Number of purchases; duplicate rows count as separate purchases
 sql: |
   SELECT oneid, count(*) AS value
   FROM purchases GROUP BY oneid
@@ -72,7 +72,7 @@ level: business
 category: 生命周期
 owner: growth-data
 display: {zh: 已沉睡, en: Lapsed}
-description: No purchase within the 180 days before the moment of the run
+description: No purchase in the 180 days before the reference time of the run
 sql: |
   SELECT oneid, max(ts) < @as_of - INTERVAL '180 days' AS value
   FROM purchases GROUP BY oneid
@@ -83,7 +83,7 @@ level: business
 category: 消费/价值
 owner: growth-data
 display: {zh: 价值分层, en: Value tier}
-description: high from 200 dollars, mid from 50, else low
+description: Tier by total spend; high is at least 200 dollars, mid at least 50, otherwise low
 sql: |
   SELECT oneid,
          CASE WHEN sum(dollar_value) >= 200 THEN 'high'
@@ -97,7 +97,7 @@ level: derived
 category: 消费/RFM
 owner: growth-data
 display: {zh: 近度五分位, en: Recency score}
-description: 5 for the fifth of all customers who bought last, 1 for the fifth who are gone longest
+description: Recency quintile, from 1 (least recent) to 5 (most recent)
 sql: |
   SELECT oneid, ntile(5) OVER (ORDER BY recency DESC) AS value
   FROM people WHERE recency IS NOT NULL
@@ -108,7 +108,7 @@ level: derived
 category: 消费/RFM
 owner: growth-data
 display: {zh: 频次五分位, en: Frequency score}
-description: One more for each fifth of all customers whose greatest frequency is exceeded; equals score the same
+description: 1 plus the number of quintile boundaries that the frequency exceeds; ties get the same score
 sql: |
   SELECT oneid,
          1 + CASE WHEN frequency > (SELECT quantile(frequency, 0.2) FROM people) THEN 1 ELSE 0 END
@@ -124,7 +124,7 @@ level: derived
 category: 消费/RFM
 owner: growth-data
 display: {zh: 金额五分位, en: Monetary score}
-description: 5 for the fifth of all customers who spent most, 1 for the fifth who spent least
+description: Spend quintile, from 1 (lowest) to 5 (highest)
 sql: |
   SELECT oneid, ntile(5) OVER (ORDER BY monetary) AS value
   FROM people WHERE monetary IS NOT NULL
@@ -135,7 +135,7 @@ level: business
 category: 消费/RFM
 owner: growth-data
 display: {zh: RFM 分层, en: RFM class}
-description: Eight classes by whether recency, frequency and monetary are in the upper two fifths
+description: Eight classes by whether the recency, frequency and monetary scores are at least 4
 rules:
   - when: monetary_score >= 4 AND recency_score >= 4 AND frequency_score >= 4
     value: 重要价值客户

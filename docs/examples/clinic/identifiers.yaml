@@ -1,7 +1,7 @@
-# By what the five sources know people. The strongest comes first: of a record that contradicts what
-# is known, the weakest identifier is dropped. What is issued once for a person is `unique`; of phones,
-# typing errors make more than the one or two that people have.
-identifier: crm_id               # member number: text, its zeros stay
+# The identifier types of the five sources, highest priority first. If a record conflicts with known
+# identities, its lowest-priority identifier is dropped. Types that are issued once per person are
+# `unique`. The phone limit allows for typos in addition to the one or two phones that a person has.
+identifier: crm_id               # member number: text, leading zeros are kept
 normalize: trim
 priority: 1
 unique: true
@@ -21,14 +21,14 @@ normalize: trim
 priority: 4
 unique: true
 ---
-identifier: phone                # 4 % are shared by families and assistants
+identifier: phone                # 4% are shared by families and assistants
 normalize: phone
 region: CN
 priority: 5
 limit: {per_person: 3, window: ever}
 blocked: ['13800138000', '13900139000']
 ---
-identifier: device               # 3 % go on to somebody else
+identifier: device               # 3% are passed on to another person
 normalize: lower
 priority: 6
 limit: {per_person: 5, window: ever}

@@ -1,4 +1,4 @@
-# The five sources, and the two lists that they refer to.
+# The five source tables and two reference tables.
 table: crm_members
 kind: attributes
 time: updated_at
@@ -81,7 +81,7 @@ columns:
   added_at: timestamp
   updated_at: timestamp
 ---
-table: appointments                # a later dump corrects earlier rows: the newest version counts
+table: appointments                # later files correct earlier rows: the newest version wins
 kind: keyed
 key: [appointment_id]
 version: updated_at
@@ -101,7 +101,7 @@ columns:
   booked_through: text
   deposit: 'decimal(12,2)'
 ---
-table: stores                      # of nobody: for JOIN
+table: stores                      # not linked to people; used in joins
 kind: reference
 key: [store_id]
 columns:

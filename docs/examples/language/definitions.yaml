@@ -1,5 +1,5 @@
-# What the examples of the segment language name and the clinics' definitions do not have. The table is
-# filled from files that `prepare.sh` writes.
+# Definitions that the segment language examples need in addition to the clinic definitions.
+# The table is loaded from the files that `prepare.sh` writes.
 table: events
 kind: events
 time: at
@@ -19,7 +19,7 @@ category: 基础属性/人口
 owner: crm-data
 sensitivity: sensitive
 display: {zh: 年龄, en: Age}
-description: 按生日计算的周岁。Years since her birthday.
+description: 按生日计算的周岁。Age in completed years.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid,
@@ -36,7 +36,7 @@ category: 线上/意向
 owner: miniapp-team
 sensitivity: sensitive
 display: {zh: 兴趣, en: Interests}
-description: 在小程序关注过的项目归为几类兴趣。What the projects that she looked at online are good for.
+description: 在小程序关注过的项目归为几类兴趣。Interest groups derived from the treatments browsed online.
 sql: |
   SELECT e.oneid,
          CASE WHEN j.project IN ('光子嫩肤', '皮秒祛斑') THEN 'suncare'
@@ -54,12 +54,12 @@ category: 消费/时间
 owner: growth-data
 sensitivity: internal
 display: {zh: 最近消费日, en: Last order}
-description: 最近一次到店付款的日期。Day on which she paid in a shop last.
+description: 最近一次到店付款的日期。Date of the latest store payment.
 timezone: Asia/Shanghai
 sql: SELECT oneid, CAST(max(ts) AS DATE) AS value FROM events WHERE event = 'pay' GROUP BY oneid
 ---
 segment: churned
 display: {zh: 已流失, en: Churned}
 owner: growth
-description: 一年以上没有到店的客户。Customers who have not come for more than a year.
+description: 一年以上没有到店的客户。Customers who have not visited for more than a year.
 expr: lifecycle = '流失'

@@ -1,11 +1,11 @@
 #!/bin/sh
-# What the examples of the segment language speak of, out of the clinics' files (`tagma demo generate
-# --out CLINIC`): one stream of events, and the members who work for the chain.
+# Derives the data for the segment language examples from the clinic dataset (`tagma demo generate
+# --out CLINIC`): an event stream and a staff list.
 #
 #   sh prepare.sh CLINIC OUT
 #
-# OUT/events has what people looked at online in the last three months, and all that they paid in the
-# shops or got back. OUT/staff.csv has the member numbers that end in 00.
+# OUT/events contains the online views of the last three months and all store payments and refunds.
+# OUT/staff.csv contains the member numbers that end in 00.
 set -eu
 clinic=$1
 out=$2

@@ -1,5 +1,5 @@
-# Facts as the sources have them: who she is, where she came from, what she holds. Where several
-# sources know the same, the one that is looked after best wins.
+# Attributes from the sources: demographics, acquisition and membership. If several sources have
+# the same attribute, the best-maintained source takes precedence.
 tag: gender
 kind: category
 level: base
@@ -7,7 +7,7 @@ category: 基础属性/人口
 owner: crm-data
 sensitivity: internal
 display: {zh: 性别, en: Gender}
-description: female 为女，male 为男；会员档案优先，其次企业微信资料。From the CRM, else from WeCom.
+description: female 为女，male 为男；会员档案优先，其次企业微信资料。Gender from the CRM, otherwise from WeCom.
 sql: |
   SELECT p.oneid,
          CASE coalesce(m.gender, w.gender) WHEN '女' THEN 'female' WHEN '男' THEN 'male' END AS value
@@ -22,7 +22,7 @@ category: 基础属性/人口
 owner: crm-data
 sensitivity: restricted
 display: {zh: 生日, en: Birthday}
-description: 会员档案中的出生日期。Day of birth as the CRM has it.
+description: 会员档案中的出生日期。Date of birth from the CRM.
 source: crm_members.birthday
 ---
 tag: city
@@ -32,7 +32,7 @@ category: 基础属性/地域
 owner: crm-data
 sensitivity: internal
 display: {zh: 常驻城市, en: City}
-description: 会员档案中的城市；没有档案时取最近一次接触的门店所在城市。City in the CRM, else that of the store seen last.
+description: 会员档案中的城市；没有档案时取最近一次接触的门店所在城市。City from the CRM, otherwise the city of the most recent store.
 timezone: Asia/Shanghai
 sql: |
   SELECT p.oneid, coalesce(m.city, s.city) AS value
@@ -58,7 +58,7 @@ category: 基础属性/皮肤
 owner: medical-data
 sensitivity: sensitive
 display: {zh: 肤质, en: Skin type}
-description: 面诊记录的肤质，其次顾问在企业微信里的备注标签。As diagnosed, else as the consultant noted in WeCom.
+description: 面诊记录的肤质，其次顾问在企业微信里的备注标签。Diagnosed skin type, otherwise the type noted by the consultant in WeCom.
 sql: |
   SELECT p.oneid,
          coalesce(m.skin_type,
@@ -78,7 +78,7 @@ category: 会员/等级
 owner: crm-data
 sensitivity: internal
 display: {zh: 会员等级, en: Member level}
-description: 普通会员、银卡、金卡、黑金，由 CRM 按累计消费评定。As the CRM grades members by what they have paid.
+description: 普通会员、银卡、金卡、黑金，由 CRM 按累计消费评定。Membership level assigned by the CRM based on total spend.
 source: crm_members.level
 ---
 tag: stored_value
@@ -88,7 +88,7 @@ category: 会员/资产
 owner: crm-data
 sensitivity: sensitive
 display: {zh: 储值余额, en: Stored value}
-description: 储值卡里还没有消费的金额（元）。Yuan left on the member's card.
+description: 储值卡里还没有消费的金额（元）。Prepaid card balance in yuan.
 source: crm_members.stored_value
 ---
 tag: sessions_left
@@ -98,7 +98,7 @@ category: 会员/资产
 owner: crm-data
 sensitivity: internal
 display: {zh: 疗程剩余次数, en: Sessions left}
-description: 已付款而尚未做完的疗程次数。Sessions that were paid for in packages and not had yet.
+description: 已付款而尚未做完的疗程次数。Number of prepaid sessions not yet used.
 source: crm_members.sessions_left
 ---
 tag: marketing_consent
@@ -108,7 +108,7 @@ category: 触达/授权
 owner: compliance
 sensitivity: internal
 display: {zh: 营销授权, en: Marketing consent}
-description: 是否同意接收营销信息；没有档案的人没有值。Whether she agreed to marketing; nobody outside the CRM was asked.
+description: 是否同意接收营销信息；没有档案的人没有值。Whether the customer consented to marketing; no value for people outside the CRM.
 sql: SELECT oneid, marketing_consent = '是' AS value FROM crm_members
 ---
 tag: first_channel
@@ -118,7 +118,7 @@ category: 来源/首触
 owner: growth-data
 sensitivity: internal
 display: {zh: 首次来源渠道, en: First channel}
-description: 会员档案登记的来源；没有档案时取小程序第一次访问的渠道。As the CRM noted it, else the channel of the first visit to the mini-program.
+description: 会员档案登记的来源；没有档案时取小程序第一次访问的渠道。Channel from the CRM, otherwise the channel of the first mini-program visit.
 timezone: Asia/Shanghai
 sql: |
   SELECT p.oneid, coalesce(m.source_channel, e.channel) AS value
@@ -136,7 +136,7 @@ category: 来源/首触
 owner: growth-data
 sensitivity: internal
 display: {zh: 首次触点日期, en: First touch}
-description: 五个来源中最早出现的一天。The first day on which any of the five sources knows her.
+description: 五个来源中最早出现的一天。Earliest date in any of the five sources.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, min(day) AS value
@@ -160,7 +160,7 @@ category: 服务/归属
 owner: store-operations
 sensitivity: internal
 display: {zh: 专属顾问, en: Consultant}
-description: 企业微信里跟进的顾问，其次会员档案登记的顾问。Who looks after her on WeCom, else in the CRM.
+description: 企业微信里跟进的顾问，其次会员档案登记的顾问。Assigned consultant from WeCom, otherwise from the CRM.
 sql: |
   SELECT p.oneid, coalesce(w.consultant, m.consultant) AS value
   FROM people p
@@ -174,5 +174,5 @@ category: 服务/企业微信
 owner: private-domain
 sensitivity: internal
 display: {zh: 企微好友, en: WeCom friend}
-description: 加过顾问的人：仍是好友为真，已删除为假。True while she keeps a consultant as contact, false once she has removed her.
+description: 加过顾问的人：仍是好友为真，已删除为假。True if the customer is a consultant's WeCom contact, false if the contact was removed.
 sql: SELECT oneid, status = '正常' AS value FROM wecom_contacts

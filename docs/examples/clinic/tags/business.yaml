@@ -1,6 +1,5 @@
-# Judgements for marketers, over the other tags: rules where the first condition that holds decides,
-# SQL over `people` where a table has to be joined. A change of a threshold is a change here, and
-# nowhere else.
+# Business classifications based on other tags. Most use rules, where the first match sets the value;
+# tags that need a join use SQL over `people`. Business thresholds are defined only in this file.
 tag: age_band
 kind: category
 level: business
@@ -8,7 +7,7 @@ category: 基础属性/人口
 owner: crm-data
 sensitivity: internal
 display: {zh: 年龄段, en: Age band}
-description: 按生日计算的年龄段。Age band by her birthday.
+description: 按生日计算的年龄段。Age band based on the date of birth.
 timezone: Asia/Shanghai
 rules:
   - when: birthday > today() - INTERVAL '25 years'
@@ -29,7 +28,7 @@ category: 基础属性/地域
 owner: crm-data
 sensitivity: public
 display: {zh: 城市级别, en: City tier}
-description: 常驻城市的级别，一线至三线。Tier of her city.
+description: 常驻城市的级别，一线至三线。Tier of the customer's city.
 sql: |
   SELECT p.oneid, c.city_tier AS value
   FROM people p
@@ -42,7 +41,7 @@ category: 来源/首触
 owner: growth-data
 sensitivity: internal
 display: {zh: 获客类型, en: Acquisition}
-description: 把来源渠道归为内容种草、本地平台、付费广告、转介绍和自然到店。Channels by what they cost and how they work.
+description: 把来源渠道归为内容种草、本地平台、付费广告、转介绍和自然到店。First channel grouped by acquisition type.
 rules:
   - when: first_channel IN ('小红书', '抖音')
     value: 内容种草
@@ -62,7 +61,7 @@ category: 客户运营/生命周期
 owner: growth-data
 sensitivity: internal
 display: {zh: 生命周期, en: Lifecycle}
-description: 新客、活跃、流失预警、沉睡、流失；没有到店过的分为高潜和潜客。Where she stands, from first look to lost.
+description: 新客、活跃、流失预警、沉睡、流失；没有到店过的分为高潜和潜客。Lifecycle stage, from lead to churned.
 timezone: Asia/Shanghai
 rules:
   - when: recency IS NULL AND online_actions_14d >= 5
@@ -87,7 +86,7 @@ category: 客户运营/价值
 owner: growth-data
 sensitivity: internal
 display: {zh: RFM 分层, en: RFM class}
-description: 90 天内到店、一年 3 次、一年 5000 元三个门槛组成八类。Eight classes by recency, frequency and money of a year.
+description: 90 天内到店、一年 3 次、一年 5000 元三个门槛组成八类。Eight classes by recency and by frequency and spend in the last year.
 rules:
   - when: spend_365d >= 5000 AND recency <= 90 AND treatments_365d >= 3
     value: 重要价值客户
@@ -113,7 +112,7 @@ category: 客户运营/价值
 owner: growth-data
 sensitivity: internal
 display: {zh: 价值等级, en: Value tier}
-description: 累计净消费加储值余额：3 万元钻石，1 万元黄金，3 千元白银。By what she has paid and still holds.
+description: 累计净消费加储值余额：3 万元钻石，1 万元黄金，3 千元白银。Tier by net spend plus prepaid balance.
 rules:
   - when: coalesce(lifetime_value, 0) + coalesce(stored_value, 0) >= 30000
     value: 钻石
@@ -131,7 +130,7 @@ category: 客户运营/价值
 owner: growth-data
 sensitivity: sensitive
 display: {zh: 消费能力, en: Spending power}
-description: 由最高单笔、次均消费和会员等级判断的消费档次。What she can afford, by her tickets and her level.
+description: 由最高单笔、次均消费和会员等级判断的消费档次。Spending level based on highest payment, average payment and membership level.
 rules:
   - when: highest_ticket >= 9000 OR member_level = '黑金'
     value: 奢
@@ -149,7 +148,7 @@ category: 客户运营/忠诚
 owner: growth-data
 sensitivity: internal
 display: {zh: 复购分层, en: Loyalty}
-description: 只来过一天为一次客；来过 5 天且做过 3 种项目为忠诚客；其余为复购客。Once, again, or loyal.
+description: 只来过一天为一次客；来过 5 天且做过 3 种项目为忠诚客；其余为复购客。One-time, repeat or loyal customer.
 rules:
   - when: visit_days = 1
     value: 一次客
@@ -165,7 +164,7 @@ category: 客户运营/营销
 owner: growth-data
 sensitivity: internal
 display: {zh: 营销敏感度, en: Marketing sensitivity}
-description: 大促和优惠券在多大程度上影响她的购买。How far campaigns and coupons move her.
+description: 大促和优惠券在多大程度上影响她的购买。Responsiveness to campaigns and coupons.
 rules:
   - when: noted_price_sensitive OR campaign_share >= 0.5 OR coupon_share >= 0.1
     value: 高
@@ -181,7 +180,7 @@ category: 客户运营/流失
 owner: growth-data
 sensitivity: internal
 display: {zh: 流失风险, en: Churn risk}
-description: 与她自己的到店节奏相比晚了多少，以及消费是否下滑、是否反复取消。Measured by her own rhythm, not by that of all.
+description: 与她自己的到店节奏相比晚了多少，以及消费是否下滑、是否反复取消。Risk based on the customer's usual visit interval, spend trend and cancellations.
 rules:
   - when: recency > 3 * coalesce(visit_interval_days, 90)
     value: 高
@@ -199,7 +198,7 @@ category: 触达/渠道
 owner: private-domain
 sensitivity: internal
 display: {zh: 首选触达渠道, en: Contact channel}
-description: 拒绝营销的人为不可营销；其余依次为企业微信、小程序、短信。Where to write to her first, if at all.
+description: 拒绝营销的人为不可营销；其余依次为企业微信、小程序、短信。Preferred marketing channel, or a value that marks an opt-out.
 timezone: Asia/Shanghai
 rules:
   - when: marketing_consent = FALSE
@@ -218,7 +217,7 @@ category: 服务/企业微信
 owner: private-domain
 sensitivity: internal
 display: {zh: 私域关系, en: WeCom relation}
-description: 与顾问的亲疏：亲密、一般、冷淡，或已删除。How close she and her consultant are.
+description: 与顾问的亲疏：亲密、一般、冷淡，或已删除。Level of engagement with the consultant on WeCom.
 timezone: Asia/Shanghai
 rules:
   - when: wecom_friend = FALSE
@@ -239,7 +238,7 @@ category: 预约/守约
 owner: store-operations
 sensitivity: internal
 display: {zh: 守约分层, en: Reliability}
-description: 由履约率和近一年爽约次数判断，高爽约者预约时收定金。Who comes when booked; the least reliable pay a deposit.
+description: 由履约率和近一年爽约次数判断，高爽约者预约时收定金。Appointment reliability; frequent no-shows pay a deposit.
 rules:
   - when: no_shows_365d >= 3 OR show_rate < 0.3
     value: 高爽约
@@ -255,7 +254,7 @@ category: 线上/活跃
 owner: miniapp-team
 sensitivity: internal
 display: {zh: 线上活跃度, en: Activity online}
-description: 近 30 天 3 天以上为高，来过为中，半年内来过为低，否则静默。By days on the mini-program.
+description: 近 30 天 3 天以上为高，来过为中，半年内来过为低，否则静默。Activity level based on days of mini-program use.
 timezone: Asia/Shanghai
 rules:
   - when: online_days_30d >= 3
@@ -274,7 +273,7 @@ category: 服务/满意度
 owner: customer-care
 sensitivity: internal
 display: {zh: 服务风险, en: Service risk}
-description: 最近评分不超过 3 分、60 天内退过款或退款率过半的人，先服务后营销。Unhappy customers are looked after before anybody sells to them.
+description: 最近评分不超过 3 分、60 天内退过款或退款率过半的人，先服务后营销。Whether a low rating or refunds call for customer care before marketing.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid,
@@ -290,7 +289,7 @@ category: 项目/推荐
 owner: medical-data
 sensitivity: sensitive
 display: {zh: 推荐品类, en: Suggested category}
-description: 线上关注而没有主做的品类优先，其次按主消费品类搭配，敏感肌从护理开始。What to offer next.
+description: 线上关注而没有主做的品类优先，其次按主消费品类搭配，敏感肌从护理开始。Treatment category to recommend next.
 sql: |
   SELECT p.oneid,
          CASE WHEN i.category <> p.main_category THEN i.category

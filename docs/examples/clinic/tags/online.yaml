@@ -1,4 +1,4 @@
-# What she does on the mini-program.
+# Activity in the WeChat mini-program.
 tag: last_online_at
 kind: timestamp
 level: derived
@@ -6,7 +6,7 @@ category: 线上/活跃
 owner: miniapp-team
 sensitivity: internal
 display: {zh: 最近小程序访问, en: Last online}
-description: 最近一次使用小程序的时间。When she last used the mini-program.
+description: 最近一次使用小程序的时间。Time of the latest mini-program use.
 sql: SELECT oneid, max(ts) AS value FROM miniapp_events GROUP BY oneid
 ---
 tag: online_days_30d
@@ -16,7 +16,7 @@ category: 线上/活跃
 owner: miniapp-team
 sensitivity: internal
 display: {zh: 近30天活跃天数, en: Days online in 30 days}
-description: 最近 30 天使用小程序的不同日期数。Different days of the last 30 on which she was on the mini-program.
+description: 最近 30 天使用小程序的不同日期数。Distinct days of mini-program use in the last 30 days.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, count(DISTINCT CAST(ts AS DATE)) AS value
@@ -29,7 +29,7 @@ category: 线上/意向
 owner: miniapp-team
 sensitivity: internal
 display: {zh: 近14天浏览咨询次数, en: Actions online in 14 days}
-description: 最近 14 天浏览、搜索和咨询项目的次数。How often she looked at, searched for or asked about projects in the last 14 days.
+description: 最近 14 天浏览、搜索和咨询项目的次数。Number of views, searches and inquiries in the last 14 days.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, count(*) AS value
@@ -44,7 +44,7 @@ category: 线上/意向
 owner: miniapp-team
 sensitivity: internal
 display: {zh: 线上咨询次数, en: Questions online}
-description: 在小程序里咨询过的次数。How often she has asked on the mini-program.
+description: 在小程序里咨询过的次数。Number of inquiries in the mini-program.
 sql: SELECT oneid, count(*) AS value FROM miniapp_events WHERE event = 'consult' GROUP BY oneid
 ---
 tag: online_interest
@@ -54,7 +54,7 @@ category: 线上/意向
 owner: miniapp-team
 sensitivity: sensitive
 display: {zh: 线上关注项目, en: Interest online}
-description: 最近 90 天在小程序看得最多的项目；次数相同取最近看过的。The project that she looked at most in the last 90 days.
+description: 最近 90 天在小程序看得最多的项目；次数相同取最近看过的。Treatment with the most mini-program activity in the last 90 days.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, project AS value
@@ -75,7 +75,7 @@ category: 线上/转化
 owner: growth-data
 sensitivity: internal
 display: {zh: 线上看过后到店成交次数, en: Seen online then bought}
-description: 治疗前 14 天内在小程序看过或搜过同一项目的治疗次数。Treatments whose project she had looked at or searched for online in the 14 days before.
+description: 治疗前 14 天内在小程序看过或搜过同一项目的治疗次数。Number of treatments that were viewed or searched for online in the preceding 14 days.
 timezone: Asia/Shanghai
 sql: |
   SELECT v.oneid, count(DISTINCT v.visit_id) AS value
@@ -92,7 +92,7 @@ category: 线上/优惠
 owner: growth-data
 sensitivity: internal
 display: {zh: 未用券领取日, en: Coupon in hand}
-description: 最近一次治疗之后领取、还没有用掉的优惠券的领取日期。Day of the latest coupon that she has claimed since her last treatment.
+description: 最近一次治疗之后领取、还没有用掉的优惠券的领取日期。Date of the latest coupon claimed since the last treatment.
 timezone: Asia/Shanghai
 sql: |
   SELECT e.oneid, CAST(max(e.ts) AS DATE) AS value
@@ -110,7 +110,7 @@ category: 线上/优惠
 owner: growth-data
 sensitivity: internal
 display: {zh: 领券参与的活动数, en: Campaigns joined}
-description: 领过优惠券的不同活动数。How many campaigns she has claimed a coupon in.
+description: 领过优惠券的不同活动数。Number of distinct campaigns in which a coupon was claimed.
 sql: |
   SELECT oneid, count(DISTINCT campaign) AS value
   FROM miniapp_events WHERE event = 'claim_coupon' GROUP BY oneid
@@ -122,7 +122,7 @@ category: 线上/传播
 owner: growth-data
 sensitivity: internal
 display: {zh: 分享过的项目数, en: Projects shared}
-description: 分享给别人的不同项目数。How many projects she has shared with others.
+description: 分享给别人的不同项目数。Number of distinct treatments shared with others.
 sql: |
   SELECT oneid, count(DISTINCT project) AS value
   FROM miniapp_events WHERE event = 'share' GROUP BY oneid
@@ -134,7 +134,7 @@ category: 线上/活跃
 owner: miniapp-team
 sensitivity: internal
 display: {zh: 活跃时段, en: Time of day}
-description: 使用小程序最多的时段，用来决定几点推送。When she is on the mini-program most often, to know when to write.
+description: 使用小程序最多的时段，用来决定几点推送。Time of day with the most mini-program use, for scheduling messages.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, slot AS value

@@ -1,4 +1,4 @@
-# How she books, and how she and her consultant get along.
+# Booking behaviour and contact with the consultant.
 tag: show_rate
 kind: decimal(5,4)
 level: derived
@@ -6,7 +6,7 @@ category: 预约/守约
 owner: store-operations
 sensitivity: internal
 display: {zh: 履约率, en: Show rate}
-description: 已完成的预约占已完成、已取消和爽约的比例。Completed appointments of those that were completed, cancelled or missed.
+description: 已完成的预约占已完成、已取消和爽约的比例。Completed appointments as a fraction of completed, cancelled and missed appointments.
 sql: |
   SELECT oneid, round(count(*) FILTER (WHERE status = '已完成') / count(*), 4) AS value
   FROM appointments WHERE status IN ('已完成', '已取消', '爽约') GROUP BY oneid
@@ -18,7 +18,7 @@ category: 预约/守约
 owner: store-operations
 sensitivity: internal
 display: {zh: 近一年爽约次数, en: No-shows in a year}
-description: 最近 365 天没有到场的预约数。Appointments of the last 365 days that she did not come to.
+description: 最近 365 天没有到场的预约数。Number of missed appointments in the last 365 days.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, count(*) AS value
@@ -33,7 +33,7 @@ category: 预约/守约
 owner: store-operations
 sensitivity: internal
 display: {zh: 最近爽约日, en: Last no-show}
-description: 最近一次爽约的日期。Day of the latest appointment that she did not come to.
+description: 最近一次爽约的日期。Date of the latest missed appointment.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, CAST(max(appointment_time) AS DATE) AS value
@@ -46,7 +46,7 @@ category: 预约/守约
 owner: store-operations
 sensitivity: internal
 display: {zh: 上次到店后取消次数, en: Cancelled since the last visit}
-description: 最近一次完成预约之后取消或爽约的次数。Appointments cancelled or missed since the last one that she came to.
+description: 最近一次完成预约之后取消或爽约的次数。Number of appointments cancelled or missed since the last completed one.
 timezone: Asia/Shanghai
 sql: |
   SELECT a.oneid, count(*) AS value
@@ -64,7 +64,7 @@ category: 预约/待到店
 owner: store-operations
 sensitivity: internal
 display: {zh: 下次预约时间, en: Next appointment}
-description: 已确认或改期的最近一次未来预约。The next appointment that is confirmed or moved.
+description: 已确认或改期的最近一次未来预约。Time of the next confirmed or rescheduled appointment.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, min(appointment_time) AS value
@@ -79,7 +79,7 @@ category: 预约/习惯
 owner: store-operations
 sensitivity: internal
 display: {zh: 常用预约方式, en: Booking way}
-description: 最常用的预约渠道；次数相同取最近用过的。How she books most often, of several ways the latest.
+description: 最常用的预约渠道；次数相同取最近用过的。Most frequent booking channel; ties go to the most recent.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, booked_through AS value
@@ -98,7 +98,7 @@ category: 服务/企业微信
 owner: private-domain
 sensitivity: internal
 display: {zh: 添加企微日期, en: Added on WeCom}
-description: 顾问加上好友的日期。Day on which a consultant added her.
+description: 顾问加上好友的日期。Date on which a consultant added the customer on WeCom.
 timezone: Asia/Shanghai
 sql: SELECT oneid, CAST(added_at AS DATE) AS value FROM wecom_contacts
 ---
@@ -109,7 +109,7 @@ category: 服务/企业微信
 owner: private-domain
 sensitivity: internal
 display: {zh: 最近企微聊天日, en: Last chat on WeCom}
-description: 与顾问最近一次聊天的日期。Day of the latest message between her and her consultant.
+description: 与顾问最近一次聊天的日期。Date of the latest chat with the consultant.
 timezone: Asia/Shanghai
 sql: SELECT oneid, CAST(last_chat_at AS DATE) AS value FROM wecom_contacts
 ---
@@ -120,7 +120,7 @@ category: 服务/企业微信
 owner: private-domain
 sensitivity: internal
 display: {zh: 近30天企微消息数, en: WeCom messages in 30 days}
-description: 最近 30 天她发来的消息数。Messages that she has sent in the last 30 days.
+description: 最近 30 天她发来的消息数。Number of messages sent by the customer in the last 30 days.
 source: wecom_contacts.messages_30d
 ---
 tag: wecom_intent
@@ -130,7 +130,7 @@ category: 服务/企业微信
 owner: private-domain
 sensitivity: internal
 display: {zh: 顾问判断意向, en: Intent noted}
-description: 顾问在企业微信打的意向标签。What her consultant has noted about her intent.
+description: 顾问在企业微信打的意向标签。Purchase intent noted by the consultant.
 sql: |
   SELECT oneid,
          CASE WHEN contains(tags, '高意向') THEN '高意向'
@@ -147,5 +147,5 @@ category: 服务/企业微信
 owner: private-domain
 sensitivity: internal
 display: {zh: 顾问标记价格敏感, en: Noted as price sensitive}
-description: 顾问是否标记她看重价格。Whether her consultant has noted that prices move her.
+description: 顾问是否标记她看重价格。Whether the consultant marked the customer as price-sensitive.
 sql: SELECT oneid, contains(tags, '价格敏感') AS value FROM wecom_contacts

@@ -1,6 +1,6 @@
-# What she did in the shops: when, how often, for how much, and which projects. Not every till
-# reports to the visits table: completed appointments count as visits, too, and the CRM tells when
-# a member has paid last.
+# Store activity: dates, frequency, spend and treatments. Not every point of sale reports to the
+# visits table, so completed appointments also count as visits, and the CRM provides a member's
+# last purchase date.
 tag: first_visit_on
 kind: date
 level: derived
@@ -8,7 +8,7 @@ category: 消费/时间
 owner: growth-data
 sensitivity: internal
 display: {zh: 首次到店治疗日, en: First visit}
-description: 第一次治疗、完成预约或入会消费的日期。Day of the first treatment, completed appointment or purchase as a member.
+description: 第一次治疗、完成预约或入会消费的日期。Date of the first treatment, completed appointment or purchase as a member.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, min(day) AS value
@@ -48,7 +48,7 @@ category: 消费/频次
 owner: growth-data
 sensitivity: internal
 display: {zh: 累计到店天数, en: Days of visits}
-description: 有治疗或完成预约的不同日期数。Different days with a treatment or a completed appointment.
+description: 有治疗或完成预约的不同日期数。Distinct days with a treatment or a completed appointment.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, count(DISTINCT day) AS value
@@ -66,7 +66,7 @@ category: 消费/RFM
 owner: growth-data
 sensitivity: internal
 display: {zh: 近一年治疗次数, en: Treatments in a year}
-description: 最近 365 天的治疗次数；有消费记录而近一年没有治疗的人为 0。Treatments of the last 365 days, 0 for earlier customers.
+description: 最近 365 天的治疗次数；有消费记录而近一年没有治疗的人为 0。Number of treatments in the last 365 days; 0 for customers with only earlier visits.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid,
@@ -80,7 +80,7 @@ category: 消费/价值
 owner: growth-data
 sensitivity: sensitive
 display: {zh: 累计净消费, en: Lifetime value}
-description: 全部治疗实付减去退款（元）。All that was paid for treatments, refunds taken off, in yuan.
+description: 全部治疗实付减去退款（元）。Total paid for treatments minus refunds, in yuan.
 sql: |
   SELECT oneid, sum(CASE WHEN event = 'refund' THEN -amount ELSE amount END) AS value
   FROM visits WHERE event IN ('treatment', 'refund') GROUP BY oneid
@@ -92,7 +92,7 @@ category: 消费/RFM
 owner: growth-data
 sensitivity: sensitive
 display: {zh: 近一年实付, en: Spend in a year}
-description: 最近 365 天治疗实付金额（元），不扣退款。Paid for treatments in the last 365 days, before refunds.
+description: 最近 365 天治疗实付金额（元），不扣退款。Amount paid for treatments in the last 365 days, before refunds.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, sum(amount) AS value
@@ -105,7 +105,7 @@ category: 消费/趋势
 owner: growth-data
 sensitivity: internal
 display: {zh: 季度消费环比, en: Spend growth}
-description: 最近 90 天实付与此前 90 天实付之比。What was paid in the last 90 days over what was paid in the 90 days before.
+description: 最近 90 天实付与此前 90 天实付之比。Spend in the last 90 days divided by spend in the previous 90 days.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid,
@@ -120,7 +120,7 @@ category: 消费/价值
 owner: growth-data
 sensitivity: sensitive
 display: {zh: 次均消费, en: Average ticket}
-description: 每个治疗日的平均实付（元）。Paid per day of treatment, in yuan.
+description: 每个治疗日的平均实付（元）。Average amount paid per treatment day, in yuan.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, round(sum(amount) / count(DISTINCT CAST(ts AS DATE)), 2) AS value
@@ -133,7 +133,7 @@ category: 消费/价值
 owner: growth-data
 sensitivity: sensitive
 display: {zh: 最高单笔消费, en: Highest ticket}
-description: 单个项目最高实付（元）。The most that was paid for one treatment.
+description: 单个项目最高实付（元）。Maximum amount paid for one treatment.
 sql: SELECT oneid, max(amount) AS value FROM visits WHERE event = 'treatment' GROUP BY oneid
 ---
 tag: visit_interval_days
@@ -143,7 +143,7 @@ category: 消费/频次
 owner: growth-data
 sensitivity: internal
 display: {zh: 平均到店间隔, en: Days between visits}
-description: 两次治疗之间的平均天数；只来过一次的人没有值。Average days from one treatment to the next, none for those who came once.
+description: 两次治疗之间的平均天数；只来过一次的人没有值。Average days between treatments; no value for customers with one visit.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid,
@@ -157,7 +157,7 @@ category: 消费/优惠
 owner: growth-data
 sensitivity: internal
 display: {zh: 优惠券抵扣占比, en: Coupon share}
-description: 优惠券抵扣占原价的比例。Part of the list price that coupons took off.
+description: 优惠券抵扣占原价的比例。Coupon discounts as a fraction of the list price.
 sql: |
   SELECT oneid, round(coalesce(sum(coupon_amount), 0) / sum(list_price), 4) AS value
   FROM visits WHERE event = 'treatment' GROUP BY oneid
@@ -169,7 +169,7 @@ category: 消费/优惠
 owner: growth-data
 sensitivity: internal
 display: {zh: 大促消费占比, en: Campaign share}
-description: 在女神节、618、双11 等活动中购买的治疗占比。Part of the treatments that were bought in campaigns.
+description: 在女神节、618、双11 等活动中购买的治疗占比。Fraction of treatments bought during campaigns.
 sql: |
   SELECT oneid, round(count(campaign) / count(*), 4) AS value
   FROM visits WHERE event = 'treatment' GROUP BY oneid
@@ -181,7 +181,7 @@ category: 服务/退款
 owner: customer-care
 sensitivity: internal
 display: {zh: 最近退款日, en: Last refund}
-description: 最近一次退款的日期。Day of the latest refund.
+description: 最近一次退款的日期。Date of the latest refund.
 timezone: Asia/Shanghai
 sql: SELECT oneid, CAST(max(ts) AS DATE) AS value FROM visits WHERE event = 'refund' GROUP BY oneid
 ---
@@ -206,7 +206,7 @@ category: 服务/满意度
 owner: customer-care
 sensitivity: internal
 display: {zh: 平均满意度, en: Satisfaction}
-description: 治疗后评分的平均值，1 至 5 分。Mean of her ratings, 1 to 5.
+description: 治疗后评分的平均值，1 至 5 分。Average rating, from 1 to 5.
 sql: |
   SELECT oneid, round(avg(satisfaction), 2) AS value
   FROM visits WHERE satisfaction IS NOT NULL GROUP BY oneid
@@ -218,7 +218,7 @@ category: 服务/满意度
 owner: customer-care
 sensitivity: internal
 display: {zh: 最近一次评分, en: Last rating}
-description: 最近一次治疗评分，1 至 5 分。Her latest rating, 1 to 5.
+description: 最近一次治疗评分，1 至 5 分。Latest rating, from 1 to 5.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, last_value(satisfaction ORDER BY ts, visit_id) AS value
@@ -231,7 +231,7 @@ category: 项目/偏好
 owner: medical-data
 sensitivity: sensitive
 display: {zh: 主做项目, en: Main project}
-description: 做得最多的项目；次数相同取最近做过的。The project that she has had most often, of several the latest.
+description: 做得最多的项目；次数相同取最近做过的。Most frequent treatment; ties go to the most recent.
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, project AS value
@@ -250,7 +250,7 @@ category: 项目/偏好
 owner: medical-data
 sensitivity: sensitive
 display: {zh: 主消费品类, en: Main category}
-description: 实付金额最高的项目品类。The category of projects that she has paid most for.
+description: 实付金额最高的项目品类。Treatment category with the highest spend.
 sql: |
   SELECT oneid, category AS value
   FROM (
@@ -267,7 +267,7 @@ category: 项目/偏好
 owner: medical-data
 sensitivity: internal
 display: {zh: 体验过的项目数, en: Projects tried}
-description: 做过的不同项目数量。How many different projects she has had.
+description: 做过的不同项目数量。Number of distinct treatments received.
 sql: |
   SELECT oneid, count(DISTINCT project) AS value
   FROM visits WHERE event = 'treatment' GROUP BY oneid
@@ -279,7 +279,7 @@ category: 项目/偏好
 owner: medical-data
 sensitivity: sensitive
 display: {zh: 做过的项目, en: Projects had}
-description: 做过的全部项目。All projects that she has had.
+description: 做过的全部项目。All treatments received.
 sql: SELECT oneid, project AS value FROM visits WHERE event = 'treatment'
 ---
 tag: cycle_due_days
@@ -289,7 +289,7 @@ category: 项目/周期
 owner: medical-data
 sensitivity: internal
 display: {zh: 距下次治疗天数, en: Days until due}
-description: 主做项目按周期还有几天该做下一次；负数为已过期。Days until the next session of her main project, negative once it is overdue.
+description: 主做项目按周期还有几天该做下一次；负数为已过期。Days until the next session of the main treatment; negative if overdue.
 timezone: Asia/Shanghai
 sql: |
   SELECT v.oneid, max(j.cycle_days) - days_between(max(v.ts), @as_of) AS value
