@@ -19,12 +19,12 @@ class Stubs(BuildHookInterface):
     def initialize(self, version, build_data):
         """Makes them in a folder that lives as long as the build."""
         if version == "editable":
-            raise ValueError("the stubs have no place in an editable installation: leave out -e")
+            raise ValueError("editable installs are not supported: install without -e")
         root = pathlib.Path(self.root).resolve()
         places = [root / "proto", root.parents[1] / "proto"]
         protos = next((place for place in places if (place / "tagma").is_dir()), None)
         if protos is None:
-            raise FileNotFoundError(f"no protos of Tagma in {places[0]} or {places[1]}")
+            raise FileNotFoundError(f"no Tagma .proto files in {places[0]} or {places[1]}")
         # Removed when the process of the build ends.
         self.made = tempfile.TemporaryDirectory()
         compile_protos(protos, pathlib.Path(self.made.name))
@@ -38,4 +38,4 @@ def compile_protos(protos, out):
     flags = [f"--proto_path={path}" for path in includes]
     flags += [f"--{kind}_out={out}" for kind in ("python", "pyi", "grpc_python")]
     if protoc.main(["protoc", *flags, *files]) != 0:
-        raise RuntimeError("the protos do not compile")
+        raise RuntimeError("protoc failed to compile the .proto files")

@@ -86,7 +86,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("address", help="host:port")
     parser.add_argument("--table", required=True, help="table with columns who, page, n")
-    parser.add_argument("--visits", type=int, required=True, help="how many there are by now")
+    parser.add_argument("--visits", type=int, required=True, help="total number of visits so far")
     arguments = parser.parse_args()
 
     with grpc.insecure_channel(arguments.address) as channel:
@@ -100,7 +100,7 @@ def main():
                     raise
                 time.sleep(1)
         else:
-            sys.exit("nobody answers")
+            sys.exit("the server is still unavailable after 10 attempts")
     print(json.dumps(told))
 
 

@@ -13,18 +13,18 @@ DETAILS = "grpc-status-details-bin"
 
 # What to do about each kind.
 HINTS = {
-    "invalid": "change the request before sending it again",
-    "not_found": "look at the name, or at the index that was asked for",
-    "already_exists": "take another name, or change what is there",
-    "conflict": "the state has moved: read it again, then decide again",
-    "not_leader": "ask again: a new leader is being elected",
-    "unavailable": "ask again later, or look at `tagma cluster status`",
-    "timeout": "it may have been done or not: repeat only what may be repeated",
-    "exhausted": "a limit is reached: ask for less, or slower",
-    "expired": "the index is no longer readable: ask at a newer one",
-    "incompatible": "server and client do not fit together: upgrade the older one",
-    "corrupt": "stored bytes are damaged: tell whoever runs the cluster",
-    "internal": "a fault in Tagma: report it with the server's log",
+    "invalid": "correct the request before retrying",
+    "not_found": "check the name and the requested log index",
+    "already_exists": "use a different name, or update the existing object",
+    "conflict": "the state has changed: read it again before deciding whether to retry",
+    "not_leader": "a leader election is in progress: retry the request",
+    "unavailable": "retry later, or check `tagma cluster status`",
+    "timeout": "the outcome is unknown: retry only if the call is idempotent",
+    "exhausted": "a limit was reached: reduce the size or rate of requests",
+    "expired": "the log index is no longer readable: use a newer one",
+    "incompatible": "the server and client versions are incompatible: upgrade the older one",
+    "corrupt": "stored data is corrupt: contact the cluster's operator",
+    "internal": "this is a bug in Tagma: report it with the server's log",
 }
 
 # Replies without a detail come from proxies, or from this side of the line.

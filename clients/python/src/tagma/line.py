@@ -40,7 +40,7 @@ class Line:
         known = [endpoint.strip().removeprefix("http://") for endpoint in endpoints.split(",")]
         self.endpoints = [endpoint.rstrip("/") for endpoint in known if endpoint]
         if not self.endpoints:
-            raise ValueError("no endpoint: write host:port")
+            raise ValueError("no endpoint given: specify at least one host:port")
         self.timeout = timeout
         self.current = self.endpoints[0]
         self.answered = False

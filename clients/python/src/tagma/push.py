@@ -142,15 +142,15 @@ def push(line: Line, table: str, rows: pd.DataFrame, name: str) -> Pushed:
     tables = line.call(CatalogServiceStub, "ListTables", catalog.ListTablesRequest()).tables
     declared = next((one for one in tables if one.name == table.lower()), None)
     if declared is None:
-        message = f"there is no table `{table}`: declare it, see docs/tables.md"
+        message = f"table `{table}` does not exist: declare it first (see docs/tables.md)"
         raise TagmaError(message, ErrorDetail(kind="not_found"))
     status = line.call(ClusterServiceStub, "Status", cluster.StatusRequest())
     zone = declared.timezone or status.timezone
     sender = Sender(line, declared, zone, f"python/{declared.name}/{name}" if name else "")
     if sender.taken > len(rows):
         raise ValueError(
-            f"{sender.taken} rows were taken under the name `{name}`, and these are {len(rows)}: "
-            "other rows need another name"
+            f"{sender.taken} rows were already pushed under the name `{name}`, but the "
+            f"DataFrame has only {len(rows)}: use a new name for different rows"
         )
     told = ingest.WriteResponse()
     for answer in sender.send(rows.rename(columns=lambda column: str(column).lower())):
