@@ -45,7 +45,8 @@ impl DataFiles {
         let mut entries = fs::read_dir(root).map_err(|e| refused(root, &e))?;
         if !force && entries.next().is_some() {
             let message = format!(
-                "`{}` is not empty: name another directory, or replace what is there by --force",
+                "`{}` is not empty: choose another directory, or use --force to replace the \
+                 generated files",
                 root.display()
             );
             return Err(Failure::local(ErrorKind::AlreadyExists, message));
@@ -77,7 +78,10 @@ impl DataFiles {
         }
         match self.files.get_mut(path) {
             Some(DataFile::Text(file)) => file.write_all(text).map_err(refused),
-            _ => Err(Failure::internal("text in a Parquet file", path)),
+            _ => Err(Failure::internal(
+                "cannot write text to a Parquet file",
+                path,
+            )),
         }
     }
 
@@ -102,7 +106,10 @@ impl DataFiles {
                 .insert(path.to_owned(), DataFile::Parquet(Box::new(writer)));
         }
         let Some(DataFile::Parquet(writer)) = self.files.get_mut(path) else {
-            return Err(Failure::internal("rows in a text file", path));
+            return Err(Failure::internal(
+                "cannot write a record batch to a text file",
+                path,
+            ));
         };
         let mut written = writer.write(batch);
         if writer.in_progress_size() >= ROW_GROUP_BYTES {

@@ -88,7 +88,7 @@ pub async fn generate(
         .chain([REFERENCE, TRUTH]);
     let files = DataFiles::begin(out, &folders.collect::<Vec<_>>(), force)?;
     let plan = task::spawn_blocking(move || Plan::new(settings)).await;
-    let plan = Arc::new(plan.map_err(|e| Failure::internal("cannot plan", e))?);
+    let plan = Arc::new(plan.map_err(|e| Failure::internal("cannot plan the demo data", e))?);
     let mut writer = Writer::new(files, plan, format);
     writer.reference()?;
     writer.blocks(progress).await?;
@@ -229,9 +229,9 @@ impl PeopleCounts {
 }
 
 fn misfit(error: &ArrowError) -> Failure {
-    Failure::internal("rows do not fit their columns", error)
+    Failure::internal("the generated rows do not match their schema", error)
 }
 
 fn stopped(error: &task::JoinError) -> Failure {
-    Failure::internal("a block was not made", error)
+    Failure::internal("cannot generate a block of data", error)
 }

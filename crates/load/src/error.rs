@@ -23,7 +23,7 @@ pub enum LoadError {
         reason: io::Error,
     },
     /// There is no room for a copy.
-    #[error("cannot copy `{}` to the disk: {reason}", .file.display())]
+    #[error("cannot copy `{}` to local disk: {reason}", .file.display())]
     Copy {
         /// The file.
         file: PathBuf,
@@ -48,8 +48,8 @@ pub enum LoadError {
     },
     /// A compressed file that ends too early.
     #[error(
-        "`{}` is cut short: it can be read up to row {rows}. None of it is loaded, so that no row \
-         is there twice when the whole file comes: fetch it again", .file.display()
+        "`{}` is truncated after row {rows}. No rows were loaded, to avoid duplicates when the \
+         complete file is loaded: fetch the file again", .file.display()
     )]
     CutShort {
         /// The file.
@@ -59,7 +59,7 @@ pub enum LoadError {
     },
     /// A compressed file that is no longer what was compressed.
     #[error(
-        "`{}` is damaged after row {rows}: {reason}. None of it is loaded: fetch it again",
+        "`{}` is corrupt after row {rows}: {reason}. No rows were loaded: fetch the file again",
         .file.display()
     )]
     Damaged {
@@ -72,10 +72,11 @@ pub enum LoadError {
     },
     /// Many rows that are no text.
     #[error(
-        "`{}`: {wrong} of {rows} rows cannot be read as text, row {row} is the first: {reason}{}",
+        "`{}`: {wrong} of {rows} rows cannot be decoded, first at row {row}: {reason}{}",
         .file.display(),
-        if *is_default { "; is the file, or a part of it, of another --encoding, e.g. gb18030?" }
-        else { "; is it the right --encoding?" }
+        if *is_default { "; if all or part of the file uses another encoding, set --encoding, e.g. \
+                          gb18030" }
+        else { "; check --encoding" }
     )]
     WrongEncoding {
         /// The file.
@@ -93,8 +94,8 @@ pub enum LoadError {
     },
     /// Nothing but rows that cannot be read.
     #[error(
-        "`{}`: no row can be read: {reason} (row {row}); are --format, --delimiter and --quote \
-         right?", .file.display()
+        "`{}`: no row can be read: {reason} (row {row}); check --format, --delimiter and --quote",
+        .file.display()
     )]
     NoGoodRow {
         /// The file.
@@ -116,7 +117,8 @@ pub enum LoadError {
     },
     /// A JSON array.
     #[error(
-        "`{}` is a JSON array: one object a line is needed, e.g. by `jq -c '.[]'`", .file.display()
+        "`{}` is a JSON array: convert it to one object per line, e.g. with `jq -c '.[]'`",
+        .file.display()
     )]
     JsonArray {
         /// The file.
@@ -135,7 +137,10 @@ pub enum LoadError {
         reason: String,
     },
     /// `--columns` names more or fewer columns than there are.
-    #[error("`{}`: --columns names {named} columns, but its heading has {found}", .file.display())]
+    #[error(
+        "`{}`: --columns lists {named} columns, but the header row has {found}",
+        .file.display()
+    )]
     ColumnsDiffer {
         /// The file.
         file: PathBuf,
@@ -145,20 +150,21 @@ pub enum LoadError {
         found: usize,
     },
     /// No bytes, or only blank lines.
-    #[error("`{}` is empty: there is not even a heading", .file.display())]
+    #[error("`{}` is empty: it has no header row", .file.display())]
     Empty {
         /// The file.
         file: PathBuf,
     },
     /// A heading and nothing below it.
-    #[error("`{}` has a heading but no rows", .file.display())]
+    #[error("`{}` has a header row but no data rows", .file.display())]
     NoRows {
         /// The file.
         file: PathBuf,
     },
     /// A record that is too long.
     #[error(
-        "`{}`: row {row} is longer than {} MiB: is a quote not closed, or is this no text file?",
+        "`{}`: row {row} is longer than {} MiB: check for an unclosed quote, and that this is a \
+         text file",
         .file.display(), RECORD_BYTES_MAX >> 20
     )]
     TooLong {
@@ -168,7 +174,7 @@ pub enum LoadError {
         row: u64,
     },
     /// The heading is no text.
-    #[error("`{}`: the heading {reason}; is the --encoding right?", .file.display())]
+    #[error("`{}`: the header row {reason}; check --encoding", .file.display())]
     HeadingNotText {
         /// The file.
         file: PathBuf,
@@ -177,7 +183,7 @@ pub enum LoadError {
     },
     /// A heading that is no name.
     #[error(
-        "`{}`: heading {position}: {reason}{}",
+        "`{}`: header of column {position}: {reason}{}",
         .file.display(), after_heading(*is_only, instead.as_deref())
     )]
     HeadingNotName {
@@ -194,7 +200,7 @@ pub enum LoadError {
     },
     /// Two headings of one name.
     #[error(
-        "`{}`: headings {first} and {second} are both `{name}` (case does not count)",
+        "`{}`: columns {first} and {second} are both named `{name}` (names are case-insensitive)",
         .file.display()
     )]
     DuplicateHeading {
@@ -208,7 +214,7 @@ pub enum LoadError {
         second: usize,
     },
     /// A heading that Tagma keeps for itself.
-    #[error("`{}`: the heading `{name}` is reserved: rename it", .file.display())]
+    #[error("`{}`: the column name `{name}` is reserved: rename the column", .file.display())]
     ReservedHeading {
         /// The file.
         file: PathBuf,
@@ -217,7 +223,7 @@ pub enum LoadError {
     },
     /// A column that was asked for is not there.
     #[error(
-        "`{}` has no column `{name}`, which {role}; it has {}",
+        "`{}` has no column `{name}`, which {role}; its columns are {}",
         .file.display(), .headings.join(", ")
     )]
     MissingColumn {
@@ -232,8 +238,8 @@ pub enum LoadError {
     },
     /// A column that the table does not have.
     #[error(
-        "`{}` has a column `{name}`, which table `{table}` does not have; it has {}: add it to the \
-         table's document and `tagma apply` that, or take it out of the file",
+        "`{}` has a column `{name}` that is not in table `{table}` (columns: {}): add it to the \
+         table definition and run `tagma apply`, or remove it from the file",
         .file.display(), .columns.join(", ")
     )]
     UnknownColumn {
@@ -248,9 +254,9 @@ pub enum LoadError {
     },
     /// A column whose type depends on the file.
     #[error(
-        "column `{name}` is {first_type} in `{}` but {second_type} in `{}` ({examples}): give its \
-         --type, declare the table, or load the files into two tables", .first.display(),
-        .second.display()
+        "column `{name}` is {first_type} in `{}` but {second_type} in `{}` ({examples}): set its \
+         type with --type, declare the table, or load the files into separate tables",
+        .first.display(), .second.display()
     )]
     TypesDiffer {
         /// The column.
@@ -268,8 +274,9 @@ pub enum LoadError {
     },
     /// A time column without times.
     #[error(
-        "`{}`: the time column `{name}` holds {found}: dates (YYYY-MM-DD, YYYYMMDD) or timestamps \
-         (YYYY-MM-DD HH:MM:SS) are needed; --date-order reads 31/01/2026", .file.display()
+        "`{}`: the time column `{name}` contains {found}: expected dates (YYYY-MM-DD, YYYYMMDD) or \
+         timestamps (YYYY-MM-DD HH:MM:SS); use --date-order for dates such as 31/01/2026",
+        .file.display()
     )]
     NoTime {
         /// The file.
@@ -298,7 +305,10 @@ pub enum LoadError {
         reason: String,
     },
     /// A row that fits into no request.
-    #[error("`{}`: row {row} needs {bytes} bytes, too many for a message", .file.display())]
+    #[error(
+        "`{}`: row {row} is {bytes} bytes when encoded, which exceeds the maximum request size",
+        .file.display()
+    )]
     TooLarge {
         /// The file.
         file: PathBuf,
@@ -308,7 +318,10 @@ pub enum LoadError {
         bytes: usize,
     },
     /// Somebody wrote to the file.
-    #[error("`{}` changed while it was loaded: load it again when it is complete", .file.display())]
+    #[error(
+        "`{}` changed during the load: load it again once it is completely written",
+        .file.display()
+    )]
     Changed {
         /// The file.
         file: PathBuf,
@@ -320,8 +333,8 @@ pub enum LoadError {
 
 fn after_heading(is_only: bool, instead: Option<&str>) -> String {
     match instead {
-        Some(columns) => format!("; to name them otherwise: --columns {columns}"),
-        None if is_only => "; is the --delimiter right?".to_owned(),
+        Some(columns) => format!("; to rename the columns, use --columns {columns}"),
+        None if is_only => "; check --delimiter".to_owned(),
         None => String::new(),
     }
 }
@@ -329,10 +342,10 @@ fn after_heading(is_only: bool, instead: Option<&str>) -> String {
 fn no_files(argument: &Path, passed_over: usize) -> String {
     let shown = argument.display();
     match (argument.is_dir(), passed_over) {
-        (true, 0) => format!("`{shown}` holds no files to load"),
+        (true, 0) => format!("`{shown}` contains no files to load"),
         (true, _) => format!(
-            "`{shown}` holds no files to load ({passed_over} with an unknown ending: name their \
-             --format)"
+            "`{shown}` contains no files to load ({passed_over} with an unknown extension: set \
+             --format to load them)"
         ),
         (false, _) => format!("`{shown}` matches no file"),
     }

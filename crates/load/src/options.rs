@@ -52,11 +52,11 @@ impl FromStr for TypedColumn {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let parts = text.split_once('=').ok_or("write COLUMN=TYPE")?;
+        let parts = text.split_once('=').ok_or("expected COLUMN=TYPE")?;
         let column = Name::new(parts.0.trim()).map_err(|error| error.to_string())?;
         let column_type = column_type::parse(parts.1.trim()).ok_or_else(|| {
             format!(
-                "`{}` is no type: bool, int, float, decimal(p,s), text, date, timestamp",
+                "unknown type `{}`: use bool, int, float, decimal(p,s), text, date or timestamp",
                 parts.1
             )
         })?;
@@ -184,7 +184,10 @@ impl TextOptions {
     pub(crate) fn check(&self) -> Result<(), LoadError> {
         let refuse = |text: &str| Err(LoadError::Options(text.to_owned()));
         if self.quote.is_some() && self.quote == self.escape {
-            return refuse("--quote and --escape are the same: a doubled quote is always one");
+            return refuse(
+                "--quote and --escape must differ: a doubled quote is always read as one quote, \
+                 without --escape",
+            );
         }
         let marks = [self.quote, self.escape];
         if let Some(Delimiter::Text(delimiter)) = &self.delimiter
@@ -193,16 +196,14 @@ impl TextOptions {
                 .flatten()
                 .any(|mark| delimiter.as_bytes().contains(mark))
         {
-            return refuse("the --delimiter holds the --quote or the --escape");
+            return refuse("--delimiter must not contain the --quote or --escape character");
         }
         let is_odd = |mark: char| mark == self.spelling.point() || mark.is_alphanumeric();
         if self.spelling.thousands.is_some_and(is_odd) {
-            return refuse(
-                "--thousands is no letter, no digit, and not what stands before decimals",
-            );
+            return refuse("--thousands must not be a letter, a digit or the decimal separator");
         }
         if !self.has_heading && self.columns.is_empty() {
-            return refuse("--no-header needs --columns: which names the columns have");
+            return refuse("--no-header requires --columns to name the columns");
         }
         Ok(())
     }
@@ -321,7 +322,7 @@ mod tests {
             ..text()
         });
         assert!(
-            same.starts_with("--quote and --escape are the same"),
+            same.starts_with("--quote and --escape must differ"),
             "{same}"
         );
         let delimiter = Some(Delimiter::Text("|\"".to_owned()));
@@ -329,13 +330,16 @@ mod tests {
             delimiter,
             ..text()
         });
-        assert!(within.starts_with("the --delimiter holds"), "{within}");
+        assert!(
+            within.starts_with("--delimiter must not contain"),
+            "{within}"
+        );
         let nameless = refused(TextOptions {
             has_heading: false,
             ..text()
         });
         assert!(
-            nameless.starts_with("--no-header needs --columns"),
+            nameless.starts_with("--no-header requires --columns"),
             "{nameless}"
         );
         assert!(text().check().is_ok());

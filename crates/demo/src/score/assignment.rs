@@ -38,7 +38,7 @@ impl<'p> Assignment<'p> {
         let column = |name: &str| heading.iter().position(|other| other == name);
         let wrong = || {
             Failure::invalid(format!(
-                "`{}` has the columns {}: write `oneid` and a column for each identifier type, \
+                "`{}` has the columns {}: expected `oneid` and a column for each identifier type, \
                  or `type,value,oneid`, or `source,key,oneid`",
                 path.display(),
                 heading.iter().collect::<Vec<_>>().join(", ")
@@ -97,7 +97,7 @@ impl<'p> Assignment<'p> {
             let oneid = cell(self.oneid);
             let number: u64 = match oneid.parse() {
                 Ok(number) if number > 0 => number,
-                _ => return Err(wrong(format!("`{oneid}` is no OneID"))),
+                _ => return Err(wrong(format!("`{oneid}` is not a valid OneID"))),
             };
             let mut taken = Ok(());
             match &self.form {

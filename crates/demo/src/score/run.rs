@@ -42,7 +42,8 @@ pub fn score(truth: &Path, assignment: &Path) -> Result<Score, Failure> {
         .find(|person| *person as usize >= is_decidable.len())
     {
         let truth = truth.display();
-        let message = format!("`{truth}`: {file} speaks of person {person}, people.csv does not");
+        let message =
+            format!("`{truth}`: {file} refers to person {person}, who is not in people.csv");
         return Err(Failure::invalid(message));
     }
     let mut oneids = vec![0u64; index.len()];

@@ -111,7 +111,7 @@ fn wrong_assignments_are_refused_with_their_place() {
     for (text, expected) in [
         ("a,b\n1,2\n", "has the columns a, b"),
         ("oneid,age\n1,2\n", "a column for each identifier type"),
-        ("oneid,phone\nx,+861\n", "line 2: `x` is no OneID"),
+        ("oneid,phone\nx,+861\n", "line 2: `x` is not a valid OneID"),
         (
             "oneid,phone\n7,+861\n8,+861\n",
             "line 3: phone `+861` has two OneIDs, 7 and 8",

@@ -26,7 +26,7 @@ impl TruthIndex {
             let (Some(kind), Some(value), Some(person)) = (record.get(0), record.get(1), person)
             else {
                 return Err(Failure::invalid(format!(
-                    "`{}` line {line} is not of a generated truth",
+                    "`{}` line {line} is not a valid row of a generated ground-truth file",
                     path.display()
                 )));
             };
@@ -72,7 +72,7 @@ pub(crate) fn read_decidable(path: &Path) -> Result<Vec<bool>, Failure> {
         let person = record.get(0).and_then(|person| person.parse().ok());
         if person != Some(decidable.len()) {
             let message = format!(
-                "`{}` line {line}: people are numbered from 0",
+                "`{}` line {line}: people must be numbered consecutively from 0",
                 path.display()
             );
             return Err(Failure::invalid(message));

@@ -96,14 +96,14 @@ pub fn text_of(column: &dyn Array, row: usize) -> Result<String, Failure> {
             let unscaled = column.as_primitive::<Decimal128Type>().value(row);
             let number = Decimal::new(unscaled, scale.unsigned_abs());
             number
-                .map_err(|e| Failure::internal("a decimal of a member", e))?
+                .map_err(|e| Failure::internal("cannot format a decimal value", e))?
                 .to_string()
         }
         DataType::List(_) => joined(column.as_list::<i32>().value(row).as_ref())?,
         _ => {
             let shown = ArrayFormatter::try_new(column, &FormatOptions::default());
             let shown =
-                shown.map_err(|error| Failure::internal("a column of the answer", error))?;
+                shown.map_err(|error| Failure::internal("cannot format a result column", error))?;
             shown.value(row).to_string()
         }
     })

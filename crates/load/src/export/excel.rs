@@ -20,9 +20,9 @@ use super::{MemberWriter, NewFile, text_of};
 /// Rows of a sheet, the heading among them.
 const ROWS_MAX: u32 = 1_048_576;
 /// What to do about more people.
-const TOO_MANY: &str = "a sheet of Excel ends after 1,048,576 rows, the heading among them, and \
-                        there are more people: write them to a .csv, .parquet or .jsonl file, or \
-                        ask for fewer";
+const TOO_MANY: &str = "the export exceeds Excel's limit of 1,048,576 rows per sheet, including \
+                        the header row: export to a .csv, .parquet or .jsonl file, or select fewer \
+                        people";
 /// UTF-16 units of a cell's text.
 const TEXT_MAX: usize = 32_767;
 /// Digits of a number that Excel does not round.
@@ -121,7 +121,8 @@ impl ExcelMembers {
                 continue;
             }
             if text.encode_utf16().count() > TEXT_MAX {
-                let message = "a text has more than the 32,767 letters of a cell: write .csv";
+                let message = "a string exceeds Excel's limit of 32,767 characters per cell: \
+                               export to a .csv file";
                 return Err(Failure::invalid(message));
             }
             let place = format!("{column}{number}");
@@ -133,7 +134,7 @@ impl ExcelMembers {
                     write!(row, "<c r=\"{place}\" t=\"inlineStr\">{text}</c>")
                 }
             };
-            written.map_err(|error| Failure::internal("a cell", error))?;
+            written.map_err(|error| Failure::internal("cannot write a cell", error))?;
         }
         row.push_str("</row>");
         write(&mut self.archive, &row)
@@ -290,7 +291,7 @@ mod tests {
         writer.rows = ROWS_MAX - 1;
         writer.write(&batch).expect("the last row");
         let refused = writer.write(&batch).expect_err("one too many").to_string();
-        assert!(refused.contains("write them to a .csv"), "{refused}");
+        assert!(refused.contains("export to a .csv"), "{refused}");
         Box::new(writer).finish().expect("published");
 
         let mut archive = ZipArchive::new(File::open(&path).expect("there")).expect("an archive");

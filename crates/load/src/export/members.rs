@@ -63,7 +63,8 @@ impl MemberTarget {
             Some("parquet") => MemberFormat::Parquet,
             Some("jsonl" | "ndjson") => MemberFormat::JsonLines,
             _ => {
-                let known = "end the name in .csv, .xlsx, .parquet or .jsonl, or write - for CSV";
+                let known = "the file name must end in .csv, .xlsx, .parquet or .jsonl, or be - \
+                             for CSV on standard output";
                 return Err(known.to_owned());
             }
         };

@@ -29,7 +29,7 @@ impl Existing {
             return Ok(());
         }
         let message = format!(
-            "`{}` exists already: name another file, or replace it with --overwrite",
+            "`{}` already exists: choose another file name, or use --overwrite to replace it",
             path.display()
         );
         Err(Failure::local(ErrorKind::AlreadyExists, message))
@@ -53,7 +53,7 @@ impl NewFile {
     /// Where the directory cannot be written, or a file is there that may not be replaced.
     pub fn create(path: &Path, existing: Existing) -> Result<Self, Failure> {
         let Some(name) = path.file_name().filter(|_| !path.is_dir()) else {
-            let message = format!("`{}` is a directory: name a file in it", path.display());
+            let message = format!("`{}` is a directory: specify a file name", path.display());
             return Err(Failure::invalid(message));
         };
         existing.check(path)?;

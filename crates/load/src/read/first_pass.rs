@@ -63,7 +63,7 @@ async fn read(
     });
     tokio::select! {
         scanned = scanned => {
-            Ok(scanned.map_err(|error| Failure::internal("reading the file", error))??)
+            Ok(scanned.map_err(|error| Failure::internal("cannot read the file", error))??)
         }
         () = session.stop.cancelled() => {
             let message = "interrupted before anything was sent".to_owned();

@@ -113,7 +113,7 @@ impl IdentifierFile {
     /// Identifiers are text; the rest is read as whatever it is.
     fn plan(&self, scanned: &Scan) -> Result<FilePlan, LoadError> {
         for id in &self.ids {
-            let role = format!("--id {} names", id.identifier);
+            let role = format!("is required by --id {}", id.identifier);
             require(&scanned.file, &scanned.headings(), &id.column, &role)?;
         }
         let columns = scanned.columns.iter().map(|column| {
@@ -183,7 +183,7 @@ mod tests {
         assert_eq!(phones.join(" "), "13800138000 13800138001 13800138002");
         let note = found.note.expect("there are others");
         assert!(
-            note.contains("--sheet takes another one: `notes`"),
+            note.contains("use --sheet to select another: `notes`"),
             "{note}"
         );
         let other = IdentifierFile {
@@ -192,7 +192,9 @@ mod tests {
         };
         let refused = other.read(&Progress::hidden()).expect_err("no phones");
         assert!(
-            refused.to_string().contains("has a heading but no rows"),
+            refused
+                .to_string()
+                .contains("has a header row but no data rows"),
             "{refused}"
         );
     }

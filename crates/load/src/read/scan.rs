@@ -170,7 +170,7 @@ impl Rows {
             if self.undecodable * 2 > self.all {
                 return Err(error);
             }
-            notes.push(format!("{error}. These rows go to the dead letters"));
+            notes.push(format!("{error}. These rows are stored as dead letters"));
         }
         if let Some((row, reason)) = self.first_wrong.filter(|_| !self.good) {
             return Err(LoadError::NoGoodRow {
@@ -181,8 +181,8 @@ impl Rows {
         }
         if let Some(reason) = self.last_wrong.filter(|_| !self.is_ended) {
             notes.push(format!(
-                "`{}`: the last row, {}, is wrong and has no line end: was the file cut short? \
-                 {reason}",
+                "`{}`: the last row ({}) is invalid and has no line ending, so the file may be \
+                 truncated: {reason}",
                 source.path.display(),
                 thousands(self.all)
             ));
@@ -213,7 +213,10 @@ mod tests {
         };
         let file = Source::look_at(&path, None).expect("a file");
         let refused = scan_of(&file).expect_err("no rows").to_string();
-        assert!(refused.ends_with("has a heading but no rows"), "{refused}");
+        assert!(
+            refused.ends_with("has a header row but no data rows"),
+            "{refused}"
+        );
         let name = Path::new("postgres://db/shop#t");
         let answer = Source::of_query(name, &path, vec![None, None]).expect("an answer");
         assert_eq!(scan_of(&answer).expect("it is fit").rows, 0);

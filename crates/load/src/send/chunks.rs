@@ -124,7 +124,7 @@ impl SendRequest<'_> {
         self.turn.all_taken();
         let profile = reading
             .await
-            .map_err(|error| Failure::internal("reading the file", error))??;
+            .map_err(|error| Failure::internal("cannot read the file", error))??;
         self.progress.done();
         self.source.check_unchanged()?;
         let request = CloseLoadRequest {
@@ -138,7 +138,8 @@ impl SendRequest<'_> {
         let closed = self.session.connection.close_load(request).await?;
         let load = closed.load;
         Ok(SendResult {
-            load: load.ok_or_else(|| Failure::internal("CloseLoad", "the answer holds no load"))?,
+            load: load
+                .ok_or_else(|| Failure::internal("CloseLoad", "the response contains no load"))?,
             wrong: state.wrong,
             quality: closed.quality,
         })
@@ -193,11 +194,11 @@ impl SendRequest<'_> {
 
     fn interrupted(&self, row: u64) -> Failure {
         let at = match row {
-            0 => "before any further row".to_owned(),
+            0 => "before any new rows were loaded".to_owned(),
             row => format!("after row {} of {}", thousands(row), thousands(self.rows)),
         };
         Failure::Interrupted(format!(
-            "`{}`: interrupted {at}; run the same command again to go on there",
+            "`{}`: interrupted {at}; run the same command again to resume",
             self.source.path.display()
         ))
     }

@@ -64,7 +64,7 @@ pub async fn load_files(
 ) -> Result<LoadOutcome, Failure> {
     options.text.check()?;
     if options.query.is_some() && files.iter().all(|file| as_database(file).is_none()) {
-        let message = "--query asks a database: name it as postgres://USER@HOST/DATABASE";
+        let message = "--query requires a database URL such as postgres://USER@HOST/DATABASE";
         return Err(Failure::Usage(message.to_owned()));
     }
     let mut run = Run::new(session, options, tell);
@@ -97,7 +97,7 @@ pub async fn draft_table(
     let sources = run.find(files).await?;
     let scanned = run.scan(sources, true).await?;
     if scanned.is_empty() {
-        let message = "no file can be loaded: there is nothing to make a table of";
+        let message = "cannot infer a table: none of the files can be loaded";
         return Err(Failure::local(ErrorKind::Invalid, message.to_owned()));
     }
     Ok(run.draft(&scanned).await?.text)
@@ -279,16 +279,16 @@ impl<'a> Run<'a> {
     /// Copies what a database answers.
     async fn ask(&mut self, address: &Address) -> Result<Source, Failure> {
         let Some(query) = self.options.query.as_deref().map(Query::parse) else {
-            let message = "which rows of the database? --query 'SELECT …', or --query TABLE";
+            let message = "loading from a database requires --query 'SELECT …' or --query TABLE";
             return Err(Failure::Usage(message.to_owned()));
         };
         let name = PathBuf::from(format!("{}#{}", address.shown, query.name));
-        let unwritable = |error| Failure::file("cannot copy to the disk", &name, &error);
+        let unwritable = |error| Failure::file("cannot write a local copy of", &name, &error);
         let (copy, mut output) = self.copies.create().map_err(unwritable)?;
         let progress = self
             .session
             .progress
-            .start(LoadStep::Download, format!("asking {}", address.shown));
+            .start(LoadStep::Download, format!("querying {}", address.shown));
         let asked = fetch(address, &query, &mut output, &progress);
         let types = self.unless_stopped(asked).await;
         progress.done();
@@ -303,7 +303,7 @@ impl<'a> Run<'a> {
         }
         let unreadable = |error| Failure::file("cannot read", path, &error);
         let book = File::open(content).map_err(unreadable)?;
-        let unwritable = |error| Failure::file("cannot copy to the disk", path, &error);
+        let unwritable = |error| Failure::file("cannot write a local copy of", path, &error);
         let (copy, output) = self.copies.create().map_err(unwritable)?;
         let (name, options) = (path.to_owned(), self.options.clone());
         let written = tokio::task::spawn_blocking(move || {
@@ -312,7 +312,8 @@ impl<'a> Run<'a> {
         });
         let written = self.unless_stopped(async {
             let written = written.await;
-            let written = written.map_err(|error| Failure::internal("reading the file", error))?;
+            let written =
+                written.map_err(|error| Failure::internal("cannot read the file", error))?;
             Ok(written?)
         });
         let chosen = written.await?;
@@ -338,7 +339,7 @@ impl<'a> Run<'a> {
     fn note_passed_over(&mut self, argument: &Path, count: usize) {
         if count > 0 {
             self.tell(LoadEvent::Note(&format!(
-                "`{}`: {count} files with an unknown ending are left out",
+                "`{}`: skipped {count} files with an unknown extension",
                 argument.display()
             )));
         }
@@ -488,8 +489,8 @@ impl<'a> Run<'a> {
         tokio::select! {
             done = merges_landed(connection, self.session.progress, through) => done,
             () = self.session.stop.cancelled() => {
-                let message = "interrupted: all rows are in, and people go on being merged; the \
-                               same command again waits for that";
+                let message = "interrupted: all rows are loaded, and merging of people continues \
+                               in the background; run the same command again to wait for it";
                 Err(Failure::Interrupted(message.to_owned()))
             }
         }

@@ -106,7 +106,7 @@ impl OneFile<'_> {
         };
         let opened = self.session.connection.open_load(request).await?.load;
         let load =
-            opened.ok_or_else(|| Failure::internal("OpenLoad", "the answer holds no load"))?;
+            opened.ok_or_else(|| Failure::internal("OpenLoad", "the response contains no load"))?;
         Ok(Load {
             table: self.target.table.name.to_string(),
             ..load
@@ -143,9 +143,9 @@ fn beside(broken: &Load) -> String {
     } = broken;
     let rows = thousands(broken.rows + broken.rejected);
     format!(
-        "`{}`: nothing was sent. Load {producer} of it is not complete: {rows} rows are in table \
-         `{table}`, and the database gives others by now. Where nobody sends it any more, take it \
-         back by `tagma load undo {producer}`, then load again",
+        "`{}`: nothing was sent. Load {producer} from this source is incomplete: {rows} rows are \
+         in table `{table}`, and the database now returns different rows. If that load is no \
+         longer running, undo it with `tagma load undo {producer}`, then load again",
         broken.file
     )
 }
@@ -207,7 +207,7 @@ mod tests {
         let all = [&harmless[..], &[load(6, 65_536)]].concat();
         let said = beside(broken(&own, &own.file, &all).expect("it is in the way"));
         assert!(
-            said.contains("Load 6 of it is not complete: 65,536 rows"),
+            said.contains("Load 6 from this source is incomplete: 65,536 rows"),
             "{said}"
         );
         assert!(said.contains("`tagma load undo 6`"), "{said}");

@@ -96,7 +96,7 @@ impl LogSource for KafkaLog {
         let topics = within(self.client.list_topics()).await?;
         let topic = topics.into_iter().find(|topic| topic.name == self.topic);
         let topic = topic.ok_or_else(|| {
-            SourceError::Unavailable(format!("there is no topic `{}`", self.topic))
+            SourceError::Unavailable(format!("topic `{}` does not exist", self.topic))
         })?;
         Ok(topic.partitions.into_iter().collect())
     }
@@ -139,7 +139,7 @@ async fn within<T>(call: impl Future<Output = Result<T, KafkaError>>) -> Result<
     match tokio::time::timeout(REQUEST_TIMEOUT, call).await {
         Ok(answer) => answer.map_err(understood),
         Err(_) => {
-            let message = format!("no broker answered within {REQUEST_TIMEOUT:?}");
+            let message = format!("no broker responded within {REQUEST_TIMEOUT:?}");
             Err(SourceError::Unavailable(message))
         }
     }

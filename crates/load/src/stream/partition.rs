@@ -127,8 +127,8 @@ impl<S: LogSource> Partition<S> {
     fn position(&self, producer: &OpenProducerResponse) -> Result<i64, Failure> {
         producer.position.parse().map_err(|_| {
             let message = format!(
-                "partition {}: position `{}` is no offset: was its producer used by another \
-                 program?",
+                "partition {}: the stored position `{}` is not an offset: check whether another \
+                 program used this partition's producer",
                 self.partition, producer.position
             );
             Failure::local(ErrorKind::Invalid, message)
@@ -280,9 +280,9 @@ impl<S: LogSource> Partition<S> {
             return Ok(());
         }
         let message = format!(
-            "partition {}: nothing can be read from offset {} to its end at {until}: is a \
-             transaction open, or was the last one marked there? Without --until-end it goes on \
-             with the next message",
+            "partition {}: no messages can be read between offset {} and the end offset {until}: a \
+             transaction may be open, or these offsets hold only transaction markers. Omit \
+             --until-end to continue with the next message",
             self.partition, running.next
         );
         Err(Failure::local(ErrorKind::Unavailable, message))
@@ -294,8 +294,8 @@ impl<S: LogSource> Partition<S> {
         let next = running.next;
         if next > bounds.end {
             let message = format!(
-                "partition {}: {next} was reached before, but it ends at {}: was the topic made \
-                 anew? Stream it under another --cluster name",
+                "partition {}: offset {next} was reached earlier, but the partition now ends at \
+                 {}: if the topic was recreated, stream it under a different --cluster name",
                 self.partition, bounds.end
             );
             return Err(Failure::local(ErrorKind::Conflict, message));
@@ -303,7 +303,7 @@ impl<S: LogSource> Partition<S> {
         if next < bounds.first && !self.options.skips_deleted {
             let message = format!(
                 "partition {}: the messages from {next} to {} were deleted before they were read; \
-                 add --skip-deleted to go on behind them",
+                 add --skip-deleted to continue after them",
                 self.partition,
                 bounds.first - 1
             );
@@ -335,8 +335,8 @@ fn explained(failure: Failure, partition: i32) -> Failure {
         return failure;
     }
     let message = format!(
-        "partition {partition}: another process streams it now; one at a time does, and the last \
-         one that was started wins"
+        "partition {partition}: another process has taken over this partition; only the most \
+         recently started process can stream it"
     );
     Failure::local(ErrorKind::Conflict, message)
 }

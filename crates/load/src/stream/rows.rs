@@ -206,7 +206,8 @@ impl RowsBuilder {
     /// One value per column.
     fn values<'v>(&mut self, text: &'v str) -> Result<Vec<Option<Cow<'v, str>>>, String> {
         let mut found: Vec<(Cow<'v, str>, Cell<'v>)> = Vec::new();
-        cells(text, &mut found).map_err(|why| format!("the message is no JSON object: {why}"))?;
+        cells(text, &mut found)
+            .map_err(|why| format!("the message is not a JSON object: {why}"))?;
         let mut values = vec![None; self.builders.len()];
         let mut is_given = vec![false; self.builders.len()];
         for (path, cell) in found {
@@ -214,10 +215,10 @@ impl RowsBuilder {
                 if self.ignores_unknown {
                     continue;
                 }
-                return Err(format!("key `{path}` is no column of the table"));
+                return Err(format!("key `{path}` is not a column of the table"));
             };
             if std::mem::replace(&mut is_given[number], true) {
-                return Err(format!("key `{path}` is there twice"));
+                return Err(format!("key `{path}` appears twice"));
             }
             values[number] = match cell {
                 Cell::Null => None,
@@ -225,7 +226,7 @@ impl RowsBuilder {
                 Cell::Number(number) => Some(Cow::Borrowed(number)),
                 Cell::Bool(true) => Some(Cow::Borrowed("true")),
                 Cell::Bool(false) => Some(Cow::Borrowed("false")),
-                Cell::List => return Err(format!("key `{path}` holds a list")),
+                Cell::List => return Err(format!("key `{path}` contains an array")),
             };
         }
         Ok(values)

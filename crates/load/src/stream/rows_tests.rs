@@ -108,11 +108,11 @@ fn what_is_no_row_is_kept_as_it_came() {
         letters.collect::<Vec<_>>(),
         [
             "0: the message is not valid UTF-8: invalid utf-8 sequence of 1 bytes from index 11",
-            "1: key `mobile` is there twice",
-            "2: the message is no JSON object: invalid type: sequence, expected an object at \
+            "1: key `mobile` appears twice",
+            "2: the message is not a JSON object: invalid type: sequence, expected an object at \
              character 0",
             "3: the message is 2097165 bytes long, more than 1 MiB",
-            "4: key `mobile` holds a list",
+            "4: key `mobile` contains an array",
             "5: the message is 9437184 bytes long, more than 8 MiB: only its start is kept",
         ]
     );

@@ -168,5 +168,5 @@ impl<S: LogSource> Run<S> {
 }
 
 fn flat(ended: Result<Result<(), Failure>, tokio::task::JoinError>) -> Result<(), Failure> {
-    ended.map_err(|error| Failure::internal("a partition's task", error))?
+    ended.map_err(|error| Failure::internal("a partition task failed", error))?
 }

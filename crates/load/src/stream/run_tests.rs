@@ -187,9 +187,9 @@ async fn every_message_is_a_row_a_dead_letter_or_nothing_and_offsets_go_on() {
     assert_eq!(
         bench.letters(0),
         [
-            "2: the message is no JSON object: EOF while parsing a value at character 7",
+            "2: the message is not a JSON object: EOF while parsing a value at character 7",
             "3: column `n`: `x` is no integer of 64 bits",
-            "5: key `other` is no column of the table",
+            "5: key `other` is not a column of the table",
         ]
     );
     assert_eq!(
@@ -242,7 +242,9 @@ async fn the_second_of_two_streams_takes_over() {
     let error = first.await.expect("no panic").1.expect_err("taken over");
     assert_eq!(error.kind(), ErrorKind::Conflict);
     assert!(
-        error.to_string().contains("another process streams it now"),
+        error
+            .to_string()
+            .contains("another process has taken over this partition"),
         "{error}"
     );
     bench.reaches(0, "3").await;
@@ -334,7 +336,7 @@ async fn lost_requests_lost_answers_and_killed_streams_change_nothing() {
     let seed = given.and_then(|text| text.parse().ok());
     let seed: u64 = seed.unwrap_or_else(rand::random);
     let test = "lost_requests_lost_answers_and_killed_streams_change_nothing";
-    println!("repeat with: TAGMA_SEED={seed} cargo test -p tagma-cli -- {test}");
+    println!("repeat with: TAGMA_SEED={seed} cargo xtask test unit -- {test}");
     live_through(seed, false)
         .await
         .unwrap_or_else(|wrong| panic!("seed {seed}: {wrong}"));

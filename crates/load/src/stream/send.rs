@@ -39,7 +39,8 @@ pub(super) async fn send(
     tokio::select! {
         sent = send_until_taken(connection, &request, taken) => Ok(sent?),
         () = given_up => {
-            let message = "stopped before all that was read was answered: start again to go on";
+            let message = "stopped before all consumed messages were acknowledged: restart the \
+                           stream to resume";
             Err(Failure::Interrupted(message.to_owned()))
         }
     }

@@ -54,8 +54,8 @@ pub(crate) async fn find(
         return Ok(declared);
     }
     let message = format!(
-        "there is no table `{}`: add --create to make it from the file, or declare it in YAML and \
-         `tagma apply` it",
+        "table `{}` does not exist: add --create to create it from the file, or declare it in YAML \
+         and run `tagma apply`",
         options.table
     );
     Err(Failure::local(ErrorKind::NotFound, message))

@@ -176,11 +176,11 @@ impl ColumnObservations {
             return None;
         }
         let beside = match types.as_slice() {
-            [(main, _), _, ..] => format!("beside {} it", column_type::print(*main)),
+            [(main, _), _, ..] => format!("besides {} values, it", column_type::print(*main)),
             _ => "it".to_owned(),
         };
         let why = match is_large {
-            true => ", too large for an int of 64 bits",
+            true => ", too large for a 64-bit integer",
             false => "",
         };
         let more = match odd.count {
@@ -189,7 +189,7 @@ impl ColumnObservations {
         };
         let Example { row, value } = first;
         Some(format!(
-            "is made text: {beside} holds `{value}` in row {row}{why}{more}"
+            "is inferred as text: {beside} contains `{value}` in row {row}{why}{more}"
         ))
     }
 
@@ -197,7 +197,9 @@ impl ColumnObservations {
     pub(crate) fn hint(&self) -> Option<String> {
         let Example { row, value } = self.texts.first.as_ref()?;
         let told = self.hint.told(value.trim())?;
-        Some(format!("is made text: `{value}` in row {row} {told}"))
+        Some(format!(
+            "is inferred as text: `{value}` in row {row} {told}"
+        ))
     }
 
     /// Types that no other holds, in a fixed order, each with the values that made it.

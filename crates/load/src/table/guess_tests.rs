@@ -133,7 +133,8 @@ fn flags_that_would_make_values_of_texts_are_told() {
         looks.hint()
     };
     let told = |value: &str, row: u64, flags: &str| {
-        let hint = format!("is made text: `{value}` in row {row} is a value with {flags}");
+        let hint =
+            format!("is inferred as text: `{value}` in row {row} can be parsed with {flags}");
         Some(hint)
     };
     let either = "--decimal-comma or --thousands ,";
@@ -149,8 +150,8 @@ fn flags_that_would_make_values_of_texts_are_told() {
     assert_eq!(hint(&["01/02/2026"]), told("01/02/2026", 1, either));
     let day = hint(&["01/02/2026", "31/01/2026 8:30"]);
     assert_eq!(day, told("01/02/2026", 1, "--date-order dmy"));
-    let nothing = "is made text: `NULL` in row 2 is no value with --null-value '' --null-value \
-                   'NULL'";
+    let nothing = "is inferred as text: `NULL` in row 2 can be read as null with --null-value '' \
+                   --null-value 'NULL'";
     assert_eq!(hint(&["7", "NULL"]).as_deref(), Some(nothing));
     for texts in [
         &["上海"][..],
@@ -175,18 +176,19 @@ fn few_values_that_make_a_text_of_a_column_are_named() {
     let mut values = vec!["7"; 20];
     assert_eq!(doubt(&values), None);
     values.push("a lot");
-    let expected = "is made text: beside int it holds `a lot` in row 21";
+    let expected = "is inferred as text: besides int values, it contains `a lot` in row 21";
     assert_eq!(doubt(&values).as_deref(), Some(expected));
     values.push("00012");
-    let expected = "is made text: beside int it holds `a lot` in row 21 (and 1 more like it)";
+    let expected = "is inferred as text: besides int values, it contains `a lot` in row 21 (and 1 \
+                    more like it)";
     assert_eq!(doubt(&values).as_deref(), Some(expected));
-    let expected = "is made text: beside int it holds `9223372036854775808` in row 2, too large \
-        for an int of 64 bits";
+    let expected = "is inferred as text: besides int values, it contains `9223372036854775808` in \
+                    row 2, too large for a 64-bit integer";
     assert_eq!(
         doubt(&["1", "9223372036854775808"]).as_deref(),
         Some(expected)
     );
-    let expected = "is made text: beside bool it holds `1` in row 2";
+    let expected = "is inferred as text: besides bool values, it contains `1` in row 2";
     assert_eq!(doubt(&["true", "1"]).as_deref(), Some(expected));
     // Codes with leading zeros are as usual as those without.
     assert_eq!(doubt(&["1", "00012", "2"]), None);

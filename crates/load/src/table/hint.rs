@@ -93,7 +93,7 @@ impl Hint {
         if self.is_nothing {
             // Whoever names one has to name the empty text, too.
             return Some(format!(
-                "is no value with --null-value '' --null-value '{example}'"
+                "can be read as null with --null-value '' --null-value '{example}'"
             ));
         }
         let mut told: Vec<&str> = Vec::new();
@@ -103,6 +103,6 @@ impl Hint {
                 told.push(flags);
             }
         }
-        (!told.is_empty()).then(|| format!("is a value with {}", told.join(" or ")))
+        (!told.is_empty()).then(|| format!("can be parsed with {}", told.join(" or ")))
     }
 }

@@ -43,7 +43,7 @@ impl FromStr for Normalization {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (identifier, rule) = text.split_once('=').ok_or("write TYPE=RULE")?;
+        let (identifier, rule) = text.split_once('=').ok_or("expected TYPE=RULE")?;
         let (rule, region) = match rule.split_once(':') {
             Some((rule, region)) => (rule, Some(region.to_uppercase())),
             None => (rule, None),
@@ -51,10 +51,10 @@ impl FromStr for Normalization {
         let mut known = NORMALIZERS.into_iter();
         let normalizer = known.find(|known| known.name() == rule.trim());
         let normalizer = normalizer.ok_or_else(|| {
-            format!("`{rule}` is no rule: phone:REGION, email, lower, upper, trim, none")
+            format!("unknown rule `{rule}`: use phone:REGION, email, lower, upper, trim or none")
         })?;
         if region.is_some() && normalizer != Normalizer::Phone {
-            return Err("only phone numbers have a region".to_owned());
+            return Err("a region applies only to phone numbers".to_owned());
         }
         Ok(Self {
             identifier: Name::new(identifier.trim()).map_err(|error| error.to_string())?,
@@ -85,7 +85,8 @@ pub(crate) fn check(options: &LoadOptions, known: &[IdentifierType]) -> Result<(
     for comparison in &options.comparisons {
         let name = &comparison.identifier;
         if !options.ids.iter().any(|id| id.identifier == *name) {
-            let message = format!("--normalize names a type `{name}` that no --id names");
+            let message =
+                format!("--normalize refers to identifier type `{name}`, which no --id specifies");
             return Err(LoadError::Options(message));
         }
         let Some(known) = known.iter().find(|known| known.name == name.as_str()) else {
@@ -96,8 +97,8 @@ pub(crate) fn check(options: &LoadOptions, known: &[IdentifierType]) -> Result<(
             && known.region.eq_ignore_ascii_case(region);
         if !is_same {
             return Err(LoadError::Options(format!(
-                "identifier type `{name}` exists, and its rule is `{}`, which stays: leave \
-                 --normalize out, or use a type of another name",
+                "identifier type `{name}` already exists with the rule `{}`, which --normalize \
+                 cannot change: omit --normalize, or use a different type name",
                 [known.normalize.as_str(), known.region.as_str()]
                     .join(":")
                     .trim_end_matches(':')
@@ -113,9 +114,8 @@ pub(crate) fn note(options: &LoadOptions, identifier: &Name) -> Option<String> {
     let (_, rule) = ways.find(|(part, _)| identifier.as_str().contains(part))?;
     find(options, identifier).is_none().then(|| {
         format!(
-            "identifier type `{identifier}` is made, and will always compare texts as they are \
-             written; --normalize {identifier}={rule} makes one for which other spellings are the \
-             same"
+            "new identifier type `{identifier}` will always compare values as written; create it \
+             with --normalize {identifier}={rule} to match different formats of the same value"
         )
     })
 }
@@ -167,11 +167,14 @@ mod tests {
         };
         let kept = refused(&["phone=trim"]);
         assert!(
-            kept.contains("its rule is `phone:CN`, which stays"),
+            kept.contains("with the rule `phone:CN`, which --normalize cannot change"),
             "{kept}"
         );
         let unknown = refused(&["device=trim"]);
-        assert!(unknown.contains("`device` that no --id names"), "{unknown}");
+        assert!(
+            unknown.contains("`device`, which no --id specifies"),
+            "{unknown}"
+        );
     }
 
     #[test]

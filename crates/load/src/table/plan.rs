@@ -70,8 +70,8 @@ pub(crate) fn refuse_own_clears(options: &LoadOptions, scan: &Scan) -> Result<()
         return Ok(());
     }
     Err(LoadError::Options(format!(
-        "`{}`: its rows say themselves what they take away, by `{CLEAR_COLUMN}` or `$clear`: leave \
-         --null-clears out",
+        "`{}`: the rows already specify which values to clear, in `{CLEAR_COLUMN}` or `$clear`: \
+         omit --null-clears",
         scan.file.display()
     )))
 }
@@ -108,7 +108,7 @@ fn require_needed(
             file,
             headings,
             &id.column,
-            &format!("--id {} names", id.identifier),
+            &format!("is required by --id {}", id.identifier),
         )?;
     }
     let has_any = table
@@ -116,13 +116,16 @@ fn require_needed(
         .iter()
         .any(|(_, column)| headings.contains(column));
     if let Some((identifier, column)) = table.identifiers.first().filter(|_| !has_any) {
-        let role = format!("holds identifiers of type {identifier} (nor any other of the table's)");
+        let role = format!(
+            "holds identifiers of type {identifier} (and none of the table's other identifier \
+             columns)"
+        );
         require(file, headings, column, &role)?;
     }
     for column in table.key.iter().chain(&table.version) {
         let role = match table.key.contains(column) {
             true => format!("is part of the key of table {}", table.name),
-            false => format!("is the version of table {}", table.name),
+            false => format!("is the version column of table {}", table.name),
         };
         require(file, headings, column, &role)?;
     }
@@ -131,7 +134,7 @@ fn require_needed(
             file,
             headings,
             time,
-            &format!("is the time of table {}", table.name),
+            &format!("is the time column of table {}", table.name),
         )?;
     }
     Ok(())

@@ -34,7 +34,8 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
     let kind = options.kind.unwrap_or(TableKind::Events);
     check_flags(options, kind)?;
     if options.ids.is_empty() && kind.is_of_people() {
-        let message = "--create needs --id TYPE[=COLUMN]: which column tells who a row is about";
+        let message = "--create requires --id TYPE[=COLUMN], the column that identifies the person \
+                       in each row";
         return Err(LoadError::Options(message.to_owned()));
     }
     let mut columns: Vec<Found> = Vec::new();
@@ -73,23 +74,25 @@ fn check_flags(options: &LoadOptions, kind: TableKind) -> Result<(), LoadError> 
     let name = kind.name();
     if kind.has_key() && options.key.is_empty() {
         return refuse(format!(
-            "--create --kind {name} needs --key COLUMN: by which column a row replaces another"
+            "--create --kind {name} requires --key COLUMN: a row replaces the row with the same key"
         ));
     }
     if options.null_clears && kind != TableKind::Attributes {
         return refuse(format!(
-            "--null-clears is for --kind attributes: in a table of {name} every null stays one"
+            "--null-clears requires --kind attributes: a table of kind {name} stores nulls as they \
+             are"
         ));
     }
     let is_keyed = !options.key.is_empty() || options.version.is_some();
     if is_keyed && !kind.has_key() {
         return refuse(format!(
-            "--key and --version are for --kind keyed and reference, not {name}"
+            "--key and --version require --kind keyed or reference, not {name}"
         ));
     }
     if !kind.is_of_people() && (options.keep_ids || !options.ids.is_empty()) {
         return refuse(format!(
-            "a {name} table is of nobody and takes no --id: leave it out, or use --kind keyed"
+            "--id and --keep-ids do not apply to a {name} table, whose rows do not belong to \
+             people: omit them, or use --kind keyed"
         ));
     }
     let is_dropped = |column: &&Name| options.ids.iter().any(|id| id.column == **column);
@@ -97,8 +100,8 @@ fn check_flags(options: &LoadOptions, kind: TableKind) -> Result<(), LoadError> 
     match needed.find(is_dropped).filter(|_| !options.keep_ids) {
         None => Ok(()),
         Some(column) => refuse(format!(
-            "`{column}` is an identifier column, which does not stay in the table: with --keep-ids \
-             it does"
+            "`{column}` is an identifier column, which is not stored in the table: add --keep-ids \
+             to store it"
         )),
     }
 }
@@ -138,7 +141,9 @@ pub(crate) fn doubts(options: &LoadOptions, scan: &Scan) -> Vec<String> {
         let told = match (&column.hint, &column.doubt) {
             (Some(hint), _) => hint.clone(),
             (None, Some(doubt)) => {
-                format!("{doubt}; with --type {name}=TYPE such rows go to the dead letters instead")
+                format!(
+                    "{doubt}; use --type {name}=TYPE to store such rows as dead letters instead"
+                )
             }
             (None, None) => continue,
         };
@@ -162,7 +167,7 @@ fn require_typed(options: &LoadOptions, columns: &[Found]) -> Result<(), LoadErr
     for typed in &options.types {
         if !columns.iter().any(|found| found.name == typed.column) {
             return Err(LoadError::Options(format!(
-                "--type names a column `{}` that is in no file",
+                "--type refers to column `{}`, which is not in any file",
                 typed.column
             )));
         }
@@ -175,23 +180,23 @@ fn require_named(options: &LoadOptions, scan: &Scan) -> Result<(), LoadError> {
     let ids = options
         .ids
         .iter()
-        .map(|id| (&id.column, format!("--id {} names", id.identifier)));
+        .map(|id| (&id.column, format!("is required by --id {}", id.identifier)));
     let time = options
         .time
         .iter()
-        .map(|name| (name, "--time names".to_owned()));
+        .map(|name| (name, "is required by --time".to_owned()));
     let event = options
         .event
         .iter()
-        .map(|name| (name, "--event names".to_owned()));
+        .map(|name| (name, "is required by --event".to_owned()));
     let key = options
         .key
         .iter()
-        .map(|name| (name, "--key names".to_owned()));
+        .map(|name| (name, "is required by --key".to_owned()));
     let version = options
         .version
         .iter()
-        .map(|name| (name, "--version names".to_owned()));
+        .map(|name| (name, "is required by --version".to_owned()));
     let named = ids.chain(time).chain(event).chain(key).chain(version);
     for (name, role) in named {
         plan::require(&scan.file, &headings, name, &role)?;
@@ -248,8 +253,8 @@ fn add(
 
 fn differ(name: &Name, first: (String, Origin), second: (String, Origin)) -> LoadError {
     let shown = |origin: &Origin, which: &str| match &origin.example {
-        Some(Example { row, value }) => format!("`{value}` in row {row} of the {which}"),
-        None => format!("the {which} says so itself"),
+        Some(Example { row, value }) => format!("`{value}` in row {row} of the {which} file"),
+        None => format!("declared in the schema of the {which} file"),
     };
     LoadError::TypesDiffer {
         name: name.as_str().into(),

@@ -77,7 +77,7 @@ fn a_column_of_two_types_names_both_files() {
         error.contains("0.csv` but text in `") && error.contains("1.csv`"),
         "{error}"
     );
-    let rows = "(`1` in row 1 of the first, `00012` in row 1 of the second)";
+    let rows = "(`1` in row 1 of the first file, `00012` in row 1 of the second file)";
     assert!(error.contains(rows), "{error}");
 }
 
@@ -93,15 +93,15 @@ fn missing_columns_and_flags_are_named() {
         inferred(options, &[file]).expect_err("refused").to_string()
     };
     let text = error(&options(&["phone=mobile"], None), "id,a\nx,1\n");
-    let expected = "has no column `mobile`, which --id phone names; it has id, a";
+    let expected = "has no column `mobile`, which is required by --id phone; its columns are id, a";
     assert!(text.ends_with(expected), "{text}");
     let text = error(&options(&["id"], Some("ts")), "id,a\nx,1\n");
     assert!(
-        text.ends_with("has no column `ts`, which --time names; it has id, a"),
+        text.ends_with("has no column `ts`, which is required by --time; its columns are id, a"),
         "{text}"
     );
     let text = error(&options(&[], None), "id,a\nx,1\n");
-    assert!(text.starts_with("--create needs --id"), "{text}");
+    assert!(text.starts_with("--create requires --id"), "{text}");
 }
 
 #[test]
@@ -112,11 +112,11 @@ fn a_time_column_without_times_names_the_first_wrong_value() {
     };
     let text = error("id,ts\nx,19970101\nx,\nx,soon\n");
     assert!(
-        text.contains("the time column `ts` holds `soon` in row 3"),
+        text.contains("the time column `ts` contains `soon` in row 3"),
         "{text}"
     );
     let text = error("id,ts\nx,\n");
-    assert!(text.contains("holds no values"), "{text}");
+    assert!(text.contains("contains no values"), "{text}");
 }
 
 #[test]
@@ -134,5 +134,8 @@ fn types_that_are_given_are_not_guessed() {
     let error = inferred(&typed(&["a=int", "b=int"]), &files)
         .expect_err("no b")
         .to_string();
-    assert_eq!(error, "--type names a column `b` that is in no file");
+    assert_eq!(
+        error,
+        "--type refers to column `b`, which is not in any file"
+    );
 }

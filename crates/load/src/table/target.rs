@@ -18,7 +18,10 @@ use crate::{LoadError, LoadOptions};
 /// What this version does not know.
 pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
     let unknown = |what: String| {
-        let message = format!("table `{}` has {what}, unknown to this version", table.name);
+        let message = format!(
+            "table `{}` has {what}, which this version of Tagma does not support",
+            table.name
+        );
         Failure::local(tagma_core::ErrorKind::Incompatible, message)
     };
     let name = |text: &str| Name::new(text).map_err(|error| unknown(error.to_string()));
@@ -93,7 +96,7 @@ pub(crate) fn check(options: &LoadOptions, table: &TableSchema) -> Result<(), Lo
     let name = &table.name;
     let differs = |what: String| {
         Err(LoadError::Options(format!(
-            "table `{name}` exists and {what}: leave the flag out, or load into another table"
+            "table `{name}` already exists and {what}: omit the flag, or load into another table"
         )))
     };
     if options.kind.is_some_and(|kind| kind != table.kind) {
@@ -121,12 +124,12 @@ pub(crate) fn check(options: &LoadOptions, table: &TableSchema) -> Result<(), Lo
     }
     if options.null_clears && table.column(CLEAR_COLUMN).is_none() {
         return Err(LoadError::Options(format!(
-            "--null-clears needs a column `{CLEAR_COLUMN}` of text, in a table of kind attributes: \
-             add it to the document of `{name}` and `tagma apply` that"
+            "--null-clears requires a table of kind attributes with a text column \
+             `{CLEAR_COLUMN}`: add the column to the definition of `{name}` and run `tagma apply`"
         )));
     }
     if options.timezone.is_some() && options.timezone != table.timezone {
-        let zone = table.timezone.as_deref().unwrap_or("the cluster's");
+        let zone = table.timezone.as_deref().unwrap_or("the cluster default");
         return differs(format!("its --timezone is {zone}"));
     }
     for typed in &options.types {
@@ -145,7 +148,7 @@ pub(crate) fn check(options: &LoadOptions, table: &TableSchema) -> Result<(), Lo
             return differs(format!("has no identifier of type `{identifier}` (--id)"));
         };
         if *has != column {
-            return differs(format!("takes `{identifier}` from column `{has}` (--id)"));
+            return differs(format!("reads `{identifier}` from column `{has}` (--id)"));
         }
     }
     Ok(())

@@ -103,7 +103,7 @@ fn flags_that_contradict_the_table_are_named() {
                 timezone: Some("UTC".to_owned()),
                 ..options()
             },
-            "its --timezone is the cluster's",
+            "its --timezone is the cluster default",
         ),
         (
             LoadOptions {
@@ -117,7 +117,7 @@ fn flags_that_contradict_the_table_are_named() {
                 ids: id("phone"),
                 ..options()
             },
-            "takes `phone` from column `mobile`",
+            "reads `phone` from column `mobile`",
         ),
     ];
     for (options, expected) in cases {

@@ -62,7 +62,7 @@ impl Address {
             let why = std::error::Error::source(&error).map(ToString::to_string);
             let why = why.unwrap_or_else(|| error.to_string());
             Failure::Usage(format!(
-                "a database is written postgres://USER@HOST:PORT/DATABASE: {why}"
+                "invalid database URL, expected postgres://USER@HOST:PORT/DATABASE: {why}"
             ))
         })?;
         if config.get_hosts().is_empty() {
@@ -138,7 +138,7 @@ mod tests {
         for bad in ["postgres://db/x?sslmode=maybe", "postgres://db:port/x"] {
             let error = Address::parse(bad).expect_err(bad).to_string();
             assert!(
-                error.starts_with("a database is written postgres://"),
+                error.starts_with("invalid database URL, expected postgres://"),
                 "{error}"
             );
         }

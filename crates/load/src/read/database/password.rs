@@ -48,7 +48,9 @@ fn refuse_readable(path: &Path) -> Result<(), Failure> {
     let mode = fs::metadata(path).map(|metadata| metadata.permissions().mode());
     if mode.is_ok_and(|mode| mode & 0o077 != 0) {
         let shown = path.display();
-        let message = format!("others can read the passwords in `{shown}`: chmod 600 {shown}");
+        let message = format!(
+            "the password file `{shown}` is accessible to other users: run `chmod 600 {shown}`"
+        );
         return Err(Failure::invalid(message));
     }
     Ok(())

@@ -35,7 +35,7 @@ pub(crate) async fn fetch(
     client.batch_execute(BEGIN).await.map_err(failed)?;
     let asked = client.prepare(&query.text).await.map_err(failed)?;
     if !asked.params().is_empty() || asked.columns().is_empty() {
-        let message = "--query has to be one SELECT without parameters, or the name of a table";
+        let message = "--query must be a single SELECT without parameters, or a table name";
         return Err(Failure::Usage(message.to_owned()));
     }
     let copy = copy_statement(query, asked.columns());
@@ -46,7 +46,7 @@ pub(crate) async fn fetch(
     while let Some(piece) = pieces.try_next().await.map_err(failed)? {
         let written = output.write_all(&piece);
         let shown = Path::new(&address.shown);
-        written.map_err(|error| Failure::file("cannot copy to the disk", shown, &error))?;
+        written.map_err(|error| Failure::file("cannot write a local copy of", shown, &error))?;
         progress.advance(piece.len() as u64);
     }
     client.batch_execute("COMMIT").await.map_err(failed)?;
@@ -81,8 +81,8 @@ fn refused(address: &Address, error: &Error, place: Option<u32>) -> Failure {
     let shown = &address.shown;
     if let Some(reason) = tls::untrusted(error) {
         return Failure::invalid(format!(
-            "{shown}: {reason}: name a file with the certificate that signed the server's, by \
-             `sslrootcert=FILE` in the URL, or do without TLS by `sslmode=disable`"
+            "{shown}: {reason}: add `sslrootcert=FILE` to the URL with the CA certificate that \
+             signed the server's certificate, or disable TLS with `sslmode=disable`"
         ));
     }
     let Some(said) = error.as_db_error() else {

@@ -93,18 +93,18 @@ fn fill(rows: &mut RowsBuilder, keys: &Keys, text: &str) -> Result<(), (Reason, 
 fn values<'t>(keys: &Keys, text: &'t str) -> Result<Vec<Option<Cow<'t, str>>>, (Reason, String)> {
     let mut found: Vec<(Cow<'t, str>, Cell<'t>)> = Vec::new();
     cells(text, &mut found).map_err(|reason| {
-        let reason = format!("the row is no JSON object: {reason}");
+        let reason = format!("the row is not a JSON object: {reason}");
         (Reason::NotAnObject, reason)
     })?;
     let mut values = vec![None; keys.columns.len()];
     let mut is_given = vec![false; keys.columns.len()];
     for (path, cell) in found {
         let Some(number) = keys.find(&path) else {
-            let reason = format!("key `{path}` was not there when the file was first read");
+            let reason = format!("key `{path}` was not present when the file was first scanned");
             return Err((Reason::Fields, reason));
         };
         if std::mem::replace(&mut is_given[number], true) {
-            return Err((Reason::Fields, format!("key `{path}` is there twice")));
+            return Err((Reason::Fields, format!("key `{path}` appears twice")));
         }
         values[number] = match cell {
             Cell::Null => None,
@@ -112,7 +112,7 @@ fn values<'t>(keys: &Keys, text: &'t str) -> Result<Vec<Option<Cow<'t, str>>>, (
             Cell::Number(number) => Some(Cow::Borrowed(number)),
             Cell::Bool(true) => Some(Cow::Borrowed("true")),
             Cell::Bool(false) => Some(Cow::Borrowed("false")),
-            Cell::List => return Err((Reason::Value, format!("key `{path}` holds a list"))),
+            Cell::List => return Err((Reason::Value, format!("key `{path}` contains an array"))),
         };
     }
     Ok(values)

@@ -69,17 +69,20 @@ impl Keys {
     fn name(&self, path: &str) -> Result<Name, String> {
         if self.columns.len() == KEYS_MAX {
             return Err(format!(
-                "is one more than {KEYS_MAX} keys: are there objects whose keys are data?"
+                "exceeds the limit of {KEYS_MAX} distinct keys: check for objects that use data \
+                 values as keys"
             ));
         }
-        let name = Name::new(&path.replace('.', "_"))
-            .map_err(|_| "is not a name: letters, digits and `_`, not a digit first".to_owned())?;
+        let name = Name::new(&path.replace('.', "_")).map_err(|_| {
+            "is not a valid name: use letters, digits and `_`, and do not start with a digit"
+                .to_owned()
+        })?;
         if HIDDEN_COLUMNS.contains(&name.as_str()) {
             return Err("is reserved: rename it".to_owned());
         }
         match self.columns.iter().find(|column| column.name == name) {
             Some(other) => Err(format!(
-                "would be column `{name}`, as key `{}` is (case does not count)",
+                "maps to column `{name}`, as does key `{}` (names are case-insensitive)",
                 other.path
             )),
             None => Ok(name),

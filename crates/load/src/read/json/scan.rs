@@ -86,7 +86,7 @@ impl Columns {
     ) -> Result<Result<(), String>, LoadError> {
         let mut found: Vec<(Cow<'_, str>, Cell<'_>)> = Vec::new();
         if let Err(reason) = cells(line, &mut found) {
-            return Ok(Err(format!("the row is no JSON object: {reason}")));
+            return Ok(Err(format!("the row is not a JSON object: {reason}")));
         }
         for (path, cell) in found {
             let number = self.keys.number(source, &path, row)?;
@@ -110,7 +110,7 @@ impl Columns {
                     file: source.path.clone(),
                     path: key.path,
                     row,
-                    reason: "holds lists, which no column of a table can hold".to_owned(),
+                    reason: "contains arrays, which cannot be stored in a table column".to_owned(),
                 });
             }
             columns.push(ScannedColumn::guessed(key.name, Some(key.path), seen.looks));

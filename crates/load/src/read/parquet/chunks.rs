@@ -55,7 +55,7 @@ impl ParquetChunks {
             let reason = match fits {
                 Ok(true) => continue,
                 Ok(false) => format!(
-                    "is of type {}, but {} in the table",
+                    "has type {} in the file, but {} in the table",
                     field.data_type(),
                     column_type::print(target)
                 ),

@@ -42,13 +42,11 @@ pub(crate) fn declared_type(data_type: &DataType) -> Result<Option<ColumnType>, 
         D::Timestamp(_, _) => ColumnType::Timestamp,
         D::List(_) | D::LargeList(_) | D::FixedSizeList(_, _) | D::Map(_, _) => {
             return Err(format!(
-                "is nested ({data_type}): lists and maps cannot be loaded, structs can"
+                "is nested ({data_type}): structs are supported, but lists and maps are not"
             ));
         }
         other => {
-            return Err(format!(
-                "is of type {other}, which no column of a table holds"
-            ));
+            return Err(format!("has unsupported type {other}"));
         }
     }))
 }

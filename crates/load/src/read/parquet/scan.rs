@@ -50,7 +50,7 @@ pub(crate) fn scan_parquet(source: &Source, progress: &Progress) -> Result<Scan,
     }
     if read != rows {
         return Err(unfit(format!(
-            "it has {read} rows, and says that they are {rows}"
+            "it contains {read} rows, but its metadata declares {rows}"
         )));
     }
     Ok(Scan {
@@ -105,8 +105,8 @@ fn require_end(source: &Source) -> Result<(), LoadError> {
         return Ok(());
     }
     let reason = match source.starts_with(MAGIC)? {
-        true => "it does not end as it should: was it cut short? Fetch it again",
-        false => "it does not begin as it should: is it one?",
+        true => "the footer is missing, so the file may be truncated: fetch it again",
+        false => "it does not start with the Parquet magic bytes: check the file format",
     };
     Err(LoadError::Parquet {
         file: source.path.clone(),

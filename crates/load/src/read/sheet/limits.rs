@@ -51,13 +51,13 @@ const ADVICE: &str = "save the sheet as CSV";
 pub(super) fn check(file: &File) -> Result<(), String> {
     let file = file.try_clone().map_err(|error| error.to_string())?;
     let bytes = file.metadata().map_err(|error| error.to_string())?.len();
-    let damaged = |error: &dyn std::fmt::Display| format!("is a damaged ZIP archive: {error}");
+    let damaged = |error: &dyn std::fmt::Display| format!("is a corrupt ZIP archive: {error}");
     let mut archive = ZipArchive::new(BufReader::new(file)).map_err(|error| damaged(&error))?;
     if !archive
         .file_names()
         .any(|name| name == "[Content_Types].xml")
     {
-        return Err("is a ZIP archive: unpack it".to_owned());
+        return Err("is a ZIP archive: extract it first".to_owned());
     }
     let mut whole = PARTS_BYTES_MAX;
     let mut others = PARTS_BYTES_MAX.max(bytes * UNPACKED_MAX);
@@ -75,15 +75,20 @@ pub(super) fn check(file: &File) -> Result<(), String> {
         *left = left.checked_sub(unpacked).ok_or_else(|| {
             let limit = PARTS_BYTES_MAX >> 20;
             match is_whole {
-                true => format!("unpacks to more than {limit} MiB beside its sheets: {ADVICE}"),
-                false => format!("unpacks to more than {UNPACKED_MAX} times its size: {ADVICE}"),
+                true => format!(
+                    "decompresses to more than {limit} MiB of shared strings, styles and metadata: \
+                     {ADVICE}"
+                ),
+                false => {
+                    format!("decompresses to more than {UNPACKED_MAX} times its size: {ADVICE}")
+                }
             }
         })?;
     }
     match texts.most {
         0..=TEXTS_MAX => Ok(()),
         most => Err(format!(
-            "promises {most} texts, and has no room for them: {ADVICE}"
+            "declares {most} shared strings, which exceeds the limit: {ADVICE}"
         )),
     }
 }

@@ -135,23 +135,23 @@ fn the_heading_says_which_columns_there_are() {
 #[test]
 fn what_cannot_be_read_says_why() {
     let cases = [
-        (LOCKED, None, "is protected by a password"),
+        (LOCKED, None, "is password-protected"),
         (
             ORDERS,
             Some("Sums"),
-            "has no sheet `Sums`; it has `订单`, `notes`, `sums`",
+            "has no sheet `Sums`; its sheets are `订单`, `notes`, `sums`",
         ),
         (
             ORDERS,
             Some("sums"),
-            "has a formula without a value in cell B2",
+            "has a formula without a computed value in cell B2",
         ),
         (
             b"\xd0\xcf\x11\xe0 and more",
             None,
             "is an old Excel workbook (.xls)",
         ),
-        (&ORDERS[..3_000], None, "is a damaged ZIP archive"),
+        (&ORDERS[..3_000], None, "is a corrupt ZIP archive"),
     ];
     for (bytes, sheet, expected) in cases {
         let said = refused(bytes, sheet);
@@ -178,8 +178,14 @@ fn refused_file(file: File) -> String {
 fn a_small_file_never_becomes_a_large_memory() {
     let blanks = vec![b' '; 257 << 20];
     for (part, expected) in [
-        ("xl/SharedStrings.xml", "more than 256 MiB beside"),
-        ("xl/worksheets/styles.xml", "more than 256 MiB beside"),
+        (
+            "xl/SharedStrings.xml",
+            "more than 256 MiB of shared strings",
+        ),
+        (
+            "xl/worksheets/styles.xml",
+            "more than 256 MiB of shared strings",
+        ),
         ("xl/worksheets/sheet2.xml", "more than 100 times its size"),
     ] {
         let file = workbook_with("", part, &blanks);
@@ -194,7 +200,10 @@ fn room_is_made_for_what_is_there_and_not_for_what_is_promised() {
     let promise = |count: &str| format!("<sst uniqueCount = '{count}'></sst>");
     let texts = "xl/sharedStrings.xml";
     let said = refused_file(workbook_with("", texts, promise("99999999999").as_bytes()));
-    assert!(said.contains("promises 99999999999 texts"), "{said}");
+    assert!(
+        said.contains("declares 99999999999 shared strings"),
+        "{said}"
+    );
     let row = "<row r=\"1\"><c r=\"A1\"><v>7</v></c></row>";
     let file = workbook_with(row, texts, promise("1000").as_bytes());
     let (_, text) = read_file(file, None, &TextOptions::default()).expect("a sheet");

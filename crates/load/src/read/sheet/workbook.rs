@@ -31,7 +31,7 @@ impl Chosen {
         let others = self.left_out.join("`, `");
         (!others.is_empty()).then(|| {
             format!(
-                "`{}`: sheet `{}` is read; --sheet takes another one: `{others}`",
+                "`{}`: reading sheet `{}`; use --sheet to select another: `{others}`",
                 path.display(),
                 self.name,
             )
@@ -86,7 +86,8 @@ pub(crate) fn write_sheet(
             Some(_) if cell.pos.1 as usize >= COLUMNS_MAX => {
                 let cell = shown(cell.pos);
                 return Err(unfit(format!(
-                    "has a cell {cell}, and no sheet has more than {COLUMNS_MAX} columns"
+                    "has a cell {cell}, which is beyond the limit of {COLUMNS_MAX} columns per \
+                     sheet"
                 )));
             }
             Some(text) => rows.cell(cell.pos, &text).map_err(unwritten)?,
@@ -115,7 +116,7 @@ fn open(mut content: File) -> Result<Xlsx<BufReader<File>>, String> {
     if start == COMPOUND {
         // Its sectors may follow each other in a circle, which calamine would hold for ever.
         return Err(match is_locked(content).map_err(unreadable)? {
-            true => "is protected by a password: save it without one".to_owned(),
+            true => "is password-protected: save it without a password".to_owned(),
             false => "is an old Excel workbook (.xls): save it as .xlsx or CSV".to_owned(),
         });
     }
@@ -155,7 +156,10 @@ fn choose(book: &Xlsx<BufReader<File>>, wanted: Option<&str>) -> Result<Chosen, 
     let Some(found) = found else {
         let known: Vec<String> = names().map(|name| format!("`{name}`")).collect();
         return Err(match wanted {
-            Some(wanted) => format!("has no sheet `{wanted}`; it has {}", known.join(", ")),
+            Some(wanted) => format!(
+                "has no sheet `{wanted}`; its sheets are {}",
+                known.join(", ")
+            ),
             None => "has no sheet with cells".to_owned(),
         });
     };
@@ -184,8 +188,8 @@ fn shown((row, column): (u32, u32)) -> String {
 
 fn uncomputed(place: (u32, u32)) -> String {
     format!(
-        "has a formula without a value in cell {}: open it in a spreadsheet program and save it \
-         there, which computes it",
+        "has a formula without a computed value in cell {}: open and save the file in a \
+         spreadsheet application to compute it",
         shown(place)
     )
 }

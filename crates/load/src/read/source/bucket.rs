@@ -89,10 +89,10 @@ fn some(argument: &str, found: FoundObjects) -> Result<FoundObjects, Failure> {
         return Ok(found);
     }
     let why = match found.passed_over {
-        0 => format!("`{argument}`: there is no such object"),
+        0 => format!("object `{argument}` does not exist"),
         count => format!(
-            "`{argument}` holds no objects to load ({count} with an unknown ending: name their \
-             --format)"
+            "`{argument}` contains no objects to load ({count} with an unknown extension: set \
+             --format to load them)"
         ),
     };
     Err(Failure::local(ErrorKind::NotFound, why))

@@ -140,7 +140,7 @@ mod tests {
         fs::write(root.join("none/a.md"), "x").expect("written");
         let none = found("none", false).expect_err("none").to_string();
         assert!(
-            none.contains("holds no files to load (1 with an unknown ending"),
+            none.contains("contains no files to load (1 with an unknown extension"),
             "{none}"
         );
     }

@@ -60,7 +60,7 @@ impl Source {
         let metadata = content.metadata().map_err(read)?;
         if !metadata.is_file() {
             return Err(read(io::Error::other(
-                "files are read twice, so that it must be a file",
+                "the input must be a regular file, because it is read twice",
             )));
         }
         let empty = || LoadError::Empty {

@@ -30,27 +30,25 @@ const ORC: &[u8] = b"ORC";
 const FOREIGN: [(&[u8], &str); 6] = [
     (
         b"PK\x03\x04",
-        "is a ZIP archive or an Excel workbook: unpack it, or leave --format out",
+        "is a ZIP archive or an Excel workbook: extract the archive, or omit --format for a \
+         workbook",
     ),
-    (
-        b"\xd0\xcf\x11\xe0",
-        "is an Excel workbook: leave --format out",
-    ),
+    (b"\xd0\xcf\x11\xe0", "is an Excel workbook: omit --format"),
     (
         BZIP2,
-        "is compressed by bzip2: gzip and zstd are understood",
+        "is compressed with bzip2: only gzip and zstd are supported",
     ),
     (
         b"\xfd7zXZ",
-        "is compressed by xz: gzip and zstd are understood",
+        "is compressed with xz: only gzip and zstd are supported",
     ),
     (
         ORC,
-        "is an ORC file: text, NDJSON and Parquet are understood",
+        "is an ORC file: convert it to delimited text, NDJSON or Parquet",
     ),
     (
         b"Obj\x01",
-        "is an Avro file: text, NDJSON and Parquet are understood",
+        "is an Avro file: convert it to delimited text, NDJSON or Parquet",
     ),
 ];
 
@@ -110,9 +108,9 @@ pub(crate) fn foreign(start: &[u8]) -> Option<&'static str> {
 pub(crate) fn misnamed(path: &Path, start: &[u8]) -> Option<&'static str> {
     let name = path.file_name()?.to_str()?.to_lowercase();
     let reason = match name.rsplit_once('.')?.1 {
-        "gz" | "gzip" => "is not compressed by gzip, whatever its name says: fetch it again",
-        "zst" | "zstd" => "is not compressed by zstd, whatever its name says: fetch it again",
-        "xlsx" | "xlsm" => "is no Excel workbook, whatever its name says: fetch it again",
+        "gz" | "gzip" => "is not a gzip file, despite its extension: fetch it again",
+        "zst" | "zstd" => "is not a zstd file, despite its extension: fetch it again",
+        "xlsx" | "xlsm" => "is not an Excel workbook, despite its extension: fetch it again",
         _ => return None,
     };
     (!is_text(start)).then_some(reason)
@@ -191,7 +189,7 @@ mod tests {
         let orc = foreign(b"ORC\x0b\x00\x00\x0a\x04").expect("no text");
         assert!(orc.starts_with("is an ORC file"), "{orc}");
         let bzip2 = foreign(b"BZh91AY&SY\x8d\x3c").expect("no text");
-        assert!(bzip2.starts_with("is compressed by bzip2"), "{bzip2}");
+        assert!(bzip2.starts_with("is compressed with bzip2"), "{bzip2}");
     }
 
     #[test]

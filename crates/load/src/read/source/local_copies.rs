@@ -30,7 +30,7 @@ pub(crate) enum CopyError {
     #[error("the object cannot be read")]
     Store(#[from] tagma_store::Error),
     /// There is no room, or no right to write.
-    #[error("the copy cannot be written")]
+    #[error("the local copy cannot be written")]
     Write(#[from] io::Error),
 }
 
@@ -55,7 +55,8 @@ impl Copies {
             progress.advance(piece.len() as u64);
         }
         if fetched != bytes {
-            let why = format!("{fetched} bytes came where {bytes} are listed: try again");
+            let why =
+                format!("received {fetched} bytes, but the listed size is {bytes}: try again");
             return Err(io::Error::new(io::ErrorKind::UnexpectedEof, why).into());
         }
         Ok(path)
@@ -84,7 +85,7 @@ impl CopyError {
         match self {
             Self::Store(error) => bucket_failure(shown, &error),
             Self::Write(error) => {
-                let what = "cannot copy to the disk";
+                let what = "cannot write a local copy of";
                 Failure::file(what, shown.as_ref(), &error)
             }
         }

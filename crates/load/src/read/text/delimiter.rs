@@ -42,13 +42,13 @@ impl FromStr for Delimiter {
         let is_odd = |c: char| c.is_alphanumeric() || matches!(c, '\r' | '\n' | '\0');
         if text.is_empty() || text.len() > DELIMITER_BYTES_MAX || text.contains(is_odd) {
             return Err(
-                "write `tab`, `whitespace`, a code such as `\\x01`, or characters that are no \
-                 letters or digits"
+                "expected `tab`, `whitespace`, a code such as `\\x01`, or characters other than \
+                 letters and digits"
                     .to_owned(),
             );
         }
         if text == " " {
-            return Err("for blanks write `whitespace`".to_owned());
+            return Err("use `whitespace` for space-separated fields".to_owned());
         }
         Ok(Self::Text(text))
     }
@@ -60,7 +60,7 @@ fn control(code: &str) -> Result<String, String> {
     let number = number.filter(|_| code.len() == 2);
     number
         .map(|number| char::from(number).to_string())
-        .ok_or_else(|| format!("`\\x{code}` is no ASCII code of two hexadecimal digits"))
+        .ok_or_else(|| format!("`\\x{code}` is not a two-digit hexadecimal ASCII code"))
 }
 
 impl fmt::Display for Delimiter {

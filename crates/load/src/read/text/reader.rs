@@ -83,7 +83,7 @@ impl<'a> TextReader<'a> {
             reason: error.reason_with_text(),
         })?;
         if text.contains('\0') {
-            let reason = "holds zero bytes, as UTF-16 does".to_owned();
+            let reason = "contains NUL bytes, which suggests UTF-16".to_owned();
             return Err(LoadError::HeadingNotText {
                 file: file(),
                 reason,
@@ -164,7 +164,7 @@ pub(crate) fn row_text<'r>(
     if record.is_unclosed {
         return Err(NotText {
             why: Reason::OpenQuote,
-            reason: "opens a quote that is never closed".to_owned(),
+            reason: "has an unclosed quote".to_owned(),
             readable: text.to_owned(),
         });
     }
@@ -195,7 +195,7 @@ pub(crate) fn fields_of<'r>(
         return Ok(());
     }
     Err(format!(
-        "the row has {} fields where the heading has {columns}",
+        "the row has {} fields, expected {columns}",
         fields.len()
     ))
 }

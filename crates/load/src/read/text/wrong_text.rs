@@ -26,7 +26,7 @@ impl NotText {
         let start: String = self.readable.chars().take(SHOWN_CHARS).collect();
         match start.contains(char::REPLACEMENT_CHARACTER) {
             true => reason,
-            false => format!("{reason}; as gb18030 it says `{start}`"),
+            false => format!("{reason}; decoded as gb18030 it reads `{start}`"),
         }
     }
 }
@@ -61,7 +61,7 @@ pub fn text_of<'a>(
         Some(encoding) => NotText {
             why: Reason::Encoding,
             reason: format!(
-                "is not valid {}: character {} cannot be read",
+                "is not valid {}: character {} cannot be decoded",
                 name_of(encoding),
                 String::from_utf8_lossy(start).chars().count() + 1
             ),
@@ -106,7 +106,7 @@ mod tests {
         let error = text_of(&marked, Some(GB18030)).expect_err("marked");
         assert_eq!(
             error.reason,
-            "is not valid gb18030: character 3 cannot be read"
+            "is not valid gb18030: character 3 cannot be decoded"
         );
     }
 }

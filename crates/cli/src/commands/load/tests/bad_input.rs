@@ -16,121 +16,117 @@ const NOISE: &[u8] = b"\x9b\x07\xe1\x00\x42\x1a\xf3\n\x88\x05\xd0,\x11\x7c\xee\n
 
 /// Name, bytes, and what the message says.
 const UNFIT: [(&str, &[u8], &str); 27] = [
-    ("empty.csv", b"", "is empty: there is not even a heading"),
+    ("empty.csv", b"", "is empty: it has no header row"),
+    ("blank.csv", b"\n\r\n", "is empty: it has no header row"),
     (
-        "blank.csv",
-        b"\n\r\n",
-        "is empty: there is not even a heading",
+        "heading.csv",
+        b"id,a\n",
+        "has a header row but no data rows",
     ),
-    ("heading.csv", b"id,a\n", "has a heading but no rows"),
     (
         "twice.csv",
         b"id,A,a\nx,1,2\n",
-        "headings 2 and 3 are both `a`",
+        "columns 2 and 3 are both named `a`",
     ),
     (
         "name.csv",
         b"id,a b\nx,1\n",
-        "heading 2: `a b` is not a name",
+        "header of column 2: `a b` is not a valid name",
     ),
     (
         "other.csv",
         b"id a\nx 1\n",
-        "at most 128 bytes; is the --delimiter right?",
+        "at most 128 bytes, and do not start with a digit; check --delimiter",
     ),
-    ("none.csv", b"id,,a\nx,1,2\n", "heading 2: `` is not a name"),
+    (
+        "none.csv",
+        b"id,,a\nx,1,2\n",
+        "header of column 2: `` is not a valid name",
+    ),
     (
         "names.csv",
         b"id,Order No.,2026\nx,1,2\n",
-        "to name them otherwise: --columns id,order_no,column_3",
+        "to rename the columns, use --columns id,order_no,column_3",
     ),
     (
         "chinese.csv",
         b"id,\xca\xd6\xbb\xfa\nx,1\n",
-        "byte 4 is 0xca; as gb18030 it says `id,\u{624b}\u{673a}`; is the --encoding right?",
+        "byte 4 is 0xca; decoded as gb18030 it reads `id,\u{624b}\u{673a}`; check --encoding",
     ),
     (
         "binary.csv",
         b"id,\xff\nx,1\n",
-        "the heading is not valid UTF-8: byte 4 is 0xff; is the --encoding right?",
+        "the header row is not valid UTF-8: byte 4 is 0xff; check --encoding",
     ),
     (
         "hidden.csv",
         b"id,oneid\nx,1\n",
-        "the heading `oneid` is reserved",
+        "the column name `oneid` is reserved",
     ),
     (
         "noid.csv",
         b"a,b\n1,2\n",
-        "no column `id`, which --id id names; it has a, b",
+        "no column `id`, which is required by --id id; its columns are a, b",
     ),
     (
         "broken.parquet",
         b"PAR1 and no more",
-        "cannot be read as Parquet: it does not end as it should: was it cut short?",
+        "cannot be read as Parquet: the footer is missing, so the file may be truncated",
     ),
     (
         "no.parquet",
         b"id,a\nx,1\n",
-        "cannot be read as Parquet: it does not begin as it should",
+        "cannot be read as Parquet: it does not start with the Parquet magic bytes",
     ),
-    ("a.xlsx", b"PK\x03\x04....", "is a damaged ZIP archive"),
-    ("noise.xlsx", NOISE, "noise.xlsx` is no Excel workbook"),
-    (
-        "noise.csv.gz",
-        NOISE,
-        "noise.csv.gz` is not compressed by gzip",
-    ),
-    (
-        "noise.csv.zst",
-        NOISE,
-        "noise.csv.zst` is not compressed by zstd",
-    ),
+    ("a.xlsx", b"PK\x03\x04....", "is a corrupt ZIP archive"),
+    ("noise.xlsx", NOISE, "noise.xlsx` is not an Excel workbook"),
+    ("noise.csv.gz", NOISE, "noise.csv.gz` is not a gzip file"),
+    ("noise.csv.zst", NOISE, "noise.csv.zst` is not a zstd file"),
     (
         "noise.parquet",
         NOISE,
-        "cannot be read as Parquet: it does not begin as it should",
+        "cannot be read as Parquet: it does not start with the Parquet magic bytes",
     ),
     (
         "a.csv.xz",
         b"\xfd7zXZ\0",
-        "is compressed by xz: gzip and zstd are understood",
+        "is compressed with xz: only gzip and zstd are supported",
     ),
     (
         "wide.csv",
         b"i\0d\0\n\0",
-        "the heading holds zero bytes, as UTF-16 does",
+        "the header row contains NUL bytes, which suggests UTF-16",
     ),
     (
         "semicolons.csv",
         b"id,a\nx;1\ny;2\n",
-        "no row can be read: the row has 1 fields where the heading has 2 (row 1)",
+        "no row can be read: the row has 1 fields, expected 2 (row 1)",
     ),
     (
         "gbk.csv",
         b"id,a\nx,\xc9\xcf\ny,\xba\xa3\nz,1\n",
-        "2 of 3 rows cannot be read as text, row 1 is the first: the row is not valid UTF-8: byte \
-         3 is 0xc9; is the file, or a part of it, of another --encoding, e.g. gb18030?",
+        "2 of 3 rows cannot be decoded, first at row 1: the row is not valid UTF-8: byte 3 is \
+         0xc9; if all or part of the file uses another encoding, set --encoding, e.g. gb18030",
     ),
     (
         "list.ndjson",
         b"[{\"id\":1}]",
-        "is a JSON array: one object a line is needed",
+        "is a JSON array: convert it to one object per line",
     ),
     (
         "pretty.json",
         b"{\n  \"id\": 1\n}\n",
-        "no row can be read: the row is no JSON object: EOF while parsing an object",
+        "no row can be read: the row is not a JSON object: EOF while parsing an object",
     ),
     (
         "lists.ndjson",
         b"{\"id\":1}\n{\"id\":2,\"a\":{\"b\":[1]}}\n",
-        "key `a.b` in row 2 holds lists, which no column of a table can hold",
+        "key `a.b` in row 2 contains arrays, which cannot be stored in a table column",
     ),
     (
         "clash.ndjson",
         b"{\"id\":1,\"a_b\":1,\"a\":{\"b\":2}}\n",
-        "key `a.b` in row 1 would be column `a_b`, as key `a_b` is",
+        "key `a.b` in row 1 maps to column `a_b`, as does key `a_b`",
     ),
 ];
 
@@ -157,7 +153,7 @@ async fn records_without_end_are_told_from_long_files() {
     bench.refused(&[&long], "row 0 is longer than 1 MiB").await;
     let text = format!("id,a\nx,1\nx,\"{}\n", "y\n".repeat(1 << 20));
     let unclosed = bench.file("unclosed.csv", text);
-    let expected = "row 2 is longer than 1 MiB: is a quote not closed";
+    let expected = "row 2 is longer than 1 MiB: check for an unclosed quote";
     bench.refused(&[&unclosed], expected).await;
 }
 
@@ -165,9 +161,9 @@ async fn records_without_end_are_told_from_long_files() {
 async fn columns_that_flags_name_are_there_and_files_agree_on_types() {
     let bench = Bench::new().await;
     let file = bench.file("a.csv", "id,a\nx,1\n");
-    let expected = "has no column `ts`, which --time names";
+    let expected = "has no column `ts`, which is required by --time";
     bench.refused(&[&file, "--time", "ts"], expected).await;
-    let expected = "has no column `e`, which --event names";
+    let expected = "has no column `e`, which is required by --event";
     bench.refused(&[&file, "--event", "e"], expected).await;
     let other = bench.file("b.csv", "id,a\nx,00012\n");
     let expected = "column `a` is int in `";
@@ -181,7 +177,7 @@ async fn without_a_table_and_create_it_says_so() {
     let (code, _, rest) = bench.server.tagma(&["load", &file, "--table", "t"]).await;
     assert_eq!(code, 1);
     assert!(
-        rest.starts_with("error: there is no table `t`: add --create"),
+        rest.starts_with("error: table `t` does not exist: add --create"),
         "{rest}"
     );
     let (code, _, rest) = bench
@@ -189,7 +185,10 @@ async fn without_a_table_and_create_it_says_so() {
         .tagma(&["load", &file, "--table", "t", "--create"])
         .await;
     assert_eq!(code, 1);
-    assert!(rest.contains("--create needs --id TYPE[=COLUMN]"), "{rest}");
+    assert!(
+        rest.contains("--create requires --id TYPE[=COLUMN]"),
+        "{rest}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -202,20 +201,20 @@ async fn a_column_that_the_table_does_not_have_is_named() {
     let (code, rest) = bench.load(&[&other]).await;
     assert_eq!(code, 1);
     assert!(
-        rest.contains("has a column `b`, which table `t` does not have; it has a, id"),
+        rest.contains("has a column `b` that is not in table `t` (columns: a, id)"),
         "{rest}"
     );
     let (code, rest) = bench.load(&[&file, "--time", "a"]).await;
     assert_eq!(code, 1);
     assert!(
-        rest.contains("table `t` exists and its --time is none"),
+        rest.contains("table `t` already exists and its --time is none"),
         "{rest}"
     );
 }
 
 /// Row, reason and original of the wrong rows of the next test.
 const LETTERS: [&str; 7] = [
-    "2: the row has 3 fields where the heading has 4: b,1,2026-01-31",
+    "2: the row has 3 fields, expected 4: b,1,2026-01-31",
     "3: column `n`: `x` is no integer of 64 bits: \
      {\"day\":\"2026-01-31\",\"id\":\"c\",\"money\":\"1.50\",\"n\":\"x\"}",
     "4: column `day`: `31.01.2026` is no date: YYYY-MM-DD is needed: \
@@ -227,7 +226,7 @@ const LETTERS: [&str; 7] = [
      {\"day\":\"2026-01-31\",\"id\":\"f\",\"money\":\"123456789012345678.00\",\
      \"n\":\"1\"}",
     "7: the row is not valid UTF-8: byte 3 is 0xff: g,\u{fffd},2026-01-31,1.50",
-    "9: the row opens a quote that is never closed: i,1,2026-01-31,\"1.50",
+    "9: the row has an unclosed quote: i,1,2026-01-31,\"1.50",
 ];
 
 #[tokio::test(flavor = "multi_thread")]
@@ -290,14 +289,16 @@ async fn nested_and_unknown_parquet_columns_are_refused_by_name() {
         .await;
     write_parquet(&path, "blob", Arc::new(BinaryArray::from(vec![&b"a"[..]])));
     bench
-        .refused(&[file], "column `blob` is of type Binary")
+        .refused(&[file], "column `blob` has unsupported type Binary")
         .await;
     write_parquet(&path, "a b", Arc::new(Int64Array::from(vec![1])));
     bench
-        .refused(&[file], "heading 2: `a b` is not a name")
+        .refused(&[file], "header of column 2: `a b` is not a valid name")
         .await;
     write_parquet(&path, "a", Arc::new(Int64Array::from(vec![0_i64; 0])));
-    bench.refused(&[file], "has a heading but no rows").await;
+    bench
+        .refused(&[file], "has a header row but no data rows")
+        .await;
 }
 
 /// A line beyond the limit is set aside; the rows around it are kept.
@@ -346,8 +347,8 @@ async fn a_wrong_type_in_row_one_million_is_told_with_its_row() {
     let other = Bench::new().await;
     let file = other.file("a.csv", &text);
     let rest = other.loaded(&[&file]).await;
-    let note = "column `n` is made text: beside int it holds `a lot` in row 1000000; with --type \
-        n=TYPE such rows go to the dead letters instead";
+    let note = "column `n` is inferred as text: besides int values, it contains `a lot` in row \
+                1000000; use --type n=TYPE to store such rows as dead letters instead";
     assert!(rest.contains(note), "{rest}");
     assert_eq!(other.columns(), ["n text"]);
 }
@@ -367,14 +368,12 @@ async fn a_compressed_file_that_is_cut_short_or_damaged_changes_nothing() {
     ] {
         for length in [20, whole.len() / 2, whole.len() - 1] {
             let file = bench.file(name, &whole[..length]);
-            bench
-                .refused(&[&file], "is cut short: it can be read up to row ")
-                .await;
+            bench.refused(&[&file], "is truncated after row ").await;
         }
         let half = bench.file(name, &whole[..whole.len() / 2]);
         let (_, rest) = bench.load(&[&half]).await;
         let row = rest
-            .split("up to row ")
+            .split("truncated after row ")
             .nth(1)
             .and_then(|rest| rest.split('.').next());
         let row: u64 = row.and_then(|row| row.parse().ok()).expect("a row");
@@ -385,7 +384,7 @@ async fn a_compressed_file_that_is_cut_short_or_damaged_changes_nothing() {
     flipped[at] ^= 1;
     let file = bench.file("a.csv.gz", &flipped);
     bench
-        .refused(&[&file], "is damaged after row 50000: ")
+        .refused(&[&file], "is corrupt after row 50000: ")
         .await;
     assert_eq!(bench.server.fake.called("open_load"), 0);
     let file = bench.file("a.csv.gz", gzip(text.as_bytes()));
@@ -402,7 +401,10 @@ async fn a_damaged_page_of_parquet_is_found_before_anything_is_sent() {
     let whole = std::fs::read(&path).expect("readable");
     let file = bench.file("a.parquet", &whole[..whole.len() / 2]);
     bench
-        .refused(&[&file], "it does not end as it should: was it cut short?")
+        .refused(
+            &[&file],
+            "the footer is missing, so the file may be truncated",
+        )
         .await;
     let mut damaged = whole;
     damaged[4..64].fill(0xff);
@@ -422,8 +424,9 @@ async fn two_encodings_in_one_file_keep_the_good_rows() {
     let file = bench.file("a.csv", &bytes);
     let rest = bench.loaded(&[&file]).await;
     assert!(rest.contains("4 rows, 1 rejected"), "{rest}");
-    let note = "1 of 5 rows cannot be read as text, row 4 is the first: the row is not valid \
-        UTF-8: byte 3 is 0xc9; is the file, or a part of it, of another --encoding, e.g. gb18030?";
+    let note = "1 of 5 rows cannot be decoded, first at row 4: the row is not valid UTF-8: byte 3 \
+                is 0xc9; if all or part of the file uses another encoding, set --encoding, e.g. \
+                gb18030";
     assert!(rest.contains(note), "{rest}");
     let letter = "4: the row is not valid UTF-8: byte 3 is 0xc9: {\"city\":\"上海\",\"id\":\"4\"}";
     assert_eq!(bench.letters(&file), [letter]);
@@ -435,8 +438,8 @@ async fn a_text_file_that_was_cut_short_says_so() {
     let bench = Bench::new().await;
     let file = bench.file("a.csv", "id,a,b\nx,1,2\ny,1");
     let rest = bench.loaded(&[&file]).await;
-    let note = "the last row, 2, is wrong and has no line end: was the file cut short? the row has \
-        2 fields where the heading has 3";
+    let note = "the last row (2) is invalid and has no line ending, so the file may be truncated: \
+                the row has 2 fields, expected 3";
     assert!(rest.contains(note), "{rest}");
     assert!(rest.contains("1 rows, 1 rejected"), "{rest}");
 }

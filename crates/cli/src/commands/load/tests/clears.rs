@@ -21,7 +21,7 @@ async fn a_file_says_in_one_way_what_its_rows_take_away() {
     for file in [&text, &json] {
         let (code, rest) = load(&bench, &[file]).await;
         assert_eq!(code, 1, "{rest}");
-        assert!(rest.contains("leave --null-clears out"), "{rest}");
+        assert!(rest.contains("omit --null-clears"), "{rest}");
     }
     let tables = bench.server.fake.tables.lock().expect("not poisoned");
     assert!(tables.is_empty(), "half done");
@@ -36,7 +36,7 @@ async fn a_wrong_row_still_says_what_it_takes_away() {
     let expected = [
         "1: column `n`: `many` is no integer of 64 bits: \
          {\"a\":null,\"id\":\"x\",\"n\":\"many\",\"_clear\":\"a,n\"}",
-        "2: the row has 2 fields where the heading has 3: y,1",
+        "2: the row has 2 fields, expected 3: y,1",
     ];
     assert_eq!(bench.letters(&file), expected);
     let lines = "{\"id\":\"x\",\"a\":1.50,\"n\":[7]}\n{\"id\":\"y\",\"a\":2,\"n\":1}\n";

@@ -163,8 +163,9 @@ async fn what_can_be_read_in_two_ways_is_read_as_flags_say() {
     let rest = bench.loaded(&[&file]).await;
     assert_eq!(bench.columns(), ["m text", "day text"]);
     for said in [
-        "column `m` is made text: `1,234.50` in row 1 is a value with --thousands ,",
-        "column `day` is made text: `31/01/2026` in row 1 is a value with --date-order dmy",
+        "column `m` is inferred as text: `1,234.50` in row 1 can be parsed with --thousands ,",
+        "column `day` is inferred as text: `31/01/2026` in row 1 can be parsed with --date-order \
+         dmy",
     ] {
         assert!(rest.contains(said), "{rest}");
     }
@@ -222,7 +223,7 @@ async fn nulls_take_attributes_away_where_that_is_said() {
     let (code, rest) = load(&file, &["--null-clears"]).await;
     assert_eq!(code, 1);
     assert!(
-        rest.contains("--null-clears is for --kind attributes"),
+        rest.contains("--null-clears requires --kind attributes"),
         "{rest}"
     );
     let flags = ["--kind", "attributes", "--time", "day"];
@@ -261,7 +262,7 @@ async fn identifiers_in_columns_of_floats_are_whole_numbers() {
     let file = bench.parquet("c.parquet", [("id", Arc::new(narrow))]);
     let (code, rest) = bench.load(&[&file]).await;
     assert_eq!(code, 1);
-    let reason = "is of type Float32, but text in the table";
+    let reason = "has type Float32 in the file, but text in the table";
     assert!(rest.contains(reason), "{rest}");
 }
 
@@ -279,7 +280,7 @@ async fn another_way_of_reading_is_another_load() {
         let rest = bench.loaded(&[&[file.as_str()][..], flags].concat()).await;
         assert!(!rest.contains("nothing changed"), "{flags:?}: {rest}");
     }
-    let headings = "--columns names 1 columns, but its heading has 2";
+    let headings = "--columns lists 1 columns, but the header row has 2";
     let (code, rest) = bench.load(&[&file, "--columns", "id"]).await;
     assert_eq!(code, 1);
     assert!(rest.contains(headings), "{rest}");
@@ -339,7 +340,8 @@ async fn json_objects_become_rows_and_wrong_ones_dead_letters() {
         "tags text",
     ];
     assert_eq!(bench.columns(), columns);
-    let note = "column `big` is made text: it holds `12345678901234567890` in row 1, too large for";
+    let note = "column `big` is inferred as text: it contains `12345678901234567890` in row 1, too \
+                large for";
     assert!(rest.contains(note), "{rest}");
     let rows = [
         "123|2026-01-31T08:00:00Z|1|12345678901234567890|true|~|~|~|~",
@@ -349,13 +351,13 @@ async fn json_objects_become_rows_and_wrong_ones_dead_letters() {
     ];
     assert_eq!(bench.rows(&file), rows);
     let letters = [
-        format!("4: key `n` holds a list: {}", lines[3]),
-        format!("5: key `n` is there twice: {}", lines[4]),
+        format!("4: key `n` contains an array: {}", lines[3]),
+        format!("5: key `n` appears twice: {}", lines[4]),
         format!(
-            "6: the row is no JSON object: EOF while parsing an object at character 9: {}",
+            "6: the row is not a JSON object: EOF while parsing an object at character 9: {}",
             lines[5]
         ),
-        format!("7: key `tags` holds a list: {}", lines[7]),
+        format!("7: key `tags` contains an array: {}", lines[7]),
     ];
     assert_eq!(bench.letters(&file), letters);
 }
@@ -397,7 +399,7 @@ async fn structs_of_parquet_become_columns() {
     ];
     let file = other.parquet("a.parquet", columns);
     other
-        .refused(&[&file], "headings 2 and 3 are both `a_b`")
+        .refused(&[&file], "columns 2 and 3 are both named `a_b`")
         .await;
 }
 
@@ -434,18 +436,17 @@ async fn one_bad_file_of_a_directory_does_not_keep_the_others_out() {
         format!("{}\tnot loaded\t-\t-\t-\t-", files[1]),
         format!("{}\tnot loaded\t-\t-\t-\t-", files[3]),
         format!(
-            "error: 2 of 5 files were not loaded; the first: `{}` is empty: there is not even a \
-             heading",
+            "error: 2 of 5 files were not loaded; the first: `{}` is empty: it has no header row",
             files[1]
         ),
     ];
     assert_eq!(summary, expected, "{rest}");
     assert!(
-        rest.contains("1 files with an unknown ending are left out"),
+        rest.contains("skipped 1 files with an unknown extension"),
         "{rest}"
     );
     assert!(
-        rest.contains("has a column `strange`, which table `t` does not have"),
+        rest.contains("has a column `strange` that is not in table `t`"),
         "{rest}"
     );
 }
@@ -456,7 +457,7 @@ async fn the_first_bad_file_ends_all_where_that_is_asked_for() {
     let good = bench.file("a.csv", "id,n\nx,1\n");
     let bad = bench.file("b.csv", "id,n\n");
     let last = bench.file("c.csv", "id,n\ny,1\n");
-    let expected = "b.csv` has a heading but no rows";
+    let expected = "b.csv` has a header row but no data rows";
     bench
         .refused(&[&good, &bad, &last, "--stop-on-error"], expected)
         .await;
@@ -534,8 +535,7 @@ async fn an_interrupted_load_stops_in_order_and_goes_on_where_it_stopped() {
     assert!((3..CHUNKS).contains(&taken), "{taken}");
     let row = tagma_client::thousands((taken * ROWS_PER_CHUNK) as u64);
     let expected = format!(
-        "`{file}`: interrupted after row {row} of 491,520; run the same command again to go on \
-         there"
+        "`{file}`: interrupted after row {row} of 491,520; run the same command again to resume"
     );
     assert_eq!(stopped, Err(Failure::Interrupted(expected)));
     bench.server.fake.sent.lock().expect("not poisoned").clear();
