@@ -6,3 +6,4 @@
 mod alone;
 mod bugs;
 mod slice;
+mod smoke;

@@ -1,4 +1,4 @@
-//! The workspace that xtask works on, as cargo sees it: root, target folder, manifests, and
+//! The workspace that xtask works on, as cargo sees it: root, target folder, and
 //! cargo commands that behave as if typed in a shell there.
 
 use std::ffi::OsString;
@@ -7,6 +7,15 @@ use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 use serde::Deserialize;
+
+/// Flags of every build for tests and the demo. Cargo unifies features over the selected packages,
+/// so a command with other flags compiles the dependencies again.
+pub(crate) const TEST_BUILD: &[&str] = &[
+    "--workspace",
+    "--locked",
+    "--features",
+    "tagma-cli/failpoints",
+];
 
 /// A cargo workspace on disk.
 pub(crate) struct Workspace {
@@ -53,20 +62,6 @@ impl Workspace {
     /// The folder that cargo builds into.
     pub(crate) fn target(&self) -> &Path {
         &self.target
-    }
-
-    /// The Cargo.toml at `path` (relative to the root), or `None` if there is no such file.
-    pub(crate) fn manifest(&self, path: &str) -> Result<Option<toml::Table>> {
-        let path = self.root.join(path);
-        if !path.is_file() {
-            return Ok(None);
-        }
-        let text = std::fs::read_to_string(&path)
-            .with_context(|| format!("cannot read {}", path.display()))?;
-        let table = text
-            .parse()
-            .with_context(|| format!("{} is not TOML", path.display()))?;
-        Ok(Some(table))
     }
 
     /// A cargo command at the root, without the variables that `cargo run` gave to xtask itself.

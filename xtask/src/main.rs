@@ -15,7 +15,7 @@ mod program;
 mod random;
 mod scratch;
 mod stage;
-mod test_output;
+mod testing;
 mod tidy;
 
 use std::process::ExitCode;
@@ -55,9 +55,9 @@ enum Verb {
     Tidy,
     /// Check the protos: how they look, and that no released client breaks
     Proto(proto::Arguments),
-    /// Build the workspace and run every test, doc tests included
+    /// Run the tests: the default tier, every suite (--all), or suites by name
     Test(test::Arguments),
-    /// Run what continuous integration runs: tidy, format, lints, tests, documentation
+    /// Run what continuous integration runs: tidy, format, lints, the default test tier
     Ci,
 }
 

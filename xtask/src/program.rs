@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
-use crate::cargo::Workspace;
+use crate::cargo::{TEST_BUILD, Workspace};
 use crate::stage::Stage;
 
 /// `given`, or a binary that is built now, as the tests have it, so that one build serves both.
@@ -15,14 +15,7 @@ pub(crate) fn find(workspace: &Workspace, given: Option<&Path>) -> Result<PathBu
     if let Some(given) = given {
         return Ok(std::path::absolute(given)?);
     }
-    let arguments = [
-        "build",
-        "--workspace",
-        "--bins",
-        "--locked",
-        "--features",
-        "tagma-cli/failpoints",
-    ];
+    let arguments = [&["build"], TEST_BUILD, &["--bin", "tagma"]].concat();
     Stage::cargo(workspace, "build", &arguments).run()?;
     Ok(workspace.target().join("debug/tagma"))
 }

@@ -12,17 +12,26 @@ use crate::cargo::Workspace;
 
 /// A command that is about to run.
 pub(crate) struct Stage {
-    name: &'static str,
+    name: String,
     command: Command,
     shown: String,
 }
 
 impl Stage {
+    /// Any command; `shown` is how a developer runs it again.
+    pub(crate) fn new(name: String, command: Command, shown: String) -> Self {
+        Self {
+            name,
+            command,
+            shown,
+        }
+    }
+
     /// `cargo <arguments>` at the root of the workspace.
     pub(crate) fn cargo(workspace: &Workspace, name: &'static str, arguments: &[&str]) -> Self {
         let command = workspace.command(arguments);
         Self {
-            name,
+            name: name.to_owned(),
             command,
             shown: format!("cargo {}", arguments.join(" ")),
         }
@@ -38,7 +47,7 @@ impl Stage {
         let mut command = Command::new(program);
         command.args(arguments).current_dir(workspace.root());
         Self {
-            name,
+            name: name.to_owned(),
             command,
             shown: format!("{program} {}", arguments.join(" ")),
         }
@@ -61,14 +70,14 @@ impl Stage {
 
     /// Runs the command with its output on the terminal.
     pub(crate) fn run(mut self) -> Result<()> {
-        timed(self.name, &self.shown, || {
+        timed(&self.name, &self.shown, || {
             expect_success(self.command.status()?)
         })
     }
 
     /// Runs the command and hands each line of its stdout to `watch`, which prints what it likes.
     pub(crate) fn run_watched(mut self, mut watch: impl FnMut(&str)) -> Result<()> {
-        timed(self.name, &self.shown, || {
+        timed(&self.name, &self.shown, || {
             let mut child = self.command.stdout(Stdio::piped()).spawn()?;
             let stdout = child.stdout.take().context("the child's stdout is piped")?;
             for line in BufReader::new(stdout).split(b'\n') {

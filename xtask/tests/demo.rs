@@ -63,11 +63,16 @@ fn rfm_of_cdnow_equals_a_second_computation() {
     );
     assert!(output.status.success(), "{told}\n{errors}");
     for line in [
+        "69659 rows, 23570 people, 0 dead letters",
         "their scores by fifths of all customers, and the RFM class of",
         "Everything is equal to the independent computation",
     ] {
         assert!(told.contains(line), "`{line}` is missing:\n{told}");
     }
+    assert!(
+        told.contains("tagma load data/CDNOW_master.txt"),
+        "not the real file:\n{told}"
+    );
 }
 
 #[test]

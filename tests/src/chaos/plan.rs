@@ -75,7 +75,7 @@ pub struct Work {
     pub definers: u32,
 }
 
-/// The run among the ordinary tests, some seven minutes: every fault, and many definitions.
+/// The run of the `chaos` suite, about seven minutes: every fault, and many definitions.
 pub const SHORT: Plan<'static> = Plan {
     mix: &[
         (Fault::Kill, 14),

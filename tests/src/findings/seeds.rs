@@ -43,7 +43,9 @@ fn given() -> Option<u64> {
 
 /// The command that asks the same questions again: test `test` of test binary `binary`.
 pub fn command(binary: &str, test: &str, seed: u64) -> String {
-    format!("{VARIABLE}={seed} cargo test -p tagma-tests --test {binary} -- {test}")
+    // The flags of `cargo xtask test`, so that nothing is compiled again.
+    let build = "--workspace --features tagma-cli/failpoints";
+    format!("{VARIABLE}={seed} cargo test {build} --test {binary} -- {test}")
 }
 
 /// Says how to repeat a run that panics: assertions deep inside do not know the seed.

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
-use crate::cargo::Workspace;
+use crate::cargo::{TEST_BUILD, Workspace};
 use crate::demo::text::thousands;
 use crate::program;
 use crate::stage::Stage;
@@ -157,18 +157,11 @@ fn kept(folder: &Path) -> Result<Vec<Value>> {
 fn slice(workspace: &Workspace, program: &Path, seed: u64) -> Result<Value> {
     let figures = workspace.target().join(format!("chaos-{seed}.json"));
     let arguments = [
-        "test",
-        "--workspace",
-        "--locked",
-        "--features",
-        "tagma-cli/failpoints",
-        "--test",
-        "chaos",
-        "--",
-        "--exact",
-        TEST,
-        "--nocapture",
-    ];
+        &["test"],
+        TEST_BUILD,
+        &["--test", "chaos", "--", "--exact", TEST, "--nocapture"],
+    ]
+    .concat();
     let test = Stage::cargo(workspace, "chaos", &arguments)
         .env("TAGMA_SEED", seed.to_string())
         .env("TAGMA_BIN", program)

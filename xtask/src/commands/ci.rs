@@ -5,9 +5,10 @@ use std::time::Instant;
 
 use anyhow::Result;
 
-use crate::cargo::Workspace;
+use crate::cargo::{TEST_BUILD, Workspace};
 use crate::commands::{test, tidy};
 use crate::stage::{Stage, timed};
+use crate::testing::{self, Suite};
 
 /// Runs every stage; the last line that it prints is `N passed, 0 failed`.
 pub(crate) fn run() -> Result<()> {
@@ -16,23 +17,14 @@ pub(crate) fn run() -> Result<()> {
     timed("tidy", "cargo xtask tidy", tidy::run)?;
     Stage::cargo(&workspace, "format", &["fmt", "--all", "--check"]).run()?;
     let clippy = [
-        "clippy",
-        "--workspace",
-        "--all-targets",
-        "--locked",
-        "--",
-        "-D",
-        "warnings",
-    ];
+        &["clippy"],
+        TEST_BUILD,
+        &["--all-targets", "--", "-D", "warnings"],
+    ]
+    .concat();
     Stage::cargo(&workspace, "lints", &clippy).run()?;
-    let totals = test::run_all(&workspace, true)?;
-    Stage::cargo(
-        &workspace,
-        "documentation",
-        &["doc", "--workspace", "--no-deps", "--locked"],
-    )
-    .env("RUSTDOCFLAGS", "-D warnings")
-    .run()?;
+    let totals = testing::run(&workspace, Suite::DEFAULT, &[])?;
+    test::refuse_gaps(&totals, true)?;
     println!(
         "ci: every stage passed in {:.0} s",
         started.elapsed().as_secs_f64()

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::Result;
 
-use crate::cargo::Workspace;
+use crate::cargo::{TEST_BUILD, Workspace};
 use crate::stage::Stage;
 
 /// The version of buf that the rules were compared with.
@@ -25,14 +25,7 @@ pub(crate) struct Arguments {
 /// Checks the protos; with `--update` writes `proto/released.binpb` first.
 pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     let workspace = Workspace::locate()?;
-    let tests = [
-        "test",
-        "--package",
-        "tagma-proto",
-        "--test",
-        "contract",
-        "--locked",
-    ];
+    let tests = [&["test"], TEST_BUILD, &["--test", "contract"]].concat();
     let mut contract = Stage::cargo(&workspace, "contract", &tests);
     if arguments.update {
         contract = contract.env(UPDATE, "1");

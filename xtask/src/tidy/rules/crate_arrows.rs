@@ -7,6 +7,8 @@ use crate::tidy::manifest::Manifest;
 pub(crate) const RULE: &str = "crate-arrow";
 const PREFIX: &str = "tagma-";
 const OURS_WITHOUT_PREFIX: &[&str] = &["xtask"];
+/// Test support: a dev-dependency of any crate, and never a dependency.
+const FAKE_CLUSTER: &str = "tagma-fake-cluster";
 
 /// Crate, and what it may depend on; `*` is everything.
 const ARROWS: &[(&str, &[&str])] = &[
@@ -15,6 +17,21 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("tagma-identity", &["tagma-core"]),
     ("tagma-proto", &["tagma-core"]),
     ("tagma-engine", &["tagma-core"]),
+    ("tagma-cells", &["tagma-core"]),
+    ("tagma-client", &["tagma-proto", "tagma-core"]),
+    (FAKE_CLUSTER, &["tagma-proto", "tagma-core"]),
+    // Nothing here reaches DataFusion or a server, so that a server can depend on it.
+    (
+        "tagma-load",
+        &[
+            "tagma-cells",
+            "tagma-client",
+            "tagma-proto",
+            "tagma-store",
+            "tagma-core",
+        ],
+    ),
+    ("tagma-demo", &["tagma-client", "tagma-load", "tagma-core"]),
     ("tagma-sql", &["tagma-engine", "tagma-core"]),
     (
         "tagma-worker",
@@ -34,6 +51,8 @@ const ARROWS: &[(&str, &[&str])] = &[
             "tagma-store",
             "tagma-core",
             "tagma-identity",
+            "tagma-cells",
+            "tagma-load",
         ],
     ),
     (
@@ -41,6 +60,10 @@ const ARROWS: &[(&str, &[&str])] = &[
         &[
             "tagma-coordinator",
             "tagma-worker",
+            "tagma-cells",
+            "tagma-client",
+            "tagma-demo",
+            "tagma-load",
             "tagma-proto",
             "tagma-sql",
             "tagma-store",
@@ -61,7 +84,8 @@ pub(crate) fn check(manifest: &Manifest) -> Vec<Finding> {
     for dependency in &manifest.dependencies {
         let name = dependency.package.as_str();
         let ours = name.starts_with(PREFIX) || OURS_WITHOUT_PREFIX.contains(&name);
-        if ours && !allowed.contains(&"*") && !allowed.contains(&name) {
+        let is_test_support = name == FAKE_CLUSTER && dependency.is_dev;
+        if ours && !is_test_support && !allowed.contains(&"*") && !allowed.contains(&name) {
             let message = format!("`{package}` must not depend on `{name}`; {}", may(allowed));
             found.push(Finding::new(
                 RULE,
@@ -135,6 +159,32 @@ mod tests {
             .expect("TOML")
             .expect("a package");
         assert_eq!(check(&manifest).len(), 1);
+    }
+
+    #[test]
+    fn the_fake_cluster_is_only_a_dev_dependency() {
+        let text = "[package]\nname = \"tagma-load\"\n[dev-dependencies]\n\
+            tagma-fake-cluster.workspace = true\n";
+        let manifest = Manifest::parse("x/Cargo.toml", text)
+            .expect("TOML")
+            .expect("a package");
+        assert_eq!(check(&manifest).len(), 0);
+        assert_eq!(items("tagma-load", &[FAKE_CLUSTER]), [FAKE_CLUSTER]);
+    }
+
+    #[test]
+    fn no_arrow_leads_from_the_loader_to_datafusion_or_a_server() {
+        let mut reached = vec!["tagma-load", FAKE_CLUSTER];
+        let mut next = 0;
+        while let Some(package) = reached.get(next).copied() {
+            assert!(!["tagma-sql", "tagma-coordinator", "tagma-worker"].contains(&package));
+            let (_, allowed) = ARROWS
+                .iter()
+                .find(|(name, _)| *name == package)
+                .expect("a crate");
+            reached.extend(*allowed);
+            next += 1;
+        }
     }
 
     #[test]

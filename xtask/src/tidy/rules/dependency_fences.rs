@@ -45,6 +45,11 @@ const LIBRARIES: &[Library] = &[
         free_in_tests: false,
     },
     Library {
+        name: "indicatif",
+        users: &["tagma-cli"],
+        free_in_tests: false,
+    },
+    Library {
         name: "anyhow",
         users: &["tagma-cli", "tagma-tests", "xtask"],
         free_in_tests: true,

@@ -20,11 +20,12 @@ const FENCES: &[Fence] = &[
             "proto/",
             "*/grpc/",
             "coordinator/src/raft/network/",
-            "crates/cli/src/connection.rs",
-            "crates/cli/src/connection/",
+            "crates/client/src/connection.rs",
+            "crates/client/src/connection/",
+            "crates/fake-cluster/",
             "tests/",
         ]),
-        instead: "stays in proto/, grpc/, raft/network/ and the CLI's connection.rs; \
+        instead: "stays in proto/, grpc/, raft/network/ and the client's connection; \
                   pass domain types",
     },
     Fence {
@@ -54,11 +55,14 @@ const FENCES: &[Fence] = &[
             "coordinator/src/raft/log_store/",
             "crates/identity/src/file/",
             "crates/cli/src/output/",
+            "crates/demo/src/data_files.rs",
+            "crates/load/src/export/",
+            "crates/load/src/read/source/local_copies.rs",
             "tests/",
             "xtask/",
         ]),
-        instead: "is left to tagma-store, the log store, identity's files and the CLI's output, \
-                  which make it durable",
+        instead: "is left to tagma-store, the log store, identity's files, the export writers \
+                  and the CLI's output, which make it durable",
     },
     Fence {
         subject: "threads and file mapping",
@@ -106,7 +110,7 @@ mod tests {
             "proto/src/status.rs",
             "worker/src/grpc/x.rs",
             "coordinator/src/raft/network/client.rs",
-            "crates/cli/src/connection.rs",
+            "crates/client/src/connection.rs",
             "tests/src/cluster.rs",
         ];
         let outside = [
@@ -123,7 +127,7 @@ mod tests {
             "crates/store/src/local.rs",
             "coordinator/src/raft/log_store/open.rs",
             "crates/identity/src/file/writer.rs",
-            "crates/cli/src/output/csv.rs",
+            "crates/load/src/export/csv.rs",
             "tests/src/cluster.rs",
             "xtask/src/cargo.rs",
         ];

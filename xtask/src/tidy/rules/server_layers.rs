@@ -30,6 +30,30 @@ const FENCES: &[Fence] = &[
         holds: Holds::Within(&["coordinator/src/service/", "worker/src/service/"]),
         instead: "speaks domain types; translate in grpc/",
     },
+    Fence {
+        subject: "a layer below service/",
+        banned: &["crate::service", "crate::grpc", "crate::tasks"],
+        holds: Holds::Within(&[
+            "coordinator/src/identity/",
+            "coordinator/src/journal/",
+            "coordinator/src/lists/",
+            "coordinator/src/proposal.rs",
+            "coordinator/src/query/",
+            "coordinator/src/sequencer/",
+        ]),
+        instead: "does not import the layers above it; move the shared code down",
+    },
+    Fence {
+        subject: "code that commands use",
+        banned: &["crate::commands"],
+        holds: Holds::Within(&[
+            "crates/cli/src/args/",
+            "crates/cli/src/backup/",
+            "crates/cli/src/output/",
+            "crates/cli/src/stores.rs",
+        ]),
+        instead: "does not import them; move the shared code down",
+    },
 ];
 
 pub(crate) fn check(file: &SourceFile) -> Vec<Finding> {
@@ -61,6 +85,24 @@ mod tests {
         }
         let text = "use crate::service::Count;\nuse tagma_proto::pb;\n";
         assert_eq!(lines(check, "worker/src/grpc/x.rs", text), [0; 0]);
+    }
+
+    #[test]
+    fn lower_layers_do_not_import_upper_ones() {
+        for (path, text) in [
+            (
+                "coordinator/src/sequencer/x.rs",
+                "use crate::service::Context;",
+            ),
+            (
+                "coordinator/src/identity/x.rs",
+                "use crate::{raft, service};",
+            ),
+            ("crates/cli/src/backup/x.rs", "use crate::commands::serve;"),
+        ] {
+            assert_eq!(lines(check, path, text), [1], "{path}");
+            assert_eq!(lines(check, "coordinator/src/tasks/x.rs", text), [0; 0]);
+        }
     }
 
     #[test]

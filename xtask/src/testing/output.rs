@@ -21,6 +21,17 @@ pub(crate) struct Totals {
     pub(crate) skipped_lines: Vec<String>,
 }
 
+impl Totals {
+    /// Adds what other programs reported.
+    pub(super) fn add(&mut self, other: Self) {
+        self.passed += other.passed;
+        self.failed += other.failed;
+        self.ignored += other.ignored;
+        self.ignored_names.extend(other.ignored_names);
+        self.skipped_lines.extend(other.skipped_lines);
+    }
+}
+
 impl fmt::Display for Totals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} passed, {} failed", self.passed, self.failed)

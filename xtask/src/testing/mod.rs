@@ -1,0 +1,10 @@
+//! The test runner behind `cargo xtask test`: suites, the programs that hold them, and their output.
+
+mod output;
+mod programs;
+mod runner;
+mod suites;
+
+pub(crate) use self::output::Totals;
+pub(crate) use self::runner::run;
+pub(crate) use self::suites::Suite;

@@ -1,0 +1,161 @@
+//! Runs suites. Tests that mostly wait for servers run beside those that compute; fault injection
+//! then gets the machine to itself.
+
+use std::collections::BTreeMap;
+use std::thread;
+
+use anyhow::{Result, bail, ensure};
+
+use super::Suite;
+use super::output::{Totals, Watcher};
+use super::programs::{self, TestProgram};
+use crate::cargo::{TEST_BUILD, Workspace};
+use crate::stage::Stage;
+
+/// The tests of one suite in one program.
+struct Job<'a> {
+    suite: Suite,
+    program: &'a TestProgram,
+    tests: Vec<String>,
+}
+
+/// Jobs of one lane run one after the other.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Lane {
+    Computing,
+    Servers,
+    Alone,
+}
+
+/// What some jobs came to.
+#[derive(Default)]
+struct Outcome {
+    totals: Totals,
+    failures: Vec<anyhow::Error>,
+}
+
+/// Builds and runs the tests of `suites` whose names contain one of `filters` (all without any).
+///
+/// # Errors
+/// The build fails, a test fails (after all have run), or a suite has no tests.
+pub(crate) fn run(workspace: &Workspace, suites: &[Suite], filters: &[String]) -> Result<Totals> {
+    let programs = programs::build(workspace, suites)?;
+    let jobs = jobs(&programs, suites, filters)?;
+    let lane = |lane| run_lane(workspace, &jobs, lane);
+    let mut outcome = Outcome::default();
+    thread::scope(|scope| {
+        let servers = scope.spawn(|| lane(Lane::Servers));
+        outcome.add(lane(Lane::Computing));
+        outcome.add(servers.join().expect("running a lane does not panic"));
+    });
+    outcome.add(lane(Lane::Alone));
+    if suites.contains(&Suite::Kafka) && filters.is_empty() {
+        outcome.failures.extend(lint_kafka_suite(workspace).err());
+    }
+    if suites.contains(&Suite::Docs) {
+        outcome.add(documentation(workspace));
+    }
+    if outcome.failures.is_empty() {
+        return Ok(outcome.totals);
+    }
+    println!("{}", outcome.totals);
+    let failures: Vec<String> = outcome.failures.iter().map(ToString::to_string).collect();
+    bail!("{}", failures.join("\n"))
+}
+
+fn jobs<'a>(
+    programs: &'a [TestProgram],
+    suites: &[Suite],
+    filters: &[String],
+) -> Result<Vec<Job<'a>>> {
+    let mut jobs = Vec::new();
+    for program in programs {
+        let mut by_suite: BTreeMap<Suite, Vec<String>> = BTreeMap::new();
+        for test in program.tests()? {
+            let suite = Suite::of(&program.name, &test);
+            let matches = filters.is_empty() || filters.iter().any(|part| test.contains(part));
+            if suites.contains(&suite) && matches {
+                by_suite.entry(suite).or_default().push(test);
+            }
+        }
+        let job = |(suite, tests)| Job {
+            suite,
+            program,
+            tests,
+        };
+        jobs.extend(by_suite.into_iter().map(job));
+    }
+    jobs.sort_by_key(|job| job.suite);
+    if filters.is_empty() {
+        for suite in suites.iter().filter(|suite| **suite != Suite::Docs) {
+            let has_tests = jobs.iter().any(|job| job.suite == *suite);
+            ensure!(has_tests, "suite `{}` has no tests", suite.name());
+        }
+    } else {
+        ensure!(!jobs.is_empty(), "no test name contains any of {filters:?}");
+    }
+    Ok(jobs)
+}
+
+fn lane_of(suite: Suite) -> Lane {
+    match suite {
+        Suite::E2e | Suite::Compatibility => Lane::Servers,
+        Suite::ChaosSmoke | Suite::Chaos | Suite::KnownBugs => Lane::Alone,
+        _ => Lane::Computing,
+    }
+}
+
+fn run_lane(workspace: &Workspace, jobs: &[Job<'_>], lane: Lane) -> Outcome {
+    let mut outcome = Outcome::default();
+    for job in jobs.iter().filter(|job| lane_of(job.suite) == lane) {
+        let mut command = job.program.command();
+        command.env("TAGMA_BIN", workspace.target().join("debug/tagma"));
+        command.args(["--show-output", "--exact"]).args(&job.tests);
+        let suite = job.suite.name();
+        let name = format!("{suite} ({})", job.program.name);
+        let stage = Stage::new(name, command, format!("cargo xtask test {suite}"));
+        outcome.add(Outcome::of(stage));
+    }
+    outcome
+}
+
+/// The lints of CI do not build librdkafka, and so do not see these tests.
+fn lint_kafka_suite(workspace: &Workspace) -> Result<()> {
+    let suite = [
+        "--features",
+        "tagma-tests/kafka",
+        "--test",
+        "e2e",
+        "--",
+        "-D",
+        "warnings",
+    ];
+    let arguments = [&["clippy"], TEST_BUILD, &suite].concat();
+    Stage::cargo(workspace, "lints of the Kafka suite", &arguments).run()
+}
+
+fn documentation(workspace: &Workspace) -> Outcome {
+    let examples = [&["test", "--doc"], TEST_BUILD].concat();
+    let examples = Stage::cargo(workspace, "doc tests", &examples);
+    let mut outcome = Outcome::of(examples.program_args(&["--show-output"]));
+    let rustdoc = [&["doc", "--no-deps"], TEST_BUILD].concat();
+    let rustdoc = Stage::cargo(workspace, "rustdoc", &rustdoc).env("RUSTDOCFLAGS", "-D warnings");
+    outcome.failures.extend(rustdoc.run().err());
+    outcome
+}
+
+impl Outcome {
+    fn of(stage: Stage) -> Self {
+        let mut watcher = Watcher::default();
+        let failure = stage.run_watched(|line| watcher.line(line)).err();
+        Self {
+            totals: watcher.totals(),
+            failures: failure.into_iter().collect(),
+        }
+    }
+
+    fn add(&mut self, other: Self) {
+        self.totals.add(other.totals);
+        self.failures.extend(other.failures);
+    }
+}

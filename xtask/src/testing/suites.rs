@@ -1,0 +1,100 @@
+//! The test suites and their two tiers. Every test belongs to exactly one suite.
+
+use clap::ValueEnum;
+
+/// A named group of tests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
+pub(crate) enum Suite {
+    /// Unit and property tests of every crate
+    Unit,
+    /// End-to-end tests against real server processes
+    E2e,
+    /// Data, backups and commands of released versions
+    Compatibility,
+    /// The clinic demo, at a small size
+    Demo,
+    /// About a minute of fault injection into a real cluster (needs root on Linux)
+    ChaosSmoke,
+    /// With --all: the CDNOW demo, the demo on a cluster, an interrupted demo, `bench world`
+    MoreDemos,
+    /// With --all: streaming from librdkafka's mock cluster
+    Kafka,
+    /// With --all: loading from a PostgreSQL server
+    Postgres,
+    /// With --all: sequences and funnels compared with ClickHouse
+    Clickhouse,
+    /// With --all: Java and Go stubs generated from the protos
+    Stubs,
+    /// With --all: every kind of fault, many times (needs root on Linux)
+    Chaos,
+    /// With --all: known bugs are put back, and the chaos checkers must find them
+    KnownBugs,
+    /// With --all: rustdoc and its examples
+    Docs,
+}
+
+/// Test program, start of the test's name, and its suite. The first match counts; all other tests
+/// are in [`Suite::Unit`].
+const MEMBERS: &[(&str, &str, Suite)] = &[
+    ("e2e", "compatibility::", Suite::Compatibility),
+    ("e2e", "streams::kafka", Suite::Kafka),
+    ("e2e", "databases::", Suite::Postgres),
+    ("e2e", "python::stubs::", Suite::Stubs),
+    ("e2e", "", Suite::E2e),
+    ("segments", "order::clickhouse::", Suite::Clickhouse),
+    ("demo", "every_figure_of_a_small_chain", Suite::Demo),
+    ("demo", "", Suite::MoreDemos),
+    ("chaos", "smoke::", Suite::ChaosSmoke),
+    ("chaos", "bugs::", Suite::KnownBugs),
+    ("chaos", "", Suite::Chaos),
+];
+
+impl Suite {
+    /// What `cargo xtask test` runs without arguments.
+    pub(crate) const DEFAULT: &[Self] = &[
+        Self::Unit,
+        Self::E2e,
+        Self::Compatibility,
+        Self::Demo,
+        Self::ChaosSmoke,
+    ];
+
+    /// The suite of a test of a program.
+    pub(super) fn of(program: &str, test: &str) -> Self {
+        let found = MEMBERS
+            .iter()
+            .find(|(owner, start, _)| *owner == program && test.starts_with(start));
+        found.map_or(Self::Unit, |(.., suite)| *suite)
+    }
+
+    /// The integration test program that holds the whole suite, if one does.
+    pub(super) fn program(self) -> Option<&'static str> {
+        let found = MEMBERS.iter().find(|(.., suite)| *suite == self);
+        found.map(|(program, ..)| *program)
+    }
+
+    /// The name on the command line.
+    pub(super) fn name(self) -> String {
+        let value = self.to_possible_value();
+        value.map_or_else(String::new, |value| value.get_name().to_owned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_test_that_no_rule_names_is_in_the_default_tier() {
+        for (program, test) in [("e2e", "new::test"), ("segments", "new"), ("new", "test")] {
+            assert!(Suite::DEFAULT.contains(&Suite::of(program, test)));
+        }
+    }
+
+    #[test]
+    fn no_rule_is_hidden_by_an_earlier_one() {
+        for (program, start, suite) in MEMBERS {
+            assert_eq!(Suite::of(program, start), *suite);
+        }
+    }
+}
