@@ -38,8 +38,8 @@ pub(crate) async fn until_stored(served: &Served, patience: Duration) -> Result<
         };
         if begun.elapsed() >= patience {
             let message = format!(
-                "worker {} has {} MiB of one shard's rows that are not stored yet: send it again \
-                 in a moment, and see the worker's log if that goes on",
+                "worker {} has {} MiB of unflushed rows in one shard: retry shortly, and check the \
+                 worker's log if this persists",
                 worker.0,
                 bytes >> 20
             );

@@ -41,7 +41,7 @@ impl Error {
     /// Another node leads.
     pub fn not_leader(leader: Option<String>) -> Self {
         let message = match &leader {
-            Some(address) => format!("this node does not lead: ask {address}"),
+            Some(address) => format!("this node is not the leader: send the request to {address}"),
             None => "no leader is known yet: try again".to_owned(),
         };
         Self {

@@ -56,9 +56,9 @@ impl Room {
         match (before, found) {
             (None, Some((folder, free_bytes))) => {
                 let folder = folder.display();
-                warn!(%folder, free_bytes, "too little room: no writes are taken");
+                warn!(%folder, free_bytes, "low disk space: rejecting writes");
             }
-            (Some(_), None) => info!("there is room again: writes are taken"),
+            (Some(_), None) => info!("disk space recovered: accepting writes"),
             _ => {}
         }
     }
@@ -72,8 +72,8 @@ impl Room {
             return Ok(());
         };
         let message = format!(
-            "the disk of {} has {free} bytes left, and {} are to stay free: nothing is written \
-             until there is more room; questions are answered",
+            "the disk of {} has {free} bytes free, below the minimum of {} (--keep-free): the \
+             coordinator is read-only until disk space is freed",
             folder.display(),
             self.kept
         );
@@ -91,7 +91,7 @@ impl Room {
             }
             // Whether it can be written, writing tells.
             Err(error) => {
-                debug!(folder = %folder.display(), %error, "the room of a disk is not known");
+                debug!(folder = %folder.display(), %error, "failed to measure free disk space");
                 None
             }
         }

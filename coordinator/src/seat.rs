@@ -47,7 +47,10 @@ pub(crate) async fn take_seat(
     let founder = settings.members.contains_key(&settings.node);
     let (node, founds) = match founded(store).await? {
         Some(cluster) if cluster != settings.cluster => {
-            let message = format!("the store holds the data of cluster {cluster}: name another");
+            let message = format!(
+                "the store belongs to cluster {cluster}: use a different --store or correct \
+                 --cluster"
+            );
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         None if founder => (settings.node, true),
@@ -64,8 +67,8 @@ async fn apply(settings: &Settings, seat: &Seat, others: &dyn AdmissionClient) -
     let peers = settings.members.values().chain(&settings.join);
     let peers: Vec<&String> = peers.filter(|peer| **peer != settings.address).collect();
     if peers.is_empty() {
-        let message = "the store holds the data of a cluster whose log is not in this folder: put \
-                       the folder back, or name an empty store";
+        let message = "the store belongs to a cluster whose log is not in this data directory: \
+                       restore the original data directory, or use an empty store";
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     let mut told = String::new();
@@ -73,7 +76,7 @@ async fn apply(settings: &Settings, seat: &Seat, others: &dyn AdmissionClient) -
         for peer in &peers {
             let reason = match others.ask(peer, &application).await {
                 Ok(Admission::Seat(node)) => {
-                    info!(node, "this coordinator has its place in the cluster");
+                    info!(node, "coordinator admitted to the cluster");
                     return Ok(node);
                 }
                 Ok(Admission::Removed(reason)) => {
@@ -84,10 +87,7 @@ async fn apply(settings: &Settings, seat: &Seat, others: &dyn AdmissionClient) -
                 Err(error) => error.to_string(),
             };
             if reason != told {
-                warn!(
-                    reason,
-                    "this coordinator waits for its place in the cluster"
-                );
+                warn!(reason, "waiting to be admitted to the cluster");
                 told = reason;
             }
         }

@@ -79,7 +79,12 @@ async fn a_lost_log_is_no_new_cluster() {
     let error = take_seat(&alone, &store, &nobody).await;
     let error = error.expect_err("its log is gone");
     assert_eq!(error.kind(), ErrorKind::Invalid);
-    assert!(error.to_string().contains("put the folder back"), "{error}");
+    assert!(
+        error
+            .to_string()
+            .contains("restore the original data directory"),
+        "{error}"
+    );
     let other = Settings {
         cluster: "other".to_owned(),
         ..settings(&folder, 1)

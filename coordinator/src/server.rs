@@ -134,7 +134,7 @@ impl Coordinator {
     /// # Errors
     /// Unavailable where the node stops first.
     pub async fn ready(&self) -> Result<()> {
-        let stopped = || Error::new(ErrorKind::Unavailable, "the node stops");
+        let stopped = || Error::new(ErrorKind::Unavailable, "the node is shutting down");
         let mut served = self.context.served.watch();
         served
             .wait_for(|at| at.0 > 0)
@@ -242,11 +242,11 @@ impl Coordinator {
 
 fn check(settings: &Settings) -> Result<()> {
     if !settings.members.contains_key(&settings.node) && settings.join.is_empty() {
-        let message = format!("node {} is not among the members", settings.node);
+        let message = format!("node {} is not in the member list", settings.node);
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     if let Some(fault) = settings.fault() {
-        let message = format!("a coordinator cannot be set to {fault}");
+        let message = format!("invalid coordinator settings: {fault}");
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     zone(&settings.zone).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
@@ -296,7 +296,7 @@ async fn as_restored(settings: Settings, store: &Store) -> Result<Settings> {
 /// comes later gets the log from the others.
 async fn start_raft(settings: &Settings, seat: &Seat, store: &Store) -> Result<RaftNode> {
     let node = seat.node().ok_or_else(|| {
-        let message = "the folder of this coordinator has no number";
+        let message = "this coordinator's data directory has no node ID";
         Error::new(ErrorKind::Internal, message)
     })?;
     let mut raft = RaftSettings::new(
@@ -328,8 +328,8 @@ fn check_key(raft: &RaftNode, key: &HashKey) -> Result<()> {
     if known.is_none_or(|known| *known == key.fingerprint().to_string()) {
         return Ok(());
     }
-    let message = "the identifier key is not the one that this cluster's identifiers were hashed \
-                   with: name the file of that one with --key";
+    let message = "the identifier key differs from the key that this cluster's identifiers were \
+                   hashed with: pass the original key file with --key";
     Err(Error::new(ErrorKind::Invalid, message))
 }
 
@@ -359,7 +359,10 @@ async fn create_cluster(context: Context, create: CreateCluster, stop: Cancellat
     loop {
         if let Some(cluster) = &context.catalog().cluster {
             if cluster.key_fingerprint != create.key_fingerprint {
-                warn!("the identifier key is not the cluster's: look-ups by identifier will fail");
+                warn!(
+                    "the identifier key does not match the cluster's key: lookups by identifier \
+                     will fail"
+                );
             }
             return;
         }
@@ -367,7 +370,7 @@ async fn create_cluster(context: Context, create: CreateCluster, stop: Cancellat
             match found(&context, &create).await {
                 Ok(_) => info!(cluster_id = create.cluster_id, "cluster created"),
                 Err(error) => {
-                    warn!(%error, "cluster was not created");
+                    warn!(%error, "failed to create the cluster");
                     tokio::time::sleep(RETRY_PAUSE).await;
                 }
             }
@@ -393,7 +396,7 @@ async fn mark_as_leader(context: Context, stop: CancellationToken) {
         if let Some(cluster) = cluster.filter(|_| leads) {
             match mark_founded(&context.store, &cluster.cluster_id).await {
                 Ok(()) => return,
-                Err(error) => warn!(%error, "the store does not say yet that there is a cluster"),
+                Err(error) => warn!(%error, "failed to write the cluster marker to the store"),
             }
         }
         tokio::select! {

@@ -156,14 +156,38 @@ impl Settings {
     pub(crate) fn fault(&self) -> Option<&'static str> {
         let checkpoint = &self.checkpoint;
         let faults = [
-            (checkpoint.identifiers == 0, "0 identifiers to a checkpoint"),
-            (checkpoint.entries == 0, "0 entries to a checkpoint"),
-            (checkpoint.interval.is_zero(), "0 s between checkpoints"),
-            (self.letter_retention.is_zero(), "0 s of dead letters"),
-            (self.clean.interval.is_zero(), "0 s between clean-ups"),
-            (self.sql.memory_bytes == 0, "0 bytes of memory for SQL"),
-            (self.sql.time.is_zero(), "0 s for SQL"),
-            (self.snapshot_entries == 0, "0 entries to a snapshot"),
+            (
+                checkpoint.identifiers == 0,
+                "identifiers per checkpoint must be greater than 0",
+            ),
+            (
+                checkpoint.entries == 0,
+                "entries per checkpoint must be greater than 0",
+            ),
+            (
+                checkpoint.interval.is_zero(),
+                "the checkpoint interval must be greater than 0",
+            ),
+            (
+                self.letter_retention.is_zero(),
+                "the dead letter retention must be greater than 0",
+            ),
+            (
+                self.clean.interval.is_zero(),
+                "the cleanup interval must be greater than 0",
+            ),
+            (
+                self.sql.memory_bytes == 0,
+                "the SQL memory limit must be greater than 0",
+            ),
+            (
+                self.sql.time.is_zero(),
+                "the SQL timeout must be greater than 0",
+            ),
+            (
+                self.snapshot_entries == 0,
+                "entries per snapshot must be greater than 0",
+            ),
         ];
         let mut faults = faults.into_iter();
         faults.find(|(wrong, _)| *wrong).map(|(_, what)| what)

@@ -52,8 +52,8 @@ pub async fn find(store: &Store) -> Result<Option<Restoring>> {
             is_done: false,
         });
         if known.cluster != cluster {
-            let message = "the store was restored twice at the same time: empty it, and restore \
-                           into it once";
+            let message =
+                "two restores wrote to this store concurrently: empty it and restore again";
             return Err(Error::new(ErrorKind::Conflict, message));
         }
         known.is_done |= object == CATALOG;
@@ -114,8 +114,8 @@ pub(crate) async fn restored_cluster(store: &Store) -> Result<Option<String>> {
         None => Ok(None),
         Some(restored) if restored.is_done => Ok(Some(restored.cluster)),
         Some(_) => {
-            let message = "the store is not restored to the end: give the same `tagma backup \
-                           restore` again";
+            let message = "the restore into this store is incomplete: run the same `tagma backup \
+                           restore` command again";
             Err(Error::new(ErrorKind::Conflict, message))
         }
     }
@@ -133,8 +133,8 @@ pub(crate) async fn beginning(store: &Store) -> Result<Option<Arc<Catalog>>> {
     let catalog = catalog_of(store, &cluster).await?;
     if catalog.level > FEATURE_LEVEL {
         let message = format!(
-            "the store was restored at feature level {}, and this version of Tagma knows \
-             {FEATURE_LEVEL}: start a newer one",
+            "the restored store requires feature level {}, but this version of Tagma supports \
+             level {FEATURE_LEVEL}: upgrade Tagma",
             catalog.level
         );
         return Err(Error::new(ErrorKind::Incompatible, message));

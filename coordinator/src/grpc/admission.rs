@@ -26,7 +26,7 @@ pub(crate) struct OverNetwork;
 impl AdmissionClient for OverNetwork {
     async fn ask(&self, address: &str, application: &JoinApplication) -> Result<Admission> {
         let channel = connect(address).map_err(|wrong| {
-            let message = format!("coordinator {address} is no address: {wrong}");
+            let message = format!("invalid coordinator address {address}: {wrong}");
             Error::new(ErrorKind::Invalid, message)
         })?;
         let mut request = Request::new(JoinRequest {
@@ -40,7 +40,7 @@ impl AdmissionClient for OverNetwork {
         let mut client = RegistryServiceClient::new(channel);
         let answer = tokio::time::timeout(PATIENCE, client.join(request)).await;
         let answer = answer.map_err(|_| {
-            let message = format!("coordinator {address} does not answer");
+            let message = format!("coordinator {address} is not responding");
             Error::new(ErrorKind::Unavailable, message)
         })?;
         let answer = answer.map_err(|refusal| error(&refusal))?.into_inner();

@@ -100,7 +100,7 @@ impl CatalogService for Catalog {
         };
         let numbers = [("sample", request.sample), ("values", request.values)];
         if let Some((field, number)) = numbers.into_iter().find(|(_, n)| *n > SAMPLE_MAX) {
-            let message = format!("`{field}` is {number}: at most {SAMPLE_MAX}");
+            let message = format!("`{field}` must be at most {SAMPLE_MAX}, not {number}");
             return Err(invalid(message));
         }
         let extent = PlanExtent {

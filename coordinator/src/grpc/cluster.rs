@@ -133,8 +133,12 @@ impl Cluster {
         &self,
         request: SetReplicationRequest,
     ) -> Result<SetReplicationResponse, Status> {
-        let holders = u16::try_from(request.holders)
-            .map_err(|_| invalid(format!("a shard has at most {} holders", u16::MAX)))?;
+        let holders = u16::try_from(request.holders).map_err(|_| {
+            invalid(format!(
+                "the replication factor must be at most {}",
+                u16::MAX
+            ))
+        })?;
         let log_index = self.service.set_replication(holders).await;
         let log_index = log_index.map_err(status)?.0;
         Ok(SetReplicationResponse { log_index })

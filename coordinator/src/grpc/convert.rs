@@ -54,7 +54,7 @@ pub(super) fn request_id(text: String) -> Option<RequestId> {
 /// A shard's number.
 pub(super) fn shard_id(number: u32) -> Result<ShardId, Status> {
     let shard = u16::try_from(number).ok().and_then(ShardId::new);
-    shard.ok_or_else(|| invalid(format!("{number} is not the number of a shard")))
+    shard.ok_or_else(|| invalid(format!("{number} is not a valid shard number")))
 }
 
 /// When to read; absent: now.

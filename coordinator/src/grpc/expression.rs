@@ -23,7 +23,7 @@ pub(super) fn written<G: Given>(given: Option<G>) -> Result<ExpressionInput, Sta
     match given.map(Given::parts) {
         Some(Parts::Text(text)) => Ok(ExpressionInput::Text(text)),
         Some(Parts::Tree(tree)) => Ok(ExpressionInput::Tree(tree_from(tree)?)),
-        None => Err(invalid("there is no expression: set `expr` or `tree`")),
+        None => Err(invalid("the expression is missing: set `expr` or `tree`")),
     }
 }
 

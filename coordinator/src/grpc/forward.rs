@@ -125,7 +125,9 @@ impl Forwarder {
         if is_for_cluster(metadata, own) {
             return Ok(());
         }
-        Err(invalid(format!("this is a coordinator of cluster {own}")))
+        Err(invalid(format!(
+            "cluster mismatch: this coordinator belongs to cluster {own}"
+        )))
     }
 
     #[allow(clippy::result_large_err, reason = "tonic's own error type")]
@@ -134,8 +136,9 @@ impl Forwarder {
         if let Some(channel) = channels.get(address) {
             return Ok(channel.clone());
         }
-        let channel = connect(address)
-            .map_err(|error| Status::internal(format!("leader address {address}: {error}")))?;
+        let channel = connect(address).map_err(|error| {
+            Status::internal(format!("invalid leader address {address}: {error}"))
+        })?;
         let channel = within_cluster(channel, self.leader.cluster());
         channels.insert(address.to_owned(), channel.clone());
         Ok(channel)
@@ -166,7 +169,8 @@ pub(super) fn relayed(failed: Status) -> Status {
     if !is_broken || failed.source().is_none() || was_refused(&failed) {
         return failed;
     }
-    let message = "the line to the leader broke, and it is not known what was done: send it again";
+    let message =
+        "the connection to the leader was lost and the outcome is unknown: retry the request";
     status(Error::new(ErrorKind::Timeout, message))
 }
 

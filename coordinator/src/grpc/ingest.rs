@@ -300,14 +300,14 @@ async fn open_stream(
 ) -> Result<Answers, Status> {
     let first = messages.message().await?.and_then(|first| first.message);
     let Some(Sent::Open(open)) = first else {
-        return Err(invalid("the first message of a stream is `open`"));
+        return Err(invalid("the first message of a stream must be `open`"));
     };
     let opened = service.open_producer(open.name).await.map_err(status)?;
     let (producer, epoch) = (opened.producer.0, opened.epoch);
     let writes = messages.map(move |message| {
         let message = message.map_err(|broken| error(&broken))?;
         let Some(Sent::Write(write)) = message.message else {
-            let message = "every message of a stream but the first is `write`";
+            let message = "every message of a stream after the first must be `write`";
             return Err(Error::new(ErrorKind::Invalid, message));
         };
         let own = WriteRequest {

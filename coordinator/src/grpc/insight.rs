@@ -184,7 +184,7 @@ fn retention_query(request: RetentionRequest) -> Result<RetentionQuery, Status> 
         WireUnit::Day => DateUnit::Day,
         WireUnit::Week => DateUnit::Week,
         WireUnit::Month => DateUnit::Month,
-        _ => return Err(invalid("`period` is a day, a week or a month")),
+        _ => return Err(invalid("`period` must be day, week or month")),
     };
     Ok(RetentionQuery {
         first: written(request.first.and_then(|first| first.expression))?,

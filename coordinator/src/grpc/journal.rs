@@ -45,7 +45,10 @@ impl JournalService for Journal {
         let request = request.into_inner();
         let cluster = self.context.cluster().map_err(status)?;
         if cluster.cluster_id != request.cluster_id {
-            return Err(invalid(format!("this is cluster {}", cluster.cluster_id)));
+            return Err(invalid(format!(
+                "cluster mismatch: this coordinator belongs to cluster {}",
+                cluster.cluster_id
+            )));
         }
         let (raft, journal) = (self.context.raft.clone(), self.context.journal.clone());
         let shard = shard_id(request.shard)?;

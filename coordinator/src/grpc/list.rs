@@ -76,7 +76,7 @@ impl ListService for Lists {
         }
         let mut messages = request.into_inner();
         let Some(Message::Header(header)) = next(&mut messages).await? else {
-            return Err(invalid("the first message has no `header`"));
+            return Err(invalid("the first message must be `header`"));
         };
         let change = change_of(&header)?;
         let mut draft = ListDraft::default();
@@ -84,7 +84,12 @@ impl ListService for Lists {
             let entries = match next(&mut messages).await? {
                 Some(Message::Entries(entries)) => entries,
                 Some(Message::End(_)) => break,
-                _ => return Err(invalid("the list breaks off: its last message has `end`")),
+                _ => {
+                    return Err(invalid(
+                        "the list is incomplete: `header` must be followed by `entries` messages and \
+                         a final `end`",
+                    ));
+                }
             };
             let (of, values) = (&entries.r#type, &entries.values);
             self.service.take(&mut draft, of, values).map_err(status)?;
@@ -148,7 +153,9 @@ fn change_of(header: &ListHeader) -> Result<ListChange, Status> {
         Ok(Change::Add) => Ok(ListChange::Add),
         Ok(Change::Remove) => Ok(ListChange::Remove),
         Ok(Change::Replace) => Ok(ListChange::Replace),
-        Ok(Change::Unspecified) | Err(_) => Err(invalid("`change` is none that is known")),
+        Ok(Change::Unspecified) | Err(_) => Err(invalid(
+            "`change` is not set, or has a value that this server does not support",
+        )),
     }
 }
 

@@ -153,7 +153,10 @@ impl RegistryService for Registry {
         }
         let request = request.into_inner();
         if request.incarnation == 0 {
-            return Err(invalid("a coordinator needs a random number of its folder"));
+            return Err(invalid(
+                "`incarnation` must be set to the non-zero random ID of the coordinator's data \
+                 directory",
+            ));
         }
         let application = JoinApplication {
             cluster_id: request.cluster_id,

@@ -255,7 +255,7 @@ impl SegmentService for Segments {
         request: Request<PrintRequest>,
     ) -> Result<Response<PrintResponse>, Status> {
         let tree = request.into_inner().tree;
-        let tree = tree.ok_or_else(|| invalid("there is no expression: set `tree`"))?;
+        let tree = tree.ok_or_else(|| invalid("the expression is missing: set `tree`"))?;
         let expr = ExpressionInput::Tree(tree_from(tree)?)
             .read()
             .map_err(status)?;
@@ -317,7 +317,8 @@ fn moved_to_wire(moved: &Moved) -> Vec<WatchResponse> {
 
 #[allow(clippy::result_large_err, reason = "tonic's own error type")]
 fn segment_at(segment: Option<pb::SegmentAt>) -> Result<SegmentAt, Status> {
-    let segment = segment.ok_or_else(|| invalid("a segment is missing"))?;
+    let segment =
+        segment.ok_or_else(|| invalid("a required segment is missing from the request"))?;
     Ok(SegmentAt {
         expr: written(segment.expression)?,
         read: read_request(segment.at),

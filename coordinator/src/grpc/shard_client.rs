@@ -36,7 +36,7 @@ pub type WorkerConnector =
 fn error(status: &Status) -> Error {
     let broke = status.details().is_empty() && std::error::Error::source(status).is_some();
     if broke {
-        let message = format!("the line to a worker broke: {}", status.message());
+        let message = format!("the connection to a worker was lost: {}", status.message());
         return Error::new(ErrorKind::Unavailable, message);
     }
     convert::error(status)
@@ -165,7 +165,7 @@ impl ShardCalls for ShardClients {
         let answer = self.client(address)?.people(request).await;
         let found = answer.map_err(|s| error(&s))?.into_inner().people;
         if found.len() != people.len() {
-            let message = "a worker has not answered about everybody";
+            let message = "a worker did not return one result per requested person";
             return Err(Error::new(ErrorKind::Internal, message));
         }
         Ok(found.into_iter().map(person_sets).collect())

@@ -148,7 +148,7 @@ impl Checkpoints {
         info!(
             log_index = files.index.0,
             identifiers = files.identifiers,
-            "identity checkpoint"
+            "identity checkpoint written"
         );
         Ok(())
     }

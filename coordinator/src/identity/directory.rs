@@ -74,7 +74,7 @@ impl Directory {
         let waited = reached.wait_for(|at| *at >= index).await;
         waited
             .map(|_| ())
-            .map_err(|_| Error::new(ErrorKind::Unavailable, "the node stops"))
+            .map_err(|_| Error::new(ErrorKind::Unavailable, "the node is shutting down"))
     }
 
     /// The same for a question, which must not wait for ever.
@@ -89,8 +89,8 @@ impl Directory {
         let waited = tokio::time::timeout(patience, self.reached(index)).await;
         waited.unwrap_or_else(|_| {
             let message = format!(
-                "who is who at index {index} is not known here yet (known: {}): ask another \
-                 coordinator",
+                "this coordinator's identity map has not reached index {index} yet (it is at index \
+                 {}): use another coordinator",
                 self.index()
             );
             Err(Error::new(ErrorKind::Unavailable, message))

@@ -38,7 +38,11 @@ pub(crate) async fn follow_journal(
             catch_up(&catalog, &journal, &directory, to).await
         };
         if let Err(error) = caught_up.await {
-            error!(%error, log_index = directory.index().0, "identity map cannot go on");
+            error!(
+                %error,
+                log_index = directory.index().0,
+                "failed to update the identity map from the journal"
+            );
             tokio::select! {
                 () = stop.cancelled() => return,
                 () = tokio::time::sleep(RETRY) => continue,
@@ -66,7 +70,7 @@ async fn start_over_if_trimmed(
     };
     info!(
         log_index = published.index.0,
-        "identity map starts over from the checkpoint"
+        "reloading the identity map from the checkpoint"
     );
     directory.start_over(checkpoints.map_of(published).await?);
     Ok(())

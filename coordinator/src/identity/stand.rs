@@ -48,7 +48,7 @@ pub(crate) async fn stand_on_checkpoints(
             stood = stood => stood,
         };
         if let Err(error) = &stood {
-            error!(%error, "identity map cannot stand on the newest checkpoint");
+            error!(%error, "failed to switch the identity map to the latest checkpoint");
         }
         tokio::select! {
             () = stop.cancelled() => return,
@@ -62,7 +62,7 @@ pub(crate) async fn stand_on_checkpoints(
 async fn mark(map: IdentityMap) -> LogIndex {
     let index = map.base_index();
     if let Err(error) = on_disk(move || map.mark_files()).await {
-        error!(%error, "files of the identity map cannot be read");
+        error!(%error, "failed to read the identity map files");
     }
     index
 }
@@ -77,7 +77,7 @@ async fn stand_on(
     directory.rebase(checkpoints.open(published).await?)?;
     info!(
         log_index = published.index.0,
-        "identity map stands on a checkpoint"
+        "identity map switched to a checkpoint"
     );
     Ok(())
 }

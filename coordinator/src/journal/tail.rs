@@ -83,7 +83,7 @@ impl Tail {
         let trimmed = catalog.trimmed;
         if after < trimmed {
             let message = format!(
-                "the journal begins after {trimmed}: open shard {} anew, its manifest has the rest",
+                "the journal is truncated up to index {trimmed}: reopen shard {} from its manifest",
                 self.shard
             );
             return Err(Error::new(ErrorKind::Expired, message));
@@ -137,7 +137,8 @@ impl Tail {
         if hears && self.raft.retired().is_none() {
             return Ok(());
         }
-        let message = "this coordinator hears of no leader: follow another one";
+        let message = "this coordinator has no contact with a leader: follow the journal on \
+                       another coordinator";
         Err(Error::new(ErrorKind::Unavailable, message))
     }
 }

@@ -22,8 +22,8 @@ pub(crate) async fn without_rows(
     shards: &[ShardId],
 ) -> Result<Vec<Instead>> {
     if !entry.brings_rows_only {
-        let message = "the entry does not only bring rows, so that nothing can stand for it: \
-                       restore a backup, or put its object back from one";
+        let message = "the entry cannot be skipped because it does more than add rows: restore a \
+                       backup, or copy the entry's object back from a backup";
         return Err(Error::new(ErrorKind::Conflict, message));
     }
     let layer = match &entry.identity {

@@ -94,7 +94,7 @@ impl Lists {
         let found = found.await;
         let found = found.map_err(|error| Error::wrap(ErrorKind::Internal, &error))??;
         let people = found.people(index).ok_or_else(|| {
-            let message = "a list was found for another index";
+            let message = "a list was resolved at a different log index than requested";
             Error::new(ErrorKind::Internal, message)
         })?;
         remember(&mut stretches, found);

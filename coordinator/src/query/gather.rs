@@ -91,13 +91,18 @@ impl Gather for ShardRows {
             AbortOnDropHandle::new(runtime.spawn(opening))
         });
         let opened = opening.buffered(SHARDS_AHEAD).map(|opened| {
-            let broken = |_| Error::new(ErrorKind::Internal, "a call to a worker broke off");
+            let broken = |_| {
+                Error::new(
+                    ErrorKind::Internal,
+                    "a call to a worker panicked or was cancelled",
+                )
+            };
             opened.unwrap_or_else(|error| stream::iter([Err(broken(error))]).boxed())
         });
         let rows = opened.flatten().map(|rows| match rows {
             Ok(bytes) => from_ipc(bytes).map_err(|error| GatherError {
                 kind: ErrorKind::Internal,
-                message: format!("a worker's rows cannot be read: {error}"),
+                message: format!("the rows returned by a worker cannot be decoded: {error}"),
             }),
             Err(error) => Err(gone(&error)),
         });

@@ -93,7 +93,7 @@ impl Holders {
 pub(super) fn homeless(shards: &[ShardId]) -> Error {
     let names: Vec<String> = shards.iter().take(8).map(ToString::to_string).collect();
     let message = format!(
-        "no worker answers for shard {}: see `tagma cluster status`",
+        "no worker is serving shard {}: see `tagma cluster status`",
         names.join(", ")
     );
     Error::new(ErrorKind::Unavailable, message)

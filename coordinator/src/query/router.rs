@@ -559,7 +559,7 @@ async fn within<T>(deadline: Instant, call: impl Future<Output = Result<T>>) -> 
     timeout_at(deadline, call).await.unwrap_or_else(|_| {
         Err(Error::new(
             ErrorKind::Unavailable,
-            "no answer from a worker within the deadline",
+            "a worker did not respond within the deadline",
         ))
     })
 }

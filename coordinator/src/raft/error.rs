@@ -37,7 +37,7 @@ pub enum Error {
         source: Box<redb::Error>,
     },
     /// A stored file is not what was written.
-    #[error("{path} is damaged: {what}", path = path.display())]
+    #[error("{path} is corrupt: {what}", path = path.display())]
     Damaged {
         /// The file.
         path: PathBuf,
@@ -56,7 +56,7 @@ pub enum Error {
         source: codec::Error,
     },
     /// The folder belongs to somebody else.
-    #[error("{path} belongs to {found}, this node is {expected}", path = path.display())]
+    #[error("{path} belongs to {found}, but this node is {expected}", path = path.display())]
     Foreign {
         /// The file.
         path: PathBuf,
@@ -66,25 +66,25 @@ pub enum Error {
         expected: String,
     },
     /// Settings that cannot work.
-    #[error("wrong settings: {what}")]
+    #[error("invalid settings: {what}")]
     Settings {
         /// What and why.
         what: String,
     },
     /// The leader is elsewhere, or unknown.
-    #[error("this node does not lead")]
+    #[error("this node is not the leader")]
     NotLeader {
         /// Where to ask, if known.
         leader: Option<String>,
     },
     /// No answer from a quorum in time; nothing was changed.
-    #[error("no quorum answered: {what}")]
+    #[error("no response from a quorum: {what}")]
     NoQuorum {
         /// What was tried.
         what: String,
     },
     /// Who takes part stays as it is.
-    #[error("who takes part was not changed: {what}")]
+    #[error("the membership change failed: {what}")]
     Membership {
         /// Why.
         what: String,

@@ -45,7 +45,8 @@ impl WriteBarrier {
     pub(crate) async fn settle(self, looked: IdentityRepair) -> Result<LogIndex> {
         let (reply, settled) = oneshot::channel();
         let gone_on = || {
-            let message = "people were looked at for too long: they are looked at again";
+            let message = "the write barrier timed out while rows of people were being read: they \
+                           will be read again";
             Error::new(ErrorKind::Unavailable, message)
         };
         let sent = self.answer.send((Box::new(looked), reply));

@@ -184,12 +184,12 @@ async fn answered<T>(answer: oneshot::Receiver<Result<T>>, patience: Duration) -
 fn unknown() -> Error {
     Error::new(
         ErrorKind::Timeout,
-        "it is not known whether this was committed: send it again",
+        "it is unknown whether the request was committed: retry it",
     )
 }
 
 fn full() -> Error {
-    let message = format!("{QUEUE_REQUESTS} requests wait already: send it again in a moment");
+    let message = format!("the write queue is full ({QUEUE_REQUESTS} requests): retry shortly");
     Error::new(ErrorKind::Exhausted, message)
         .retry_after_ms(FULL_RETRY_MS)
         .because(ErrorReason::QueueFull)

@@ -63,7 +63,7 @@ impl TermLoop<'_> {
         Some(match outcome {
             Outcome::People(changed) => Ok(*changed),
             _ => {
-                let message = "this request identifier was used for something else";
+                let message = "this request ID was already used for a different operation";
                 Err(Error::new(ErrorKind::Conflict, message))
             }
         })

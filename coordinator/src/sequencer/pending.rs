@@ -79,11 +79,17 @@ impl Sequences {
     /// Conflict for a fenced epoch, NotFound for an unknown producer.
     pub(super) fn judge(&mut self, write: &PreparedWrite, catalog: &Catalog) -> Result<Verdict> {
         let Some(producer) = catalog.producers.get(&write.producer) else {
-            let message = format!("producer {} is unknown: open it first", write.producer.0);
+            let message = format!(
+                "producer {} does not exist: open it first",
+                write.producer.0
+            );
             return Err(Error::new(ErrorKind::NotFound, message));
         };
         if write.epoch != producer.epoch {
-            let message = format!("producer `{}` was opened again elsewhere", producer.name);
+            let message = format!(
+                "producer `{}` was reopened by another client",
+                producer.name
+            );
             let fenced = Error::new(ErrorKind::Conflict, message);
             return Err(fenced.because(ErrorReason::Fenced));
         }
@@ -124,7 +130,7 @@ impl Sequences {
 
 fn out_of_sequence(write: &PreparedWrite, producer: &Producer, last: u64) -> Error {
     let message = format!(
-        "out of sequence: producer `{}` sent {} where {} is next",
+        "out of sequence: producer `{}` sent sequence number {}, expected {}",
         producer.name,
         write.sequence,
         last + 1
@@ -198,7 +204,10 @@ mod tests {
         };
         assert_eq!(judge(2), "answered at 12");
         let told = judge(5);
-        assert!(told.contains("sent 5 where 3 is next"), "{told}");
+        assert!(
+            told.contains("sent sequence number 5, expected 3"),
+            "{told}"
+        );
         assert_eq!(
             [3, 3, 4, 5, 4].map(judge),
             ["take", "staged", "take", "take", "staged"]

@@ -40,7 +40,7 @@ impl Sequencer {
             match self.lead(now.term).await {
                 Ok(()) => info!(term = now.term.0, "sequencer stopped leading"),
                 Err(error) => {
-                    warn!(term = now.term.0, %error, "sequencer starts over");
+                    warn!(term = now.term.0, %error, "sequencer failed, restarting");
                     tokio::time::sleep(START_OVER_PAUSE).await;
                 }
             }
@@ -78,7 +78,7 @@ impl Sequencer {
         info!(
             term = term.0,
             log_index = barrier.index.0,
-            "sequencer leads"
+            "sequencer started leading"
         );
         let outcome = TermLoop::new(self, term).run().await;
         self.directory.unstage();

@@ -112,7 +112,7 @@ impl<'a> TermLoop<'a> {
                 Some(_) => error.clone(),
                 None => Error::new(
                     ErrorKind::Timeout,
-                    "it is not known whether this was committed: send it again",
+                    "it is unknown whether the request was committed: retry it",
                 ),
             };
             entry.waiting.fail(&error);
@@ -405,7 +405,12 @@ impl<'a> TermLoop<'a> {
                 Outcome::Refused(refusal) => {
                     return Err(self.fail(not_committed(&refusal.into())));
                 }
-                _ => return Err(self.fail(Error::new(ErrorKind::Internal, "odd outcome"))),
+                _ => {
+                    return Err(self.fail(Error::new(
+                        ErrorKind::Internal,
+                        "unexpected outcome of a log entry",
+                    )));
+                }
             },
         }
         Ok(())
@@ -509,7 +514,7 @@ impl<'a> TermLoop<'a> {
             Outcome::Refused(refusal) => Err(refusal.into()),
             _ => Err(Error::new(
                 ErrorKind::Internal,
-                "odd outcome of definitions",
+                "unexpected outcome of applying definitions",
             )),
         }
     }
@@ -534,7 +539,7 @@ async fn by_current_definitions(
 
 /// The error of a write that was never proposed, or refused as part of a batch.
 pub(super) fn not_committed(cause: &Error) -> Error {
-    let message = format!("not committed ({cause}): send it again");
+    let message = format!("the request was not committed ({cause}): retry it");
     Error::new(ErrorKind::Unavailable, message)
 }
 

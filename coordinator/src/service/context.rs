@@ -172,8 +172,8 @@ impl Context {
             _ => {
                 let at = *self.served.watch().borrow();
                 let message = format!(
-                    "index {index} is not served yet (served: {at}): a shard is behind or has no \
-                     worker, see `tagma cluster status`"
+                    "index {index} is not served yet (the served index is {at}): a shard is \
+                     lagging or has no worker; see `tagma cluster status`"
                 );
                 Err(Error::new(ErrorKind::Unavailable, message))
             }
@@ -218,8 +218,8 @@ fn judge_silence(silence: Option<Duration>) -> Result<()> {
         return Ok(());
     }
     let message = format!(
-        "this coordinator has heard of no leader for {} s, so what it knows may be out of date: \
-         ask another one, or see `tagma cluster status`",
+        "this coordinator has had no contact with a leader for {} s, so its state may be stale: \
+         use another coordinator, or see `tagma cluster status`",
         LEADER_SILENCE.as_secs()
     );
     Err(Error::new(ErrorKind::Unavailable, message))
@@ -234,7 +234,7 @@ pub(super) fn check_readable(catalog: &Catalog, index: LogIndex) -> Result<()> {
         return Ok(());
     }
     let message = format!(
-        "index {index} is no longer readable: the oldest is {}",
+        "index {index} is no longer readable: the oldest readable index is {}",
         catalog.floor
     );
     Err(Error::new(ErrorKind::Expired, message))

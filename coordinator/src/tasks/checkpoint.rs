@@ -25,7 +25,7 @@ pub(crate) async fn make_checkpoints(
         }
         let advanced = checkpoints.advance(&context.raft, &context.directory, &limits);
         if let Err(error) = advanced.await {
-            warn!(%error, "no identity checkpoint was made");
+            warn!(%error, "failed to write an identity checkpoint");
         }
     }
 }

@@ -54,8 +54,8 @@ pub(crate) async fn clean_up(
             () = stop.cancelled() => return,
             cleaned = cleaned => match cleaned {
                 Ok(0) => {}
-                Ok(objects) => info!(objects, "objects that nothing names are deleted"),
-                Err(error) => warn!(%error, "clean-up goes on later"),
+                Ok(objects) => info!(objects, "deleted unreferenced objects"),
+                Err(error) => warn!(%error, "cleanup failed, will retry"),
             },
         }
     }
@@ -69,8 +69,8 @@ async fn end_expired(raft: &RaftNode) {
     for backup in expired {
         let close = Command::CloseBackup { backup };
         match propose_accepted(raft, close, None).await {
-            Ok(_) => warn!(backup = backup.0, "nobody carries a backup on: it is ended"),
-            Err(error) => warn!(backup = backup.0, %error, "a backup without a maker stays open"),
+            Ok(_) => warn!(backup = backup.0, "closed an abandoned backup"),
+            Err(error) => warn!(backup = backup.0, %error, "failed to close an abandoned backup"),
         }
     }
 }

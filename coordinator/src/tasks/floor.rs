@@ -30,7 +30,7 @@ pub(crate) async fn advance_floor(context: Context, retention: Duration, stop: C
         };
         let command = Command::AdvanceFloor { to };
         if let Err(error) = propose_accepted(&context.raft, command, None).await {
-            warn!(%error, "the floor was not moved");
+            warn!(%error, "failed to advance the oldest readable index");
         }
     }
 }

@@ -141,7 +141,7 @@ async fn land_due(context: &Context, people: usize) -> Landed {
     let landings = stream::iter(landings).buffer_unordered(SHARDS_AT_ONCE);
     let outcomes: Vec<_> = landings.collect().await;
     for error in outcomes.iter().filter_map(|outcome| outcome.as_ref().err()) {
-        warn!(%error, "merges have not landed yet");
+        warn!(%error, "failed to apply merges, will retry");
     }
     match outcomes.iter().any(Result::is_err) {
         true => Landed::Failed,
@@ -163,7 +163,7 @@ async fn bring_back(
     match give_back(context, catalog, served, (person, unmerge)).await {
         Ok(()) => Landed::Some,
         Err(error) => {
-            warn!(%error, "an unmerge has not landed yet");
+            warn!(%error, "failed to apply an unmerge, will retry");
             Landed::Failed
         }
     }
@@ -206,7 +206,10 @@ async fn give_back(
         tables: named(rows.tables)?,
     };
     let index = context.sequencer.land(leaving).await?;
-    debug!(log_index = index.0, is_all, "rows of an unmerge are back");
+    debug!(
+        log_index = index.0,
+        is_all, "moved back the rows of an unmerged person"
+    );
     Ok(())
 }
 
@@ -260,7 +263,7 @@ async fn land(
         log_index = index.0,
         shard = shard.get(),
         people = whole.len(),
-        "merges have landed"
+        "merges applied"
     );
     Ok(())
 }

@@ -34,7 +34,7 @@ pub(crate) async fn expire_letters(context: Context, kept: Duration, stop: Cance
             expired: Some(expired),
         };
         if let Err(error) = propose_accepted(&context.raft, command, None).await {
-            warn!(%error, "dead letters have not expired");
+            warn!(%error, "failed to expire dead letters");
         }
     }
 }

@@ -83,15 +83,15 @@ async fn run(context: &Context, tag: &Name) -> bool {
     match ended.await {
         Ok(run) if run.failures.is_empty() => {
             let index = run.index;
-            info!(%tag, %index, "a live tag has a new version to go on from");
+            info!(%tag, %index, "published a new base version of a live tag");
             true
         }
         Ok(_) => {
-            warn!(%tag, "the new values of a live tag were not taken");
+            warn!(%tag, "the new values of a live tag were not published");
             false
         }
         Err(error) => {
-            warn!(%tag, %error, "a live tag could not be run");
+            warn!(%tag, %error, "failed to run a live tag");
             false
         }
     }

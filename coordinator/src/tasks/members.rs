@@ -53,7 +53,7 @@ pub(crate) async fn keep_members(context: Context, stop: CancellationToken) {
         if let Err(error) = &taken
             && !failing
         {
-            warn!(%error, "coordinators are not yet as they are to be");
+            warn!(%error, "failed to change coordinator membership, retrying");
         }
         failing = taken.is_err();
     }
@@ -84,14 +84,17 @@ async fn step(context: &Context) -> Result<()> {
         }
     };
     changed.map_err(|error| Error::wrap(error.kind(), &error))?;
-    info!(step = told, "coordinators have changed");
+    info!(step = told, "coordinator membership changed");
     Ok(())
 }
 
 async fn take(context: &Context, command: Command) -> Result<()> {
     let told = format!("{command:?}");
     propose_accepted(&context.raft, command, None).await?;
-    info!(entry = told, "the log says more of coordinators");
+    info!(
+        entry = told,
+        "committed a coordinator update to the catalog"
+    );
     Ok(())
 }
 

@@ -41,17 +41,17 @@ pub(crate) async fn close_orphans(raft: RaftNode, runs: Arc<ActiveRuns>, stop: C
 async fn close(raft: &RaftNode, job: JobId, term: Term) {
     let command = Command::FailJob {
         job,
-        reason: "the coordinator that ran it is gone: run it again".to_owned(),
+        reason: "the run's coordinator stopped or lost leadership: run it again".to_owned(),
         end: JobEnd::Lost,
     };
     match propose(raft, command, None, Some(term)).await {
         Ok(applied) if !applied.outcome.is_refusal() => {
-            info!(job = job.0, "a run without a runner is closed");
+            info!(job = job.0, "closed an orphaned tag run");
         }
         // It ended by itself.
         Ok(_) => {}
         Err(error) if error.kind() == ErrorKind::NotLeader => {}
-        Err(error) => warn!(job = job.0, %error, "a run without a runner stays open"),
+        Err(error) => warn!(job = job.0, %error, "failed to close an orphaned tag run"),
     }
 }
 

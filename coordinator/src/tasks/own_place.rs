@@ -38,7 +38,10 @@ pub(crate) async fn watch_own_place(
             removed = removed(&context, &own, others.as_ref()) => removed,
         };
         if let Some(reason) = removed {
-            warn!(reason, "this coordinator answers nothing any more");
+            warn!(
+                reason,
+                "this coordinator was removed and no longer serves requests"
+            );
             context.raft.retire(reason);
             return;
         }
@@ -50,8 +53,8 @@ pub(crate) async fn watch_own_place(
             warn!(
                 known = known.address,
                 advertised = own.address,
-                "the others look for this coordinator at another address: keep --advertise as it \
-                 was, or put a new coordinator in its place"
+                "the cluster has a different address for this coordinator: restore the previous \
+                 --advertise value, or replace the coordinator"
             );
         }
     }

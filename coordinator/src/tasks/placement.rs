@@ -63,9 +63,9 @@ async fn tick(context: &Context, placer: &mut Placer, leads_since: Instant) {
     let Some(command) = entry(&catalog, placements) else {
         return;
     };
-    info!(shards, workers, "shards are placed");
+    info!(shards, workers, "assigning shards to workers");
     if let Err(error) = propose_accepted(&context.raft, command, None).await {
-        warn!(%error, "shards were not placed");
+        warn!(%error, "failed to assign shards to workers");
     }
 }
 

@@ -53,7 +53,7 @@ pub(crate) async fn reresolve_people(context: Context, stop: CancellationToken) 
             done = reresolving => done,
         };
         if let Err(error) = &done {
-            warn!(%error, "people are not what the rules say yet");
+            warn!(%error, "re-resolution failed, will retry");
         }
         if matches!(done, Ok(true)) {
             continue;
@@ -98,10 +98,7 @@ async fn carry_out(context: &Context, reresolution: &Reresolution) -> Result<()>
     let finished = propose_accepted(&context.raft, finish, None).await?;
     crash_point("reresolve.after_finish");
     context.reresolve_left.store(0, Ordering::Relaxed);
-    info!(
-        log_index = finished.index.0,
-        "people are what the rules say"
-    );
+    info!(log_index = finished.index.0, "re-resolution finished");
     Ok(())
 }
 

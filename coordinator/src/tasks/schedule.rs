@@ -54,7 +54,7 @@ pub(crate) async fn run_due_tags(context: Context, stop: CancellationToken) {
                 Ok(None) => break,
                 Err(error) if error.kind() == ErrorKind::NotLeader => break,
                 Err(error) => {
-                    warn!(%error, "due tags are not run yet");
+                    warn!(%error, "failed to start a scheduled tag run");
                     break;
                 }
             }
@@ -70,7 +70,7 @@ async fn fire_next(tags: &TagService, due: &DueTags) -> Result<Option<OpenRun>> 
         let (tag, missed) = (tag.name.as_str(), tag.missed);
         warn!(
             tag,
-            missed, "runs were due while nobody was there: the newest is made up for"
+            missed, "scheduled runs were missed: running only the latest"
         );
     }
     tags.fire(next).await.map(Some)
@@ -81,11 +81,11 @@ async fn carry_out(tags: TagService, run: OpenRun) {
     match tags.carry_out(run).await {
         Ok(answer) => {
             let published = answer.versions.len();
-            info!(job, published, "due tags have run");
+            info!(job, published, "scheduled tag run finished");
             for (tag, failure) in &answer.failures {
-                warn!(job, tag = tag.as_str(), reason = ?failure.reason, "a tag keeps its version");
+                warn!(job, tag = tag.as_str(), reason = ?failure.reason, "tag not published");
             }
         }
-        Err(error) => warn!(job, %error, "a due run has failed"),
+        Err(error) => warn!(job, %error, "scheduled tag run failed"),
     }
 }

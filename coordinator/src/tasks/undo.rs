@@ -60,7 +60,7 @@ pub(crate) async fn settle_undone(context: Context, stop: CancellationToken) {
             settled = settling => settled,
         };
         if let Err(error) = &settled {
-            warn!(%error, "people are not settled yet");
+            warn!(%error, "identity repair after an undo failed, will retry");
         }
         if matches!(settled, Ok(true)) {
             continue;
@@ -153,7 +153,7 @@ impl Look {
         info!(
             load = load.0,
             log_index = finished.index.0,
-            "people are settled after a load was undone"
+            "identity repair after an undo finished"
         );
         Ok(())
     }
@@ -238,7 +238,7 @@ impl Look {
         if some.is_empty() {
             warn!(
                 oneid = first.get(),
-                "a person has too many rows to be settled"
+                "skipping identity repair for a person with too many rows"
             );
             self.kept.insert(first);
             people.remove(&first);

@@ -13,7 +13,7 @@ pub(crate) async fn end_with_consensus(raft: RaftNode, stop: CancellationToken) 
         () = stop.cancelled() => {}
         stopped = leadership.wait_for(|now| now.stopped.is_some()) => {
             let reason = stopped.ok().and_then(|now| now.stopped.clone()).unwrap_or_default();
-            error!(reason, "consensus has stopped, so does this process");
+            error!(reason, "consensus has stopped: terminating the process");
             std::process::exit(1);
         }
     }

@@ -111,7 +111,7 @@ impl ColumnBuilder {
             Values::Int(builder) => {
                 let number = rules.spelling.number(text.trim());
                 let value = number.and_then(|number| number.parse().ok());
-                builder.append_value(value.ok_or("no integer of 64 bits")?);
+                builder.append_value(value.ok_or("not a 64-bit integer")?);
             }
             Values::Float(builder) => {
                 builder.append_value(parse_float(&rules.number(text.trim())?)?);
@@ -142,8 +142,8 @@ impl CellRules {
     fn number(self, text: &str) -> Result<Cow<'_, str>, String> {
         let number = self.spelling.number(text);
         number.ok_or_else(|| match self.spelling.thousands {
-            None => "written with a point, not with a comma".to_owned(),
-            Some(mark) => format!("no number with `{mark}` between its thousands"),
+            None => "written with a decimal point, but a decimal comma is expected".to_owned(),
+            Some(mark) => format!("not a number with `{mark}` as the thousands separator"),
         })
     }
 
@@ -151,7 +151,7 @@ impl CellRules {
         let compact = parse_compact_date(text).filter(|_| self.has_compact_dates);
         let days = compact.or_else(|| time::parse_date(text).ok());
         let days = days.or_else(|| self.day_of(text));
-        days.ok_or_else(|| "no date: YYYY-MM-DD is needed".to_owned())
+        days.ok_or_else(|| "not a date: expected YYYY-MM-DD".to_owned())
     }
 
     /// The day of a date that is written otherwise, or as its midnight.
@@ -174,7 +174,7 @@ impl CellRules {
                 written.map_or(Err(error), |written| self.instant(&written))
             }),
         };
-        let needed = "no timestamp: YYYY-MM-DD HH:MM:SS in years 1 to 9999 is needed";
+        let needed = "not a timestamp: expected YYYY-MM-DD HH:MM:SS in years 1 to 9999";
         micros.map_err(|_| needed.to_owned())
     }
 
@@ -206,7 +206,7 @@ fn parse_bool(text: &str) -> Result<bool, String> {
 }
 
 fn parse_float(text: &str) -> Result<f64, String> {
-    let value: f64 = text.parse().map_err(|_| "no number".to_owned())?;
+    let value: f64 = text.parse().map_err(|_| "not a number".to_owned())?;
     if value.is_finite() {
         return Ok(value);
     }
@@ -215,9 +215,11 @@ fn parse_float(text: &str) -> Result<f64, String> {
 
 fn parse_decimal(text: &str, column_type: ColumnType) -> Result<i128, String> {
     let ColumnType::Decimal { precision, scale } = column_type else {
-        return Err("not asked for as a decimal".to_owned());
+        return Err("not in a decimal column".to_owned());
     };
-    let number: Decimal = text.parse().map_err(|_| "no decimal number".to_owned())?;
+    let number: Decimal = text
+        .parse()
+        .map_err(|_| "not a decimal number".to_owned())?;
     let exact = number.rescale_exact(scale);
     let bound = power_of_ten(u32::from(precision)).unwrap_or(i128::MAX);
     let unscaled = exact

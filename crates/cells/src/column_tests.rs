@@ -52,16 +52,16 @@ fn values_are_read() {
 fn wrong_values_are_named_with_the_reason() {
     let cases = [
         (ColumnType::Bool, "1", "`1` is neither true nor false"),
-        (ColumnType::Int, "1.5", "`1.5` is no integer of 64 bits"),
+        (ColumnType::Int, "1.5", "`1.5` is not a 64-bit integer"),
         (
             ColumnType::Int,
             "9223372036854775808",
-            "`9223372036854775808` is no integer of 64 bits",
+            "`9223372036854775808` is not a 64-bit integer",
         ),
         (ColumnType::Float, "NaN", "`NaN` is not finite"),
         (ColumnType::Float, "1e999", "`1e999` is not finite"),
-        (ColumnType::Float, "x", "`x` is no number"),
-        (MONEY, "abc", "`abc` is no decimal number"),
+        (ColumnType::Float, "x", "`x` is not a number"),
+        (MONEY, "abc", "`abc` is not a decimal number"),
         (
             MONEY,
             "1.505",
@@ -75,12 +75,12 @@ fn wrong_values_are_named_with_the_reason() {
         (
             ColumnType::Date,
             "30.06.1998",
-            "`30.06.1998` is no date: YYYY-MM-DD is needed",
+            "`30.06.1998` is not a date: expected YYYY-MM-DD",
         ),
         (
             ColumnType::Date,
             "19980630",
-            "`19980630` is no date: YYYY-MM-DD is needed",
+            "`19980630` is not a date: expected YYYY-MM-DD",
         ),
     ];
     for (column_type, text, reason) in cases {
@@ -88,7 +88,7 @@ fn wrong_values_are_named_with_the_reason() {
     }
     let error = read(ColumnType::Timestamp, "1998-06-31 00:00:00").expect_err("no such day");
     assert!(
-        error.starts_with("`1998-06-31 00:00:00` is no timestamp"),
+        error.starts_with("`1998-06-31 00:00:00` is not a timestamp"),
         "{error}"
     );
 }
@@ -158,7 +158,7 @@ fn numbers_and_dates_are_read_as_their_source_says() {
         read(ColumnType::Date, "30/06/1998").as_deref(),
         Ok("1998-06-30")
     );
-    let reason = "`1,23` is no number with `,` between its thousands";
+    let reason = "`1,23` is not a number with `,` as the thousands separator";
     assert_eq!(read(MONEY, "1,23"), Err(reason.to_owned()));
 }
 

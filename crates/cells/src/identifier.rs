@@ -12,8 +12,8 @@ const EXACT_MAX: u64 = 1 << 53;
 /// Of a text, looked at for a point or an exponent.
 const END_BYTES: usize = 5;
 
-const ROUNDED: &str = "a number that has lost digits, which others may share: make the column text \
-                       where the file comes from, and export it again";
+const ROUNDED: &str = "a number that has lost digits and could match another person: make the \
+                       column text in the source application, and export the file again";
 
 /// The identifier that a text means.
 ///

@@ -78,7 +78,7 @@ fn flatten<'a>(
         }
         if depth == DEPTH_MAX {
             return Err(format!(
-                "key `{path}` holds objects deeper than {DEPTH_MAX}"
+                "key `{path}` contains objects nested deeper than {DEPTH_MAX}"
             ));
         }
         flatten(value, Some(&path), depth + 1, cells, cleared)?;
@@ -184,8 +184,8 @@ mod tests {
         assert_eq!(error(r#"{"a":01}"#), "invalid number at character 7");
         assert!(error(r#"{"a":"\ud800"}"#).starts_with("key `a`: "));
         let deep = r#"{"a":"#.repeat(17) + "1" + &"}".repeat(17);
-        assert!(error(&deep).ends_with("holds objects deeper than 16"));
+        assert!(error(&deep).ends_with("contains objects nested deeper than 16"));
         let deeper = r#"{"a":"#.repeat(100_000) + "1" + &"}".repeat(100_000);
-        assert!(error(&deeper).ends_with("holds objects deeper than 16"));
+        assert!(error(&deeper).ends_with("contains objects nested deeper than 16"));
     }
 }

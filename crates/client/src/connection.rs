@@ -367,7 +367,7 @@ impl Connection {
                 client.members(request).await
             })
             .await?;
-        let what = "the stream of members";
+        let what = "the member stream";
         Ok(Messages {
             what,
             messages,
@@ -393,7 +393,7 @@ impl Connection {
                 client.query(request).await
             })
             .await?;
-        let what = "the answer to the SQL";
+        let what = "the SQL result stream";
         Ok(Messages {
             what,
             messages,
@@ -417,7 +417,7 @@ impl Connection {
                 client.watch(request).await
             })
             .await?;
-        let (what, patience) = ("the stream of changes", WATCH_PATIENCE);
+        let (what, patience) = ("the change stream", WATCH_PATIENCE);
         Ok(Messages {
             what,
             messages,
@@ -547,7 +547,7 @@ impl Connection {
         let hint = if self.has_answered() {
             ""
         } else {
-            "; is Tagma running there? Start it with `tagma up`, or name it with --endpoint"
+            "; is Tagma running there? Start it with `tagma up`, or set its address with --endpoint"
         };
         let reason = root_cause(status);
         plain_error(
@@ -567,7 +567,7 @@ impl<T> Messages<T> {
             Ok(Ok(message)) => Ok(message),
             Ok(Err(status)) if is_transport_trouble(&status) => Err(plain_error(
                 ErrorKind::Unavailable,
-                format!("{} broke off: {}", self.what, root_cause(&status)),
+                format!("{} was interrupted: {}", self.what, root_cause(&status)),
             )),
             Ok(Err(status)) => Err(from_status(&status)),
             Err(_) => Err(silence(self.what, self.patience)),
@@ -579,15 +579,15 @@ fn endpoint_of(target: &str) -> Result<Endpoint, RemoteError> {
     let wrong = |why: String| {
         plain_error(
             ErrorKind::Invalid,
-            format!("`{target}` is no endpoint: {why}; write http://HOST:PORT"),
+            format!("`{target}` is not a valid endpoint: {why}; use http://HOST:PORT"),
         )
     };
     if !target.starts_with("http://") {
-        return Err(wrong("only http is spoken".to_owned()));
+        return Err(wrong("only http is supported".to_owned()));
     }
     let endpoint = Endpoint::from_shared(target.to_owned()).map_err(|e| wrong(e.to_string()))?;
     if endpoint.uri().host().is_none_or(str::is_empty) {
-        return Err(wrong("it names no host".to_owned()));
+        return Err(wrong("the host is missing".to_owned()));
     }
     Ok(endpoint
         .connect_timeout(CONNECT_TIMEOUT)

@@ -142,7 +142,9 @@ impl FlightSqlService for FlightSql {
         request: Request<FlightDescriptor>,
     ) -> Result<Response<FlightInfo>, Status> {
         let sql = String::from_utf8(statement.prepared_statement_handle.to_vec());
-        let sql = sql.map_err(|_| invalid("this statement was prepared by another server"))?;
+        let sql = sql.map_err(|_| {
+            invalid("invalid prepared statement handle: it was not issued by this server")
+        })?;
         self.announce(sql, request).await
     }
 
@@ -152,7 +154,8 @@ impl FlightSqlService for FlightSql {
         _: Request<Ticket>,
     ) -> Result<Response<Rows>, Status> {
         let question = QueryRequest::decode(ticket.statement_handle);
-        let question = question.map_err(|_| invalid("this ticket is of another server"))?;
+        let question =
+            question.map_err(|_| invalid("invalid ticket: it was not issued by this server"))?;
         let answer = self.sql.query(query(question)).await.map_err(status)?;
         let schema = columns(&answer.schema, (answer.index, answer.as_of));
         let rows = answer.rows.map(|part| match part {

@@ -24,12 +24,13 @@ const TIMEZONE: &str = "tagma-timezone";
 pub(super) fn asked(headers: &MetadataMap) -> Result<ReadRequest, Status> {
     let index = text(headers, AT)?.map(|text| {
         let index = text.parse().map(LogIndex);
-        index.map_err(|_| invalid(format!("{AT} is a log index, not `{text}`")))
+        index.map_err(|_| invalid(format!("header {AT} must be a log index, not `{text}`")))
     });
     let as_of = text(headers, AS_OF)?.map(|text| match parse_timestamp(text) {
         Ok(TimestampText::Instant(micros)) => Ok(AsOf(micros)),
         _ => Err(invalid(format!(
-            "{AS_OF} is an instant with its offset, such as 2026-01-31T00:00:00Z, not `{text}`"
+            "header {AS_OF} must be a timestamp with a UTC offset, such as 2026-01-31T00:00:00Z, \
+             not `{text}`"
         ))),
     });
     Ok(ReadRequest {
@@ -43,7 +44,7 @@ pub(super) fn asked(headers: &MetadataMap) -> Result<ReadRequest, Status> {
 fn text<'a>(headers: &'a MetadataMap, name: &'static str) -> Result<Option<&'a str>, Status> {
     let text = headers.get(name).map(|value| value.to_str());
     let text = text.transpose();
-    text.map_err(|_| invalid(format!("{name} is not plain text")))
+    text.map_err(|_| invalid(format!("header {name} must be printable ASCII")))
 }
 
 /// Columns as drivers are told them, before the rows and with them, which must be the same: any

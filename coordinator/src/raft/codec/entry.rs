@@ -50,7 +50,7 @@ pub(crate) fn decode_entry(sealed: &[u8]) -> Result<RaftEntry> {
     let bytes = unseal(sealed)?;
     let Some((header, content)) = bytes.split_first_chunk::<HEADER_BYTES>() else {
         return Err(Error::damaged(format!(
-            "{} bytes are no log entry",
+            "{} bytes is too short for a log entry",
             bytes.len()
         )));
     };
@@ -74,7 +74,7 @@ fn payload(kind: u8, content: &[u8]) -> Result<Payload> {
             Ok(EntryPayload::Membership(form.into_membership()?))
         }
         _ => Err(Error::damaged(format!(
-            "a log entry of kind {kind}, {} bytes",
+            "invalid log entry of kind {kind} with {} bytes",
             content.len()
         ))),
     }

@@ -9,13 +9,13 @@ pub(crate) type Result<T> = std::result::Result<T, Error>;
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// Not what was written.
-    #[error("damaged: {what}")]
+    #[error("corrupt data: {what}")]
     Damaged {
         /// What does not hold.
         what: String,
     },
     /// Written by a newer version.
-    #[error("format {found} is unknown: upgrade this node")]
+    #[error("format version {found} is not supported: upgrade this node")]
     Format {
         /// The format byte found.
         found: u8,

@@ -94,6 +94,6 @@ impl MembershipForm {
             .into_iter()
             .map(|(id, address)| (id, Peer { address }));
         Membership::new(self.voters, nodes.collect::<BTreeMap<_, _>>())
-            .map_err(|error| Error::damaged(format!("no membership: {error}")))
+            .map_err(|error| Error::damaged(format!("invalid membership: {error}")))
     }
 }

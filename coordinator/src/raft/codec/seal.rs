@@ -24,7 +24,7 @@ pub(crate) fn seal(mut content: Vec<u8>) -> Vec<u8> {
 pub(crate) fn unseal(sealed: &[u8]) -> Result<&[u8]> {
     let Some((content, checksum)) = sealed.split_last_chunk::<CHECKSUM_BYTES>() else {
         return Err(Error::damaged(format!(
-            "{} bytes hold no checksum",
+            "{} bytes is too short for a checksum",
             sealed.len()
         )));
     };
@@ -32,7 +32,7 @@ pub(crate) fn unseal(sealed: &[u8]) -> Result<&[u8]> {
     let expected = u32::from_le_bytes(*checksum);
     if found != expected {
         return Err(Error::damaged(format!(
-            "checksum is {found:#010x} instead of {expected:#010x}"
+            "checksum is {found:#010x}, expected {expected:#010x}"
         )));
     }
     Ok(content)

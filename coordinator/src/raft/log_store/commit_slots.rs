@@ -69,7 +69,10 @@ pub(super) fn settle(path: &Path) -> Result<()> {
     let Some(god_byte) = undecided(&header) else {
         return Ok(());
     };
-    tracing::warn!(path = %path.display(), "the newer of two commits was not marked as such");
+    tracing::warn!(
+        path = %path.display(),
+        "the log's newest commit is not marked as primary, recovering"
+    );
     file.write_all_at(&[god_byte], GOD_BYTE as u64)
         .map_err(Error::io("write", path))?;
     files::sync_or_die(file.sync_all(), path);

@@ -56,7 +56,7 @@ impl Database {
         commit_slots::settle(path)?;
         // On a damaged file redb may fail its own assertions instead of returning an error.
         let opened = catch_unwind(AssertUnwindSafe(|| open_checked(path)));
-        let redb = opened.map_err(|_| Error::damaged(path, "the database cannot open it"))??;
+        let redb = opened.map_err(|_| Error::damaged(path, "the database cannot be opened"))??;
         let database = Self {
             path: path.into(),
             redb,
@@ -86,7 +86,9 @@ impl Database {
         let fits = count == present.end.saturating_sub(present.start)
             && first == Some(present.start).filter(|_| count > 0);
         if !fits {
-            let what = format!("{count} entries from {first:?} where {present:?} are expected");
+            let what = format!(
+                "found {count} entries starting at {first:?}, expected the range {present:?}"
+            );
             return Err(Error::damaged(&self.path, what));
         }
         Ok(record)
@@ -131,7 +133,11 @@ impl Database {
         let what = || format!("log entry {index}");
         let entry = decode_entry(sealed).map_err(Error::unreadable(&self.path, what()))?;
         if entry.log_id.index != index {
-            let what = format!("{} holds entry {}", what(), entry.log_id.index);
+            let what = format!(
+                "{} contains the entry with index {}",
+                what(),
+                entry.log_id.index
+            );
             return Err(Error::damaged(&self.path, what));
         }
         Ok(entry)
@@ -181,8 +187,9 @@ impl Database {
     fn record(&self, read: &ReadTransaction) -> Result<Record> {
         let table = read.open_table(RECORD).map_err(self.error("read"))?;
         let row = table.get(RECORD_KEY).map_err(self.error("read"))?;
-        let row = row.ok_or_else(|| Error::damaged(&self.path, "its record is missing"))?;
-        Record::decode(row.value()).map_err(Error::unreadable(&self.path, "the record"))
+        let row =
+            row.ok_or_else(|| Error::damaged(&self.path, "its metadata record is missing"))?;
+        Record::decode(row.value()).map_err(Error::unreadable(&self.path, "the metadata record"))
     }
 
     fn error<E: Into<redb::Error>>(&self, doing: &'static str) -> impl FnOnce(E) -> Error {

@@ -11,7 +11,7 @@ pub(super) const STAGED: &str = "staged";
 
 /// Creates a folder and its parents, durably.
 pub(super) fn create_folder(path: &Path) -> Result<()> {
-    fs::create_dir_all(path).map_err(Error::io("create the folder", path))?;
+    fs::create_dir_all(path).map_err(Error::io("create the directory", path))?;
     sync_folder(path)?;
     path.parent().map_or(Ok(()), sync_folder)
 }
@@ -29,7 +29,7 @@ pub(super) fn write_new(path: &Path, content: &[u8]) -> Result<()> {
 
 /// Gives a complete, fsynced file its name, durably.
 pub(super) fn publish(staged: &Path, path: &Path) -> Result<()> {
-    fs::rename(staged, path).map_err(Error::io("name", path))?;
+    fs::rename(staged, path).map_err(Error::io("rename a file to", path))?;
     path.parent().map_or(Ok(()), sync_folder)
 }
 
@@ -44,7 +44,7 @@ pub(super) fn remove(path: &Path) -> Result<()> {
 }
 
 fn sync_folder(path: &Path) -> Result<()> {
-    let folder = File::open(path).map_err(Error::io("open the folder", path))?;
+    let folder = File::open(path).map_err(Error::io("open the directory", path))?;
     sync_or_die(folder.sync_all(), path);
     Ok(())
 }
@@ -53,7 +53,11 @@ fn sync_folder(path: &Path) -> Result<()> {
 /// process believes about the file can be trusted: it ends.
 pub(super) fn sync_or_die(outcome: io::Result<()>, path: &Path) {
     if let Err(error) = outcome {
-        tracing::error!(path = %path.display(), %error, "fsync failed: ending the process");
+        tracing::error!(
+            path = %path.display(),
+            %error,
+            "fsync failed and written data may be lost: terminating the process"
+        );
         std::process::abort();
     }
 }

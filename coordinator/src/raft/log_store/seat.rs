@@ -62,7 +62,7 @@ impl Seat {
             return Ok(seat);
         }
         let sealed = fs::read(&path).map_err(Error::io("read", &path))?;
-        let seat = Self::decode(&sealed).map_err(Error::unreadable(&path, "the seat"))?;
+        let seat = Self::decode(&sealed).map_err(Error::unreadable(&path, "the node identity"))?;
         let is_known = [0, seat.configured, seat.node].contains(&configured);
         if seat.cluster_id != cluster_id || !is_known {
             return Err(Error::Foreign {

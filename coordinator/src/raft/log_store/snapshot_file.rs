@@ -66,7 +66,7 @@ impl SnapshotImage {
     pub(crate) fn encode(header: &SnapshotHeader, catalog: &Catalog) -> codec::Result<Self> {
         let head = catalog::codec::encode(header);
         let length = u32::try_from(head.len())
-            .map_err(|_| codec::Error::damaged("a snapshot header of 4 GiB"))?;
+            .map_err(|_| codec::Error::damaged("the snapshot header is 4 GiB or larger"))?;
         let mut bytes = MAGIC.to_vec();
         bytes.extend_from_slice(&length.to_le_bytes());
         bytes.extend_from_slice(&head);
@@ -80,7 +80,7 @@ impl SnapshotImage {
     /// Damaged, or of a newer format.
     pub(crate) fn parse(bytes: Bytes) -> codec::Result<Self> {
         let content = unseal(&bytes)?;
-        let damaged = || codec::Error::damaged("it does not begin like a snapshot");
+        let damaged = || codec::Error::damaged("wrong magic number or truncated snapshot header");
         let rest = content.strip_prefix(&MAGIC).ok_or_else(damaged)?;
         let (length, rest) = rest.split_first_chunk::<4>().ok_or_else(damaged)?;
         let length = usize::try_from(u32::from_le_bytes(*length)).map_err(|_| damaged())?;

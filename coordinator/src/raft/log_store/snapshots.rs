@@ -84,7 +84,7 @@ impl Shared {
             return Err(Error::Foreign {
                 path,
                 found: format!("cluster {}", image.header().cluster_id),
-                expected: format!("of cluster {}", self.cluster_id),
+                expected: format!("in cluster {}", self.cluster_id),
             });
         }
         Ok(Some(image))

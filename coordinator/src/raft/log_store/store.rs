@@ -106,7 +106,7 @@ impl LogStore {
                 record
                     .push(entry.log_id)
                     .map_err(|expected| Error::Stopped {
-                        reason: format!("entry {index} was to be stored in place of {expected}"),
+                        reason: format!("log entry {index} is out of order: expected {expected}"),
                     })?;
             }
             Ok(Change::Append(entries))
@@ -176,7 +176,7 @@ where
 {
     aside(work).await.unwrap_or_else(|error| {
         Err(Error::Stopped {
-            reason: format!("disk task: {error}"),
+            reason: format!("a disk task failed: {error}"),
         })
     })
 }

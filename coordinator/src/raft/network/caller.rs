@@ -125,9 +125,9 @@ impl<T: Transport> Caller<T> {
         };
         let node = self.to.node;
         match &outcome {
-            Ok(_) if self.silences.end(node) => info!(node, "coordinator answers again"),
+            Ok(_) if self.silences.end(node) => info!(node, "coordinator is reachable again"),
             Err(error) if self.silences.is_news(node, Instant::now()) => {
-                warn!(node, %error, "coordinator does not answer");
+                warn!(node, %error, "coordinator is not responding");
             }
             _ => {}
         }
@@ -268,7 +268,7 @@ impl<T: Transport> RaftNetworkV2<TypeConfig> for Caller<T> {
             .await?;
         if !reply.refusal.is_empty() {
             let what = format!(
-                "node {} does not take over: {}",
+                "node {} rejected the leadership transfer: {}",
                 self.to.node, reply.refusal
             );
             return Err(RPCError::Network(NetworkError::from_string(what)));

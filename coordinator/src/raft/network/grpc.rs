@@ -45,7 +45,9 @@ fn connect(address: &str) -> Result<Client, Status> {
         false => format!("http://{address}"),
     };
     let endpoint = Endpoint::from_shared(url)
-        .map_err(|error| Status::unavailable(format!("{address} is no address: {error}")))?
+        .map_err(|error| {
+            Status::unavailable(format!("`{address}` is not a valid address: {error}"))
+        })?
         .connect_timeout(CONNECT_TIME)
         .tcp_nodelay(true)
         .http2_keep_alive_interval(KEEP_ALIVE_INTERVAL)

@@ -48,7 +48,10 @@ impl<T: Transport> Peers for PeersOver<T> {
         async move {
             let reply = self.transport.read_index(&to, request).await;
             let reply = reply.map_err(|status| Error::NoQuorum {
-                what: format!("node {node} gave no read index: {}", status.message()),
+                what: format!(
+                    "node {node} did not return a read index: {}",
+                    status.message()
+                ),
             })?;
             Ok(LogIndex(reply.log_index))
         }

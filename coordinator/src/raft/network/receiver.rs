@@ -54,7 +54,7 @@ impl Receiver {
 
     /// Refuses what is meant for another cluster or node.
     fn check(&self, route: Option<&pb::Route>) -> Result<(), Status> {
-        let route = route.ok_or_else(|| Status::invalid_argument("a call without route"))?;
+        let route = route.ok_or_else(|| Status::invalid_argument("the request has no route"))?;
         if route.cluster_id == self.cluster_id && route.to_node == self.node_id {
             return Ok(());
         }
@@ -100,7 +100,8 @@ impl Receiver {
     ) -> Result<pb::InstallSnapshotResponse, Status> {
         let mut parts = std::pin::pin!(parts);
         let first = parts.next().await.transpose()?;
-        let first = first.ok_or_else(|| Status::invalid_argument("a snapshot without parts"))?;
+        let first =
+            first.ok_or_else(|| Status::invalid_argument("the snapshot stream is empty"))?;
         self.check(first.route.as_ref())?;
         let vote = convert::read_vote(&first.vote)?;
         let image = self.image(collect(first, parts).await?).await?;
@@ -123,7 +124,9 @@ impl Receiver {
             .map_err(|error| Status::internal(chain(&error)))?;
         let image = parsed.map_err(|error| Status::data_loss(chain(&error)))?;
         if image.header().cluster_id != self.cluster_id {
-            return Err(Status::failed_precondition("a snapshot of another cluster"));
+            return Err(Status::failed_precondition(
+                "the snapshot belongs to a different cluster",
+            ));
         }
         Ok(image)
     }
@@ -167,7 +170,7 @@ async fn collect(
     let total = first.total_bytes;
     if total > SNAPSHOT_BYTES_MAX {
         return Err(Status::resource_exhausted(format!(
-            "a snapshot of {total} bytes"
+            "a snapshot of {total} bytes exceeds the size limit"
         )));
     }
     let reserved = usize::try_from(total.min(RESERVED_BYTES_MAX)).unwrap_or_default();
@@ -182,7 +185,7 @@ async fn collect(
     match bytes.len() as u64 == total {
         true => Ok(bytes),
         false => Err(Status::data_loss(format!(
-            "{} bytes instead of {total}",
+            "received {} snapshot bytes, expected {total}",
             bytes.len()
         ))),
     }

@@ -32,10 +32,7 @@ pub(super) async fn begin(
     let header = SnapshotHeader::new(&settings.cluster_id, &meta, catalog.applied);
     let encoding = tokio::task::spawn_blocking(move || SnapshotImage::encode(&header, &catalog));
     let failed = |error: &dyn std::error::Error| Error::Stopped {
-        reason: format!(
-            "the state to begin with cannot be written: {}",
-            chain(error)
-        ),
+        reason: format!("the initial snapshot cannot be written: {}", chain(error)),
     };
     let image = encoding.await.map_err(|error| failed(&error))?;
     let image = image.map_err(|error| failed(&error))?;
@@ -43,7 +40,10 @@ pub(super) async fn begin(
     log.save_vote(Vote::new(last.leader_id.term, settings.node_id))
         .await?;
     snapshots.keep(image).await?;
-    tracing::info!(log_index = last.index, "the node begins with a given state");
+    tracing::info!(
+        log_index = last.index,
+        "node initialized from a restored snapshot"
+    );
     Ok(())
 }
 

@@ -62,7 +62,7 @@ impl RaftNode {
     pub async fn bootstrap(&self) -> Result<()> {
         let settings = self.settings();
         if !settings.members.contains_key(&settings.node_id) {
-            let what = format!("node {} is not among the members", settings.node_id);
+            let what = format!("node {} is not in the member list", settings.node_id);
             return Err(Error::Settings { what });
         }
         let peers = settings.members.iter();
@@ -212,7 +212,7 @@ impl RaftNode {
             !now.is_leader && leader.is_some_and(|id| id != own)
         });
         if timeout(HAND_OVER_TIME, other_leads).await.is_err() {
-            tracing::warn!(successor, "nobody took over in time");
+            tracing::warn!(successor, "leadership transfer timed out");
         }
     }
 

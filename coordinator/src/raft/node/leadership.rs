@@ -85,7 +85,9 @@ pub(super) async fn follow(
         if !alive {
             leadership.send_modify(|known| {
                 known.is_leader = false;
-                known.stopped.get_or_insert_with(|| "it has ended".into());
+                known
+                    .stopped
+                    .get_or_insert_with(|| "the Raft task exited".into());
             });
             return;
         }

@@ -137,7 +137,7 @@ impl RaftNode {
             changed.map(drop).map_err(unchanged)
         };
         let time = self.settings().propose_timeout;
-        within(time, "changing who votes", changing).await
+        within(time, "changing the voters", changing).await
     }
 
     /// Sends the log to these learners no more.
@@ -151,7 +151,7 @@ impl RaftNode {
             changed.map(drop).map_err(unchanged)
         };
         let time = self.settings().propose_timeout;
-        within(time, "forgetting learners", changing).await
+        within(time, "removing learners", changing).await
     }
 }
 

@@ -28,19 +28,19 @@ pub struct Applied {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
     /// The entry is too large.
-    #[error("an entry of {bytes} bytes: at most {CATALOG_ENTRY_BYTES_MAX} are possible")]
+    #[error("the log entry has {bytes} bytes, the limit is {CATALOG_ENTRY_BYTES_MAX}")]
     TooLarge {
         /// Its encoded size.
         bytes: usize,
     },
     /// This node does not lead.
-    #[error("this node does not lead")]
+    #[error("this node is not the leader")]
     NotLeader {
         /// The leader's address, if known.
         leader: Option<String>,
     },
     /// The leadership that the proposal was bound to is over.
-    #[error("this node no longer leads in term {bound_to}")]
+    #[error("this node is no longer the leader of term {bound_to}")]
     TermChanged {
         /// The term it was bound to.
         bound_to: Term,
@@ -55,7 +55,7 @@ pub enum ProposeError {
     Busy,
     /// A coordinator may not know this kind of entry, and would stop at it.
     #[error(
-        "this takes feature level {needed} of every coordinator: {remedy}",
+        "this operation requires feature level {needed} on every coordinator: {remedy}",
         remedy = remedy(behind)
     )]
     Level {
@@ -97,11 +97,11 @@ impl ProposeError {
 /// What to do about coordinators that do not know a kind of entry.
 fn remedy(behind: &[(u64, Option<u32>)]) -> String {
     if behind.is_empty() {
-        return "all know it, try again in a moment".to_owned();
+        return "all coordinators support it, retry shortly".to_owned();
     }
     let remedies = behind.iter().map(|(node, level)| match level {
-        Some(level) => format!("upgrade coordinator {node}, which knows level {level}"),
-        None => format!("start coordinator {node}, which has told none yet"),
+        Some(level) => format!("upgrade coordinator {node}, which supports level {level}"),
+        None => format!("start coordinator {node}, which has not reported its level yet"),
     });
     remedies.collect::<Vec<String>>().join("; ")
 }
@@ -126,8 +126,8 @@ impl Submitted {
         };
         let result = timeout_at(self.deadline, self.result)
             .await
-            .map_err(|_| unknown("no quorum has answered in time"))?
-            .map_err(|_| unknown("consensus stopped with the entry under way"))?;
+            .map_err(|_| unknown("timed out waiting for a quorum"))?
+            .map_err(|_| unknown("consensus stopped while the entry was in flight"))?;
         match result {
             Ok(response) => applied(response),
             Err(error) => Err(refused(error, self.bound_to)),

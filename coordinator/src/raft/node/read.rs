@@ -30,7 +30,7 @@ impl RaftNode {
         } else {
             within(
                 time,
-                "asking the leader for a read index",
+                "requesting a read index from the leader",
                 self.leaders_read_index(),
             )
             .await?
@@ -58,7 +58,7 @@ impl RaftNode {
         let mut applied = self.applied();
         let reached = applied.wait_for(|applied| *applied >= index).await;
         reached.map(drop).map_err(|_| Error::Stopped {
-            reason: "state machine ended".into(),
+            reason: "the state machine exited".into(),
         })
     }
 }

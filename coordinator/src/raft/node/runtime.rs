@@ -52,7 +52,7 @@ impl RaftRuntime {
         if let Some(runtime) = runtime {
             let ending = move || runtime.shutdown_timeout(LAST_WRITES);
             if tokio::task::spawn_blocking(ending).await.is_err() {
-                tracing::warn!("the runtime of the consensus did not end properly");
+                tracing::warn!("the Raft runtime did not shut down cleanly");
             }
         }
     }

@@ -45,7 +45,7 @@ impl RaftNode {
     ) -> Result<Self> {
         let config = settings.config()?;
         let runtime = RaftRuntime::start("tagma-raft").map_err(|error| Error::Settings {
-            what: format!("no runtime: {error}"),
+            what: format!("cannot start the Raft runtime: {error}"),
         })?;
         let (log, snapshots) = open(&settings, &runtime).await?;
         let parts = Parts::new(settings, transport);

@@ -67,7 +67,7 @@ pub(in crate::sequencer) fn build_landing(
     let portion = leaving.portion.map(|(person, below)| (person, Some(below)));
     for (person, below) in whole.chain(portion) {
         if map.forest().root(person) == person {
-            let message = format!("{person} is not merged into anybody");
+            let message = format!("{person} is not merged into another person");
             return Err(Error::new(ErrorKind::Conflict, message));
         }
         if below.is_none() {

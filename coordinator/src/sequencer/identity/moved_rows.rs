@@ -111,7 +111,8 @@ pub(in crate::sequencer) fn people(
     batch: &RecordBatch,
     name: &str,
 ) -> Result<Vec<OneId>, ArrowError> {
-    let wrong = || ArrowError::SchemaError(format!("{name} is no whole number"));
+    let wrong =
+        || ArrowError::SchemaError(format!("column `{name}` does not contain valid OneIDs"));
     let column = numbers(batch, name)?;
     if column.null_count() > 0 {
         return Err(wrong());
@@ -124,6 +125,6 @@ pub(in crate::sequencer) fn people(
 
 /// Rows that are not as workers send them.
 pub(super) fn unreadable(table: &Name, error: &ArrowError) -> Error {
-    let message = format!("rows of `{table}` that move cannot be read: {error}");
+    let message = format!("the rows being moved in table `{table}` cannot be read: {error}");
     Error::new(ErrorKind::Corrupt, message)
 }

@@ -79,11 +79,11 @@ pub(in crate::sequencer) fn build_change(
         PeopleChange::Merge(a, b) => merge(map, a, b)?,
         PeopleChange::Unmerge(_) if !catalog.pending_undos.is_empty() => {
             return Err(unsettled(
-                "a load was undone, and people are not settled yet",
+                "cannot unmerge while identities are being repaired after an undone load",
             ));
         }
         PeopleChange::Unmerge(_) if catalog.running_reresolution().is_some() => {
-            return Err(unsettled("people are being resolved anew"));
+            return Err(unsettled("cannot unmerge while a re-resolution is running"));
         }
         PeopleChange::Unmerge(person) => unmerge(map, person)?,
         PeopleChange::Lift(a, b) => lift(map, a, b)?,
@@ -128,8 +128,8 @@ fn unmerge(map: &IdentityMap, person: &NamedPerson) -> Result<Parts> {
     let parted = operate::unmerge(map, loser).map_err(|error| refused(&error, None))?;
     if parted.origins.len() > ORIGINS_PER_UNMERGE {
         let message = format!(
-            "{loser} consists of {} people, and at most {ORIGINS_PER_UNMERGE} are given back at \
-             once: unmerge those who were merged into it first",
+            "{loser} consists of {} people, but one unmerge can restore at most \
+             {ORIGINS_PER_UNMERGE}: first unmerge the people who were merged into it",
             parted.origins.len()
         );
         return Err(Error::new(ErrorKind::Exhausted, message));
@@ -212,7 +212,7 @@ fn origin(map: &IdentityMap, name: &NamedPerson) -> Result<OneId> {
 
 fn unknown(identifier: &NamedIdentifier) -> Error {
     let message = format!(
-        "nobody is known as {}:{}",
+        "no person has the identifier {}:{}",
         identifier.kind, identifier.value
     );
     Error::new(ErrorKind::NotFound, message)

@@ -59,7 +59,7 @@ pub(in crate::sequencer) fn build_reresolution(
         return Ok(None);
     }
     if !outcome.rewritten.is_subset(&remembered.written) {
-        let message = "people have changed since they were looked at: they are looked at again";
+        let message = "people have changed since their rows were read: they will be read again";
         return Err(Error::new(ErrorKind::Unavailable, message));
     }
     let whole = read_all(&remembered.whole, &ground.ground)?;

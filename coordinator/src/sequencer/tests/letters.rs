@@ -94,9 +94,9 @@ async fn a_letter_is_read_as_the_table_says_now() {
         .map(|dead| (dead.source_row, dead.reason.as_str()))
         .collect();
     let expected = [
-        (2, "column `amount`: `much` is no decimal number"),
+        (2, "column `amount`: `much` is not a decimal number"),
         (3, "the table has no column `shop`"),
-        (4, "key `note` holds a list"),
+        (4, "key `note` contains an array, which is not supported"),
         (5, "no identifier: every identifier column is empty"),
     ];
     assert_eq!(told, expected);
@@ -121,8 +121,8 @@ async fn a_row_takes_away_columns_of_its_table_and_nothing_else() {
     assert_eq!((cleared.value(0), cleared.value(1)), ("City, n", "n"));
     let told = write.dead.iter().map(|dead| dead.reason.as_str());
     let expected = [
-        "the row clears `town`, and table `orders` has no such column",
-        "the row clears `phone`: an identifier cannot be taken away",
+        "the row clears `town`, but table `orders` has no such column",
+        "the row clears `phone`, but identifier columns cannot be cleared",
     ];
     assert_eq!(told.collect::<Vec<_>>(), expected);
     desk.close().await;
@@ -132,7 +132,7 @@ async fn a_row_takes_away_columns_of_its_table_and_nothing_else() {
 async fn a_row_and_the_end_of_its_letter_are_one_entry() {
     let desk = Desk::open().await;
     desk.define(ORDERS).await.expect("defined");
-    let bad = "column `amount`: `x` is no decimal number";
+    let bad = "column `amount`: `x` is not a decimal number";
     let letters = [
         ("old", r#"{"phone":"1","amount":"1.5"}"#),
         (bad, r#"{"phone":"2","amount":"x"}"#),

@@ -230,7 +230,7 @@ async fn separations_identifiers_and_quarantine_are_judged_where_they_stand_in_t
     assert_eq!(unbound.person, Some(person(2)));
     let unknown = (
         ErrorKind::NotFound,
-        "nobody is known as phone:200".to_owned(),
+        "no person has the identifier phone:200".to_owned(),
     );
     assert_eq!(refused(&desk, unbind).await, unknown);
     assert_eq!(refused(&desk, merge).await, unknown);

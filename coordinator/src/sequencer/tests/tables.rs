@@ -103,8 +103,8 @@ async fn a_row_whose_key_is_empty_is_a_dead_letter() {
     assert_eq!(
         letters,
         [
-            (2, "column `order_id` is empty, and it is part of the key"),
-            (3, "column `line` is empty, and it is part of the key"),
+            (2, "key column `order_id` is empty"),
+            (3, "key column `line` is empty"),
             (4, "no identifier: every identifier column is empty"),
         ]
     );
@@ -204,19 +204,23 @@ async fn what_a_table_cannot_become_is_refused_and_nothing_changes() {
         (
             "kind: keyed",
             "kind: keyed\nversion: amount",
-            "`version` is none, not `amount`",
+            "`version` of existing table `lines` cannot be changed from none to `amount`",
         ),
-        ("amount: int", "amount: float", "cannot become float"),
-        (", amount: int", "", "which the document leaves out"),
+        (
+            "amount: int",
+            "amount: float",
+            "cannot be changed from int to float",
+        ),
+        (", amount: int", "", "the document omits column `amount`"),
         (
             "[order_id, line]",
             "[order_id]",
-            "`key` is [order_id, line], not [order_id]",
+            "`key` of existing table `lines` cannot be changed from [order_id, line] to [order_id]",
         ),
         (
             "{phone: phone}",
             "{phone: mobile}",
-            "`identifiers` is {phone: phone}",
+            "`identifiers` of existing table `lines` cannot be changed from {phone: phone}",
         ),
     ] {
         let error = desk.define(&LINES.replace(from, to)).await;

@@ -57,7 +57,7 @@ impl<'a> Checks<'a> {
     /// Why the row replaces nothing and is replaced by nothing, if so.
     fn missing(&self, row: usize) -> Option<String> {
         let missing = self.key.iter().find(|(_, column)| column.is_null(row));
-        missing.map(|(name, _)| format!("column `{name}` is empty, and it is part of the key"))
+        missing.map(|(name, _)| format!("key column `{name}` is empty"))
     }
 }
 
@@ -90,12 +90,18 @@ fn bad_value(columns: &RecordBatch, row: usize) -> Option<String> {
             match column.data_type() {
                 DataType::Float64 => {
                     let value = column.as_primitive::<Float64Type>().value(row);
-                    (!value.is_finite()).then(|| format!("column `{}`: {value}", field.name()))
+                    (!value.is_finite())
+                        .then(|| format!("column `{}`: {value} is not finite", field.name()))
                 }
                 DataType::Timestamp(..) => {
                     let value = column.as_primitive::<TimestampMicrosecondType>().value(row);
                     let inside = TIMESTAMP_RANGE.contains(&value);
-                    (!inside).then(|| format!("column `{}`: outside years 1 to 9999", field.name()))
+                    (!inside).then(|| {
+                        format!(
+                            "column `{}`: the timestamp is outside years 1 to 9999",
+                            field.name()
+                        )
+                    })
                 }
                 _ => None,
             }

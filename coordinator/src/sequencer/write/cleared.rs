@@ -52,9 +52,9 @@ impl<'a> Cleared<'a> {
         let is_identifier = identifiers.any(|(_, column)| column.as_str() == folded);
         let shown: String = name.chars().take(SHOWN_CHARS).collect();
         Some(match is_identifier {
-            true => format!("the row clears `{shown}`: an identifier cannot be taken away"),
+            true => format!("the row clears `{shown}`, but identifier columns cannot be cleared"),
             false => format!(
-                "the row clears `{shown}`, and table `{}` has no such column",
+                "the row clears `{shown}`, but table `{}` has no such column",
                 self.table.name
             ),
         })

@@ -152,7 +152,8 @@ impl<'t> Rows<'t> {
     /// One value per column.
     fn values<'o>(&self, original: &'o str) -> Result<Vec<Option<Cow<'o, str>>>, String> {
         let mut found = Vec::new();
-        cells(original, &mut found).map_err(|why| format!("the row is no JSON object: {why}"))?;
+        cells(original, &mut found)
+            .map_err(|why| format!("the row is not a JSON object: {why}"))?;
         let mut values = vec![None; self.columns.len()];
         for (path, cell) in found {
             let value = match cell {
@@ -161,7 +162,11 @@ impl<'t> Rows<'t> {
                 Cell::Number(number) => Cow::Borrowed(number),
                 Cell::Bool(true) => Cow::Borrowed("true"),
                 Cell::Bool(false) => Cow::Borrowed("false"),
-                Cell::List => return Err(format!("key `{path}` holds a list")),
+                Cell::List => {
+                    return Err(format!(
+                        "key `{path}` contains an array, which is not supported"
+                    ));
+                }
             };
             let name = path.replace('.', "_").to_lowercase();
             let place = self.columns.iter().position(|(known, _)| *known == name);

@@ -152,7 +152,7 @@ impl<'a> Preparer<'a> {
                 single_rows::columns(table, self.zone(table)?, &raw.rows, &numbers)?
             }
             (false, false) => {
-                let message = "rows come one by one or as an Arrow stream, not both";
+                let message = "send either individual rows or an Arrow stream, not both";
                 return Err(Error::new(ErrorKind::Invalid, message));
             }
         };
@@ -172,7 +172,8 @@ impl<'a> Preparer<'a> {
         let folded = name.to_lowercase();
         let found = self.catalog.table_at(&folded, self.catalog.applied);
         found.cloned().map(Arc::new).ok_or_else(|| {
-            let message = format!("there is no table `{name}`: declare it, or load with --create");
+            let message =
+                format!("table `{name}` does not exist: declare it, or load with --create");
             Error::new(ErrorKind::NotFound, message)
         })
     }
@@ -192,9 +193,10 @@ impl<'a> Preparer<'a> {
         let exhausted = |message| Err(Error::new(ErrorKind::Exhausted, message));
         if bytes > REFERENCE_COPIES_BYTES_MAX / u64::from(shards) {
             return exhausted(format!(
-                "a request of {bytes} bytes for reference table `{}`, which has a copy on each of \
-                 {shards} shards: all copies of a request may have \
-                 {REFERENCE_COPIES_BYTES_MAX} bytes; send less at once, or make it a keyed table",
+                "a request of {bytes} bytes is too large for reference table `{}`: it is copied to \
+                 each of {shards} shards, and the limit for all copies together is \
+                 {REFERENCE_COPIES_BYTES_MAX} bytes; send smaller requests, or make it a keyed \
+                 table",
                 table.name
             ));
         }
@@ -202,9 +204,9 @@ impl<'a> Preparer<'a> {
         // A repeated request gets its first answer.
         if !is_taken && stored + bytes > REFERENCE_BYTES_MAX {
             return exhausted(format!(
-                "reference table `{}` would have {} bytes, all versions of its rows counted, and \
-                 may have {REFERENCE_BYTES_MAX}, since every shard has a copy: load into a new \
-                 one, or make it a keyed table, whose rows are those of people",
+                "reference table `{}` would have {} bytes including all row versions, but the \
+                 limit is {REFERENCE_BYTES_MAX} because every shard stores a copy: load into a new \
+                 table, or make it a keyed table, whose rows belong to people",
                 table.name,
                 stored + bytes
             ));
@@ -219,7 +221,7 @@ impl<'a> Preparer<'a> {
         let known = self.catalog.producers.get(&raw.producer).ok_or_else(|| {
             Error::new(
                 ErrorKind::NotFound,
-                format!("producer {} is unknown", raw.producer.0),
+                format!("producer {} does not exist", raw.producer.0),
             )
         })?;
         Ok(known.load.as_ref().map_or_else(
@@ -333,7 +335,7 @@ fn read_rows(stream: &bytes::Bytes) -> Result<RecordBatch> {
         return Ok(RecordBatch::new_empty(Arc::new(Schema::empty())));
     }
     tagma_sql::from_ipc(stream.clone()).map_err(|error| {
-        let message = format!("rows are no Arrow IPC stream: {error}");
+        let message = format!("the rows are not a valid Arrow IPC stream: {error}");
         Error::new(ErrorKind::Invalid, message)
     })
 }
@@ -344,7 +346,8 @@ fn refuse_too_many(rows: usize) -> Result<()> {
     if rows <= most {
         return Ok(());
     }
-    let message = format!("{rows} rows in one request: at most {most} are possible, send less");
+    let message =
+        format!("the request has {rows} rows, the limit is {most}: send smaller requests");
     Err(Error::new(ErrorKind::Invalid, message).because(ErrorReason::TooLarge))
 }
 
@@ -353,7 +356,7 @@ fn refuse_long_position(raw: &RawWrite) -> Result<()> {
     if length <= POSITION_BYTES_MAX {
         return Ok(());
     }
-    let message = format!("a position of {length} bytes: at most {POSITION_BYTES_MAX} are kept");
+    let message = format!("the position has {length} bytes, the limit is {POSITION_BYTES_MAX}");
     Err(Error::new(ErrorKind::Invalid, message).because(ErrorReason::TooLarge))
 }
 
@@ -364,7 +367,10 @@ fn source_rows(raw: &RawWrite, rows: usize) -> Result<Vec<u64>> {
             .collect());
     }
     if raw.source_rows.len() != rows {
-        let message = format!("{} row numbers for {rows} rows", raw.source_rows.len());
+        let message = format!(
+            "the request has {} row numbers for {rows} rows: the counts must match",
+            raw.source_rows.len()
+        );
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     Ok(raw.source_rows.clone())

@@ -160,7 +160,7 @@ fn refuse_unknown(
     };
     let known: Vec<&str> = wanted.iter().map(|(name, _)| *name).collect();
     let message = format!(
-        "table `{}` has no column `{unknown}`; it has {}",
+        "table `{}` has no column `{unknown}`; its columns are {}",
         table.name,
         known.join(", ")
     );
@@ -203,7 +203,10 @@ impl Cells<'_> {
             let value = given.and_then(&read);
             if let (Some(given), None) = (given, &value) {
                 let text: String = given.to_string().chars().take(64).collect();
-                let why = format!("column `{}`: `{text}` is no value of its type", self.name);
+                let why = format!(
+                    "column `{}`: `{text}` is not valid for the column's type",
+                    self.name
+                );
                 reason.get_or_insert(why);
             }
             values.push(value);

@@ -131,12 +131,12 @@ fn a_row_with_a_wrong_value_is_set_aside_and_the_others_are_kept() {
     assert_eq!(
         dead,
         [
-            "11: column `n`: `1` is no value of its type",
-            "12: column `money`: `1.234` is no value of its type",
-            "13: column `money`: `1000` is no value of its type",
-            "14: column `day`: `31.01.2026` is no value of its type",
-            "15: column `ok`: `1` is no value of its type",
-            "16: column `who`: `true` is no value of its type",
+            "11: column `n`: `1` is not valid for the column's type",
+            "12: column `money`: `1.234` is not valid for the column's type",
+            "13: column `money`: `1000` is not valid for the column's type",
+            "14: column `day`: `31.01.2026` is not valid for the column's type",
+            "15: column `ok`: `1` is not valid for the column's type",
+            "16: column `who`: `true` is not valid for the column's type",
         ]
     );
     let original: Value = serde_json::from_str(&read.dead[1].original).expect("an object");
@@ -155,6 +155,6 @@ fn an_unknown_column_refuses_the_request() {
     assert_eq!(error.kind(), ErrorKind::Invalid);
     assert_eq!(
         error.to_string(),
-        "table `t` has no column `whom`; it has ok, n, x, money, day, at, note, who"
+        "table `t` has no column `whom`; its columns are ok, n, x, money, day, at, note, who"
     );
 }

@@ -40,7 +40,7 @@ pub(super) fn stored_columns(table: &TableSchema, rows: &RecordBatch) -> Result<
         };
         if array.data_type() != &wanted {
             let message = format!(
-                "column `{}` of table `{}` is {wanted}, the rows bring {}",
+                "column `{}` of table `{}` has type {wanted}, but the request has type {}",
                 column.name,
                 table.name,
                 array.data_type()
@@ -68,8 +68,8 @@ fn refuse_unknown(table: &TableSchema, rows: &RecordBatch) -> Result<()> {
         None => Ok(()),
         Some(field) => {
             let message = format!(
-                "table `{}` has no column `{}`: add it to the table's document and apply that, or \
-                 leave it out",
+                "table `{}` has no column `{}`: add it to the table's document and apply the \
+                 document, or omit the column",
                 table.name,
                 field.name()
             );

@@ -213,7 +213,8 @@ impl CatalogService {
             };
             if before.check_tag(self.context.sql.sql(), tag).await.is_ok() {
                 broken.push(format!(
-                    "tag `{}` could not run any more, apply it with these documents: {error}",
+                    "these documents would break tag `{}`, so include an updated definition of it: \
+                     {error}",
                     tag.name
                 ));
             }
@@ -234,7 +235,8 @@ fn missed(removed: &[DefinitionRef], wrong: &[String]) -> Option<String> {
     let missed: Vec<String> = missed.collect();
     (!missed.is_empty()).then(|| {
         format!(
-            "no document defines {}, which would be removed: define it, or do not prune",
+            "no document defines {}, which pruning would remove: add the definition, or do not \
+             prune",
             missed.join(", ")
         )
     })
@@ -259,7 +261,7 @@ mod tests {
         let mut whole = documents("segment: rest\nexpr: NOT segment('vip')\n");
         catalog.prune(&mut whole);
         assert_eq!(whole.removed.len(), 2);
-        let wrong = ["segment `rest`: there is no segment `vip`".to_owned()];
+        let wrong = ["segment `rest`: segment `vip` does not exist".to_owned()];
         let told = missed(&whole.removed, &wrong).expect("it is missed");
         assert!(told.contains("defines segment `vip`, which"), "{told}");
         assert_eq!(missed(&whole.removed, &[]), None);

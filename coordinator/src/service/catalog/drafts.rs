@@ -83,7 +83,7 @@ fn refuse_doubles(documents: &ApplyDocuments) -> Result<()> {
     let names = |kind: &'static str, names: Vec<&Name>| {
         let mut seen = BTreeSet::new();
         let double = names.into_iter().find(|name| !seen.insert(*name));
-        double.map(|name| format!("{kind} `{name}` is declared twice"))
+        double.map(|name| format!("{kind} `{name}` is defined more than once"))
     };
     let doubles = [
         names(
@@ -117,7 +117,8 @@ fn refuse_nothing(documents: &ApplyDocuments) -> Result<()> {
     if !is_nothing {
         return Ok(());
     }
-    let message = "nothing is defined here: to prune would delete every tag, segment and template";
+    let message =
+        "the documents define nothing, so pruning would delete every tag, segment and template";
     Err(Error::new(ErrorKind::Invalid, message))
 }
 

@@ -47,7 +47,9 @@ impl SegmentDraft {
         let wrong =
             |(language, text): &(&String, &String)| !is_language(language) || text.is_empty();
         if let Some((language, _)) = self.display.iter().find(wrong) {
-            let message = format!("`display.{language}` is no display name");
+            let message = format!(
+                "`display.{language}` must be a language code with a non-empty display name"
+            );
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         let written = match &self.expression {

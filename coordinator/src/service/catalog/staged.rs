@@ -99,7 +99,7 @@ impl<'a> StagedCatalog<'a> {
         let tables = tables.iter().filter(|table| table.kind.is_of_people());
         let tables: Vec<String> = tables.map(|table| table.name.to_string()).collect();
         known(template.tags(), "tag", &self.tag_names())?;
-        known(template.tables(), "table of people", &tables)?;
+        known(template.tables(), "non-reference table", &tables)?;
         known(template.segments(), "segment", &self.segment_names())
     }
 
@@ -111,11 +111,11 @@ impl<'a> StagedCatalog<'a> {
         let problem = match found {
             None => {
                 let names = attributes.map(|known| known.name.as_str());
-                format!("there is no table `{table}`{}", hint(table, names))
+                format!("table `{table}` does not exist{}", hint(table, names))
             }
             Some(known) if known.kind != TableKind::Attributes => format!(
-                "`source` is a column of a table of kind attributes, `{table}` is of kind {}: \
-                 write `sql`",
+                "`source` requires a table of kind attributes, but `{table}` is of kind {}: use \
+                 `sql` instead",
                 known.kind.name()
             ),
             Some(known) if known.column(column).is_none() => {
@@ -152,7 +152,7 @@ fn known(names: Vec<&Name>, what: &str, there: &[String]) -> Result<()> {
         return Ok(());
     };
     let hint = hint(name, there.iter().map(String::as_str));
-    let message = format!("there is no {what} `{name}`{hint}");
+    let message = format!("{what} `{name}` does not exist{hint}");
     Err(Error::new(ErrorKind::Invalid, message))
 }
 

@@ -104,11 +104,12 @@ impl BackupService {
         offset: u64,
     ) -> Result<(Bytes, u64)> {
         if !self.has_applied(backup).await {
-            let message = format!("this node has not heard of backup {backup} yet: try again");
+            let message =
+                format!("backup {backup} has not been replicated to this node yet: try again");
             return Err(Error::new(ErrorKind::Unavailable, message));
         }
         if !self.context.catalog().backups.contains_key(&backup) {
-            let message = format!("backup {backup} has ended: begin another one");
+            let message = format!("backup {backup} is no longer open: start a new backup");
             return Err(Error::new(ErrorKind::NotFound, message));
         }
         let bytes = self.context.store.head(key).await?;

@@ -94,7 +94,7 @@ impl CoordinatorService {
         replaces: Option<u64>,
     ) -> Result<u64> {
         if !address.starts_with("http://") {
-            let message = format!("`{address}` is no address: write http://HOST:PORT");
+            let message = format!("`{address}` is not a valid address: use http://HOST:PORT");
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         self.context.leads().await;
@@ -113,7 +113,10 @@ impl CoordinatorService {
             if replaces.is_none() || known.is_some_and(|known| known.replaces == replaces) {
                 return Ok(there.node);
             }
-            let message = format!("coordinator {} is at {address} already", there.node);
+            let message = format!(
+                "coordinator {} already has the address {address}",
+                there.node
+            );
             return Err(Error::new(ErrorKind::AlreadyExists, message));
         }
         let command = Command::AddCoordinator(AddCoordinator {
@@ -127,7 +130,7 @@ impl CoordinatorService {
             Outcome::Coordinator(node) => Ok(node),
             _ => Err(Error::new(
                 ErrorKind::Internal,
-                "odd outcome of adding a coordinator",
+                "unexpected outcome of adding a coordinator",
             )),
         }
     }
@@ -167,7 +170,7 @@ impl CoordinatorService {
         let cluster = self.context.cluster()?;
         if cluster.cluster_id != application.cluster_id {
             let message = format!(
-                "this is cluster {}, not {}",
+                "cluster mismatch: this is cluster {}, not {}",
                 cluster.cluster_id, application.cluster_id
             );
             return Err(Error::new(ErrorKind::Invalid, message));
@@ -176,8 +179,8 @@ impl CoordinatorService {
         let catalog = self.context.catalog();
         if application.feature_level < catalog.level {
             let message = format!(
-                "the log is at feature level {}, and this version of Tagma knows {}: start a \
-                 newer one",
+                "the cluster requires feature level {}, but this version of Tagma supports level \
+                 {}: upgrade Tagma",
                 catalog.level, application.feature_level
             );
             return Err(Error::new(ErrorKind::Incompatible, message));
@@ -205,7 +208,7 @@ impl CoordinatorService {
         if catalog.coordinators.contains_key(&node) || members.iter().any(|m| m.node == node) {
             return Ok(());
         }
-        let message = format!("there is no coordinator {node}: see `tagma cluster status`");
+        let message = format!("coordinator {node} does not exist: see `tagma cluster status`");
         Err(Error::new(ErrorKind::NotFound, message))
     }
 }
@@ -229,12 +232,12 @@ fn cannot_lose(node: u64, members: &[MemberState]) -> Error {
     let silent: Vec<String> = silent.map(|member| member.node.to_string()).collect();
     let message = match silent.as_slice() {
         [] => format!(
-            "coordinator {node} is the only one that votes: add another one first, with `tagma \
-             cluster add-coordinator`"
+            "coordinator {node} is the only voter: first add another with `tagma cluster \
+             add-coordinator`"
         ),
         silent => format!(
-            "without coordinator {node} no majority would answer, as {} does not: start it, or put \
-             another one in its place with `tagma cluster replace-coordinator`",
+            "removing coordinator {node} would leave no quorum (not responding: {}): start the \
+             unreachable coordinators, or replace them with `tagma cluster replace-coordinator`",
             silent.join(" and ")
         ),
     };
@@ -286,12 +289,12 @@ fn judge(
     });
     let reason = match lost {
         Some(node) => format!(
-            "coordinator {node} at {0} kept its log in another folder: put that folder back; if \
-             it is lost, give this one a place by `tagma cluster replace-coordinator {node} {0}`",
+            "coordinator {node} at {0} is bound to a different data directory: restore that \
+             directory or, if it is lost, run `tagma cluster replace-coordinator {node} {0}`",
             application.address
         ),
         None => format!(
-            "the cluster does not know {0}: let it in by `tagma cluster add-coordinator {0}`",
+            "{0} is not a member of the cluster: add it with `tagma cluster add-coordinator {0}`",
             application.address
         ),
     };
@@ -301,8 +304,8 @@ fn judge(
 /// What a coordinator is told that was removed.
 pub(crate) fn removal_notice(node: u64) -> String {
     format!(
-        "coordinator {node} has been removed from the cluster: stop it, and delete its folder \
-         before it joins again"
+        "coordinator {node} has been removed from the cluster: stop it, and delete its data \
+         directory before it joins again"
     )
 }
 

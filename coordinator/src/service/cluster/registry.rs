@@ -102,7 +102,7 @@ impl RegistryService {
             Outcome::Worker(id) => Ok((id, cluster.cluster_id)),
             _ => Err(Error::new(
                 ErrorKind::Internal,
-                "odd outcome of a registration",
+                "unexpected outcome of a worker registration",
             )),
         }
     }
@@ -120,11 +120,11 @@ impl RegistryService {
             Some(worker) if worker.state != WorkerState::Removed => {}
             Some(worker) => {
                 let name = &worker.name;
-                let message = format!("worker {name} was removed from the cluster for ever");
+                let message = format!("worker {name} was permanently removed from the cluster");
                 return Err(Error::new(ErrorKind::Invalid, message));
             }
             None => {
-                let message = format!("worker {node} is not registered here yet");
+                let message = format!("worker {node} is not registered on this coordinator yet");
                 return Err(Error::new(ErrorKind::NotFound, message));
             }
         }
@@ -171,7 +171,10 @@ impl RegistryService {
         if cluster.cluster_id == cluster_id {
             return Ok(());
         }
-        let message = format!("this is cluster {}, not {cluster_id}", cluster.cluster_id);
+        let message = format!(
+            "cluster mismatch: this is cluster {}, not {cluster_id}",
+            cluster.cluster_id
+        );
         Err(Error::new(ErrorKind::Invalid, message))
     }
 }

@@ -205,7 +205,7 @@ impl ClusterService {
         self.context.leads().await;
         let catalog = self.context.catalog();
         let damaged = catalog.journal.get(&entry).ok_or_else(|| {
-            let message = format!("the journal has no entry {entry}, or needs it no more");
+            let message = format!("journal entry {entry} does not exist or is no longer needed");
             Error::new(ErrorKind::NotFound, message)
         })?;
         let shards = damaged.sections.iter().map(|(shard, _)| *shard);
@@ -218,7 +218,7 @@ impl ClusterService {
                 return Ok((catalog.applied, shards.collect()));
             }
             let message =
-                format!("no shard stands still before entry {entry}: see `tagma cluster status`");
+                format!("no shard is stalled at entry {entry}: see `tagma cluster status`");
             return Err(Error::new(ErrorKind::Conflict, message));
         }
         let instead = without_rows(&self.context.journal, damaged, &shards).await?;
@@ -352,7 +352,7 @@ impl ClusterService {
 
 fn worker_named<'a>(catalog: &'a Catalog, name: &str) -> Result<(NodeId, &'a Worker)> {
     catalog.worker_named(name).ok_or_else(|| {
-        let message = format!("there is no worker `{name}`: see `tagma cluster status`");
+        let message = format!("worker `{name}` does not exist: see `tagma cluster status`");
         Error::new(ErrorKind::NotFound, message)
     })
 }

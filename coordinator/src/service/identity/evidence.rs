@@ -239,6 +239,6 @@ impl<'a> Rows<'a> {
 fn unreadable(error: ArrowError) -> Error {
     Error::new(
         ErrorKind::Corrupt,
-        format!("evidence cannot be read: {error}"),
+        format!("the identity evidence cannot be read: {error}"),
     )
 }

@@ -218,7 +218,7 @@ impl<'a> HistoryScan<'a> {
                     .sum::<usize>();
                 if found.people == 0 || (!hidden_only && bytes > PERSON_BYTES_MAX) {
                     let message = format!(
-                        "people who hang together with {} have too many rows",
+                        "the group of people linked to {} has too many rows",
                         leavers.people[0]
                     );
                     return Err(Error::new(ErrorKind::Exhausted, message));

@@ -39,8 +39,10 @@ impl PersonName {
     /// Invalid for anything but `type:value` and `oneid:N`.
     pub(crate) fn parse(text: &str) -> Result<Self> {
         let Some((kind, value)) = text.split_once(':') else {
-            let message =
-                format!("`{text}` names no person: write type:value (phone:138…) or oneid:N");
+            let message = format!(
+                "`{text}` is not a valid person reference: use type:value (phone:138…) or \
+                     oneid:N"
+            );
             return Err(Error::new(ErrorKind::Invalid, message));
         };
         if kind.eq_ignore_ascii_case("oneid") {
@@ -97,7 +99,7 @@ impl IdentityService {
         let identifiers = found.ok_or_else(|| {
             Error::new(
                 ErrorKind::NotFound,
-                format!("nobody has OneID {oneid} at index {index}"),
+                format!("no person has OneID {oneid} at index {index}"),
             )
         })?;
         Ok(Identified {
@@ -112,7 +114,8 @@ impl IdentityService {
         self.context.directory.reached_soon(index).await?;
         let person = self.context.directory.person_at(identifier.hash, index)?;
         person.ok_or_else(|| {
-            let message = format!("nobody is known as {type_name}:{raw} at index {index}");
+            let message =
+                format!("no person has the identifier {type_name}:{raw} at index {index}");
             Error::new(ErrorKind::NotFound, message)
         })
     }
@@ -132,11 +135,12 @@ impl IdentityService {
             Normalized::Empty => {
                 return Err(Error::new(
                     ErrorKind::Invalid,
-                    "an empty value identifies nobody",
+                    "the identifier value must not be empty",
                 ));
             }
             Normalized::Blocked(reason) | Normalized::Invalid(reason) => {
-                let message = format!("`{type_name}:{raw}` identifies nobody: it is {reason}");
+                let message =
+                    format!("`{type_name}:{raw}` is not a usable identifier: it is {reason}");
                 return Err(Error::new(ErrorKind::Invalid, message));
             }
         };
@@ -161,7 +165,7 @@ pub(in crate::service) fn type_rule(catalog: &Catalog, type_name: &str) -> Resul
             .map(|name| name.as_str())
             .collect();
         let message = format!(
-            "there is no identifier type `{type_name}`; declared: {}",
+            "identifier type `{type_name}` does not exist; declared types: {}",
             known.join(", ")
         );
         return Err(Error::new(ErrorKind::NotFound, message));

@@ -121,7 +121,10 @@ impl IdentityService {
         match name {
             PersonName::Identifier(kind, raw) => self.identifier(kind, raw),
             PersonName::OneId(oneid) => {
-                let message = format!("oneid:{oneid} is a person: name an identifier, type:value");
+                let message = format!(
+                    "oneid:{oneid} refers to a person, but an identifier is required: use \
+                     type:value"
+                );
                 Err(Error::new(ErrorKind::Invalid, message))
             }
         }
@@ -153,8 +156,8 @@ impl IdentityService {
             Ok(Ok(_)) => Ok(context.catalog().applied),
             _ => {
                 let message = format!(
-                    "it is decided at index {}, but rows have not moved yet: see `tagma cluster \
-                     status`",
+                    "the change was committed at index {}, but its rows have not been moved yet: \
+                     see `tagma cluster status`",
                     changed.index
                 );
                 Err(Error::new(ErrorKind::Unavailable, message))

@@ -168,7 +168,7 @@ impl IdentityService {
         // Not yet is an answer, too.
         let _ = tokio::time::timeout(RERESOLVE_STEP, ended).await;
         let reresolution = known().ok_or_else(|| {
-            let message = format!("nobody was resolved anew from index {begun} on");
+            let message = format!("no re-resolution was started at index {begun}");
             Error::new(ErrorKind::NotFound, message)
         })?;
         Ok(ReresolveProgress {

@@ -148,7 +148,7 @@ impl Replay {
             ..
         } = applied.outcome
         else {
-            let message = "odd outcome of opening a replay";
+            let message = "unexpected outcome of opening a replay";
             return Err(Error::new(ErrorKind::Internal, message));
         };
         context.served_at(applied.index, SERVED_PATIENCE).await?;

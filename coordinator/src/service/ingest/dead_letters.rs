@@ -115,7 +115,7 @@ impl DeadLetterService {
         }
         if !wanted.table.is_empty() && catalog.table_at(&wanted.table, index).is_none() {
             let message = format!(
-                "there is no table `{}`: see `tagma table list`",
+                "table `{}` does not exist: see `tagma table list`",
                 wanted.table
             );
             return Err(Error::new(ErrorKind::NotFound, message));
@@ -176,13 +176,13 @@ fn rows_of(catalog: &Catalog, load: ProducerId) -> Result<(String, Vec<(i64, i64
     let known = catalog.producers.get(&load);
     let known = known.and_then(|producer| producer.load.as_ref());
     let Some(known) = known else {
-        let message = format!("there is no load {}: see `tagma load list`", load.0);
+        let message = format!("load {} does not exist: see `tagma load list`", load.0);
         return Err(Error::new(ErrorKind::NotFound, message));
     };
     let Some(rows) = &known.rows_at else {
         let message = format!(
-            "load {} ({}) was begun by a version that did not keep where its rows lie: name its \
-             file as the source instead",
+            "load {} ({}) was started by an older version that did not record where its rows are \
+             stored: specify its file as the source instead",
             load.0, known.file
         );
         return Err(Error::new(ErrorKind::Conflict, message));

@@ -131,7 +131,7 @@ impl IngestService {
             .table_at(open.table.as_str(), catalog.applied)
             .is_none()
         {
-            let message = format!("there is no table `{}`: load with --create", open.table);
+            let message = format!("table `{}` does not exist: load with --create", open.table);
             return Err(Error::new(ErrorKind::NotFound, message));
         }
         let applied = propose_accepted(&self.context.raft, Command::OpenLoad(open), None).await?;
@@ -166,7 +166,7 @@ impl IngestService {
             }),
             _ => Err(Error::new(
                 ErrorKind::Internal,
-                "odd outcome of opening a producer",
+                "unexpected outcome of opening a producer",
             )),
         }
     }
@@ -300,7 +300,7 @@ impl IngestService {
             Ok(Some(index)) => Ok(MergeProgress::Done(index)),
             Ok(None) => Err(Error::new(
                 ErrorKind::Unavailable,
-                "this node is going down",
+                "the node is shutting down",
             )),
             Err(_) => {
                 let catalog = self.context.catalog();
@@ -334,8 +334,9 @@ impl IngestService {
         let landed = self.landed(load.state.last_index);
         let landed = tokio::time::timeout(SETTLING_PATIENCE, landed).await;
         load.settled = landed.ok().flatten().ok_or_else(|| {
-            let message = "all rows are in, but merges of people have not landed yet: see \
-                           `tagma cluster status`, and load again to wait for them";
+            let message = "all rows were loaded, but the resulting merges have not been applied \
+                           yet: see `tagma cluster status`, and run the load again to wait for \
+                           them";
             Error::new(ErrorKind::Unavailable, message)
         })?;
         Ok(load)
@@ -364,14 +365,19 @@ impl IngestService {
 
     fn load(&self, outcome: Outcome) -> Result<Load> {
         let Outcome::Load(state) = outcome else {
-            return Err(Error::new(ErrorKind::Internal, "odd outcome of a load"));
+            return Err(Error::new(
+                ErrorKind::Internal,
+                "unexpected outcome of a load",
+            ));
         };
         let catalog = self.context.catalog();
         let info = catalog
             .producers
             .get(&state.producer)
             .and_then(|p| p.load.clone());
-        let info = info.ok_or_else(|| Error::new(ErrorKind::Internal, "a load has vanished"))?;
+        let info = info.ok_or_else(|| {
+            Error::new(ErrorKind::Internal, "the load is missing from the catalog")
+        })?;
         Ok(Load {
             state,
             undone: undone_at(&info),
@@ -389,7 +395,7 @@ fn undone_at(info: &LoadInfo) -> LogIndex {
 
 fn judge_name(name: &str) -> Result<()> {
     if name.len() > PRODUCER_NAME_BYTES_MAX {
-        let message = format!("a producer's name has at most {PRODUCER_NAME_BYTES_MAX} bytes");
+        let message = format!("a producer name must be at most {PRODUCER_NAME_BYTES_MAX} bytes");
         return Err(Error::new(ErrorKind::Invalid, message).because(ErrorReason::TooLarge));
     }
     Ok(())

@@ -52,7 +52,7 @@ impl QualityService {
         let name = Name::new(table).ok();
         let name = name.filter(|name| catalog.tables.contains_key(name));
         let Some(name) = name else {
-            let message = format!("there is no table `{table}`: see `tagma table list`");
+            let message = format!("table `{table}` does not exist: see `tagma table list`");
             return Err(Error::new(ErrorKind::NotFound, message));
         };
         let mut loads = judged(&catalog, &name);

@@ -79,7 +79,12 @@ impl IngestService {
         let settled = applied.wait_for(|_| is_settled());
         // Not yet is an answer, too.
         let _ = tokio::time::timeout(SETTLING_STEP, settled).await;
-        let vanished = || Error::new(ErrorKind::Internal, "an undone load has vanished");
+        let vanished = || {
+            Error::new(
+                ErrorKind::Internal,
+                "the undone load is missing from the catalog",
+            )
+        };
         let undone = self.undone(id).ok_or_else(vanished)?;
         let mut loads = self.list_loads()?.into_iter();
         let load = loads.find(|load| load.state.producer == id);

@@ -104,7 +104,10 @@ impl InsightService {
         read: &ReadRequest,
     ) -> Result<Insight<Spread>> {
         if tags.is_empty() {
-            return Err(Error::new(ErrorKind::Invalid, "name a tag"));
+            return Err(Error::new(
+                ErrorKind::Invalid,
+                "at least one tag is required",
+            ));
         }
         let point = ReadPoint::resolve(&self.context, read).await?;
         let expr = audience.map_or(Ok(Expr::All), ExpressionInput::read)?;
@@ -188,7 +191,7 @@ impl InsightService {
     ) -> Result<Insight<Spread>> {
         if !(2..=AUDIENCES_MAX).contains(&audiences.len()) {
             let message = format!(
-                "2 to {AUDIENCES_MAX} audiences can be compared, not {}",
+                "a comparison requires 2 to {AUDIENCES_MAX} audiences, not {}",
                 audiences.len()
             );
             return Err(Error::new(ErrorKind::Invalid, message));
@@ -242,7 +245,7 @@ impl InsightService {
             overlaps,
         } = question;
         if tags.len() > TAGS_MAX {
-            let message = format!("name up to {TAGS_MAX} tags: these are {}", tags.len());
+            let message = format!("too many tags: {}, the limit is {TAGS_MAX}", tags.len());
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         let names: Vec<String> = tags.iter().map(|groups| groups.tag.clone()).collect();
@@ -337,15 +340,12 @@ pub(super) fn refuse_nobody(
     if sizes.get(set).is_some_and(|people| *people > 0) {
         return Ok(());
     }
-    let message = format!("nobody is in {what} at index {}", point.index);
+    let message = format!("{what} is empty at index {}", point.index);
     Err(Error::new(ErrorKind::NotFound, message))
 }
 
 fn too_many_values(tag: &str) -> Error {
-    let message = format!(
-        "tag `{tag}` has too many different values to count each of them: its distribution says \
-         nothing"
-    );
+    let message = format!("tag `{tag}` has too many distinct values to compute a distribution");
     Error::new(ErrorKind::Invalid, message)
 }
 

@@ -47,8 +47,8 @@ impl InsightService {
     ) -> Result<Insight<Funnel>> {
         let point = ReadPoint::resolve(&self.context, read).await?;
         let Expr::Leaf(Scalar::FunnelStep(funnel)) = funnel.read()? else {
-            let message = "this is no funnel: write funnel_step(window, table, step, …) alone, \
-                           without comparing it";
+            let message = "the expression is not a funnel: use funnel_step(window, table, step, …) \
+                           on its own, without a comparison";
             return Err(Error::new(ErrorKind::Invalid, message));
         };
         let audience = audience.map_or(Ok(Expr::All), ExpressionInput::read)?;

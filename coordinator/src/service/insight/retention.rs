@@ -50,7 +50,10 @@ impl InsightService {
         read: &ReadRequest,
     ) -> Result<Insight<Vec<Cohort>>> {
         if !(2..=PERIODS_MAX).contains(&query.periods) {
-            let message = format!("ask for 2 to {PERIODS_MAX} periods, not {}", query.periods);
+            let message = format!(
+                "the number of periods must be from 2 to {PERIODS_MAX}, not {}",
+                query.periods
+            );
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         let point = ReadPoint::resolve(&self.context, read).await?;
@@ -103,14 +106,15 @@ impl InsightService {
 /// The rows that `EXISTS (SELECT 1 FROM …)` asks about; their table has a time.
 fn rows_of(question: ExpressionInput, point: &ReadPoint) -> Result<Rows> {
     let Expr::Leaf(Scalar::Exists(rows)) = question.read()? else {
-        let message = "what people do is a question about their rows: write EXISTS (SELECT 1 FROM \
-                       table WHERE …) alone";
+        let message = "a retention event must be a single expression of the form EXISTS (SELECT 1 \
+                       FROM table WHERE …)";
         return Err(Error::new(ErrorKind::Invalid, message));
     };
     let table = point.table(rows.table.as_str());
     if table.is_some_and(|table| table.time.is_none()) {
         let message = format!(
-            "`{}` has no time, by which retention goes; declare `time:` for the table",
+            "table `{}` has no time column, which retention requires: declare `time:` for the \
+             table",
             rows.table
         );
         return Err(Error::new(ErrorKind::Invalid, message));

@@ -103,8 +103,8 @@ impl ReadPoint {
     pub(in crate::service) fn missing_rows(&self) -> impl Iterator<Item = String> + '_ {
         self.catalog.missing_at(self.index).map(|(entry, shards)| {
             format!(
-                "rows of log entry {entry} are missing in {shards} shards, since its object was \
-                 damaged: see `tagma cluster skip --help`"
+                "rows of log entry {entry} are missing in {shards} shards because its object was \
+                 corrupt: see `tagma cluster skip --help`"
             )
         })
     }
@@ -140,7 +140,7 @@ impl ReadPoint {
                 let known = scope.tag_names();
                 let near = nearest(name, known.iter().map(String::as_str));
                 let hint = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-                let message = format!("there is no tag `{name}`{hint}");
+                let message = format!("tag `{name}` does not exist{hint}");
                 return Err(Error::new(ErrorKind::NotFound, message));
             };
             let known = bound.tags.iter().position(|tag| *tag == slot);
@@ -163,7 +163,7 @@ async fn wait_for(context: &Context, index: LogIndex) -> Result<()> {
     if index <= newest {
         return Err(error);
     }
-    let message = format!("there is no index {index} yet: the newest is {newest}");
+    let message = format!("index {index} does not exist yet: the latest index is {newest}");
     Err(Error::new(ErrorKind::NotFound, message))
 }
 

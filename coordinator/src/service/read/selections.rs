@@ -70,7 +70,7 @@ pub(in crate::service) async fn name_people(
     while let Some(name) = sets.iter().find_map(Predicate::list).cloned() {
         let list = point.catalog.list_at(name.as_str(), point.index);
         let list = list.ok_or_else(|| {
-            let message = format!("there is no list `{name}` at index {}", point.index);
+            let message = format!("list `{name}` does not exist at index {}", point.index);
             Error::new(ErrorKind::NotFound, message)
         })?;
         let found = context.lists.people(list, point.index).await?;

@@ -59,14 +59,14 @@ impl ListDraft {
                     let number = self.rules[&type_name].number();
                     self.identifiers.push(key.hash(number, normal.as_bytes()));
                 }
-                Normalized::Empty => self.reject(&type_name, value, "it is empty"),
+                Normalized::Empty => self.reject(&type_name, value, "an empty value"),
                 Normalized::Blocked(reason) | Normalized::Invalid(reason) => {
                     self.reject(&type_name, value, reason);
                 }
             }
         }
         if self.identifiers.len() > LIST_IDENTIFIERS_MAX {
-            let message = format!("a list has at most {LIST_IDENTIFIERS_MAX} identifiers");
+            let message = format!("a list can have at most {LIST_IDENTIFIERS_MAX} identifiers");
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         Ok(())
@@ -88,11 +88,14 @@ impl ListDraft {
 }
 
 fn known_person(catalog: &Catalog, value: &str) -> std::result::Result<OneId, &'static str> {
-    let person: OneId = value.trim().parse().map_err(|_: String| "it is no OneID")?;
+    let person: OneId = value
+        .trim()
+        .parse()
+        .map_err(|_: String| "not a valid OneID")?;
     let next = &catalog.people.next_ordinal;
     let next = next.get(usize::from(person.shard().get()) - 1);
     let is_known = next.is_some_and(|next| person.ordinal() < *next);
-    is_known.then_some(person).ok_or("nobody has it")
+    is_known.then_some(person).ok_or("no person has this OneID")
 }
 
 #[cfg(test)]

@@ -223,7 +223,7 @@ fn current<'c>(catalog: &'c Catalog, name: &Name) -> Result<&'c KeptList> {
         let known = catalog.list_names_at(catalog.applied);
         let near = nearest(name.as_str(), known.into_iter().map(Name::as_str));
         let hint = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-        let message = format!("there is no list `{name}`{hint}");
+        let message = format!("list `{name}` does not exist{hint}");
         Error::new(ErrorKind::NotFound, message)
     })
 }

@@ -172,7 +172,7 @@ impl SegmentService {
                 .identifiers
                 .contains_key(name.to_lowercase().as_str())
             {
-                let message = format!("there is no identifier type `{name}`");
+                let message = format!("identifier type `{name}` does not exist");
                 return Err(Error::new(ErrorKind::NotFound, message));
             }
         }
@@ -310,7 +310,7 @@ impl SegmentService {
         let identity = IdentityService::new(self.context.clone());
         let oneid = identity.person(&name, point.index).await?;
         let nobody = || {
-            let message = format!("nobody has OneID {oneid} at index {}", point.index);
+            let message = format!("no person has OneID {oneid} at index {}", point.index);
             Error::new(ErrorKind::NotFound, message)
         };
         if !point.catalog.shards.contains_key(&oneid.shard()) {

@@ -26,7 +26,7 @@ use crate::{
 /// People whom a failed test names.
 const EXAMPLES: usize = 3;
 
-const TOO_MANY: &str = "there are too many different ones to look at each";
+const TOO_MANY: &str = "the tag has too many distinct values to check";
 
 /// Asks about the values of a run.
 pub(super) struct PublicationChecks<'a> {

@@ -32,7 +32,11 @@ pub(super) async fn settle(raft: &RaftNode, job: JobId, error: Error) -> Result<
         // It is closed: the catalog says how.
         Ok(_) => {}
         Err(also) => {
-            tracing::warn!(job = job.0, error = %also, "a failed run stays open for a while");
+            tracing::warn!(
+                job = job.0,
+                error = %also,
+                "failed to close a failed tag run, it stays open for now"
+            );
             if error.kind() != ErrorKind::Timeout {
                 // Never published; the leader closes it.
                 return Err(error);
@@ -65,7 +69,7 @@ async fn decided(raft: &RaftNode, job: JobId) -> Result<()> {
     match tokio::time::timeout(DECIDED_PATIENCE, closed).await {
         Ok(Ok(_)) => Ok(()),
         _ => {
-            let message = "it is not known whether this was published: see `tagma tag show`";
+            let message = "it is unknown whether the run was published: see `tagma tag show`";
             Err(Error::new(ErrorKind::Timeout, message))
         }
     }
@@ -75,7 +79,7 @@ async fn decided(raft: &RaftNode, job: JobId) -> Result<()> {
 fn definite(error: Error) -> Error {
     match error.kind() {
         ErrorKind::Timeout => {
-            let message = format!("not published ({error}): run it again");
+            let message = format!("the run was not published ({error}): run it again");
             Error::new(ErrorKind::Unavailable, message)
         }
         _ => error,
@@ -92,7 +96,7 @@ mod tests {
     use crate::testing::Alone;
 
     fn unknown() -> Error {
-        Error::new(ErrorKind::Timeout, "no quorum has answered in time")
+        Error::new(ErrorKind::Timeout, "timed out waiting for a quorum")
     }
 
     #[tokio::test]

@@ -46,7 +46,7 @@ impl GlobalTags {
     pub(super) async fn forget(&self, context: &Context) {
         for key in &self.objects {
             if let Err(error) = context.store.delete(key).await {
-                tracing::debug!(%error, key, "rows of a tag run were not deleted");
+                tracing::debug!(%error, key, "failed to delete the temporary rows of a tag run");
             }
         }
     }
@@ -81,7 +81,7 @@ pub(super) async fn given_tags(
             let names: Vec<&str> = names.into_iter().map(Name::as_str).collect();
             let names = names.join(", ");
             let message =
-                format!("tags read each other in a circle, {names}: run one of them alone");
+                format!("tags have a circular dependency, {names}: run one of them separately");
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         let needed = ready.iter().flat_map(|tag| behind(&found, &tag.name));
@@ -284,7 +284,12 @@ impl Run<'_> {
                     return Ok(());
                 }
                 Err(error) if error.kind() == ErrorKind::Unavailable && attempt < ATTEMPTS => {
-                    tracing::warn!(%error, tag = %tag.name, attempt, "a tag is computed again");
+                    tracing::warn!(
+                        %error,
+                        tag = %tag.name,
+                        attempt,
+                        "retrying the computation of a global tag"
+                    );
                 }
                 Err(error) => return Err(named(error)),
             }

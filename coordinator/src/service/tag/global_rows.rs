@@ -90,7 +90,12 @@ impl<'a> RowWriter<'a> {
 
 /// The shard of the row at `start`, and where its rows end in the batch.
 fn same_shard(batch: &RecordBatch, start: usize) -> Result<(ShardId, usize)> {
-    let nobody = || Error::new(ErrorKind::Internal, "the SQL of a tag gave a row of nobody");
+    let nobody = || {
+        Error::new(
+            ErrorKind::Internal,
+            "the SQL of a tag returned a row without a valid oneid",
+        )
+    };
     let oneids = batch.column_by_name("oneid").ok_or_else(nobody)?;
     let oneids = oneids.as_primitive_opt::<Int64Type>().ok_or_else(nobody)?;
     let is_there = oneids.is_valid(start);

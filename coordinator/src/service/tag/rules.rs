@@ -12,8 +12,8 @@ use crate::{
     query::CatalogScope,
 };
 
-const OVER_EVERYBODY: &str = "top() and sample() choose among all people, a rule looks at one: \
-                              compare with a value, or draw by bucket()";
+const OVER_EVERYBODY: &str = "top() and sample() cannot be used in a rule, which evaluates one \
+                              person at a time: compare with a value, or use bucket() to sample";
 
 /// Binds each condition by itself.
 ///

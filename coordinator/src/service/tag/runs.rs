@@ -75,7 +75,7 @@ impl TagRunService {
         self.context.leads().await;
         let progress = self.context.runs.progress(job);
         if !self.context.catalog().jobs.contains_key(&job) {
-            let message = format!("no run {} goes on: see `tagma tag runs`", job.0);
+            let message = format!("run {} is not in progress: see `tagma tag runs`", job.0);
             return Err(Error::new(ErrorKind::NotFound, message));
         }
         let command = Command::FailJob {

@@ -132,7 +132,7 @@ impl TagService {
             worked = self.compute_and_publish(&run) => worked,
             () = run.running.progress().stopped() => {
                 discard(&self.context.store, run.job).await;
-                let message = format!("run {} was cancelled: nothing is published", run.job.0);
+                let message = format!("run {} was cancelled: nothing was published", run.job.0);
                 return Err(Error::new(ErrorKind::Conflict, message));
             }
         };
@@ -153,7 +153,7 @@ impl TagService {
             if all.is_empty() {
                 return Err(Error::new(
                     ErrorKind::NotFound,
-                    "no tag is defined: apply one first",
+                    "no tags are defined: apply a tag document first",
                 ));
             }
             return Ok(all);
@@ -274,7 +274,10 @@ impl TagService {
             let failure = failure.cloned();
             let failure = failure.or_else(|| run.deleted(&catalog, &tag.name));
             let failure = failure.ok_or_else(|| {
-                Error::new(ErrorKind::Internal, "a published version has vanished")
+                Error::new(
+                    ErrorKind::Internal,
+                    "a published tag version is missing from the catalog",
+                )
             })?;
             answer.index = answer.index.max(failure.index);
             answer.failures.push((tag.name.clone(), failure));
@@ -385,7 +388,7 @@ impl OpenRun {
             index: LogIndex::ZERO,
             job: self.job,
             as_of: self.as_of,
-            reason: FailureReason::Error("it was deleted while the run went on".to_owned()),
+            reason: FailureReason::Error("the tag was deleted during the run".to_owned()),
         })
     }
 }
@@ -411,7 +414,11 @@ async fn discard(store: &Store, job: JobId) {
         let listed = store.list(&folder).await.unwrap_or_default();
         for (key, _) in listed {
             if let Err(error) = store.delete(&key).await {
-                tracing::debug!(key, %error, "clean-up will delete it");
+                tracing::debug!(
+                    key,
+                    %error,
+                    "failed to delete an object of a discarded run, cleanup will delete it"
+                );
             }
         }
     }

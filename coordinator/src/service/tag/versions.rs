@@ -83,8 +83,9 @@ impl TagService {
         self.context.in_touch()?;
         let catalog = self.context.catalog();
         let name = name.to_lowercase();
-        let tag = listed(&catalog, &name, catalog.applied)
-            .ok_or_else(|| Error::new(ErrorKind::NotFound, format!("there is no tag `{name}`")))?;
+        let tag = listed(&catalog, &name, catalog.applied).ok_or_else(|| {
+            Error::new(ErrorKind::NotFound, format!("tag `{name}` does not exist"))
+        })?;
         let state = catalog.tags.get(name.as_str()).cloned().unwrap_or_default();
         let kept: Vec<Published> = state.versions_at(catalog.applied).cloned().collect();
         let mut versions = Vec::with_capacity(kept.len());
@@ -121,7 +122,7 @@ impl TagService {
         let newest = kept.last().ok_or_else(|| none(""))?;
         let before = kept.iter().rev().nth(1).map(|published| published.version);
         let version = version.or(before);
-        let version = version.ok_or_else(|| none(" before this one"))?;
+        let version = version.ok_or_else(|| none(" before the current one"))?;
         let name = newest.definition.name.clone();
         let command = Command::RollbackTag {
             name: name.clone(),
@@ -135,9 +136,12 @@ impl TagService {
     fn newest(&self, name: &Name) -> Result<Published> {
         let catalog = self.context.catalog();
         let newest = catalog.version_at(name.as_str(), catalog.applied);
-        newest
-            .cloned()
-            .ok_or_else(|| Error::new(ErrorKind::Internal, "a published version has vanished"))
+        newest.cloned().ok_or_else(|| {
+            Error::new(
+                ErrorKind::Internal,
+                "a published tag version is missing from the catalog",
+            )
+        })
     }
 
     /// A version with what its manifest says.
@@ -158,7 +162,7 @@ impl TagService {
             .ok_or_else(|| {
                 Error::new(
                     ErrorKind::Corrupt,
-                    format!("object {key} does not name tag `{name}`"),
+                    format!("manifest {key} does not list tag `{name}`"),
                 )
             })?;
         Ok(PublishedVersion {

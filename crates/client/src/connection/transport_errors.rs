@@ -42,6 +42,6 @@ pub(super) fn plain_error(kind: ErrorKind, message: String) -> RemoteError {
 pub(super) fn silence(target: &str, limit: Duration) -> RemoteError {
     plain_error(
         ErrorKind::Timeout,
-        format!("no answer from {target} within {limit:?}: allow more with --request-timeout"),
+        format!("no response from {target} within {limit:?}: increase --request-timeout"),
     )
 }

@@ -58,7 +58,7 @@ impl Difference {
         (bound, held): (&Bound, &[HeldPeople]),
     ) -> Result<Self> {
         let [before, after] = bound.predicates.as_slice() else {
-            let message = "two sets are compared, and there are not two";
+            let message = "a comparison requires exactly two sets";
             return Err(Error::new(ErrorKind::Internal, message));
         };
         let alone = bound.asking(vec![after.clone()]);

@@ -74,8 +74,8 @@ impl SegmentPolls {
         let permit = self.places.clone().try_acquire_owned();
         let permit = permit.map_err(|_| {
             let message = format!(
-                "{WATCHERS_MAX} watch segments on this coordinator already: end some, or ask \
-                 another one"
+                "too many segment watches on this coordinator (limit {WATCHERS_MAX}): stop some, \
+                 or use another coordinator"
             );
             Error::new(ErrorKind::Exhausted, message)
         })?;
@@ -102,8 +102,8 @@ impl SegmentPolls {
             Entry::Occupied(watched) => Ok(watched.get().subscribe()),
             Entry::Vacant(_) if count >= SEGMENTS_MAX => {
                 let message = format!(
-                    "{SEGMENTS_MAX} segments are watched on this coordinator already: end some, \
-                     or ask another one"
+                    "too many watched segments on this coordinator (limit {SEGMENTS_MAX}): stop \
+                     watching some, or use another coordinator"
                 );
                 Err(Error::new(ErrorKind::Exhausted, message))
             }

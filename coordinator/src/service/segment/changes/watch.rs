@@ -99,12 +99,12 @@ impl SegmentService {
         let (kind, message) = match found {
             Some(SegmentDefinition { standing: true, .. }) => return Ok(()),
             Some(_) => {
-                let what = "is not standing: write `standing: true` in its document";
+                let what = "is not a standing segment: set `standing: true` in its document";
                 (ErrorKind::Invalid, format!("segment `{segment}` {what}"))
             }
             None => (
                 ErrorKind::NotFound,
-                format!("there is no segment `{segment}`"),
+                format!("segment `{segment}` does not exist"),
             ),
         };
         Err(Error::new(kind, message))
@@ -180,7 +180,7 @@ impl Watcher {
         let looked = self.looks.wait_for(|look| is_news(look.as_ref(), last));
         let look = looked.await.map(|look| look.clone());
         look.ok().flatten().unwrap_or_else(|| {
-            let message = "the segment is no longer looked at here: watch it again";
+            let message = "this coordinator stopped polling the segment: restart the watch";
             Err(Error::new(ErrorKind::Unavailable, message))
         })
     }

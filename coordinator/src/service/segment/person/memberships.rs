@@ -75,8 +75,8 @@ impl SegmentService {
         };
         if exprs.len() * people.len() > ANSWERS_MAX {
             let message = format!(
-                "{} people and {} segments are more than {ANSWERS_MAX} answers: ask about fewer \
-                 people at a time",
+                "{} people times {} segments exceeds the limit of {ANSWERS_MAX} results: request \
+                 fewer people at a time",
                 people.len(),
                 exprs.len()
             );
@@ -148,7 +148,7 @@ fn check(count: usize, min: usize, max: usize, what: &str) -> Result<()> {
     if (min..=max).contains(&count) {
         return Ok(());
     }
-    let message = format!("a question is about {min} to {max} {what}, not {count}");
+    let message = format!("a request must have {min} to {max} {what}, not {count}");
     Err(Error::new(ErrorKind::Invalid, message))
 }
 

@@ -107,7 +107,7 @@ impl ProfileService {
     pub(crate) async fn profile(&self, query: ProfileQuery) -> Result<Profile> {
         let rows = query.rows.unwrap_or(ROWS_DEFAULT);
         if rows > ROWS_MAX {
-            let message = format!("{rows} rows of each table: at most {ROWS_MAX}");
+            let message = format!("{rows} rows per table requested, the limit is {ROWS_MAX}");
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         let name = PersonName::parse(&query.person)?;
@@ -153,7 +153,7 @@ impl ProfileService {
         let sets = PersonSetQuery::new(&self.context, point, &segments, &tags).await?;
         let mut found = sets.ask(&self.context, point, &[person]).await?;
         found.remove(&person).ok_or_else(|| {
-            let message = format!("nobody has OneID {person} at index {}", point.index);
+            let message = format!("no person has OneID {person} at index {}", point.index);
             Error::new(ErrorKind::NotFound, message)
         })
     }

@@ -87,7 +87,8 @@ pub(super) async fn fitting(
             }
             Err(problem) => {
                 let name = &template.name;
-                let problem = format!("whether template `{name}` fits cannot be told: {problem}");
+                let problem =
+                    format!("cannot determine whether template `{name}` applies: {problem}");
                 fitting.problems.push(problem);
             }
         }
@@ -106,6 +107,6 @@ fn named(templates: &[&TemplateDefinition], name: &str) -> Result<Fitting> {
     }
     let near = nearest(&name, templates.iter().map(|known| known.name.as_str()));
     let hint = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-    let message = format!("there is no template `{name}`{hint}");
+    let message = format!("template `{name}` does not exist{hint}");
     Err(Error::new(ErrorKind::NotFound, message))
 }
