@@ -86,8 +86,8 @@ impl ListService for Lists {
                 Some(Message::End(_)) => break,
                 _ => {
                     return Err(invalid(
-                        "the list is incomplete: `header` must be followed by `entries` messages and \
-                         a final `end`",
+                        "the list is incomplete: `header` must be followed by `entries` messages \
+                         and a final `end`",
                     ));
                 }
             };
