@@ -33,11 +33,11 @@ use crate::{
     console::{Console, Format},
 };
 
-/// Tagma joins customer records into people, computes tags on them by SQL, and answers audience
-/// questions exactly.
+/// Tagma resolves customer records into people, computes tags with SQL, and answers audience
+/// queries exactly.
 ///
-/// Data goes to standard output, everything else to standard error. Exit codes: 0 done, 1 failed,
-/// 2 wrong usage.
+/// Data goes to standard output; messages go to standard error. Exit codes: 0 success, 1 failure,
+/// 2 usage error.
 #[derive(Debug, Parser)]
 #[command(
     name = "tagma",
@@ -53,9 +53,9 @@ pub(crate) struct Cli {
 }
 
 #[derive(Debug, clap::Args)]
-#[command(next_help_heading = "Everywhere")]
+#[command(next_help_heading = "Global options")]
 struct GlobalArgs {
-    /// Coordinators to ask: URLs, comma-separated, tried in turn
+    /// Coordinator URLs, comma-separated and tried in order
     #[arg(
         long,
         global = true,
@@ -64,10 +64,10 @@ struct GlobalArgs {
         default_value = "http://127.0.0.1:7700"
     )]
     endpoint: String,
-    /// How answers look
+    /// Output format
     #[arg(long, global = true, value_enum, default_value_t)]
     output: Format,
-    /// Limit of one request, retries included: 500ms, 30s, 2m [default: 30s, tag runs: 24h]
+    /// Timeout for each request, including retries: 500ms, 30s, 2m [default: 30s, tag runs: 24h]
     #[arg(long, global = true, value_name = "TIME", value_parser = parse_duration)]
     request_timeout: Option<Duration>,
 }
@@ -179,7 +179,8 @@ fn on_runtime(cli: &Cli, console: &mut Console) -> Result<(), Failure> {
         .enable_all()
         .thread_stack_size(THREAD_STACK_BYTES)
         .build();
-    let runtime = runtime.map_err(|error| Failure::internal("cannot start threads", error))?;
+    let runtime =
+        runtime.map_err(|error| Failure::internal("cannot start the async runtime", error))?;
     let done = match cli.command.is_server() {
         // A server takes Ctrl-C itself, to stop in order.
         true => {
@@ -209,7 +210,7 @@ async fn until_interrupted(cli: &Cli, console: &mut Console) -> Result<(), Failu
     // A closed standard error leaves nobody to tell.
     let _told = writeln!(
         std::io::stderr(),
-        "stopping after the rows that are on their way; Ctrl-C again stops at once"
+        "stopping after in-flight rows are written; press Ctrl-C again to stop immediately"
     );
     tokio::select! {
         done = &mut running => done,
@@ -229,28 +230,35 @@ async fn asked_to_stop(command: &Command) {
 fn last_words(command: &Command) -> String {
     let words = match command {
         Command::Load(args) if args.verb.is_none() => {
-            "interrupted: run the same command again to go on where it stopped"
+            "interrupted: run the same command again to resume the load"
         }
         Command::Load(args) if matches!(args.verb, Some(LoadVerb::Undo(_))) => {
-            "interrupted: people go on being settled; the same command again waits for that"
+            "interrupted: the undo continues in the cluster; run the same command again to wait \
+             for it"
         }
         Command::Identity(IdentityVerb::Reresolve(_)) => {
-            "interrupted: people go on being resolved anew; the same command again waits for that"
+            "interrupted: re-resolution continues in the cluster; run the same command again to \
+             wait for it"
         }
         Command::Backup(BackupVerb::Create(_) | BackupVerb::Restore(_)) => {
-            "interrupted: run the same command again, what is copied is not copied again"
+            "interrupted: run the same command again to resume; objects already copied are skipped"
         }
         Command::Tag(TagVerb::Run(_)) => {
-            "interrupted: the run goes on; see `tagma tag runs`, end it with `tagma tag cancel`"
+            "interrupted: the run continues in the cluster; see `tagma tag runs`, or stop it with \
+             `tagma tag cancel`"
         }
         Command::Cluster(ClusterVerb::Drain(_)) => {
-            "interrupted: shards go on moving; the same command again waits for that"
+            "interrupted: the drain continues in the cluster; run the same command again to wait \
+             for it"
         }
         Command::Cluster(
             ClusterVerb::AddCoordinator(_)
             | ClusterVerb::RemoveCoordinator(_)
             | ClusterVerb::ReplaceCoordinator(_),
-        ) => "interrupted: coordinators go on changing; see `tagma cluster status`",
+        ) => {
+            "interrupted: the membership change continues in the cluster; see `tagma cluster \
+             status`"
+        }
         _ => "interrupted",
     };
     words.to_owned()
@@ -258,7 +266,7 @@ fn last_words(command: &Command) -> String {
 
 fn check_format(cli: &Cli) -> Result<(), Failure> {
     if cli.global.output == Format::Csv && !matches!(cli.command, Command::Sql(_)) {
-        let words = "--output csv is for `tagma sql`: write table or json";
+        let words = "--output csv is only supported by `tagma sql`: use table or json";
         return Err(Failure::Usage(words.to_owned()));
     }
     Ok(())

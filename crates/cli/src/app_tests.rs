@@ -76,8 +76,8 @@ async fn insights_are_tables_with_what_they_leave_out() {
         data,
         "tag\tvalue\tpeople\tshare\ncity 城市\t上海\t6\t75.0%\n"
     );
-    let expected = "1 more of city: --limit 0 shows all\ncity 城市: 8 of 10 people have a \
-                    value\nat index 42 as of 1998-07-01T00:00:00Z, in 0.4 ms\n";
+    let expected = "1 more for city: use --limit 0 to show all\ncity 城市: 8 of 10 people \
+                    have a value\nat index 42 as of 1998-07-01T00:00:00Z, in 0.4 ms\n";
     assert_eq!(rest, expected);
     let (_, data, rest) = server.tagma(&["tgi", "--in", "TRUE"]).await;
     let lines = [
@@ -87,7 +87,7 @@ async fn insights_are_tables_with_what_they_leave_out() {
     ];
     assert_eq!(data, lines.join("\n"));
     assert!(
-        rest.contains("too many different values: street\n110 people compared"),
+        rest.contains("too many distinct values: street\n110 people compared"),
         "{rest}"
     );
     let compare = ["compare", "TRUE", "FALSE", "--tag", "city"];
@@ -128,7 +128,10 @@ async fn what_people_do_in_order_is_a_table() {
     assert_eq!(data, lines.join("\n"));
     let wrong = ["funnel", "a ==", "--table", "events", "--window", "7d"];
     let (code, _, rest) = server.tagma(&wrong).await;
-    assert!(code != 0 && rest.contains("step 1: `==`"), "{rest}");
+    assert!(
+        code != 0 && rest.contains("step 1: expected `)`, found `==`"),
+        "{rest}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -148,8 +151,11 @@ async fn a_profile_is_shown_under_the_headings_of_its_template() {
         "loyal\t\n",
     ];
     assert_eq!((code, data), (0, lines.join("\n")));
-    assert!(rest.starts_with("segment risky has no answer"), "{rest}");
-    assert!(rest.contains("shown by template service"), "{rest}");
+    assert!(
+        rest.starts_with("segment risky cannot be evaluated"),
+        "{rest}"
+    );
+    assert!(rest.contains("in template service"), "{rest}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -191,7 +197,7 @@ async fn wrong_usage_is_exit_code_2_and_names_what_is_wrong() {
         (&["members", "TRUE", "--out", "a.xls"], ".parquet"),
         (&["segment", "diff", "loyal"], "with itself"),
         (&["load", "a.csv"], "--table"),
-        (&["load", "a.csv", "--table", "a b"], "is not a name"),
+        (&["load", "a.csv", "--table", "a b"], "is not a valid name"),
         (&["count", "TRUE", "--request-timeout", "30"], "500ms"),
         (&["bench", "outage", "--table", "visits"], "--id"),
     ];

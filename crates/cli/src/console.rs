@@ -10,12 +10,12 @@ use crate::output::Grid;
 /// How answers look.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
 pub enum Format {
-    /// For people: tables on a terminal, tab-separated otherwise.
+    /// Human-readable tables on a terminal, tab-separated values otherwise.
     #[default]
     Table,
     /// One JSON document.
     Json,
-    /// Comma-separated values, of `tagma sql` alone.
+    /// Comma-separated values, for `tagma sql` only.
     Csv,
 }
 

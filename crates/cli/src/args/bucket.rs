@@ -40,7 +40,7 @@ pub(crate) fn parse_store(text: &str) -> Result<StorePlace, String> {
     }
     match text.split_once("://") {
         Some((scheme, _)) => Err(format!(
-            "`{scheme}://` is not known: name a directory, or s3://, oss:// or cos://"
+            "unsupported URL scheme `{scheme}://`: use a directory, s3://, oss:// or cos://"
         )),
         None => Ok(StorePlace::Directory(text.into())),
     }
@@ -48,21 +48,21 @@ pub(crate) fn parse_store(text: &str) -> Result<StorePlace, String> {
 
 /// How buckets are reached; credentials come from AWS_… variables.
 #[derive(Debug, Clone, clap::Args)]
-#[command(next_help_heading = "Buckets (credentials come from AWS_… variables)")]
+#[command(next_help_heading = "Object storage (credentials come from AWS_… environment variables)")]
 pub(crate) struct BucketArgs {
-    /// URL of the service, where it is not the one of the region
+    /// Endpoint URL of the storage service, if it is not the region's default
     #[arg(long, value_name = "URL")]
     s3_endpoint: Option<String>,
-    /// Region [default: AWS_REGION]
+    /// Bucket region [default: AWS_REGION]
     #[arg(long, value_name = "REGION")]
     s3_region: Option<String>,
-    /// Put the bucket into the path of URLs, as MinIO wants it, not before the host
+    /// Use path-style URLs (as MinIO requires) instead of putting the bucket in the host name
     #[arg(long)]
     s3_path_style: bool,
-    /// Accept an endpoint without TLS
+    /// Allow an endpoint without TLS
     #[arg(long)]
     s3_allow_http: bool,
-    /// Longest time of one request
+    /// Timeout for each object storage request
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_duration)]
     s3_timeout: Duration,
 }
@@ -96,8 +96,8 @@ mod tests {
         assert!(matches!(bucket, StorePlace::Bucket(_)));
         assert_eq!(bucket.to_string(), "oss://tagma/a");
         for (wrong, said) in [
-            ("s3://", "names no bucket"),
-            ("gs://tagma", "`gs://` is not known"),
+            ("s3://", "is not a bucket URL"),
+            ("gs://tagma", "unsupported URL scheme `gs://`"),
         ] {
             let error = parse_store(wrong).expect_err(wrong);
             assert!(error.contains(said), "{error}");

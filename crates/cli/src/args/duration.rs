@@ -15,13 +15,17 @@ pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
         "m" => 60_000,
         "h" => 3_600_000,
         "d" => 86_400_000,
-        _ => return Err("write a whole number and its unit: 500ms, 30s, 2m, 1h, 30d".to_owned()),
+        _ => {
+            return Err(
+                "expected an integer with a unit, such as 500ms, 30s, 2m, 1h or 30d".to_owned(),
+            );
+        }
     };
     let number: u64 = number
         .parse()
-        .map_err(|_| "the number is missing".to_owned())?;
+        .map_err(|_| "the number before the unit is missing or too large".to_owned())?;
     match number.checked_mul(milliseconds) {
-        None | Some(0) => Err("the time must be longer than 0, and not absurd".to_owned()),
+        None | Some(0) => Err("the duration is zero or too large".to_owned()),
         Some(total) => Ok(Duration::from_millis(total)),
     }
 }

@@ -8,7 +8,7 @@ use tagma_core::{id::OneId, schema::Name};
 /// A sentence about what is wrong.
 pub(crate) fn parse_person(text: &str) -> Result<String, String> {
     let Some((kind, value)) = text.split_once(':').filter(|(_, value)| !value.is_empty()) else {
-        return Err("write TYPE:VALUE, e.g. phone:13800138000, or oneid:N".to_owned());
+        return Err("expected TYPE:VALUE (such as phone:13800138000) or oneid:N".to_owned());
     };
     if kind == "oneid" {
         value.parse::<OneId>()?;

@@ -8,24 +8,24 @@ use super::InstantArg;
 
 /// Index, instant and zone of a read.
 #[derive(Debug, Clone, Default, clap::Args)]
-#[command(next_help_heading = "When")]
+#[command(next_help_heading = "Log index and time")]
 pub(crate) struct ReadAtArgs {
-    /// Read at this log index (as an earlier answer told it) instead of the newest one
+    /// Read at this log index, as returned by an earlier command, instead of the latest one
     #[arg(long, value_name = "INDEX")]
     at: Option<u64>,
-    /// What now() means: 2026-01-31, 2026-01-31 08:00 or 2026-01-31T00:00:00Z
+    /// Value of now(): 2026-01-31, 2026-01-31 08:00 or 2026-01-31T00:00:00Z
     ///
-    /// Without an offset it is local to --timezone, else to the cluster's zone. Left out, it is the
-    /// moment of asking, or the commit time of --at.
+    /// A time without a UTC offset is interpreted in --timezone, or else in the cluster's time
+    /// zone. The default is the time of the request, or the commit time of --at.
     #[arg(long, value_name = "T")]
     as_of: Option<InstantArg>,
-    /// Wait until this log index can be read
+    /// Wait until this log index is readable
     #[arg(long, value_name = "INDEX")]
     at_least: Option<u64>,
-    /// Time zone of the expression's calendar, e.g. Asia/Shanghai [default: the cluster's]
+    /// Time zone for dates in the expression, e.g. Asia/Shanghai [default: the cluster's]
     #[arg(long, value_name = "ZONE", value_parser = parse_zone)]
     timezone: Option<String>,
-    /// See everything that was committed before this call
+    /// Include every write that was committed before this request
     #[arg(long)]
     linearizable: bool,
 }

@@ -12,13 +12,13 @@ pub(crate) fn parse_size(text: &str) -> Result<u64, String> {
         "MiB" => 20,
         "GiB" => 30,
         "TiB" => 40,
-        _ => return Err("write a whole number and its unit: 512MiB, 16GiB".to_owned()),
+        _ => return Err("expected an integer with a unit, such as 512MiB or 16GiB".to_owned()),
     };
     let number: u64 = number
         .parse()
-        .map_err(|_| "the number is missing".to_owned())?;
+        .map_err(|_| "the number before the unit is missing or too large".to_owned())?;
     let bytes = number.checked_mul(1 << shift);
-    bytes.ok_or_else(|| "that is more than there is".to_owned())
+    bytes.ok_or_else(|| "the size is too large".to_owned())
 }
 
 #[cfg(test)]

@@ -13,13 +13,17 @@ pub(crate) fn parse_span(text: &str) -> Result<i64, String> {
         "h" => 3_600,
         "d" => 86_400,
         "w" => 604_800,
-        _ => return Err("write a whole number and its unit: 90s, 30m, 12h, 7d, 2w".to_owned()),
+        _ => {
+            return Err(
+                "expected an integer with a unit, such as 90s, 30m, 12h, 7d or 2w".to_owned(),
+            );
+        }
     };
     let number: i64 = number
         .parse()
-        .map_err(|_| "the number is missing, or absurd".to_owned())?;
+        .map_err(|_| "the number before the unit is missing or too large".to_owned())?;
     let total = number.checked_mul(seconds);
-    total.ok_or_else(|| "the time must not be absurd".to_owned())
+    total.ok_or_else(|| "the duration is too large".to_owned())
 }
 
 #[cfg(test)]

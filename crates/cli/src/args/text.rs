@@ -11,7 +11,7 @@ pub(crate) fn parse_mark(text: &str) -> Result<Mark, String> {
     match text.as_bytes() {
         b"none" => Ok(Mark(None)),
         &[mark] if mark.is_ascii_punctuation() => Ok(Mark(Some(mark))),
-        _ => Err("write one punctuation character, or `none`".to_owned()),
+        _ => Err("expected one ASCII punctuation character or `none`".to_owned()),
     }
 }
 
@@ -21,7 +21,9 @@ pub(crate) fn parse_encoding(name: &str) -> Result<&'static Encoding, String> {
     found
         .filter(|encoding| *encoding != REPLACEMENT && *encoding != X_USER_DEFINED)
         .ok_or_else(|| {
-            "is not known; try utf-8, gb18030, big5, utf-16le, shift_jis, windows-1252".to_owned()
+            "unknown encoding: use for example utf-8, gb18030, big5, utf-16le, shift_jis or \
+             windows-1252"
+                .to_owned()
         })
 }
 

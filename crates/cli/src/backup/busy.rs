@@ -71,8 +71,8 @@ impl<'a> Busy<'a> {
                 continue;
             }
             let message = format!(
-                "`tagma backup {}` is at work in `{}`: try again when it is done (if it was \
-                 killed, some minutes later, or delete `{key}` there)",
+                "`tagma backup {}` is in progress in `{}`: retry when it has finished (if it was \
+                 killed, wait 15 minutes or delete `{key}` there)",
                 work.excluded().name(),
                 place.shown()
             );

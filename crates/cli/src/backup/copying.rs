@@ -87,8 +87,8 @@ async fn stay(
         sleep(pause).await;
         match connection.extend_backup(begun.backup).await {
             Err(error) if error.kind == ErrorKind::NotFound => {
-                let message = "the cluster has not heard of this backup for too long, and has \
-                               ended it: give the command again, what is copied stays";
+                let message = "the backup expired because the cluster received no heartbeat \
+                               for it: run the command again; objects already copied are kept";
                 return Failure::local(ErrorKind::Expired, message);
             }
             // There is time for more attempts.
@@ -158,7 +158,8 @@ impl Copying<'_> {
             return Ok(());
         }
         let place = self.place.shown();
-        let message = format!("`{place}` has backups of another cluster: name another place");
+        let message =
+            format!("`{place}` contains backups of a different cluster: choose another location");
         Err(Failure::local(ErrorKind::Conflict, message))
     }
 
@@ -169,7 +170,7 @@ impl Copying<'_> {
             .map_err(|error| failed(unreadable, &error))?;
         codec::decode_catalog(&bytes).map_err(|error| {
             let message =
-                format!("{unreadable}: {error}; use the version of Tagma that the cluster runs");
+                format!("{unreadable}: {error}; use the same Tagma version as the cluster");
             Failure::local(ErrorKind::Incompatible, message)
         })
     }
@@ -202,7 +203,7 @@ impl Copying<'_> {
         }
         let content = self.fetch(&key).await?;
         let whole = verify_object(&content, &key)
-            .map_err(|error| failed("the cluster has a damaged object", &error))?;
+            .map_err(|error| failed("an object in the cluster is corrupt", &error))?;
         self.place.put(&key, content.clone(), whole.nonce).await?;
         crash_point("backup.after_copy");
         let object = StoredObject {

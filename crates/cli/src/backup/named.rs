@@ -16,7 +16,7 @@ use crate::stores::failed;
 /// Corrupt where it is not what it should be, Incompatible where a newer version wrote it.
 pub(super) fn named_by(named: &NamedObject, content: Bytes) -> Result<BTreeSet<String>, Failure> {
     let key = &named.object.key;
-    let what = "cannot tell which objects belong to the backup";
+    let what = "cannot determine which objects belong to the backup";
     match &named.names {
         Names::Nothing => Ok(BTreeSet::new()),
         Names::Runs(shard) => match Checkpoint::decode(*shard, content, key) {

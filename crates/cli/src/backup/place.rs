@@ -41,7 +41,8 @@ impl BackupPlace {
         };
         for folder in OF_CLUSTERS {
             if !made.list(folder).await?.is_empty() {
-                let message = format!("`{place}` is the store of a cluster: name another place");
+                let message =
+                    format!("`{place}` is the object store of a cluster: choose another location");
                 return Err(Failure::local(ErrorKind::Conflict, message));
             }
         }
@@ -56,7 +57,7 @@ impl BackupPlace {
         if let StorePlace::Directory(path) = place
             && !path.is_dir()
         {
-            let message = format!("there is no directory `{place}`");
+            let message = format!("directory `{place}` does not exist");
             return Err(Failure::local(ErrorKind::NotFound, message));
         }
         Ok(Self {
@@ -92,10 +93,10 @@ impl BackupPlace {
         let Some(key) = wanted else {
             let message = match index {
                 Some(index) => format!(
-                    "there is no backup {index} in `{}`: see `tagma backup list`",
+                    "backup {index} does not exist in `{}`: see `tagma backup list`",
                     self.shown
                 ),
-                None => format!("there is no backup in `{}`", self.shown),
+                None => format!("`{}` contains no backups", self.shown),
             };
             return Err(Failure::local(ErrorKind::NotFound, message));
         };
@@ -139,7 +140,10 @@ impl BackupPlace {
             read => read?,
         };
         if (whole.bytes, whole.crc32c) != (object.bytes, object.crc32c) {
-            return Err(self.damaged(&object.key, "it is not what was copied"));
+            return Err(self.damaged(
+                &object.key,
+                "its size or checksum does not match the backup",
+            ));
         }
         Ok((content, whole.nonce))
     }
@@ -181,7 +185,7 @@ impl BackupPlace {
     pub(super) async fn delete(&self, key: &str) -> Result<(), Failure> {
         match self.store.delete(key).await {
             Err(error) if error.kind() != ErrorKind::NotFound => Err(failed(
-                &format!("cannot delete in `{}`", self.shown),
+                &format!("cannot delete from `{}`", self.shown),
                 &error,
             )),
             _ => Ok(()),
@@ -195,13 +199,13 @@ impl BackupPlace {
 
     async fn read_key(&self, key: &str) -> Result<Bytes, Failure> {
         let read = self.store.read(key).await;
-        read.map_err(|error| failed(&format!("cannot read in `{}`", self.shown), &error))
+        read.map_err(|error| failed(&format!("cannot read from `{}`", self.shown), &error))
     }
 
     fn damaged(&self, key: &str, how: &str) -> Failure {
         let message = format!(
-            "the copy of {key} in `{}` is damaged: {how}; delete `{}` there and make a backup: \
-             what the cluster still has is copied again",
+            "the copy of {key} in `{}` is corrupt: {how}; delete `{}` there and create a new \
+             backup, which copies the object again if the cluster still has it",
             self.shown,
             copy_key(key)
         );

@@ -95,10 +95,7 @@ impl Backup {
         let reader = reader.map_err(unreadable)?;
         let outline = reader.section(OUTLINE).map_err(unreadable)?;
         let backup: Self = codec::decode(&outline, "backup").map_err(|error| {
-            Failure::local(
-                error.kind(),
-                format!("cannot read the backup {key}: {error}"),
-            )
+            Failure::local(error.kind(), format!("cannot read backup {key}: {error}"))
         })?;
         let catalog = reader.section(CATALOG).map_err(unreadable)?;
         Ok((backup, catalog))
@@ -112,8 +109,8 @@ impl Backup {
         codec::decode_catalog(bytes).map_err(|error| {
             let (index, made_by) = (self.index, &self.version);
             let message = format!(
-                "backup {index} was made by Tagma {made_by}, and this is {VERSION}, which cannot \
-                 read it: use that version or a newer one ({error})"
+                "backup {index} was created by Tagma {made_by} and cannot be read by Tagma \
+                 {VERSION}: use version {made_by} or newer ({error})"
             );
             // Its bytes are as they were written.
             Failure::local(ErrorKind::Incompatible, message)

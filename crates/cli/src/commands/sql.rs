@@ -21,24 +21,24 @@ use crate::{
 /// Rows of a table, unless told otherwise.
 const TABLE_ROWS: u64 = 1_000;
 
-/// Ask a question in SQL, over the tables and `people`
+/// Run a SQL query over the tables and `people`
 ///
 ///     tagma sql "SELECT city, count(*) AS people, avg(ltv) FROM people GROUP BY city"
 ///     tagma sql "SELECT * FROM orders LIMIT 10" --at 4711
-///     tagma sql - --output csv < question.sql > answer.csv
+///     tagma sql - --output csv < query.sql > result.csv
 ///
-/// `people` has a row for everybody, with every tag as a column. The answer is exact and is that of
-/// one index, however many shards there are. Ctrl-C ends the work in the cluster, too.
+/// `people` has one row per person and one column per tag. The result is exact and is read at one
+/// log index across all shards. Ctrl-C also cancels the query in the cluster.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct SqlArgs {
-    /// One SELECT; - reads it from standard input
+    /// A single SELECT statement, or - to read it from standard input
     #[arg(value_name = "SELECT")]
     sql: String,
-    /// Rows at most; 0: all [default: 1000 of a table, all of CSV and JSON]
+    /// Maximum number of rows; 0 returns all [default: 1000 in a table, all in CSV and JSON]
     #[arg(long, value_name = "N")]
     limit: Option<u64>,
-    /// How long it may run: 30s, 10m [default: as long as the server allows, an hour]
+    /// Maximum run time of the query: 30s, 10m [default: the server's limit, normally one hour]
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     time: Option<Duration>,
     #[command(flatten)]
@@ -90,7 +90,7 @@ pub(crate) async fn run(
         print_timestamp(told.as_of_unix_us)
     ));
     if told.cut {
-        console.note("there are more: --limit 0 shows all, --output csv writes all");
+        console.note("the result is truncated: use --limit 0 or --output csv to get all rows");
     }
     Ok(())
 }
@@ -101,7 +101,7 @@ fn text(given: &str) -> Result<String, Failure> {
     }
     let mut text = String::new();
     let read = std::io::stdin().read_to_string(&mut text);
-    read.map_err(|error| Failure::invalid(format!("standard input cannot be read: {error}")))?;
+    read.map_err(|error| Failure::invalid(format!("cannot read standard input: {error}")))?;
     Ok(text)
 }
 
@@ -176,7 +176,8 @@ async fn receive(
 ) -> Result<Told, Failure> {
     let mut told = Told::default();
     while let Some(message) = answer.next().await? {
-        let damaged = |error| Failure::internal("the answer's Arrow stream", error);
+        let damaged =
+            |error| Failure::internal("cannot decode the Arrow stream of the result", error);
         let rows = StreamReader::try_new(message.rows_ipc.as_ref(), None).map_err(damaged)?;
         for batch in rows {
             let batch = batch.map_err(damaged)?;

@@ -68,8 +68,10 @@ fn in_use(path: &Path, file: &mut File) -> Failure {
         _ => "another process".to_owned(),
     };
     let path = path.display();
-    let message =
-        format!("`{path}` is in use by {by}: stop that one, or name another directory with --data");
+    let message = format!(
+        "`{path}` is in use by {by}: stop that process, or choose another directory with \
+             --data"
+    );
     Failure::local(ErrorKind::Conflict, message)
 }
 

@@ -10,18 +10,18 @@ use crate::{
     output::{Bars, Instant},
 };
 
-/// Back the cluster up as it is now
+/// Create a backup of the cluster's current state
 ///
 ///     tagma backup create /backups/shop
 ///     tagma backup create s3://my-backups/shop --s3-region eu-west-1
 ///
-/// Writes go on meanwhile. What an earlier backup in the same place has is not copied again. The
-/// identifier key is no part of a backup: keep a copy of it elsewhere.
+/// Writes continue during the backup. Backups are incremental: objects that an earlier backup in
+/// the same location contains are not copied again. The identifier key is not included: keep a copy
+/// of it elsewhere.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct CreateArgs {
-    /// Where the cluster's backups lie: a directory of this machine, or s3://BUCKET/FOLDER,
-    /// oss://…, cos://…
+    /// Backup location: a local directory, or s3://BUCKET/PREFIX, oss://…, cos://…
     #[arg(value_name = "DIR|URL", value_parser = parse_store)]
     place: StorePlace,
     #[command(flatten)]
@@ -66,7 +66,7 @@ pub(crate) async fn run(
         return Ok(());
     }
     console.note(&format!(
-        "backup {}: {} objects of {} bytes, of which {} of {} bytes are new",
+        "created backup {}: {} objects ({} bytes), of which {} are new ({} bytes)",
         answer.index,
         thousands(answer.objects),
         thousands(answer.bytes),

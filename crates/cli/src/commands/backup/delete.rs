@@ -19,13 +19,13 @@ const AT_ONCE: usize = 16;
 /// Objects after which others are told that this goes on.
 const BATCH: usize = 4_096;
 
-/// Delete a backup, and every object that no other one needs
+/// Delete a backup and all objects that no other backup uses
 #[derive(Debug, clap::Args)]
 pub(crate) struct DeleteArgs {
-    /// Where it lies
+    /// Backup location
     #[arg(value_name = "DIR|URL", value_parser = parse_store)]
     place: StorePlace,
-    /// Its index, as `tagma backup list` shows it
+    /// Index of the backup, as shown by `tagma backup list`
     #[arg(value_name = "INDEX")]
     index: u64,
     #[command(flatten)]
@@ -55,7 +55,7 @@ pub(crate) async fn run(args: &DeleteArgs, console: &mut Console) -> Result<(), 
         return Ok(());
     }
     console.note(&format!(
-        "deleted backup {}, and {} objects of {} bytes that no other one needs",
+        "deleted backup {} and {} objects ({} bytes) that no other backup uses",
         answer.index,
         thousands(deleted_objects),
         thousands(deleted_bytes)
@@ -74,7 +74,7 @@ async fn delete(
     backups.retain(|backup| backup.index != index);
     if backups.len() == before {
         let message = format!(
-            "there is no backup {index} in `{}`: see `tagma backup list`",
+            "backup {index} does not exist in `{}`: see `tagma backup list`",
             place.shown()
         );
         return Err(Failure::local(ErrorKind::NotFound, message));

@@ -10,10 +10,10 @@ use crate::{
     output::{Grid, Instant},
 };
 
-/// List the backups in a place, oldest first
+/// List the backups in a location, oldest first
 #[derive(Debug, clap::Args)]
 pub(crate) struct ListArgs {
-    /// Where they lie
+    /// Backup location
     #[arg(value_name = "DIR|URL", value_parser = parse_store)]
     place: StorePlace,
     #[command(flatten)]

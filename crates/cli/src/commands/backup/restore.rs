@@ -21,7 +21,7 @@ use crate::{
 /// Objects that are copied at the same time: each is held in memory.
 const AT_ONCE: usize = 4;
 
-/// Make a new cluster of a backup
+/// Restore a backup as a new cluster
 ///
 ///     tagma backup restore /backups/shop --data ./restored --key ./old/identity.key
 ///     tagma up --data ./restored
@@ -29,25 +29,25 @@ const AT_ONCE: usize = 4;
 ///     tagma backup restore s3://my-backups/shop --store s3://new/tagma --key identity.key
 ///     tagma coordinator --store s3://new/tagma --key identity.key …
 ///
-/// Everything is as it was at the backup's index, and goes on from there, on any number of workers.
-/// It is another cluster than the old one: neither takes the other's processes for its own.
+/// The new cluster starts from the state at the backup's index and can run on any number of
+/// workers. It is separate from the original cluster: neither accepts the other's nodes.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct RestoreArgs {
-    /// Where the backup lies
+    /// Backup location
     #[arg(value_name = "DIR|URL", value_parser = parse_store)]
     place: StorePlace,
     /// New data directory for `tagma up`
     #[arg(long, value_name = "DIR", required_unless_present = "store")]
     data: Option<PathBuf>,
-    /// Empty object store for `tagma coordinator` and `worker`: a directory that all share, or
-    /// s3://BUCKET/FOLDER, oss://…, cos://…
+    /// Empty object store for `tagma coordinator` and `tagma worker`: a shared directory, or
+    /// s3://BUCKET/PREFIX, oss://…, cos://…
     #[arg(long, value_name = "DIR|URL", value_parser = parse_store, conflicts_with = "data")]
     store: Option<StorePlace>,
-    /// Secret that the old cluster's identifiers were hashed with
+    /// Identifier key file of the original cluster (the secret used to hash identifiers)
     #[arg(long, value_name = "FILE")]
     key: Option<PathBuf>,
-    /// Index of the backup [default: the newest]
+    /// Index of the backup to restore [default: the latest]
     #[arg(long, value_name = "INDEX")]
     at: Option<u64>,
     #[command(flatten)]
@@ -105,8 +105,8 @@ fn check_key(key: &HashKey, catalog: &Catalog) -> Result<(), Failure> {
     if key.fingerprint().to_string() == key_fingerprint(catalog) {
         return Ok(());
     }
-    let message = "this is not the key that identifiers in the backup were hashed with: name the \
-                   file of the old cluster's with --key";
+    let message = "the key does not match the one used to hash the backup's identifiers: \
+                   pass the original cluster's key file with --key";
     Err(Failure::invalid(message))
 }
 
@@ -117,12 +117,12 @@ fn target(
     key: &HashKey,
 ) -> Result<StorePlace, Failure> {
     let Some(data) = data else {
-        let missing = || Failure::Usage("name the new cluster's --data or --store".to_owned());
+        let missing = || Failure::Usage("specify --data or --store for the new cluster".to_owned());
         return args.store.clone().ok_or_else(missing);
     };
     if data.path().join("coordinator").exists() {
         let path = data.path().display();
-        let message = format!("`{path}` has a cluster already: name an empty directory");
+        let message = format!("`{path}` already contains a cluster: choose an empty directory");
         return Err(Failure::local(ErrorKind::Conflict, message));
     }
     key::leave(key, data.path())?;
@@ -149,7 +149,8 @@ async fn restore(
         Some(begun) if !begun.is_done => begun.cluster,
         None if present.is_empty() => restored::begin(store).await.map_err(unwritten)?,
         _ => {
-            let message = format!("`{target}` is not empty: name a new place for the cluster");
+            let message =
+                format!("`{target}` is not empty: choose an empty location for the new cluster");
             return Err(Failure::local(ErrorKind::Conflict, message));
         }
     };

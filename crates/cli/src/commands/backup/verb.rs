@@ -6,7 +6,7 @@ use tagma_client::{Connection, Failure};
 use super::{create, delete, list, restore, verify};
 use crate::console::Console;
 
-/// Back up the whole cluster, and make a new one of a backup
+/// Create, list, verify, restore and delete backups of the cluster
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupVerb {
     Create(create::CreateArgs),

@@ -20,13 +20,13 @@ const AT_ONCE: usize = 4;
 /// Damaged objects that are told in full.
 const TOLD_MAX: usize = 20;
 
-/// Read every byte of backups and compare it with what was copied
+/// Verify backups by reading every object and checking its size and checksum
 #[derive(Debug, clap::Args)]
 pub(crate) struct VerifyArgs {
-    /// Where they lie
+    /// Backup location
     #[arg(value_name = "DIR|URL", value_parser = parse_store)]
     place: StorePlace,
-    /// Index of the one to verify [default: all]
+    /// Index of the backup to verify [default: all]
     #[arg(long, value_name = "INDEX")]
     at: Option<u64>,
     #[command(flatten)]
@@ -66,7 +66,7 @@ pub(crate) async fn run(args: &VerifyArgs, console: &mut Console) -> Result<(), 
         return Ok(());
     }
     console.note(&format!(
-        "{} objects of {} backups are as they were copied",
+        "verified {} objects in {} backups: all are intact",
         thousands(answer.objects),
         answer.backups
     ));
@@ -91,7 +91,7 @@ fn judge(failures: Vec<Failure>, objects: u64) -> Result<(), Failure> {
     let count = damaged.len();
     let told = damaged.iter().take(TOLD_MAX).map(ToString::to_string);
     let told = told.collect::<Vec<_>>().join("\n");
-    let message = format!("{count} of {objects} objects are damaged:\n{told}");
+    let message = format!("{count} of {objects} objects are corrupt:\n{told}");
     Err(Failure::local(ErrorKind::Corrupt, message))
 }
 
@@ -104,10 +104,10 @@ mod tests {
         assert_eq!(judge(Vec::new(), 5), Ok(()));
         let gone = Failure::local(ErrorKind::Unavailable, "no answer");
         assert_eq!(judge(vec![gone.clone()], 5), Err(gone.clone()));
-        let damaged = Failure::local(ErrorKind::Corrupt, "a is damaged");
+        let damaged = Failure::local(ErrorKind::Corrupt, "a is corrupt");
         let error = judge(vec![gone, damaged], 5).expect_err("damaged");
         assert_eq!(error.kind(), ErrorKind::Corrupt);
-        let told = "1 of 5 objects are damaged:\na is damaged";
+        let told = "1 of 5 objects are corrupt:\na is corrupt";
         assert_eq!(error.to_string(), told);
     }
 }

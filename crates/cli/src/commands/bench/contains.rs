@@ -9,18 +9,18 @@ use tagma_proto::pb::segment::v1::{ContainsRequest, ReadAt};
 use super::latency::{CallArgs, Latency, Times};
 use crate::{args::parse_person, console::Console};
 
-/// Time how long it takes to tell whether one person is in an expression
+/// Measure the latency of checking whether a person matches an expression
 ///
 ///     tagma bench contains "vip AND NOT churned" --person phone:13800138000 --person crm_id:7
 ///
-/// Calls go one after the other over one open line; the people are asked about in turn.
+/// Calls are sequential, use one open connection, and cycle through the given people.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct BenchContainsArgs {
-    /// The expression
+    /// Segment expression
     #[arg(value_name = "EXPR")]
     expr: String,
-    /// TYPE:VALUE or oneid:N
+    /// Person to check: TYPE:VALUE or oneid:N; can be repeated
     #[arg(long = "person", value_name = "P", required = true, value_parser = parse_person)]
     people: Vec<String>,
     #[command(flatten)]
@@ -64,7 +64,7 @@ pub(crate) async fn run(
     answer.latency.show(console)?;
     let inside = answer.contains.iter().filter(|&&is_in| is_in).count();
     let people = answer.contains.len();
-    console.note(&format!("{inside} of the {people} people are in it"));
+    console.note(&format!("{inside} of {people} people match the expression"));
     Ok(())
 }
 

@@ -9,18 +9,18 @@ use tagma_proto::pb::segment::v1::{CountRequest, CountResponse, ReadAt};
 use super::latency::{CallArgs, Latency, Times};
 use crate::console::Console;
 
-/// Time how long counting an expression takes, as a client sees it
+/// Measure the client-side latency of counting an expression
 ///
 ///     tagma bench count "vip AND app AND NOT churned"
 ///     tagma bench count "a AND b" "b AND a" --calls 10000
 ///
-/// Calls go one after the other over one open line. Every call speaks of another moment, so that
-/// none can be answered from what was computed for an earlier one. Several expressions are asked
-/// in turn and must mean the same people.
+/// Calls are sequential and use one open connection. Each call uses a different value of now(), so
+/// that no result comes from a cache. Several expressions are counted in rotation and must match
+/// the same people.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct BenchCountArgs {
-    /// The expressions
+    /// Segment expressions
     #[arg(value_name = "EXPR", required = true)]
     exprs: Vec<String>,
     #[command(flatten)]
@@ -87,7 +87,7 @@ pub(crate) async fn run(
     }
     answer.latency.show(console)?;
     console.note(&format!(
-        "{} of {} people at index {}; {:.3} ms of the median inside the server",
+        "{} of {} people at index {}; median server time {:.3} ms",
         answer.count, answer.population, answer.index, answer.server_p50_ms
     ));
     Ok(())
@@ -107,7 +107,7 @@ impl Asker<'_> {
             return Ok(counted);
         }
         Err(Failure::invalid(format!(
-            "`{}` holds {} people where `{}` holds {}, both at index {}: time them apart",
+            "`{}` matches {} people but `{}` matches {} at index {}: benchmark them separately",
             expr, counted.count, self.exprs[0], self.first.count, self.index
         )))
     }

@@ -10,11 +10,11 @@ use crate::{console::Console, output::Grid};
 /// Flags of every measurement.
 #[derive(Debug, Clone, Copy, clap::Args)]
 pub(crate) struct CallArgs {
-    /// Calls that are timed
+    /// Number of timed calls
     #[arg(long, value_name = "N", default_value_t = 2_000,
         value_parser = clap::value_parser!(u32).range(1..=10_000_000))]
     pub(crate) calls: u32,
-    /// Calls before them, which open the line and bring tags into memory
+    /// Number of untimed warm-up calls, which open the connection and load tags into memory
     #[arg(long, value_name = "N", default_value_t = 100)]
     pub(crate) warm_up: u32,
 }

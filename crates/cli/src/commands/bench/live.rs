@@ -20,22 +20,23 @@ const PAUSE: Duration = Duration::from_millis(1);
 /// How long a row may take to be counted.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Time how long a row takes from its ack to the first count that has it
+/// Measure the delay from a row's acknowledgement to the first count that includes it
 ///
 ///     tagma bench live "visits_so_far >= 1" --table visits --id member_no
 ///
-/// Sends rows one by one, each of a new person, and counts after each ack until that person is in
-/// the expression. It has to hold for whoever has a row in the table, as one over a live tag does.
+/// Sends rows one at a time, each for a new person. After each acknowledgement, it counts until
+/// that person matches the expression. The expression must match every person who has a row in the
+/// table, as a condition on a live tag can.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct BenchLiveArgs {
-    /// The expression
+    /// Segment expression
     #[arg(value_name = "EXPR")]
     expr: String,
-    /// The table that the rows go to; they stay there, and so do their people
+    /// Table to write rows to; the rows and the people they create are not removed afterwards
     #[arg(long, value_name = "T", value_parser = Name::new)]
     table: Name,
-    /// The column of the table that holds the identifier of each new person
+    /// Column that holds the identifier of each new person
     #[arg(long, value_name = "COLUMN", value_parser = Name::new)]
     id: Name,
     #[command(flatten)]
@@ -87,7 +88,7 @@ pub(crate) async fn run(
         return Ok(());
     }
     answer.latency.show(console)?;
-    console.note(&format!("{} people are in it by now", answer.count));
+    console.note(&format!("{} people now match the expression", answer.count));
     Ok(())
 }
 
@@ -100,7 +101,8 @@ impl Sender<'_> {
         while self.count_now().await? < self.count {
             if acked.elapsed() > PATIENCE {
                 let message = format!(
-                    "a row has not come to `{}` for {} s: does it hold for whoever has a row?",
+                    "a new person did not match `{}` within {} s: the expression must match every \
+                     person who has a row in the table",
                     self.args.expr,
                     PATIENCE.as_secs()
                 );
@@ -120,7 +122,10 @@ impl Sender<'_> {
             return Ok(counted);
         }
         let expr = &self.args.expr;
-        let message = format!("others come into `{expr}` meanwhile: take one that is left alone");
+        let message = format!(
+            "other writes added people to `{expr}` during the benchmark: use an expression that \
+             they do not affect"
+        );
         Err(Failure::invalid(message))
     }
 }

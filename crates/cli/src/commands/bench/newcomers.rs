@@ -65,7 +65,8 @@ impl<'a> Newcomers<'a> {
         let taken = self.connection.write(write).await?;
         if (taken.rows, taken.created) != (1, 1) {
             let (table, id) = (self.table, self.id);
-            let message = format!("a row of `{table}` with nothing but `{id}` makes no person");
+            let message =
+                format!("a row of `{table}` with only `{id}` set does not create a person");
             return Err(Failure::invalid(message));
         }
         self.sent = number;

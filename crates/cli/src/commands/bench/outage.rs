@@ -17,29 +17,30 @@ const PAUSE: Duration = Duration::from_millis(10);
 /// How long questions and rows may fail after the time is over before nobody waits any more.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Time for how long a cluster does not answer while you restart or kill its processes
+/// Measure downtime while you restart or kill the cluster's processes
 ///
 ///     tagma bench outage "vip AND NOT churned" --for 5m
 ///     tagma bench outage --table visits --id member_no --for 5m
 ///
-/// Counts the expression without a break, all the time at one index, and never asks a question
-/// again: each one that fails is told. Rows are sent one by one, each of a new person, until they
-/// are acknowledged; each time that --request-timeout passes without that is told. The longest wait
-/// is the longest time between two answers, or two acknowledgements. What still fails a minute
-/// after the time is given up: then the outage is told as far as it has come.
+/// Counts the expression continuously at a fixed log index. Queries are never retried, and every
+/// failure is counted. With --table, it sends rows one at a time, each for a new person, and
+/// retries each until it is acknowledged; every expiry of --request-timeout counts as a failure.
+/// The longest wait is the longest gap between two responses or two acknowledgements. If requests
+/// still fail one minute after --for has elapsed, the command gives up and reports the outage so
+/// far.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct BenchOutageArgs {
-    /// The expression
+    /// Segment expression to count
     #[arg(value_name = "EXPR", required_unless_present = "table")]
     expr: Option<String>,
-    /// The table that rows go to; they stay there, and so do their people
+    /// Table to write rows to; the rows and the people they create are not removed afterwards
     #[arg(long, value_name = "T", value_parser = Name::new, requires = "id")]
     table: Option<Name>,
-    /// The column of the table that holds the identifier of each new person
+    /// Column that holds the identifier of each new person
     #[arg(long, value_name = "COLUMN", value_parser = Name::new, requires = "table")]
     id: Option<Name>,
-    /// For how long, or until the next answer where there is none at its end
+    /// Duration of the measurement; extended until the next success if it ends during an outage
     #[arg(long = "for", value_name = "TIME", default_value = "1m", value_parser = parse_duration)]
     lasting: Duration,
 }
@@ -130,7 +131,10 @@ async fn ask(expr: &str, lasting: Duration, connection: &Connection) -> Result<Q
             Ok(counted) if at.is_some() && counted.count != told.count => {
                 let (before, now, index) = (told.count, counted.count, counted.log_index);
                 let message = format!("{before} people, then {now}, both at index {index}");
-                return Err(Failure::internal("two answers to one question", message));
+                return Err(Failure::internal(
+                    "the same query returned different results",
+                    message,
+                ));
             }
             Ok(counted) => {
                 wait.end();
@@ -251,13 +255,11 @@ impl Answer {
         console.grid(&grid)?;
         let error = self.questions.as_ref().and_then(|told| told.error.as_ref());
         if let Some(error) = error {
-            console.note(&format!("the first question that failed: {error}"));
+            console.note(&format!("first query failure: {error}"));
         }
         let error = self.rows.as_ref().and_then(|told| told.error.as_ref());
         if let Some(error) = error {
-            console.note(&format!(
-                "the first row that was not taken in time: {error}"
-            ));
+            console.note(&format!("first write failure: {error}"));
         }
         Ok(())
     }

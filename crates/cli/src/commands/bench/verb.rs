@@ -6,7 +6,7 @@ use tagma_client::{Connection, Failure};
 use super::{contains, count, live, outage};
 use crate::console::Console;
 
-/// Measure how fast a running cluster answers, and for how long it does not
+/// Measure the latency and downtime of a running cluster
 #[derive(Debug, Subcommand)]
 pub(crate) enum BenchVerb {
     Count(count::BenchCountArgs),

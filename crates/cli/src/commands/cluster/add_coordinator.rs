@@ -6,21 +6,22 @@ use tagma_proto::pb::cluster::v1::AddCoordinatorRequest;
 use super::settled::{Awaited, settled};
 use crate::console::Console;
 
-/// Let one more coordinator take part
+/// Add a coordinator to the cluster
 ///
 ///     tagma coordinator --join http://10.0.0.1:7700 --advertise http://10.0.0.4:7700 …
 ///     tagma cluster add-coordinator http://10.0.0.4:7700
 ///
-/// It gets a copy of the log first, and a vote once it has caught up; writes go on meanwhile. Start
-/// it before or after this command, which returns when it votes. 3 coordinators go on without any
-/// one of them, 5 without any two; 2 and 4 bear no more than 1 and 3.
+/// The new coordinator first replicates the log and becomes a voter once it has caught up. Writes
+/// continue meanwhile. Start it before or after this command, which returns when it is a voter. 3
+/// coordinators tolerate one failure and 5 tolerate two; 2 and 4 tolerate no more than 1 and 3.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct AddArgs {
-    /// Where others reach it, as in its own --advertise
+    /// URL of the new coordinator, as in its --advertise
     #[arg(value_name = "URL")]
     address: String,
-    /// Without a vote for good: it answers questions and takes in rows, and no majority needs it
+    /// Add it as a permanent learner, which serves queries and accepts rows but does not vote or
+    /// count towards the quorum
     #[arg(long)]
     learner: bool,
 }
@@ -45,6 +46,6 @@ pub(crate) async fn run(
     if console.json(&added)? {
         return Ok(());
     }
-    console.note(&format!("coordinator {node} takes part"));
+    console.note(&format!("coordinator {node} has joined the cluster"));
     Ok(())
 }

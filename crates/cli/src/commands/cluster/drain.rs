@@ -13,22 +13,22 @@ use crate::{console::Console, output::Bar};
 /// Pause between two looks.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Move everything off a worker, so that it may be stopped
+/// Move all shards off a worker so that it can be stopped
 ///
 ///     tagma cluster drain w3
 ///     tagma cluster drain w3 --undo
 ///
-/// Questions are answered all the while. It returns once other workers answer for every shard. The
-/// worker is given nothing more, not even after a restart, until that is undone.
+/// Queries are served throughout. The command returns when other workers serve all of the shards.
+/// The worker is assigned no shards, even after a restart, until you run it with --undo.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct DrainArgs {
-    /// The worker's name, as `tagma cluster status` shows it
+    /// Worker name, as shown by `tagma cluster status`
     worker: String,
-    /// Give it shards again
+    /// Cancel the drain, so that the worker is assigned shards again
     #[arg(long, conflicts_with = "no_wait")]
     undo: bool,
-    /// Return at once; the same command again waits
+    /// Return immediately; run the command again without this flag to wait
     #[arg(long)]
     no_wait: bool,
 }
@@ -83,21 +83,21 @@ pub(crate) async fn run(
 fn words(args: &DrainArgs, drained: &DrainWorkerResponse) -> String {
     let (worker, left) = (&args.worker, drained.shards_left);
     match (args.undo, left) {
-        (true, _) => format!("{worker} is given shards again"),
+        (true, _) => format!("{worker} can be assigned shards again"),
         (false, 0) => {
-            format!("{worker} holds nothing, and others answer for every shard: it may be stopped")
+            format!("{worker} is drained and other workers serve all shards: it can be stopped")
         }
         (false, _) => format!(
-            "{worker} is being drained, {left} shards are left: do not stop it before \
-             `tagma cluster drain {worker}` has returned"
+            "{worker} is draining, {left} shards remain: do not stop it until `tagma cluster \
+             drain {worker}` returns"
         ),
     }
 }
 
 fn nobody_else(worker: &str, drained: &DrainWorkerResponse) -> Failure {
     let message = format!(
-        "there is no other worker that can take {} shards of {worker}: start one and drain \
-         {worker} again, or keep it with --undo",
+        "no other worker is available for {} shards of {worker}: start one and drain {worker} \
+         again, or cancel the drain with --undo",
         drained.shards_left
     );
     Failure::local(ErrorKind::Unavailable, message)

@@ -6,13 +6,13 @@ use tagma_proto::pb::cluster::v1::RemoveWorkerRequest;
 
 use crate::console::Console;
 
-/// Forget a worker for ever
+/// Remove a worker from the cluster permanently
 ///
-/// It must hold nothing: drain it first. One that is dead holds nothing once others have taken
-/// over. Its name is refused from then on.
+/// The worker must hold no shards: drain it first. A dead worker holds none once other workers have
+/// taken them over. Its name cannot be used again.
 #[derive(Debug, clap::Args)]
 pub(crate) struct RemoveArgs {
-    /// The worker's name, as `tagma cluster status` shows it
+    /// Worker name, as shown by `tagma cluster status`
     worker: String,
 }
 
@@ -36,10 +36,7 @@ pub(crate) async fn run(
         index: removed.log_index,
     };
     if !console.json(&answer)? {
-        console.note(&format!(
-            "{} is no part of the cluster any more",
-            args.worker
-        ));
+        console.note(&format!("{} was removed from the cluster", args.worker));
     }
     Ok(())
 }

@@ -7,13 +7,14 @@ use tagma_proto::pb::cluster::v1::RemoveCoordinatorRequest;
 use super::settled::{Awaited, settled};
 use crate::console::Console;
 
-/// Let a coordinator take no part any more
+/// Remove a coordinator from the cluster permanently
 ///
-/// Its number is never given again. Refused where the others would be no majority. Afterwards it
-/// answers nothing but that it was removed: stop it, and delete its folder.
+/// Its ID is never reused. The command is rejected if the remaining coordinators would not form a
+/// quorum. A removed coordinator only responds that it was removed: stop it and delete its data
+/// directory.
 #[derive(Debug, clap::Args)]
 pub(crate) struct RemoveArgs {
-    /// Its number in `tagma cluster status`
+    /// Coordinator ID, as shown by `tagma cluster status`
     #[arg(value_name = "ID")]
     id: u64,
 }
@@ -40,6 +41,6 @@ pub(crate) async fn run(
     if console.json(&Answer { id })? {
         return Ok(());
     }
-    console.note(&format!("coordinator {id} is removed: stop it"));
+    console.note(&format!("coordinator {id} was removed: stop its process"));
     Ok(())
 }

@@ -7,21 +7,22 @@ use tagma_proto::pb::cluster::v1::{AddCoordinatorRequest, StatusRequest};
 use super::settled::{Awaited, settled};
 use crate::console::Console;
 
-/// Put a new coordinator in the place of one that is lost
+/// Replace a lost coordinator with a new one
 ///
 ///     tagma cluster replace-coordinator 2
 ///     tagma cluster replace-coordinator 2 http://10.0.0.9:7700
 ///
-/// For a machine that is gone, or a folder: a coordinator never goes on with an empty one under its
-/// old number, since it has forgotten what it has promised. The new one gets a number of its own
-/// and a copy of the log; the old one leaves in the same moment that the new one gets its vote.
+/// Use this when a machine or its data directory is lost. A coordinator cannot rejoin under its old
+/// ID with an empty data directory, because it has lost its Raft log and votes. The new coordinator
+/// gets a new ID and replicates the log. The old one is removed in the same step that makes the new
+/// one a voter.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ReplaceArgs {
-    /// Number of the lost one in `tagma cluster status`
+    /// ID of the lost coordinator, as shown by `tagma cluster status`
     #[arg(value_name = "ID")]
     id: u64,
-    /// Where the new one is reached [default: where the lost one was]
+    /// URL of the new coordinator [default: the URL of the lost one]
     #[arg(value_name = "URL")]
     address: Option<String>,
 }
@@ -35,7 +36,7 @@ pub(crate) async fn run(
     let mut old = nodes.filter(|node| node.role == "coordinator" && node.id == args.id);
     let old = old.next().ok_or_else(|| {
         let id = args.id;
-        let words = format!("there is no coordinator {id}: see `tagma cluster status`");
+        let words = format!("coordinator {id} does not exist: see `tagma cluster status`");
         Failure::local(ErrorKind::NotFound, words)
     })?;
     let learner = old.membership == "learner";
@@ -55,7 +56,7 @@ pub(crate) async fn run(
         return Ok(());
     }
     console.note(&format!(
-        "coordinator {node} takes part in the place of {}",
+        "coordinator {node} has replaced coordinator {}",
         args.id
     ));
     Ok(())

@@ -6,16 +6,16 @@ use tagma_proto::pb::cluster::v1::SetReplicationRequest;
 
 use crate::console::Console;
 
-/// Say how many workers hold each shard
+/// Set the replication factor: the number of workers that hold each shard
 ///
 ///     tagma cluster replicate 2
 ///
-/// With 2 or more, questions are answered without a break when a worker dies. All of them read the
-/// same files: it takes memory on the workers, and no room in the object store.
+/// With 2 or more, queries are served without interruption when a worker fails. Replicas read the
+/// same files, so they use worker memory but no extra space in the object store.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ReplicateArgs {
-    /// Workers for each shard
+    /// Number of workers per shard
     #[arg(value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     holders: u16,
 }
@@ -41,7 +41,7 @@ pub(crate) async fn run(
     };
     if !console.json(&answer)? {
         console.note(&format!(
-            "each shard is to be held by {} workers: `tagma cluster status` shows how far that is",
+            "replication factor set to {}: see `tagma cluster status` for progress",
             args.holders
         ));
     }

@@ -6,22 +6,23 @@ use tagma_proto::pb::cluster::v1::SkipEntryRequest;
 
 use crate::console::Console;
 
-/// Let shards go on without the rows of a damaged log entry
+/// Skip a corrupt log entry so that stalled shards can continue without its rows
 ///
-///     tagma cluster skip 48213              # the entry that `tagma cluster status` names
-///     tagma cluster skip 48213 --settled    # its rows are loaded again
+///     tagma cluster skip 48213              # the entry shown by `tagma cluster status`
+///     tagma cluster skip 48213 --settled    # after reloading its rows
 ///
-/// A shard stands still before an entry whose object is damaged: what came later cannot be read.
-/// If the object cannot be put back from a backup, its rows are lost for these shards; the people
-/// whom it created stay. Every answer warns of that, until you say that it is settled: undo the
-/// loads of that time and load their files again, or accept the loss.
+/// A shard stalls at an entry whose object is corrupt, and later entries cannot be read. If the
+/// object cannot be restored from a backup, skip the entry: these shards lose its rows, but the
+/// people it created remain. Every response then includes a warning until you run the command with
+/// --settled. Before that, undo the loads from that time and load their files again, or accept the
+/// loss.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct SkipArgs {
-    /// Index of the entry
+    /// Log index of the entry
     #[arg(value_name = "INDEX")]
     entry: u64,
-    /// The rows are there again, or nobody misses them: answers warn no longer
+    /// Clear the warning, after the rows were reloaded or their loss was accepted
     #[arg(long)]
     settled: bool,
 }
@@ -52,9 +53,9 @@ pub(crate) async fn run(
     };
     if !console.json(&answer)? {
         console.note(&match args.settled {
-            true => format!("answers warn of entry {} no longer", args.entry),
+            true => format!("cleared the warning about entry {}", args.entry),
             false => format!(
-                "{} shards go on without the rows of entry {}",
+                "{} shards continue without the rows of entry {}",
                 answer.shards.len(),
                 args.entry
             ),

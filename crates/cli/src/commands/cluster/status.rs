@@ -256,7 +256,7 @@ fn state(shard: &ShardAnswer) -> String {
     let mut holders = shard.holders.iter();
     match holders.any(|holder| holder.applied_index.is_some()) {
         true => "ok".to_owned(),
-        false => "nobody answers".to_owned(),
+        false => "not served".to_owned(),
     }
 }
 

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::console::Console;
 
-/// Look at the cluster, say which workers hold its shards, change its coordinators
+/// Show cluster status, and manage workers, replication and coordinators
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterVerb {
     Status(status::StatusArgs),

@@ -3,16 +3,16 @@
 /// Which letters.
 #[derive(Debug, clap::Args)]
 pub(super) struct Chosen {
-    /// Rows that were meant for this table
+    /// Only rows that were sent to this table
     #[arg(long, value_name = "TABLE")]
     pub(super) table: Option<String>,
-    /// Rows of this file, as `tagma load list` names it, or of this producer
+    /// Only rows from this file (as shown by `tagma load list`) or producer
     #[arg(long, value_name = "SOURCE")]
     pub(super) source: Option<String>,
-    /// Rows of this load, by its ID in `tagma load list`
+    /// Only rows from the load with this ID (as shown by `tagma load list`)
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) load: Option<u64>,
-    /// Rows whose reason holds this text, in any case
+    /// Only rows whose rejection reason contains this text (case-insensitive)
     #[arg(long, value_name = "TEXT")]
     pub(super) reason: Option<String>,
 }

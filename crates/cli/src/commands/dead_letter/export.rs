@@ -4,18 +4,15 @@ use std::{io::Write, path::PathBuf};
 
 use serde::Serialize;
 use tagma_client::{Connection, Failure};
-use tagma_load::{
-    ONLY_ITS_START,
-    export::{Existing, NewFile},
-};
+use tagma_load::{ONLY_ITS_START, export::NewFile};
 
 use super::{chosen::Chosen, pages::Pages};
-use crate::console::Console;
+use crate::{args::OverwriteArgs, console::Console};
 
-/// Write rows that went to no table to a file: mend them there, then load it
+/// Export dead letters (rejected rows) to a file, to fix them and load them again
 ///
-/// One JSON object a row, as `tagma load` reads them. Rows that have no columns, since they could
-/// not be read at all, are written by --raw instead.
+/// Writes one JSON object per row, in the format that `tagma load` reads. Rows that could not be
+/// parsed into columns are exported with --raw instead.
 ///
 ///     tagma dead-letter export --table orders --out orders.ndjson
 ///     tagma load orders.ndjson --table orders
@@ -27,13 +24,13 @@ use crate::console::Console;
 pub(crate) struct ExportArgs {
     #[command(flatten)]
     chosen: Chosen,
-    /// Read at this log index instead of the newest one
+    /// Read at this log index instead of the latest one
     #[arg(long, value_name = "INDEX")]
     at: Option<u64>,
-    /// Write the rows that could not be read, each as it came, instead of those that could
+    /// Export only the rows that could not be parsed, as they were received
     #[arg(long)]
     raw: bool,
-    /// The file: NDJSON, or with --raw lines as the source had them; always in UTF-8
+    /// Output file, always in UTF-8: NDJSON, or the original lines with --raw
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
     #[command(flatten)]
@@ -78,20 +75,20 @@ pub(crate) async fn run(
         return Ok(());
     }
     let (rows, out, index) = (answer.rows, args.out.display(), answer.index);
-    console.note(&format!("{rows} rows in {out}, at index {index}"));
+    console.note(&format!("wrote {rows} rows to {out}, at index {index}"));
     match (answer.left_out - answer.too_long, args.raw) {
         (0, _) => {}
         (others, false) => console.note(&format!(
-            "{others} left out that could not be read at all: --raw writes these"
+            "skipped {others} rows that could not be parsed: export them with --raw"
         )),
         (others, true) => console.note(&format!(
-            "{others} left out that could be read: without --raw these are written"
+            "skipped {others} rows that could be parsed: export them without --raw"
         )),
     }
     if answer.too_long > 0 {
         console.note(&format!(
-            "{} left out that were too long to keep: `tagma dead-letter list --reason \
-             '{ONLY_ITS_START}'` tells where their sources have them",
+            "skipped {} rows that were too long to store in full: `tagma dead-letter list \
+             --reason '{ONLY_ITS_START}'` shows their sources and row numbers",
             answer.too_long
         ));
     }

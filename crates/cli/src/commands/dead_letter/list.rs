@@ -13,7 +13,7 @@ use crate::{
 /// Characters of a row that a table shows.
 const SHOWN: usize = 60;
 
-/// List rows that went to no table, oldest first, each with its reason
+/// List dead letters (rejected rows) with their reasons, oldest first
 ///
 ///     tagma dead-letter list --table orders
 #[derive(Debug, clap::Args)]
@@ -21,10 +21,10 @@ const SHOWN: usize = 60;
 pub(crate) struct ListArgs {
     #[command(flatten)]
     chosen: Chosen,
-    /// Read at this log index instead of the newest one
+    /// Read at this log index instead of the latest one
     #[arg(long, value_name = "INDEX")]
     at: Option<u64>,
-    /// How many at most
+    /// Maximum number of rows to list
     #[arg(long, value_name = "N", default_value_t = 100)]
     limit: u32,
 }

@@ -8,7 +8,7 @@ pub(crate) mod replay;
 
 use clap::Subcommand;
 
-/// See rows that went to no table, read them again, or get them back to mend them
+/// List, replay and export dead letters (rejected rows)
 #[derive(Debug, Subcommand)]
 pub(crate) enum DeadLetterVerb {
     List(list::ListArgs),

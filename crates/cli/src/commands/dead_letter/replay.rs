@@ -8,15 +8,15 @@ use tagma_proto::pb::ingest::v1::ReplayDeadLettersRequest;
 use super::chosen::Chosen;
 use crate::{console::Console, output::Bars};
 
-/// Read rows again that went to no table
+/// Retry dead letters (rejected rows) against the current table definitions
 ///
-///     tagma apply -f tables/orders.yaml         a column that takes the rows now
+///     tagma apply -f tables/orders.yaml         # change the table to accept the rows
 ///     tagma dead-letter replay --table orders
 ///     tagma dead-letter replay --load 7 --reason 'no date'
 ///
-/// By the tables as they are now: rows that are good now go to their table, each once however often
-/// this is run or broken off; the others stay, with the reason that they have now. Rows keep their
-/// place in the order of arrival, and `tagma load undo` takes them back with their load.
+/// Rows that are now valid are written to their table exactly once, even if the command is repeated
+/// or interrupted. The others remain dead letters, with an updated reason. Replayed rows keep their
+/// original arrival order, and `tagma load undo` removes them with their load.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ReplayArgs {
@@ -49,7 +49,7 @@ pub(crate) async fn run(
         page_size: 0,
     };
     let bars = Bars::new(console.shows_progress());
-    let bar = bars.count("reading rows again");
+    let bar = bars.count("replaying dead letters");
     let mut answer = Answer::default();
     loop {
         let page = connection.replay_dead_letters(request.clone()).await?;
@@ -75,13 +75,13 @@ pub(crate) async fn run(
         index,
     } = answer;
     console.note(&format!(
-        "{} rows went to their tables, {} stay dead letters, {} people created, index {index}",
+        "{} rows written to their tables, {} still rejected, {} people created, index {index}",
         thousands(rows),
         thousands(staying),
         thousands(created),
     ));
     if staying > 0 {
-        console.note("why: tagma dead-letter list");
+        console.note("see `tagma dead-letter list` for the reasons");
     }
     Ok(())
 }

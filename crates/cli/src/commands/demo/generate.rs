@@ -8,20 +8,20 @@ use tagma_demo::{FileFormat, Settings, Summary, generate};
 
 use crate::{console::Console, output::Bar, output::Grid};
 
-/// Write the demo's world: a chain of clinics, five sources, noise, and the truth
+/// Generate the demo data set: a chain of clinics with five noisy sources and ground truth
 ///
 ///     tagma demo generate --out clinic
 ///     tagma demo generate --out clinic --people 2000000 --format parquet
 ///
-/// The same people, seed, day and format make the same bytes on every machine. `truth/` says whose
-/// each record is; nothing in it is to be loaded.
+/// The same --people, --seed, --today and --format produce identical files on every machine.
+/// `truth/` maps each record to its real person; do not load its files.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct GenerateArgs {
-    /// Where to: a directory that is empty or does not exist
+    /// Output directory, which must be empty or not exist
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
-    /// How many people there are
+    /// Number of people
     #[arg(
         long,
         value_name = "N",
@@ -29,18 +29,34 @@ pub(crate) struct GenerateArgs {
         value_parser = clap::value_parser!(u32).range(1..=20_000_000)
     )]
     people: u32,
-    /// Another seed makes another world
+    /// Random seed
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
-    /// The first day that is not in the data
+    /// Current date of the data set; the data ends on the day before
     #[arg(long, value_name = "DATE", default_value = "2026-07-01", value_parser = day)]
     today: i32,
-    /// How the sources' files are written
+    /// File format of the sources
     #[arg(long, value_enum, default_value = "csv")]
-    format: FileFormat,
-    /// Replace the world that is in the directory
+    format: FormatFlag,
+    /// Replace an existing data set in the output directory
     #[arg(long)]
     force: bool,
+}
+
+/// The values of `--format`.
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum FormatFlag {
+    Csv,
+    Parquet,
+}
+
+impl From<FormatFlag> for FileFormat {
+    fn from(flag: FormatFlag) -> Self {
+        match flag {
+            FormatFlag::Csv => Self::Csv,
+            FormatFlag::Parquet => Self::Parquet,
+        }
+    }
 }
 
 /// 2024-01-01: three years before it, every shop was open.
@@ -53,7 +69,7 @@ fn day(text: &str) -> Result<i32, String> {
     if (FIRST_DAY..=LAST_DAY).contains(&day) {
         return Ok(day);
     }
-    Err("it is not from 2024-01-01 to 2100-12-31".to_owned())
+    Err("the date must be between 2024-01-01 and 2100-12-31".to_owned())
 }
 
 pub(crate) async fn run(args: &GenerateArgs, console: &mut Console) -> Result<(), Failure> {
@@ -65,7 +81,7 @@ pub(crate) async fn run(args: &GenerateArgs, console: &mut Console) -> Result<()
     let bar = Bar::rows(console.shows_progress(), settings.people.into(), "people");
     let summary = generate(
         settings,
-        args.format,
+        args.format.into(),
         &args.out,
         args.force,
         &Progress::new(bar),
@@ -87,13 +103,13 @@ fn tell(console: &mut Console, summary: &Summary) -> Result<(), Failure> {
     let noise = &world.noise;
     for (what, share) in [
         ("people in one source only", noise.single_source_people),
-        ("phones that are shared", noise.shared_phones),
+        ("shared phones", noise.shared_phones),
         (
-            "typed identifiers that are mistyped",
+            "mistyped identifiers among those entered by hand",
             noise.mistyped_identifiers,
         ),
-        ("devices handed on", noise.handed_on_devices),
-        ("phones that are masked", noise.masked_phones),
+        ("devices that changed owner", noise.handed_on_devices),
+        ("masked phones", noise.masked_phones),
         ("appointments corrected later", noise.corrected_appointments),
     ] {
         let (count, of) = (thousands(share.count), thousands(share.of));

@@ -9,7 +9,7 @@ mod tests;
 
 use clap::Subcommand;
 
-/// Make a world of customers to try Tagma on, and score what it makes of them
+/// Generate demo data, and score identity resolution against its ground truth
 #[derive(Debug, Subcommand)]
 pub(crate) enum DemoVerb {
     Generate(generate::GenerateArgs),

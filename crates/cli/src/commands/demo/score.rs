@@ -7,22 +7,23 @@ use tagma_demo::{Pairs, Score, score};
 
 use crate::{console::Console, output::Grid};
 
-/// Score OneIDs against the truth of a generated world
+/// Score OneIDs against the ground truth of a generated data set
 ///
 ///     tagma members TRUE --out people.csv --identifiers crm_id,phone,openid,unionid
 ///     tagma demo score --truth clinic/truth --assignment people.csv
 ///
-/// Precision and recall over pairs: of all pairs that got the same OneID, how many are of the same
-/// person; and the other way round. The assignment is CSV with a heading: `oneid` and a column for
-/// each identifier type, several values joined by `;`; or `type,value,oneid`; or
+/// Reports pairwise precision and recall. Precision is the share of pairs with the same OneID that
+/// belong to the same person; recall is the share of pairs of the same person that have the same
+/// OneID. The assignment is a CSV file with a header row, in one of three layouts: `oneid` plus a
+/// column per identifier type (multiple values joined by `;`), `type,value,oneid`, or
 /// `source,key,oneid` for records.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ScoreArgs {
-    /// The directory `truth` of a generated world
+    /// The `truth` directory of a generated data set
     #[arg(long, value_name = "DIR")]
     truth: PathBuf,
-    /// Which OneID was given to what
+    /// CSV file that maps identifiers or records to OneIDs
     #[arg(long, value_name = "FILE")]
     assignment: PathBuf,
 }
@@ -52,7 +53,8 @@ fn tell(console: &mut Console, score: &Score) -> Result<(), Failure> {
     row("decidable", &score.decidable);
     console.grid(&grid)?;
     console.note(&format!(
-        "{} things of one person each, {} of them without a OneID; {} others passed over",
+        "scored {} identifiers or records that belong to one person each, {} of them without a \
+         OneID; skipped {} others",
         thousands(score.elements),
         thousands(score.missing),
         thousands(score.passed_over),

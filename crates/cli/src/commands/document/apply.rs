@@ -9,27 +9,27 @@ use tagma_proto::pb::catalog::v1::ApplyRequest;
 use super::{plan_file::PlanFile, source_files};
 use crate::{console::Console, output::Grid};
 
-/// Create or change identifier types, tables, tags and segments from YAML
+/// Create or update identifier types, tables, tags and segments from YAML
 ///
-/// All documents of all files are taken, or none. Directories are read recursively, *.yaml and
-/// *.yml in the order of names.
+/// The change is atomic: either all documents in all files are applied, or none. Directories are
+/// searched recursively for *.yaml and *.yml files, in name order.
 ///
 ///     tagma apply -f definitions/
 ///     tagma apply -f tags.yaml segments.yaml
-///     tagma apply -f definitions/ --prune    # and delete what is not defined there
-///     tagma apply --plan change.json         # exactly what `tagma plan --out` has shown
+///     tagma apply -f definitions/ --prune    # also delete what is not defined there
+///     tagma apply --plan change.json         # apply a plan saved by `tagma plan --out`
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ApplyArgs {
-    /// Files and directories
+    /// YAML files and directories
     #[arg(short, long = "file", value_name = "DIR|FILE", num_args = 1..,
           required_unless_present = "plan")]
     files: Vec<PathBuf>,
-    /// A plan of `tagma plan --out`; refused where definitions have changed since
+    /// Plan file from `tagma plan --out`; rejected if definitions have changed since it was saved
     #[arg(long, value_name = "FILE", conflicts_with = "files")]
     plan: Option<PathBuf>,
-    /// Delete tags, segments and templates that no document defines: `tagma plan --prune` shows
-    /// which these are
+    /// Delete tags, segments and templates that no document defines; preview this with
+    /// `tagma plan --prune`
     #[arg(long, conflicts_with = "plan")]
     prune: bool,
 }

@@ -16,40 +16,40 @@ use crate::{
     output::{Grid, Instant},
 };
 
-/// Show what YAML documents would change, and whom, without changing anything
+/// Preview the changes that YAML documents would make and the people they would affect
 ///
-/// Tells every document that is new or differs, key by key, who reads it, itself or through others,
-/// and for every segment that is concerned, by its own document or by one that it reads, its size
-/// now and then, how many people would enter and how many would leave. Tags of rules and columns
-/// count by the values that their next run would give them. For other rules of identifier types:
-/// how many people `tagma identity re-resolve` would merge and split then.
+/// Shows each new or changed document key by key, with the definitions that depend on it directly
+/// or indirectly. For each segment that changes, or depends on a changed definition, it shows the
+/// size before and after and how many people would enter and leave. Rule tags and column tags are
+/// evaluated with the values that their next run would produce. If identifier rules change, it
+/// shows how many people `tagma identity re-resolve` would merge and split.
 ///
 ///     tagma plan -f definitions/
 ///     tagma plan -f definitions/ --out change.json && tagma apply --plan change.json
-///     tagma plan -f definitions/ --prune     # also what is not defined there any more
+///     tagma plan -f definitions/ --prune     # also show what would be deleted
 ///
-/// `tagma apply --plan` does exactly what was shown, and refuses where definitions have changed in
-/// between.
+/// `tagma apply --plan` applies exactly what was shown, and fails if definitions have changed in
+/// the meantime.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct PlanArgs {
-    /// Files and directories
+    /// YAML files and directories
     #[arg(short, long = "file", value_name = "DIR|FILE", required = true, num_args = 1..)]
     files: Vec<PathBuf>,
-    /// Take the documents for all that there is to be: tags, segments and templates that they do
-    /// not define would be deleted. Refused where something that stays reads one of them
+    /// Treat the documents as the complete set: plan to delete tags, segments and templates that
+    /// they do not define. Rejected if a remaining definition depends on one of these
     #[arg(long)]
     prune: bool,
-    /// Keep the plan in a file for `tagma apply --plan`
+    /// Save the plan to a file for `tagma apply --plan`
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Name this many of the people who would enter and of those who would leave each segment, and
-    /// of those who would be merged and split
+    /// Number of example people to show who would enter or leave each segment, or be merged or
+    /// split
     #[arg(long, value_name = "N", default_value_t = 5,
           value_parser = clap::value_parser!(u32).range(0..=100))]
     sample: u32,
-    /// Tell this many values of tags by which those who would enter a segment, and those who would
-    /// leave it, differ most from everybody
+    /// Number of tag values to show that best distinguish the people who would enter or leave a
+    /// segment from the whole population
     #[arg(long, value_name = "N", default_value_t = 3,
           value_parser = clap::value_parser!(u32).range(0..=100))]
     values: u32,
@@ -84,7 +84,7 @@ pub(crate) async fn run(
     show(&answer, console)?;
     if let Some(path) = &args.out {
         let path = path.display();
-        console.note(&format!("to do exactly this: tagma apply --plan {path}"));
+        console.note(&format!("to apply this plan: tagma apply --plan {path}"));
     }
     Ok(())
 }
@@ -166,8 +166,8 @@ fn consequences(changes: &[PlannedChange]) -> Vec<String> {
     ];
     let rules = rules.into_iter().map(|name| {
         format!(
-            "identifier type `{name}`: the new rules hold for records that come from now on; \
-             people who are known stay as they are until `tagma identity re-resolve`"
+            "identifier type `{name}`: the new rules apply only to new records; existing people \
+             are unchanged until you run `tagma identity re-resolve`"
         )
     });
     told.into_iter().flatten().chain(rules).collect()
@@ -183,7 +183,7 @@ fn breaking(changes: &[PlannedChange], effects: &[SegmentEffect]) -> Vec<String>
     };
     let told = gone.clone().map(|planned| {
         let (document, name) = (&planned.document, &planned.name);
-        format!("{document} `{name}` would be deleted: who asks for it by name gets an error")
+        format!("{document} `{name}` would be deleted: requests that refer to it will fail")
     });
     let staying = effects.iter().filter(|effect| !is_gone(effect));
     let broken = staying.filter_map(|effect| {
@@ -194,7 +194,8 @@ fn breaking(changes: &[PlannedChange], effects: &[SegmentEffect]) -> Vec<String>
         }
         let before = effect.before.filter(|before| *before > 0)?;
         let before = thousands(before);
-        is_empty(effect).then(|| format!("segment `{name}` would be empty: it has {before} people"))
+        is_empty(effect)
+            .then(|| format!("segment `{name}` would be empty: it currently has {before} people"))
     });
     told.chain(broken).collect()
 }
@@ -222,7 +223,7 @@ fn empty(effects: &[SegmentEffect]) -> Option<String> {
         .filter(|effect| effect.before.unwrap_or(0) == 0);
     let names = effects.filter(|effect| is_empty(effect));
     let names: Vec<String> = names.map(|effect| format!("`{}`", effect.name)).collect();
-    (!names.is_empty()).then(|| format!("nobody would be in {}", names.join(", ")))
+    (!names.is_empty()).then(|| format!("these segments would be empty: {}", names.join(", ")))
 }
 
 /// Whether it is known that nobody would be in a segment.
@@ -246,11 +247,11 @@ fn runs(effects: &[SegmentEffect]) -> Vec<String> {
     }
     let known = known.into_iter().map(|(tags, segments)| {
         let (tags, segments) = (tags.join(", "), segments.join(", "));
-        format!("sizes of {segments} are those after the next run of {tags}")
+        format!("the sizes shown for {segments} apply after the next run of {tags}")
     });
     let unknown = unknown.into_iter().map(|(tags, segments)| {
         let (tags, segments) = (tags.join(", "), segments.join(", "));
-        format!("who will be in {segments} only a run of {tags} can tell")
+        format!("the members of {segments} are unknown until the next run of {tags}")
     });
     known.chain(unknown).collect()
 }
@@ -335,7 +336,8 @@ fn moved_lines(segment: &SegmentAnswer) -> Vec<String> {
 /// What re-resolving would do, with those who are named.
 fn people_lines(people: &PeopleAnswer) -> Vec<String> {
     let mut lines = vec![format!(
-        "people, once resolved anew: {} merged into others, {} split, {} more for it, {} unchanged",
+        "people after re-resolution: {} merged into others, {} split, {} created by splits, {} \
+         unchanged",
         thousands(people.merged),
         thousands(people.split),
         thousands(people.created),
@@ -343,7 +345,7 @@ fn people_lines(people: &PeopleAnswer) -> Vec<String> {
     )];
     if people.kept > 0 {
         lines.push(format!(
-            "    {} have too many rows to be merged or split: they would stay as they are",
+            "    {} have too many rows to be merged or split and would remain unchanged",
             thousands(people.kept)
         ));
     }
@@ -384,9 +386,9 @@ fn read_by(readers: &[ReaderAnswer]) -> String {
         .collect();
     match readers.len() {
         0 => String::new(),
-        1..=READERS_SHOWN => format!(", read by {}", shown.join(", ")),
+        1..=READERS_SHOWN => format!(", used by {}", shown.join(", ")),
         all => format!(
-            ", read by {} and {} more",
+            ", used by {} and {} more",
             shown.join(", "),
             all - READERS_SHOWN
         ),
@@ -470,9 +472,9 @@ mod tests {
             effect("b", Some(3), 1),
             effect("c", Some(0), 0),
         ];
-        let vip = "segment `vip` would be empty: it has 12,000 people";
+        let vip = "segment `vip` would be empty: it currently has 12,000 people";
         assert_eq!(breaking(&[], &effects), [vip]);
-        let nobody = "nobody would be in `a`, `c`";
+        let nobody = "these segments would be empty: `a`, `c`";
         assert_eq!(empty(&effects).as_deref(), Some(nobody));
     }
 
@@ -511,7 +513,7 @@ mod tests {
             left: 7,
             ..SegmentEffect::default()
         };
-        let told = "segment `old` would be deleted: who asks for it by name gets an error";
+        let told = "segment `old` would be deleted: requests that refer to it will fail";
         assert_eq!(breaking(std::slice::from_ref(&gone), &[effect]), [told]);
         assert_eq!(lines(&plan_answer::change(gone)), ["- segment old"]);
     }
@@ -531,11 +533,11 @@ mod tests {
             effect("d", &[], &[]),
         ];
         let expected = [
-            "sizes of `a`, `c` are those after the next run of stage",
-            "who will be in `b` only a run of spent can tell",
+            "the sizes shown for `a`, `c` apply after the next run of stage",
+            "the members of `b` are unknown until the next run of spent",
         ];
         assert_eq!(runs(&effects), expected);
-        let nobody = "nobody would be in `a`, `c`, `d`";
+        let nobody = "these segments would be empty: `a`, `c`, `d`";
         assert_eq!(
             empty(&effects).as_deref(),
             Some(nobody),

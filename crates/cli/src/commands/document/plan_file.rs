@@ -77,8 +77,8 @@ impl PlanFile {
             .ok_or_else(|| {
                 let path = path.display();
                 Failure::invalid(format!(
-                    "`{path}` is no plan of this version of Tagma: make one by \
-                     `tagma plan -f … --out {path}`; to apply documents, use -f"
+                    "`{path}` is not a plan file for this version of Tagma: create one with \
+                     `tagma plan -f … --out {path}`, or use -f to apply YAML documents"
                 ))
             })
     }

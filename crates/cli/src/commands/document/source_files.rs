@@ -30,7 +30,7 @@ pub(super) fn read(paths: &[PathBuf]) -> Result<Vec<SourceFile>, Failure> {
             .iter()
             .map(|path| path.display().to_string())
             .collect();
-        let message = format!("there are no *.yaml or *.yml files in {}", names.join(", "));
+        let message = format!("no *.yaml or *.yml files found in {}", names.join(", "));
         return Err(Failure::invalid(message));
     }
     found.iter().map(|path| text_of(path)).collect()

@@ -14,17 +14,17 @@ use super::{
 };
 use crate::{console::Console, output::Grid};
 
-/// Check YAML documents, without a cluster
+/// Validate YAML documents without a cluster
 ///
-/// Everything that is wrong is told at once, with file and line. Expressions are checked against
-/// the tags, tables and segments of the same files; what these do not define is listed, since the
-/// cluster has to know it. Whether the SQL of tags fits the tables, `tagma plan` tells.
+/// Reports all errors together, with file and line. Expressions are checked against the tags,
+/// tables and segments in the same files. Names that the files do not define are listed, because
+/// they must already exist in the cluster. To check tag SQL against the tables, use `tagma plan`.
 ///
 ///     tagma validate -f definitions/
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ValidateArgs {
-    /// Files and directories
+    /// YAML files and directories
     #[arg(short, long = "file", value_name = "DIR|FILE", required = true, num_args = 1..)]
     files: Vec<PathBuf>,
 }
@@ -60,10 +60,10 @@ pub(crate) async fn run(args: &ValidateArgs, console: &mut Console) -> Result<()
     if !answer.undefined.is_empty() {
         let names = answer.undefined.join(", ");
         console.note(&format!(
-            "not in these files, so the cluster has to know: {names}"
+            "not defined in these files, must exist in the cluster: {names}"
         ));
     }
-    console.note(&format!("{count} documents, nothing wrong"));
+    console.note(&format!("{count} documents, no errors"));
     Ok(())
 }
 
@@ -82,7 +82,10 @@ fn check(files: &[SourceFile]) -> Result<Answer, Failure> {
         for document in documents {
             let (kind, name) = (document.kind_name(), document.name().to_string());
             if let Some(other) = places.insert((kind, name.clone()), file.name.clone()) {
-                wrong.push(format!("{}: {kind} `{name}` is also in {other}", file.name));
+                wrong.push(format!(
+                    "{}: {kind} `{name}` is also defined in {other}",
+                    file.name
+                ));
             }
             found.push((file.name.clone(), document));
         }
@@ -150,9 +153,9 @@ mod tests {
         let lines: Vec<&str> = failure.lines().collect();
         for (line, parts) in lines.iter().zip([
             ["segment `old`: `expr`", "'30'"],
-            ["segment `a`: `expr`", "contains itself"],
-            ["segment `b`: `expr`", "contains itself"],
-            ["segment `paid`: `expr`", "no column `price`"],
+            ["segment `a`: `expr`", "refers to itself"],
+            ["segment `b`: `expr`", "refers to itself"],
+            ["segment `paid`: `expr`", "column `price` does not exist"],
             ["tag `gone`: `sql`", "only SELECT is allowed"],
             ["tag `stage`: rule 1 (line ", "age"],
         ]) {
@@ -191,6 +194,9 @@ mod tests {
         );
         assert!(lines[1].starts_with("b.yaml:2:"), "{failure}");
         let last = lines.last().expect("lines");
-        assert_eq!(*last, "d.yaml: identifier `phone` is also in c.yaml");
+        assert_eq!(
+            *last,
+            "d.yaml: identifier `phone` is also defined in c.yaml"
+        );
     }
 }

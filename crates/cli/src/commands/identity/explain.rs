@@ -10,16 +10,16 @@ use crate::{
     output::{Grid, Instant},
 };
 
-/// Show why somebody is one person: every identifier and every merge with the row that told it
+/// Show how a person was resolved: every identifier and merge, with its source row
 ///
 ///     tagma identity explain phone:13800138000
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ExplainArgs {
-    /// TYPE:VALUE or oneid:N
+    /// Person: TYPE:VALUE or oneid:N
     #[arg(value_name = "P", value_parser = parse_person)]
     person: String,
-    /// Read at this log index instead of the newest one
+    /// Read at this log index instead of the latest one
     #[arg(long, value_name = "INDEX")]
     at: Option<u64>,
 }

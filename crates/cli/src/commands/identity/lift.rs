@@ -7,7 +7,7 @@ use tagma_proto::pb::identity::v1::LiftRequest;
 use super::pair::Pair;
 use crate::console::Console;
 
-/// Lift a separation: the next record that names both people merges them
+/// Lift the separation of two people, so that the next record that links them merges them
 ///
 ///     tagma identity lift phone:13800138000 crm_id:A17
 #[derive(Debug, clap::Args)]
@@ -44,7 +44,7 @@ pub(crate) async fn run(
     }
     let [first, second] = answer.oneids;
     console.note(&format!(
-        "oneid:{first} and oneid:{second} may be merged again, from index {}",
+        "oneid:{first} and oneid:{second} can be merged again from index {}",
         answer.index
     ));
     Ok(())

@@ -7,12 +7,12 @@ use tagma_proto::pb::identity::v1::MergeRequest;
 use super::pair::Pair;
 use crate::console::Console;
 
-/// Make two people one: the one created first stays, the other one becomes another name of it
+/// Merge two people: the one created first survives, and the other OneID becomes its alias
 ///
 ///     tagma identity merge phone:13800138000 crm_id:A17
 ///
-/// Limits are not asked. Where the two were separated, lift the separation first. Returns once all
-/// rows of either are the survivor's.
+/// Identifier limits are not checked. If the two were separated by an unmerge, lift the separation
+/// first. Returns when all rows have moved to the survivor.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct MergeArgs {
@@ -50,7 +50,7 @@ pub(crate) async fn run(
         return Ok(());
     }
     console.note(&format!(
-        "oneid:{} is oneid:{} now; merged at index {}, all rows moved by index {}",
+        "merged oneid:{} into oneid:{} at index {}; all rows moved by index {}",
         answer.loser, answer.survivor, answer.index, answer.landed_index
     ));
     Ok(())

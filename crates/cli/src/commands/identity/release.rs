@@ -6,15 +6,16 @@ use tagma_proto::pb::identity::v1::ReleaseRequest;
 
 use crate::{args::parse_person, console::Console};
 
-/// Let an identifier out of quarantine: records that name it count again
+/// Release an identifier from quarantine, so that it is used to resolve records again
 ///
 ///     tagma identity release device:till-7
 ///
-/// The next merge that it would decide sends it back, unless its type's `quarantine` is raised.
+/// The next merge that it would cause quarantines it again, unless you raise `quarantine` for its
+/// identifier type.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ReleaseArgs {
-    /// The identifier
+    /// Identifier to release
     #[arg(value_name = "TYPE:VALUE", value_parser = parse_person)]
     identifier: String,
 }
@@ -44,7 +45,7 @@ pub(crate) async fn run(
         return Ok(());
     }
     console.note(&format!(
-        "{} counts again from index {}",
+        "released {} from quarantine at index {}",
         answer.identifier, answer.index
     ));
     Ok(())

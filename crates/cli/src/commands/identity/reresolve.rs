@@ -9,15 +9,15 @@ use crate::{
     output::{Bar, Bars},
 };
 
-/// Make everybody who the identifier types of now would have made them from the start
+/// Re-resolve all people as if the current identifier rules had always applied
 ///
-///     tagma plan -f definitions/       tells how many people a change would merge and split
-///     tagma apply -f definitions/      changes the rules: nobody who is known is touched
-///     tagma identity re-resolve        does what the plan told
+///     tagma plan -f definitions/       # show how many people would be merged and split
+///     tagma apply -f definitions/      # change the rules; existing people are unchanged
+///     tagma identity re-resolve        # merge and split people as planned
 ///
-/// What operators have merged, kept apart and unbound stays so. Older indexes read as before, and
-/// so do published versions of tags: run them again. Returns once all people are looked at;
-/// interrupted, that goes on, and the same command again waits for it.
+/// Manual merges, separations and unbinds are preserved. Reads at older indexes and published tag
+/// versions do not change: run the tags again. Returns when all people have been processed. If it
+/// is interrupted, the work continues in the cluster; run it again to wait for the result.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ReresolveArgs {}
@@ -79,7 +79,7 @@ async fn finished(
         if answer.people_left > 0 {
             let (bar, left) = bar.get_or_insert_with(|| {
                 let all = answer.people_left;
-                (bars.people(all, "resolving people anew"), all)
+                (bars.people(all, "re-resolving people"), all)
             });
             bar.advance(left.saturating_sub(answer.people_left));
             *left = answer.people_left.min(*left);
@@ -89,7 +89,8 @@ async fn finished(
 
 fn lines(answer: &Answer) -> Vec<String> {
     let mut lines = vec![format!(
-        "{} people merged into others, {} split, {} more for it; {} unchanged (by index {})",
+        "{} people merged into others, {} split, {} created by splits, {} unchanged (finished at \
+         index {})",
         thousands(answer.people_merged),
         thousands(answer.people_split),
         thousands(answer.people_created),
@@ -98,7 +99,7 @@ fn lines(answer: &Answer) -> Vec<String> {
     )];
     if answer.people_kept > 0 {
         lines.push(format!(
-            "{} people have too many rows to be merged or split: they stay as they are",
+            "{} people have too many rows to be merged or split and remain unchanged",
             thousands(answer.people_kept)
         ));
     }

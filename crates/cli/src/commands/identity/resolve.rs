@@ -6,17 +6,17 @@ use tagma_proto::pb::identity::v1::ResolveRequest;
 
 use crate::{args::parse_person, console::Console, output::Grid};
 
-/// Show the person behind an identifier, with all identifiers
+/// Look up a person by identifier, and show the OneID and all identifiers
 ///
 ///     tagma identity resolve phone:13800138000
 ///     tagma identity resolve oneid:4294967296
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ResolveArgs {
-    /// TYPE:VALUE or oneid:N
+    /// Person: TYPE:VALUE or oneid:N
     #[arg(value_name = "P", value_parser = parse_person)]
     person: String,
-    /// Read at this log index instead of the newest one
+    /// Read at this log index instead of the latest one
     #[arg(long, value_name = "INDEX")]
     at: Option<u64>,
 }

@@ -6,15 +6,15 @@ use tagma_proto::pb::identity::v1::UnbindRequest;
 
 use crate::{args::parse_person, console::Console};
 
-/// Take an identifier from its person; the next record that names it attaches it anew
+/// Detach an identifier from its person; the next record that contains it binds it again
 ///
 ///     tagma identity unbind phone:13800138000
 ///
-/// Rows stay where they are.
+/// Existing rows stay with the person.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct UnbindArgs {
-    /// The identifier
+    /// Identifier to detach
     #[arg(value_name = "TYPE:VALUE", value_parser = parse_person)]
     identifier: String,
 }
@@ -46,7 +46,7 @@ pub(crate) async fn run(
         return Ok(());
     }
     console.note(&format!(
-        "{} was oneid:{}'s; nobody has it from index {}",
+        "detached {} from oneid:{} at index {}",
         answer.identifier, answer.oneid, answer.index
     ));
     Ok(())

@@ -6,17 +6,17 @@ use tagma_proto::pb::identity::v1::UnmergeRequest;
 
 use crate::{args::parse_person, console::Console};
 
-/// Undo the merge of a person: it gets its identifiers and rows back, and is kept apart
+/// Undo a merge: restore a person's identifiers and rows, and keep the two people separate
 ///
 ///     tagma identity unmerge oneid:4294967297
-///     tagma identity unmerge crm_id:A17           the person whom the identifier came to first
+///     tagma identity unmerge crm_id:A17           # the person who first had this identifier
 ///
-/// `tagma identity explain` shows who was merged. Records that name both no longer merge the two,
-/// until `tagma identity lift`. Returns once all rows are back.
+/// `tagma identity explain` shows a person's merges. Records that link the two people no longer
+/// merge them, until you run `tagma identity lift`. Returns when all rows have moved back.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct UnmergeArgs {
-    /// Who was merged away: oneid:N or TYPE:VALUE
+    /// Person who was merged into another: oneid:N or TYPE:VALUE
     #[arg(value_name = "P", value_parser = parse_person)]
     person: String,
 }
@@ -50,7 +50,7 @@ pub(crate) async fn run(
         return Ok(());
     }
     console.note(&format!(
-        "oneid:{} is no longer oneid:{}; parted at index {}, all rows back by index {}",
+        "unmerged oneid:{} from oneid:{} at index {}; all rows moved back by index {}",
         answer.oneid, answer.holder, answer.index, answer.landed_index
     ));
     Ok(())

@@ -6,7 +6,7 @@ use tagma_client::{Connection, Failure};
 use super::{explain, lift, merge, release, reresolve, resolve, types, unbind, unmerge};
 use crate::console::Console;
 
-/// Look people up, merge them and part them, resolve them anew
+/// Look up, merge, unmerge and re-resolve people
 #[derive(Debug, Subcommand)]
 pub(crate) enum IdentityVerb {
     Resolve(resolve::ResolveArgs),

@@ -6,15 +6,15 @@ use tagma_proto::pb::insight::v1::{Edges, TagGroups, tag_groups::Bins};
 
 /// Bins of tags of numbers, dates and timestamps.
 #[derive(Debug, Clone, Default, clap::Args)]
-#[command(next_help_heading = "Bins of numbers and times")]
+#[command(next_help_heading = "Bins for numbers, dates and timestamps")]
 pub(super) struct BinArgs {
-    /// Count between these edges: 0,100,1000 means [0, 100) and [100, 1000]
+    /// Bin boundaries: 0,100,1000 means [0, 100) and [100, 1000]
     ///
-    /// With several tags, say whose they are: ltv=0,100,1000. Left out, each value is counted where
-    /// there are at most 32, else ten bins have equally many people.
+    /// With several tags, prefix the tag name: ltv=0,100,1000. By default, each value is counted
+    /// separately if there are at most 32 distinct values; otherwise ten quantile bins are used.
     #[arg(long, value_name = "[TAG=]A,B,…", allow_hyphen_values = true)]
     bins: Vec<String>,
-    /// Count in so many bins of equally many people
+    /// Number of quantile bins, each with about the same number of people
     #[arg(long, value_name = "[TAG=]N")]
     quantiles: Vec<String>,
 }
@@ -41,7 +41,8 @@ impl BinArgs {
         for given in &self.quantiles {
             let (place, count) = whose("--quantiles", given, tags)?;
             let count = count.trim().parse().map_err(|_| {
-                let message = format!("--quantiles {given}: write how many bins, 1 to 100");
+                let message =
+                    format!("--quantiles {given}: expected a number of bins from 1 to 100");
                 Failure::Usage(message)
             })?;
             set(&mut groups[place], Bins::Quantiles(count))?;
@@ -52,7 +53,10 @@ impl BinArgs {
 
 fn set(groups: &mut TagGroups, bins: Bins) -> Result<(), Failure> {
     if groups.bins.replace(bins).is_some() {
-        let message = format!("tag `{}` has bins twice: give them once", groups.tag);
+        let message = format!(
+            "bins for tag `{}` are specified twice: specify them once",
+            groups.tag
+        );
         return Err(Failure::Usage(message));
     }
     Ok(())
@@ -64,7 +68,7 @@ fn whose<'a>(flag: &str, given: &'a str, tags: &[String]) -> Result<(usize, &'a 
         return match tags {
             [_] => Ok((0, given)),
             _ => Err(Failure::Usage(format!(
-                "{flag} {given}: say whose bins these are, as in {flag} ltv={given}"
+                "{flag} {given}: specify the tag, as in {flag} ltv={given}"
             ))),
         };
     };
@@ -73,7 +77,7 @@ fn whose<'a>(flag: &str, given: &'a str, tags: &[String]) -> Result<(usize, &'a 
         _ => known == tag.trim(),
     };
     let place = tags.iter().position(is_meant).ok_or_else(|| {
-        let message = format!("{flag} {given}: tag `{tag}` is not among those to count");
+        let message = format!("{flag} {given}: tag `{tag}` is not among the requested tags");
         Failure::Usage(message)
     })?;
     Ok((place, rest))
@@ -109,11 +113,11 @@ mod tests {
     #[test]
     fn bins_of_nobody_are_refused() {
         for (bins, quantiles, tags, told) in [
-            (&["1,2"][..], &[][..], &["a", "b"][..], "say whose bins"),
+            (&["1,2"][..], &[][..], &["a", "b"][..], "specify the tag"),
             (&["c=1,2"], &[], &["a", "b"], "`c` is not among"),
-            (&["1,2"], &["4"], &["a"], "bins twice"),
-            (&[], &["four"], &["a"], "how many bins"),
-            (&[], &["4"], &[], "say whose bins"),
+            (&["1,2"], &["4"], &["a"], "specified twice"),
+            (&[], &["four"], &["a"], "number of bins"),
+            (&[], &["4"], &[], "specify the tag"),
         ] {
             let refused = of(bins, quantiles, tags).expect_err(told);
             assert!(refused.contains(told), "{refused}");

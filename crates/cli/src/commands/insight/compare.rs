@@ -16,19 +16,19 @@ use crate::{
     output::{Grid, Instant},
 };
 
-/// Compare audiences: sizes, overlaps, and the values of tags in each
+/// Compare audiences by size, overlap and tag values
 ///
 ///     tagma compare "segment('loyal')" "city = '上海'"
 ///     tagma compare "segment('loyal')" "segment('vip')" --tag city --tag ltv --quantiles ltv=4
 ///
-/// Of up to six audiences every combination is counted, of up to sixteen every pair.
+/// With up to 6 audiences, every combination is counted. With up to 16, every pair is counted.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct CompareArgs {
-    /// The audiences
+    /// Segment expressions of the audiences
     #[arg(value_name = "EXPR", required = true, num_args = 2..)]
     audiences: Vec<String>,
-    /// Also the people of each by the values of this tag; may be given several times
+    /// Also break down each audience by the values of this tag; can be repeated
     #[arg(long = "tag", value_name = "TAG")]
     tags: Vec<String>,
     #[command(flatten)]

@@ -18,20 +18,20 @@ use crate::{
     output::{Grid, Instant},
 };
 
-/// Show how people are spread over the values of tags
+/// Show the distribution of people over the values of tags
 ///
 ///     tagma distribution city
 ///     tagma distribution city age --in "frequency >= 3"
 ///     tagma distribution ltv --bins 0,100,1000,10000 --in "segment('loyal')"
 ///
-/// Shares are those among people who have a value.
+/// Shares are relative to the people who have a value for the tag.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct DistributionArgs {
-    /// The tags
+    /// Tags to break down by
     #[arg(value_name = "TAG", required = true)]
     tags: Vec<String>,
-    /// Only the people of this expression [default: everybody]
+    /// Count only people who match this expression [default: all people]
     #[arg(long = "in", value_name = "EXPR")]
     audience: Option<String>,
     #[command(flatten)]
@@ -114,11 +114,11 @@ pub(crate) async fn run(
 fn coverage(tag: &TagDistribution, answer: &DistributionAnswer, people: u64) -> String {
     let outside = match answer.outside {
         0 => String::new(),
-        outside => format!(", {} of them outside of the bins", thousands(outside)),
+        outside => format!(", {} of them outside the bins", thousands(outside)),
     };
     let several = match &tag.tag {
         Some(tag) if tag.several_values => {
-            "; they count under each of theirs, so shares may add up to over 100 %"
+            "; people are counted once per value, so shares can add up to more than 100%"
         }
         _ => "",
     };

@@ -24,42 +24,42 @@ use crate::{
     console::Console,
 };
 
-/// Show how far people come through steps that follow each other
+/// Show how many people reach each step of a funnel
 ///
 ///     tagma funnel "event = 'view'" "event = 'cart'" "event = 'pay'" --table events --window 7d
 ///     tagma funnel "event = 'view'" "event = 'pay'" --table events --window 1d --by city
 ///
-/// Each step is a condition on a row of the table. A person counts for the farthest step that any
-/// chain of their rows reaches, within the window from its first step. Each bar is an audience:
-/// with --output json it comes as an expression, to be saved as a segment.
+/// Each step is a condition on a row of the table. A person counts towards the furthest step that
+/// any sequence of their rows reaches within the window, which starts at the first step. With
+/// --output json, each step includes an expression that you can save as a segment.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct FunnelArgs {
-    /// The steps, in order
+    /// Conditions of the steps, in order
     #[arg(value_name = "CONDITION", required = true)]
     steps: Vec<String>,
-    /// The table whose rows they speak of; it has a time
+    /// Table that the steps refer to; it must have a time column
     #[arg(long, value_parser = parse_table)]
     table: Name,
-    /// From the first step to any other, at most: 90s, 30m, 12h, 7d, 2w
+    /// Maximum time from the first step to any later step: 90s, 30m, 12h, 7d, 2w
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     window: i64,
-    /// From one step to the next, at most
+    /// Maximum time between consecutive steps
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     gap: Option<i64>,
-    /// What is stricter than usual; may be given several times
+    /// Additional matching rule; can be repeated
     #[arg(long = "mode", value_enum)]
     modes: Vec<Mode>,
-    /// A row that parts two steps if it lies between them
+    /// Condition for rows that break the sequence if they occur between two steps
     #[arg(long, value_name = "CONDITION")]
     exclude: Option<String>,
-    /// Only rows that satisfy this are seen
+    /// Consider only rows that match this condition
     #[arg(long = "where", value_name = "CONDITION")]
     filter: Option<String>,
-    /// Only the people of this expression [default: everybody]
+    /// Count only people who match this expression [default: all people]
     #[arg(long = "in", value_name = "EXPR")]
     audience: Option<String>,
-    /// Also by the values of this tag; may be given several times
+    /// Also break down the funnel by the values of this tag; can be repeated
     #[arg(long = "by", value_name = "TAG")]
     tags: Vec<String>,
     #[command(flatten)]
@@ -73,13 +73,13 @@ pub(crate) struct FunnelArgs {
 /// As `funnel_step` has them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Mode {
-    /// No other row lies between two steps
+    /// No other row may occur between two steps
     StrictOrder,
-    /// With strict-order: earlier steps may be repeated
+    /// With strict-order, allow earlier steps to repeat
     Reentry,
-    /// Each step has a later time than the one before
+    /// Each step must have a later timestamp than the previous one
     StrictIncrease,
-    /// One row is one step
+    /// Each row can match only one step
     Once,
 }
 

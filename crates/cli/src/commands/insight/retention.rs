@@ -27,33 +27,33 @@ use crate::{
     output::{Grid, Instant},
 };
 
-/// Show how many people come back after they did something
+/// Show cohort retention: how many people return after an initial action
 ///
 ///     tagma retention --table events --first "event = 'register'" --again "event = 'open'"
 ///     tagma retention --table orders --by month --periods 6 --in "city = '上海'"
 ///
-/// Each line is a cohort: the people who did it in that day, week or month. Beside it stands how
-/// many of them came back in the same period (0), in the next one (1), and so on. The last period
-/// is still running.
+/// Each row is a cohort: the people who performed the initial action in that day, week or month.
+/// The columns show how many of them returned in the same period (0), the next period (1), and so
+/// on. The last period is still in progress.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct RetentionArgs {
-    /// The table whose rows say what people do; it has a time
+    /// Table of the actions; it must have a time column
     #[arg(long, value_parser = parse_table)]
     table: Name,
-    /// What people do first, as a condition on a row [default: any row]
+    /// Row condition for the initial action [default: any row]
     #[arg(long, value_name = "CONDITION")]
     first: Option<String>,
-    /// What counts as coming back [default: the same]
+    /// Row condition that counts as returning [default: same as --first]
     #[arg(long, value_name = "CONDITION")]
     again: Option<String>,
     /// Length of a period
     #[arg(long, value_enum, default_value_t = Period::Week)]
     by: Period,
-    /// How many periods, the last one being the present one: 2 to 31
+    /// Number of periods, from 2 to 31, ending with the current one
     #[arg(long, value_name = "N", default_value_t = 8)]
     periods: u32,
-    /// Only the people of this expression [default: everybody]
+    /// Count only people who match this expression [default: all people]
     #[arg(long = "in", value_name = "EXPR")]
     audience: Option<String>,
     #[command(flatten)]
@@ -64,7 +64,7 @@ pub(crate) struct RetentionArgs {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Period {
     Day,
-    /// From Monday
+    /// Weeks start on Monday
     Week,
     Month,
 }
@@ -125,7 +125,7 @@ pub(crate) async fn run(
     console.grid(&triangle(&came.cohorts, args.again.is_some()))?;
     let moment = moment(came.log_index, came.as_of_unix_us, came.elapsed_us);
     console.note(&format!(
-        "the last period of each line is still running; {moment}"
+        "the last period of each cohort is still in progress; {moment}"
     ));
     Ok(())
 }

@@ -31,7 +31,7 @@ pub(super) fn rows_where(what: &str, table: &Name, text: &str) -> Result<Rows, F
     match parse(&question) {
         Ok(Expr::Leaf(Scalar::Exists(rows))) if rows.join.is_none() => Ok(*rows),
         Ok(_) => Err(Failure::invalid(format!(
-            "{what}: `{text}` is no condition on a row"
+            "{what}: `{text}` is not a row condition"
         ))),
         Err(error) => {
             let near = match error.near.is_empty() || error.near == ")" {
@@ -56,7 +56,7 @@ pub(super) fn rows_where(what: &str, table: &Name, text: &str) -> Result<Rows, F
 /// As [`rows_where`].
 pub(super) fn condition(what: &str, table: &Name, text: &str) -> Result<Scalar, Failure> {
     let filter = rows_where(what, table, text)?.filter;
-    filter.ok_or_else(|| Failure::Usage(format!("{what} is empty: write a condition on a row")))
+    filter.ok_or_else(|| Failure::Usage(format!("{what} is empty: expected a row condition")))
 }
 
 #[cfg(test)]
@@ -74,8 +74,8 @@ mod tests {
         );
         for (text, told) in [
             ("", "step 2 is empty"),
-            ("a = 1) OR EXISTS (SELECT 1 FROM t", "no condition on a row"),
-            ("event == 'a'", "step 2: `==` stands where"),
+            ("a = 1) OR EXISTS (SELECT 1 FROM t", "not a row condition"),
+            ("event == 'a'", "step 2: expected `)`, found `==`"),
             ("event =", "at the end"),
         ] {
             let refused = read(text).expect_err(text);

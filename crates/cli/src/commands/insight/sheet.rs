@@ -15,7 +15,7 @@ const LINES: usize = 30;
 /// How much of an answer is shown.
 #[derive(Debug, Clone, Copy, Default, clap::Args)]
 pub(super) struct LimitArgs {
-    /// Show at most so many lines; 0 shows all [default: 30 in a table, all in JSON]
+    /// Maximum number of rows to show; 0 shows all [default: 30 in a table, all in JSON]
     #[arg(long, value_name = "N")]
     limit: Option<usize>,
 }
@@ -55,8 +55,8 @@ pub(super) fn bar(part: f64, greatest: f64) -> String {
 pub(super) fn note_cut(console: &mut Console, tag: &str, lines: usize, shown: usize) {
     if shown < lines {
         let left = thousands((lines - shown) as u64);
-        let of = if tag.is_empty() { "" } else { " of " };
-        console.note(&format!("{left} more{of}{tag}: --limit 0 shows all"));
+        let of = if tag.is_empty() { "" } else { " for " };
+        console.note(&format!("{left} more{of}{tag}: use --limit 0 to show all"));
     }
 }
 

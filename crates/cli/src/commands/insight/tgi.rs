@@ -18,28 +18,28 @@ use crate::{
     output::{Grid, Instant},
 };
 
-/// Show what sets an audience apart: the target group index of every value
+/// Show what distinguishes an audience: the target group index (TGI) of each tag value
 ///
 ///     tagma tgi city --in "frequency >= 3"
 ///     tagma tgi --in "segment('loyal')"
 ///     tagma tgi age city --in "segment('loyal')" --against "frequency >= 1"
 ///     tagma tgi ltv --in "segment('loyal')" --against rest --quantiles 5
 ///
-/// An index of 150 means: among people who have a value, this one is half as frequent again in the
-/// audience as in what it is compared with. Without tags, all tags are looked at.
+/// A TGI of 150 means that, among people who have a value for the tag, this value is 1.5 times as
+/// frequent in the audience as in the baseline. If no tags are given, all tags are analyzed.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct TgiArgs {
-    /// The tags [default: all that have a version, but texts]
+    /// Tags to analyze [default: all published tags except text tags]
     #[arg(value_name = "TAG")]
     tags: Vec<String>,
-    /// The audience
+    /// Segment expression of the audience
     #[arg(long = "in", value_name = "EXPR")]
     audience: String,
-    /// What it is compared with: `all`, `rest` (those who are not in it), or an expression
+    /// Baseline to compare with: `all`, `rest` (people outside the audience), or an expression
     #[arg(long, value_name = "EXPR|all|rest", default_value = "all")]
     against: String,
-    /// Test only values that so many people have [default: 100]
+    /// Minimum number of people with a value for it to be tested for significance [default: 100]
     #[arg(long, value_name = "N")]
     min_support: Option<u64>,
     #[command(flatten)]
@@ -128,7 +128,9 @@ pub(crate) async fn run(
     );
     if !found.left_out.is_empty() {
         let tags = found.left_out.join(", ");
-        console.note(&format!("left out, with too many different values: {tags}"));
+        console.note(&format!(
+            "skipped tags with too many distinct values: {tags}"
+        ));
     }
     console.note(&format!(
         "{} people compared with {}, {}",

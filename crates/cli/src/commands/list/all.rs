@@ -7,7 +7,7 @@ use tagma_proto::pb::segment::v1::ListListsRequest;
 use super::ListAnswer;
 use crate::{console::Console, output::Grid};
 
-/// List what is kept
+/// List all static lists
 #[derive(Debug, clap::Args)]
 pub(crate) struct AllArgs {}
 

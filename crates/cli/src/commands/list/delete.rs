@@ -5,10 +5,10 @@ use tagma_proto::pb::segment::v1::DeleteListRequest;
 
 use crate::{commands::deleted::Deleted, console::Console};
 
-/// Delete a list that no segment and no tag names
+/// Delete a list that no segment or tag refers to
 #[derive(Debug, clap::Args)]
 pub(crate) struct DeleteArgs {
-    /// The list
+    /// List name
     name: String,
 }
 

@@ -8,12 +8,12 @@ use tagma_proto::pb::segment::v1::ListListsRequest;
 use super::{ListAnswer, answer::people};
 use crate::console::Console;
 
-/// Show how large a list is, and how many people it means now
+/// Show the size of a list and how many people it currently matches
 ///
-/// Who they are, `tagma members "list('NAME')"` tells.
+/// To export the people, use `tagma members "list('NAME')"`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ShowArgs {
-    /// The list
+    /// List name
     name: String,
 }
 
@@ -34,7 +34,7 @@ pub(crate) async fn run(
     let Some(list) = listed.lists.iter().find(|list| list.name == name) else {
         let near = nearest(&name, listed.lists.iter().map(|list| list.name.as_str()));
         let hint = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-        let message = format!("there is no list `{name}`{hint}");
+        let message = format!("list `{name}` does not exist{hint}");
         return Err(Failure::local(ErrorKind::NotFound, message));
     };
     let answer = Answer {
@@ -47,7 +47,7 @@ pub(crate) async fn run(
     console.line(&answer.people.to_string())?;
     let list = &answer.list;
     console.note(&format!(
-        "{} people by {} identifiers and {} OneIDs, changed {}",
+        "{} people from {} identifiers and {} OneIDs, last changed {}",
         thousands(answer.people),
         thousands(list.identifiers),
         thousands(list.oneids),

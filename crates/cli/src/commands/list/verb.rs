@@ -6,7 +6,7 @@ use tagma_client::{Connection, Failure};
 use super::{all, delete, show, write};
 use crate::console::Console;
 
-/// Keep lists of people, for `list('name')` in segments
+/// Manage static lists of people, used as `list('name')` in segments
 #[derive(Debug, Subcommand)]
 pub(crate) enum ListVerb {
     Create(write::CreateArgs),

@@ -22,13 +22,13 @@ use crate::{
 /// Values of one message.
 const VALUES_PER_MESSAGE: usize = 16_384;
 
-/// Make a list of identifiers
+/// Create a list of identifiers
 ///
 ///     tagma list create staff --file staff.csv --id phone=mobile
 ///     tagma list create blocked phone:13800138000 oneid:4294967296
 ///
-/// Whoever has one of the identifiers is in it, also who comes to have one later; everybody counts
-/// once, and merges are followed. `list('staff')` stands for them in segments.
+/// The list matches every person who has one of the identifiers, now or later. Each person counts
+/// once, and the list follows merges. Refer to it in segments as `list('staff')`.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct CreateArgs {
@@ -43,16 +43,17 @@ pub(crate) struct AddArgs {
     entries: EntriesArgs,
 }
 
-/// Take identifiers out of a list
+/// Remove identifiers from a list
 ///
-/// Only what was put in leaves: somebody who is in the list by two identifiers stays by the other.
+/// Only the given entries are removed: a person who is listed under two identifiers stays in the
+/// list until both are removed.
 #[derive(Debug, clap::Args)]
 pub(crate) struct RemoveArgs {
     #[command(flatten)]
     entries: EntriesArgs,
 }
 
-/// Put other identifiers in the place of all that are in a list
+/// Replace all entries of a list
 #[derive(Debug, clap::Args)]
 pub(crate) struct ReplaceArgs {
     #[command(flatten)]
@@ -62,23 +63,22 @@ pub(crate) struct ReplaceArgs {
 /// A list and what is given for it.
 #[derive(Debug, clap::Args)]
 struct EntriesArgs {
-    /// The list
+    /// List name
     #[arg(value_name = "LIST", value_parser = Name::new)]
     name: Name,
-    /// TYPE:VALUE or oneid:N
+    /// Entries: TYPE:VALUE or oneid:N
     #[arg(value_name = "P", value_parser = parse_person, required_unless_present = "file")]
     people: Vec<String>,
-    /// A CSV, NDJSON, Parquet or Excel file with identifiers
+    /// CSV, NDJSON, Parquet or Excel file of identifiers
     #[arg(long, value_name = "FILE", requires = "ids")]
     file: Option<PathBuf>,
-    /// Identifier type (or oneid), and its column where that is named otherwise; may be given
-    /// several times
+    /// Identifier type (or oneid), and its column if the name differs; can be repeated
     #[arg(long = "id", value_name = "TYPE[=COLUMN]", requires = "file")]
     ids: Vec<IdColumn>,
-    /// What the file is [default: by name and content]
+    /// File format [default: detected from name and content]
     #[arg(long)]
     format: Option<FileFormat>,
-    /// The sheet of a workbook [default: the first one]
+    /// Excel worksheet to read [default: the first one]
     #[arg(long, value_name = "NAME", requires = "file")]
     sheet: Option<String>,
     #[command(flatten)]
@@ -143,7 +143,8 @@ async fn write(
 
 fn tell(written: &WriteListResponse, people: u64, console: &mut Console) -> Result<(), Failure> {
     let list = written.list.as_ref();
-    let list = list.ok_or_else(|| Failure::internal("WriteList", "the answer holds no list"))?;
+    let list =
+        list.ok_or_else(|| Failure::internal("WriteList", "the response contains no list"))?;
     let answer = Answer {
         list: ListAnswer::from(list),
         people,
@@ -158,7 +159,10 @@ fn tell(written: &WriteListResponse, people: u64, console: &mut Console) -> Resu
     }
     let rejected = match answer.rejected {
         0 => String::new(),
-        rejected => format!("; {} entries identify nobody", thousands(rejected)),
+        rejected => format!(
+            "; {} entries rejected as unusable identifiers",
+            thousands(rejected)
+        ),
     };
     console.note(&format!(
         "list {}: {} identifiers, {} OneIDs, {} people at index {}{rejected}",

@@ -36,10 +36,10 @@ use crate::{
 ///     tagma load 's3://exports/2026-*/part-*.parquet' --table purchases --s3-region eu-west-1
 ///     tagma load postgres://reader@db/shop --query 'SELECT * FROM orders' --table orders
 ///
-/// Files may be compressed by gzip or zstd; directories and quoted patterns stand for the files in
-/// them, in order of their names. A file is known by its content: loading it again changes nothing,
-/// and a load that broke goes on where it stopped. Wrong rows do not stop a load; they are counted
-/// and kept with their reasons. `tagma load list` shows what was loaded.
+/// Files can be compressed with gzip or zstd. Directories and quoted glob patterns expand to their
+/// files, in name order. A file is identified by its content: loading it again changes nothing, and
+/// an interrupted load resumes where it stopped. Invalid rows do not stop a load; they are counted
+/// and stored as dead letters with their reasons. `tagma load list` shows past loads.
 #[derive(Debug, clap::Args)]
 #[command(
     verbatim_doc_comment,
@@ -49,65 +49,66 @@ use crate::{
 pub(crate) struct LoadArgs {
     #[command(subcommand)]
     pub(crate) verb: Option<LoadVerb>,
-    /// Files, directories, patterns, objects (s3://BUCKET/KEY, oss://…, cos://…), and a database
-    /// (postgres://USER@HOST/DATABASE, its password in PGPASSWORD or ~/.pgpass), loaded
-    /// in this order
+    /// Sources to load, in order: files, directories, glob patterns, objects (s3://BUCKET/KEY,
+    /// oss://…, cos://…) or a database (postgres://USER@HOST/DATABASE, with the password in
+    /// PGPASSWORD or ~/.pgpass)
     #[arg(required = true, value_name = "FILES")]
     files: Vec<PathBuf>,
-    /// The table
+    /// Destination table
     #[arg(long, value_name = "TABLE", required = true, value_parser = Name::new)]
     table: Option<Name>,
-    /// Make the table from the files' columns where it does not exist
+    /// Create the table from the files' columns if it does not exist
     #[arg(long)]
     create: bool,
-    /// Print the documents that --create would make the table by, and load nothing: a start for
-    /// files that `tagma apply` takes
+    /// Print the YAML documents that --create would apply, and load nothing; use them as a starting
+    /// point for `tagma apply`
     #[arg(long)]
     print_table: bool,
-    /// events (default): every row counts; attributes: the latest value per person and column;
-    /// keyed: per person and --key the row with the greatest --version; reference: rows of nobody,
-    /// to be joined
+    /// Table kind. events (default): keeps every row; attributes: keeps the latest value per person
+    /// and column; keyed: keeps the row with the highest --version per person and --key; reference:
+    /// rows that belong to no person, for joins
     #[arg(long)]
     kind: Option<Kind>,
-    /// Column by which a row replaces another, for keyed and reference; may be given several times
+    /// Key column of a keyed or reference table: rows with the same key replace each other; can be
+    /// repeated
     #[arg(long = "key", value_name = "COLUMN", value_parser = Name::new)]
     key: Vec<Name>,
-    /// The column whose greatest value counts of rows with the same key [default: the latest to
-    /// arrive]
+    /// Version column: of rows with the same key, the one with the highest value is kept
+    /// [default: the last to arrive]
     #[arg(long = "version", id = "row_version", value_name = "COLUMN", value_parser = Name::new)]
     version: Option<Name>,
-    /// Identifier type, and its column where that is named otherwise; strongest first
+    /// Identifier type, and its column if the name differs; can be repeated, highest priority first
     #[arg(long = "id", value_name = "TYPE[=COLUMN]")]
     ids: Vec<IdColumn>,
-    /// What makes two texts of an identifier type the same, where --create makes the type: e.g.
-    /// phone=phone:CN, email=email, crm_id=upper [default: trim]
+    /// Normalization rule for an identifier type that --create creates, e.g. phone=phone:CN,
+    /// email=email, crm_id=upper [default: trim]
     #[arg(long = "normalize", value_name = "TYPE=RULE[:REGION]")]
     comparisons: Vec<Normalization>,
-    /// Keep identifier columns in the table, too
+    /// Also store the identifier columns in the table
     #[arg(long)]
     keep_ids: bool,
-    /// The column that says when: readable as `ts`
+    /// Time column, also available as `ts`
     #[arg(long, value_name = "COLUMN", value_parser = Name::new)]
     time: Option<Name>,
-    /// The column that says what happened: readable as `event`
+    /// Event name column, also available as `event`
     #[arg(long, value_name = "COLUMN", value_parser = Name::new)]
     event: Option<Name>,
-    /// Zone of timestamps without offset, for --create [default: the cluster's]
+    /// Time zone of timestamps without a UTC offset, for --create [default: the cluster's]
     #[arg(long, value_name = "ZONE", value_parser = parse_zone)]
     timezone: Option<String>,
-    /// Type of a column, for --create, instead of a guess: int, decimal(18,2), text, …
+    /// Column type for --create, instead of the inferred one: int, decimal(18,2), text, …
     #[arg(long = "type", value_name = "COLUMN=TYPE")]
     types: Vec<TypedColumn>,
-    /// Of attributes: an empty field takes away what an earlier row gave, instead of saying nothing
+    /// In an attributes table, let an empty field clear the earlier value instead of keeping it
     #[arg(long)]
     null_clears: bool,
-    /// What the files are [default: by name and content]
+    /// File format [default: detected from name and content]
     #[arg(long)]
     format: Option<FileFormat>,
-    /// What to ask a database: a SELECT, or the name of a table
+    /// SELECT statement or table name to read from a database
     #[arg(long, value_name = "SQL|TABLE")]
     query: Option<String>,
-    /// The sheet of a workbook [default: the first one]
+    /// Excel worksheet to read [default: the first one]
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
     /// Stop at the first file that cannot be loaded
@@ -123,39 +124,40 @@ pub(crate) struct LoadArgs {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Text files")]
 pub(crate) struct TextArgs {
-    /// Between fields: characters, a code such as `\x01`, `tab`, or `whitespace` for runs of
-    /// blanks [default: a comma, in .tsv files a tab; where the heading has none: `;`, a tab or
-    /// `|`]
+    /// Field delimiter: one or more characters, an escape such as `\x01`, `tab`, or `whitespace`
+    /// for runs of blanks [default: a comma, or a tab in .tsv files; if the header row does not
+    /// contain it: `;`, a tab or `|`]
     #[arg(long, value_name = "D")]
     delimiter: Option<Delimiter>,
-    /// utf-8, gb18030, gbk, big5, utf-16le, shift_jis, … [default: by byte order mark, else utf-8]
+    /// Character encoding: utf-8, gb18030, gbk, big5, utf-16le, shift_jis, … [default: from the
+    /// byte order mark, otherwise utf-8]
     #[arg(long, value_name = "NAME", value_parser = parse_encoding)]
     encoding: Option<&'static Encoding>,
-    /// Around fields: one character, or `none`
+    /// Quote character, or `none`
     #[arg(long, value_name = "C", default_value = "\"", value_parser = parse_mark)]
     quote: Mark,
-    /// Takes the meaning of the next character away, e.g. `\`
+    /// Escape character, e.g. `\`, or `none`
     #[arg(long, value_name = "C", default_value = "none", value_parser = parse_mark)]
     escape: Mark,
-    /// The first line is a row; --columns names the columns
+    /// Treat the first line as data, not as a header row; requires --columns
     #[arg(long, requires = "columns")]
     no_header: bool,
-    /// Names of the columns, instead of those in the heading
+    /// Column names to use instead of those in the header row
     #[arg(long, value_name = "A,B,…", value_delimiter = ',', value_parser = Name::new)]
     columns: Vec<Name>,
-    /// Lines to leave out before the heading
+    /// Number of lines to skip before the header row
     #[arg(long, value_name = "N", default_value_t = 0)]
     skip_rows: u64,
-    /// Text that means "no value"; may be given several times [default: the empty text]
+    /// String that represents NULL; can be repeated [default: the empty string]
     #[arg(long = "null-value", value_name = "TOKEN")]
     null_values: Vec<String>,
-    /// Numbers are written `1,5`
+    /// Parse numbers with a decimal comma, as in `1,5`
     #[arg(long)]
     decimal_comma: bool,
-    /// What stands between thousands, e.g. `,` where numbers are written `1,234.5`
+    /// Thousands separator, e.g. `,` for `1,234.5`
     #[arg(long, value_name = "C")]
     thousands: Option<char>,
-    /// How dates are written that do not begin with the year: `31/01/2026` or `01/31/2026`
+    /// Field order of dates that do not start with the year: `31/01/2026` or `01/31/2026`
     #[arg(long, value_name = "ORDER")]
     date_order: Option<DatesBegin>,
 }
@@ -281,7 +283,7 @@ fn outcome(done: &LoadOutcome) -> Result<(), Failure> {
     };
     let (failed, all) = (done.failed.len(), done.failed.len() + done.loads.len());
     let message = format!(
-        "{failed} of {all} files were not loaded; the first: {}",
+        "{failed} of {all} files were not loaded; first error: {}",
         first.message
     );
     Err(Failure::local(first.failure.kind(), message))
@@ -370,7 +372,7 @@ fn loaded_line(report: &LoadReport) -> String {
     );
     let (file, index) = (&report.file, report.index);
     if index == 0 {
-        return format!("{file}: 0 rows: there is nothing to load");
+        return format!("{file}: 0 rows: nothing to load");
     }
     if report.already_loaded {
         return format!("{file}: already loaded at index {index}: nothing changed ({counts})");

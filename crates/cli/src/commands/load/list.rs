@@ -10,7 +10,7 @@ use crate::{console::Console, output::Grid};
 /// List loaded files, newest first
 #[derive(Debug, clap::Args)]
 pub(crate) struct ListArgs {
-    /// Only those into this table
+    /// Only loads into this table
     #[arg(long, value_name = "TABLE", value_parser = Name::new)]
     table: Option<Name>,
 }

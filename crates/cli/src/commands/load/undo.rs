@@ -9,18 +9,19 @@ use crate::{
     output::{Bar, Bars},
 };
 
-/// Take a file back: from then on everything is as if it had never been loaded
+/// Undo a load, as if the file had never been loaded
 ///
-///     tagma load list             shows the IDs
+///     tagma load list             # show the load IDs
 ///     tagma load undo 7
 ///
-/// Its rows and dead letters are gone, people whom only it knew or joined are gone or apart again.
-/// Older indexes read as before, and so do published versions of tags: run them again. The same
-/// file can be loaded anew. Returns once all people are settled; interrupted, that goes on.
+/// Removes the load's rows and dead letters, removes people known only from it, and splits people
+/// linked only by it. Reads at older indexes and published tag versions do not change: run the tags
+/// again. The same file can be loaded again. Returns when the identities of all affected people are
+/// repaired. If it is interrupted, the work continues in the cluster.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct UndoArgs {
-    /// The load's ID
+    /// Load ID, as shown by `tagma load list`
     #[arg(value_name = "ID")]
     id: u64,
 }
@@ -91,7 +92,7 @@ async fn settled(
     while answer.settled_log_index == 0 {
         let (bar, left) = bar.get_or_insert_with(|| {
             let all = answer.people_left;
-            (bars.people(all, "settling people"), all)
+            (bars.people(all, "repairing identities"), all)
         });
         bar.advance(left.saturating_sub(answer.people_left));
         *left = answer.people_left.min(*left);
@@ -107,16 +108,18 @@ fn lines(answer: &Answer) -> Vec<String> {
     let Answer { id, file, .. } = answer;
     let index = answer.index;
     let mut lines = vec![match answer.already_undone {
-        true => format!("{file} (load {id}) was undone at index {index}: nothing changed"),
+        true => format!("{file} (load {id}) was already undone at index {index}: nothing changed"),
         false => format!(
-            "{file} (load {id}) is undone from index {index}: {} rows and {} dead letters of `{}`",
+            "{file} (load {id}) undone at index {index}: removed {} rows and {} dead letters from \
+             `{}`",
             thousands(answer.rows),
             thousands(answer.rejected),
             answer.table,
         ),
     }];
     lines.push(format!(
-        "people settled by index {}: {} gone, {} more by parting, {} identifiers unknown again",
+        "identities repaired by index {}: {} people removed, {} created by splits, {} identifiers \
+         removed",
         answer.settled_index,
         thousands(answer.people_gone),
         thousands(answer.people_parted),
@@ -124,7 +127,7 @@ fn lines(answer: &Answer) -> Vec<String> {
     ));
     if answer.people_kept > 0 {
         lines.push(format!(
-            "{} people have too many rows to be taken apart: they stay as they are",
+            "{} people have too many rows to be split and remain unchanged",
             thousands(answer.people_kept)
         ));
     }

@@ -13,24 +13,24 @@ use crate::{
     output::Grid,
 };
 
-/// Show one person: identifiers, values of tags, newest rows, segments, merges
+/// Show a person's profile: identifiers, tag values, latest rows, segments and merges
 ///
 ///     tagma profile phone:13800138000
 ///     tagma profile oneid:4294967296 --as-of 2026-07-01 --template service --rows 3
 ///
-/// All of it is read at one index. A template (`template:` documents, `tagma template list`) says
-/// what is shown of whom, in which order; the first that fits is used. Without one, everything is
-/// shown.
+/// Everything is read at one log index. A template (see `template:` documents and
+/// `tagma template list`) defines what is shown and in which order. The first template that matches
+/// the person is used; if none matches, everything is shown.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ProfileArgs {
-    /// TYPE:VALUE or oneid:N
+    /// Person: TYPE:VALUE or oneid:N
     #[arg(value_name = "P", value_parser = parse_person)]
     person: String,
-    /// Show what this template says [default: the first that fits]
+    /// Template to use [default: the first that matches]
     #[arg(long, value_name = "NAME")]
     template: Option<String>,
-    /// Newest rows of each table, up to 100 [default: 10]
+    /// Number of latest rows to show per table, up to 100 [default: 10]
     #[arg(long, value_name = "N")]
     rows: Option<u32>,
     #[command(flatten)]
@@ -62,14 +62,14 @@ pub(crate) async fn run(
     }
     for failed in &answer.failed_segments {
         let (name, problem) = (&failed.name, &failed.problem);
-        console.note(&format!("segment {name} has no answer: {problem}"));
+        console.note(&format!("segment {name} cannot be evaluated: {problem}"));
     }
     for problem in &answer.problems {
         console.note(problem);
     }
     let with_value = answer.tags.iter().filter(|tag| tag.value.is_some()).count();
     let template = answer.template.as_ref();
-    let shown = template.map_or(String::new(), |name| format!(" shown by template {name}"));
+    let shown = template.map_or(String::new(), |name| format!(" in template {name}"));
     console.note(&format!(
         "oneid:{}: {with_value} of {} tags{shown} have a value, at index {} as of {}",
         answer.oneid,

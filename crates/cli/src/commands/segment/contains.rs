@@ -11,21 +11,21 @@ use crate::{
     output::{Grid, Instant, text},
 };
 
-/// Tell whether somebody is in an expression
+/// Check whether a person matches an expression
 ///
 ///     tagma contains "segment('loyal')" --person phone:13800138000
 ///     tagma contains "segment('loyal')" "segment('lapsed')" --person phone:13800138000 \
 ///         --person crm:4711
 ///
-/// Prints true or false; a table for several expressions (up to 100) or people (up to 1,000), all
-/// at one index.
+/// Prints true or false. With several expressions (up to 100) or people (up to 1,000), it prints a
+/// table, evaluated at one log index.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ContainsArgs {
-    /// The expression, or several
+    /// One or more segment expressions
     #[arg(value_name = "EXPR", required = true)]
     exprs: Vec<String>,
-    /// TYPE:VALUE or oneid:N; may be given several times
+    /// Person to check: TYPE:VALUE or oneid:N; can be repeated
     #[arg(long = "person", value_name = "P", value_parser = parse_person, required = true)]
     people: Vec<String>,
     #[command(flatten)]
@@ -121,7 +121,7 @@ async fn many(
     };
     let found = connection.contains_many(request).await?;
     if found.people.len() != args.people.len() {
-        let message = "not everybody was answered about";
+        let message = "the response does not have one result per requested person";
         return Err(Failure::local(ErrorKind::Internal, message));
     }
     let people = args.people.iter().zip(found.people);

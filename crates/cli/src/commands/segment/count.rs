@@ -12,20 +12,20 @@ use crate::{
     output::{Grid, Instant},
 };
 
-/// Count the people of an expression
+/// Count the people who match an expression
 ///
 ///     tagma count "gender = 'female' AND city IN ('上海', '杭州')"
 ///     tagma count "segment('loyal') AND NOT lapsed" --waterfall
 ///     tagma count "last_order < now() - INTERVAL '30 days'" --as-of 2026-01-31
 ///
-/// The number alone goes to standard output.
+/// Only the number is written to standard output.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct CountArgs {
-    /// The expression
+    /// Segment expression
     #[arg(value_name = "EXPR")]
     expr: String,
-    /// Also the size after each part of the top-level AND
+    /// Also show the count after each condition of the top-level AND
     #[arg(long)]
     waterfall: bool,
     #[command(flatten)]

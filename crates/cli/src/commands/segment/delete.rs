@@ -5,10 +5,10 @@ use tagma_proto::pb::catalog::v1::DeleteSegmentRequest;
 
 use crate::{commands::deleted::Deleted, console::Console};
 
-/// Delete a saved segment that no other one uses
+/// Delete a saved segment that no other segment uses
 #[derive(Debug, clap::Args)]
 pub(crate) struct DeleteArgs {
-    /// The segment
+    /// Segment name
     name: String,
 }
 

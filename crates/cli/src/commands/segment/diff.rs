@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use tagma_client::{Connection, Failure};
-use tagma_load::export::{Existing, MemberTarget};
+use tagma_load::export::MemberTarget;
 use tagma_proto::pb::segment::v1::{
     DiffRequest, DiffResponse, Earlier, MembersRequest, ReadAt, SegmentAt,
 };
@@ -12,54 +12,56 @@ use super::{
     members::{Received, write_to},
 };
 use crate::{
+    args::OverwriteArgs,
     args::{InstantArg, micros, parse_zone},
     console::Console,
     output::{Grid, Instant},
 };
 
-/// Tell who enters and who leaves between two segments, or two moments of one
+/// Show who enters and leaves between two segments, or one segment at two points in time
 ///
 ///     tagma segment diff vip vip_new
 ///     tagma segment diff vip --at 4711
 ///     tagma segment diff "last_order > now() - INTERVAL '30 days'" \
 ///         --as-of 2026-05-01 --as-of 2026-06-01 --left lost.csv --identifiers phone
 ///
-/// With one segment, --at and --as-of tell when it was; a second one tells until when, which is now
-/// otherwise. With two segments, one moment counts for both. Who was merged in between is taken as
-/// the person that stayed. Both are read at one index, unless --at says otherwise.
+/// With one segment, the first --at or --as-of sets the starting point and the second sets the end
+/// point, which defaults to now. With two segments, a single value applies to both. A person who
+/// was merged in between is counted as the survivor. Both sides are read at the same log index
+/// unless --at specifies otherwise.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct DiffArgs {
-    /// Where people come from: a saved segment, or an expression
+    /// Segment to compare from: a saved segment or an expression
     #[arg(value_name = "NAME|EXPR")]
     before: String,
-    /// Where they go [default: the same]
+    /// Segment to compare to [default: the same segment]
     #[arg(value_name = "NAME|EXPR")]
     after: Option<String>,
-    /// Log index to read at, once or twice
+    /// Log index to read at; can be given twice, for the start and the end
     #[arg(long, value_name = "INDEX", num_args = 1)]
     at: Vec<u64>,
-    /// What now() means, once or twice
+    /// Value of now(); can be given twice, for the start and the end
     #[arg(long, value_name = "T", num_args = 1)]
     as_of: Vec<InstantArg>,
-    /// Time zone of the calendar [default: the cluster's]
+    /// Time zone for dates in the expressions [default: the cluster's]
     #[arg(long, value_name = "ZONE", value_parser = parse_zone)]
     timezone: Option<String>,
-    /// Write those who enter: FILE.csv, FILE.xlsx, FILE.parquet or FILE.jsonl
+    /// Export the people who enter to FILE.csv, FILE.xlsx, FILE.parquet or FILE.jsonl
     #[arg(long, value_name = "FILE", value_parser = MemberTarget::parse)]
     entered: Option<MemberTarget>,
-    /// Write those who leave
+    /// Export the people who leave to this file
     #[arg(long, value_name = "FILE", value_parser = MemberTarget::parse)]
     left: Option<MemberTarget>,
-    /// Write those who stay
+    /// Export the people who stay to this file
     #[arg(long, value_name = "FILE", value_parser = MemberTarget::parse)]
     stayed: Option<MemberTarget>,
     #[command(flatten)]
-    existing: Existing,
-    /// Tags to write with each person
+    overwrite: OverwriteArgs,
+    /// Tags to export with each person
     #[arg(long, value_name = "TAG,…", value_delimiter = ',')]
     with: Vec<String>,
-    /// Identifier types to write with each person
+    /// Identifier types to export with each person
     #[arg(long, value_name = "TYPE,…", value_delimiter = ',')]
     identifiers: Vec<String>,
 }
@@ -99,14 +101,14 @@ pub(crate) async fn run(
     console: &mut Console,
 ) -> Result<(), Failure> {
     if args.after.is_none() && args.at.is_empty() && args.as_of.is_empty() {
-        let message = "this compares a segment with itself: name a second one, or by --at or \
-                       --as-of the moment from which on it is compared";
+        let message = "cannot compare a segment with itself: specify a second segment, or \
+                       a starting point with --at or --as-of";
         return Err(Failure::Usage(message.to_owned()));
     }
     for target in [&args.entered, &args.left, &args.stayed] {
         if let Some(MemberTarget::File { path, .. }) = target {
             // Before anything is asked.
-            args.existing.check(path)?;
+            args.overwrite.existing().check(path)?;
         }
     }
     let before = expression(&args.before, connection).await?;
@@ -154,7 +156,7 @@ pub(crate) async fn run(
             }),
             ..MembersRequest::default()
         };
-        let (target, mut received) = ((target, args.existing), Received::default());
+        let (target, mut received) = ((target, args.overwrite.existing()), Received::default());
         write_to(target, request, connection, console, &mut received).await?;
     }
     tell(&Answer::from(&found), console)
@@ -169,7 +171,7 @@ async fn expression(text: &str, connection: &Connection) -> Result<String, Failu
 impl DiffArgs {
     async fn moments(&self, connection: &Connection) -> Result<(ReadAt, ReadAt), Failure> {
         if self.at.len() > 2 || self.as_of.len() > 2 {
-            let message = "--at and --as-of are given at most twice";
+            let message = "--at and --as-of can each be given at most twice";
             return Err(Failure::Usage(message.to_owned()));
         }
         let mut instants = Vec::new();

@@ -12,19 +12,19 @@ use crate::{
     output::{Grid, Instant},
 };
 
-/// Show how an expression is understood, and why one person is in it or not
+/// Show how an expression is interpreted, and why a person does or does not match it
 ///
-/// Saved segments are followed by their own conditions.
+/// Each saved segment in the expression is followed by its own conditions.
 ///
 ///     tagma explain "frequency >= 5 AND NOT lapsed"
 ///     tagma explain "frequency >= 5 AND NOT lapsed" --person customer_id:00003
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ExplainArgs {
-    /// The expression
+    /// Segment expression
     #[arg(value_name = "EXPR")]
     expr: String,
-    /// TYPE:VALUE or oneid:N: show every condition with this person's values
+    /// Evaluate every condition for this person and show the values: TYPE:VALUE or oneid:N
     #[arg(long, value_name = "P", value_parser = parse_person)]
     person: Option<String>,
     #[command(flatten)]
@@ -92,9 +92,9 @@ pub(crate) async fn run(
         console.line("")?;
         console.grid(&leaves(&told))?;
         let verdict = if explained.contains {
-            "is in"
+            "matches"
         } else {
-            "is not in"
+            "does not match"
         };
         console.line(&format!("\noneid {} {verdict}", explained.oneid))?;
     }

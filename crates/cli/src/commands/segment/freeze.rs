@@ -11,21 +11,21 @@ use tagma_proto::pb::{
 
 use crate::{args::ReadAtArgs, commands::list::ListAnswer, console::Console};
 
-/// Keep the people of a segment as they are now
+/// Save the current members of a segment as a static list
 ///
 ///     tagma segment freeze vip_sleeping --as campaign_june
 ///     tagma segment freeze "city = '上海' AND ltv > 500" --as shanghai_best --at 4711
 ///
-/// The people become a list that never changes: `list('campaign_june')` in segments. Whoever is
-/// merged later is in it as the person that stays. `tagma list list` tells where each comes from,
-/// `tagma list delete` removes one.
+/// The list never changes; refer to it in segments as `list('campaign_june')`. A member who is
+/// merged later is represented by the survivor. `tagma list list` shows the origin of each list,
+/// and `tagma list delete` deletes one.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct FreezeArgs {
-    /// A saved segment, or an expression
+    /// Saved segment or expression
     #[arg(value_name = "NAME|EXPR")]
     segment: String,
-    /// Name of the list [default: the segment's name and the index]
+    /// Name of the list [default: the segment name followed by the log index]
     #[arg(long = "as", value_name = "LIST", value_parser = Name::new)]
     list: Option<Name>,
     #[command(flatten)]
@@ -55,7 +55,7 @@ pub(crate) async fn run(
             format!("{name}_{index}")
         }
         (None, None) => {
-            let message = "name the list that an expression becomes: --as LIST";
+            let message = "--as LIST is required when freezing an expression";
             return Err(Failure::Usage(message.to_owned()));
         }
     };
@@ -85,7 +85,8 @@ pub(super) async fn saved(text: &str, connection: &Connection) -> Result<Option<
 
 fn tell(frozen: &FreezeSegmentResponse, console: &mut Console) -> Result<(), Failure> {
     let list = frozen.list.as_ref();
-    let list = list.ok_or_else(|| Failure::internal("FreezeSegment", "no list was answered"))?;
+    let list =
+        list.ok_or_else(|| Failure::internal("FreezeSegment", "the response contains no list"))?;
     let answer = Answer {
         list: ListAnswer::from(list),
         listed_index: frozen.log_index,
@@ -98,7 +99,7 @@ fn tell(frozen: &FreezeSegmentResponse, console: &mut Console) -> Result<(), Fai
         format!(", at index {} as of {}", from.index, from.as_of.0)
     });
     console.note(&format!(
-        "list {} keeps {} people{from}",
+        "list {} contains {} people{from}",
         list.name,
         thousands(list.oneids)
     ));

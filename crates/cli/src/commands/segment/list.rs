@@ -18,7 +18,7 @@ use crate::{
 /// List saved segments
 #[derive(Debug, clap::Args)]
 pub(crate) struct ListArgs {
-    /// Also how many people are in each, all at one moment
+    /// Also show the size of each segment, all at the same index and time
     #[arg(long)]
     sizes: bool,
 }
@@ -105,7 +105,7 @@ pub(crate) async fn run(
     for segment in &answer.segments {
         if let Some(Size::Problem(problem)) = &segment.size {
             console.note(&format!(
-                "segment {} has no answer: {problem}",
+                "segment {} cannot be evaluated: {problem}",
                 segment.name
             ));
         }

@@ -18,38 +18,40 @@ use tagma_proto::{
 
 use super::member_stream::MemberStream;
 use crate::{
+    args::OverwriteArgs,
     args::ReadAtArgs,
     console::Console,
     output::{Bar, Instant},
 };
 
-/// Write the people of an expression to a file
+/// Export the people who match an expression to a file
 ///
 ///     tagma members "segment('win_back')" --out win_back.csv --with monetary,recency \
 ///         --identifiers customer_id
 ///     tagma members "city = '上海'" --out - --identifiers phone | head
 ///
-/// People come in OneID order. In CSV an empty field is no value, and several identifiers of a
-/// type are joined by `;`, the latest first. The file appears when it is complete. A stream that
-/// breaks is gone on with; --after does that by hand, with --at and --as-of of the first part.
+/// People are written in OneID order. In CSV, an empty field means no value, and multiple
+/// identifiers of one type are joined by `;`, latest first. The file appears only when it is
+/// complete. An interrupted stream resumes automatically. To resume manually, use --after with the
+/// --at and --as-of of the first part.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct MembersArgs {
-    /// The expression
+    /// Segment expression
     #[arg(value_name = "EXPR")]
     expr: String,
-    /// Where to: FILE.csv, FILE.xlsx, FILE.parquet, FILE.jsonl, or - for CSV on standard output
+    /// Output file: FILE.csv, FILE.xlsx, FILE.parquet, FILE.jsonl, or - for CSV on standard output
     #[arg(long, value_name = "FILE", value_parser = MemberTarget::parse)]
     out: MemberTarget,
     #[command(flatten)]
-    existing: Existing,
-    /// Tags to write with each person
+    overwrite: OverwriteArgs,
+    /// Tags to export with each person
     #[arg(long, value_name = "TAG,…", value_delimiter = ',')]
     with: Vec<String>,
-    /// Identifier types to write with each person
+    /// Identifier types to export with each person
     #[arg(long, value_name = "TYPE,…", value_delimiter = ',')]
     identifiers: Vec<String>,
-    /// Only people behind this OneID
+    /// Export only people with a OneID greater than this
     #[arg(long, value_name = "ONEID")]
     after: Option<OneId>,
     #[command(flatten)]
@@ -71,7 +73,7 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     if let MemberTarget::File { path, .. } = &args.out {
         // Before anything is asked.
-        args.existing.check(path)?;
+        args.overwrite.existing().check(path)?;
     }
     let request = MembersRequest {
         expression: Some(args.expr.clone().into()),
@@ -81,7 +83,7 @@ pub(crate) async fn run(
         after_oneid: args.after.map_or(0, OneId::get),
         ..MembersRequest::default()
     };
-    let (target, mut received) = ((&args.out, args.existing), Received::default());
+    let (target, mut received) = ((&args.out, args.overwrite.existing()), Received::default());
     let written = write_to(target, request, connection, console, &mut received).await;
     let MemberTarget::File { path, .. } = &args.out else {
         return written.map_err(|failure| received.broken_off(failure));
@@ -201,17 +203,26 @@ impl Received {
 
     fn take(&mut self, batch: &RecordBatch, message: &MembersResponse) -> Result<(), Failure> {
         if message.log_index != self.log_index || message.count != self.count {
-            return Err(Failure::internal("members", "two parts are of two indexes"));
+            return Err(Failure::internal(
+                "members",
+                "parts of the response have different log indexes",
+            ));
         }
         let oneids = batch
             .column_by_name("oneid")
             .filter(|c| *c.data_type() == DataType::Int64);
         let Some(oneids) = oneids else {
-            return Err(Failure::internal("members", "there is no column `oneid`"));
+            return Err(Failure::internal(
+                "members",
+                "the response has no `oneid` column",
+            ));
         };
         for oneid in oneids.as_primitive::<Int64Type>().values() {
             if *oneid <= self.last_oneid {
-                return Err(Failure::internal("members", "OneIDs do not ascend"));
+                return Err(Failure::internal(
+                    "members",
+                    "OneIDs are not in ascending order",
+                ));
             }
             self.last_oneid = *oneid;
         }
@@ -221,12 +232,12 @@ impl Received {
 
     fn check(&self) -> Result<(), Failure> {
         if !self.is_begun {
-            return Err(Failure::internal("members", "nothing was answered"));
+            return Err(Failure::internal("members", "the response is empty"));
         }
         if self.rows == self.expected {
             return Ok(());
         }
-        let message = format!("{} people came of {}", self.rows, self.expected);
+        let message = format!("received {} people, expected {}", self.rows, self.expected);
         Err(Failure::internal("members", message))
     }
 
@@ -236,7 +247,7 @@ impl Received {
         match failure {
             Failure::Remote(error) if self.rows > 0 => {
                 let message = format!(
-                    "{}; the rest comes by --after {} --at {} --as-of {}",
+                    "{}; to export the rest, add --after {} --at {} --as-of {}",
                     error.message,
                     self.last_oneid,
                     self.log_index,
@@ -253,7 +264,7 @@ fn batches(message: &MembersResponse) -> Result<Vec<RecordBatch>, Failure> {
     if message.members_ipc.is_empty() {
         return Ok(Vec::new());
     }
-    let damaged = |error| Failure::internal("the members' Arrow stream", error);
+    let damaged = |error| Failure::internal("cannot decode the Arrow stream of members", error);
     let reader = StreamReader::try_new(message.members_ipc.as_ref(), None).map_err(damaged)?;
     let schema = reader.schema();
     let read: Result<Vec<RecordBatch>, _> = reader.collect();

@@ -154,11 +154,14 @@ async fn a_cursor_brings_the_rest_as_lines_of_json() {
 #[tokio::test(flavor = "multi_thread")]
 async fn too_few_or_disordered_people_leave_no_file() {
     let cases = [
-        (vec![message(&[1, 2], 3)], "2 people came of 3"),
-        (vec![message(&[2, 1], 2)], "OneIDs do not ascend"),
+        (vec![message(&[1, 2], 3)], "received 2 people, expected 3"),
+        (
+            vec![message(&[2, 1], 2)],
+            "OneIDs are not in ascending order",
+        ),
         (
             vec![message(&[1], 2), message(&[1], 2)],
-            "OneIDs do not ascend",
+            "OneIDs are not in ascending order",
         ),
     ];
     let folder = tempfile::tempdir().expect("folder");
@@ -181,7 +184,7 @@ async fn more_people_than_excel_has_rows_are_refused_before_they_are_written() {
     let out = path.to_str().expect("UTF-8");
     let (code, _, rest) = server.tagma(&["members", "TRUE", "--out", out]).await;
     assert_eq!(code, 1);
-    assert!(rest.contains("write them to a .csv"), "{rest}");
+    assert!(rest.contains("export to a .csv"), "{rest}");
     assert_eq!(fs::read_dir(folder.path()).expect("listed").count(), 0);
 }
 
@@ -195,7 +198,7 @@ async fn a_file_that_is_there_is_replaced_only_where_that_is_said() {
     let out = path.to_str().expect("UTF-8");
     let (code, _, rest) = server.tagma(&["members", "TRUE", "--out", out]).await;
     assert_eq!(code, 1, "{rest}");
-    assert!(rest.contains("exists already"), "{rest}");
+    assert!(rest.contains("already exists"), "{rest}");
     assert_eq!(fs::read(&path).expect("read"), b"mine");
     let requests = server
         .fake

@@ -17,7 +17,7 @@ pub(crate) mod watch;
 
 use clap::Subcommand;
 
-/// Save segments, look at them and at who is in them, freeze them
+/// Save, inspect, compare, watch and freeze segments
 #[derive(Debug, Subcommand)]
 pub(crate) enum SegmentVerb {
     List(list::ListArgs),

@@ -11,17 +11,17 @@ use crate::{
     output::{Grid, Instant, text},
 };
 
-/// Tell which saved segments somebody is in
+/// List the saved segments that a person belongs to
 ///
 ///     tagma segment of phone:13800138000
 ///     tagma segment of crm:4711 crm:4712 --as-of 2026-07-01
 ///
-/// All are asked at one index, up to 1,000 people at a time. A segment that has no answer for
-/// somebody is named, and keeps no other out.
+/// Accepts up to 1,000 people, all evaluated at one log index. A segment that cannot be evaluated
+/// for a person is reported and does not affect the other segments.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct OfArgs {
-    /// TYPE:VALUE or oneid:N; may be several
+    /// One or more people: TYPE:VALUE or oneid:N
     #[arg(value_name = "P", value_parser = parse_person, required = true)]
     people: Vec<String>,
     #[command(flatten)]
@@ -68,7 +68,7 @@ pub(crate) async fn run(
     };
     let found = connection.contains_many(request).await?;
     if found.people.len() != args.people.len() {
-        let message = "not everybody was answered about";
+        let message = "the response does not have one result per requested person";
         return Err(Failure::local(ErrorKind::Internal, message));
     }
     let people = args.people.iter().zip(&found.people);
@@ -118,21 +118,21 @@ fn tell(answer: &Answer, saved: usize, console: &mut Console) -> Result<(), Fail
         let name = &person.person;
         match (&person.problem, person.oneid) {
             (Some(problem), _) => console.note(&format!("{name}: {problem}")),
-            (None, None) => console.note(&format!("{name}: nobody is known by that")),
+            (None, None) => console.note(&format!("{name}: no person has this identifier")),
             (None, Some(_)) if person.segments.is_empty() => {
-                console.note(&format!("{name}: in none"));
+                console.note(&format!("{name}: not in any segment"));
             }
             (None, Some(_)) => {}
         }
         for failed in &person.problems {
             let ProblemAnswer { segment, problem } = failed;
             console.note(&format!(
-                "{name}: segment {segment} has no answer: {problem}"
+                "{name}: segment {segment} cannot be evaluated: {problem}"
             ));
         }
     }
     console.note(&format!(
-        "of {saved} saved segments, at index {}",
+        "checked {saved} saved segments at index {}",
         answer.index
     ));
     Ok(())

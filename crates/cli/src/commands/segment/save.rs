@@ -14,34 +14,35 @@ use crate::{args::parse_zone, console::Console};
 /// How often a segment is read again since definitions have changed before it was written.
 const READ_AGAIN: u32 = 7;
 
-/// Save an expression as a segment, or change one
+/// Create or update a saved segment
 ///
 ///     tagma segment save win_back "frequency >= 3 AND lapsed" --display zh=唤醒 --owner growth
 ///
-/// What is not given about a segment that is there stays as it is. Segments that belong to a
-/// repository are better changed there: `tagma plan` tells whom that moves.
+/// When you update a segment, omitted options keep their values. If the segment is defined in a
+/// YAML repository, change it there instead: `tagma plan` shows who is affected.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct SaveArgs {
-    /// Its name
+    /// Segment name
     #[arg(value_parser = Name::new)]
     name: Name,
-    /// Who is in it
+    /// Segment expression
     #[arg(value_name = "EXPR")]
     expr: String,
-    /// What people call it in a language, such as zh=唤醒; may be given several times
+    /// Display name in a language, such as zh=唤醒; can be repeated
     #[arg(long, value_name = "LANGUAGE=NAME", value_parser = parse_display)]
     display: Vec<(String, String)>,
-    /// Who answers for it
+    /// Owner of the segment
     #[arg(long)]
     owner: Option<String>,
-    /// What it is for
+    /// Description of the segment
     #[arg(long, value_name = "TEXT")]
     description: Option<String>,
-    /// Time zone of its calendar [default: the cluster's]
+    /// Time zone for dates in the expression [default: the cluster's]
     #[arg(long, value_name = "ZONE", value_parser = parse_zone)]
     timezone: Option<String>,
-    /// Tell who enters and who leaves, see `tagma segment watch`; --standing=false ends that
+    /// Make it a standing segment, whose membership changes `tagma segment watch` reports;
+    /// --standing=false turns this off
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     standing: Option<bool>,
@@ -59,7 +60,7 @@ struct Answer {
 fn parse_display(text: &str) -> Result<(String, String), String> {
     let parts = text.split_once('=');
     let parts = parts.filter(|(language, name)| is_language(language) && !name.is_empty());
-    let (language, name) = parts.ok_or("write a language and a name: zh=唤醒")?;
+    let (language, name) = parts.ok_or("expected LANGUAGE=NAME, such as zh=唤醒")?;
     Ok((language.to_owned(), name.to_owned()))
 }
 

@@ -10,7 +10,7 @@ use crate::console::Console;
 /// Show the expression of a saved segment
 #[derive(Debug, clap::Args)]
 pub(crate) struct ShowArgs {
-    /// The segment
+    /// Segment name
     name: String,
 }
 
@@ -24,7 +24,7 @@ pub(crate) async fn run(
         .await?;
     let name = args.name.to_lowercase();
     let Some(segment) = listed.segments.iter().find(|segment| segment.name == name) else {
-        let message = format!("there is no segment `{name}`; see `tagma segment list`");
+        let message = format!("segment `{name}` does not exist; see `tagma segment list`");
         return Err(Failure::local(ErrorKind::NotFound, message));
     };
     let answer = SegmentAnswer::from(segment);

@@ -14,27 +14,27 @@ use tokio::time::sleep;
 
 use crate::{console::Console, output::Instant};
 
-/// Tell who enters and who leaves a standing segment, until Ctrl-C
+/// Print the people who enter and leave a standing segment, until Ctrl-C
 ///
 ///     tagma segment watch win_back
 ///     tagma segment watch win_back --output json --since 4711 --since-as-of 2026-07-01T00:00:00Z
 ///
-/// A line for each person: + or -, and the OneID. At first everybody enters who is in it. In JSON a
-/// line is a moment; with its `index` and `as_of` the same command goes on from there, and nobody
-/// is told twice. Segments are looked at a second after a change, and every minute. While no
-/// coordinator answers, the command says so and goes on trying.
+/// Prints one line per person: + or -, then the OneID. Initially, all current members are reported
+/// as entering. In JSON, each line is one evaluation; pass its `index` and `as_of` as --since and
+/// --since-as-of to resume without duplicates. Segments are evaluated one second after a change,
+/// and every minute. If no coordinator is reachable, the command reports this and keeps retrying.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct WatchArgs {
-    /// A saved segment with `standing: true`
+    /// Name of a saved segment with `standing: true`
     name: String,
-    /// Index of the last moment that was taken
+    /// Resume after this log index: the `index` of the last evaluation that you processed
     #[arg(long, value_name = "INDEX", requires = "since_as_of")]
     since: Option<u64>,
-    /// What now() meant there: as it was told, or UTC microseconds
+    /// The `as_of` of that evaluation: as printed, or in microseconds since the Unix epoch
     #[arg(long, value_name = "T", requires = "since", value_parser = parse_moment)]
     since_as_of: Option<i64>,
-    /// End once this log index has been looked at
+    /// Exit once this log index has been evaluated
     #[arg(long, value_name = "INDEX")]
     until: Option<u64>,
 }
@@ -46,7 +46,9 @@ fn parse_moment(text: &str) -> Result<i64, String> {
     }
     match parse_timestamp(text) {
         Ok(TimestampText::Instant(micros)) => Ok(micros),
-        Ok(TimestampText::Local(_)) => Err("write its offset: 2026-01-31T08:00:00Z".to_owned()),
+        Ok(TimestampText::Local(_)) => {
+            Err("the timestamp must have a UTC offset, as in 2026-01-31T08:00:00Z".to_owned())
+        }
         Err(error) => Err(error.to_string()),
     }
 }
@@ -83,7 +85,7 @@ pub(crate) async fn run(
         if request.since != since {
             pauses = Pauses::default();
         }
-        let message = format!("{}; trying again until Ctrl-C", broken.message);
+        let message = format!("{}; retrying until Ctrl-C", broken.message);
         console.failed(&Failure::local(broken.kind, message));
         sleep(pauses.next(None)).await;
     }
@@ -142,7 +144,7 @@ async fn next(stream: &mut Messages<WatchResponse>) -> Result<Answer, RemoteErro
 fn ended() -> RemoteError {
     RemoteError {
         kind: ErrorKind::Unavailable,
-        message: "the stream of changes has ended".to_owned(),
+        message: "the change stream ended".to_owned(),
         leader_address: None,
         retry_after_ms: None,
         reason: None,
@@ -213,7 +215,7 @@ mod tests {
         let watch = ["segment", "watch", "loyal", "--until", "8"];
         let (code, data, rest) = server.tagma(&watch).await;
         assert_eq!((code, data.as_str()), (0, "+ 1\n+ 2\n+ 5\n+ 6\n"));
-        assert!(rest.contains("trying again until Ctrl-C"), "{rest}");
+        assert!(rest.contains("retrying until Ctrl-C"), "{rest}");
         let requests = server.fake.watch_requests.lock().expect("not poisoned");
         let since = requests.iter().map(|request| request.since);
         let since: Vec<u64> = since

@@ -32,28 +32,29 @@ use crate::{
 ///         --peers 1=http://10.0.0.1:7700,2=http://10.0.0.2:7700,3=http://10.0.0.3:7700 \
 ///         --data /var/lib/tagma --store /mnt/tagma --key /etc/tagma/identity.key
 ///
-/// The coordinators in --peers make a new cluster once more than half of them run, in any order.
-/// One that comes later is let in by `tagma cluster add-coordinator`, and needs only --join.
+/// The coordinators in --peers can start in any order, and bootstrap a new cluster once a majority
+/// is running. To add a coordinator later, start it with --join instead and run
+/// `tagma cluster add-coordinator`.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct CoordinatorArgs {
-    /// This coordinator's number among --peers; the name of a pod, such as tagma-0, stands for 1
+    /// ID of this coordinator in --peers, or a pod name such as tagma-0, which means ID 1
     ///
-    /// It counts when the cluster is made. Afterwards the number that lies in --data counts.
+    /// Used only to bootstrap the cluster. Afterwards, the ID stored in --data is used.
     #[arg(long, value_name = "N", value_parser = parse_id, requires = "peers",
         required_unless_present = "join")]
     id: Option<u64>,
-    /// Where gRPC is answered
+    /// Listen address for gRPC
     #[arg(long, value_name = "ADDR")]
     listen: SocketAddr,
-    /// Where others reach it
+    /// URL at which other nodes reach this coordinator
     #[arg(long, value_name = "URL")]
     advertise: String,
-    /// All coordinators, this one included
+    /// IDs and URLs of all initial coordinators, including this one
     #[arg(long, value_name = "1=URL,…", value_parser = parse_peers, requires = "id",
         required_unless_present = "join")]
     peers: Option<BTreeMap<u64, String>>,
-    /// Instead of --id and --peers: coordinators of a cluster that is there, to take part in it
+    /// Coordinator URLs of an existing cluster to join, instead of --id and --peers
     #[arg(
         long,
         value_name = "URL,…",
@@ -61,30 +62,31 @@ pub(crate) struct CoordinatorArgs {
         conflicts_with = "peers"
     )]
     join: Vec<String>,
-    /// Name of the cluster, the same for all its coordinators; others are refused
+    /// Cluster name, the same on all coordinators; coordinators with another name are rejected
     #[arg(long, value_name = "NAME", default_value = "tagma",
         value_parser = clap::builder::NonEmptyStringValueParser::new())]
     cluster: String,
-    /// Log and identity files of this process alone
+    /// Data directory of this coordinator, for its log and identity files; must not be shared
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
-    /// The object store that the whole cluster shares: a directory, or s3://BUCKET/FOLDER,
-    /// oss://…, cos://…
+    /// Object store shared by the whole cluster: a directory, or s3://BUCKET/PREFIX, oss://…,
+    /// cos://…
     #[arg(long, value_name = "DIR|URL", value_parser = parse_store)]
     store: StorePlace,
-    /// Shards of a new cluster; cannot be changed later
+    /// Number of shards of a new cluster; cannot be changed later
     #[arg(long, value_name = "N", default_value_t = SHARDS_DEFAULT,
         value_parser = clap::value_parser!(u16).range(1..=32_767))]
     shards: u16,
     /// Time zone of a new cluster
     #[arg(long, value_name = "ZONE", default_value = "UTC", value_parser = parse_zone)]
     timezone: String,
-    /// Secret that identifiers are hashed with, the same for all coordinators
+    /// File with the secret key used to hash identifiers, the same on all coordinators
     ///
-    /// Make it once with `head -c 32 /dev/urandom > FILE && chmod 600 FILE`, and copy it to each.
+    /// Create it once with `head -c 32 /dev/urandom > FILE && chmod 600 FILE`, and copy it to each
+    /// coordinator.
     #[arg(long, value_name = "FILE")]
     key: Option<PathBuf>,
-    /// Where /metrics and /healthz are answered over HTTP [default: nowhere]
+    /// Listen address for /metrics and /healthz over HTTP [default: disabled]
     #[arg(long, value_name = "ADDR")]
     metrics: Option<SocketAddr>,
     #[command(flatten)]
@@ -117,14 +119,14 @@ pub(crate) async fn run(args: &CoordinatorArgs, console: &mut Console) -> Result
     let running = listener.serve(coordinator.routes()).await;
     let ready = async {
         let ready = coordinator.ready().await;
-        ready.map_err(|error| failed("the cluster is not served", error.kind(), &error))
+        ready.map_err(|error| failed("the cluster did not become ready", error.kind(), &error))
     };
     // Whoever writes while it stops is passed on to the next leader.
     let farewell = coordinator.hand_over();
     let outcome = run_until_left(running, ready, &line, console, farewell).await;
     let closed = coordinator.shutdown().await;
     outcome?;
-    closed.map_err(|error| failed("the log was not closed", error.kind(), &error))
+    closed.map_err(|error| failed("cannot close the log", error.kind(), &error))
 }
 
 impl CoordinatorArgs {
@@ -133,9 +135,12 @@ impl CoordinatorArgs {
             return Ok(());
         };
         match peers.get(&id) {
-            None => Err(Failure::Usage(format!("--peers does not hold --id {id}"))),
+            None => Err(Failure::Usage(format!(
+                "--id {id} is not listed in --peers"
+            ))),
             Some(address) if *address != self.advertise => Err(Failure::Usage(format!(
-                "--peers says that {id} is at {address}, --advertise says {}",
+                "--peers lists coordinator {id} at {address}, but --advertise is {}: they must \
+                 match",
                 self.advertise
             ))),
             Some(_) => Ok(()),

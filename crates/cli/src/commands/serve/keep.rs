@@ -7,10 +7,10 @@ use crate::args::parse_duration;
 /// Flags of whatever coordinates.
 #[derive(Debug, Clone, clap::Args)]
 pub(super) struct KeepArgs {
-    /// For how long rows are kept that went to no table
+    /// Retention period of dead letters (rejected rows)
     ///
-    /// Older ones are neither listed nor read again, and their rows are dropped. All coordinators
-    /// of a cluster should say the same: the one that leads decides.
+    /// Older dead letters cannot be listed or replayed, and their rows are deleted. Use the same
+    /// value on all coordinators: the leader's value applies.
     #[arg(long, value_name = "TIME", default_value = "30d", value_parser = parse_duration)]
     keep_dead_letters: Duration,
 }

@@ -29,15 +29,15 @@ pub(super) fn of_single(named: Option<&Path>, data: &Path) -> Result<HashKey, Fa
 pub(super) fn of_cluster(named: Option<&Path>) -> Result<HashKey, Failure> {
     match named {
         Some(path) if !path.exists() => Err(Failure::Usage(format!(
-            "there is no `{0}`, the secret that all coordinators of a cluster share: copy it here \
-             from another one, or make it once with: \
-             head -c 32 /dev/urandom > {0} && chmod 600 {0}",
+            "key file `{0}` does not exist, and all coordinators must share the same key: copy it \
+             from another coordinator, or create it once with: head -c 32 /dev/urandom > {0} && \
+             chmod 600 {0}",
             path.display()
         ))),
         Some(path) => load(path),
         None => Err(Failure::Usage(
-            "coordinators of one cluster share a secret: give all of them the same --key FILE; \
-             make it once with: head -c 32 /dev/urandom > FILE && chmod 600 FILE"
+            "all coordinators of a cluster must share a secret key: pass the same --key FILE to \
+             each; create it once with: head -c 32 /dev/urandom > FILE && chmod 600 FILE"
                 .to_owned(),
         )),
     }
@@ -53,9 +53,9 @@ pub(crate) fn of_backup(named: Option<&Path>, data: Option<&Path>) -> Result<Has
     path.map_or_else(
         || {
             Err(Failure::Usage(
-                "a backup holds no identifier key, and without it nobody would be found: name the \
-                 file of the old cluster's with --key FILE (of `tagma up`: identity.key in its \
-                 data directory)"
+                "backups do not contain the identifier key, which is required to look up people: \
+                 pass the original cluster's key with --key FILE (for `tagma up`, identity.key in \
+                 its data directory)"
                     .to_owned(),
             ))
         },
@@ -76,7 +76,7 @@ pub(crate) fn leave(key: &HashKey, data: &Path) -> Result<(), Failure> {
         return Ok(());
     }
     let message = format!(
-        "`{}` is another key than --key: name an empty directory with --data",
+        "`{}` contains a different key than --key: choose an empty directory with --data",
         path.display()
     );
     Err(Failure::local(ErrorKind::Conflict, message))

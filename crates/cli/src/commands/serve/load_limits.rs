@@ -8,25 +8,24 @@ use crate::args::parse_size;
 
 /// Limits by what requests cost. Four times as many may wait; others are told to come back.
 #[derive(Debug, Clone, clap::Args)]
-#[command(next_help_heading = "Load")]
+#[command(next_help_heading = "Admission control")]
 pub(super) struct LoadLimitArgs {
-    /// Counts and questions about single people that are answered at once [default: 64 a processor]
+    /// Maximum concurrent counts and single-person queries [default: 64 per CPU]
     #[arg(long, value_name = "N")]
     counts_at_once: Option<NonZeroUsize>,
-    /// Insights, and counts that read rows [default: 4 a processor]
+    /// Maximum concurrent insights and counts that read rows [default: 4 per CPU]
     #[arg(long, value_name = "N")]
     insights_at_once: Option<NonZeroUsize>,
-    /// Questions in SQL [default: 4 a processor]
+    /// Maximum concurrent SQL queries [default: 4 per CPU]
     #[arg(long, value_name = "N")]
     sql_at_once: Option<NonZeroUsize>,
-    /// Streams of members, and segments that are frozen [default: 8 a processor]
+    /// Maximum concurrent member exports and segment freezes [default: 8 per CPU]
     #[arg(long, value_name = "N")]
     exports_at_once: Option<NonZeroUsize>,
-    /// Requests that bring rows [default: 1000]
+    /// Maximum concurrent requests that write rows [default: 1000]
     #[arg(long, value_name = "N")]
     loads_at_once: Option<NonZeroUsize>,
-    /// Room on the disks of --data and --store: with less, questions are answered and nothing is
-    /// written
+    /// Minimum free disk space for --data and --store. Below it, the coordinator is read-only
     #[arg(long, value_name = "SIZE", value_parser = parse_size, default_value = "256MiB")]
     keep_free: u64,
 }

@@ -13,17 +13,17 @@ const DEFAULT_FILTER: &str = "warn,tagma=info,tagma_coordinator=info,tagma_worke
 /// How log lines look.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
 pub(super) enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     #[default]
     Text,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
 /// Flags of the log.
 #[derive(Debug, clap::Args)]
 pub(super) struct LogArgs {
-    /// How log lines look; RUST_LOG says which are written, e.g. RUST_LOG=debug
+    /// Log format; set the log level with RUST_LOG, e.g. RUST_LOG=debug
     #[arg(long, value_enum, default_value_t)]
     log_format: LogFormat,
 }

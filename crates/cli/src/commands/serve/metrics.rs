@@ -15,7 +15,7 @@ use super::grpc::Listener;
 /// Where something else collects them already.
 pub(super) fn collect() -> Result<PrometheusHandle, Failure> {
     let recorder = PrometheusBuilder::new().install_recorder();
-    recorder.map_err(|error| Failure::internal("metrics cannot be collected", error))
+    recorder.map_err(|error| Failure::internal("cannot install the metrics recorder", error))
 }
 
 /// Answers until the task is dropped.
@@ -28,7 +28,7 @@ pub(super) async fn serve(listener: TcpListener, handle: PrometheusHandle) {
         .route("/metrics", get(metrics))
         .route("/healthz", get(|| std::future::ready("ok\n")));
     if let Err(error) = axum::serve(listener, routes).await {
-        tracing::error!(%error, "metrics are not served any more");
+        tracing::error!(%error, "the metrics server stopped");
     }
 }
 

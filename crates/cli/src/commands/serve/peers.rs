@@ -16,7 +16,7 @@ pub(super) fn parse_peers(text: &str) -> Result<BTreeMap<u64, String>, String> {
             return Err(wrong());
         }
         if peers.insert(number, address.to_owned()).is_some() {
-            return Err(format!("the number {number} is there twice"));
+            return Err(format!("coordinator ID {number} is listed twice"));
         }
     }
     Ok(peers)
@@ -27,7 +27,7 @@ pub(super) fn parse_peers(text: &str) -> Result<BTreeMap<u64, String>, String> {
 /// # Errors
 /// A sentence about what is wrong.
 pub(super) fn parse_id(text: &str) -> Result<u64, String> {
-    let wrong = || format!("`{text}` is neither a number from 1 nor a name such as tagma-0");
+    let wrong = || format!("`{text}` is not a positive integer or a pod name such as tagma-0");
     let number = match text.rsplit_once('-') {
         Some((name, ordinal)) if !name.is_empty() => ordinal.parse().map(|n: u32| u64::from(n) + 1),
         _ => text.parse(),

@@ -8,7 +8,7 @@ use tokio::signal::unix::{SignalKind, signal};
 /// # Errors
 /// Where signals cannot be received.
 pub(crate) async fn asked_to_stop() -> Result<(), Failure> {
-    let refused = |error| Failure::internal("signals cannot be received", error);
+    let refused = |error| Failure::internal("cannot install signal handlers", error);
     let mut terminate = signal(SignalKind::terminate()).map_err(refused)?;
     let mut interrupt = signal(SignalKind::interrupt()).map_err(refused)?;
     tokio::select! {

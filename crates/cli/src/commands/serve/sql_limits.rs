@@ -8,13 +8,14 @@ use crate::args::{parse_duration, parse_size};
 #[derive(Debug, Clone, clap::Args)]
 #[command(next_help_heading = "SQL")]
 pub(super) struct SqlLimitArgs {
-    /// Memory of all queries together; a query that needs more writes to disk or is refused
+    /// Memory limit for all SQL queries combined; a query that needs more spills to disk or is
+    /// rejected
     #[arg(long, value_name = "SIZE", value_parser = parse_size, default_value = "1GiB")]
     sql_memory: u64,
-    /// Disk that all queries together may use beside it, in the data directory
+    /// Disk space limit for the spill files of all SQL queries combined, in the data directory
     #[arg(long, value_name = "SIZE", value_parser = parse_size, default_value = "16GiB")]
     sql_spill: u64,
-    /// How long one query may run
+    /// Maximum run time of one SQL query
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "1h")]
     sql_time: Duration,
 }

@@ -10,19 +10,19 @@ use crate::args::parse_duration;
 /// Limits of a worker.
 #[derive(Debug, Clone, clap::Args)]
 pub(super) struct WorkerTuning {
-    /// Rows of one table in the memory of a shard that it flushes
+    /// Number of buffered rows of one table at which a shard flushes
     #[arg(long, value_name = "N", hide = true)]
     flush_rows: Option<usize>,
-    /// Age at which it flushes what it holds in memory
+    /// Age of buffered rows at which a shard flushes
     #[arg(long, value_name = "TIME", value_parser = parse_duration, hide = true)]
     flush_interval: Option<Duration>,
-    /// Runs that a level may hold; with one more they are merged
+    /// Maximum number of runs per level; one more triggers compaction
     #[arg(long, value_name = "N", hide = true)]
     compact_runs: Option<usize>,
-    /// How often a shard's objects that nobody reads are looked for
+    /// Interval between scans for unreferenced shard objects
     #[arg(long, value_name = "TIME", value_parser = parse_duration, hide = true)]
     clean_shard_interval: Option<Duration>,
-    /// For how long they stay
+    /// Grace period before unreferenced shard objects are deleted
     #[arg(long, value_name = "TIME", value_parser = parse_duration, hide = true)]
     clean_shard_window: Option<Duration>,
 }
@@ -42,22 +42,22 @@ impl WorkerTuning {
 /// Limits of a coordinator.
 #[derive(Debug, Clone, clap::Args)]
 pub(super) struct CoordinatorTuning {
-    /// Identifiers in memory at which the identity map is written to files
+    /// Number of identifiers in memory that triggers a checkpoint of the identity map
     #[arg(long, value_name = "N", hide = true)]
     checkpoint_identifiers: Option<usize>,
-    /// Entries after which it is written even with few identifiers
+    /// Number of log entries that triggers a checkpoint, even with few identifiers
     #[arg(long, value_name = "N", hide = true)]
     checkpoint_entries: Option<u64>,
-    /// How often that is looked at
+    /// Interval between checks of the checkpoint thresholds
     #[arg(long, value_name = "TIME", value_parser = parse_duration, hide = true)]
     checkpoint_interval: Option<Duration>,
-    /// How often objects that nothing names are looked for
+    /// Interval between scans for unreferenced objects
     #[arg(long, value_name = "TIME", value_parser = parse_duration, hide = true)]
     clean_interval: Option<Duration>,
-    /// For how long they stay
+    /// Grace period before unreferenced objects are deleted
     #[arg(long, value_name = "TIME", value_parser = parse_duration, hide = true)]
     clean_window: Option<Duration>,
-    /// Entries of the Raft log after which a snapshot takes their place
+    /// Number of Raft log entries that triggers a snapshot
     #[arg(long, value_name = "N", hide = true)]
     snapshot_entries: Option<u64>,
 }

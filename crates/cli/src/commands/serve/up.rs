@@ -30,40 +30,41 @@ use crate::{
     stores::{failed, open_store},
 };
 
-/// Run everything in one process
+/// Run a coordinator and a worker in one process
 ///
 ///     tagma up
 ///     tagma up --data /var/lib/tagma --timezone Asia/Shanghai
 ///     tagma up --store s3://my-bucket/tagma --s3-region eu-west-1
 ///
-/// Stop it with Ctrl-C or SIGTERM; whatever was acknowledged is there at the next start.
+/// Stop it with Ctrl-C or SIGTERM. All acknowledged writes are preserved across restarts.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct UpArgs {
-    /// Where everything is kept
+    /// Data directory
     #[arg(long, value_name = "DIR", default_value = "./tagma-data")]
     data: PathBuf,
-    /// Where objects are kept instead of DIR/objects: another directory, or s3://BUCKET/FOLDER,
+    /// Object store to use instead of DIR/objects: another directory, or s3://BUCKET/PREFIX,
     /// oss://…, cos://…
     #[arg(long, value_name = "DIR|URL", value_parser = parse_store)]
     store: Option<StorePlace>,
-    /// Where gRPC is answered
+    /// Listen address for gRPC
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:7700")]
     listen: SocketAddr,
-    /// Where /metrics and /healthz are answered over HTTP
+    /// Listen address for /metrics and /healthz over HTTP
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:7701")]
     metrics: SocketAddr,
-    /// Shards of a new cluster; cannot be changed later
+    /// Number of shards of a new cluster; cannot be changed later
     #[arg(long, value_name = "N", default_value_t = SHARDS_DEFAULT,
         value_parser = clap::value_parser!(u16).range(1..=32_767))]
     shards: u16,
     /// Time zone of a new cluster
     #[arg(long, value_name = "ZONE", default_value = "UTC", value_parser = parse_zone)]
     timezone: String,
-    /// Secret that identifiers are hashed with [default: DIR/identity.key, made at first start]
+    /// File with the secret key used to hash identifiers [default: DIR/identity.key, created at
+    /// first start]
     ///
-    /// Keep a copy of it elsewhere, and never beside backups: without it nobody is found by
-    /// identifier, and with it identifiers can be guessed.
+    /// Keep a copy elsewhere, but never with the backups: without the key, people cannot be looked
+    /// up by identifier, and with it, hashed identifiers can be guessed.
     #[arg(long, value_name = "FILE")]
     key: Option<PathBuf>,
     #[command(flatten)]
@@ -103,7 +104,7 @@ pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Fail
     let running = listener.serve(coordinator.routes()).await;
     let ready = async {
         let ready = coordinator.ready().await;
-        ready.map_err(|error| failed("the cluster is not served", error.kind(), &error))
+        ready.map_err(|error| failed("the cluster did not become ready", error.kind(), &error))
     };
     let farewell = coordinator.hand_over();
     let outcome = run_until_left(running, ready, &line, console, farewell).await;
@@ -111,7 +112,7 @@ pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Fail
     let closed = coordinator.shutdown().await;
     exporting.abort();
     outcome?;
-    closed.map_err(|error| failed("the log was not closed", error.kind(), &error))
+    closed.map_err(|error| failed("cannot close the log", error.kind(), &error))
 }
 
 /// Starts both roles, each reaching the other within the process.

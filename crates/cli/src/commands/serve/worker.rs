@@ -23,41 +23,42 @@ use crate::{
 ///         --coordinators http://10.0.0.1:7700,http://10.0.0.2:7700,http://10.0.0.3:7700 \
 ///         --data /var/lib/tagma --store /mnt/tagma
 ///
-/// Asked to stop by SIGTERM or Ctrl-C, it first hands its shards to other workers.
+/// On SIGTERM or Ctrl-C, it hands its shards over to other workers before it stops.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct WorkerArgs {
-    /// Stable name: the same name is the same worker after a restart
+    /// Worker name, which identifies the worker across restarts
     #[arg(long, value_name = "NAME")]
     name: String,
-    /// Where gRPC is answered
+    /// Listen address for gRPC
     #[arg(long, value_name = "ADDR")]
     listen: SocketAddr,
-    /// Where coordinators reach it
+    /// URL at which coordinators reach this worker
     #[arg(long, value_name = "URL")]
     advertise: String,
-    /// What it may be lost together with, as a rack or a data centre: workers that hold the same
-    /// shard are of different zones where there are several
+    /// Failure domain, such as a rack or data center; replicas of a shard are placed in different
+    /// zones if there are several
     #[arg(long, value_name = "NAME")]
     zone: Option<String>,
-    /// How many shards it takes beside others: one of 2 takes twice as many as one of 1
+    /// Relative weight for shard placement: capacity 2 gets twice as many shards as capacity 1
     #[arg(long, value_name = "N", default_value_t = 1,
         value_parser = clap::value_parser!(u32).range(1..))]
     capacity: u32,
-    /// For how long it waits for others to take over its shards when it is asked to stop
+    /// Maximum time to wait at shutdown for other workers to take over its shards
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_duration)]
     hand_over: Duration,
-    /// Coordinators to begin with; it learns of the others, and of later ones
+    /// Coordinator URLs to contact first; other and future coordinators are discovered
+    /// automatically
     #[arg(long, value_name = "URL,…", value_delimiter = ',', required = true)]
     coordinators: Vec<String>,
-    /// Files of this process alone
+    /// Data directory of this worker; must not be shared
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
-    /// The object store that the whole cluster shares: a directory, or s3://BUCKET/FOLDER,
-    /// oss://…, cos://…
+    /// Object store shared by the whole cluster: a directory, or s3://BUCKET/PREFIX, oss://…,
+    /// cos://…
     #[arg(long, value_name = "DIR|URL", value_parser = parse_store)]
     store: StorePlace,
-    /// Where /metrics and /healthz are answered over HTTP [default: nowhere]
+    /// Listen address for /metrics and /healthz over HTTP [default: disabled]
     #[arg(long, value_name = "ADDR")]
     metrics: Option<SocketAddr>,
     #[command(flatten)]

@@ -6,7 +6,7 @@ use tagma_client::Failure;
 
 use crate::{app::Cli, console::Console};
 
-/// Print the completion script of a shell
+/// Print a shell completion script
 ///
 /// For example, for bash:
 ///
@@ -14,7 +14,7 @@ use crate::{app::Cli, console::Console};
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct CompletionArgs {
-    /// The shell
+    /// Shell to generate the script for
     shell: Shell,
 }
 

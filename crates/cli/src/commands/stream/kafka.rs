@@ -22,15 +22,15 @@ use crate::{args::parse_duration, commands::serve::metrics, console::Console, ou
 ///     tagma stream kafka --brokers kafka-1:9092,kafka-2:9092 --topic clicks --table clicks
 ///     tagma stream kafka --brokers localhost:9092 --topic orders --table orders --until-end
 ///
-/// Runs until it is stopped; SIGTERM and Ctrl-C let what was read be taken first. Each message is
-/// taken exactly once: the offset is committed with the rows, in Tagma's own log, so that this
-/// process may be killed at any time and started again anywhere. One process at a time streams a
-/// topic into a table; a second one takes over. Messages that are no rows of the table go to the
-/// dead letters with their offsets. The table must be declared.
+/// Runs until stopped. On SIGTERM or Ctrl-C, it first commits the messages that it has read. Each
+/// message is ingested exactly once: offsets are committed with the rows in Tagma's own log, so the
+/// process can be killed at any time and restarted on any machine. Only one process at a time
+/// streams a topic into a table; a second one takes over from the first. Messages that are not
+/// valid rows become dead letters, with their offsets. The table must already exist.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct KafkaArgs {
-    /// Brokers to begin with, comma-separated
+    /// Bootstrap brokers, comma-separated
     #[arg(
         long,
         value_name = "HOST:PORT,…",
@@ -38,54 +38,73 @@ pub(crate) struct KafkaArgs {
         required = true
     )]
     brokers: Vec<String>,
-    /// The topic
+    /// Kafka topic
     #[arg(long)]
     topic: String,
-    /// The table
+    /// Destination table
     #[arg(long, value_parser = Name::new)]
     table: Name,
-    /// Which Kafka cluster this is, where there are several: part of what the offsets are kept
-    /// under, so it must stay the same
+    /// Name that distinguishes this Kafka cluster from others; offsets are stored under it, so it
+    /// must not change
     #[arg(long, value_name = "NAME", default_value = "main", value_parser = parse_cluster)]
     cluster: String,
-    /// Check: the table's identifier type, and its column
+    /// Check that the table has this identifier type and column
     #[arg(long = "id", value_name = "TYPE[=COLUMN]")]
     ids: Vec<IdColumn>,
-    /// Check: the table's column that is also `ts`
+    /// Check that this is the table's time column (`ts`)
     #[arg(long, value_name = "COLUMN", value_parser = Name::new)]
     time: Option<Name>,
-    /// Check: the table's column that is also `event`
+    /// Check that this is the table's event name column (`event`)
     #[arg(long, value_name = "COLUMN", value_parser = Name::new)]
     event: Option<Name>,
-    /// What messages are
+    /// Message format
     #[arg(long, value_enum, default_value_t)]
     format: MessageFormat,
-    /// Where to begin on the very first start
+    /// Position to start from if no offset is stored yet
     #[arg(long, value_enum, default_value_t)]
-    from: StartFrom,
-    /// Leave out keys that are no columns, instead of setting their rows aside
+    from: StartFlag,
+    /// Ignore keys that are not columns of the table, instead of rejecting their rows
     #[arg(long)]
     ignore_unknown: bool,
-    /// Go on where messages were deleted before they were read
+    /// Continue if messages were deleted before they were read
     #[arg(long)]
     skip_deleted: bool,
-    /// Stop at the end that each partition has at the start
+    /// Stop at the end offsets that the partitions had at startup
     #[arg(long)]
     until_end: bool,
-    /// How long to collect messages for one request
+    /// Time to wait for more messages before sending a batch
     #[arg(long, value_name = "TIME", default_value = "100ms", value_parser = parse_duration)]
     linger: Duration,
-    /// How often to look for partitions that were added
+    /// Interval between checks for new partitions
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_duration)]
     discover_interval: Duration,
-    /// Serve metrics here
+    /// Listen address for metrics over HTTP
     #[arg(long, value_name = "HOST:PORT")]
     metrics: Option<SocketAddr>,
 }
 
+/// Where a partition without a stored offset starts.
+#[derive(Debug, Clone, Copy, Default, clap::ValueEnum)]
+enum StartFlag {
+    /// At the oldest message that the broker retains
+    #[default]
+    Earliest,
+    /// At the next message that is produced
+    Latest,
+}
+
+impl From<StartFlag> for StartFrom {
+    fn from(flag: StartFlag) -> Self {
+        match flag {
+            StartFlag::Earliest => Self::Earliest,
+            StartFlag::Latest => Self::Latest,
+        }
+    }
+}
+
 #[derive(Debug, Clone, Copy, Default, ValueEnum)]
 enum MessageFormat {
-    /// A JSON object each; nested ones are flattened: `a.b` is column `a_b`
+    /// One JSON object per message; nested objects are flattened: `a.b` becomes column `a_b`
     #[default]
     Json,
 }
@@ -105,7 +124,7 @@ pub(crate) async fn run(
         zone: table_zone(&connection, &table).await?,
         table,
         ignores_unknown: args.ignore_unknown,
-        from: args.from,
+        from: args.from.into(),
         skips_deleted: args.skip_deleted,
         until_end: args.until_end,
         linger: args.linger,
@@ -113,7 +132,10 @@ pub(crate) async fn run(
     };
     let log = KafkaLog::connect(args.brokers.clone(), &args.topic).await;
     let log = log.map_err(|error| {
-        let message = format!("no broker of {} answers: {error}", args.brokers.join(","));
+        let message = format!(
+            "cannot reach any broker of {}: {error}",
+            args.brokers.join(",")
+        );
         Failure::local(ErrorKind::Unavailable, message)
     })?;
     let connection = Arc::new(connection);
@@ -152,7 +174,7 @@ impl KafkaArgs {
             Some(declared) => Ok(declared.table),
             None => {
                 let message = format!(
-                    "there is no table `{}`: declare it in YAML and `tagma apply` it",
+                    "table `{}` does not exist: define it in YAML and create it with `tagma apply`",
                     self.table
                 );
                 Err(Failure::local(ErrorKind::NotFound, message))
@@ -163,7 +185,7 @@ impl KafkaArgs {
 
 fn parse_cluster(text: &str) -> Result<String, String> {
     if text.is_empty() || text.contains('/') {
-        return Err("a name without `/` is needed".to_owned());
+        return Err("the name must not be empty or contain `/`".to_owned());
     }
     Ok(text.to_owned())
 }

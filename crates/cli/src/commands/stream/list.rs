@@ -6,7 +6,7 @@ use tagma_proto::pb::ingest::v1::{ListProducersRequest, Producer};
 
 use crate::{console::Console, output::Grid};
 
-/// List the producers of streams: what they have sent, and where they stand in their sources
+/// List stream producers with their row counts and source positions
 #[derive(Debug, clap::Args)]
 pub(crate) struct ListArgs {}
 

@@ -5,7 +5,7 @@ pub(crate) mod list;
 
 use clap::Subcommand;
 
-/// Stream rows in, each exactly once
+/// Stream rows into tables, with exactly-once delivery
 #[derive(Debug, Subcommand)]
 pub(crate) enum StreamVerb {
     Kafka(Box<kafka::KafkaArgs>),

@@ -12,7 +12,7 @@ use crate::{
     output::{Grid, Instant},
 };
 
-/// List tables, each with its last load and how many differences are flagged in it
+/// List tables, each with its last load and the number of drift warnings for that load
 #[derive(Debug, clap::Args)]
 pub(crate) struct ListArgs {}
 

@@ -8,7 +8,7 @@ pub(crate) mod show;
 
 use clap::Subcommand;
 
-/// Look at tables
+/// List and inspect tables
 #[derive(Debug, Subcommand)]
 pub(crate) enum TableVerb {
     List(list::ListArgs),

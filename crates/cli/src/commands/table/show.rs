@@ -8,14 +8,14 @@ use tagma_proto::pb::{catalog::v1::ListTablesRequest, ingest::v1::ListQualityReq
 use super::{answer::TableAnswer, load_answer::LoadAnswer, sheet};
 use crate::console::Console;
 
-/// Show a table: its columns, what the last load held in them, its last loads, what differs
+/// Show a table's columns, column statistics of its last load, recent loads and drift
 ///
 ///     tagma table show orders
 ///     tagma table show orders --output json
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ShowArgs {
-    /// The table
+    /// Table name
     name: String,
 }
 
@@ -54,10 +54,10 @@ pub(crate) async fn run(
     }
     let zone = answer.table.timezone.as_deref();
     console.note(&format!(
-        "{} table, {} rows came, time zone {}",
+        "{} table, {} rows received, time zone: {}",
         answer.table.kind,
         thousands(answer.table.rows),
-        zone.unwrap_or("the cluster's")
+        zone.unwrap_or("cluster default")
     ));
     Ok(())
 }
@@ -66,7 +66,7 @@ async fn ask(name: &str, connection: &Connection) -> Result<Answer, Failure> {
     let listed = connection.list_tables(ListTablesRequest {}).await?;
     let name = name.to_lowercase();
     let Some(table) = listed.tables.iter().find(|table| table.name == name) else {
-        let message = format!("there is no table `{name}`; see `tagma table list`");
+        let message = format!("table `{name}` does not exist; see `tagma table list`");
         return Err(Failure::local(ErrorKind::NotFound, message));
     };
     let request = ListQualityRequest { table: name };

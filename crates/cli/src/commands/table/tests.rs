@@ -177,7 +177,7 @@ load 4 differs from load 3 (a.csv):
     assert_eq!((code, data.as_str()), (0, expected));
     assert_eq!(
         rest,
-        "keyed table, 1,203 rows came, time zone the cluster's\n"
+        "keyed table, 1,203 rows received, time zone: cluster default\n"
     );
 }
 
@@ -218,7 +218,7 @@ async fn a_table_without_loads_has_its_columns() {
     assert!(data.ends_with("\tphone\t2\t1,203\t\t\n"), "{data}");
     let (code, _, rest) = server.tagma(&["table", "show", "none"]).await;
     assert_eq!(code, 1);
-    assert!(rest.contains("there is no table `none`"), "{rest}");
+    assert!(rest.contains("table `none` does not exist"), "{rest}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -6,12 +6,12 @@ use tagma_proto::pb::tag::v1::CancelRunRequest;
 
 use crate::console::Console;
 
-/// End a run of tags: it publishes nothing and leaves nothing behind
+/// Cancel a tag run; it publishes nothing and leaves no data behind
 ///
-/// A run that was due is not begun again for the same instant.
+/// A cancelled scheduled run is not restarted for the same scheduled time.
 #[derive(Debug, clap::Args)]
 pub(crate) struct CancelArgs {
-    /// Its number, as `tagma tag runs` shows it
+    /// Run ID, as shown by `tagma tag runs`
     run: u64,
 }
 
@@ -33,7 +33,7 @@ pub(crate) async fn run(
         index: cancelled.log_index,
     };
     if !console.json(&answer)? {
-        console.note(&format!("run {} is cancelled", args.run));
+        console.note(&format!("cancelled run {}", args.run));
     }
     Ok(())
 }

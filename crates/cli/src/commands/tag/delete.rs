@@ -5,10 +5,10 @@ use tagma_proto::pb::tag::v1::DeleteRequest;
 
 use crate::{commands::deleted::Deleted, console::Console};
 
-/// Delete a tag that nothing reads
+/// Delete a tag that no other definition uses
 #[derive(Debug, clap::Args)]
 pub(crate) struct DeleteArgs {
-    /// The tag
+    /// Tag name
     name: String,
 }
 

@@ -10,10 +10,10 @@ use crate::{
     output::{FailureAnswer, VersionAnswer},
 };
 
-/// Show all kept versions of a tag, newest first, and the last runs whose values were not taken
+/// Show a tag's retained versions, newest first, and recent runs that failed to publish it
 #[derive(Debug, clap::Args)]
 pub(crate) struct HistoryArgs {
-    /// The tag
+    /// Tag name
     name: String,
 }
 

@@ -11,14 +11,15 @@ use crate::{
     output::{Grid, TagAnswer, called, last_run},
 };
 
-/// List tags with how many people have a value, how their last run went, and when the next is due
+/// List tags with their coverage, the result of their last run, and their next scheduled run
 ///
 ///     tagma tag list
-///     tagma tag list 消费 growth      those that have both words somewhere
+///     tagma tag list 消费 growth      # tags that match both words
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ListArgs {
-    /// Only tags with each of these in their name, kind, level, category, owner or description
+    /// Only tags that contain all of these words in their name, display name, kind, level,
+    /// category, owner or description
     #[arg(value_name = "WORD")]
     words: Vec<String>,
 }

@@ -13,7 +13,7 @@ pub(crate) mod versions;
 
 use clap::Subcommand;
 
-/// Run tags, look at their versions, delete them
+/// Run, inspect, roll back and delete tags
 #[derive(Debug, Subcommand)]
 pub(crate) enum TagVerb {
     List(list::ListArgs),

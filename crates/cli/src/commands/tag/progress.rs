@@ -73,7 +73,7 @@ async fn next_look(connection: &Connection, request_id: &str) -> Option<TagRun> 
 
 fn what(run: &TagRun) -> String {
     match run.tags.as_slice() {
-        _ if !run.over_everybody.is_empty() => format!("{} over everybody", run.over_everybody),
+        _ if !run.over_everybody.is_empty() => format!("{} (global SQL)", run.over_everybody),
         [tag] => tag.clone(),
         _ => format!("{} tags", run.tag_count),
     }

@@ -7,16 +7,16 @@ use tagma_proto::pb::tag::v1::RollbackRequest;
 use super::versions;
 use crate::{console::Console, output::VersionAnswer};
 
-/// Bring the values of an older version back, as a new version
+/// Roll a tag back by publishing the values of an older version as a new version
 ///
-///     tagma tag rollback recency               the version before the newest
+///     tagma tag rollback recency               # to the previous version
 ///     tagma tag rollback recency --version 3
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct RollbackArgs {
-    /// The tag
+    /// Tag name
     name: String,
-    /// The version to bring back [default: the one before the newest]
+    /// Version to restore [default: the previous version]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     version: Option<u64>,
 }

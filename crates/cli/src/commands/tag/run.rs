@@ -18,29 +18,30 @@ use crate::{
     output::{FailureAnswer, VersionAnswer},
 };
 
-/// Compute tags now and publish them together
+/// Compute tags now and publish them atomically
 ///
-/// Returns once the new versions can be read. A tag whose new values fail its tests keeps its last
-/// version, and so does what reads it: then the exit code is 1.
+/// Returns when the new versions are readable. A tag whose new values fail its tests keeps its
+/// previous version, as do the tags that depend on it, and the exit code is 1.
 ///
-///     tagma tag run                        every tag
-///     tagma tag run recency frequency      these two, in one publication
+///     tagma tag run                        # all tags
+///     tagma tag run recency frequency      # these two, published together
 ///     tagma tag run recency --as-of 1998-07-01T00:00:00Z
-///     tagma tag run --watch                tell how far it is, in a log as on a terminal
-///     tagma tag run --no-wait              then `tagma tag runs`, `tagma tag cancel RUN`
+///     tagma tag run --watch                # report progress even without a terminal
+///     tagma tag run --no-wait              # then `tagma tag runs` or `tagma tag cancel RUN`
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct RunArgs {
-    /// Tags; none: all
+    /// Tags to run; all tags if omitted
     #[arg(value_name = "NAME")]
     names: Vec<String>,
-    /// What now() and @as_of mean [default: the moment of asking]
+    /// Value of now() and @as_of [default: the time of the request]
     #[arg(long, value_name = "T")]
     as_of: Option<InstantArg>,
-    /// Return as soon as the run has begun: `tagma tag runs` shows how far it is
+    /// Return as soon as the run has started; `tagma tag runs` shows its progress
     #[arg(long)]
     no_wait: bool,
-    /// Tell how many shards are done, a line for each change; a terminal shows a bar in any case
+    /// Print a line whenever the number of finished shards changes; a terminal always shows a
+    /// progress bar instead
     #[arg(long, conflicts_with = "no_wait")]
     watch: bool,
 }
@@ -83,7 +84,7 @@ pub(crate) async fn run(
     let run = run.map_err(may_go_on)?;
     if args.no_wait {
         if !console.json(&Begun { run: run.run })? {
-            console.note(&format!("run {} has begun: see `tagma tag runs`", run.run));
+            console.note(&format!("run {} started: see `tagma tag runs`", run.run));
         }
         return Ok(());
     }
@@ -119,7 +120,7 @@ fn tell(run: &RunResponse, console: &mut Console) -> Result<(), Failure> {
 fn not_taken(failed: &[tag::Failure]) -> Failure {
     let names: Vec<&str> = failed.iter().map(|failure| failure.tag.as_str()).collect();
     Failure::invalid(format!(
-        "the new values of {} were not taken, the last version stays",
+        "the new values of {} were not published; the previous version stays in effect",
         names.join(", ")
     ))
 }
@@ -130,7 +131,7 @@ fn may_go_on(error: RemoteError) -> Failure {
         return error.into();
     }
     let message = format!(
-        "{}; the run may still go on: see `tagma tag runs` before running again",
+        "{}; the run may still be in progress: check `tagma tag runs` before retrying",
         error.message
     );
     RemoteError { message, ..error }.into()

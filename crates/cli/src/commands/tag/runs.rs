@@ -10,7 +10,7 @@ use crate::{
     output::{Grid, Instant, text},
 };
 
-/// Show the runs of tags that go on, and how the last ones ended
+/// List active tag runs and the results of recent ones
 #[derive(Debug, clap::Args)]
 pub(crate) struct RunsArgs {}
 
@@ -100,11 +100,11 @@ fn tags(run: &TagRun) -> String {
 fn how_far(run: &TagRun) -> String {
     match run.state() {
         RunState::Running if !run.over_everybody.is_empty() => {
-            format!("{} over everybody", run.over_everybody)
+            format!("{} (global SQL)", run.over_everybody)
         }
         RunState::Running => format!("{} of {} shards", run.shards_done, run.shards),
         RunState::Published if run.not_taken > 0 => {
-            format!("{} of {} tags not taken", run.not_taken, run.tag_count)
+            format!("{} of {} tags not published", run.not_taken, run.tag_count)
         }
         _ => run.error.clone(),
     }
@@ -122,7 +122,7 @@ mod tests {
             over_everybody: "tenth".to_owned(),
             ..TagRun::default()
         };
-        assert_eq!(how_far(&run), "tenth over everybody");
+        assert_eq!(how_far(&run), "tenth (global SQL)");
         run.over_everybody.clear();
         assert_eq!(how_far(&run), "0 of 4 shards");
     }

@@ -11,10 +11,10 @@ use crate::{
     output::{FailureAnswer, Grid, TagAnswer, VersionAnswer},
 };
 
-/// Show a tag: definition, SQL or rules, newest version
+/// Show a tag's definition, SQL or rules, and latest version
 #[derive(Debug, clap::Args)]
 pub(crate) struct ShowArgs {
-    /// The tag
+    /// Tag name
     name: String,
 }
 
@@ -36,7 +36,7 @@ pub(crate) async fn run(
     let shown = connection.show_tag(request).await?;
     let tag = shown
         .tag
-        .ok_or_else(|| Failure::internal("Show", "the answer holds no tag"))?;
+        .ok_or_else(|| Failure::internal("Show", "the response contains no tag"))?;
     let answer = Answer {
         tag: TagAnswer::from(&tag),
         versions: shown.versions.iter().map(VersionAnswer::from).collect(),
@@ -65,7 +65,7 @@ pub(crate) async fn run(
     };
     match tag.live_log_index {
         Some(index) => console.note(&format!(
-            "live: it holds every row up to index {index}; the figures are those of its last run"
+            "live: includes all rows up to index {index}; the statistics are from its last run"
         )),
         None if tag.live => console.note(&never_run(&tag)),
         None => {}
@@ -74,7 +74,7 @@ pub(crate) async fn run(
     versions::tell_rules(console, std::slice::from_ref(newest));
     console.line(&inputs(newest))?;
     if !newest.deciles.is_empty() {
-        console.line(&format!("tenths: {}", newest.deciles.join(" | ")))?;
+        console.line(&format!("deciles: {}", newest.deciles.join(" | ")))?;
     }
     if newest.top.is_empty() {
         return Ok(());
@@ -90,11 +90,11 @@ pub(crate) async fn run(
 fn never_run(tag: &Tag) -> String {
     match tag.live {
         true => format!(
-            "live from its first run on, which begins by itself; if that fails, \
-             `tagma tag run {}` says why",
+            "this tag becomes live after its first run, which starts automatically; if that \
+             fails, `tagma tag run {}` shows the error",
             tag.name
         ),
-        false => format!("never run: `tagma tag run {}`", tag.name),
+        false => format!("never run: run it with `tagma tag run {}`", tag.name),
     }
 }
 
@@ -108,7 +108,7 @@ fn schedule(tag: &Tag) -> String {
     let next = next.map_or(String::new(), |next| format!(", next at {next}"));
     let missed = match tag.missed {
         0 => String::new(),
-        missed => format!("; {missed} due runs before the last one were missed"),
+        missed => format!("; {missed} scheduled runs were missed before the last one"),
     };
     format!("schedule: {} in {zone}{next}{missed}", tag.schedule)
 }

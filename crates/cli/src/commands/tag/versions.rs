@@ -39,7 +39,7 @@ pub(super) fn tell_rules(console: &mut Console, versions: &[Version]) {
             continue;
         };
         console.note(&format!(
-            "{}: {} of {} people match no rule, {} several (the first counts)",
+            "{}: {} of {} people match no rule, {} match several (the first match applies)",
             version.tag, rules.unmatched, version.population, rules.overlapping
         ));
     }
@@ -50,7 +50,7 @@ pub(super) fn state(tag: &Tag) -> String {
     match &tag.failing {
         None if tag.newest.is_some() => "ok".to_owned(),
         None => "never run".to_owned(),
-        Some(failure) if !failure.held_by.is_empty() => format!("held by {}", failure.held_by),
+        Some(failure) if !failure.held_by.is_empty() => format!("blocked by {}", failure.held_by),
         Some(failure) => match failure.tests.first() {
             Some(failed) => format!("failed {}", failed.test),
             None => "failed".to_owned(),
@@ -69,7 +69,7 @@ pub(super) fn tell_failures(console: &mut Console, failures: &[Failure]) {
                 .iter()
                 .map(|oneid| format!(" oneid:{oneid}"));
             let people: String = people.collect();
-            let look = if people.is_empty() { "" } else { "; look at" };
+            let look = if people.is_empty() { "" } else { "; examples:" };
             let (test, found) = (&failed.test, &failed.found);
             console.note(&format!(
                 "{tag} as of {at} fails {test}: {found}{look}{people}"
@@ -78,7 +78,7 @@ pub(super) fn tell_failures(console: &mut Console, failures: &[Failure]) {
         if !failure.held_by.is_empty() {
             let input = &failure.held_by;
             console.note(&format!(
-                "{tag} as of {at} is held: it reads {input}, which has failed"
+                "{tag} as of {at} is blocked: it depends on {input}, which failed"
             ));
         }
         if !failure.error.is_empty() {
@@ -87,8 +87,9 @@ pub(super) fn tell_failures(console: &mut Console, failures: &[Failure]) {
         if failure.overtaken_by > 0 {
             let version = failure.overtaken_by;
             console.note(&format!(
-                "{tag} as of {at} has version {version} since this run began, which is newer: run \
-                 it again to keep its values where there are no new ones"
+                "{tag} as of {at} was not published because version {version} was published \
+                 during this run: run it again, so that people without a new value keep that \
+                 version's values"
             ));
         }
     }

@@ -5,10 +5,10 @@ use tagma_proto::pb::profile::v1::DeleteTemplateRequest;
 
 use crate::{commands::deleted::Deleted, console::Console};
 
-/// Delete a template
+/// Delete a profile template
 #[derive(Debug, clap::Args)]
 pub(crate) struct DeleteArgs {
-    /// The template
+    /// Template name
     name: String,
 }
 

@@ -11,7 +11,7 @@ use crate::{
     output::{Grid, text},
 };
 
-/// List templates of profiles, those first that are used first
+/// List profile templates in the order in which they are matched
 #[derive(Debug, clap::Args)]
 pub(crate) struct ListArgs {}
 

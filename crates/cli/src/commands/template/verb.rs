@@ -6,7 +6,7 @@ use tagma_client::{Connection, Failure};
 use super::{delete, list};
 use crate::console::Console;
 
-/// Look at templates of profiles, delete them
+/// List and delete profile templates
 #[derive(Debug, Subcommand)]
 pub(crate) enum TemplateVerb {
     List(list::ListArgs),

@@ -103,8 +103,8 @@ impl RunningListener {
         let mut task = self.task;
         match timeout(FAREWELL, &mut task).await {
             Ok(Ok(Ok(()))) => {}
-            Ok(Ok(Err(error))) => tracing::warn!(%error, "listener ended with an error"),
-            Ok(Err(error)) => tracing::warn!(%error, "listener was lost"),
+            Ok(Ok(Err(error))) => tracing::warn!(%error, "the gRPC server stopped with an error"),
+            Ok(Err(error)) => tracing::warn!(%error, "the gRPC server task failed"),
             Err(_) => task.abort(),
         }
     }
