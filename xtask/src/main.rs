@@ -41,19 +41,19 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Verb {
-    /// Run an example end to end: a chain of clinics from files to audiences; check it, serve it
+    /// Run the clinic example from source files to audiences, check the results, and keep serving
     Demo(demo_command::Arguments),
-    /// Run three coordinators and three workers on this machine, to try things on
+    /// Run a local cluster of three coordinators and three workers for experiments
     Cluster(cluster::Arguments),
-    /// Take a cluster apart for a long time, and check that nothing is lost
+    /// Inject faults into a real cluster in a long run, and check that no data is lost
     Chaos(chaos::Arguments),
-    /// Simulate thousands of clusters that are taken apart, and check that nothing is lost
+    /// Inject faults into thousands of simulated clusters, and check that no data is lost
     Simulate(simulate::Arguments),
-    /// Measure loading, questions and identity resolution in the release profile
+    /// Benchmark loading, queries and identity resolution with a release build
     Bench(bench_command::Arguments),
-    /// Check budgets, fences and arrows between the crates (a few seconds, builds nothing)
+    /// Check size limits, dependency rules and code conventions (a few seconds, builds nothing)
     Tidy,
-    /// Check the protos: how they look, and that no released client breaks
+    /// Lint the .proto files and check them for breaking changes
     Proto(proto::Arguments),
     /// Run the tests: the default tier, every suite (--all), or suites by name
     Test(test::Arguments),

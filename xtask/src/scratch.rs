@@ -23,10 +23,11 @@ pub(crate) fn make(folder: &Path) -> Result<()> {
     };
     ensure!(
         is_empty || folder.join(MARK).exists(),
-        "{name} is not empty, and no earlier run has made it: give another folder by --data"
+        "{name} is not empty and was not created by an earlier run: pass another directory \
+         with --data"
     );
     remove(folder)?;
-    fs::create_dir_all(folder).with_context(|| format!("cannot make {name}"))?;
+    fs::create_dir_all(folder).with_context(|| format!("cannot create {name}"))?;
     fs::write(folder.join(MARK), "").with_context(|| format!("cannot write to {name}"))
 }
 
@@ -59,7 +60,7 @@ mod tests {
         fs::create_dir(&theirs).expect("made");
         fs::write(theirs.join("thesis"), "").expect("written");
         let refused = make(&theirs).expect_err("not ours").to_string();
-        assert!(refused.contains("another folder"), "{refused}");
+        assert!(refused.contains("another directory"), "{refused}");
         remove(&theirs).expect("left alone");
         assert!(theirs.join("thesis").exists());
     }

@@ -23,6 +23,25 @@ fn demo(folder: &Path, flags: &[&str]) -> Command {
     command
 }
 
+/// What the summary says when every check has passed.
+const ALL_EQUAL: &str = "All compared results equal the reference implementation.";
+
+/// Checks that `output` ends with a summary that fits on one screen and points to `page`, and
+/// returns the summary.
+fn final_summary<'a>(output: &'a str, page: &str) -> &'a str {
+    let start = output.rfind("==> ").expect("the demo prints headings");
+    let summary = &output[start..];
+    assert!(summary.starts_with("==> summary\n"), "{output}");
+    assert!(summary.contains(ALL_EQUAL), "{summary}");
+    assert!(summary.lines().count() <= 24, "too long:\n{summary}");
+    for line in summary.lines() {
+        assert!(line.chars().count() <= 100, "too wide: {line}");
+    }
+    let last = summary.lines().last().expect("the summary is not empty");
+    assert!(last.starts_with(&format!("Read next: {page}")), "{summary}");
+    summary
+}
+
 #[test]
 fn every_figure_of_a_small_chain_is_judged() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -34,13 +53,26 @@ fn every_figure_of_a_small_chain_is_judged() {
     );
     assert!(output.status.success(), "{told}\n{errors}");
     for line in [
-        "precision 1.0000, recall 1.0000 of people whom any rules can put together",
-        "70 tags of every person",
-        "70 tags and 14 segments of ",
-        "45 examples answered; 45 of them are equal, one by one",
-        "Everything is equal to the second computation",
+        "precision 1.0000, recall 1.0000 for decidable people",
+        "70 tags computed for all people",
+        "70 tags and 14 segments match for each of ",
+        "45 examples run; 45 compared with the reference implementation and equal",
     ] {
         assert!(told.contains(line), "`{line}` is missing:\n{told}");
+    }
+    let summary = final_summary(&told, "docs/examples/clinic/README.md");
+    for text in [
+        "people      2,000 generated, resolved into ",
+        " rows/s); ",
+        "OneID       precision ",
+        "precision 1.0000, recall 1.0000 for decidable people",
+        "tags        70 computed in ",
+        "audiences   14 segments counted in ",
+        "compared    70 tags, 14 segments and 45 example queries",
+        "total time  ",
+        "\n  cargo xtask demo\n",
+    ] {
+        assert!(summary.contains(text), "`{text}` is missing:\n{summary}");
     }
     let left = fs::read_dir(folder.path()).expect("the folder").count();
     assert_eq!(left, 0, "something is left behind");
@@ -64,8 +96,7 @@ fn rfm_of_cdnow_equals_a_second_computation() {
     assert!(output.status.success(), "{told}\n{errors}");
     for line in [
         "69659 rows, 23570 people, 0 dead letters",
-        "their scores by fifths of all customers, and the RFM class of",
-        "Everything is equal to the independent computation",
+        "quintile scores and RFM class match for 23570 people",
     ] {
         assert!(told.contains(line), "`{line}` is missing:\n{told}");
     }
@@ -73,6 +104,10 @@ fn rfm_of_cdnow_equals_a_second_computation() {
         told.contains("tagma load data/CDNOW_master.txt"),
         "not the real file:\n{told}"
     );
+    let summary = final_summary(&told, "docs/examples/cdnow/README.md");
+    for text in ["real CDNOW purchases", "69,659 rows of 23,570 people"] {
+        assert!(summary.contains(text), "`{text}` is missing:\n{summary}");
+    }
 }
 
 #[test]
@@ -92,8 +127,7 @@ fn a_cluster_tells_the_same_figures() {
         String::from_utf8_lossy(&output.stderr),
     );
     assert!(output.status.success(), "{told}\n{errors}");
-    let equal = "Everything is equal to the second computation";
-    assert!(told.contains(equal), "{told}");
+    assert!(told.contains(ALL_EQUAL), "{told}");
     let left = fs::read_dir(folder.path()).expect("the folder").count();
     assert_eq!(left, 0, "something is left behind");
 }
@@ -114,7 +148,7 @@ fn five_sources_loaded_twice_change_nothing_and_an_undone_one_leaves_no_trace() 
         String::from_utf8_lossy(&output.stdout),
         String::from_utf8_lossy(&output.stderr),
     );
-    for line in ["nothing has changed", "as if it had never been loaded"] {
+    for line in ["nothing changed", "previous state restored"] {
         assert!(
             told.contains(line),
             "`{line}` is missing:\n{told}\n{errors}"

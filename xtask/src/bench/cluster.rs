@@ -32,7 +32,7 @@ const NEAR: u64 = 100;
 /// Asks one process and several the same, then kills those.
 pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> Result<()> {
     println!(
-        "\n==> cluster: {} people, one process and six; then {} deaths of each kind",
+        "\n==> cluster: {} people, on one and on six processes; then {} kills per scenario",
         scale.people, scale.deaths
     );
     let alone = subject.cluster()?;
@@ -57,7 +57,7 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
 
 fn routing(in_one: &Value, in_six: &Value, scale: &Scale) -> Result<Figure> {
     let (one, six) = (decimal(in_one, "p50_ms")?, decimal(in_six, "p50_ms")?);
-    let what = "count over 3 workers, beyond one process";
+    let what = "added latency of a count on 3 workers compared with one process";
     let figure = Figure::new(
         what,
         (six - one).max(0.0),
@@ -88,9 +88,9 @@ fn leaders_die(cluster: &mut Cluster, scale: &Scale) -> Result<Figure> {
     let expected = scale.people + acknowledged;
     ensure!(
         found == expected,
-        "{found} people where {expected} were acknowledged"
+        "found {found} people, but {expected} were acknowledged"
     );
-    let what = "until rows are taken again after the leader's death";
+    let what = "write outage after the leader is killed";
     Ok(waiting(what, waits)
         .target(Target::AtMost(WRITES_MS))
         .beside("rows acknowledged, each there once", acknowledged as f64))
@@ -99,7 +99,7 @@ fn leaders_die(cluster: &mut Cluster, scale: &Scale) -> Result<Figure> {
 /// Somebody counts while workers are killed that alone hold their shards.
 fn only_holders_die(cluster: &mut Cluster, scale: &Scale, people: u64) -> Result<Figure> {
     let told = workers_die(cluster, scale, (people, 1))?;
-    let what = "until shards are read again after their only worker's death";
+    let what = "read outage after a shard's only worker is killed";
     Ok(waiting(what, told.waits)
         .target(Target::AtMost(READS_MS))
         .beside("answers, all of them right", told.answered as f64)
@@ -109,8 +109,8 @@ fn only_holders_die(cluster: &mut Cluster, scale: &Scale, people: u64) -> Result
 /// Somebody counts while workers are killed whose shards others hold, too.
 fn replicated_holders_die(cluster: &mut Cluster, scale: &Scale, people: u64) -> Result<Figure> {
     let told = workers_die(cluster, scale, (people, 2))?;
-    let what = "questions that fail when a worker dies and each shard is held twice";
-    let figure = Figure::new(what, told.failed as f64, "in all");
+    let what = "failed queries when a worker is killed, two holders per shard";
+    let figure = Figure::new(what, told.failed as f64, "in total");
     Ok(with_load(figure)
         .target(Target::AtMost(0.0))
         .beside("answers, all of them right", told.answered as f64)
@@ -141,7 +141,7 @@ fn workers_die(
         let asked = outage(cluster, &format!("worker w{worker}"), &expr)?;
         let asked = &asked["questions"];
         let found = number(asked, &["count"])?;
-        ensure!(found == people, "{found} people, not {people}");
+        ensure!(found == people, "found {found} people, expected {people}");
         told.waits.push(decimal(asked, "longest_wait_ms")?);
         told.answered += number(asked, &["answered"])?;
         told.failed += number(asked, &["failed"])?;
@@ -228,7 +228,7 @@ fn with_load(figure: Figure) -> Figure {
 
 fn decimal(answer: &Value, field: &str) -> Result<f64> {
     let value = answer[field].as_f64();
-    value.with_context(|| format!("no `{field}` in {answer}"))
+    value.with_context(|| format!("no `{field}` in the response {answer}"))
 }
 
 #[cfg(test)]

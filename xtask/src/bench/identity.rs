@@ -27,10 +27,10 @@ pub(crate) fn measure(workspace: &Workspace, report: &mut Report) -> Result<()> 
             println!("  {line}");
             rate = rate.or_else(|| rate_of(line));
         })?;
-    let rate = rate.context("the benchmark told no rate")?;
+    let rate = rate.context("the output of the identity benchmark has no throughput line")?;
     report.add(
         Figure::new(
-            "hash, resolve, stage identifiers",
+            "hash, resolve and stage identifiers",
             rate,
             "identifiers/s, median",
         )

@@ -45,13 +45,13 @@ sql: SELECT oneid, count(*) AS value FROM visits GROUP BY oneid
 /// Sends rows one by one while files are loaded into another table.
 pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> Result<()> {
     println!(
-        "\n==> live: {ROWS} rows one by one, beside loads of {} rows",
+        "\n==> live: {ROWS} rows streamed one by one, during loads of {} rows",
         scale.rows
     );
     let cluster = subject.cluster()?;
     let documents = subject.file("live.yaml");
     fs::write(&documents, DOCUMENTS)?;
-    let documents = documents.to_str().context("the folder is not UTF-8")?;
+    let documents = documents.to_str().context("the path is not valid UTF-8")?;
     cluster.client.ask_quietly(&["apply", "-f", documents])?;
     wait_until_live(&cluster)?;
     let file = subject.file("beside.txt");
@@ -63,7 +63,9 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
         let rows = ["--id", "member_no", "--calls", ROWS, "--warm-up", WARM_UP];
         let measured = cluster.client.ask_quietly(&[&live[..], &rows].concat());
         is_measured.store(true, Ordering::Relaxed);
-        let loaded = loads.join().map_err(|_| anyhow!("the loads panicked"));
+        let loaded = loads
+            .join()
+            .map_err(|_| anyhow!("the load thread panicked"));
         Ok::<_, anyhow::Error>((measured?, loaded??))
     })?;
     fs::remove_file(&file)?;
@@ -82,7 +84,7 @@ fn wait_until_live(cluster: &Cluster) -> Result<()> {
         }
         ensure!(
             started.elapsed() < LIVE_WITHIN,
-            "the tag is not live: {shown}"
+            "the tag did not become live within {LIVE_WITHIN:?}: {shown}"
         );
         thread::park_timeout(PAUSE);
     }
@@ -90,7 +92,7 @@ fn wait_until_live(cluster: &Cluster) -> Result<()> {
 
 /// Loads the file, then others of the same size, until all is measured; how many rows.
 fn load_until(is_over: &AtomicBool, client: &Client, file: &Path, scale: &Scale) -> Result<u64> {
-    let path = file.to_str().context("the folder is not UTF-8")?;
+    let path = file.to_str().context("the path is not valid UTF-8")?;
     let load: Vec<&str> = ["load", path]
         .iter()
         .chain(purchases::LOAD)
@@ -112,9 +114,9 @@ fn load_until(is_over: &AtomicBool, client: &Client, file: &Path, scale: &Scale)
 fn figure(measured: &Value, loaded: u64) -> Result<Figure> {
     let of = |field: &str| {
         let value = measured[field].as_f64();
-        value.with_context(|| format!("no `{field}` in {measured}"))
+        value.with_context(|| format!("no `{field}` in the response {measured}"))
     };
-    let what = "from the ack of a row to a count that has it, beside a load";
+    let what = "delay until a count includes an acknowledged row, during a load";
     let figure = Figure::new(what, of("p99_ms")?, format!("ms, p99 of {ROWS}"))
         .target(Target::AtMost(VISIBLE_MS))
         .beside("p50 ms", of("p50_ms")?)

@@ -25,7 +25,10 @@ struct Source<'a> {
 
 /// Loads each file several times.
 pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> Result<()> {
-    println!("\n==> load: files of {} rows, until served", scale.rows);
+    println!(
+        "\n==> load: files of {} rows, timed until the rows can be queried",
+        scale.rows
+    );
     let path = subject.file("purchases.txt");
     let source = Source {
         what: "load purchases, 4 columns, text",
@@ -89,7 +92,7 @@ impl Source<'_> {
 
     /// Seconds from the start of the command to its end: rows are served then.
     fn load(&self, cluster: &Cluster) -> Result<f64> {
-        let path = self.path.to_str().context("the folder is not UTF-8")?;
+        let path = self.path.to_str().context("the path is not valid UTF-8")?;
         let arguments: Vec<&str> = ["load", path].iter().chain(self.flags).copied().collect();
         let started = Instant::now();
         let answer = cluster.client.ask_quietly(&arguments)?;
@@ -106,7 +109,7 @@ impl Source<'_> {
         ] {
             ensure!(
                 found == expected,
-                "{}: {found} {what} where the generator made {expected}",
+                "{}: found {found} {what}, expected {expected}",
                 self.what
             );
         }

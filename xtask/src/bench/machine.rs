@@ -35,10 +35,10 @@ impl Machine {
         let memory = self.memory_gib.map(|gib| format!(", {gib} GiB"));
         let processor = self.processor.as_deref().map(|name| format!(" ({name})"));
         let busy = self.load_at_start.map(|load| {
-            format!(", load average {load:.2} at the start: above 0.5 others were at work, too")
+            format!(", initial load average {load:.2} (above 0.5, other processes were busy)")
         });
         format!(
-            "{} processors{}{}, {}{}",
+            "{} CPUs{}{}, {}{}",
             self.processors,
             processor.unwrap_or_default(),
             memory.unwrap_or_default(),

@@ -146,7 +146,7 @@ impl Rows {
         let mut group = self.writer.next_row_group()?;
         for values in &mut self.columns {
             let column = group.next_column()?;
-            let mut column = column.context("more columns than the file has")?;
+            let mut column = column.context("the row has more columns than the Parquet schema")?;
             match &*values {
                 Values::Text(values, levels) => {
                     let writer = column.typed::<ByteArrayType>();

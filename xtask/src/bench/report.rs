@@ -7,6 +7,34 @@ use serde::Serialize;
 
 use super::machine::Machine;
 
+/// Printed labels of secondary figures whose JSON keys are not self-explanatory. The keys are part
+/// of the file format and do not change.
+const LABELS: &[(&str, &str)] = &[
+    ("answers, all of them right", "correct responses"),
+    ("client's processor seconds", "client CPU seconds"),
+    ("deaths", "workers killed"),
+    ("processor microseconds a row", "CPU microseconds per row"),
+    ("questions that failed", "failed queries"),
+    (
+        "rows acknowledged, each there once",
+        "acknowledged rows (each stored exactly once)",
+    ),
+    ("rows loaded meanwhile", "rows loaded concurrently"),
+    (
+        "seconds of all files again",
+        "seconds to load all files again",
+    ),
+    (
+        "seconds of undoing the last file",
+        "seconds to undo the last file",
+    ),
+    ("server's processor seconds", "server CPU seconds"),
+    (
+        "told late, s",
+        "seconds from the time limit to the client's error",
+    ),
+];
+
 /// A bound that a figure must keep.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -76,7 +104,7 @@ impl Figure {
         self
     }
 
-    /// With a number beside it.
+    /// Adds a secondary figure. `name` is its JSON key, and its label unless `LABELS` has one.
     pub(crate) fn beside(mut self, name: &str, value: f64) -> Self {
         self.beside.insert(name.to_owned(), value);
         self
@@ -124,7 +152,7 @@ impl Report {
     /// All figures as a table.
     pub(crate) fn print(&self) {
         println!("\n{}", self.machine.describe());
-        let heading = ["what", "measured", "target", "ratio"].map(str::to_owned);
+        let heading = ["benchmark", "result", "target", "ratio"].map(str::to_owned);
         let rows: Vec<[String; 4]> = std::iter::once(heading)
             .chain(self.figures.iter().map(Figure::cells))
             .collect();
@@ -146,7 +174,9 @@ impl Report {
             .filter(|figure| !figure.beside.is_empty())
         {
             let beside = figure.beside.iter();
-            let beside: Vec<String> = beside.map(|(k, v)| format!("{k} {}", number(*v))).collect();
+            let beside: Vec<String> = beside
+                .map(|(key, value)| format!("{} {}", label(key), number(*value)))
+                .collect();
             println!("  {}: {}", figure.what, beside.join(", "));
         }
     }
@@ -163,7 +193,15 @@ impl Report {
         if missed.is_empty() {
             return Ok(());
         }
-        bail!("targets were missed: {}", missed.join("; "))
+        bail!("missed targets: {}", missed.join("; "))
+    }
+}
+
+/// The printed label of a secondary figure.
+fn label(key: &str) -> &str {
+    match LABELS.iter().find(|entry| entry.0 == key) {
+        Some(entry) => entry.1,
+        None => key,
     }
 }
 
@@ -216,7 +254,7 @@ mod tests {
         assert!(report.judge().is_ok());
         report.add(rate(9.9));
         let error = report.judge().expect_err("one is missed").to_string();
-        assert_eq!(error, "targets were missed: load");
+        assert_eq!(error, "missed targets: load");
     }
 
     #[test]

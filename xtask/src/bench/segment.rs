@@ -66,9 +66,9 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
     println!("\n==> segment: {} people", scale.people);
     let cluster = subject.cluster()?;
     let (rate, seconds) = prepare(subject, &cluster, scale)?;
-    let load = Figure::new("load people, 7 columns, CSV", rate, "rows/s, once");
+    let load = Figure::new("load people, 7 columns, CSV", rate, "rows/s, one run");
     report.add(load);
-    report.add(Figure::new("run 6 tags by SQL", seconds, "s, once"));
+    report.add(Figure::new("compute 6 SQL tags", seconds, "s, one run"));
     for question in &QUESTIONS {
         question.measure(&cluster, scale, report)?;
     }
@@ -81,7 +81,7 @@ pub(super) fn prepare(subject: &Subject, cluster: &Cluster, scale: &Scale) -> Re
     let (people, tags) = (subject.file("customers.csv"), subject.file("tags.yaml"));
     customers::write(&people, scale.people, scale.seed)?;
     customers::write_tags(&tags)?;
-    let path = people.to_str().context("the folder is not UTF-8")?;
+    let path = people.to_str().context("the path is not valid UTF-8")?;
     let load: Vec<&str> = ["load", path]
         .iter()
         .chain(customers::LOAD)
@@ -91,9 +91,13 @@ pub(super) fn prepare(subject: &Subject, cluster: &Cluster, scale: &Scale) -> Re
     let answer = cluster.client.ask_quietly(&load)?;
     let rate = scale.people as f64 / started.elapsed().as_secs_f64();
     let created = number(&answer, &["loads", "0", "created"])?;
-    ensure!(created == scale.people, "{created} people were created");
+    ensure!(
+        created == scale.people,
+        "the load created {created} people, expected {}",
+        scale.people
+    );
     std::fs::remove_file(&people)?;
-    let tags = tags.to_str().context("the folder is not UTF-8")?;
+    let tags = tags.to_str().context("the path is not valid UTF-8")?;
     cluster.client.ask_quietly(&["apply", "-f", tags])?;
     let started = Instant::now();
     cluster.client.ask_quietly(&["tag", "run"])?;
@@ -122,7 +126,7 @@ impl Question {
         let count = number(&answer, &["count"])?;
         ensure!(
             count == expected,
-            "{}: {count} people where the generator made {expected}",
+            "{}: found {count} people, expected {expected}",
             self.what
         );
         Ok(answer)
@@ -161,9 +165,9 @@ fn contains(cluster: &Cluster, scale: &Scale, report: &mut Report) -> Result<()>
         .collect();
     ensure!(
         answer["contains"] == Value::from(expected),
-        "contains: people are in that the generator did not put in, or the other way round"
+        "contains: the membership results differ from the generated data"
     );
-    let what = "is one person in A AND B AND NOT C";
+    let what = "membership of one person in A AND B AND NOT C";
     report.add(latency(what, &answer, scale.calls)?);
     Ok(())
 }
@@ -181,7 +185,7 @@ fn latency(what: &str, answer: &Value, calls: u32) -> Result<Figure> {
 
 fn milliseconds(answer: &Value, field: &str) -> Result<f64> {
     let value = answer[field].as_f64();
-    value.with_context(|| format!("no `{field}` in {answer}"))
+    value.with_context(|| format!("no `{field}` in the response {answer}"))
 }
 
 #[cfg(test)]

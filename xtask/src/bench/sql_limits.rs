@@ -35,37 +35,37 @@ struct Endless {
 /// Each in a way of its own.
 const QUERIES: [Endless; 6] = [
     Endless {
-        what: "a join without a condition",
+        what: "cross join",
         sql: "SELECT count(*) FROM purchases a, purchases b, purchases c",
         is_judged: true,
     },
     Endless {
-        what: "a join that finds nothing",
+        what: "join without matches",
         sql: "SELECT count(*) FROM purchases a JOIN purchases b \
               ON a.dollar_value + b.dollar_value < 0 - a.number_of_cds",
         is_judged: true,
     },
     Endless {
-        what: "a sort that goes to disk",
+        what: "sort that spills to disk",
         sql: "SELECT a.oneid, b.oneid AS other FROM purchases a, purchases b \
               ORDER BY a.dollar_value * b.dollar_value",
         is_judged: true,
     },
     Endless {
-        what: "long texts",
+        what: "long strings",
         sql: "SELECT sum(regexp_count(replace(CAST(a.oneid AS TEXT), '4', \
               concat(CAST(b.oneid AS TEXT), CAST(a.oneid AS TEXT), CAST(b.oneid AS TEXT))), \
               '([0-9]+[1-8]+)+x')) FROM purchases a, purchases b",
         is_judged: true,
     },
     Endless {
-        what: "a window computed anew for each row",
+        what: "window recomputed for each row",
         sql: "SELECT max(q) FROM (SELECT quantile(dollar_value, 0.5) \
               OVER (ORDER BY dollar_value ROWS UNBOUNDED PRECEDING) AS q FROM purchases) AS w",
         is_judged: true,
     },
     Endless {
-        what: "groups that go to disk",
+        what: "grouping that spills to disk",
         sql: "SELECT count(*) FROM (SELECT a.oneid, b.oneid AS other, count(*) AS n \
               FROM purchases a, purchases b GROUP BY a.oneid, b.oneid) AS pairs",
         is_judged: false,
@@ -74,11 +74,11 @@ const QUERIES: [Endless; 6] = [
 
 /// Asks each, one after the other.
 pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> Result<()> {
-    println!("\n==> sql-limits: queries that would run for hours, each with {LIMIT:?}");
+    println!("\n==> sql-limits: queries that would run for hours, with a time limit of {LIMIT:?}");
     let cluster = subject.cluster()?;
     let path = subject.file("purchases.txt");
     purchases::write(&path, ROWS, scale.seed)?;
-    let file = path.to_str().context("the folder is not UTF-8")?;
+    let file = path.to_str().context("the path is not valid UTF-8")?;
     let load: Vec<&str> = ["load", file]
         .iter()
         .chain(purchases::LOAD)
@@ -86,11 +86,18 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
         .collect();
     cluster.client.ask_quietly(&load)?;
     std::fs::remove_file(&path)?;
-    let resident = || resident_bytes(cluster.server_process()).context("no memory is told");
+    let resident = || {
+        resident_bytes(cluster.server_process())
+            .context("cannot read the server's resident memory from /proc")
+    };
     let before = resident()?;
     for query in QUERIES {
         let (told, ended) = lateness(&cluster, query.sql).context(query.what)?;
-        let figure = Figure::new(format!("ended late: {}", query.what), ended, "s");
+        let figure = Figure::new(
+            format!("time from limit to stop: {}", query.what),
+            ended,
+            "s",
+        );
         let figure = figure.beside("told late, s", told);
         report.add(match query.is_judged {
             true => figure.target(Target::AtMost(LATE_SECONDS)),
@@ -99,8 +106,12 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
     }
     let megabytes = |bytes: u64| bytes as f64 / 1e6;
     report.add(
-        Figure::new("resident after them", megabytes(resident()?), "MB")
-            .beside("before, MB", megabytes(before)),
+        Figure::new(
+            "resident memory after all queries",
+            megabytes(resident()?),
+            "MB",
+        )
+        .beside("before, MB", megabytes(before)),
     );
     cluster.stop()
 }
@@ -111,13 +122,19 @@ fn lateness(cluster: &Cluster, sql: &str) -> Result<(f64, f64)> {
     let started = Instant::now();
     let late = || (started.elapsed().as_secs_f64() - LIMIT.as_secs_f64()).max(0.0);
     let Err(refused) = cluster.client.ask_quietly(&["sql", sql, "--time", &limit]) else {
-        bail!("it was answered");
+        bail!("the query succeeded, but it should have exceeded its time limit");
     };
     let told = late();
     let refused = refused.to_string();
-    ensure!(refused.contains("ran longer than"), "{refused}");
+    ensure!(
+        refused.contains("ran longer than"),
+        "expected a timeout, but got: {refused}"
+    );
     while running(cluster.metrics())? > 0.0 {
-        ensure!(started.elapsed() < PATIENCE, "it still runs");
+        ensure!(
+            started.elapsed() < PATIENCE,
+            "the query is still running after {PATIENCE:?}"
+        );
         std::thread::park_timeout(Duration::from_millis(5));
     }
     Ok((told, late()))
@@ -136,7 +153,7 @@ fn running(metrics: &str) -> Result<f64> {
         .lines()
         .find_map(|line| line.strip_prefix("tagma_sql_queries_running "));
     Ok(figure
-        .context("no figure of running queries")?
+        .context("the metric `tagma_sql_queries_running` is missing")?
         .trim()
         .parse()?)
 }

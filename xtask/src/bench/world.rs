@@ -39,7 +39,10 @@ pub(crate) fn measure(
     scale: &Scale,
     report: &mut Report,
 ) -> Result<()> {
-    println!("\n==> world: five sources of {} people", scale.people);
+    println!(
+        "\n==> world: the demo's five sources, {} people",
+        scale.people
+    );
     let loaded = generate(subject, scale).and_then(|made| load(workspace, subject, &made));
     let files = subject.file(WORLD);
     if files.exists() {
@@ -53,7 +56,9 @@ pub(crate) fn measure(
 fn load(workspace: &Workspace, subject: &Subject, made: &Value) -> Result<Figure> {
     let cluster = subject.cluster()?;
     let definitions = workspace.root().join(DEFINITIONS);
-    let definitions = definitions.to_str().context("the folder is not UTF-8")?;
+    let definitions = definitions
+        .to_str()
+        .context("the path is not valid UTF-8")?;
     cluster.client.ask_quietly(&["apply", "-f", definitions])?;
     let before = spent(&cluster);
     let mut sum = Sum::default();
@@ -66,7 +71,7 @@ fn load(workspace: &Workspace, subject: &Subject, made: &Value) -> Result<Figure
     let spent = spent(&cluster).zip(before).map(|(now, then)| now - then);
     let status = cluster.client.ask_quietly(&["cluster", "status"])?;
     let pending = number(&status, &["pending_merges"])?;
-    ensure!(pending == 0, "{pending} merges have not landed");
+    ensure!(pending == 0, "{pending} merges are still pending");
     let merges = number(&status, &["identity_rules", "merged"])?;
     let peak = machine::peak_bytes(cluster.server_process());
     let figure = figure(&sum, spent, peak).beside("merges", merges as f64);
@@ -122,7 +127,7 @@ impl Sum {
         }
         ensure!(
             found == rows,
-            "{source}: {found} rows and dead letters where the generator made {rows} rows"
+            "{source}: found {found} rows including dead letters, expected {rows}"
         );
         let rate = rows as f64 / seconds;
         println!("  {source}: {rows} rows in {seconds:.1} s");
@@ -136,9 +141,9 @@ impl Sum {
 fn figure(sum: &Sum, spent: Option<Spent>, peak_bytes: Option<u64>) -> Figure {
     let rate = sum.rows as f64 / sum.seconds;
     let mut figure = Figure::new(
-        "load the demo's world, 5 sources, CSV",
+        "load the demo data, 5 sources, CSV",
         rate,
-        "rows/s, once",
+        "rows/s, one run",
     )
     .target(Target::AtLeast(ROWS_PER_SECOND))
     .beside("rows", sum.rows as f64)

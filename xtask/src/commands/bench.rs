@@ -14,60 +14,60 @@ use crate::stage::Stage;
 /// Flags of the measurements.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// What is measured
+    /// Benchmark to run
     #[arg(value_enum, default_value_t)]
     what: What,
-    /// Rows of each loaded file [default: 3000000, peers: 12000000]
+    /// Rows per loaded file [default: 3000000, peers: 12000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
     rows: Option<u64>,
-    /// People who are asked about, and people of the world [default: 2000000, peers: 5000000]
+    /// Number of people to generate [default: 2000000, peers: 5000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     people: Option<u64>,
-    /// Loads of each file, each into an empty cluster; rounds in which peers take turns
+    /// Loads per file, each into an empty cluster; for `peers`, the number of rounds
     #[arg(long, value_name = "N", default_value_t = 3,
         value_parser = clap::value_parser!(u32).range(1..=100))]
     runs: u32,
-    /// Timed calls of each question
+    /// Timed calls per query
     #[arg(long, value_name = "N", default_value_t = 2_000,
         value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     calls: u32,
-    /// Leaders, and workers with and without replicas, that are killed
+    /// Processes killed per failover scenario (leader, worker with and without replicas)
     #[arg(long, value_name = "N", default_value_t = 20,
         value_parser = clap::value_parser!(u32).range(1..=10_000))]
     deaths: u32,
-    /// What the generated data is a function of
+    /// Seed for the generated data
     #[arg(long, value_name = "N", default_value_t = 7)]
     seed: u64,
-    /// Write the figures as JSON, too
+    /// File to which the results are also written, as JSON
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Folder for data and servers, empty or new; removed afterwards
+    /// Directory for generated and server data; must be empty or new, and is removed at the end
     #[arg(long, value_name = "DIR", default_value = "target/bench")]
     data: PathBuf,
-    /// Measure this binary instead of building one
+    /// Existing `tagma` binary to measure instead of building one
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 enum What {
-    /// Files through `tagma load` until their rows are served
+    /// Throughput of `tagma load` for one file, until its rows can be queried
     Load,
-    /// Five sources of the demo's world, one after the other, until all merges have landed
+    /// Throughput of loading the demo's five sources, until all merges are applied
     World,
-    /// Questions about people over gRPC
+    /// Latency of segment queries over gRPC
     Segment,
-    /// Rows of a stream until they are in live tags, while files are loaded
+    /// Delay from a streamed row to a live tag, during a load
     Live,
-    /// SQL that would never end: how soon it is stopped
+    /// How quickly runaway SQL is stopped
     SqlLimits,
-    /// Six processes beside one, and what is noticed of it when one of them is killed
+    /// Query overhead and failover times of a six-process cluster
     Cluster,
-    /// Resolution of identifiers alone
+    /// Throughput of identity resolution alone
     Identity,
-    /// What people did, beside ClickHouse; needs Python, and installs it the first time
+    /// Behavioral queries compared with ClickHouse; needs Python, installs ClickHouse on first use
     Peers,
-    /// Everything but the peers
+    /// All benchmarks except `peers`
     #[default]
     All,
 }
@@ -103,7 +103,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
             subject.remove()?;
             bail!("interrupted; nothing is left behind");
         }
-        measured.with_context(|| format!("see {}", subject.folder().display()))?;
+        measured.with_context(|| {
+            let folder = subject.folder().display();
+            format!("the benchmark failed (data and logs: {folder})")
+        })?;
         subject.remove()?;
     }
     if has(What::Identity) {
@@ -113,7 +116,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     if let Some(file) = &arguments.json {
         std::fs::write(file, report.json()?)
             .with_context(|| format!("cannot write {}", file.display()))?;
-        println!("\nThe same as JSON: {}", file.display());
+        println!("\nResults written to {}", file.display());
     }
     report.judge()
 }

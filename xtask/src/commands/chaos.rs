@@ -23,40 +23,52 @@ const TEST: &str = "slice::a_cluster_loses_nothing_whatever_dies";
 /// Figures that are added up over slices: where they stand, and what they are.
 const TOTALS: [(&str, &str); 21] = [
     ("/rows", "acknowledged rows"),
-    ("/broken/lost", "  requests lost"),
-    ("/broken/doubled", "  requests doubled"),
-    ("/broken/phantom", "  phantoms"),
+    ("/broken/lost", "  lost requests"),
+    ("/broken/doubled", "  duplicated requests"),
+    ("/broken/phantom", "  phantom writes"),
     ("/faults/kills", "processes killed"),
     ("/faults/power_cuts", "power cuts of the whole cluster"),
-    ("/faults/deposed_leaders", "leaders that came back deposed"),
+    (
+        "/faults/deposed_leaders",
+        "leaders that resumed after being replaced",
+    ),
     (
         "/faults/deposed_owners",
-        "workers that came back to moved shards",
+        "workers that resumed after their shards were reassigned",
     ),
     (
         "/faults/wake_ups",
-        "shards of theirs that woke up in the middle of writing",
+        "shards whose replaced owner resumed in the middle of a write",
     ),
-    ("/broken/accepted", "  writes of old owners accepted"),
-    ("/faults/cuts", "cuts of lines"),
-    ("/faults/links_down", "links down"),
-    ("/faults/failing_disks", "failing disks"),
+    ("/broken/accepted", "  stale writes accepted"),
+    ("/faults/cuts", "network partitions"),
+    ("/faults/links_down", "network links taken down"),
+    ("/faults/failing_disks", "disk failures"),
     ("/faults/full_disks", "full disks"),
-    ("/answers", "answers, each equal to the second computation"),
+    (
+        "/answers",
+        "query results checked against the reference implementation",
+    ),
     (
         "/expressions",
-        "random expressions while shards moved and processes died",
+        "random expressions during shard moves and process kills",
     ),
-    ("/broken/differences", "  answers other than the oracle's"),
+    (
+        "/broken/differences",
+        "  results that differ from the oracle",
+    ),
     ("/operations", "operations on definitions"),
-    ("/broken/not_linearizable", "  definitions not linearizable"),
+    (
+        "/broken/not_linearizable",
+        "  definitions with a non-linearizable history",
+    ),
     (
         "/failover/reads_held_twice/times",
-        "workers killed while each shard was held twice",
+        "workers killed with two holders per shard",
     ),
     (
         "/failover/failed_reads_held_twice",
-        "  reads that failed then",
+        "  failed reads during those kills",
     ),
 ];
 
@@ -64,15 +76,15 @@ const TOTALS: [(&str, &str); 21] = [
 const GREATEST: [(&str, &str); 3] = [
     (
         "/failover/writes/p99_ms",
-        "ms without writes after the leader died (p99)",
+        "ms write outage after a leader kill (p99, worst slice)",
     ),
     (
         "/failover/reads_held_once/p99_ms",
-        "ms without reads after a worker died, shards held once (p99)",
+        "ms read outage after a worker kill, one holder per shard (p99, worst slice)",
     ),
     (
         "/failover/reads_held_twice/p99_ms",
-        "ms without reads after a worker died, shards held twice (p99)",
+        "ms read outage after a worker kill, two holders per shard (p99, worst slice)",
     ),
 ];
 
@@ -82,22 +94,22 @@ const CHANGED: &str = "-changed";
 /// Flags of the long run.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// For how long slices are begun; one takes some minutes. 0 adds up those that are kept
+    /// Minutes after which no new slice is started; 0 only prints the totals of stored results
     #[arg(long, value_name = "N", default_value_t = 60,
         value_parser = clap::value_parser!(u64).range(0..=100_000))]
     minutes: u64,
-    /// How many slices there are to be from `--seed` on: five are the long run
+    /// Number of slices. A slice is one chaos run on a new cluster and takes several minutes
     #[arg(long, value_name = "N", default_value_t = 5,
         value_parser = clap::value_parser!(u64).range(1..=100_000))]
     slices: u64,
-    /// Seed of the first slice; the next ones count up. Seeds that the folder has already are not
-    /// run again
+    /// Seed of the first slice; the others use consecutive seeds. Seeds that already have a result
+    /// in --out are skipped
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
-    /// Folder of the figures, a file for each slice
+    /// Directory for the results, one JSON file per slice
     #[arg(long, value_name = "DIR", default_value = "docs/reliability")]
     out: PathBuf,
-    /// Run this binary instead of building one
+    /// Existing `tagma` binary to run instead of building one
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
 }
@@ -122,7 +134,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         let slice = json!({ "commit": commit, "figures": figures });
         let file = folder.join(format!("{commit}-{seed}.json"));
         keep(&file, &slice)?;
-        println!("slice {seed}: {}", file.display());
+        println!("slice {seed}: results written to {}", file.display());
     }
     tell(&kept(&folder)?);
     Ok(())
@@ -144,7 +156,7 @@ fn kept(folder: &Path) -> Result<Vec<Value>> {
             continue;
         }
         let kept = serde_json::from_str(&fs::read_to_string(&file)?);
-        let kept: Value = kept.with_context(|| format!("{} is not JSON", file.display()))?;
+        let kept: Value = kept.with_context(|| format!("{} is not valid JSON", file.display()))?;
         // Simulated clusters keep their figures beside them.
         if kept["figures"]["seed"].is_u64() {
             slices.push(kept);
@@ -177,7 +189,7 @@ pub(super) fn figures_of(test: Stage, file: &Path) -> Result<Value> {
     }
     test.run()?;
     let text = fs::read_to_string(file);
-    let text = text.context("the test has written no figures: it was skipped, see above")?;
+    let text = text.context("the test was skipped and wrote no results: see its output above")?;
     Ok(serde_json::from_str(&text)?)
 }
 
@@ -209,7 +221,10 @@ pub(super) fn commit(workspace: &Workspace) -> Result<String> {
 fn tell(slices: &[Value]) {
     let commits = slices.iter().filter_map(|slice| slice["commit"].as_str());
     let commits = Vec::from_iter(commits.collect::<BTreeSet<_>>()).join(", ");
-    println!("\n{} slices ({commits}), no promise broken:", slices.len());
+    println!(
+        "\n{} slices ({commits}), no violations found:",
+        slices.len()
+    );
     let figures = |place: &'static str| {
         let figures = slices.iter().map(|slice| &slice["figures"]);
         figures.filter_map(move |figures| figures.pointer(place)?.as_u64())

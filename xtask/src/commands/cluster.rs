@@ -13,24 +13,23 @@ use crate::{program, scratch};
 /// Flags of the cluster.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// Run the chain of clinics on it and check every figure, as `cargo xtask demo` does on one
-    /// process
+    /// Run and check the clinic example on the cluster, as `cargo xtask demo` does on one process
     #[arg(long)]
     demo: bool,
-    /// How many people the chain of clinics has
+    /// Number of people to generate for --demo
     #[arg(long, value_name = "N", default_value_t = 20_000, requires = "demo",
         value_parser = clap::value_parser!(u32).range(2_000..=20_000_000))]
     people: u32,
-    /// Another seed makes other people
+    /// Seed for the generated data of --demo
     #[arg(long, value_name = "N", default_value_t = 1, requires = "demo")]
     seed: u64,
-    /// End after the last figure
+    /// Exit after the summary of --demo instead of keeping the cluster running
     #[arg(long, requires = "demo")]
     exit: bool,
-    /// Folder of all processes' data and logs, empty or new; removed at the end
+    /// Directory for data and logs; must be empty or new, and is removed at the end
     #[arg(long, value_name = "DIR", default_value = "target/cluster")]
     data: PathBuf,
-    /// Run this binary instead of building one
+    /// Existing `tagma` binary to run instead of building one
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
 }
@@ -58,7 +57,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     };
     if !interrupt.is_set() {
         // After Ctrl-C, what broke off broke off for that reason.
-        done.with_context(|| format!("the logs are in {}", folder.display()))?;
+        done.with_context(|| format!("the cluster run failed (logs: {})", folder.display()))?;
     }
     scratch::remove(&folder)?;
     println!("\nStopped; nothing is left behind.");

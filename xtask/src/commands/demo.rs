@@ -13,23 +13,23 @@ use crate::{program, scratch};
 /// Flags of the demo.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// How many people the chain of clinics has
+    /// Number of people to generate
     #[arg(long, value_name = "N", default_value_t = 200_000,
         value_parser = clap::value_parser!(u32).range(2_000..=20_000_000))]
     people: u32,
-    /// Another seed makes other people
+    /// Seed for the generated data
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
-    /// Run the purchases of CDNOW instead: real data, one source
+    /// Run the CDNOW example instead: real purchases from one source (needs python3 with pip)
     #[arg(long, conflicts_with_all = ["people", "seed"])]
     cdnow: bool,
-    /// End after the last figure, also on a terminal
+    /// Exit after the summary. By default, the server keeps running if stdin is a terminal
     #[arg(long)]
     exit: bool,
-    /// Folder of the demo's data, empty or new; removed at the end
+    /// Data directory; must be empty or new, and is removed at the end
     #[arg(long, value_name = "DIR", default_value = "target/demo")]
     data: PathBuf,
-    /// Run this binary instead of building one
+    /// Existing `tagma` binary to run instead of building one
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
 }
@@ -64,7 +64,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     }
     let log = folder.join("server.log");
     match log.exists() {
-        true => done.with_context(|| format!("the server's log is {}", log.display()))?,
+        true => done.with_context(|| format!("the demo failed (server log: {})", log.display()))?,
         false => done?,
     }
     scratch::remove(&folder)

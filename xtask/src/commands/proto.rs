@@ -17,7 +17,7 @@ const UPDATE: &str = "TAGMA_PROTO_UPDATE";
 /// What `cargo xtask proto` takes.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// Make the protos as they are now the release that later ones must not break
+    /// Save the current protos to proto/released.binpb, the baseline for breaking-change checks
     #[arg(long)]
     update: bool,
 }
@@ -32,7 +32,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     }
     contract.run()?;
     if !has_npx() {
-        println!("buf is left out: it needs node with npx");
+        println!("skipped the buf checks: they need Node.js with npx");
         return Ok(());
     }
     let buf = |name, arguments: &[&str]| {

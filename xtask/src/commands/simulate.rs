@@ -18,14 +18,14 @@ const TEST: &str = "simulation::tests::no_seed_breaks_a_promise";
 /// Flags of the long run.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// How many clusters; one takes less than a second
+    /// Number of clusters to simulate, one per seed; each takes less than a second
     #[arg(long, value_name = "N", default_value_t = 5_000,
         value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     seeds: u64,
-    /// Seed of the first one; the next ones count up
+    /// Seed of the first cluster; the others use consecutive seeds
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
-    /// Folder of the figures
+    /// Directory for the result file
     #[arg(long, value_name = "DIR", default_value = "docs/reliability")]
     out: PathBuf,
 }
@@ -47,7 +47,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     fs::create_dir_all(&folder)?;
     let file = folder.join(format!("{commit}-simulated-{first}-{last}.json"));
     keep(&file, &kept)?;
-    println!("no promise broken: {}", file.display());
+    println!("no violations found; results written to {}", file.display());
     println!("{:#}", kept["figures"]);
     Ok(())
 }

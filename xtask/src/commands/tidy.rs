@@ -19,12 +19,12 @@ pub(crate) fn run() -> Result<()> {
     let seconds = started.elapsed().as_secs_f64();
     let files = tree.files().len();
     if findings.is_empty() {
-        println!("tidy: {files} files, nothing to do ({seconds:.1} s)");
+        println!("tidy: {files} files, no findings ({seconds:.1} s)");
         return Ok(());
     }
     bail!(
         "tidy: {} findings in {files} files ({seconds:.1} s); \
-         mend them, or write a reason in xtask/tidy.toml",
+         fix them, or add an exception with a reason to xtask/tidy.toml",
         findings.len()
     )
 }

@@ -77,7 +77,7 @@ impl Client {
                 told.trim()
             );
         }
-        serde_json::from_slice(&output.stdout).context("the answer is not JSON")
+        serde_json::from_slice(&output.stdout).context("the output of `tagma` is not valid JSON")
     }
 }
 
@@ -104,5 +104,10 @@ pub(crate) fn number(answer: &Value, path: &[&str]) -> Result<u64> {
             Err(_) => value.get(key),
         });
     let number = found.and_then(Value::as_u64);
-    number.with_context(|| format!("no number at {} in {answer}", path.join(".")))
+    number.with_context(|| {
+        format!(
+            "expected a number at `{}` in the response {answer}",
+            path.join(".")
+        )
+    })
 }

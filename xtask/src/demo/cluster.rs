@@ -9,6 +9,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 
+use super::next_steps;
 use super::server::{Program, Server, free_address};
 use crate::scratch;
 
@@ -60,7 +61,7 @@ pub(crate) fn start(program: &Path, folder: &Path, flags: &[&str]) -> Result<Ser
 
 /// Says which processes there are, and what to do with them.
 pub(crate) fn tell(server: &Server, program: &Path) {
-    println!("\n  process  what            address                 log");
+    println!("\n  PID      process         address                 log");
     for (started, id) in server.processes() {
         let (name, address) = (&started.name, &started.address);
         println!(
@@ -68,16 +69,13 @@ pub(crate) fn tell(server: &Server, program: &Path) {
             started.log.display()
         );
     }
-    println!("\nServing until Ctrl-C. Try, in another terminal:\n");
-    println!("  export TAGMA_ENDPOINT={}", server.endpoint());
-    println!("  alias tagma={}", program.display());
-    for line in [
+    let commands = [
         "tagma cluster status",
         "tagma load purchases.csv --table purchases --id customer_id --time date --create",
-        "kill -9 PROCESS       # any one: the others go on, and it is started again",
-    ] {
-        println!("  {line}");
-    }
+        "kill -9 PID    # any one process: the others keep serving, and it is restarted",
+    ];
+    let lines = next_steps::serving(program, server.endpoint(), &commands);
+    println!("\n{}", lines.join("\n"));
 }
 
 /// Arguments of both roles.
@@ -105,7 +103,8 @@ fn urls(addresses: &[SocketAddr]) -> Vec<String> {
 /// A fresh secret that only its owner may read.
 fn write_key(path: &Path) -> Result<()> {
     let mut secret = Vec::new();
-    let random = File::open("/dev/urandom").context("cannot draw a secret")?;
+    let random =
+        File::open("/dev/urandom").context("cannot open /dev/urandom to generate a key")?;
     random.take(KEY_BYTES).read_to_end(&mut secret)?;
     let mut file = OpenOptions::new()
         .write(true)

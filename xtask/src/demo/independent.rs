@@ -81,7 +81,7 @@ pub(crate) fn read(path: &Path) -> Result<Cdnow> {
 
 fn add(cdnow: &mut Cdnow, fields: &[&str]) -> Result<()> {
     let [customer, date, cds, dollars] = fields else {
-        anyhow::bail!("four fields were expected");
+        anyhow::bail!("expected four fields");
     };
     let date: i64 = date.parse()?;
     let day = days(date / 10_000, date / 100 % 100, date % 100);

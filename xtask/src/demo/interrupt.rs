@@ -16,7 +16,7 @@ impl Interrupt {
         let interrupt = Self::default();
         for signal in [SIGINT, SIGTERM, SIGHUP] {
             signal_hook::flag::register(signal, Arc::clone(&interrupt.0))
-                .context("cannot watch for Ctrl-C")?;
+                .context("cannot install the signal handlers")?;
         }
         Ok(interrupt)
     }

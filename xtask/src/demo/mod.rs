@@ -7,6 +7,7 @@ pub(crate) mod cluster;
 mod generated;
 pub(crate) mod independent;
 pub(crate) mod interrupt;
+mod next_steps;
 mod rfm;
 pub(crate) mod server;
 pub(crate) mod text;

@@ -147,7 +147,7 @@ impl Server {
     fn named(&mut self, name: &str) -> Result<&mut Process> {
         let mut processes = self.processes.iter_mut();
         let process = processes.find(|process| process.program.name == name);
-        process.with_context(|| format!("there is no {name}"))
+        process.with_context(|| format!("no process is named `{name}`"))
     }
 
     /// Polls `ready` until it holds.
@@ -163,7 +163,7 @@ impl Server {
             std::thread::park_timeout(Duration::from_millis(50));
         }
         bail!(
-            "the server was not ready in time; see {}",
+            "the server was not ready within {PATIENCE:?}; see {}",
             self.processes[0].program.log.display()
         )
     }
@@ -228,7 +228,7 @@ impl Process {
         match self.child.try_wait()? {
             None => Ok(()),
             Some(status) => bail!(
-                "{} ended ({status}); its last words are in {}",
+                "{} exited unexpectedly ({status}); see {}",
                 self.program.name,
                 self.program.log.display()
             ),
@@ -241,7 +241,7 @@ impl Process {
             if ended.elapsed() >= ABSENCE {
                 *self = Self::start(self.program.clone())?;
                 let (name, id) = (&self.program.name, self.child.id());
-                println!("{name} is back as process {id}");
+                println!("{name} restarted with PID {id}");
             }
             return Ok(());
         }
@@ -249,7 +249,7 @@ impl Process {
             && !interrupt.is_set()
         {
             let (name, seconds) = (&self.program.name, ABSENCE.as_secs());
-            println!("{name} has died ({status}): it is started again in {seconds} s");
+            println!("{name} exited ({status}); restarting it in {seconds} s");
             self.ended = Some(Instant::now());
         }
         Ok(())
@@ -262,12 +262,12 @@ impl Process {
                 Some(status) if status.success() => return Ok(()),
                 Some(status) => {
                     let log = self.program.log.display();
-                    bail!("{name} ended with {status}; see {log}")
+                    bail!("{name} failed during shutdown ({status}); see {log}")
                 }
                 None => std::thread::park_timeout(Duration::from_millis(20)),
             }
         }
-        bail!("{name} did not end within {PATIENCE:?}")
+        bail!("{name} did not shut down within {PATIENCE:?}")
     }
 }
 
@@ -290,5 +290,5 @@ pub(super) fn free_address() -> Result<SocketAddr> {
             return Ok(address);
         }
     }
-    bail!("no free port from {PORT_FIRST} on")
+    bail!("no free port among the {PORTS} ports starting at {PORT_FIRST}")
 }

@@ -28,9 +28,15 @@ impl ClickHouse {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
-            .context("cannot start python3, which ClickHouse comes with")?;
-        let questions = child.stdin.take().context("no way in")?;
-        let answers = child.stdout.take().context("no way out")?;
+            .context("cannot start python3, which is needed to run ClickHouse")?;
+        let questions = child
+            .stdin
+            .take()
+            .context("the ClickHouse process has no stdin")?;
+        let answers = child
+            .stdout
+            .take()
+            .context("the ClickHouse process has no stdout")?;
         let mut peer = Self {
             child,
             questions,
@@ -38,9 +44,9 @@ impl ClickHouse {
             version: String::new(),
         };
         let greeting = peer.answer().with_context(|| {
-            format!("ClickHouse does not start; {SCRIPT} needs python3 with venv and pip")
+            format!("cannot start ClickHouse; {SCRIPT} needs python3 with venv and pip")
         })?;
-        let version = greeting["version"].as_str().unwrap_or("of no version");
+        let version = greeting["version"].as_str().unwrap_or("(unknown version)");
         version.clone_into(&mut peer.version);
         Ok(peer)
     }
@@ -61,8 +67,12 @@ impl ClickHouse {
     }
 
     fn answer(&mut self) -> Result<Value> {
-        let line = self.answers.next().context("ClickHouse has ended")??;
-        serde_json::from_str(&line).with_context(|| format!("ClickHouse says `{line}`"))
+        let line = self
+            .answers
+            .next()
+            .context("ClickHouse exited unexpectedly")??;
+        serde_json::from_str(&line)
+            .with_context(|| format!("invalid JSON from ClickHouse: `{line}`"))
     }
 }
 

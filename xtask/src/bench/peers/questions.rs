@@ -30,7 +30,7 @@ pub(super) const QUESTIONS: [Question; 4] = [
         condition: "found",
     },
     Question {
-        what: "a fifth more than in the month before",
+        what: "20% more spent than in the previous month",
         tagma: "growth((SELECT sum(amount) FROM events WHERE event = 'pay' \
                 AND ts >= '2025-03-02 00:00:00Z' AND ts < '2025-04-01 00:00:00Z'), \
                 (SELECT sum(amount) FROM events WHERE event = 'pay' \
@@ -42,7 +42,7 @@ pub(super) const QUESTIONS: [Question; 4] = [
         condition: "base > 0 AND current * 10 >= base * 12",
     },
     Question {
-        what: "one class of RFM",
+        what: "one RFM class",
         tagma: "(SELECT max(ts) FROM events WHERE event = 'pay') >= '2025-03-02 00:00:00Z' \
                 AND (SELECT count(*) FROM events WHERE event = 'pay') >= 2 \
                 AND (SELECT sum(amount) FROM events WHERE event = 'pay') >= 1000",

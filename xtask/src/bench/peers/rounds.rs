@@ -33,22 +33,22 @@ pub(crate) fn measure(
     let rows = events::write(&file, scale)?;
     let mut peer = ClickHouse::start(workspace, &subject.file("clickhouse"))?;
     println!("  ClickHouse {}", peer.version());
-    let path = file.to_str().context("the folder is not UTF-8")?;
+    let path = file.to_str().context("the path is not valid UTF-8")?;
     let started = Instant::now();
     for statement in events::clickhouse_load(path) {
         peer.ask(&statement)?;
     }
     println!(
-        "  ClickHouse has {rows} rows after {:.1} s",
+        "  ClickHouse loaded {rows} rows in {:.1} s",
         seconds(started)
     );
     let cluster = subject.cluster()?;
     let load = [&["load", path], events::LOAD].concat();
     let started = Instant::now();
     let answer = cluster.client.ask_quietly(&load)?;
-    println!("  Tagma has them after {:.1} s", seconds(started));
+    println!("  Tagma loaded {rows} rows in {:.1} s", seconds(started));
     let loaded = number(&answer, &["loads", "0", "rows"])?;
-    ensure!(loaded == rows, "{loaded} rows of {rows} were loaded");
+    ensure!(loaded == rows, "loaded {loaded} rows, expected {rows}");
     fs::remove_file(&file)?;
     for question in &QUESTIONS {
         report.add(question.measure(&cluster, &mut peer, scale.runs)?);
@@ -76,7 +76,7 @@ impl Question {
             let (own, other) = (self.ask_tagma(cluster)?, self.ask_clickhouse(peer)?);
             ensure!(
                 own.people == other.people,
-                "{}: Tagma finds {} people, ClickHouse {}",
+                "{}: Tagma counted {} people, but ClickHouse counted {}",
                 self.what,
                 own.people,
                 other.people
@@ -87,11 +87,15 @@ impl Question {
         }
         let (ours, theirs) = (median(ours), median(theirs));
         let unit = format!("ms, median of {}", rounds * CALLS);
-        let figure = Figure::new(format!("{}, beside ClickHouse", self.what), ours, unit)
-            .target(Target::AtMost(theirs))
-            .beside("ClickHouse's ms", theirs)
-            .beside("times faster", theirs / ours)
-            .beside("people", people as f64);
+        let figure = Figure::new(
+            format!("{}, compared with ClickHouse", self.what),
+            ours,
+            unit,
+        )
+        .target(Target::AtMost(theirs))
+        .beside("ClickHouse's ms", theirs)
+        .beside("times faster", theirs / ours)
+        .beside("people", people as f64);
         Ok(match load_average() {
             Some(load) => figure.beside("load average", load),
             None => figure,
@@ -113,7 +117,7 @@ impl Question {
         let milliseconds = answer["p50_ms"].as_f64();
         Ok(Answer {
             people: number(&answer, &["count"])?,
-            milliseconds: milliseconds.context("no `p50_ms`")?,
+            milliseconds: milliseconds.context("the response has no `p50_ms`")?,
         })
     }
 
@@ -121,7 +125,10 @@ impl Question {
     fn ask_clickhouse(&self, peer: &mut ClickHouse) -> Result<Answer> {
         let mut best = self.ask_one_way(peer, 0)?;
         let other = self.ask_one_way(peer, 1)?;
-        ensure!(best.people == other.people, "ClickHouse contradicts itself");
+        ensure!(
+            best.people == other.people,
+            "ClickHouse's two aggregation methods returned different counts"
+        );
         best.milliseconds = best.milliseconds.min(other.milliseconds);
         Ok(best)
     }
@@ -136,7 +143,7 @@ impl Question {
         }
         let people = text.trim().parse();
         Ok(Answer {
-            people: people.with_context(|| format!("ClickHouse answers `{text}`"))?,
+            people: people.with_context(|| format!("ClickHouse returned `{text}`, not a count"))?,
             milliseconds: median(times),
         })
     }

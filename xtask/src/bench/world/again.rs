@@ -37,12 +37,15 @@ pub(super) fn load_twice(subject: &Subject, client: &Client) -> Result<f64> {
     let started = Instant::now();
     for source in SOURCES {
         for load in load_source(subject, client, source)? {
-            ensure!(load["already_loaded"] == true, "taken twice: {load}");
+            ensure!(
+                load["already_loaded"] == true,
+                "a file was loaded twice: {load}"
+            );
         }
     }
     let seconds = started.elapsed().as_secs_f64();
     before.is_as_now(subject, client)?;
-    println!("  all files again: nothing has changed, {seconds:.1} s");
+    println!("  loaded all files again in {seconds:.1} s: nothing changed");
     Ok(seconds)
 }
 
@@ -55,15 +58,15 @@ pub(super) fn undo_last(subject: &Subject, client: &Client, index: u64) -> Resul
     let loads = client.ask_quietly(&["load", "list"])?;
     let loads = loads["loads"].as_array().into_iter().flatten();
     let last = loads.filter_map(|load| load["id"].as_u64()).max();
-    let last = last.context("there is no load")?.to_string();
+    let last = last.context("there is no load to undo")?.to_string();
     let started = Instant::now();
     let undone = client.ask_quietly(&["load", "undo", &last])?;
     let seconds = started.elapsed().as_secs_f64();
     before.is_as_now(subject, client)?;
     let of = |what| number(&undone, &[what]);
     println!(
-        "  the last file undone: as if it had never been loaded, {seconds:.1} s ({} rows; {} \
-         people gone, {} parted)",
+        "  undid the last file in {seconds:.1} s: previous state restored ({} rows; {} people \
+         removed, {} split)",
         of("rows")?,
         of("people_gone")?,
         of("people_parted")?
@@ -90,11 +93,11 @@ impl State {
     fn is_as_now(&self, subject: &Subject, client: &Client) -> Result<()> {
         let now = Self::at(subject, client, served_index(client)?)?;
         for ((table, then), now) in SOURCES.iter().zip(&self.tables).zip(&now.tables) {
-            ensure!(then == now, "{table} was {then}, and is {now}");
+            ensure!(then == now, "table `{table}` changed from {then} to {now}");
         }
         let [then, now] = [&self.people, &now.people].map(|csv| String::from_utf8_lossy(csv));
         let other = then.lines().zip(now.lines()).find(|(a, b)| a != b);
-        ensure!(then == now, "people are others; the first: {other:?}");
+        ensure!(then == now, "people changed; first difference: {other:?}");
         Ok(())
     }
 }

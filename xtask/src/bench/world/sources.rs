@@ -23,9 +23,12 @@ pub(super) const WORLD: &str = "world";
 /// Loads the files of a source; what became of each.
 pub(super) fn load_source(subject: &Subject, client: &Client, source: &str) -> Result<Vec<Value>> {
     let folder = subject.file(WORLD).join(source);
-    let path = folder.to_str().context("the folder is not UTF-8")?;
+    let path = folder.to_str().context("the path is not valid UTF-8")?;
     let answer = client.ask_quietly(&["load", path, "--table", source])?;
-    answer["loads"].as_array().cloned().context("no `loads`")
+    answer["loads"]
+        .as_array()
+        .cloned()
+        .context("the response has no `loads`")
 }
 
 /// Writes the sources; answers what was made.

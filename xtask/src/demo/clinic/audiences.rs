@@ -10,12 +10,16 @@ use crate::demo::text::{percent, thousands};
 /// The segment that is shown step by step.
 const STEPS_OF: &str = "wake_valuable";
 
-/// Counts every segment; none may be empty, none everybody.
-pub(super) fn count(stand: &Stand) -> Result<()> {
-    println!("\n==> audiences");
+/// Counts every segment and returns the latency of each count in milliseconds. No segment may be
+/// empty or contain all people.
+pub(super) fn count(stand: &Stand) -> Result<Vec<f64>> {
+    println!("\n==> count the audiences");
     let listed = stand.client.ask(&["segment", "list"])?;
-    let segments = listed["segments"].as_array().context("no segments")?;
+    let segments = listed["segments"]
+        .as_array()
+        .context("the response has no `segments`")?;
     println!("  $ tagma count \"segment('…')\" --as-of {AS_OF}");
+    let mut latencies_ms = Vec::new();
     for segment in segments {
         let name = text(segment, "name");
         let expression = format!("segment('{name}')");
@@ -25,7 +29,9 @@ pub(super) fn count(stand: &Stand) -> Result<()> {
             number(&answer, &["count"])?,
             number(&answer, &["population"])?,
         );
-        let elapsed = answer["elapsed_ms"].as_f64().unwrap_or_default();
+        let elapsed = answer["elapsed_ms"].as_f64();
+        let elapsed = elapsed.context("the response has no `elapsed_ms`")?;
+        latencies_ms.push(elapsed);
         println!(
             "  {:>8} {:>7} {elapsed:>6.1} ms  {name}: {}, {}",
             thousands(people),
@@ -33,13 +39,15 @@ pub(super) fn count(stand: &Stand) -> Result<()> {
             text(&segment["display"], "zh"),
             text(&segment["display"], "en"),
         );
-        ensure!(people > 0, "nobody is in segment `{name}`");
-        ensure!(people < all, "everybody is in segment `{name}`");
+        ensure!(people > 0, "segment `{name}` is empty");
+        ensure!(people < all, "segment `{name}` contains all people");
     }
     let shown = segments.iter().find(|s| text(s, "name") == STEPS_OF);
-    let expression = text(shown.context("the segment is gone")?, "expr");
+    let shown = shown.with_context(|| format!("segment `{STEPS_OF}` does not exist"))?;
+    let expression = text(shown, "expr");
     let expression = expression.split_whitespace().collect::<Vec<_>>().join(" ");
     println!();
     let steps = ["count", &expression, "--waterfall", "--as-of", AS_OF];
-    stand.client.show(&steps)
+    stand.client.show(&steps)?;
+    Ok(latencies_ms)
 }

@@ -35,7 +35,7 @@ pub(super) fn people(stand: &Stand, world: &World, tags: &[String]) -> Result<Kn
     let described: BTreeSet<&str> = Tags::NAMES.iter().copied().collect();
     ensure!(
         names == described,
-        "tags and their second computation differ: {:?}",
+        "these tags exist only in Tagma or only in the reference implementation: {:?}",
         names.symmetric_difference(&described).collect::<Vec<_>>()
     );
     let people = People {
@@ -54,7 +54,7 @@ pub(super) fn people(stand: &Stand, world: &World, tags: &[String]) -> Result<Kn
     let file = members(stand, "TRUE", &flags)?;
     let example = people.compare(world, &file)?;
     println!(
-        "  {} tags and {} segments of {} people are equal, one by one",
+        "  {} tags and {} segments match for each of {} decidable people",
         tags.len(),
         people.segments.len(),
         thousands(world.people.len() as u64)
@@ -64,7 +64,9 @@ pub(super) fn people(stand: &Stand, world: &World, tags: &[String]) -> Result<Kn
 
 fn segments(stand: &Stand) -> Result<Members> {
     let listed = stand.client.ask_quietly(&["segment", "list"])?;
-    let listed = listed["segments"].as_array().context("no segments")?;
+    let listed = listed["segments"]
+        .as_array()
+        .context("the response has no `segments`")?;
     let mut found = Members::new();
     for name in listed.iter().map(|segment| text(segment, "name")) {
         let file = members(stand, &format!("segment('{name}')"), &["--as-of", AS_OF])?;
@@ -84,7 +86,7 @@ pub(super) fn owner(world: &World, identifiers: &[&str]) -> Result<Option<u32>> 
     let known = owners.iter().copied().flatten().next();
     ensure!(
         known.is_none() || owners.len() == 1,
-        "somebody else was joined with person {known:?}: {identifiers:?}"
+        "person {known:?} was merged with a different person: {identifiers:?}"
     );
     Ok(known)
 }
@@ -100,7 +102,7 @@ impl People<'_> {
             let expected = 1 + self.tags.len() + IDENTIFIERS.split(',').count();
             ensure!(
                 cells.len() == expected,
-                "`{line}` has not {expected} fields"
+                "line `{line}` does not have {expected} fields"
             );
             let (values, identifiers) = cells[1..].split_at(self.tags.len());
             let Some(number) = owner(world, identifiers)? else {
@@ -128,13 +130,14 @@ impl People<'_> {
         }
         if !wrong.is_empty() {
             bail!(
-                "Tagma and the second computation differ:\n  {}",
+                "Tagma differs from the reference implementation:\n  {}",
                 wrong.join("\n  ")
             );
         }
         let (found, all) = (seen.len(), world.people.len());
         ensure!(found == all, "{} people have no OneID", all - found);
-        let (_, _, std::cmp::Reverse(oneid)) = example.context("there is nobody to show")?;
+        let (_, _, std::cmp::Reverse(oneid)) =
+            example.context("there is no decidable person to show")?;
         Ok(oneid)
     }
 
@@ -150,15 +153,20 @@ impl People<'_> {
         for (name, value) in self.tags.iter().zip(values) {
             let expected = by_name[name.as_str()];
             if expected != *value {
-                wrong.push(format!("oneid:{oneid} {name}: `{value}`, not `{expected}`"));
+                wrong.push(format!(
+                    "oneid:{oneid} {name}: found `{value}`, expected `{expected}`"
+                ));
             }
         }
         for (segment, inside) in &self.segments {
             let expected = is_in(segment, somebody);
-            let expected = expected
-                .with_context(|| format!("segment `{segment}` has no second computation"))?;
+            let missing = || format!("the reference implementation has no segment `{segment}`");
+            let expected = expected.with_context(missing)?;
             if inside.contains(&oneid) != expected {
-                wrong.push(format!("oneid:{oneid} in {segment}: {}", !expected));
+                wrong.push(format!(
+                    "oneid:{oneid} in {segment}: found {}, expected {expected}",
+                    !expected
+                ));
             }
         }
         Ok(wrong)

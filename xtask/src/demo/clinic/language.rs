@@ -27,9 +27,10 @@ struct Everybody {
     known: Vec<(i64, Facts)>,
 }
 
-/// Asks every example of the people of `stand`; `root` is the workspace.
-pub(super) fn ask(stand: &Stand, root: &Path, world: &World) -> Result<()> {
-    println!("\n==> the segment language: its examples, as they are written there");
+/// Runs every example and returns how many were compared with the reference implementation.
+/// `root` is the workspace.
+pub(super) fn ask(stand: &Stand, root: &Path, world: &World) -> Result<usize> {
+    println!("\n==> run the examples of the segment language");
     let examples = root.join(EXAMPLES);
     define(stand, root, &examples.join("documents.yaml"))?;
     let audience = fs::read_to_string(examples.join("audience.txt"))?;
@@ -37,7 +38,9 @@ pub(super) fn ask(stand: &Stand, root: &Path, world: &World) -> Result<()> {
     let question = ["count", &audience, "--waterfall", "--as-of", AS_OF];
     stand.client.show(&question)?;
     let steps = stand.client.ask_quietly(&question)?;
-    let steps = steps["waterfall"].as_array().context("no waterfall")?;
+    let steps = steps["waterfall"]
+        .as_array()
+        .context("the response has no `waterfall`")?;
     // The first step is everybody, without an expression.
     let conditions: Vec<&str> = steps.iter().filter_map(|s| s["expr"].as_str()).collect();
     let everybody = Everybody::read(stand, world)?;
@@ -62,14 +65,16 @@ pub(super) fn ask(stand: &Stand, root: &Path, world: &World) -> Result<()> {
     }
     ensure!(
         trivial * 4 < asked,
-        "{trivial} of {asked} examples find nobody or everybody"
+        "too many examples select no people or all people: {trivial} of {asked}"
     );
-    println!("  {asked} examples answered; {compared} of them are equal, one by one");
+    println!(
+        "  {asked} examples run; {compared} compared with the reference implementation and equal"
+    );
     ensure!(
         compared * 4 >= asked * 3,
-        "only {compared} of {asked} examples are described in the second computation"
+        "the reference implementation covers only {compared} of {asked} examples"
     );
-    Ok(())
+    Ok(compared)
 }
 
 /// Makes what the examples name: a table of events, a list, tags, and the documents of the page.
@@ -87,8 +92,8 @@ fn define(stand: &Stand, root: &Path, documents: &Path) -> Result<()> {
     }
     let name = |path: &Path| path.to_str().map(str::to_owned);
     let definitions = name(&folder.join("definitions.yaml"));
-    let definitions = definitions.context("the folder's name is not UTF-8")?;
-    let documents = name(documents).context("the folder's name is not UTF-8")?;
+    let definitions = definitions.context("the path is not valid UTF-8")?;
+    let documents = name(documents).context("the path is not valid UTF-8")?;
     let staff = "language/staff.csv";
     let runs: [&[&str]; 6] = [
         &["apply", "-f", &definitions],
@@ -126,7 +131,7 @@ impl Everybody {
         for line in file.lines().skip(1) {
             let cells: Vec<&str> = line.split(',').collect();
             let [_, city, paid, identifiers @ ..] = cells.as_slice() else {
-                bail!("`{line}` is cut short");
+                bail!("line `{line}` has too few fields");
             };
             let oneid = oneid(line)?;
             if let Some(number) = owner(world, identifiers)? {
@@ -148,7 +153,7 @@ impl Everybody {
         if let Some(expected) = chosen(example, &self.listed) {
             ensure!(
                 *inside == expected,
-                "`{example}` finds others than the second computation"
+                "`{example}` selects different people in Tagma and in the reference implementation"
             );
             return Ok(true);
         }
@@ -167,7 +172,7 @@ impl Everybody {
             };
             ensure!(
                 inside.contains(oneid) == expected,
-                "oneid:{oneid} in `{example}`: {}, and the second computation says {expected}",
+                "oneid:{oneid} in `{example}`: found {}, expected {expected}",
                 !expected
             );
         }

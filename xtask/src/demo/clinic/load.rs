@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
-use super::run::{Stand, took};
+use super::run::Stand;
 use super::second::World;
 use crate::demo::client::number;
-use crate::demo::text::thousands;
+use crate::demo::text::{thousands, took};
 
 /// Tables of people, in the order in which a company would connect its sources.
 const SOURCES: [&str; 5] = [
@@ -23,12 +23,16 @@ const SOURCES: [&str; 5] = [
 
 /// What became of all rows.
 pub(super) struct Loaded {
-    rejected: u64,
+    /// Rows in the files of all sources, including the rejected ones.
+    pub(super) rows: u64,
+    /// Rows that went to the dead letters.
+    pub(super) rejected: u64,
+    pub(super) elapsed: Duration,
 }
 
 /// Loads reference tables and sources; `made` are the rows that each table has in the files.
 pub(super) fn sources(stand: &Stand, made: &Value) -> Result<Loaded> {
-    println!("\n==> load");
+    println!("\n==> load the sources");
     for table in ["stores", "projects"] {
         let file = format!("clinic/reference/{table}.csv");
         stand.client.ask(&["load", &file, "--table", table])?;
@@ -40,15 +44,19 @@ pub(super) fn sources(stand: &Stand, made: &Value) -> Result<Loaded> {
         rejected += source(stand, table, rows)?;
         all += rows;
     }
-    let elapsed = started.elapsed();
+    let loaded = Loaded {
+        rows: all,
+        rejected,
+        elapsed: started.elapsed(),
+    };
     println!(
-        "  all five: {} rows in {}, {} rows/s; {} rows name nobody and are dead letters",
-        thousands(all),
-        took(elapsed),
-        thousands((all as f64 / elapsed.as_secs_f64()) as u64),
-        thousands(rejected)
+        "  total: {} rows in {}, {} rows/s; {} dead letters (no usable identifier)",
+        thousands(loaded.rows),
+        took(loaded.elapsed),
+        thousands(loaded.rows_per_second()),
+        thousands(loaded.rejected)
     );
-    Ok(Loaded { rejected })
+    Ok(loaded)
 }
 
 /// Loads the folder of a source; answers how many rows went to the dead letters.
@@ -64,13 +72,15 @@ fn source(stand: &Stand, table: &str, rows: u64) -> Result<u64> {
         }
         loading.join()
     });
-    let answer = answer.ok().context("the thread that loads has ended")??;
-    let loads = answer["loads"].as_array().context("no loads")?;
+    let answer = answer.ok().context("the load thread panicked")??;
+    let loads = answer["loads"]
+        .as_array()
+        .context("the response has no `loads`")?;
     let sum = |field: &str| -> u64 { loads.iter().filter_map(|load| load[field].as_u64()).sum() };
     let (taken, rejected) = (sum("rows"), sum("rejected"));
     ensure!(
         taken + rejected == rows,
-        "{table}: {taken} rows and {rejected} dead letters, but the files have {rows} rows"
+        "{table}: loaded {taken} rows and {rejected} dead letters, but the files have {rows} rows"
     );
     let elapsed = started.elapsed();
     println!(
@@ -108,11 +118,16 @@ fn tell_progress(stand: &Stand, table: &str, rows: u64, started: Instant) {
 }
 
 impl Loaded {
+    /// Throughput over all sources.
+    pub(super) fn rows_per_second(&self) -> u64 {
+        (self.rows as f64 / self.elapsed.as_secs_f64()) as u64
+    }
+
     /// Rows that name nobody are those that the files have.
     pub(super) fn compare(&self, world: &World) -> Result<()> {
         ensure!(
             self.rejected == world.rows_of_nobody,
-            "{} dead letters, but {} rows name nobody",
+            "found {} dead letters, but the files have {} rows without a usable identifier",
             self.rejected,
             world.rows_of_nobody
         );

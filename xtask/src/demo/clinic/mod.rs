@@ -8,5 +8,6 @@ mod load;
 mod people;
 mod run;
 mod second;
+mod summary;
 
 pub(crate) use self::run::{Processes, Settings, run};

@@ -1,5 +1,6 @@
 //! Who is who: how well, by which rules, and one person as an example.
 
+use std::fmt;
 use std::fs;
 
 use anyhow::{Context, Result, ensure};
@@ -15,39 +16,77 @@ pub(super) const IDENTIFIERS: &str = "crm_id,unionid,openid,external_userid,phon
 
 /// Rules of resolution as `cluster status` counts them, and what each has done.
 const RULES: [(&str, &str); 6] = [
-    ("merged", "merges of two people who turned out to be one"),
+    ("merged", "people merged into another person"),
     (
         "unique",
-        "identifiers left out: a second one of a type that is issued once",
+        "identifiers dropped: second value of a unique identifier type",
     ),
     (
         "limit",
-        "identifiers left out: more phones or devices than one person has",
+        "identifiers dropped: over the limit of phones or devices per person",
     ),
     (
         "quarantined",
-        "identifiers left out: they would join too many people",
+        "identifiers dropped: shared by too many people",
     ),
-    ("guard", "merges refused: the result would be too large"),
+    (
+        "guard",
+        "identifiers dropped: too many people would be merged into one",
+    ),
     (
         "barred",
-        "merges refused: an operator has taken the two apart",
+        "merges rejected: an operator separated the two people",
     ),
 ];
 
-/// Scores the OneIDs against the world's truth; whoever can be put together must be.
-pub(super) fn judge(stand: &Stand) -> Result<()> {
-    println!("\n==> who is who");
+/// The outcome of identity resolution.
+pub(super) struct Resolution {
+    /// Number of people after all merges.
+    pub(super) oneids: u64,
+    pub(super) all: Score,
+    /// Score of the people whose records have enough evidence to link them.
+    pub(super) decidable: Score,
+}
+
+/// Pairwise precision and recall against the ground truth, each from 0 to 1.
+#[derive(Clone, Copy)]
+pub(super) struct Score {
+    pub(super) precision: f64,
+    pub(super) recall: f64,
+}
+
+impl Score {
+    /// Reads the score of `group` from the output of `tagma demo score`.
+    fn read(scores: &Value, group: &str) -> Result<Self> {
+        let share = |field: &str| {
+            let value = scores[group][field].as_f64();
+            value.with_context(|| format!("the response has no `{group}.{field}`"))
+        };
+        Ok(Self {
+            precision: share("precision")?,
+            recall: share("recall")?,
+        })
+    }
+}
+
+impl fmt::Display for Score {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { precision, recall } = self;
+        write!(f, "precision {precision:.4}, recall {recall:.4}")
+    }
+}
+
+/// Scores the OneIDs against the ground truth. Every decidable person must be resolved correctly.
+pub(super) fn judge(stand: &Stand) -> Result<Resolution> {
+    println!("\n==> identity resolution (OneID)");
     let status = stand.client.ask_quietly(&["cluster", "status"])?;
     for (rule, what) in RULES {
         let fired = number(&status, &["identity_rules", rule])?;
         println!("  {:>9} {what}", thousands(fired));
     }
     let text = members(stand, "TRUE", &["--identifiers", IDENTIFIERS])?;
-    println!(
-        "  {:>9} people are left",
-        thousands(text.lines().count() as u64 - 1)
-    );
+    let oneids = text.lines().count() as u64 - 1;
+    println!("  {:>9} people after all merges", thousands(oneids));
     let file = stand.folder.join("people.csv");
     fs::write(&file, text)?;
     let score = [
@@ -58,26 +97,27 @@ pub(super) fn judge(stand: &Stand) -> Result<()> {
         "--assignment",
         "people.csv",
     ];
-    let score = stand.client.ask(&score)?;
+    let scores = stand.client.ask(&score)?;
     fs::remove_file(&file)?;
-    for (who, people) in [
-        ("all people", "all"),
-        ("people whom any rules can put together", "decidable"),
-    ] {
-        let share = |of: &str| score[people][of].as_f64().context("no score");
-        let (precision, recall) = (share("precision")?, share("recall")?);
-        println!("  precision {precision:.4}, recall {recall:.4} of {who}");
-        ensure!(
-            people == "all" || (precision, recall) == (1.0, 1.0),
-            "somebody who can be put together is not: precision {precision}, recall {recall}"
-        );
-    }
-    Ok(())
+    let all = Score::read(&scores, "all")?;
+    let decidable = Score::read(&scores, "decidable")?;
+    println!("  {all} for all people");
+    println!("  {decidable} for decidable people, whose records have enough evidence to link them");
+    let Score { precision, recall } = decidable;
+    ensure!(
+        (precision, recall) == (1.0, 1.0),
+        "precision and recall must be 1 for decidable people, but are {precision} and {recall}"
+    );
+    Ok(Resolution {
+        oneids,
+        all,
+        decidable,
+    })
 }
 
 /// Why somebody is one person, and everything that is known of her.
 pub(super) fn show_one(stand: &Stand, known: &Known) -> Result<()> {
-    println!("\n==> one of them");
+    println!("\n==> identity and profile of one person");
     let person = format!("oneid:{}", known.example);
     stand.client.show(&["identity", "explain", &person])?;
     stand.client.show(&["profile", &person, "--as-of", AS_OF])
@@ -88,7 +128,7 @@ pub(super) fn oneid(line: &str) -> Result<i64> {
     let oneid = line.split(',').next().unwrap_or_default();
     oneid
         .parse()
-        .with_context(|| format!("`{line}` begins with no OneID"))
+        .with_context(|| format!("line `{line}` does not start with a OneID"))
 }
 
 /// A text in a JSON answer.

@@ -7,13 +7,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 
 use super::second::World;
+use super::summary::Summary;
 use super::{audiences, compare, language, load, people};
 use crate::cargo::Workspace;
 use crate::demo::client::{Client, number};
 use crate::demo::cluster;
 use crate::demo::interrupt::Interrupt;
 use crate::demo::server::Server;
-use crate::demo::text::thousands;
+use crate::demo::text::{thousands, took};
 
 /// What `now()` means: the first day that is not in the data.
 pub(super) const AS_OF: &str = "2026-07-01";
@@ -55,6 +56,19 @@ pub(super) struct Stand<'a> {
     pub(super) folder: &'a Path,
 }
 
+/// What the generator wrote.
+struct Generated {
+    people: u64,
+    /// Number of rows, by table name.
+    tables: serde_json::Value,
+}
+
+/// The result of computing all tags.
+struct TagRun {
+    names: Vec<String>,
+    elapsed: Duration,
+}
+
 /// Runs the example in an empty folder; serves it afterwards if wanted.
 pub(crate) fn run(workspace: &Workspace, settings: &Settings) -> Result<()> {
     let started = Instant::now();
@@ -70,56 +84,72 @@ pub(crate) fn run(workspace: &Workspace, settings: &Settings) -> Result<()> {
         world: settings.folder.join("clinic"),
         folder: settings.folder,
     };
-    let rows = generate(&stand, settings)?;
+    let generated = generate(&stand, settings)?;
     server.wait_until(|_| {
         let status = ["cluster", "status", "--request-timeout", "2s"];
         stand.client.ask_quietly(&status).is_ok()
     })?;
     define(&stand, &example)?;
-    let loaded = load::sources(&stand, &rows)?;
-    people::judge(&stand)?;
+    let loaded = load::sources(&stand, &generated.tables)?;
+    let resolution = people::judge(&stand)?;
     let tags = compute_tags(&stand)?;
-    audiences::count(&stand)?;
-    println!("\n==> the same a second time, from the files and without Tagma");
+    let count_latencies_ms = audiences::count(&stand)?;
+    println!("\n==> compare with the reference implementation, which reads the files directly");
     let world = World::read(&stand.world)?;
     loaded.compare(&world)?;
-    let known = compare::people(&stand, &world, &tags)?;
+    let known = compare::people(&stand, &world, &tags.names)?;
     people::show_one(&stand, &known)?;
-    language::ask(&stand, workspace.root(), &world)?;
-    println!(
-        "\nEverything is equal to the second computation ({}).",
-        took(started.elapsed())
-    );
+    let compared_examples = language::ask(&stand, workspace.root(), &world)?;
+    let summary = Summary {
+        generated_people: generated.people,
+        loaded,
+        resolution,
+        tags: tags.names.len(),
+        tag_time: tags.elapsed,
+        count_latencies_ms,
+        compared_people: world.people.len() as u64,
+        compared_examples,
+        example_oneid: known.example,
+        total_time: started.elapsed(),
+    };
     if settings.serves {
-        tell_how_to_go_on(settings, &server);
+        println!("\n{}", summary.serving(program, server.endpoint()));
         return server.serve(settings.interrupt);
     }
-    server.stop()
+    server.stop()?;
+    println!("\n{}", summary.stopped(settings.processes));
+    Ok(())
 }
 
-/// Writes the world; answers its rows by table.
-fn generate(stand: &Stand, settings: &Settings) -> Result<serde_json::Value> {
-    println!("\n==> a chain of clinics, as its five sources know it");
+/// Writes the files of all sources.
+fn generate(stand: &Stand, settings: &Settings) -> Result<Generated> {
+    println!("\n==> generate customer data for a chain of clinics with five sources");
     let (people, seed) = (settings.people.to_string(), settings.seed.to_string());
     let mut arguments = vec!["demo", "generate", "--out", "clinic", "--people", &people];
     if settings.seed != 1 {
         arguments.extend(["--seed", &seed]);
     }
     let made = stand.client.ask(&arguments)?;
+    let generated = Generated {
+        people: number(&made, &["people", "all"])?,
+        tables: made["tables"].clone(),
+    };
     println!(
         "  {} people, {} rows in {} files",
-        thousands(number(&made, &["people", "all"])?),
+        thousands(generated.people),
         thousands(number(&made, &["rows"])?),
         number(&made, &["files"])?
     );
-    Ok(made["tables"].clone())
+    Ok(generated)
 }
 
 fn define(stand: &Stand, example: &Path) -> Result<()> {
-    println!("\n==> definitions: YAML and SQL in git");
-    let example = example.to_str().context("the folder's name is not UTF-8")?;
+    println!("\n==> apply the definitions (YAML and SQL files)");
+    let example = example.to_str().context("the path is not valid UTF-8")?;
     let applied = stand.client.ask(&["apply", "-f", example])?;
-    let changes = applied["changes"].as_array().context("no changes")?;
+    let changes = applied["changes"]
+        .as_array()
+        .context("the response has no `changes`")?;
     let of = |kind: &str| changes.iter().filter(|c| c["document"] == kind).count();
     println!(
         "  {} identifier types, {} tables, {} tags, {} segments",
@@ -131,54 +161,31 @@ fn define(stand: &Stand, example: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Runs all tags; answers their names.
-fn compute_tags(stand: &Stand) -> Result<Vec<String>> {
-    println!("\n==> tags");
+/// Computes all tags.
+fn compute_tags(stand: &Stand) -> Result<TagRun> {
+    println!("\n==> compute the tags");
     let started = Instant::now();
     let answer = stand.client.ask(&["tag", "run", "--as-of", AS_OF])?;
-    let versions = answer["versions"].as_array().context("no versions")?;
+    let elapsed = started.elapsed();
+    let versions = answer["versions"]
+        .as_array()
+        .context("the response has no `versions`")?;
     let names = versions
         .iter()
         .filter_map(|version| version["tag"].as_str());
     let names: Vec<String> = names.map(str::to_owned).collect();
     println!(
-        "  {} tags of every person, published in one entry: {}",
+        "  {} tags computed for all people and published atomically in {}",
         names.len(),
-        took(started.elapsed())
+        took(elapsed)
     );
-    Ok(names)
-}
-
-/// Seconds, or minutes and seconds.
-pub(super) fn took(time: Duration) -> String {
-    let seconds = time.as_secs_f64();
-    if seconds < 60.0 {
-        return format!("{seconds:.1} s");
-    }
-    let whole = time.as_secs();
-    format!("{} min {} s", whole / 60, whole % 60)
-}
-
-fn tell_how_to_go_on(settings: &Settings, server: &Server) {
-    println!("\nServing until Ctrl-C. Try, in another terminal:\n");
-    println!("  export TAGMA_ENDPOINT={}", server.endpoint());
-    println!("  alias tagma={}", settings.program.display());
-    for line in [
-        "tagma tag list",
-        "tagma count \"lifecycle = '活跃' AND city = '上海'\" --as-of 2026-07-01",
-        "tagma count \"gender = 'female' AND spending_power = '奢' AND recency > 90\" --waterfall",
-        "tagma count \"sequence('(?1)(?t<=86400)(?2)', events, event = 'view', event = 'pay')\"",
-        "tagma members \"segment('wake_valuable')\" --out sleepers.csv --with city,lifetime_value \
-         --identifiers phone --as-of 2026-07-01",
-    ] {
-        println!("  {line}");
-    }
+    Ok(TagRun { names, elapsed })
 }
 
 /// Writes a file for `members` and answers its text.
 pub(super) fn members(stand: &Stand, expression: &str, flags: &[&str]) -> Result<String> {
     let out = stand.folder.join("members.csv");
-    let path = out.to_str().context("the folder's name is not UTF-8")?;
+    let path = out.to_str().context("the path is not valid UTF-8")?;
     let arguments = [&["members", expression, "--out", path], flags].concat();
     stand.client.ask_quietly(&arguments)?;
     let text = fs::read_to_string(&out)?;

@@ -18,7 +18,7 @@ pub(super) fn each_line<const N: usize>(
     let mut places = [0; N];
     for (place, column) in places.iter_mut().zip(columns) {
         let found = heading.iter().position(|name| *name == column);
-        *place = found.with_context(|| format!("{} has no column {column}", path.display()))?;
+        *place = found.with_context(|| format!("{} has no column `{column}`", path.display()))?;
     }
     for (number, line) in lines.enumerate() {
         let cells: Vec<&str> = line.split(',').collect();

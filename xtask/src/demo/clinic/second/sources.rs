@@ -176,7 +176,7 @@ impl World {
                     "treatment" => VisitKind::Treatment,
                     "consult" => VisitKind::Consult,
                     "refund" => VisitKind::Refund,
-                    other => bail!("`{other}` is no event of a shop"),
+                    other => bail!("unknown visit event `{other}`"),
                 },
                 store,
                 project,
@@ -267,7 +267,7 @@ fn some<T>(text: &str, read: impl Fn(&str) -> Result<T>) -> Result<Option<T>> {
 
 fn integer(text: &str) -> Result<i64> {
     text.parse()
-        .with_context(|| format!("`{text}` is no integer"))
+        .with_context(|| format!("`{text}` is not an integer"))
 }
 
 /// Yuan with two places as 1/100 yuan.
@@ -277,5 +277,5 @@ fn cents(text: &str) -> Result<i64> {
 
 fn row_id(text: &str) -> Result<RowId> {
     let bytes = text.as_bytes().try_into();
-    bytes.with_context(|| format!("`{text}` is no number of a row"))
+    bytes.with_context(|| format!("`{text}` is not a valid row ID"))
 }

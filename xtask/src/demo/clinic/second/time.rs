@@ -14,7 +14,7 @@ const AHEAD: i64 = 8 * 3600;
 /// A day as `2026-06-30`, counted from 1970-01-01.
 pub(super) fn day(text: &str) -> Result<i64> {
     let part = |from: usize, to: usize| -> Result<i64> {
-        let digits = text.get(from..to).context("the date is cut short")?;
+        let digits = text.get(from..to).context("the date is incomplete")?;
         Ok(digits.parse()?)
     };
     Ok(days(part(0, 4)?, part(5, 7)?, part(8, 10)?))
@@ -22,9 +22,11 @@ pub(super) fn day(text: &str) -> Result<i64> {
 
 /// Local seconds of an instant in any of the sources' spellings.
 pub(super) fn second(text: &str) -> Result<i64> {
-    let clock = text.get(11..).context("there is no time of day")?;
+    let clock = text.get(11..).context("the timestamp has no time of day")?;
     let part = |from: usize| -> Result<i64> {
-        let digits = clock.get(from..from + 2).context("the time is cut short")?;
+        let digits = clock
+            .get(from..from + 2)
+            .context("the time is incomplete")?;
         Ok(digits.parse()?)
     };
     let seconds = match clock.as_bytes().get(5) {
@@ -38,7 +40,7 @@ pub(super) fn second(text: &str) -> Result<i64> {
     let offset = clock.find('+').map(|at| &clock[at..]);
     ensure!(
         matches!(offset, None | Some("+08:00" | "+0800")),
-        "`{text}` is of another zone"
+        "`{text}` has an unsupported UTC offset: expected Z or +08:00"
     );
     Ok(written)
 }

@@ -113,7 +113,9 @@ impl World {
             return Ok(None);
         };
         let person = self.people.get_mut(number);
-        person.context("a record is of nobody").map(Some)
+        person
+            .context("a record belongs to an unknown person")
+            .map(Some)
     }
 
     /// The same text, kept for ever: there are few different ones.
