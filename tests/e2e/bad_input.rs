@@ -28,7 +28,7 @@ fn files(server: &Server) -> Result<()> {
         (
             "heading.csv",
             "email,phone,paid_at,amount,city\n",
-            "no rows",
+            "no data rows",
         ),
         (
             "strange.csv",
@@ -65,7 +65,7 @@ fn definitions(server: &Server) -> Result<()> {
         ),
         (
             format!("tag: t\n{tag}SELECT oneid, nope(amount) AS value FROM orders\n"),
-            "no function `nope` at line 1, column 15",
+            "unknown function `nope` at line 1, column 15",
         ),
         (
             format!("tag: t\n{tag}SELECT oneid, amnt AS value FROM orders\n"),
@@ -105,7 +105,7 @@ fn questions(server: &Server) -> Result<()> {
     says(
         &client.refused(&ahead)?,
         "not_found",
-        &["there is no index 1000000 yet"],
+        &["index 1000000 does not exist yet"],
     );
     let usage = client.refused(&["count"])?;
     assert_eq!(
@@ -171,7 +171,7 @@ fn letters(server: &Server) -> Result<()> {
     says(
         &client.refused(&["dead-letter", "list", "--table", "visits"])?,
         "not_found",
-        &["there is no table `visits`"],
+        &["table `visits` does not exist"],
     );
 
     let out = server.folder().join("mend.ndjson");

@@ -144,7 +144,12 @@ fn selections(client: &Client, expected: &Expected) -> Result<()> {
     // The limit is that of the whole expression, not of each step.
     let tops: Vec<String> = (1..=17).map(|n| format!("top(total, n => {n})")).collect();
     let refused = client.refused(&["count", "--waterfall", &tops.join(" AND ")])?;
-    assert!(refused.message.contains("more than 16 uses"), "{refused:?}");
+    assert!(
+        refused
+            .message
+            .contains("uses top() and sample() more than 16 times"),
+        "{refused:?}"
+    );
     let refused = client.refused(&["count", "top(city, n => 7)"])?;
     assert!(
         refused.message.contains("rank people by a number"),
@@ -158,22 +163,22 @@ fn errors(client: &Client) -> Result<()> {
         (
             &["distribution", "ctiy"],
             "not_found",
-            "there is no tag `ctiy`; did you mean `city`?",
+            "tag `ctiy` does not exist; did you mean `city`?",
         ),
         (
             &["distribution", "city", "--bins", "1,2"],
             "invalid",
-            "which has no bins",
+            "which cannot be binned",
         ),
         (
             &["distribution", "city", "--in", "FALSE"],
             "not_found",
-            "nobody is in the audience",
+            "the audience is empty",
         ),
         (
             &["tgi", "--in", "total < 0"],
             "not_found",
-            "nobody is in the target",
+            "the target is empty",
         ),
         (
             &["distribution", "total", "--quantiles", "101"],

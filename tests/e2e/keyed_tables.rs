@@ -128,7 +128,7 @@ fn evolve(server: &Server) -> Result<()> {
     write(server, "late.csv", late)?;
     let refused = refused(server, &["load", "late.csv", "--table", "orders"])?;
     ensure!(
-        refused.contains("a column `channel`, which table `orders`"),
+        refused.contains("a column `channel` that is not in table `orders`"),
         "{refused}"
     );
     ensure!(refused.contains("`tagma apply`"), "{refused}");
@@ -165,25 +165,26 @@ fn refusals(server: &Server) -> Result<()> {
     let cases = [
         (
             document(wide, "updated_at", ""),
-            "has a column `channel`, which the document leaves out",
+            "the document omits column `channel`",
         ),
         (
             document("int", "updated_at", channel),
-            "is decimal(21,2) and cannot become int",
+            "cannot be changed from decimal(21,2) to int",
         ),
         (
             document(wide, "status", channel),
-            "`version` is `updated_at`, not `status`",
+            "`version` of existing table `orders` cannot be changed from `updated_at` to `status`",
         ),
         (
             document(wide, "updated_at", channel).replace("order_id, line", "order_id"),
-            "`key` is [order_id, line], not [order_id]",
+            "`key` of existing table `orders` cannot be changed from [order_id, line] \
+             to [order_id]",
         ),
         (
             "table: stores\nkind: keyed\nkey: [id]\nidentifiers: {phone: phone}\n\
              columns: {id: text, city: text, rank: int}\n"
                 .to_owned(),
-            "`kind` is reference, not keyed",
+            "`kind` of existing table `stores` cannot be changed from reference to keyed",
         ),
     ];
     for (text, expected) in cases {
@@ -194,7 +195,10 @@ fn refusals(server: &Server) -> Result<()> {
     let alone = "tag: lost\nkind: int\nsql: SELECT rank AS oneid, rank AS value FROM stores\n";
     write(server, "wrong.yaml", alone)?;
     let told = refused(server, &["apply", "-f", "wrong.yaml"])?;
-    ensure!(told.contains("must be the column of a table"), "{told}");
+    ensure!(
+        told.contains("must be the unchanged `oneid` column of a table"),
+        "{told}"
+    );
     Ok(())
 }
 

@@ -251,7 +251,7 @@ fn refusals(server: &Server) -> Result<()> {
     fs::write(&path, wrong)?;
     let path = path.display().to_string();
     let refused = server.client().refused(&["apply", "-f", &path])?;
-    let told = "`live: true` does not go with `now()`";
+    let told = "`live: true` does not support `now()`";
     ensure!(refused.message.contains(told), "{refused:?}");
     Ok(())
 }

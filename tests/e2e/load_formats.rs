@@ -156,10 +156,10 @@ fn cut_short(server: &Server) -> Result<()> {
         .client()
         .refused(&[&["load", &path][..], &FLAGS].concat())?;
     assert_eq!((refused.code, refused.kind.as_str()), (1, "invalid"));
-    let said = "is cut short: it can be read up to row ";
+    let said = "is truncated after row ";
     assert!(refused.message.contains(said), "{refused:?}");
     assert!(
-        refused.message.contains("None of it is loaded"),
+        refused.message.contains("No rows were loaded"),
         "{refused:?}"
     );
     let tables = server.client().ask(&["table", "list"])?;
@@ -191,8 +191,8 @@ fn mixed(server: &Server) -> Result<()> {
     );
     assert_eq!(answer["failed"][0]["file"], "mixed/b.csv", "{answer}");
     let said = String::from_utf8_lossy(&output.stderr);
-    let expected = "1 of 3 files were not loaded; the first: `mixed/b.csv`: headings 2 and 3 are \
-        both `n` (case does not count)";
+    let expected = "1 of 3 files were not loaded; first error: `mixed/b.csv`: columns 2 and 3 \
+        are both named `n` (names are case-insensitive)";
     assert!(said.contains(expected), "{said}");
     Ok(())
 }

@@ -94,10 +94,16 @@ fn objects_that_cannot_be_read_change_nothing() -> Result<()> {
     let (server, bucket) = (Server::start()?, BucketServer::start("exports")?);
     put(&bucket, "exports/a.csv", "phone,n\np1,1\n")?;
     for (file, said) in [
-        ("s3://exports/b.csv", "there is no such object"),
-        ("s3://exports/*.parquet", "there is no such object"),
+        (
+            "s3://exports/b.csv",
+            "object `s3://exports/b.csv` does not exist",
+        ),
+        (
+            "s3://exports/*.parquet",
+            "object `s3://exports/*.parquet` does not exist",
+        ),
         ("s3://elsewhere/a.csv", "cannot read `s3://elsewhere/a.csv`"),
-        ("s3://", "names no bucket"),
+        ("s3://", "is not a bucket URL"),
     ] {
         let output = run(&server, &bucket, &[file])?;
         let told = String::from_utf8_lossy(&output.stderr);

@@ -140,7 +140,7 @@ fn a_plan_that_empties_a_segment_in_use_says_so_and_a_wrong_one_is_refused() -> 
     let planned = server.client().ask(&arguments)?;
     let warnings = planned["warnings"].to_string();
     for segment in ["big", "big_regular"] {
-        let told = format!("segment `{segment}` would be empty: it has");
+        let told = format!("segment `{segment}` would be empty: it currently has");
         assert!(warnings.contains(&told), "{warnings}");
     }
     let rules = "tag: size\nkind: category\nrules:\n- when: segment('big')\n  value: big\n";
@@ -155,16 +155,16 @@ fn a_plan_that_empties_a_segment_in_use_says_so_and_a_wrong_one_is_refused() -> 
     for (text, expected) in [
         (
             "segment: big\nexpr: top(total, n => 3)\n",
-            "tag `size` could not run any more",
+            "these documents would break tag `size`",
         ),
         ("segment: big\nexpr: totl > 3\n", "did you mean `total`"),
         (
             "segment: big\nexpr: segment('big_regular')\n",
-            "contains itself: big → big_regular → big",
+            "refers to itself: big → big_regular → big",
         ),
         (
             "tag: total\nkind: int\nsql: SELECT oneid, 1 AS value FROM orders\n",
-            "use a new name",
+            "use a new tag name",
         ),
     ] {
         let arguments = plan(text)?;
@@ -196,7 +196,7 @@ fn what_no_document_defines_is_deleted_by_prune_unless_something_reads_it() -> R
     fs::write(&path, "segment: big\nexpr: total >= 1000\n")?;
     for verb in ["plan", "apply"] {
         let refused = client.refused(&[verb, "-f", &file, "--prune"])?;
-        let told = "no document defines tag `total`, which would be removed";
+        let told = "no document defines tag `total`, which pruning would remove";
         assert!(refused.message.contains(told), "{}", refused.message);
     }
 

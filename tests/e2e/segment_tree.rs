@@ -103,11 +103,11 @@ async fn printed(segments: &mut Segments, tree: Expression) -> Result<String> {
 async fn wrong_texts(segments: &mut Segments) -> Result<()> {
     let expr = "city = '上海' AND\n  total == 3".to_owned();
     let parsed = segments.parse(ParseRequest { expr }).await?.into_inner();
-    let problem = "`==` stands where the end of the expression belongs";
+    let problem = "expected the end of the expression, found `==`";
     let expected = SyntaxError {
-        message: format!("line 2, column 9: {problem} (at `== 3`); equality is written `=`"),
+        message: format!("line 2, column 9: {problem} (at `== 3`); use `=` for equality"),
         problem: problem.to_owned(),
-        hint: "equality is written `=`".to_owned(),
+        hint: "use `=` for equality".to_owned(),
         line: 2,
         column: 9,
         offset_bytes: 28,
@@ -138,11 +138,11 @@ async fn wrong_trees(segments: &mut Segments) -> Result<()> {
         (operator(0), "tree: `operator` is unspecified"),
         (
             operator(99),
-            "tree: `operator` is 99, which this server does not know",
+            "tree: `operator` has the value 99, which this server does not support",
         ),
         (Expression::default(), "tree: `kind` is not set"),
         (deep, "nested 71 levels deep, the limit is 64"),
-        (tag, "there is no tag `totl`; did you mean `total`?"),
+        (tag, "tag `totl` does not exist; did you mean `total`?"),
     ];
     for (tree, told) in cases {
         refused(segments, Some(tree), told).await?;
@@ -150,7 +150,7 @@ async fn wrong_trees(segments: &mut Segments) -> Result<()> {
     refused(
         segments,
         None,
-        "there is no expression: set `expr` or `tree`",
+        "the expression is missing: set `expr` or `tree`",
     )
     .await
 }

@@ -29,10 +29,10 @@ columns: {city: text, amount: 'decimal(12,2)', day: date, channel: text}
 const FLAGGED: [&str; 6] = [
     "rejected rows: 0.0% before, 2.4% now",
     "column `city`: nulls 0.0% before, 14.9% now",
-    "column `amount`: values 1.00 to 200.00 before, 5.00 to 20000.00 now",
+    "column `amount`: value range 1.00 to 200.00 before, 5.00 to 20000.00 now",
     "column `channel` is new",
-    "column `day` is gone",
-    "identifier `phone`: usable in 100.0% before, 84.2% now",
+    "column `day` is missing",
+    "identifier `phone`: coverage 100.0% before, 84.2% now",
 ];
 
 /// Parts of identifiers of the files.

@@ -28,9 +28,12 @@ fn sql_that_is_no_question_is_refused() -> Result<()> {
         ("SET x = 1", "only SELECT is allowed"),
         (
             "SELECT repeat(city, 1000000000) FROM orders",
-            "no function `repeat`",
+            "unknown function `repeat`",
         ),
-        (&format!("SELECT 1 FROM orders WHERE {terms}"), "at most"),
+        (
+            &format!("SELECT 1 FROM orders WHERE {terms}"),
+            "the maximum is",
+        ),
         (
             &format!("WITH w0 AS (SELECT * FROM orders), {links} SELECT 1 FROM w40"),
             "more than 100 tables",

@@ -86,7 +86,7 @@ fn the_page_about_tags_does_what_it_says() -> Result<()> {
     fs::write(file("wrong.yaml"), wrong)?;
     let wrong = file("wrong.yaml").display().to_string();
     let refused = server.client().refused(&["apply", "-f", &wrong])?;
-    let told = "rule 2 (line 34): there is no tag `last_oder`; did you mean `last_order`?";
+    let told = "rule 2 (line 34): tag `last_oder` does not exist; did you mean `last_order`?";
     ensure!(refused.message.contains(told), "{}", refused.message);
     Ok(())
 }

@@ -74,7 +74,7 @@ async fn a_bucket_that_is_missing_is_named_with_what_to_do() -> Result<()> {
     let error = site.store.probe().await.expect_err("missing");
     assert_eq!(error.kind(), ErrorKind::Invalid, "{error:?}");
     let message = error.to_string();
-    let expected = "s3://another/folder refuses: there is no such bucket: create it";
+    let expected = "s3://another/folder rejected the request: the bucket does not exist: create it";
     assert!(message.starts_with(expected), "{message}");
     Ok(())
 }

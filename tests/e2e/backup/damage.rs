@@ -47,7 +47,10 @@ fn a_flipped_bit_is_told_refused_and_mended_by_the_next_backup() -> Result<()> {
         ensure!(refused.kind == "corrupt", "{refused:?}");
         ensure!(refused.message.contains(&*name), "{refused:?}");
         let half = does_not_start(&data, folder)?;
-        ensure!(half.contains("not restored to the end"), "{half}");
+        ensure!(
+            half.contains("the restore into this store is incomplete"),
+            "{half}"
+        );
 
         fs::remove_file(&damaged)?;
         let made = client.ask(&["backup", "create", &shown])?;
@@ -100,7 +103,9 @@ fn restoring_needs_the_key_and_an_empty_place() -> Result<()> {
     let nothing = restore(&["--data", &new])?;
     ensure!(nothing.code == 2, "{nothing:?}");
     ensure!(
-        nothing.message.contains("holds no identifier key"),
+        nothing
+            .message
+            .contains("do not contain the identifier key"),
         "{nothing:?}"
     );
     let key = old.data().join("identity.key");
@@ -112,7 +117,10 @@ fn restoring_needs_the_key_and_an_empty_place() -> Result<()> {
     let wrong = other.data().join("identity.key");
     let wrong = restore(&["--data", &new, "--key", &wrong.to_string_lossy()])?;
     ensure!(wrong.kind == "invalid", "{wrong:?}");
-    ensure!(wrong.message.contains("not the key"), "{wrong:?}");
+    ensure!(
+        wrong.message.contains("the key does not match"),
+        "{wrong:?}"
+    );
     ensure!(!folder.join("new").exists(), "nothing is left behind");
     let taken = old.data().join("objects");
     let taken = taken.to_string_lossy();
@@ -127,6 +135,9 @@ fn restoring_needs_the_key_and_an_empty_place() -> Result<()> {
 fn of_another_cluster(other: &Client, place: &str) -> Result<()> {
     let refused = other.refused(&["backup", "create", place])?;
     ensure!(refused.kind == "conflict", "{refused:?}");
-    ensure!(refused.message.contains("another cluster"), "{refused:?}");
+    ensure!(
+        refused.message.contains("a different cluster"),
+        "{refused:?}"
+    );
     Ok(())
 }

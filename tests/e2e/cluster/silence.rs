@@ -41,7 +41,10 @@ fn alone(cluster: &mut Cluster, id: u64) -> Result<()> {
     lonely?;
     let said = said?;
     ensure!(said.kind == "unavailable", "{said:?}");
-    ensure!(said.message.contains("no leader"), "{said:?}");
+    ensure!(
+        said.message.contains("no contact with a leader"),
+        "{said:?}"
+    );
     answers(&client)
 }
 

@@ -46,7 +46,7 @@ fn letters_go_to_their_table_once_it_takes_them() -> Result<()> {
         let after = reasons(&client)?;
         ensure!(after.len() == 3, "{after:?}");
         ensure!(
-            after[0].contains("`a lot` is no decimal number"),
+            after[0].contains("`a lot` is not a decimal number"),
             "{after:?}"
         );
         ensure!(after[1..] == before[2..], "{after:?}");

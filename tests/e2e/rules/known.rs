@@ -90,7 +90,7 @@ fn how_a_type_is_normalised_cannot_change_and_the_plan_says_so() -> Result<()> {
             .refused(&[verb, "-f", &path.to_string_lossy()])?;
         ensure!(refused.kind == "conflict", "{verb}: {refused:?}");
         ensure!(
-            refused.message.contains("declare a new type"),
+            refused.message.contains("declare a new identifier type"),
             "{refused:?}"
         );
     }

@@ -94,7 +94,7 @@ fn waterfall(client: &Client) -> Result<()> {
 /// Makes the list of the staff, if Tagma knows lists.
 fn has_lists(client: &Client) -> Result<bool> {
     let refused = client.refused(&["count", "list('staff')"])?;
-    if refused.message.contains("no function `list`") {
+    if refused.message.contains("unknown function `list`") {
         return Ok(false);
     }
     client.ask(&["list", "create", "staff", "crm_id:jo"])?;

@@ -105,7 +105,7 @@ fn no_server_starts_on_a_bucket_that_is_unfit() -> Result<()> {
         (
             "s3://missing",
             Fault::Nothing,
-            "s3://missing refuses: there is no such bucket",
+            "s3://missing rejected the request: the bucket does not exist",
         ),
     ] {
         bucket.faults().reset();

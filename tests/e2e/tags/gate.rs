@@ -56,7 +56,7 @@ fn values_that_fail_a_test_are_not_published() -> Result<()> {
     people.sort_unstable();
     let expected = json!([{
         "test": "range: {min: 0}",
-        "found": "2 of 42 values lie outside: they go from -9 to 40",
+        "found": "2 of 42 values are out of range: the minimum is -9 and the maximum is 40",
         "examples": people,
     }]);
     ensure!(*failed == expected, "{failed}");
@@ -95,7 +95,7 @@ fn a_distribution_that_moves_is_noticed() -> Result<()> {
     ensure!(level["versions"][0]["version"] == 2, "{level}");
     let found = level["tag"]["failing"]["tests"][0]["found"].as_str();
     ensure!(
-        found.is_some_and(|found| found.starts_with("the index is ")),
+        found.is_some_and(|found| found.starts_with("the population stability index (PSI) is ")),
         "{level}"
     );
     Ok(())

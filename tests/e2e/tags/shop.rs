@@ -84,7 +84,7 @@ impl Shop {
         let Err(error) = self.client().ask(&arguments) else {
             anyhow::bail!("{tags:?} were all taken");
         };
-        let told = format!("the new values of {failed} were not taken");
+        let told = format!("the new values of {failed} were not published");
         ensure!(error.to_string().contains(&told), "{error}");
         Ok(())
     }

@@ -67,7 +67,7 @@ pub(super) fn reigns(cluster: &mut Cluster) -> Result<BTreeSet<Reign>> {
 }
 
 fn reign(worker: &str, line: &str) -> Option<Reign> {
-    let (_, fields) = line.split_once("shard is owned shard=")?;
+    let (_, fields) = line.split_once("shard ownership acquired shard=")?;
     let (shard, epoch) = fields.split_once(" epoch=")?;
     Some(Reign {
         shard: shard.parse().ok()?,

@@ -188,7 +188,7 @@ async fn every_message_is_a_row_a_dead_letter_or_nothing_and_offsets_go_on() {
         bench.letters(0),
         [
             "2: the message is not a JSON object: EOF while parsing a value at character 7",
-            "3: column `n`: `x` is no integer of 64 bits",
+            "3: column `n`: `x` is not a 64-bit integer",
             "5: key `other` is not a column of the table",
         ]
     );

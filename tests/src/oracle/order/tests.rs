@@ -1,4 +1,4 @@
-//! Answers worked out by hand from SEMANTICS, one rule after the other.
+//! Fixed examples with known results for the oracle, one for each rule of sequences and funnels.
 
 use std::collections::BTreeSet;
 

@@ -62,7 +62,7 @@ fn quality() -> LoadQuality {
         subject: "order_id".to_owned(),
         before: "text".to_owned(),
         now: String::new(),
-        message: "column `order_id` is gone".to_owned(),
+        message: "column `order_id` is missing".to_owned(),
     };
     let refused = |reason: &str, rows| RefusedRows {
         reason: reason.to_owned(),
@@ -134,7 +134,7 @@ async fn json_of_a_table_with_its_loads_keeps_its_shape() {
         r#""top":[{"value":"0.50","rows":1001}]}],"columns_left_out":0,"#,
         r#""drift":{"since":3,"file":"a.csv","flagged":[{"rule":"vanished","#,
         r#""subject":"order_id","before":"text","now":null,"#,
-        r#""message":"column `order_id` is gone"}]}},"#,
+        r#""message":"column `order_id` is missing"}]}},"#,
         r#"{"id":3,"file":"a.csv","index":0,"finished_at":"1970-01-01T00:00:00Z","#,
         r#""rows":0,"rejected":0,"created":0,"refused":[],"identifiers":[],"profiled_rows":0,"#,
         r#""columns":[],"columns_left_out":0,"drift":null}]}"#,
@@ -172,7 +172,7 @@ load\tfile\tfinished\tindex\trows\trejected\tpeople\tflagged
 4\tb.csv\t1998-07-01T00:00:00Z\t17\t1,002\t4\t900\t1
 
 load 4 differs from load 3 (a.csv):
-  column `order_id` is gone
+  column `order_id` is missing
 ";
     assert_eq!((code, data.as_str()), (0, expected));
     assert_eq!(

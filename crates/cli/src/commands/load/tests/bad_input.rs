@@ -215,9 +215,9 @@ async fn a_column_that_the_table_does_not_have_is_named() {
 /// Row, reason and original of the wrong rows of the next test.
 const LETTERS: [&str; 7] = [
     "2: the row has 3 fields, expected 4: b,1,2026-01-31",
-    "3: column `n`: `x` is no integer of 64 bits: \
+    "3: column `n`: `x` is not a 64-bit integer: \
      {\"day\":\"2026-01-31\",\"id\":\"c\",\"money\":\"1.50\",\"n\":\"x\"}",
-    "4: column `day`: `31.01.2026` is no date: YYYY-MM-DD is needed: \
+    "4: column `day`: `31.01.2026` is not a date: expected YYYY-MM-DD: \
      {\"day\":\"31.01.2026\",\"id\":\"d\",\"money\":\"1.50\",\"n\":\"1\"}",
     "5: column `money`: `1.505` is too precise or too large for decimal(18,2): \
      {\"day\":\"2026-01-31\",\"id\":\"e\",\"money\":\"1.505\",\"n\":\"1\"}",
@@ -337,11 +337,11 @@ async fn a_wrong_type_in_row_one_million_is_told_with_its_row() {
     let file = bench.file("a.csv", &text);
     let rest = bench.loaded(&[&file, "--type", "n=int"]).await;
     assert!(rest.contains("999,999 rows, 1 rejected"), "{rest}");
-    let reason = "row 1000000: column `n`: `a lot` is no integer of 64 bits";
+    let reason = "row 1000000: column `n`: `a lot` is not a 64-bit integer";
     assert!(rest.contains(reason), "{rest}");
     assert_eq!(
         bench.letters(&file),
-        ["1000000: column `n`: `a lot` is no integer of 64 bits: \
+        ["1000000: column `n`: `a lot` is not a 64-bit integer: \
              {\"id\":\"p\",\"n\":\"a lot\"}"]
     );
     let other = Bench::new().await;

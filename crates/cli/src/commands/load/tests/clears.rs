@@ -34,7 +34,7 @@ async fn a_wrong_row_still_says_what_it_takes_away() {
     let (code, rest) = load(&bench, &[&file, "--type", "n=int"]).await;
     assert_eq!(code, 0, "{rest}");
     let expected = [
-        "1: column `n`: `many` is no integer of 64 bits: \
+        "1: column `n`: `many` is not a 64-bit integer: \
          {\"a\":null,\"id\":\"x\",\"n\":\"many\",\"_clear\":\"a,n\"}",
         "2: the row has 2 fields, expected 3: y,1",
     ];

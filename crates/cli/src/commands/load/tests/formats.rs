@@ -436,7 +436,7 @@ async fn one_bad_file_of_a_directory_does_not_keep_the_others_out() {
         format!("{}\tnot loaded\t-\t-\t-\t-", files[1]),
         format!("{}\tnot loaded\t-\t-\t-\t-", files[3]),
         format!(
-            "error: 2 of 5 files were not loaded; the first: `{}` is empty: it has no header row",
+            "error: 2 of 5 files were not loaded; first error: `{}` is empty: it has no header row",
             files[1]
         ),
     ];
