@@ -76,7 +76,7 @@ impl From<ProposeError> for Error {
 mod tests {
     use tagma_core::ErrorKind;
 
-    use super::propose::*;
+    use super::*;
 
     #[test]
     fn a_changed_term_sends_the_caller_to_the_new_leader() {

@@ -5,10 +5,7 @@
 //! under way to its end, gives out the index, and takes nothing else of the chain until it is
 //! answered, or a timeout is over.
 
-use std::time::Duration;
-
 use tagma_core::{ErrorKind, LogIndex};
-use tagma_identity::IdentityMap;
 use tokio::sync::oneshot;
 
 use super::{

@@ -1,20 +1,16 @@
 //! The sequencer's task: leads while this node leads, refuses while it does not.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use tagma_core::{LogIndex, Term, catalog::Command, known_bug};
-use tagma_store::Store;
-use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use super::{state::Sequencer, term_loop::TermLoop};
 use crate::{
     error::{Error, Result},
-    identity::Directory,
-    journal::JournalCache,
     proposal::propose,
-    raft::{Leadership, RaftNode},
+    raft::Leadership,
 };
 
 /// Pause after leading failed at once, as without a quorum.

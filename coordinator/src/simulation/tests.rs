@@ -114,7 +114,7 @@ fn run_all(next: &AtomicU64, end: u64) -> Result<Figures, String> {
 
 fn command(seed: u64) -> String {
     let test = "simulation::tests::no_seed_breaks_a_promise";
-    format!("TAGMA_SEED={seed} cargo test -p tagma-coordinator --lib -- --exact {test}")
+    format!("TAGMA_SEED={seed} cargo xtask test unit -- {test}")
 }
 
 fn variable(name: &str) -> Option<u64> {

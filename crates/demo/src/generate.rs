@@ -28,35 +28,50 @@ const SUMMARY: &str = "truth/world.json";
 /// What was made, and how fast.
 #[derive(Debug, Serialize)]
 pub struct Summary {
+    /// What was generated.
     #[serde(flatten)]
     pub world: World,
+    /// Rows in all source tables.
     pub rows: u64,
+    /// Files written.
     pub files: u64,
+    /// Their total size.
     pub bytes: u64,
+    /// Elapsed time.
     pub seconds: f64,
 }
 
 /// What a world is: `truth/world.json`, the same whenever it is made.
 #[derive(Debug, Clone, Serialize)]
-pub(crate) struct World {
-    pub(crate) seed: u64,
-    pub(crate) today: String,
-    pub(crate) format: &'static str,
-    pub(crate) people: PeopleCounts,
+pub struct World {
+    /// The random seed.
+    pub seed: u64,
+    /// The first day that is not in the data.
+    pub today: String,
+    /// `csv` or `parquet`.
+    pub format: &'static str,
+    /// How many people there are.
+    pub people: PeopleCounts,
     /// Rows by table, corrections included.
     #[serde(rename = "tables")]
-    pub(crate) rows: BTreeMap<&'static str, u64>,
-    pub(crate) noise: NoiseCounts,
+    pub rows: BTreeMap<&'static str, u64>,
+    /// How many identifiers are wrong or shared.
+    pub noise: NoiseCounts,
 }
 
 /// Who is decidable, and why the others are not: the first reason that holds.
 #[derive(Debug, Clone, Default, Serialize)]
-pub(crate) struct PeopleCounts {
-    pub(crate) all: u64,
-    pub(crate) decidable: u64,
-    pub(crate) unlinked: u64,
-    pub(crate) contradicted: u64,
-    pub(crate) shared: u64,
+pub struct PeopleCounts {
+    /// All people.
+    pub all: u64,
+    /// People whom the sources identify beyond doubt.
+    pub decidable: u64,
+    /// People whose records no identifier connects.
+    pub unlinked: u64,
+    /// People with contradictory identifiers.
+    pub contradicted: u64,
+    /// People who share an identifier with another person.
+    pub shared: u64,
 }
 
 /// A world that is being written.

@@ -39,7 +39,8 @@ mod truth;
 #[cfg(test)]
 mod world_tests;
 
-pub use self::generate::{Summary, generate};
+pub use self::generate::{PeopleCounts, Summary, World, generate};
+pub use self::noise::{NoiseCounts, Share};
 pub use self::plan::Settings;
 pub use self::score::{Pairs, Score, score};
 pub use self::tables::FileFormat;

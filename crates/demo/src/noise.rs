@@ -29,9 +29,11 @@ pub(crate) const CORRECTED_APPOINTMENT_PERCENT: u64 = 5;
 
 /// So many of so many.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
-pub(crate) struct Share {
-    pub(crate) count: u64,
-    pub(crate) of: u64,
+pub struct Share {
+    /// The part.
+    pub count: u64,
+    /// The whole.
+    pub of: u64,
 }
 
 impl Share {
@@ -44,19 +46,19 @@ impl Share {
 
 /// The noise that is in a world, counted.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
-pub(crate) struct NoiseCounts {
+pub struct NoiseCounts {
     /// People in one source only, of all people.
-    pub(crate) single_source_people: Share,
+    pub single_source_people: Share,
     /// Shared numbers, of all phone numbers.
-    pub(crate) shared_phones: Share,
+    pub shared_phones: Share,
     /// People who use a shared number, of all who have one.
-    pub(crate) people_with_shared_phone: Share,
+    pub people_with_shared_phone: Share,
     /// Mistyped, of all typed identifiers.
-    pub(crate) mistyped_identifiers: Share,
+    pub mistyped_identifiers: Share,
     /// Handed on, of all devices.
-    pub(crate) handed_on_devices: Share,
+    pub handed_on_devices: Share,
     /// Masked, of all phones that a source holds.
-    pub(crate) masked_phones: Share,
+    pub masked_phones: Share,
     /// Corrected, of all appointments.
-    pub(crate) corrected_appointments: Share,
+    pub corrected_appointments: Share,
 }

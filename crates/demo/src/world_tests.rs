@@ -27,7 +27,14 @@ async fn world(people: u32, seed: u64, format: FileFormat) -> World {
         seed,
         today: 20_635,
     };
-    let made = generate(settings, format, folder.path(), false, false).await;
+    let made = generate(
+        settings,
+        format,
+        folder.path(),
+        false,
+        &tagma_client::Progress::hidden(),
+    )
+    .await;
     World {
         summary: made.expect("made"),
         folder,

@@ -112,7 +112,7 @@ impl Server {
     }
 }
 
-pub fn refused(kind: ErrorKind, message: &str, leader: Option<String>) -> Status {
+pub(crate) fn refused(kind: ErrorKind, message: &str, leader: Option<String>) -> Status {
     to_status(&RemoteError {
         kind,
         message: message.to_owned(),

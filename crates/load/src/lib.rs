@@ -38,6 +38,6 @@ pub use self::read::text::ONLY_ITS_START;
 pub use self::report::{FailedFile, FlaggedDrift, LoadDrift, LoadEvent, LoadOutcome, LoadReport};
 pub use self::send::load_files::{Session, draft_table, load_files};
 pub use self::send::merges::merges_landed;
-pub use self::table::declare::declared as declared_table;
+pub use self::table::declare::declared_table;
 pub use self::table::normalization::Normalization;
 pub use self::table::target::zone as table_zone;

@@ -56,7 +56,7 @@ pub struct FlaggedDrift {
 
 impl LoadDrift {
     /// `None` where nothing is flagged.
-    pub(crate) fn of(quality: &LoadQuality) -> Option<Self> {
+    pub fn of(quality: &LoadQuality) -> Option<Self> {
         let flagged: Vec<FlaggedDrift> = quality.drift.iter().map(FlaggedDrift::from).collect();
         (!flagged.is_empty()).then(|| Self {
             since: quality.previous_producer,
@@ -88,7 +88,7 @@ pub struct FailedFile {
     /// What, where, and what to do.
     pub message: String,
     #[serde(skip)]
-    pub(crate) failure: Failure,
+    pub failure: Failure,
 }
 
 impl FailedFile {
@@ -112,7 +112,7 @@ pub struct LoadOutcome {
 }
 
 /// What is told while files are loaded.
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 pub enum LoadEvent<'a> {
     /// A remark about a file.
     Note(&'a str),

@@ -2,14 +2,10 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use tagma_core::{
-    ShardId, Term,
-    catalog::{ChangePeople, Command},
-    journal::SectionParts,
-};
-use tagma_identity::{IdentityMap, Layer};
+use tagma_core::{ShardId, Term, catalog::ChangePeople, journal::SectionParts};
+use tagma_identity::Layer;
 
-use crate::{error::Result, journal::JournalObject};
+use crate::journal::JournalObject;
 
 /// An entry that is ready to be put.
 #[derive(Debug)]

@@ -8,15 +8,12 @@ use std::collections::BTreeMap;
 use arrow::{array::RecordBatch, error::ArrowError, ipc::writer::StreamWriter};
 use tagma_core::{
     ErrorKind, OneId, ShardId, Term,
-    catalog::{
-        Catalog, Outcome, PeopleChanged, PeopleList, PeopleOperation, ProducerId, RequestId,
-    },
+    catalog::{Catalog, PeopleList, PeopleOperation, ProducerId},
     journal::{IDENTITIES, MERGES, Retraction, SectionParts},
     limits::ORIGINS_PER_UNMERGE,
     schema::Name,
 };
 use tagma_identity::{IdentifierHash, IdentityMap, Layer, operate};
-use tokio::sync::oneshot;
 
 use super::entry::BuiltPeople;
 use crate::{

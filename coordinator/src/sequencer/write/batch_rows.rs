@@ -7,27 +7,21 @@
 //! have such numbers for what they tell of people; they themselves keep the `_seq` that they have,
 //! and move.
 
-use std::{
-    collections::{BTreeMap, HashSet, btree_map::Entry},
-    sync::Arc,
-};
+use std::collections::{BTreeMap, HashSet, btree_map::Entry};
 
 use arrow::{
-    array::{ArrayRef, BinaryArray, Int64Array, RecordBatch, UInt32Array},
-    buffer::OffsetBuffer,
+    array::{RecordBatch, UInt32Array},
     compute::take_record_batch,
-    datatypes::{DataType, Field, Schema},
     error::ArrowError,
     ipc::writer::StreamWriter,
 };
 use tagma_core::{
     OneId, ShardId,
     catalog::{BatchRequest, CreatedPeople},
-    groups::MARK_BYTES,
     journal::{DEAD_LETTERS, IDENTITIES, LEFT_OUT, MERGES, SectionParts},
-    schema::{HIDDEN_COLUMNS, Name},
+    schema::Name,
 };
-use tagma_identity::{Dropped, IdentifierHash, Layer, Resolution, Resolved};
+use tagma_identity::{Dropped, Layer, Resolution, Resolved};
 
 use super::{
     built_in_rows::{DeadLetters, Identities, MergeRow, Merges},

@@ -41,7 +41,7 @@ pub(super) struct MergeRow<'w> {
 /// Identifiers that a batch attaches, or that rules leave out: `type, value, source, source_row`.
 #[derive(Debug, Default)]
 pub(in crate::sequencer) struct Identities {
-    pub(in crate::sequencer) hidden: HiddenColumns,
+    pub(super) hidden: HiddenColumns,
     types: StringBuilder,
     values: StringBuilder,
     evidence: Evidence,
@@ -102,7 +102,7 @@ impl IdentifierEvidence {
 
 impl Identities {
     /// None yet; `hidden` says whether they are new or move.
-    pub(in crate::sequencer) fn of(hidden: HiddenColumns) -> Self {
+    pub(super) fn of(hidden: HiddenColumns) -> Self {
         Self {
             hidden,
             ..Self::default()
@@ -165,7 +165,7 @@ impl Identities {
 
 impl Merges {
     /// A merge, as number `number` of the entry's rows.
-    pub(in crate::sequencer) fn push(&mut self, merge: &MergeRow<'_>, kind: &str, number: i64) {
+    pub(super) fn push(&mut self, merge: &MergeRow<'_>, kind: &str, number: i64) {
         self.hidden.push(merge.root, number, merge.survivor);
         self.losers.push(merge.loser.get());
         self.survivors.push(merge.survivor.get());

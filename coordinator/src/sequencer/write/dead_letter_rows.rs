@@ -67,7 +67,7 @@ impl ReplayedLetters {
     ///
     /// # Errors
     /// Internal where the columns do not fit together.
-    pub(in crate::sequencer) fn read(&self, table: &TableSchema, zone: Zone) -> Result<SingleRows> {
+    pub(super) fn read(&self, table: &TableSchema, zone: Zone) -> Result<SingleRows> {
         let wanted = wanted(table);
         let mut rows = Rows::new(table, &wanted, zone);
         let (mut is_good, mut numbers, mut dead) = (Vec::new(), Vec::new(), Vec::new());

@@ -8,7 +8,6 @@ use arrow::{
     compute::filter_record_batch,
     datatypes::Schema,
 };
-use imbl::OrdMap;
 use tagma_core::{
     ErrorKind, ErrorReason,
     catalog::{Catalog, ProducerId},
@@ -16,19 +15,17 @@ use tagma_core::{
         POSITION_BYTES_MAX, REFERENCE_BYTES_MAX, REFERENCE_COPIES_BYTES_MAX, ROWS_PER_ENTRY_MAX,
     },
     quality::{LoadCounts, Reason},
-    schema::{IdentifierType, Name, TableSchema},
+    schema::{Name, TableSchema},
     time::{self, Zone},
 };
 use tagma_identity::{HashKey, Normalized, RecordIdentifier, TypeRule};
 
 use super::{
     checks::Checks,
-    dead_letter_rows::ReplayedLetters,
     dead_row::DeadRow,
-    original,
     repeated::Repeated,
     request::{PreparedWrite, RawWrite, RowIdentifier},
-    single_rows::{self, SingleRow, SingleRows},
+    single_rows::{self, SingleRows},
     stored_columns,
     tally::Tally,
 };
@@ -113,7 +110,7 @@ impl<'a> Preparer<'a> {
                     tally.refuse(why);
                     let given = places.get(row).and_then(|place| write.raw.rows.get(*place));
                     let original = match given {
-                        Some(given) => original::of_given(&table, given),
+                        Some(given) => single_rows::original(&table, given),
                         None => tagma_cells::original_of_row(&rows, row),
                     };
                     write.dead.push(DeadRow {

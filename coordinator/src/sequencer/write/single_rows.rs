@@ -86,7 +86,7 @@ impl fmt::Display for RowValue {
 ///
 /// # Errors
 /// Invalid for a column that the table does not have.
-pub(in crate::sequencer) fn columns(
+pub(super) fn columns(
     table: &TableSchema,
     zone: Zone,
     rows: &[SingleRow],

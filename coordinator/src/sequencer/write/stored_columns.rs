@@ -5,13 +5,10 @@ use std::sync::Arc;
 use arrow::{
     array::{ArrayRef, RecordBatch, RecordBatchOptions, new_null_array},
     compute::cast,
-    datatypes::{DataType, Field, Schema},
+    datatypes::{Field, Schema},
 };
 use tagma_cells::column_data_type;
-use tagma_core::{
-    ErrorKind,
-    schema::{ColumnType, TableSchema},
-};
+use tagma_core::{ErrorKind, schema::TableSchema};
 
 use crate::error::{Error, Result};
 

@@ -17,7 +17,7 @@ use crate::{
     proposal::{propose, propose_accepted},
     query::people_of,
     service::{
-        Context, ExpressionInput, ListDraft, ReadRequest, SegmentService,
+        Context, ExpressionInput, ListDraft, ReadRequest,
         read::{point::ReadPoint, selections},
     },
 };

@@ -10,4 +10,5 @@ mod world;
 
 pub(crate) use self::devices::{DevicePlan, Devices};
 pub(crate) use self::phones::PhonePlan;
-pub(crate) use self::world::{Plan, Settings};
+pub(crate) use self::world::Plan;
+pub use self::world::Settings;

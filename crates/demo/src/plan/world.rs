@@ -9,7 +9,9 @@ use crate::{
 /// What a world is made from; the same settings make the same bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Settings {
+    /// How many people to generate.
     pub people: u32,
+    /// The random seed.
     pub seed: u64,
     /// The first day that is not in the data.
     pub today: i32,

@@ -7,5 +7,5 @@ mod run;
 mod tests;
 mod truth_index;
 
-pub(crate) use self::pairs::Pairs;
-pub(crate) use self::run::{Score, score};
+pub use self::pairs::Pairs;
+pub use self::run::{Score, score};

@@ -20,6 +20,7 @@ pub struct Score {
     pub missing: u64,
     /// Lines about what is of several people, or of nobody.
     pub passed_over: u64,
+    /// All pairs.
     pub all: Pairs,
     /// Pairs that touch a decidable person.
     pub decidable: Pairs,

@@ -8,4 +8,5 @@ mod text;
 
 pub(crate) use self::cell::Cell;
 pub(crate) use self::layout::{Column, Layout, TimeStyle};
-pub(crate) use self::rows::{Block, FileFormat, Rows};
+pub use self::rows::FileFormat;
+pub(crate) use self::rows::{Block, Rows};

@@ -5,9 +5,11 @@ use arrow::{error::ArrowError, record_batch::RecordBatch};
 use super::{Cell, Layout, columnar::ColumnarRows, text::TextRows};
 
 /// How files are written.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FileFormat {
+    /// UTF-8 with a header row.
     Csv,
+    /// Apache Parquet.
     Parquet,
 }
 

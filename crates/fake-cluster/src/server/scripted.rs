@@ -47,7 +47,7 @@ pub(super) fn router(fake: Arc<Fake>) -> Router {
 }
 
 /// Rows of the Arrow stream of a request.
-pub fn rows(request: &ingest::WriteRequest) -> u64 {
+pub(super) fn rows(request: &ingest::WriteRequest) -> u64 {
     let reader = StreamReader::try_new(request.rows_ipc.as_ref(), None).expect("a stream");
     reader
         .map(|batch| batch.expect("a batch").num_rows() as u64)

@@ -79,6 +79,10 @@ fn failure(error: &csv::Error) -> Failure {
     }
 }
 
+/// One value as a CSV cell, without quoting.
+///
+/// # Errors
+/// The column has a type that cannot be written.
 pub fn text_of(column: &dyn Array, row: usize) -> Result<String, Failure> {
     if column.is_null(row) {
         return Ok(String::new());

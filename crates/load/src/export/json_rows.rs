@@ -21,6 +21,7 @@ pub struct JsonRows<'a> {
 }
 
 impl<'a> JsonRows<'a> {
+    /// Writes to `output`.
     pub fn new(output: &'a mut dyn Write) -> Self {
         Self {
             output,

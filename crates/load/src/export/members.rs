@@ -32,18 +32,29 @@ pub trait MemberWriter {
 
 /// Formats of a file of members.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum MemberFormat {
+pub enum MemberFormat {
+    /// `.csv`.
     Csv,
+    /// `.xlsx`.
     Excel,
+    /// `.parquet`.
     Parquet,
+    /// NDJSON: one object per line.
     JsonLines,
 }
 
 /// `--out`: a file by extension, or `-` for CSV on standard output.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MemberTarget {
+    /// CSV on standard output.
     StandardOutput,
-    File { path: PathBuf, format: MemberFormat },
+    /// A file.
+    File {
+        /// Where it is written.
+        path: PathBuf,
+        /// Its format, chosen by the extension.
+        format: MemberFormat,
+    },
 }
 
 impl MemberTarget {

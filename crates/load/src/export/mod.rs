@@ -13,6 +13,6 @@ pub use self::csv::{CsvMembers, text_of};
 pub(crate) use self::excel::ExcelMembers;
 pub(crate) use self::json_lines::JsonLines;
 pub use self::json_rows::JsonRows;
-pub use self::members::{MemberTarget, MemberWriter, open_file};
+pub use self::members::{MemberFormat, MemberTarget, MemberWriter, open_file};
 pub use self::new_file::{Existing, NewFile};
 pub(crate) use self::parquet::ParquetMembers;

@@ -17,10 +17,7 @@ use tagma_core::quality::Reason;
 use tagma_proto::{MESSAGE_BYTES_MAX, pb::ingest::v1::DeadLetter};
 
 use super::clears::Clears;
-use crate::{
-    LoadError,
-    table::{column_type, plan::FilePlan},
-};
+use crate::{LoadError, table::plan::FilePlan};
 
 /// Rows of the file in a chunk, wrong ones included.
 pub const ROWS_PER_CHUNK: usize = 16_384;

@@ -22,24 +22,31 @@ use crate::{
 /// A file, and which of its columns hold identifiers.
 #[derive(Debug, Clone)]
 pub struct IdentifierFile {
+    /// The file.
     pub path: PathBuf,
+    /// The identifier columns.
     pub ids: Vec<IdColumn>,
+    /// Its format; `None`: detected.
     pub format: Option<Format>,
     /// The sheet of a workbook; `None`: its first one.
     pub sheet: Option<String>,
+    /// How delimited text is read.
     pub text: TextOptions,
 }
 
 /// Texts of one type, some of a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identifiers {
+    /// The identifier type.
     pub kind: String,
+    /// The values as they appear in the file.
     pub values: Vec<String>,
 }
 
 /// What stands in a file.
 #[derive(Debug)]
 pub struct FoundIdentifiers {
+    /// The identifiers, in batches of one type.
     pub identifiers: Vec<Identifiers>,
     /// What people should know about the file, though it was read.
     pub note: Option<String>,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tagma_core::{schema::TableSchema, time::Zone};
 
 /// Where a partition begins that was never read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum StartFrom {
     /// With the first message that is still kept
     #[default]

@@ -15,11 +15,24 @@ use super::{
 };
 use crate::{LoadOptions, read::scan::Scan};
 
+/// The schema of the table that `options` name, if it exists.
+///
+/// # Errors
+/// As for every call; options that contradict the table.
+pub async fn declared_table(
+    connection: &Connection,
+    options: &LoadOptions,
+) -> Result<Option<TableSchema>, Failure> {
+    Ok(declared(connection, options)
+        .await?
+        .map(|target| target.table))
+}
+
 /// The declared table, if there is one.
 ///
 /// # Errors
 /// As for every call; flags that contradict the table.
-pub async fn declared(
+async fn declared(
     connection: &Connection,
     options: &LoadOptions,
 ) -> Result<Option<Target>, Failure> {

@@ -4,7 +4,7 @@ mod difference;
 mod polls;
 mod watch;
 
-pub(super) use self::difference::Difference;
+pub(in crate::service) use self::difference::Difference;
 pub(crate) use self::difference::SegmentAt;
 pub(crate) use self::polls::SegmentPolls;
 pub(crate) use self::watch::{Moment, Moved};

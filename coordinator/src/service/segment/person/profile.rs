@@ -18,7 +18,7 @@ use crate::{
     query::{Recent, RecentRow},
     service::{
         Context, IdentityService, KnownIdentifier, KnownMerge, PersonName, ReadRequest,
-        SegmentService, read::point::ReadPoint,
+        read::point::ReadPoint,
     },
 };
 

@@ -1,18 +1,11 @@
 //! What the roles have in common: reporting readiness, and stopping.
 
-use std::{error::Error, future::Future};
+use std::future::Future;
 
 use tagma_client::Failure;
-use tagma_core::ErrorKind;
-use tagma_core::error::chain;
-use tagma_store::Store;
-use tokio::task::spawn_blocking;
 
 use super::{grpc::RunningListener, signals};
-use crate::{
-    args::{BucketArgs, StorePlace},
-    console::Console,
-};
+use crate::console::Console;
 
 /// Waits until `ready`, says so, waits to be asked to stop, then lets calls finish; `farewell`
 /// comes between being asked to stop and taking no new calls.

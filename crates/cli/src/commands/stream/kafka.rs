@@ -171,7 +171,7 @@ impl KafkaArgs {
             ..LoadOptions::new(self.table.clone())
         };
         match declared_table(connection, &options).await? {
-            Some(declared) => Ok(declared.table),
+            Some(table) => Ok(table),
             None => {
                 let message = format!(
                     "table `{}` does not exist: define it in YAML and create it with `tagma apply`",

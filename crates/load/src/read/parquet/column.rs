@@ -12,8 +12,6 @@ use tagma_core::{
     time::{check_timestamp, local_to_utc},
 };
 
-use crate::table::column_type;
-
 /// The type that a column of a table made from it has; `None` for a column of nulls.
 ///
 /// # Errors

@@ -21,10 +21,7 @@ use tagma_proto::pb::ingest::v1::{ColumnProfile, FrequentValue, RefusedRows};
 use super::FileProfiler;
 use crate::{
     read::chunk::Rejections,
-    table::{
-        column_type::data_type,
-        plan::{FilePlan, PlannedColumn},
-    },
+    table::plan::{FilePlan, PlannedColumn},
 };
 
 const MONEY: ColumnType = ColumnType::Decimal {
@@ -116,7 +113,11 @@ fn batch(rows: &[Row]) -> RecordBatch {
         Arc::new(vip.collect::<BooleanArray>()),
     ];
     let fields = COLUMNS.iter().zip(&arrays).map(|((text, kind), array)| {
-        assert_eq!(array.data_type(), &data_type(*kind), "{text}");
+        assert_eq!(
+            array.data_type(),
+            &tagma_cells::column_data_type(*kind),
+            "{text}"
+        );
         Field::new(*text, DataType::clone(array.data_type()), true)
     });
     let schema = Arc::new(Schema::new(fields.collect::<Vec<_>>()));

@@ -17,7 +17,8 @@ mod wrong_text;
 pub(crate) use self::chunks::TextChunks;
 pub use self::delimiter::Delimiter;
 pub(crate) use self::dialect::Dialect;
-pub(crate) use self::reader::{ONLY_ITS_START, TextReader, fields_of, row_text};
+pub use self::reader::ONLY_ITS_START;
+pub(crate) use self::reader::{TextReader, fields_of, row_text};
 pub(crate) use self::records::{
     LETTER_BYTES_MAX, RECORD_BYTES_MAX, RawRecord, RecordError, Records,
 };

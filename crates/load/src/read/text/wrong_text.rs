@@ -37,7 +37,7 @@ impl NotText {
 /// # Errors
 /// What is not valid, and where. Bytes that are valid GB18030 are read as such, so that a row of
 /// another encoding can be loaded again from what is kept of it.
-pub fn text_of<'a>(
+pub(crate) fn text_of<'a>(
     bytes: &'a [u8],
     encoding: Option<&'static Encoding>,
 ) -> Result<&'a str, NotText> {
