@@ -1,0 +1,115 @@
+//! The files of one release in `tests/fixtures/compatibility`, and servers started on them.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result, ensure};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use tagma_tests::harness::{Client, Server};
+use tempfile::TempDir;
+
+/// Holds the directories `data` and `backup`.
+pub(super) const ARCHIVE: &str = "state.tar.gz";
+/// Responses to `queries.txt` from the server that wrote the archive.
+pub(super) const QUERY_RESPONSES: &str = "queries.jsonl";
+/// Responses to `writes.txt` from the same release, started on the archive.
+pub(super) const WRITE_RESPONSES: &str = "writes.jsonl";
+/// The commands and arguments of the release.
+pub(super) const COMMAND_LINE: &str = "command-line.tsv";
+
+/// One line of a script, and what it returned.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Response {
+    pub(super) step: String,
+    pub(super) output: Value,
+}
+
+/// The directory of one release, such as `v1`.
+pub(super) struct Fixture {
+    pub(super) directory: PathBuf,
+}
+
+impl Fixture {
+    /// The fixtures of all releases; at least one.
+    pub(super) fn all() -> Result<Vec<Self>> {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/compatibility");
+        let mut paths = Vec::new();
+        for entry in fs::read_dir(&root)? {
+            paths.push(entry?.path());
+        }
+        paths.retain(|path| path.is_dir());
+        paths.sort();
+        ensure!(!paths.is_empty(), "no fixture in {}", root.display());
+        let fixtures = paths.into_iter().map(|directory| Self { directory });
+        Ok(fixtures.collect())
+    }
+
+    /// The text of one of its files.
+    pub(super) fn read(&self, name: &str) -> Result<String> {
+        let path = self.directory.join(name);
+        fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))
+    }
+
+    /// The responses recorded in the file `name`.
+    pub(super) fn responses(&self, name: &str) -> Result<Vec<Response>> {
+        let text = self.read(name)?;
+        let responses = text.lines().map(serde_json::from_str);
+        Ok(responses.collect::<Result<_, _>>()?)
+    }
+
+    /// A temporary working directory with a copy of the input files.
+    pub(super) fn copy_input(&self) -> Result<TempDir> {
+        let work = tempfile::tempdir()?;
+        for entry in fs::read_dir(self.directory.join("input"))? {
+            let entry = entry?;
+            fs::copy(entry.path(), work.path().join(entry.file_name()))?;
+        }
+        Ok(work)
+    }
+
+    /// A temporary working directory with the input files and the unpacked archive.
+    pub(super) fn unpack(&self) -> Result<TempDir> {
+        let work = self.copy_input()?;
+        let mut tar = Command::new("tar");
+        // `-m`: the files get the current time, not the one in the archive.
+        tar.arg("-xmzf").arg(self.directory.join(ARCHIVE));
+        let status = tar.current_dir(work.path()).status();
+        ensure!(status.context("cannot run tar")?.success(), "tar failed");
+        Ok(work)
+    }
+}
+
+/// Starts a server on the data directory that was unpacked into `work`.
+pub(super) fn open_data_directory(work: &Path) -> Result<Server> {
+    Server::start_on(|data| {
+        fs::rename(work.join("data"), data)?;
+        // The scripts name the key for `backup restore`.
+        fs::create_dir(work.join("data"))?;
+        fs::copy(data.join("identity.key"), work.join("data/identity.key"))?;
+        Ok(())
+    })
+}
+
+/// Restores the backup that was unpacked into `work`, and starts a server on the result.
+pub(super) fn restore_backup(work: &Path) -> Result<Server> {
+    Server::start_on(|data| {
+        let (backup, key) = (work.join("backup"), work.join("data/identity.key"));
+        let [backup, key, data] = [&backup, &key, data].map(Path::to_string_lossy);
+        let restore = ["backup", "restore", &backup, "--key", &key, "--data", &data];
+        offline_client().ask(&restore).map(drop)
+    })
+}
+
+/// What `backup list` reports about the backup that was unpacked into `work`.
+pub(super) fn describe_backup(work: &Path) -> Result<Value> {
+    let backup = work.join("backup");
+    let listed = offline_client().ask(&["backup", "list", &backup.to_string_lossy()])?;
+    Ok(listed["backups"][0].clone())
+}
+
+/// For commands that contact no server.
+fn offline_client() -> Client {
+    Client::new("http://127.0.0.1:0")
+}

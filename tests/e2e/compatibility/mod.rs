@@ -1,0 +1,11 @@
+//! Compatibility with released versions: their data directories, backups, commands and JSON keys.
+//!
+//! The fixtures and how to record one are described in `tests/fixtures/compatibility/README.md`.
+
+mod command_line;
+mod comparison;
+mod fixture;
+mod record;
+mod script;
+mod stream;
+mod upgrade;

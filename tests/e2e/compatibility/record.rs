@@ -1,0 +1,118 @@
+//! Records the fixture of a release. `tests/fixtures/compatibility/record.sh` starts this.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result, ensure};
+use tagma_tests::harness::{Server, wait_until};
+
+use super::command_line::{format_table, read_command_line};
+use super::fixture::{
+    ARCHIVE, COMMAND_LINE, Fixture, QUERY_RESPONSES, Response, WRITE_RESPONSES, open_data_directory,
+};
+use super::script::ScriptRunner;
+
+/// The environment variable that names the directory to record into.
+const VARIABLE: &str = "TAGMA_RECORD_FIXTURE";
+
+const FIRST_FLAGS: [&str; 4] = ["--shards", "3", "--timezone", "Asia/Shanghai"];
+
+/// Directories that `build.txt` must fill: identity checkpoints, flushed runs, catalog snapshots.
+const DURABLE_STATE: [&str; 3] = [
+    "objects/identity",
+    "objects/shard",
+    "coordinator/raft/snapshots",
+];
+
+#[test]
+fn a_fixture_is_recorded_on_request() -> Result<()> {
+    let Some(directory) = std::env::var_os(VARIABLE).map(PathBuf::from) else {
+        return Ok(());
+    };
+    let fixture = Fixture { directory };
+    let is_new = !fixture.directory.join(ARCHIVE).exists();
+    ensure!(is_new, "{ARCHIVE} exists; a fixture is recorded only once");
+    record_state(&fixture)?;
+    record_writes(&fixture)?;
+    let table = format_table(&read_command_line()?);
+    Ok(fs::write(fixture.directory.join(COMMAND_LINE), table)?)
+}
+
+/// Writes the archive, and the responses of the server that produced it.
+fn record_state(fixture: &Fixture) -> Result<()> {
+    let work = fixture.copy_input()?;
+    let work = work.path();
+    let server = &mut Server::start_with(&FIRST_FLAGS)?;
+    let data = server.data();
+    let mut runner = ScriptRunner { server, work };
+    runner.run_script("build.txt")?;
+    wait_until("every kind of durable state is written", || {
+        let missing = DURABLE_STATE
+            .iter()
+            .find(|name| files(&data.join(name)).is_empty());
+        Ok(missing.map_or(Ok(()), |name| {
+            Err(format!("{name} is empty: {:?}", files(&data)))
+        }))
+    })?;
+
+    runner.run_step("@restart --flush-interval 1d")?;
+    let durable_files = || DURABLE_STATE.map(|name| files(&data.join(name)));
+    let before = durable_files();
+    runner.run_script("journal.txt")?;
+    runner.run_step("tagma backup create backup")?;
+    runner.run_step("@idle")?;
+    save(fixture, QUERY_RESPONSES, &runner.run_script("queries.txt")?)?;
+    runner.server.process().kill()?;
+    let is_unchanged = durable_files() == before;
+    ensure!(
+        is_unchanged,
+        "journal.txt caused a flush, checkpoint or snapshot"
+    );
+
+    fs::rename(&data, work.join("data"))?;
+    let mut tar = Command::new("tar");
+    tar.args([
+        "--sort=name",
+        "--owner=0",
+        "--group=0",
+        "--numeric-owner",
+        "--mtime=2026-01-01",
+    ]);
+    tar.arg("-czf").arg(fixture.directory.join(ARCHIVE));
+    let status = tar.args(["data", "backup"]).current_dir(work).status();
+    ensure!(status.context("cannot run tar")?.success(), "tar failed");
+    Ok(())
+}
+
+fn record_writes(fixture: &Fixture) -> Result<()> {
+    let work = fixture.unpack()?;
+    let work = work.path();
+    let server = &mut open_data_directory(work)?;
+    let responses = ScriptRunner { server, work }.run_script("writes.txt")?;
+    save(fixture, WRITE_RESPONSES, &responses)
+}
+
+fn save(fixture: &Fixture, name: &str, responses: &[Response]) -> Result<()> {
+    let mut text = String::new();
+    for response in responses {
+        text.push_str(&serde_json::to_string(response)?);
+        text.push('\n');
+    }
+    Ok(fs::write(fixture.directory.join(name), text)?)
+}
+
+/// All files below a directory; none if it does not exist.
+fn files(directory: &Path) -> BTreeSet<PathBuf> {
+    let mut found = BTreeSet::new();
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        let path = entry.path();
+        if path.is_dir() {
+            found.extend(files(&path));
+        } else {
+            found.insert(path);
+        }
+    }
+    found
+}

@@ -1,0 +1,57 @@
+//! The current binary continues from the data directory and the backup of every release.
+
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use tagma_tests::harness::Server;
+
+use super::comparison::{HistoryEnd, differences};
+use super::fixture::{
+    Fixture, QUERY_RESPONSES, WRITE_RESPONSES, describe_backup, open_data_directory, restore_backup,
+};
+use super::script::ScriptRunner;
+
+#[test]
+fn a_released_data_directory_gives_the_recorded_responses_and_accepts_writes() -> Result<()> {
+    check_all_fixtures(open_data_directory)
+}
+
+#[test]
+fn a_released_backup_gives_the_recorded_responses_and_accepts_writes() -> Result<()> {
+    check_all_fixtures(restore_backup)
+}
+
+fn check_all_fixtures(start: fn(&Path) -> Result<Server>) -> Result<()> {
+    for fixture in Fixture::all()? {
+        check_fixture(&fixture, start).with_context(|| fixture.directory.display().to_string())?;
+    }
+    Ok(())
+}
+
+fn check_fixture(fixture: &Fixture, start: fn(&Path) -> Result<Server>) -> Result<()> {
+    let work = fixture.unpack()?;
+    let work = work.path();
+    let backup = describe_backup(work)?;
+    let end = HistoryEnd {
+        index: backup["index"].as_u64().context("no index")?,
+        time: backup["as_of"].as_str().context("no as_of")?.to_owned(),
+    };
+    let server = &mut start(work)?;
+    let mut runner = ScriptRunner { server, work };
+    for file in [QUERY_RESPONSES, WRITE_RESPONSES] {
+        let recorded = fixture.responses(file)?;
+        ensure!(!recorded.is_empty(), "{file} is empty");
+        let mut found = Vec::new();
+        for response in recorded {
+            match runner.run_step(&response.step) {
+                Ok(now) => found.extend(differences(&response.step, &response.output, &now, &end)),
+                Err(error) => {
+                    found.push(format!("{error:#}"));
+                    break;
+                }
+            }
+        }
+        ensure!(found.is_empty(), "{file}:\n{}", found.join("\n"));
+    }
+    Ok(())
+}
