@@ -5,6 +5,7 @@
 mod backup;
 mod bad_input;
 mod cluster;
+mod compatibility;
 mod databases;
 mod dead_letters;
 mod flight_sql;

@@ -12,7 +12,7 @@ use std::{
     panic::{UnwindSafe, catch_unwind},
 };
 
-/// Bugs that a whole cluster shows: `cargo xtask chaos` has to find each.
+/// Bugs that a whole cluster shows: `cargo xtask test known-bugs` has to find each.
 pub const CLUSTER_BUGS: &[&str] = &[
     // An fsync does nothing: what was acknowledged is lost with the power.
     "bug.skips_fsync",

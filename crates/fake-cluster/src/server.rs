@@ -21,6 +21,8 @@ use tokio_stream::wrappers::TcpListenerStream;
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status};
 
+mod cluster;
+mod identity;
 mod insights;
 mod producers;
 mod profiles;

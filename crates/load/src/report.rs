@@ -87,6 +87,7 @@ pub struct FailedFile {
     pub kind: &'static str,
     /// What, where, and what to do.
     pub message: String,
+    /// The error itself.
     #[serde(skip)]
     pub failure: Failure,
 }

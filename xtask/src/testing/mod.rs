@@ -1,4 +1,4 @@
-//! The test runner behind `cargo xtask test`: suites, the programs that hold them, and their output.
+//! The test runner behind `cargo xtask test`: suites, test programs, and their output.
 
 mod output;
 mod programs;

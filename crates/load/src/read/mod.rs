@@ -1,7 +1,8 @@
 //! Readers: from an argument to chunks of typed rows.
 //!
-//! Every file is read twice. The first pass (`scan`) finds its digest, columns, row count and types;
-//! the second (`rows`, `chunk`) builds the requests. Workbooks and database queries become text first.
+//! Every file is read twice. The first pass (`scan`) finds its digest, columns, row count and
+//! types; the second (`rows`, `chunk`) builds the requests. Workbooks and database queries are
+//! converted to text first.
 
 pub(super) mod chunk;
 pub(super) mod clears;

@@ -159,6 +159,11 @@ fn keys_and_versions_are_read_and_checked() {
     );
     let of_people = with("reference", &format!("{ids}key: [id]\n"));
     refused(&of_people, 4, &["do not belong to people", "kind: keyed"]);
+}
+
+#[test]
+fn clearing_and_versions_fit_the_kind_of_table() {
+    let columns = "columns: {id: text, line: int, f: float, ok: bool, at: date}\n";
     let clearing = |kind: &str, column_type: &str| {
         format!(
             "table: t\nkind: {kind}\nidentifiers: {{a: b}}\ncolumns: {{_clear: {column_type}}}\n"
@@ -167,7 +172,8 @@ fn keys_and_versions_are_read_and_checked() {
     let names = &["`_clear` is reserved for the list of columns that a row clears"];
     refused(&clearing("events", "text"), 4, names);
     refused(&clearing("attributes", "int"), 4, names);
-    let versioned = with("attributes", &format!("{ids}version: at\n"));
+    let versioned =
+        format!("table: t\nkind: attributes\n{columns}identifiers: {{a: x}}\nversion: at\n");
     refused(
         &versioned,
         5,
