@@ -15,7 +15,6 @@
 mod barrier;
 mod handle;
 mod identity;
-mod identity_entries;
 mod out_of_order;
 mod pending;
 mod state;

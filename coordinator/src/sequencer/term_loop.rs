@@ -1,5 +1,7 @@
 //! One stretch of leading: batches are collected, resolved, put, proposed, acked.
 
+mod identity_entries;
+
 use std::{collections::VecDeque, sync::Arc};
 
 use futures::{FutureExt, future::BoxFuture};

@@ -12,6 +12,8 @@
 //! | `commands` | one file per verb, a directory per noun |
 //! | `output` | tables, JSON, progress bars |
 //! | `stores` | opening an object store |
+// `cargo test --doc` ignores `doctest = false`, and the examples in help texts are shell commands.
+#![cfg(not(doctest))]
 
 mod app;
 mod args;

@@ -111,6 +111,7 @@ impl Comparison<'_> {
                         strictness
                     };
                     match current.get(key) {
+                        Some(now) if self.is_replayed_again(key, now) => {}
                         Some(now) => self.compare(&path, value, now, inner),
                         None => self.report(&path, "is missing"),
                     }
@@ -140,6 +141,13 @@ impl Comparison<'_> {
             .iter()
             .any(|(step, keys)| self.step.starts_with(step) && keys.contains(&key));
         is_prose || is_late_index || is_late_time || is_process_state || is_timing
+    }
+
+    /// Replaying a dead letter that still fails stores its reason again if the wording has changed
+    /// since the release. That new entry is then the last one of the letter's load.
+    fn is_replayed_again(&self, key: &str, current: &Value) -> bool {
+        let is_new_entry = current.as_u64() > Some(self.end.index);
+        self.step == "tagma load list" && key == "last_index" && is_new_entry
     }
 
     fn report(&mut self, path: &str, what: &str) {

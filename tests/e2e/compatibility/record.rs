@@ -28,14 +28,21 @@ const DURABLE_STATE: [&str; 3] = [
 
 #[test]
 fn a_fixture_is_recorded_on_request() -> Result<()> {
-    let Some(directory) = std::env::var_os(VARIABLE).map(PathBuf::from) else {
-        return Ok(());
-    };
-    let fixture = Fixture { directory };
+    if let Some(directory) = std::env::var_os(VARIABLE).map(PathBuf::from) {
+        record(&Fixture { directory })?;
+    }
+    for fixture in Fixture::all()? {
+        let error = record(&fixture).expect_err("an existing fixture is never overwritten");
+        ensure!(error.to_string().contains("only once"), "{error}");
+    }
+    Ok(())
+}
+
+fn record(fixture: &Fixture) -> Result<()> {
     let is_new = !fixture.directory.join(ARCHIVE).exists();
     ensure!(is_new, "{ARCHIVE} exists; a fixture is recorded only once");
-    record_state(&fixture)?;
-    record_writes(&fixture)?;
+    record_state(fixture)?;
+    record_writes(fixture)?;
     let table = format_table(&read_command_line()?);
     Ok(fs::write(fixture.directory.join(COMMAND_LINE), table)?)
 }

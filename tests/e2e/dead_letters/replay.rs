@@ -41,7 +41,8 @@ fn letters_go_to_their_table_once_it_takes_them() -> Result<()> {
     let index = client.ask(&["count", "TRUE"])?["index"].to_string();
     ensure!(replay(&client, &["--reason", "NOT FINITE"])? == (0.into(), 0.into()));
     ensure!(replay(&client, &["--table", "members"])? == (0.into(), 0.into()));
-    ensure!(replay(&client, &["--load", "1", "--reason", "NO INTEGER"])? == (1.into(), 1.into()));
+    let filter = ["--load", "1", "--reason", "NOT A 64-BIT INTEGER"];
+    ensure!(replay(&client, &filter)? == (1.into(), 1.into()));
     for _ in 0..2 {
         let after = reasons(&client)?;
         ensure!(after.len() == 3, "{after:?}");

@@ -49,8 +49,8 @@ pub(crate) fn run(workspace: &Workspace, suites: &[Suite], filters: &[String]) -
         outcome.add(servers.join().expect("running a lane does not panic"));
     });
     outcome.add(lane(Lane::Alone));
-    if suites.contains(&Suite::Kafka) && filters.is_empty() {
-        outcome.failures.extend(lint_kafka_suite(workspace).err());
+    if suites.contains(&Suite::Lints) {
+        outcome.failures.extend(lints(workspace).err());
     }
     if suites.contains(&Suite::Docs) {
         outcome.add(documentation(workspace));
@@ -87,7 +87,10 @@ fn jobs<'a>(
     }
     jobs.sort_by_key(|job| job.suite);
     if filters.is_empty() {
-        for suite in suites.iter().filter(|suite| **suite != Suite::Docs) {
+        for suite in suites
+            .iter()
+            .filter(|suite| !matches!(suite, Suite::Docs | Suite::Lints))
+        {
             let has_tests = jobs.iter().any(|job| job.suite == *suite);
             ensure!(has_tests, "suite `{}` has no tests", suite.name());
         }
@@ -119,19 +122,17 @@ fn run_lane(workspace: &Workspace, jobs: &[Job<'_>], lane: Lane) -> Outcome {
     outcome
 }
 
-/// The lints of CI do not build librdkafka, and so do not see these tests.
-fn lint_kafka_suite(workspace: &Workspace) -> Result<()> {
-    let suite = [
+/// CI lints with failpoints and without librdkafka; this is the opposite.
+fn lints(workspace: &Workspace) -> Result<()> {
+    let build = [
+        "clippy",
+        "--workspace",
+        "--locked",
         "--features",
         "tagma-tests/kafka",
-        "--test",
-        "e2e",
-        "--",
-        "-D",
-        "warnings",
     ];
-    let arguments = [&["clippy"], TEST_BUILD, &suite].concat();
-    Stage::cargo(workspace, "lints of the Kafka suite", &arguments).run()
+    let targets = ["--lib", "--bins", "--test", "e2e", "--", "-D", "warnings"];
+    Stage::cargo(workspace, "lints", &[&build[..], &targets].concat()).run()
 }
 
 fn documentation(workspace: &Workspace) -> Outcome {

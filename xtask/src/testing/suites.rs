@@ -31,6 +31,8 @@ pub(crate) enum Suite {
     KnownBugs,
     /// With --all: rustdoc and its examples
     Docs,
+    /// With --all: clippy on the build without failpoints, and on the Kafka suite
+    Lints,
 }
 
 /// Test program, start of the test's name, and its suite. The first match counts; all other tests

@@ -12,7 +12,7 @@ use crate::{console::Console, output::Bars};
 ///
 ///     tagma apply -f tables/orders.yaml         # change the table to accept the rows
 ///     tagma dead-letter replay --table orders
-///     tagma dead-letter replay --load 7 --reason 'no date'
+///     tagma dead-letter replay --load 7 --reason 'not a date'
 ///
 /// Rows that are now valid are written to their table exactly once, even if the command is repeated
 /// or interrupted. The others remain dead letters, with an updated reason. Replayed rows keep their

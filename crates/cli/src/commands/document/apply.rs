@@ -9,7 +9,7 @@ use tagma_proto::pb::catalog::v1::ApplyRequest;
 use super::{plan_file::PlanFile, source_files};
 use crate::{console::Console, output::Grid};
 
-/// Create or update identifier types, tables, tags and segments from YAML
+/// Create or update identifier types, tables, tags, segments and templates from YAML
 ///
 /// The change is atomic: either all documents in all files are applied, or none. Directories are
 /// searched recursively for *.yaml and *.yml files, in name order.

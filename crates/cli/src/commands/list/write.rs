@@ -78,7 +78,7 @@ struct EntriesArgs {
     /// File format [default: detected from name and content]
     #[arg(long)]
     format: Option<FileFormat>,
-    /// Excel worksheet to read [default: the first one]
+    /// Excel worksheet to read [default: the first visible one]
     #[arg(long, value_name = "NAME", requires = "file")]
     sheet: Option<String>,
     #[command(flatten)]

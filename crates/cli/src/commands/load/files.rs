@@ -21,7 +21,7 @@ use crate::{
     output::{Bars, Grid},
 };
 
-/// Load CSV, NDJSON, Parquet and Excel files into a table
+/// Load CSV, NDJSON, Parquet or Excel files, or a PostgreSQL query, into a table
 ///
 ///     tagma load orders/ --table orders --kind events --create \
 ///         --id phone=mobile --id crm_id --time paid_at --timezone Asia/Shanghai
@@ -108,7 +108,7 @@ pub(crate) struct LoadArgs {
     /// SELECT statement or table name to read from a database
     #[arg(long, value_name = "SQL|TABLE")]
     query: Option<String>,
-    /// Excel worksheet to read [default: the first one]
+    /// Excel worksheet to read [default: the first visible one]
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
     /// Stop at the first file that cannot be loaded

@@ -43,7 +43,7 @@ pub(crate) struct UpArgs {
     /// Data directory
     #[arg(long, value_name = "DIR", default_value = "./tagma-data")]
     data: PathBuf,
-    /// Object store to use instead of DIR/objects: another directory, or s3://BUCKET/PREFIX,
+    /// Object store to use instead of objects/ in --data: another directory, or s3://BUCKET/PREFIX,
     /// oss://…, cos://…
     #[arg(long, value_name = "DIR|URL", value_parser = parse_store)]
     store: Option<StorePlace>,
@@ -60,8 +60,8 @@ pub(crate) struct UpArgs {
     /// Time zone of a new cluster
     #[arg(long, value_name = "ZONE", default_value = "UTC", value_parser = parse_zone)]
     timezone: String,
-    /// File with the secret key used to hash identifiers [default: DIR/identity.key, created at
-    /// first start]
+    /// File with the secret key used to hash identifiers [default: identity.key in --data, created
+    /// at first start]
     ///
     /// Keep a copy elsewhere, but never with the backups: without the key, people cannot be looked
     /// up by identifier, and with it, hashed identifiers can be guessed.

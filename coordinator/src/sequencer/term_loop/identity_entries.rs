@@ -10,20 +10,22 @@ use tagma_core::{
 use tagma_identity::IdentityMap;
 use tokio::sync::oneshot;
 
-use super::{
-    barrier::{BarrierReply, IdentityRepair, WriteBarrier},
-    identity::{
-        entry::BuiltPeople,
-        history::ReresolveContext,
-        operations::{PeopleChange, build_change},
-        people_rows::PeopleContext,
-        reresolve::build_reresolution,
-        undo_repair::build_settling,
+use super::{TermLoop, not_committed};
+use crate::{
+    error::{Error, Result},
+    sequencer::{
+        barrier::{BarrierReply, IdentityRepair, WriteBarrier},
+        identity::{
+            entry::BuiltPeople,
+            history::ReresolveContext,
+            operations::{PeopleChange, build_change},
+            people_rows::PeopleContext,
+            reresolve::build_reresolution,
+            undo_repair::build_settling,
+        },
+        waiting::{ChangeReply, Waiting},
     },
-    term_loop::{TermLoop, not_committed},
-    waiting::{ChangeReply, Waiting},
 };
-use crate::error::{Error, Result};
 
 /// Longest time for which writes wait for somebody who looks at people.
 const STILL_MAX: Duration = Duration::from_secs(10);
