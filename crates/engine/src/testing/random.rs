@@ -60,7 +60,7 @@ impl Drop for TellSeed {
     fn drop(&mut self) {
         if std::thread::panicking() {
             eprintln!(
-                "again with: TAGMA_SEED={} cargo test -p tagma-engine",
+                "again with: TAGMA_SEED={} cargo xtask test unit",
                 self.0
             );
         }
