@@ -59,10 +59,7 @@ struct TellSeed(u64);
 impl Drop for TellSeed {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!(
-                "again with: TAGMA_SEED={} cargo xtask test unit",
-                self.0
-            );
+            eprintln!("again with: TAGMA_SEED={} cargo xtask test unit", self.0);
         }
     }
 }
