@@ -3,9 +3,13 @@
 //! A folder keeps its number for ever. An empty one has none: it founds a cluster where there is
 //! none yet, and else asks the others for a place. Whether there is a cluster says a mark in the
 //! object store, which all of them share, so that an empty folder never makes a second one.
+//!
+//! With `--auto-join`, a directory that belongs to a removed coordinator is set aside, and the pod
+//! applies with an empty one.
 
-use std::{path::PathBuf, time::Duration};
+use std::{collections::BTreeSet, path::PathBuf, time::Duration};
 
+use futures::future::select_ok;
 use tagma_core::{ErrorKind, catalog::FEATURE_LEVEL};
 use tagma_store::{Nonce, ObjectKind, Store, decode_single, encode_single};
 use tracing::{info, warn};
@@ -23,6 +27,10 @@ const MARK: &str = "cluster/founded";
 /// Pause between two rounds of asking for a place.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
+/// Time for any coordinator to respond to a pod that already has a node ID. None does while the
+/// whole cluster is starting.
+const ASK_ANY_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// Folder of everything of Raft.
 pub(crate) fn raft_folder(settings: &Settings) -> PathBuf {
     settings.data.join("raft")
@@ -38,13 +46,26 @@ pub(crate) async fn take_seat(
     store: &Store,
     others: &dyn AdmissionClient,
 ) -> Result<Seat> {
-    let folder = raft_folder(settings);
-    let seat = Seat::open(&folder, &settings.cluster, settings.node);
-    let mut seat = seat.map_err(|error| Error::wrap(error.kind(), &error))?;
-    if seat.node().is_some() {
-        return Ok(seat);
+    if settings.auto_join && ordinal(settings).is_none() {
+        let message = "--auto-join requires --id with the pod's name, and --peers";
+        return Err(Error::new(ErrorKind::Invalid, message));
     }
-    let founder = settings.members.contains_key(&settings.node);
+    let folder = raft_folder(settings);
+    let open = || {
+        let seat = Seat::open(&folder, &settings.cluster, settings.node);
+        seat.map_err(|error| Error::wrap(error.kind(), &error))
+    };
+    let mut seat = open()?;
+    let mut founder = settings.members.contains_key(&settings.node);
+    if let Some(node) = seat.node() {
+        if !settings.auto_join || !is_removed(settings, &seat, others).await {
+            return Ok(seat);
+        }
+        warn!(node, "setting aside the state of a removed coordinator");
+        Seat::set_aside(&folder).map_err(|error| Error::wrap(error.kind(), &error))?;
+        seat = open()?;
+        founder = false;
+    }
     let (node, founds) = match founded(store).await? {
         Some(cluster) if cluster != settings.cluster => {
             let message = format!(
@@ -59,6 +80,40 @@ pub(crate) async fn take_seat(
     let taken = seat.take(&folder, node, founds);
     taken.map_err(|error| Error::wrap(error.kind(), &error))?;
     Ok(seat)
+}
+
+/// Whether the cluster confirms that it has removed this node ID and no longer needs its vote.
+/// Without a response, the coordinator starts under its ID and asks again while it runs.
+async fn is_removed(settings: &Settings, seat: &Seat, others: &dyn AdmissionClient) -> bool {
+    let application = JoinApplication {
+        assigned_node: seat.node(),
+        ..application(settings, seat.incarnation())
+    };
+    let peers = settings.members.values().cloned().collect();
+    let admission = ask_any(peers, &application, others).await;
+    matches!(
+        admission,
+        Some(Admission::Removed(_) | Admission::MayRejoin(_))
+    )
+}
+
+/// Asks all peers other than the applicant concurrently, and returns the first decision.
+pub(crate) async fn ask_any(
+    mut peers: BTreeSet<String>,
+    application: &JoinApplication,
+    others: &dyn AdmissionClient,
+) -> Option<Admission> {
+    peers.remove(&application.address);
+    if peers.is_empty() {
+        return None;
+    }
+    let calls: Vec<_> = peers
+        .iter()
+        .map(|peer| others.ask(peer, application))
+        .collect();
+    let first = tokio::time::timeout(ASK_ANY_TIMEOUT, select_ok(calls)).await;
+    let (admission, _) = first.ok()?.ok()?;
+    Some(admission)
 }
 
 /// Asks the other coordinators until one of them gives a number.
@@ -79,7 +134,7 @@ async fn apply(settings: &Settings, seat: &Seat, others: &dyn AdmissionClient) -
                     info!(node, "coordinator admitted to the cluster");
                     return Ok(node);
                 }
-                Ok(Admission::Removed(reason)) => {
+                Ok(Admission::Removed(reason) | Admission::MayRejoin(reason)) => {
                     return Err(Error::new(ErrorKind::Unavailable, reason));
                 }
                 Ok(Admission::Wait(reason)) => reason,
@@ -108,7 +163,15 @@ pub(crate) fn application(settings: &Settings, incarnation: u64) -> JoinApplicat
         address: settings.address.clone(),
         incarnation,
         feature_level: FEATURE_LEVEL,
+        ordinal: ordinal(settings),
+        assigned_node: None,
     }
+}
+
+/// The ordinal of a pod that runs with `--auto-join`: `--id tagma-0` means node 1 and ordinal 0.
+fn ordinal(settings: &Settings) -> Option<u32> {
+    let ordinal = u32::try_from(settings.node.checked_sub(1)?).ok();
+    ordinal.filter(|_| settings.auto_join)
 }
 
 /// Name of the cluster that keeps its data in the store; `None`: there is none.

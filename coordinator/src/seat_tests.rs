@@ -104,3 +104,42 @@ async fn who_was_removed_does_not_start() {
     let error = take_seat(&settings(&folder, 2), &store, &others).await;
     assert_eq!(error.expect_err("no place").kind(), ErrorKind::Unavailable);
 }
+
+/// Reports every directory that has a node ID as removed, and gives an empty one the ID 9.
+struct AfterRemoval;
+
+#[async_trait::async_trait]
+impl AdmissionClient for AfterRemoval {
+    async fn ask(&self, _address: &str, application: &JoinApplication) -> Result<Admission> {
+        assert_eq!(application.ordinal, Some(1));
+        Ok(match application.assigned_node {
+            Some(_) => Admission::MayRejoin("removed".to_owned()),
+            None => Admission::Seat(9),
+        })
+    }
+}
+
+#[tokio::test]
+async fn a_pod_sets_its_state_aside_only_when_the_cluster_confirms_the_removal() {
+    let folder = TempDir::new().expect("temporary folder");
+    let (store, unreachable) = (store(&folder), Others::answering(Vec::new()));
+    let pod = Settings {
+        auto_join: true,
+        ..settings(&folder, 2)
+    };
+    let first = take_seat(&pod, &store, &unreachable).await.expect("founds");
+    let log = raft_folder(&pod).join("log");
+    std::fs::create_dir(&log).expect("created");
+    let restarted = take_seat(&pod, &store, &unreachable).await;
+    assert_eq!(restarted.expect("keeps its ID"), first);
+    let manual = take_seat(&settings(&folder, 2), &store, &AfterRemoval).await;
+    assert_eq!(manual.expect("keeps its ID"), first);
+
+    // The store has no marker, and the pod still does not bootstrap a cluster.
+    let new = take_seat(&pod, &store, &AfterRemoval).await.expect("joins");
+    assert_eq!((new.node(), new.founds()), (Some(9), false));
+    assert_ne!(new.incarnation(), first.incarnation());
+    assert!(!log.exists() && pod.data.join("raft.removed/log").exists());
+    let again = take_seat(&pod, &store, &AfterRemoval).await.expect("joins");
+    assert_ne!(again.incarnation(), new.incarnation());
+}

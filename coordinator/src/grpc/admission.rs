@@ -5,7 +5,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tagma_core::ErrorKind;
 use tagma_proto::{
-    channel::connect,
+    channel::Connector,
     pb::cluster::v1::{JoinRequest, registry_service_client::RegistryServiceClient},
 };
 use tonic::Request;
@@ -20,12 +20,12 @@ use crate::{
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Asks over the network, each time anew: it is done seldom.
-pub(crate) struct OverNetwork;
+pub(crate) struct OverNetwork(pub(crate) Connector);
 
 #[async_trait]
 impl AdmissionClient for OverNetwork {
     async fn ask(&self, address: &str, application: &JoinApplication) -> Result<Admission> {
-        let channel = connect(address).map_err(|wrong| {
+        let channel = self.0.connect(address).map_err(|wrong| {
             let message = format!("invalid coordinator address {address}: {wrong}");
             Error::new(ErrorKind::Invalid, message)
         })?;
@@ -35,6 +35,8 @@ impl AdmissionClient for OverNetwork {
             address: application.address.clone(),
             incarnation: application.incarnation,
             feature_level: application.feature_level,
+            ordinal: application.ordinal,
+            assigned_node: application.assigned_node.unwrap_or(0),
         });
         request.set_timeout(PATIENCE);
         let mut client = RegistryServiceClient::new(channel);
@@ -45,6 +47,7 @@ impl AdmissionClient for OverNetwork {
         })?;
         let answer = answer.map_err(|refusal| error(&refusal))?.into_inner();
         Ok(match (answer.node, answer.removed) {
+            (0, true) if answer.may_rejoin => Admission::MayRejoin(answer.reason),
             (0, true) => Admission::Removed(answer.reason),
             (0, false) => Admission::Wait(answer.reason),
             (node, _) => Admission::Seat(node),

@@ -2,14 +2,16 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use tagma_core::LogIndex;
+use tagma_core::access::Permission;
+use tagma_core::{LogIndex, catalog};
 use tagma_proto::{
     channel::GrpcChannel,
     pb::cluster::v1::{
-        AddCoordinatorRequest, AddCoordinatorResponse, DrainWorkerRequest, DrainWorkerResponse,
-        IdentityRules, Node, RemoveCoordinatorRequest, RemoveCoordinatorResponse,
-        RemoveWorkerRequest, RemoveWorkerResponse, SetReplicationRequest, SetReplicationResponse,
-        Shard, ShardHolder, SkipEntryRequest, SkipEntryResponse, StatusRequest, StatusResponse,
+        AddCoordinatorRequest, AddCoordinatorResponse, ClusterSize, DrainWorkerRequest,
+        DrainWorkerResponse, IdentityRules, Node, RemoveCoordinatorRequest,
+        RemoveCoordinatorResponse, RemoveWorkerRequest, RemoveWorkerResponse, ScaleRequest,
+        ScaleResponse, SetReplicationRequest, SetReplicationResponse, Shard, ShardHolder,
+        SkipEntryRequest, SkipEntryResponse, StatusRequest, StatusResponse,
         cluster_service_client::ClusterServiceClient, cluster_service_server::ClusterService,
     },
 };
@@ -18,6 +20,7 @@ use tonic::{Request, Response, Status};
 use super::{
     convert::{invalid, status},
     forward::{Forwarder, forwarded},
+    guard::caller,
 };
 use crate::service::{self, COORDINATOR, NodeStatus, ShardStatus};
 
@@ -57,6 +60,21 @@ impl Cluster {
         let nodes = told.into_inner().nodes.into_iter();
         let coordinators = nodes.filter(|node| node.role == COORDINATOR);
         coordinators.map(|node| (node.id, node)).collect()
+    }
+
+    /// The part of the status that clients need for their queries.
+    #[allow(clippy::result_large_err, reason = "tonic's own error type")]
+    fn status_for_clients(&self) -> Result<StatusResponse, Status> {
+        let now = self.service.status().map_err(status)?;
+        Ok(StatusResponse {
+            cluster_id: now.cluster_id,
+            applied_log_index: now.applied.0,
+            served_log_index: now.served.0,
+            floor_log_index: now.floor.0,
+            timezone: now.zone,
+            feature_level: now.feature_level,
+            ..StatusResponse::default()
+        })
     }
 }
 
@@ -129,6 +147,21 @@ impl Cluster {
         })
     }
 
+    async fn scale_here(&self, request: ScaleRequest) -> Result<ScaleResponse, Status> {
+        let size = request.size.unwrap_or_default();
+        let change = catalog::ClusterSize {
+            coordinators: size.coordinators,
+            workers: size.workers,
+        };
+        let progress = self.service.scale(change).await.map_err(status)?;
+        Ok(ScaleResponse {
+            log_index: progress.index.0,
+            size: Some(cluster_size(progress.size)),
+            pending_removal: progress.pending_removal.unwrap_or_default(),
+            pending_growth: progress.pending_growth.unwrap_or_default(),
+        })
+    }
+
     async fn set_replication_here(
         &self,
         request: SetReplicationRequest,
@@ -151,6 +184,9 @@ impl ClusterService for Cluster {
         &self,
         request: Request<StatusRequest>,
     ) -> Result<Response<StatusResponse>, Status> {
+        if !caller(&request)?.allows(Permission::Operate) {
+            return Ok(Response::new(self.status_for_clients()?));
+        }
         let mut at_leader = self.known_to_leader(request).await;
         let now = self.service.status().map_err(status)?;
         let nodes = now.nodes.into_iter().map(node).map(|own| {
@@ -190,6 +226,7 @@ impl ClusterService for Cluster {
             timezone: now.zone,
             feature_level: now.feature_level,
             replication: u32::try_from(now.replication).unwrap_or(u32::MAX),
+            declared_size: (!now.size.is_undeclared()).then(|| cluster_size(now.size)),
         }))
     }
 
@@ -259,6 +296,24 @@ impl ClusterService for Cluster {
         };
         self.forwarder.led(request, here, there).await
     }
+
+    async fn scale(
+        &self,
+        request: Request<ScaleRequest>,
+    ) -> Result<Response<ScaleResponse>, Status> {
+        let here = |request| self.scale_here(request);
+        let there = |leader, request: Request<ScaleRequest>| async move {
+            client(leader).scale(request).await
+        };
+        self.forwarder.led(request, here, there).await
+    }
+}
+
+fn cluster_size(size: catalog::ClusterSize) -> ClusterSize {
+    ClusterSize {
+        coordinators: size.coordinators,
+        workers: size.workers,
+    }
 }
 
 fn node(node: NodeStatus) -> Node {
@@ -274,6 +329,7 @@ fn node(node: NodeStatus) -> Node {
         zone: node.zone,
         capacity: node.capacity,
         draining: node.is_draining,
+        ordinal: node.ordinal,
     }
 }
 

@@ -68,6 +68,7 @@ impl RegistryService for Registry {
             address: request.address,
             zone: request.zone,
             capacity: request.capacity.max(1),
+            auto_join: request.auto_join,
         };
         let (node, cluster_id) = self.service.register(worker).await.map_err(status)?;
         Ok(Response::new(RegisterResponse {
@@ -87,6 +88,7 @@ impl RegistryService for Registry {
                 epoch: ShardEpoch(shard.epoch),
                 applied: LogIndex(shard.applied_log_index),
                 hot_bytes: shard.hot_bytes,
+                hot_bytes_limit: Some(shard.hot_bytes_limit).filter(|limit| *limit > 0),
                 stopped: Some(shard.stopped).filter(|reason| !reason.is_empty()),
             };
             shards.push((shard_id(shard.shard)?, progress));
@@ -94,6 +96,7 @@ impl RegistryService for Registry {
         let beat = service::WorkerHeartbeat {
             node: NodeId(request.node),
             is_leaving: request.leaving,
+            auto_join: request.auto_join,
             shards,
         };
         let ownership = self.service.heartbeat(&request.cluster_id, beat);
@@ -110,6 +113,7 @@ impl RegistryService for Registry {
             leader_silence_ms: silence,
             keep_objects: ownership.keep_objects,
             coordinators: self.coordinators.addresses(),
+            removed: ownership.is_removed,
         }))
     }
 
@@ -164,17 +168,22 @@ impl RegistryService for Registry {
             address: request.address,
             incarnation: request.incarnation,
             feature_level: request.feature_level,
+            ordinal: request.ordinal,
+            assigned_node: Some(request.assigned_node).filter(|node| *node > 0),
         };
         let admission = self.coordinators.admit(application).await;
-        let (node, reason, removed) = match admission.map_err(status)? {
+        let admission = admission.map_err(status)?;
+        let may_rejoin = matches!(admission, Admission::MayRejoin(_));
+        let (node, reason, removed) = match admission {
             Admission::Seat(node) => (node, String::new(), false),
             Admission::Wait(reason) => (0, reason, false),
-            Admission::Removed(reason) => (0, reason, true),
+            Admission::Removed(reason) | Admission::MayRejoin(reason) => (0, reason, true),
         };
         Ok(Response::new(JoinResponse {
             node,
             reason,
             removed,
+            may_rejoin,
         }))
     }
 }

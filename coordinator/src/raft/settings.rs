@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use openraft::{Config, SnapshotPolicy};
 use tagma_core::catalog::{Catalog, FEATURE_LEVEL};
+use tagma_proto::channel::Connector;
 
 use super::error::{Error, Result};
 
@@ -53,6 +54,8 @@ pub struct RaftSettings {
     pub incarnation: u64,
     /// The newest feature level that this node knows.
     pub feature_level: u32,
+    /// Opens connections to the other coordinators.
+    pub connector: Connector,
 }
 
 impl RaftSettings {
@@ -77,6 +80,7 @@ impl RaftSettings {
             kept_entries: 1_000,
             incarnation: 0,
             feature_level: FEATURE_LEVEL,
+            connector: Connector::default(),
         }
     }
 

@@ -72,6 +72,8 @@ async fn admit(context: Context, incarnation: u64) -> Option<u64> {
         address: LATE_ADDRESS.to_owned(),
         incarnation,
         feature_level: FEATURE_LEVEL,
+        ordinal: None,
+        assigned_node: None,
     };
     match CoordinatorService::new(context).admit(application).await {
         Ok(Admission::Seat(node)) => Some(node),

@@ -62,6 +62,7 @@ pub(super) async fn work(client: Client) {
         address: format!("http://worker-{}", client.number),
         zone: zone.to_owned(),
         capacity: 1,
+        auto_join: false,
     };
     let register = move |context| register(context, announced.clone());
     let node = client.ask(register).await;
@@ -157,6 +158,7 @@ impl Worker {
                 epoch: *epoch,
                 applied: hands.given.applied,
                 hot_bytes: 0,
+                hot_bytes_limit: None,
                 stopped: None,
             };
             (*shard, progress)
@@ -164,6 +166,7 @@ impl Worker {
         WorkerHeartbeat {
             node: self.node,
             is_leaving: false,
+            auto_join: false,
             shards: shards.collect(),
         }
     }

@@ -1,11 +1,12 @@
 //! Brings about what the catalog says of coordinators: the leader adds, promotes and removes them,
-//! one step at a time, and raises the feature level once all know a newer one.
+//! one step at a time, and raises the feature level once all know a newer one. It also removes
+//! the coordinators and drained workers that are outside the declared size.
 //!
 //! Owns no decision: `core::catalog::Membership` says what comes next.
 
 use std::time::Duration;
 
-use tagma_core::catalog::{Catalog, Command, MemberStep};
+use tagma_core::catalog::{Catalog, Command, MemberStep, Membership};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
@@ -22,6 +23,10 @@ const TICK: Duration = Duration::from_millis(200);
 
 /// Time that a new leader gives the others to tell about themselves.
 const GRACE: Duration = Duration::from_secs(1);
+
+/// Time for which a removed surplus coordinator still gets the log and the workers' heartbeats, so
+/// that it learns of its removal and finishes its requests.
+const REMOVAL_DELAY: Duration = Duration::from_secs(1);
 
 /// Runs until `stop`.
 pub(crate) async fn keep_members(context: Context, stop: CancellationToken) {
@@ -71,8 +76,9 @@ async fn step(context: &Context) -> Result<()> {
         hand_over(context).await;
         return Ok(());
     }
-    let Some(step) = context.raft.membership().next_step(&catalog.coordinators) else {
-        return Ok(());
+    let membership = context.raft.membership();
+    let Some(step) = membership.next_step(&catalog.coordinators) else {
+        return remove_surplus(context, &catalog, &membership).await;
     };
     let told = format!("{step:?}");
     let changed = match step {
@@ -85,6 +91,29 @@ async fn step(context: &Context) -> Result<()> {
     };
     changed.map_err(|error| Error::wrap(error.kind(), &error))?;
     info!(step = told, "coordinator membership changed");
+    Ok(())
+}
+
+/// Removes one node that is outside the declared size, if one can go now.
+async fn remove_surplus(
+    context: &Context,
+    catalog: &Catalog,
+    membership: &Membership,
+) -> Result<()> {
+    if let Some(worker) = catalog.next_surplus_worker() {
+        propose_accepted(&context.raft, Command::RemoveWorker { worker }, None).await?;
+        info!(%worker, "removed a surplus worker");
+        return Ok(());
+    }
+    match catalog.next_surplus_coordinator(membership, context.node) {
+        // The next leader removes this node.
+        Some(node) if node == context.node => hand_over(context).await,
+        Some(node) => {
+            take(context, Command::RemoveCoordinator { node }).await?;
+            tokio::time::sleep(REMOVAL_DELAY).await;
+        }
+        None => {}
+    }
     Ok(())
 }
 

@@ -2,29 +2,55 @@
 //!
 //! Nobody tells a coordinator that takes no part any more: the others just stop talking to it. One
 //! that hears of no leader asks them.
+//!
+//! A pod that runs with `--auto-join` also reports its ordinal. After a removal, it exits as soon
+//! as its ordinal is vacant again, so that it is restarted and joins as a new member.
 
 use std::{sync::Arc, time::Duration};
 
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{MissedTickBehavior, interval, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
-use crate::service::{Admission, AdmissionClient, Context, JoinApplication, removal_notice};
+use crate::{
+    seat::ask_any,
+    service::{
+        Admission, AdmissionClient, Context, CoordinatorService, JoinApplication, removal_notice,
+    },
+};
 
 /// How often it is looked at.
 const TICK: Duration = Duration::from_secs(2);
+
+/// The same for a pod, which must report its ordinal and stop being ready without delay.
+const POD_TICK: Duration = Duration::from_millis(100);
+
+/// Time for a removed pod to finish the requests that it has accepted. It relays new ones.
+const DRAIN_TIME: Duration = Duration::from_millis(500);
+
+/// Pause between a pod's requests to the other coordinators.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Silence of leaders after which the others are asked: longer than an election takes.
 const SILENCE: Duration = Duration::from_secs(4);
 
 /// Runs until `stop`, or until this coordinator knows that it was removed: from then on it answers
-/// nothing but that.
+/// nothing but that. A pod keeps running after its removal; see the module's description.
 pub(crate) async fn watch_own_place(
     context: Context,
     own: JoinApplication,
     others: Arc<dyn AdmissionClient>,
     stop: CancellationToken,
 ) {
+    if own.ordinal.is_some() {
+        let own = JoinApplication {
+            assigned_node: Some(context.node),
+            ..own
+        };
+        let watching = watch_pod(&context, &own, others.as_ref());
+        stop.run_until_cancelled(watching).await;
+        return;
+    }
     let mut ticks = interval(TICK);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut has_moved = false;
@@ -45,19 +71,89 @@ pub(crate) async fn watch_own_place(
             context.raft.retire(reason);
             return;
         }
-        let members = context.raft.members();
-        let known = members.iter().find(|member| member.node == context.node);
-        let known = known.filter(|known| members.len() > 1 && known.address != own.address);
-        if let Some(known) = known.filter(|_| !has_moved) {
-            has_moved = true;
-            warn!(
-                known = known.address,
-                advertised = own.address,
-                "the cluster has a different address for this coordinator: restore the previous \
-                 --advertise value, or replace the coordinator"
-            );
+        has_moved = has_moved || warn_if_moved(&context, &own);
+    }
+}
+
+/// Warns if the cluster knows this coordinator under another address, and returns whether it does.
+fn warn_if_moved(context: &Context, own: &JoinApplication) -> bool {
+    let members = context.raft.members();
+    let known = members.iter().find(|member| member.node == context.node);
+    let known = known.filter(|known| members.len() > 1 && known.address != own.address);
+    if let Some(known) = known {
+        warn!(
+            known = known.address,
+            advertised = own.address,
+            "the cluster has a different address for this coordinator: restore the previous \
+             --advertise value, or replace the coordinator"
+        );
+    }
+    known.is_some()
+}
+
+/// Retires a pod once it is removed, and ends the process once it can join as a new member.
+async fn watch_pod(context: &Context, own: &JoinApplication, others: &dyn AdmissionClient) {
+    let reason = await_pod_removal(context, own, others).await;
+    warn!(
+        reason,
+        "this coordinator was removed and relays its requests"
+    );
+    sleep(DRAIN_TIME).await;
+    context.raft.retire(reason);
+    // Ends the streams, whose clients then resume on a member.
+    context.leaving.cancel();
+    loop {
+        if let Some(Admission::MayRejoin(_)) = ask_cluster(context, own, others).await {
+            warn!("this pod is needed again: exiting, to be restarted as a new coordinator");
+            std::process::exit(1);
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Keeps the pod's ordinal recorded until the coordinator is removed, and returns the reason.
+async fn await_pod_removal(
+    context: &Context,
+    own: &JoinApplication,
+    others: &dyn AdmissionClient,
+) -> String {
+    let mut has_moved = false;
+    loop {
+        sleep(POD_TICK).await;
+        let catalog = context.catalog();
+        let known = catalog.coordinators.get(&context.node);
+        let is_leader = context.raft.leadership().borrow().is_leader;
+        if !is_leader && known.is_some_and(|known| known.removed) {
+            return removal_notice(context.node);
+        }
+        has_moved = has_moved || warn_if_moved(context, own);
+        let is_unreported = known.is_some_and(|known| known.ordinal != own.ordinal);
+        let silence = context.raft.leader_silence();
+        if !is_unreported && silence.is_some_and(|silence| silence < SILENCE) {
+            continue;
+        }
+        match ask_cluster(context, own, others).await {
+            Some(Admission::Removed(reason) | Admission::MayRejoin(reason)) => return reason,
+            _ => sleep(POLL_INTERVAL).await,
         }
     }
+}
+
+/// The leader's decision about this pod; `None`: no leader can be reached.
+async fn ask_cluster(
+    context: &Context,
+    own: &JoinApplication,
+    others: &dyn AdmissionClient,
+) -> Option<Admission> {
+    let is_leader = context.raft.leadership().borrow().is_leader;
+    if is_leader {
+        let service = CoordinatorService::new(context.clone());
+        return service.admit(own.clone()).await.ok();
+    }
+    let members = context.raft.members().into_iter();
+    let configured = context.raft.settings().members.values().cloned();
+    let peers = members.map(|member| member.address).chain(configured);
+    ask_any(peers.collect(), own, others).await
 }
 
 /// Why this coordinator takes no part any more; `None`: it does, or nobody can tell.

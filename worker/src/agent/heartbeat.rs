@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tagma_store::crash_point;
 use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
@@ -13,17 +14,18 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::contact::Contact;
-use super::home::{Beat, BeatAnswer, Home, Registration};
+use super::home::{Announcement, Beat, BeatAnswer, Home, Registration};
 use super::owned::Owned;
+use super::register::register;
 
 /// What the loops share.
 pub struct Heartbeats {
     /// The coordinators.
     pub home: Arc<dyn Home>,
-    /// Who this worker is.
-    pub registration: Registration,
-    /// Where coordinators reach it.
-    pub address: String,
+    /// Who this worker is. The node ID changes when it registers again after a removal.
+    pub registration: Mutex<Registration>,
+    /// What it registers with.
+    pub announcement: Announcement,
     /// How often each coordinator is told.
     pub interval: Duration,
     /// Its shards.
@@ -38,6 +40,7 @@ impl Heartbeats {
     /// Tells every coordinator that there is, until `stop`: new ones from when they are known, and
     /// those that are gone no more.
     pub async fn run(self: Arc<Self>, tracker: TaskTracker, stop: CancellationToken) {
+        tracker.spawn(Arc::clone(&self).rejoin_after_removals(stop.clone()));
         let mut answers = self.answers.subscribe();
         let mut told: BTreeMap<usize, CancellationToken> = BTreeMap::new();
         loop {
@@ -58,6 +61,28 @@ impl Heartbeats {
                 () = stop.cancelled() => return,
                 changed = answers.changed() => if changed.is_err() { return },
             }
+        }
+    }
+
+    /// Registers as a new worker whenever a coordinator reports that this one was removed. The
+    /// cluster rejects the registration for as long as the worker is outside the declared size.
+    async fn rejoin_after_removals(self: Arc<Self>, stop: CancellationToken) {
+        let mut answers = self.answers.subscribe();
+        loop {
+            tokio::select! {
+                () = stop.cancelled() => return,
+                changed = answers.changed() => if changed.is_err() { return },
+            }
+            let is_removed = answers.borrow_and_update().is_removed;
+            if !is_removed || self.owned.is_leaving() {
+                continue;
+            }
+            tracing::warn!("this worker was removed, and waits to be admitted as a new worker");
+            let Some(registration) = register(&self.home, &self.announcement, &stop).await else {
+                return;
+            };
+            *self.registration.lock() = registration;
+            answers.mark_unchanged();
         }
     }
 
@@ -86,12 +111,16 @@ impl Heartbeats {
             }
             crash_point("apply.before_report");
             let asked = Instant::now();
+            let beat = self.beat();
+            let node = beat.node;
             let answer = tokio::select! {
                 () = stop.cancelled() => return,
-                answer = self.home.heartbeat(coordinator, self.beat()) => answer,
+                answer = self.home.heartbeat(coordinator, beat) => answer,
             };
             crash_point("apply.after_report");
+            let is_for_previous_id = node != self.registration.lock().node;
             match answer {
+                Ok(_) if is_for_previous_id => {}
                 Ok(answer) => {
                     silent = false;
                     self.contact.told(asked, answer.leader_silence);
@@ -111,10 +140,12 @@ impl Heartbeats {
     }
 
     fn beat(&self) -> Beat {
+        let Registration { node, cluster_id } = self.registration.lock().clone();
         Beat {
-            cluster_id: self.registration.cluster_id.clone(),
-            node: self.registration.node,
-            address: self.address.clone(),
+            cluster_id,
+            node,
+            address: self.announcement.address.clone(),
+            auto_join: self.announcement.auto_join,
             shards: self.owned.progress(),
             is_leaving: self.owned.is_leaving(),
         }

@@ -40,6 +40,8 @@ pub struct Announcement {
     pub zone: String,
     /// How many shards it takes beside others, at least 1.
     pub capacity: u32,
+    /// Whether it asks for a new node ID if a worker of its name was removed.
+    pub auto_join: bool,
 }
 
 /// What a worker is told when it announces itself.
@@ -64,6 +66,8 @@ pub struct Beat {
     pub shards: Vec<ShardProgress>,
     /// Whether it is about to stop: what it holds is to go to others.
     pub is_leaving: bool,
+    /// Whether a removal is reported by [`BeatAnswer::is_removed`] instead of an error.
+    pub auto_join: bool,
 }
 
 /// How far a shard is.
@@ -77,6 +81,8 @@ pub struct ShardProgress {
     pub applied: LogIndex,
     /// Bytes of rows not yet flushed.
     pub hot_bytes: u64,
+    /// Value of `hot_bytes` at which writes should pause.
+    pub hot_bytes_limit: u64,
     /// Why it stands still; `None`: it does not.
     pub stopped: Option<String>,
 }
@@ -100,6 +106,8 @@ pub struct BeatAnswer {
     pub keep_objects: bool,
     /// For how long the coordinator has heard of no live leader; `None`: it never did.
     pub leader_silence: Option<Duration>,
+    /// Whether the worker's node ID was removed: it holds nothing and must register again.
+    pub is_removed: bool,
 }
 
 /// What a worker is to a shard that it holds.

@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use tagma_core::schema::TableSchema;
 use tagma_core::{ErrorKind, LogIndex, NodeId, ShardEpoch};
-use tagma_proto::channel::{GrpcChannel, within_cluster};
+use tagma_proto::channel::{Connector, GrpcChannel, within_cluster};
 use tagma_proto::pb::catalog::v1 as catalog;
 use tagma_proto::pb::catalog::v1::catalog_service_client::CatalogServiceClient;
 use tagma_proto::pb::cluster::v1 as pb;
@@ -53,11 +53,12 @@ impl GrpcHome {
     }
 
     /// Reaches the coordinators at these addresses, at least one, and then those that they tell of.
+    /// An address may also be that of a load balancer in front of the coordinators.
     ///
     /// # Errors
     /// A sentence about what is no address.
-    pub fn following(addresses: &[String]) -> Result<Self, String> {
-        Ok(Self::over(Lines::following(addresses)?))
+    pub fn following(addresses: &[String], connector: Connector) -> Result<Self, String> {
+        Ok(Self::over(Lines::following(addresses, connector)?))
     }
 
     fn over(lines: Lines) -> Self {
@@ -89,7 +90,8 @@ impl GrpcHome {
             message: "no coordinator is known".to_owned(),
         };
         for (coordinator, channel) in in_turn.take(lines.len()) {
-            match within(limit, call(channel.clone())).await {
+            let answer = within(limit, call(channel.clone())).await;
+            match answer.inspect_err(|_| self.lines.reconnect_seed(*coordinator)) {
                 Ok(answer) => {
                     self.last.store(*coordinator, Ordering::Relaxed);
                     return Ok(answer);
@@ -163,6 +165,7 @@ impl Home for GrpcHome {
             address: worker.address.clone(),
             zone: worker.zone.clone(),
             capacity: worker.capacity,
+            auto_join: worker.auto_join,
         };
         let call = |channel| {
             let request = timed(request.clone(), ENTRY_TIMEOUT);
@@ -182,6 +185,7 @@ impl Home for GrpcHome {
             epoch: shard.epoch.0,
             applied_log_index: shard.applied.0,
             hot_bytes: shard.hot_bytes,
+            hot_bytes_limit: shard.hot_bytes_limit,
             stopped: shard.stopped.clone().unwrap_or_default(),
         });
         let request = pb::HeartbeatRequest {
@@ -190,10 +194,12 @@ impl Home for GrpcHome {
             shards: shards.collect(),
             address: beat.address,
             leaving: beat.is_leaving,
+            auto_join: beat.auto_join,
         };
         let request = timed(request, HEARTBEAT_TIMEOUT);
         let mut client = RegistryServiceClient::new(channel);
-        let answer = within(HEARTBEAT_TIMEOUT, client.heartbeat(request)).await?;
+        let answer = within(HEARTBEAT_TIMEOUT, client.heartbeat(request)).await;
+        let answer = answer.inspect_err(|_| self.lines.reconnect_seed(coordinator))?;
         let applied = LogIndex(answer.applied_log_index);
         self.lines.told(&answer.coordinators, applied);
         Ok(BeatAnswer {
@@ -205,6 +211,7 @@ impl Home for GrpcHome {
             letters_expired: LogIndex(answer.expired_letters_log_index),
             keep_objects: answer.keep_objects,
             leader_silence: answer.leader_silence_ms.map(Duration::from_millis),
+            is_removed: answer.removed,
         })
     }
 
@@ -246,7 +253,7 @@ impl Home for GrpcHome {
 
     async fn tables(&self, cluster_id: &str) -> Result<Vec<TableSchema>, HomeError> {
         let call = |channel| {
-            let request = timed(catalog::ListTablesRequest {}, READ_TIMEOUT);
+            let request = timed(catalog::ListTablesRequest::default(), READ_TIMEOUT);
             async move {
                 CatalogServiceClient::new(within_cluster(channel, cluster_id))
                     .list_tables(request)

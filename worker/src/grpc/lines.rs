@@ -7,13 +7,13 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 use tagma_core::LogIndex;
-use tagma_proto::channel::{GrpcChannel, connect};
+use tagma_proto::channel::{Connector, GrpcChannel};
 
 /// All lines.
 pub(super) struct Lines {
     known: Mutex<Known>,
-    /// Whether coordinators come and go; else they are those of the start.
-    follows: bool,
+    /// Connects to coordinators as they are discovered; `None`: the initial channels are kept.
+    connector: Option<Connector>,
 }
 
 struct Known {
@@ -36,19 +36,20 @@ impl Lines {
             address: String::new(),
             channel,
         });
-        Self::new(lines.collect(), false)
+        Self::new(lines.collect(), None)
     }
 
     /// These to begin with.
     ///
     /// # Errors
     /// A sentence about what is no address.
-    pub(super) fn following(addresses: &[String]) -> Result<Self, String> {
-        let lines = addresses.iter().map(|address| line(address));
-        Ok(Self::new(lines.collect::<Result<_, _>>()?, true))
+    pub(super) fn following(addresses: &[String], connector: Connector) -> Result<Self, String> {
+        let lines = addresses.iter().map(|address| line(address, &connector));
+        let lines = lines.collect::<Result<_, _>>()?;
+        Ok(Self::new(lines, Some(connector)))
     }
 
-    fn new(lines: Vec<Line>, follows: bool) -> Self {
+    fn new(lines: Vec<Line>, connector: Option<Connector>) -> Self {
         let known = Known {
             next: lines.len(),
             lines: lines.into_iter().enumerate().collect(),
@@ -56,7 +57,7 @@ impl Lines {
         };
         Self {
             known: Mutex::new(known),
-            follows,
+            connector,
         }
     }
 
@@ -75,10 +76,27 @@ impl Lines {
         known.lines.get(&number).map(|line| line.channel.clone())
     }
 
+    /// Replaces the connection to an initial address after a failed call, until the coordinators
+    /// have been discovered. A load balancer may have connected it to a coordinator that was
+    /// removed or is cut off, and a new connection can reach another one.
+    pub(super) fn reconnect_seed(&self, number: usize) {
+        let mut known = self.known.lock();
+        if known.told_at == LogIndex::ZERO
+            && let Some(connector) = &self.connector
+            && let Some(seed) = known.lines.get_mut(&number)
+            && let Ok(channel) = connector.connect(&seed.address)
+        {
+            seed.channel = channel;
+        }
+    }
+
     /// A coordinator has told who the coordinators are, by the catalog at `index`.
     pub(super) fn told(&self, addresses: &[String], index: LogIndex) {
+        let Some(connector) = &self.connector else {
+            return;
+        };
         let mut known = self.known.lock();
-        if !self.follows || addresses.is_empty() || index < known.told_at {
+        if addresses.is_empty() || index < known.told_at {
             return;
         }
         known.told_at = index;
@@ -86,7 +104,7 @@ impl Lines {
             if known.lines.values().any(|line| line.address == *address) {
                 continue;
             }
-            match line(address) {
+            match line(address, connector) {
                 Ok(line) => {
                     let number = known.next;
                     known.next += 1;
@@ -103,9 +121,10 @@ impl Lines {
     }
 }
 
-fn line(address: &str) -> Result<Line, String> {
-    let channel =
-        connect(address).map_err(|error| format!("`{address}` is not a valid address: {error}"))?;
+fn line(address: &str, connector: &Connector) -> Result<Line, String> {
+    let channel = connector
+        .connect(address)
+        .map_err(|error| format!("`{address}` is not a valid address: {error}"))?;
     Ok(Line {
         address: address.to_owned(),
         channel,
@@ -114,6 +133,10 @@ fn line(address: &str) -> Result<Line, String> {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
+    use tagma_proto::channel::{boxed, connect};
+
     use super::*;
 
     fn addresses(known: &[&str]) -> Vec<String> {
@@ -126,7 +149,8 @@ mod tests {
 
     #[tokio::test]
     async fn coordinators_come_and_go_under_numbers_of_their_own() {
-        let lines = Lines::following(&addresses(&["a", "b"])).expect("addresses");
+        let lines = Lines::following(&addresses(&["a", "b"]), Connector::default());
+        let lines = lines.expect("addresses");
         lines.told(&addresses(&["b", "c"]), LogIndex(5));
         assert_eq!(numbers(&lines), [1, 2]);
         assert!(lines.channel(0).is_none(), "a is gone");
@@ -145,6 +169,24 @@ mod tests {
         let lines = Lines::fixed(vec![channel]);
         lines.told(&addresses(&["b"]), LogIndex(5));
         assert_eq!(numbers(&lines), [0]);
-        assert!(Lines::following(&["no address".to_owned()]).is_err());
+        assert!(Lines::following(&["no address".to_owned()], Connector::default()).is_err());
+    }
+
+    #[tokio::test]
+    async fn a_service_address_is_reconnected_until_the_coordinators_are_discovered() {
+        let opened = Arc::new(Mutex::new(Vec::new()));
+        let hosts = Arc::clone(&opened);
+        let connector = Connector::new(move |endpoint| {
+            hosts
+                .lock()
+                .extend(endpoint.uri().host().map(str::to_owned));
+            boxed(endpoint.connect_lazy())
+        });
+        let lines = Lines::following(&addresses(&["service"]), connector).expect("an address");
+        lines.reconnect_seed(0);
+        lines.told(&addresses(&["a"]), LogIndex(5));
+        assert_eq!(numbers(&lines), [1]);
+        lines.reconnect_seed(1);
+        assert_eq!(*opened.lock(), ["service", "service", "a"]);
     }
 }

@@ -21,6 +21,9 @@ const FILE: &str = "seat";
 /// Folder of the log. One that is there without a seat is of a version before there were any.
 const LOG: &str = "log";
 
+/// Extension of a directory that belonged to a removed coordinator.
+const REMOVED: &str = "removed";
+
 /// What the folder of a coordinator says of it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seat {
@@ -97,6 +100,20 @@ impl Seat {
         self.node = node;
         self.founds = founds;
         self.write(folder)
+    }
+
+    /// Renames the directory of a removed coordinator, so that [`Seat::open`] starts a new
+    /// incarnation. The node ID, vote and log move in one atomic step. Only the last such directory
+    /// is kept.
+    ///
+    /// # Errors
+    /// `Io`.
+    pub fn set_aside(folder: &Path) -> Result<()> {
+        let aside = folder.with_extension(REMOVED);
+        if aside.exists() {
+            fs::remove_dir_all(&aside).map_err(Error::io("remove", &aside))?;
+        }
+        files::publish(folder, &aside)
     }
 
     fn write(&self, folder: &Path) -> Result<()> {

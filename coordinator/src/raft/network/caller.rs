@@ -45,14 +45,21 @@ pub(crate) struct Callers<T> {
 }
 
 impl<T: Transport> Callers<T> {
-    /// Calls from `node_id` within `cluster_id`; notes in `told` what others say of themselves.
-    pub(crate) fn new(cluster_id: &str, node_id: u64, transport: T, told: Arc<Told>) -> Self {
+    /// Calls from `node_id` within `cluster_id`; notes in `told` what others say of themselves,
+    /// and in `silences` whose calls fail.
+    pub(crate) fn new(
+        cluster_id: &str,
+        node_id: u64,
+        transport: T,
+        told: Arc<Told>,
+        silences: Arc<Silences>,
+    ) -> Self {
         Self {
             cluster_id: cluster_id.into(),
             node_id,
             transport,
             told,
-            silences: Arc::default(),
+            silences,
         }
     }
 

@@ -7,10 +7,11 @@ use std::time::Duration;
 use futures::Stream;
 use parking_lot::Mutex;
 use tagma_proto::MESSAGE_BYTES_MAX;
+use tagma_proto::channel::{Connector, GrpcChannel};
 use tagma_proto::pb::raft::v1 as pb;
 use tagma_proto::pb::raft::v1::raft_service_client::RaftServiceClient;
 use tonic::Status;
-use tonic::transport::{Channel, Endpoint};
+use tonic::transport::Endpoint;
 
 use super::transport::{Route, Transport};
 
@@ -18,28 +19,36 @@ const CONNECT_TIME: Duration = Duration::from_secs(1);
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 const KEEP_ALIVE_TIME: Duration = Duration::from_secs(2);
 
-type Client = RaftServiceClient<Channel>;
+type Client = RaftServiceClient<GrpcChannel>;
 
 /// Shared connections.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub(crate) struct GrpcTransport {
+    connector: Connector,
     clients: Arc<Mutex<BTreeMap<Route, Client>>>,
 }
 
 impl GrpcTransport {
+    pub(crate) fn new(connector: Connector) -> Self {
+        Self {
+            connector,
+            clients: Arc::default(),
+        }
+    }
+
     fn client(&self, to: &Route) -> Result<Client, Status> {
         let mut clients = self.clients.lock();
         if let Some(client) = clients.get(to) {
             return Ok(client.clone());
         }
-        let client = connect(&to.address)?;
+        let client = connect(&self.connector, &to.address)?;
         clients.insert(to.clone(), client.clone());
         Ok(client)
     }
 }
 
 /// A client that connects at its first call.
-fn connect(address: &str) -> Result<Client, Status> {
+fn connect(connector: &Connector, address: &str) -> Result<Client, Status> {
     let url = match address.contains("://") {
         true => address.to_owned(),
         false => format!("http://{address}"),
@@ -53,7 +62,7 @@ fn connect(address: &str) -> Result<Client, Status> {
         .http2_keep_alive_interval(KEEP_ALIVE_INTERVAL)
         .keep_alive_timeout(KEEP_ALIVE_TIME)
         .keep_alive_while_idle(true);
-    Ok(RaftServiceClient::new(endpoint.connect_lazy())
+    Ok(RaftServiceClient::new(connector.open(endpoint))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX))
 }

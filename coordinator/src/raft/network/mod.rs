@@ -33,6 +33,7 @@ pub(crate) use self::receiver::Receiver;
 pub(crate) use self::server::serve;
 pub(crate) use self::server::server;
 pub use self::server::{RaftCalls, RaftServer};
+pub(crate) use self::silences::Silences;
 pub use self::told::Introduction;
 pub(crate) use self::told::Told;
 pub(crate) use self::transport::Transport;

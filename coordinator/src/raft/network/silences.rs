@@ -11,31 +11,40 @@ const NOTICED_AFTER: Duration = Duration::from_secs(1);
 
 /// Nodes whose last call has failed, by number.
 #[derive(Debug, Default)]
-pub(super) struct Silences {
+pub(crate) struct Silences {
     nodes: Mutex<BTreeMap<u64, Silence>>,
 }
 
-#[derive(Debug, PartialEq, Eq)]
-enum Silence {
-    Since(Instant),
-    Told,
+#[derive(Debug)]
+struct Silence {
+    since: Instant,
+    is_reported: bool,
 }
 
 impl Silences {
     /// A call has failed; whether it is the one to tell of.
     pub(super) fn is_news(&self, node: u64, now: Instant) -> bool {
         let mut nodes = self.nodes.lock();
-        let silence = nodes.entry(node).or_insert(Silence::Since(now));
-        let is_news = matches!(silence, Silence::Since(since) if now >= *since + NOTICED_AFTER);
-        if is_news {
-            *silence = Silence::Told;
-        }
+        let silence = nodes.entry(node).or_insert(Silence {
+            since: now,
+            is_reported: false,
+        });
+        let is_news = !silence.is_reported && now >= silence.since + NOTICED_AFTER;
+        silence.is_reported |= is_news;
         is_news
     }
 
     /// A call was answered; whether that ends a silence that was told.
     pub(super) fn end(&self, node: u64) -> bool {
-        self.nodes.lock().remove(&node) == Some(Silence::Told)
+        let ended = self.nodes.lock().remove(&node);
+        ended.is_some_and(|silence| silence.is_reported)
+    }
+
+    /// For how long every call to a node has failed; `None`: the last one succeeded, or none has
+    /// been made.
+    pub(crate) fn duration(&self, node: u64, now: Instant) -> Option<Duration> {
+        let since = self.nodes.lock().get(&node)?.since;
+        Some(now.saturating_duration_since(since))
     }
 }
 
@@ -49,6 +58,8 @@ mod tests {
         let fails = |after: u32| silences.is_news(2, start + after * NOTICED_AFTER);
         assert!(!fails(0) && !silences.end(2));
         assert_eq!([5, 5, 6, 7].map(fails), [false, false, true, false]);
+        let failing = |node| silences.duration(node, start + 7 * NOTICED_AFTER);
+        assert_eq!((failing(2), failing(3)), (Some(2 * NOTICED_AFTER), None));
         assert!(!silences.end(3));
         assert!(silences.end(2) && !silences.end(2));
     }

@@ -16,7 +16,9 @@ use super::members::MemberState;
 use super::runtime::RaftRuntime;
 use crate::raft::error::{Error, Result};
 use crate::raft::log_store::LogStore;
-use crate::raft::network::{Introduction, LeaderHeard, Peers, RaftServer, Receiver, Told, server};
+use crate::raft::network::{
+    Introduction, LeaderHeard, Peers, RaftServer, Receiver, Silences, Told, server,
+};
 use crate::raft::settings::RaftSettings;
 use crate::raft::state_machine::{Feed, Published};
 use crate::raft::types::{Peer, Raft};
@@ -40,6 +42,7 @@ pub(super) struct Inner {
     pub(super) peers: Box<dyn Peers>,
     pub(super) heard: Arc<LeaderHeard>,
     pub(super) told: Arc<Told>,
+    pub(super) silences: Arc<Silences>,
     /// Why this node takes no part any more, once it knows.
     pub(super) retired: OnceLock<String>,
     /// Let go when the node stops, so that the file can be opened again.
@@ -145,6 +148,14 @@ impl RaftNode {
 
     pub(super) fn told(&self) -> &Told {
         &self.inner.told
+    }
+
+    /// For how long every call from this node to another one has failed; `None`: the last one
+    /// succeeded, or none has been made. Unlike [`MemberState::is_alive`], this tells an
+    /// unreachable node from one that a new leader has not called yet.
+    pub fn unreachable_for(&self, node: u64) -> Option<Duration> {
+        let now = tokio::time::Instant::now();
+        self.inner.silences.duration(node, now)
     }
 
     /// This node has been removed from the cluster; `reason` is for people.

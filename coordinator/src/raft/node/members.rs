@@ -101,6 +101,16 @@ impl RaftNode {
         }
     }
 
+    /// The nodes of the current membership and of the last committed one. Raft may still need the
+    /// vote of any of them.
+    pub fn needed_nodes(&self) -> BTreeSet<u64> {
+        let metrics = self.raft().metrics();
+        let metrics = metrics.borrow_watched();
+        let current = metrics.membership_config.membership().nodes();
+        let committed = metrics.committed_membership_config.membership().nodes();
+        current.chain(committed).map(|(id, _)| *id).collect()
+    }
+
     /// Who does not know the kinds of entries of a level, and what they told.
     pub(super) fn behind(&self, level: u32) -> Vec<(u64, Option<u32>)> {
         let members = self.members().into_iter().map(|member| {

@@ -12,7 +12,7 @@ use super::leadership::{Leadership, follow};
 use super::runtime::RaftRuntime;
 use crate::raft::error::{Error, Result};
 use crate::raft::log_store::{LogStore, Snapshots};
-use crate::raft::network::{Callers, GrpcTransport, PeersOver, Told, Transport};
+use crate::raft::network::{Callers, GrpcTransport, PeersOver, Silences, Told, Transport};
 use crate::raft::settings::RaftSettings;
 use crate::raft::state_machine::{Published, StateMachine};
 use crate::raft::types::Raft;
@@ -29,7 +29,8 @@ impl RaftNode {
     /// # Errors
     /// `Settings`; `Damaged`, `Unreadable`, `Foreign`, `Log`, `Io` for what is on the disk.
     pub async fn start(settings: RaftSettings) -> Result<Self> {
-        Self::start_over(settings, GrpcTransport::default()).await
+        let transport = GrpcTransport::new(settings.connector.clone());
+        Self::start_over(settings, transport).await
     }
 
     /// Whether there is a state in the folder of these settings, so that the node needs none to
@@ -65,6 +66,7 @@ pub(super) struct Parts<T> {
     transport: T,
     published: Arc<Published>,
     told: Arc<Told>,
+    silences: Arc<Silences>,
 }
 
 impl<T: Transport> Parts<T> {
@@ -74,6 +76,7 @@ impl<T: Transport> Parts<T> {
             transport,
             published: Arc::new(Published::new()),
             told: Arc::new(Told::default()),
+            silences: Arc::default(),
         }
     }
 
@@ -89,6 +92,7 @@ impl<T: Transport> Parts<T> {
             node_id,
             self.transport.clone(),
             self.told.clone(),
+            self.silences.clone(),
         )
     }
 
@@ -116,6 +120,7 @@ impl<T: Transport> Parts<T> {
             leadership,
             heard: Arc::default(),
             told: self.told,
+            silences: self.silences,
             retired: OnceLock::new(),
             log: Mutex::new(log),
             runtime,

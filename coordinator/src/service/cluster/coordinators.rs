@@ -7,9 +7,11 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tagma_core::{
     ErrorKind,
-    catalog::{AddCoordinator, Catalog, Command, Outcome},
+    catalog::{AddCoordinator, AdmitCoordinator, Catalog, Command, Outcome, ScalingChange},
 };
+use tracing::info;
 
+use super::auto_join::{RaftView, judge_pod, record_ordinal};
 use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
@@ -32,6 +34,10 @@ pub(crate) struct JoinApplication {
     pub(crate) incarnation: u64,
     /// The newest feature level that it knows.
     pub(crate) feature_level: u32,
+    /// The ordinal of its pod, if it runs with `--auto-join`.
+    pub(crate) ordinal: Option<u32>,
+    /// The node ID that its data directory already has, if any.
+    pub(crate) assigned_node: Option<u64>,
 }
 
 /// What it is answered.
@@ -43,6 +49,8 @@ pub(crate) enum Admission {
     Wait(String),
     /// It had one, and never gets one again.
     Removed(String),
+    /// It was removed, but its ordinal is vacant: its pod can join as a new member.
+    MayRejoin(String),
 }
 
 /// How another coordinator is asked.
@@ -64,11 +72,13 @@ pub(crate) struct CoordinatorService {
 
 /// What follows from an application before anything is written down.
 #[derive(Debug, PartialEq, Eq)]
-enum JoinDecision {
+pub(super) enum JoinDecision {
     /// That is the answer.
     Answer(Admission),
     /// The place with this number is free for it.
     Claim(u64),
+    /// It becomes a new member.
+    Admit(AdmitCoordinator),
 }
 
 impl CoordinatorService {
@@ -93,8 +103,11 @@ impl CoordinatorService {
         learner: bool,
         replaces: Option<u64>,
     ) -> Result<u64> {
-        if !address.starts_with("http://") {
-            let message = format!("`{address}` is not a valid address: use http://HOST:PORT");
+        if !address.starts_with("http://") && !address.starts_with("https://") {
+            let message = format!(
+                "`{address}` is not a valid address: use http://HOST:PORT, or https://HOST:PORT \
+                 with mutual TLS"
+            );
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         self.context.leads().await;
@@ -185,17 +198,37 @@ impl CoordinatorService {
             );
             return Err(Error::new(ErrorKind::Incompatible, message));
         }
-        let node = match judge(&application, &catalog, &self.context.raft.members()) {
-            JoinDecision::Answer(answer) => return Ok(answer),
-            JoinDecision::Claim(node) => node,
+        let decision = match application.ordinal {
+            Some(ordinal) => {
+                record_ordinal(&self.context, &application).await;
+                let raft = RaftView::new(&self.context.raft);
+                judge_pod(&application, ordinal, &catalog, &raft)
+            }
+            None => judge(&application, &catalog, &self.context.raft.members()),
         };
-        // The log's level waits for what a founder knows, and a founder's place for the level.
-        let level = application.feature_level;
-        self.context.raft.introduce(node, level);
-        let command = Command::SeatCoordinator {
-            node,
-            address: application.address,
-            incarnation: application.incarnation,
+        let (node, command) = match decision {
+            JoinDecision::Answer(answer) => return Ok(answer),
+            JoinDecision::Claim(node) => {
+                // The log's level waits for what a founder knows, and a founder's place for the
+                // level.
+                self.context.raft.introduce(node, application.feature_level);
+                let command = Command::SeatCoordinator {
+                    node,
+                    address: application.address,
+                    incarnation: application.incarnation,
+                };
+                (node, command)
+            }
+            JoinDecision::Admit(admit) => {
+                info!(
+                    node = admit.node,
+                    ordinal = admit.ordinal,
+                    replaces = admit.predecessors.first(),
+                    "admitting a pod as a new coordinator"
+                );
+                let node = admit.node;
+                (node, Command::Scale(ScalingChange::AdmitCoordinator(admit)))
+            }
         };
         let seated = propose_accepted(&self.context.raft, command, None).await;
         // Whatever it is, it passes: a new cluster, for one, gives places after a second.
@@ -262,26 +295,11 @@ fn judge(
     if nameless.is_some() {
         return JoinDecision::Answer(Admission::Removed(removal_notice(application.node)));
     }
-    let mut here = known().filter(|(_, known)| !known.removed);
+    if let Some(node) = reserved_id(application, catalog, members) {
+        return JoinDecision::Claim(node);
+    }
     let is_here = |address: &str| address == application.address;
-    let free = here
-        .clone()
-        .find(|(_, known)| known.incarnation == 0 && is_here(&known.address));
-    if let Some((node, _)) = free {
-        return JoinDecision::Claim(*node);
-    }
-    // One of those that found the cluster may come late, unless it has been there.
-    let founder = members.iter().find(|member| {
-        let is_new = member.introduction.is_none_or(|told| {
-            told.incarnation == 0 || told.incarnation == application.incarnation
-        });
-        member.node == application.node && is_here(&member.address) && is_new
-    });
-    let founder = founder.filter(|member| !catalog.coordinators.contains_key(&member.node));
-    if let Some(founder) = founder {
-        return JoinDecision::Claim(founder.node);
-    }
-    let lost = here.find(|(_, known)| is_here(&known.address));
+    let lost = known().find(|(_, known)| !known.removed && is_here(&known.address));
     let lost = lost.map(|(node, _)| *node);
     let lost = lost.or_else(|| {
         let member = members.iter().find(|member| is_here(&member.address));
@@ -299,6 +317,32 @@ fn judge(
         ),
     };
     JoinDecision::Answer(Admission::Wait(reason))
+}
+
+/// The unclaimed node ID that is reserved for an applicant's address, if there is one.
+pub(super) fn reserved_id(
+    application: &JoinApplication,
+    catalog: &Catalog,
+    members: &[MemberState],
+) -> Option<u64> {
+    let is_here = |address: &str| address == application.address;
+    let mut current = catalog
+        .coordinators
+        .iter()
+        .filter(|(_, known)| !known.removed);
+    let free = current.find(|(_, known)| known.incarnation == 0 && is_here(&known.address));
+    if let Some((node, _)) = free {
+        return Some(*node);
+    }
+    // One of those that found the cluster may come late, unless it has been there.
+    let founder = members.iter().find(|member| {
+        let is_new = member.introduction.is_none_or(|told| {
+            told.incarnation == 0 || told.incarnation == application.incarnation
+        });
+        member.node == application.node && is_here(&member.address) && is_new
+    });
+    let founder = founder.map(|member| member.node);
+    founder.filter(|node| !catalog.coordinators.contains_key(node))
 }
 
 /// What a coordinator is told that was removed.

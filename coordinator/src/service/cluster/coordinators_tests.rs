@@ -17,6 +17,8 @@ fn application(node: u64, address: &str, incarnation: u64) -> JoinApplication {
         address: address.to_owned(),
         incarnation,
         feature_level: 1,
+        ordinal: None,
+        assigned_node: None,
     }
 }
 

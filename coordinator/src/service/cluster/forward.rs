@@ -1,5 +1,6 @@
 //! Where a command must go: to this node, or to another one.
 
+use tagma_proto::channel::Connector;
 use tokio::sync::watch;
 
 use crate::{
@@ -47,6 +48,11 @@ impl LeaderService {
     /// Name of the cluster.
     pub(crate) fn cluster(&self) -> &str {
         &self.raft.settings().cluster_id
+    }
+
+    /// Opens connections to the other coordinators.
+    pub(crate) fn connector(&self) -> &Connector {
+        &self.raft.settings().connector
     }
 
     /// Who leads, as it changes.

@@ -1,7 +1,9 @@
 //! Cluster administration: status, coordinator membership, worker heartbeats and backups.
 
+pub(super) mod auto_join;
 pub(super) mod backup;
 pub(super) mod coordinators;
 pub(super) mod forward;
 pub(super) mod registry;
+mod scale;
 pub(super) mod status;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tagma_core::{
     ErrorKind, LogIndex, NodeId, ShardEpoch, ShardId,
-    catalog::{Assignment, Command, CommitManifest, Outcome, WorkerState},
+    catalog::{Assignment, Command, CommitManifest, Outcome, ScalingChange, Worker, WorkerState},
 };
 
 use crate::{
@@ -31,6 +31,8 @@ pub(crate) struct WorkerRegistration {
     pub(crate) zone: String,
     /// How many shards it takes beside others, at least 1.
     pub(crate) capacity: u32,
+    /// Whether the name of a removed worker gets a new node ID instead of being rejected.
+    pub(crate) auto_join: bool,
 }
 
 /// What a worker tells.
@@ -40,6 +42,8 @@ pub(crate) struct WorkerHeartbeat {
     pub(crate) node: NodeId,
     /// Whether it is about to stop.
     pub(crate) is_leaving: bool,
+    /// Whether a removal is reported by [`Ownership::is_removed`] instead of an error.
+    pub(crate) auto_join: bool,
     /// What it holds.
     pub(crate) shards: Vec<(ShardId, Progress)>,
 }
@@ -66,6 +70,8 @@ pub(crate) struct Ownership {
     pub(crate) replicas: Vec<AssignedShard>,
     /// Other workers that can take shards from it.
     pub(crate) takers: usize,
+    /// Whether its node ID was removed.
+    pub(crate) is_removed: bool,
 }
 
 impl RegistryService {
@@ -76,7 +82,8 @@ impl RegistryService {
     /// Gives a worker its number; answers it with the cluster's name.
     ///
     /// # Errors
-    /// Invalid for the name of a worker that was removed, and those of proposing.
+    /// Invalid for the name of a worker that was removed or is outside the declared size, and
+    /// those of proposing.
     pub(crate) async fn register(&self, worker: WorkerRegistration) -> Result<(NodeId, String)> {
         let cluster = self.context.cluster()?;
         let catalog = self.context.catalog();
@@ -89,12 +96,22 @@ impl RegistryService {
             return Ok((id, cluster.cluster_id));
         }
         // Whoever was removed asks again and again: that is no entry each time.
-        catalog.check_worker_name(&worker.name)?;
-        let command = Command::RegisterWorker {
-            name: worker.name,
-            address: worker.address,
-            zone: worker.zone,
-            capacity: worker.capacity,
+        catalog.check_worker_ordinal(&worker.name)?;
+        let command = match catalog.check_worker_name(&worker.name) {
+            Ok(()) => Command::RegisterWorker {
+                name: worker.name,
+                address: worker.address,
+                zone: worker.zone,
+                capacity: worker.capacity,
+            },
+            Err(_) if worker.auto_join => Command::Scale(ScalingChange::ReadmitWorker(Worker {
+                name: worker.name,
+                address: worker.address,
+                zone: worker.zone,
+                capacity: worker.capacity,
+                state: WorkerState::Member,
+            })),
+            Err(removed) => return Err(removed.into()),
         };
         self.context.reaches(command.level()).await;
         let applied = propose_accepted(&self.context.raft, command, None).await?;
@@ -111,13 +128,14 @@ impl RegistryService {
     ///
     /// # Errors
     /// NotFound for a number that was not given, Invalid for another cluster and for a worker that
-    /// was removed.
+    /// was removed and does not run with `--auto-join`.
     pub(crate) fn heartbeat(&self, cluster_id: &str, beat: WorkerHeartbeat) -> Result<Ownership> {
         self.check_cluster(cluster_id)?;
         let catalog = self.context.catalog();
         let node = beat.node;
-        match catalog.workers.get(&node) {
-            Some(worker) if worker.state != WorkerState::Removed => {}
+        let is_removed = match catalog.workers.get(&node) {
+            Some(worker) if worker.state != WorkerState::Removed => false,
+            Some(_) if beat.auto_join => true,
             Some(worker) => {
                 let name = &worker.name;
                 let message = format!("worker {name} was permanently removed from the cluster");
@@ -127,9 +145,11 @@ impl RegistryService {
                 let message = format!("worker {node} is not registered on this coordinator yet");
                 return Err(Error::new(ErrorKind::NotFound, message));
             }
-        }
+        };
         let served = &self.context.served;
-        served.report(node, beat.is_leaving, beat.shards, &catalog);
+        if !is_removed {
+            served.report(node, beat.is_leaving, beat.shards, &catalog);
+        }
         let (mut owned, mut replicas) = (Vec::new(), Vec::new());
         for (shard, assignment) in &catalog.shards {
             if assignment.owner == Some(node) {
@@ -143,10 +163,12 @@ impl RegistryService {
             oldest_kept: catalog.oldest_stored(),
             letters_expired: catalog.letters_expired(catalog.oldest_kept()),
             keep_objects: !catalog.backups.is_empty(),
-            leader_silence: self.context.raft.leader_silence(),
+            // Without contact with a leader, a removed worker serves nothing and is not ready.
+            leader_silence: self.context.raft.leader_silence().filter(|_| !is_removed),
             owned,
             replicas,
             takers: served.takers(&catalog, node),
+            is_removed,
         })
     }
 

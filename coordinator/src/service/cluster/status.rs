@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use tagma_core::{
     ErrorKind, LogIndex, NodeId, ShardId,
-    catalog::{Assignment, Catalog, Command, RuleCounts, SkipEntry, Worker, WorkerState},
+    catalog::{
+        Assignment, Catalog, ClusterSize, Command, RuleCounts, SkipEntry, Worker, WorkerState,
+    },
 };
 
 use crate::{
@@ -19,7 +21,7 @@ use crate::{
 /// Status of the cluster.
 #[derive(Clone)]
 pub(crate) struct ClusterService {
-    context: Context,
+    pub(super) context: Context,
 }
 
 /// What a node's role is called where it is a coordinator.
@@ -48,6 +50,8 @@ pub(crate) struct ClusterStatus {
     pub(crate) feature_level: u32,
     /// How many workers are to hold each shard.
     pub(crate) replication: usize,
+    /// The declared number of coordinators and workers.
+    pub(crate) size: ClusterSize,
 }
 
 /// A process.
@@ -70,6 +74,8 @@ pub(crate) struct NodeStatus {
     pub(crate) capacity: u32,
     /// Of a worker: whether it loses what it has to others.
     pub(crate) is_draining: bool,
+    /// Of a coordinator that runs with `--auto-join`: the ordinal of its pod.
+    pub(crate) ordinal: Option<u32>,
 }
 
 /// A shard.
@@ -129,6 +135,7 @@ impl ClusterService {
             rules: catalog.rules,
             feature_level: catalog.level,
             replication: catalog.holders_wanted(),
+            size: catalog.size,
         })
     }
 
@@ -248,7 +255,7 @@ impl ClusterService {
     }
 
     /// Proposes what an operator says; the entry's index.
-    async fn take(&self, command: Command) -> Result<LogIndex> {
+    pub(super) async fn take(&self, command: Command) -> Result<LogIndex> {
         self.context.reaches(command.level()).await;
         let applied = propose_accepted(&self.context.raft, command, None).await?;
         Ok(applied.index)
@@ -273,6 +280,7 @@ impl ClusterService {
             zone: String::new(),
             capacity: 0,
             is_draining: false,
+            ordinal: known.ordinal,
         });
         let live = self.context.served.live_workers();
         let workers = catalog.workers.iter();
@@ -289,6 +297,7 @@ impl ClusterService {
             zone: worker.zone.clone(),
             capacity: worker.capacity,
             is_draining: worker.state == WorkerState::Draining,
+            ordinal: None,
         });
         coordinators.chain(joining).chain(workers).collect()
     }
@@ -304,6 +313,8 @@ impl ClusterService {
             },
             ..member
         };
+        let catalog = self.context.catalog();
+        let known = catalog.coordinators.get(&heard.node);
         NodeStatus {
             id: heard.node,
             role: COORDINATOR,
@@ -316,6 +327,7 @@ impl ClusterService {
             zone: String::new(),
             capacity: 0,
             is_draining: false,
+            ordinal: known.and_then(|known| known.ordinal),
         }
     }
 

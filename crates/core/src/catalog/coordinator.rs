@@ -18,6 +18,9 @@ pub struct Coordinator {
     /// Whether it takes no part any more.
     #[serde(default)]
     pub removed: bool,
+    /// The ordinal of its StatefulSet pod; `None`: it does not run with `--auto-join`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ordinal: Option<u32>,
 }
 
 /// A coordinator that is to take part.

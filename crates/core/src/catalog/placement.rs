@@ -68,6 +68,18 @@ impl Placer {
         steps.collect()
     }
 
+    /// Whether every shard has exactly the owner and replicas that it should have.
+    pub fn is_settled(&mut self, catalog: &Catalog, seen: &Seen) -> bool {
+        let layout = self.layout(catalog, seen);
+        catalog.shards.iter().all(|(shard, now)| {
+            let wanted = layout.get(shard).map_or(&[][..], Vec::as_slice);
+            now.owner.is_some()
+                && now.owner == wanted.first().copied()
+                && now.holders().count() == wanted.len()
+                && wanted.iter().all(|worker| now.is_held_by(*worker))
+        })
+    }
+
     fn layout(&mut self, catalog: &Catalog, seen: &Seen) -> &Holders {
         let grounds = Grounds::new(catalog, seen);
         self.known.take_if(|(known, _)| *known != grounds);

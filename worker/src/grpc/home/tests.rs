@@ -86,6 +86,7 @@ impl RegistryService for Fake {
             coordinators: vec!["http://b:7700".to_owned()],
             replicas: Vec::new(),
             takers: u32::from(beat.leaving),
+            removed: false,
         }))
     }
 
@@ -184,6 +185,7 @@ fn worker() -> Announcement {
         address: "http://x".to_owned(),
         zone: "z".to_owned(),
         capacity: 2,
+        auto_join: false,
     }
 }
 
@@ -230,9 +232,11 @@ async fn heartbeats_tails_and_tables_come_back_in_domain_types() {
         epoch: ShardEpoch(4),
         applied: LogIndex(8),
         hot_bytes: 1,
+        hot_bytes_limit: 2,
         stopped: None,
     };
     let beat = Beat {
+        auto_join: false,
         cluster_id: "c".to_owned(),
         node: NodeId(7),
         address: "http://x".to_owned(),

@@ -6,6 +6,7 @@ mod remove;
 mod remove_coordinator;
 mod replace_coordinator;
 mod replicate;
+mod scale;
 mod settled;
 mod skip;
 mod status;

@@ -4,6 +4,7 @@ use serde::Serialize;
 use tagma_client::{Connection, Failure};
 use tagma_proto::pb::cluster::v1::{IdentityRules, ShardHolder, StatusRequest, StatusResponse};
 
+use super::scale::Size;
 use crate::{
     console::Console,
     output::{Grid, text},
@@ -33,6 +34,8 @@ struct Answer {
     feature_level: u32,
     /// Workers that are to hold each shard.
     replication: u32,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    declared_size: Option<Size>,
 }
 
 #[derive(Debug, Serialize)]
@@ -77,6 +80,9 @@ struct NodeAnswer {
     capacity: Option<u32>,
     /// Of a worker: it is given nothing, and loses what it has to others.
     draining: bool,
+    /// Of a coordinator that runs with `--auto-join`: the ordinal of its pod.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ordinal: Option<u32>,
 }
 
 #[derive(Debug, Serialize)]
@@ -114,6 +120,7 @@ impl From<StatusResponse> for Answer {
             zone: text(&node.zone),
             capacity: Some(node.capacity).filter(|capacity| *capacity > 0),
             draining: node.draining,
+            ordinal: node.ordinal,
         });
         let shards = status.shards.into_iter().map(|shard| ShardAnswer {
             shard: shard.shard,
@@ -143,6 +150,7 @@ impl From<StatusResponse> for Answer {
             shards: shards.collect(),
             feature_level: status.feature_level,
             replication: status.replication,
+            declared_size: status.declared_size.map(Size::from),
         }
     }
 }
@@ -184,6 +192,9 @@ pub(crate) async fn run(connection: &Connection, console: &mut Console) -> Resul
         answer.people_created.to_string(),
     ]);
     console.grid(&grid)?;
+    if let Some(size) = answer.declared_size {
+        console.line(&format!("declared size: {size}"))?;
+    }
     console.grid(&nodes(&answer))?;
     console.grid(&shards(&answer))
 }

@@ -4,8 +4,8 @@ use clap::Subcommand;
 use tagma_client::{Connection, Failure};
 
 use super::{
-    add_coordinator, drain, remove, remove_coordinator, replace_coordinator, replicate, skip,
-    status,
+    add_coordinator, drain, remove, remove_coordinator, replace_coordinator, replicate, scale,
+    skip, status,
 };
 use crate::console::Console;
 
@@ -13,6 +13,7 @@ use crate::console::Console;
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterVerb {
     Status(status::StatusArgs),
+    Scale(scale::ScaleArgs),
     Drain(drain::DrainArgs),
     Remove(remove::RemoveArgs),
     Replicate(replicate::ReplicateArgs),
@@ -33,6 +34,7 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     match verb {
         ClusterVerb::Status(_) => status::run(line, console).await,
+        ClusterVerb::Scale(args) => scale::run(args, line, console).await,
         ClusterVerb::Drain(args) => drain::run(args, line, console).await,
         ClusterVerb::Remove(args) => remove::run(args, line, console).await,
         ClusterVerb::Replicate(args) => replicate::run(args, line, console).await,

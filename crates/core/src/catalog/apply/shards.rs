@@ -14,18 +14,38 @@ use crate::{
 };
 
 impl Catalog {
-    /// Refuses the name of a worker that was removed.
+    /// Rejects the name of a removed worker, unless a new worker has been admitted under it.
     ///
     /// # Errors
     /// Invalid.
     pub fn check_worker_name(&self, name: &str) -> Result<(), Refusal> {
         let is_removed = |w: &Worker| w.name == name && w.state == WorkerState::Removed;
-        if !self.workers.values().any(is_removed) {
+        if self.worker_named(name).is_some() || !self.workers.values().any(is_removed) {
             return Ok(());
         }
         let message = format!(
             "worker {name} was permanently removed from the cluster: start it with a different \
              --name"
+        );
+        Err(Refusal {
+            kind: ErrorKind::Invalid,
+            message,
+        })
+    }
+
+    /// Rejects a new worker whose ordinal is outside the declared size. A surplus worker that is
+    /// still a member may register again, so that it serves its shards until they have moved.
+    ///
+    /// # Errors
+    /// Invalid.
+    pub fn check_worker_ordinal(&self, name: &str) -> Result<(), Refusal> {
+        if self.worker_named(name).is_some() || !self.size.excludes_worker(name) {
+            return Ok(());
+        }
+        let message = format!(
+            "worker {name} is outside the declared size of {} workers: stop it, or raise the size \
+             with `tagma cluster scale`",
+            self.size.workers.unwrap_or_default()
         );
         Err(Refusal {
             kind: ErrorKind::Invalid,
@@ -42,16 +62,28 @@ impl Catalog {
         if let Err(refusal) = self.check_worker_name(name) {
             return Outcome::Refused(refusal);
         }
-        let known = self.workers.iter().find(|(_, w)| w.name == name);
-        let known = known.map(|(id, worker)| (*id, worker.state));
-        let new = || (NodeId(self.workers.len() as u64 + 1), WorkerState::Member);
-        let (id, state) = known.unwrap_or_else(new);
-        let worker = Worker {
+        self.put_worker(Worker {
             name: name.to_owned(),
             address: address.to_owned(),
             zone: zone.to_owned(),
-            capacity: capacity.max(1),
+            capacity,
+            state: WorkerState::Member,
+        })
+    }
+
+    /// Updates the current worker of this name, which keeps its state, or adds one with a new ID.
+    pub(super) fn put_worker(&mut self, worker: Worker) -> Outcome {
+        if let Err(refusal) = self.check_worker_ordinal(&worker.name) {
+            return Outcome::Refused(refusal);
+        }
+        let known = self.worker_named(&worker.name);
+        let known = known.map(|(id, known)| (id, known.state));
+        let new = || (NodeId(self.workers.len() as u64 + 1), WorkerState::Member);
+        let (id, state) = known.unwrap_or_else(new);
+        let worker = Worker {
+            capacity: worker.capacity.max(1),
             state,
+            ..worker
         };
         self.workers.insert(id, worker);
         Outcome::Worker(id)
@@ -122,13 +154,20 @@ impl Catalog {
             true => WorkerState::Draining,
             false => WorkerState::Member,
         };
-        match self.workers.get_mut(&worker) {
-            Some(known) if known.state != WorkerState::Removed => {
-                known.state = state;
-                Outcome::Done
-            }
-            _ => no_worker(worker),
+        let known = self.workers.get_mut(&worker);
+        let Some(known) = known.filter(|known| known.state != WorkerState::Removed) else {
+            return no_worker(worker);
+        };
+        if !draining && self.size.excludes_worker(&known.name) {
+            let message = format!(
+                "worker {} is outside the declared size: raise the size with `tagma cluster scale` \
+                 to keep it",
+                known.name
+            );
+            return Outcome::refused(ErrorKind::Conflict, message);
         }
+        known.state = state;
+        Outcome::Done
     }
 
     pub(super) fn remove_worker(&mut self, worker: NodeId) -> Outcome {

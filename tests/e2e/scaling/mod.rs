@@ -1,0 +1,5 @@
+//! Scaling and replacement with `--auto-join`, with processes in the place of pods.
+
+mod lifecycle;
+mod load;
+mod pods;
