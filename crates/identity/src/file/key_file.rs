@@ -1,4 +1,4 @@
-//! The key file: 32 random bytes that only its owner may read.
+//! The key file: 32 random bytes that only its owner and its group may access.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
@@ -24,10 +24,10 @@ pub enum KeyFileError {
         /// The system's answer.
         source: io::Error,
     },
-    /// Others than its owner can read it.
+    /// Users outside its owner and group have access to it.
     #[error(
-        "the key file {path} has mode {mode:03o}, but only its owner may have access: set the \
-         mode to 600"
+        "the key file {path} has mode {mode:03o}, but only its owner and its group may have \
+         access: set the mode to 600 or 440"
     )]
     Permissions {
         /// Where.
@@ -71,7 +71,8 @@ fn io_error(path: &Path, action: &'static str) -> impl FnOnce(io::Error) -> KeyF
     }
 }
 
-/// Reads the key; only its owner may have access to the file.
+/// Reads the key, following symbolic links. The file must not be accessible to all users. Group
+/// access is allowed, because Kubernetes grants it to a Secret when a pod has an `fsGroup`.
 ///
 /// # Errors
 /// [`KeyFileError`].
@@ -128,7 +129,7 @@ fn check_permissions(path: &Path) -> Result<(), KeyFileError> {
 
     let metadata = fs::metadata(path).map_err(io_error(path, "reading"))?;
     let mode = metadata.permissions().mode() & 0o777;
-    if mode & 0o077 != 0 {
+    if mode & 0o007 != 0 {
         return Err(KeyFileError::Permissions {
             path: path.display().to_string(),
             mode,
@@ -169,11 +170,30 @@ mod tests {
     }
 
     #[test]
+    fn a_kubernetes_secret_with_group_access_loads_through_its_symlinks() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let version = dir.path().join("..2026_01_01");
+        fs::create_dir(&version).expect("created");
+        let file = version.join("identity.key");
+        let key = create_key_file(&file).expect("created");
+        let link = dir.path().join("identity.key");
+        std::os::unix::fs::symlink(&version, dir.path().join("..data")).expect("linked");
+        std::os::unix::fs::symlink("..data/identity.key", &link).expect("linked");
+        for mode in [0o400, 0o440, 0o640, 0o660] {
+            fs::set_permissions(&file, fs::Permissions::from_mode(mode)).expect("chmod");
+            assert_eq!(load_key_file(&link).expect("loads"), key, "{mode:o}");
+        }
+        fs::set_permissions(&file, fs::Permissions::from_mode(0o644)).expect("chmod");
+        let error = load_key_file(&link).expect_err("world-readable");
+        assert!(error.to_string().contains("has mode 644"), "{error}");
+    }
+
+    #[test]
     fn open_permissions_and_wrong_lengths_are_refused() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("hash.key");
         create_key_file(&path).expect("created");
-        for mode in [0o640, 0o604, 0o644, 0o660] {
+        for mode in [0o604, 0o644, 0o444, 0o662, 0o601] {
             fs::set_permissions(&path, fs::Permissions::from_mode(mode)).expect("chmod");
             let error = load_key_file(&path).expect_err("open to others");
             assert!(matches!(error, KeyFileError::Permissions { mode: m, .. } if m == mode));
