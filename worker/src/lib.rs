@@ -7,6 +7,7 @@
 pub mod agent;
 pub mod exec;
 pub mod grpc;
+mod health;
 mod lru;
 pub mod metrics;
 pub mod server;
@@ -21,5 +22,6 @@ mod testing;
 mod tests;
 
 pub use self::grpc::{GrpcHome, shard_service};
+pub use self::health::HealthCheck;
 pub use self::server::{Worker, WorkerHandle};
 pub use self::settings::Settings;

@@ -84,6 +84,10 @@ impl<K: Clone + Eq + Hash, V: Clone> Lru<K, V> {
         self.inner.lock().remove(key);
     }
 
+    pub(crate) fn limit(&self) -> usize {
+        self.limit
+    }
+
     pub(crate) fn weight(&self) -> usize {
         self.inner.lock().weight
     }

@@ -25,6 +25,8 @@ pub const TAG_LOADS: &str = "tagma_worker_tag_loads_total";
 pub const SHARDS_OPEN: &str = "tagma_worker_shards_open";
 /// Shards among them that stand still at a damaged entry.
 pub const SHARDS_STOPPED: &str = "tagma_worker_shards_stopped";
+/// Bytes of rows in memory that are not flushed yet.
+pub const UNFLUSHED_BYTES: &str = "tagma_worker_unflushed_bytes";
 
 pub(crate) fn answered(method: &'static str, outcome: Option<ErrorKind>, took: Duration) {
     let outcome = outcome.map_or("ok", ErrorKind::name);
@@ -54,6 +56,10 @@ pub(crate) fn shards(open: usize, stopped: usize) {
     metrics::gauge!(SHARDS_STOPPED).set(stopped as f64);
 }
 
+pub(crate) fn unflushed(bytes: u64) {
+    metrics::gauge!(UNFLUSHED_BYTES).set(bytes as f64);
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -67,6 +73,7 @@ mod tests {
             (COMPACTION_SECONDS, "_seconds"),
             (UPKEEP_FAILURES, "_total"),
             (TAG_CACHE_BYTES, "_bytes"),
+            (UNFLUSHED_BYTES, "_bytes"),
             (TAG_LOADS, "_total"),
             (SHARDS_OPEN, "_open"),
             (SHARDS_STOPPED, "_stopped"),

@@ -15,12 +15,13 @@ use tokio_util::task::TaskTracker;
 
 use crate::agent::{Announcement, BeatAnswer, Contact, Heartbeats, Home, Owned, register};
 use crate::exec::{Pool, SqlThreads};
+use crate::health::HealthCheck;
 use crate::metrics;
 use crate::service::{Gates, HeldPeople, Service};
 use crate::settings::Settings;
-use crate::shard::Schemas;
+use crate::shard::{CompactionMemory, Schemas};
 use crate::tags::Tags;
-use crate::tasks::Ownership;
+use crate::tasks::{Ownership, Supervisor};
 
 const METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -57,6 +58,7 @@ pub struct Worker;
 /// A running worker.
 pub struct WorkerHandle {
     service: Arc<Service>,
+    health: HealthCheck,
     stop: CancellationToken,
     tracker: TaskTracker,
 }
@@ -75,6 +77,11 @@ impl Worker {
         if let Some(fault) = settings.upkeep.fault() {
             return Err(Error::Settings(fault));
         }
+        if settings.auto_join && tagma_core::catalog::pod_ordinal(&settings.name).is_none() {
+            return Err(Error::Settings(
+                "--auto-join requires a pod name such as tagma-worker-0 as --name",
+            ));
+        }
         if settings.capacity == 0 {
             return Err(Error::Settings("the capacity must be greater than 0"));
         }
@@ -92,15 +99,22 @@ impl Worker {
             contact: Arc::new(Contact::new(settings.contact_limit)),
             owned: Arc::new(Owned::default()),
             tags: Arc::new(tags),
-            people: Arc::new(HeldPeople::new()),
+            people: Arc::new(HeldPeople::new(settings.list_cache_bytes)),
             store,
             gates: Gates::new(settings.exec_threads),
             quick: Arc::new(Pool::new(settings.exec_threads)?),
             pool: Arc::new(Pool::new(settings.exec_threads)?),
             threads,
         });
+        let (answers, newest) = watch::channel(Arc::<BeatAnswer>::default());
+        let supervisor = Supervisor::default();
         let handle = WorkerHandle {
             service: Arc::clone(&service),
+            health: HealthCheck {
+                service: Arc::clone(&service),
+                answers: newest,
+                supervisor: supervisor.clone(),
+            },
             stop: CancellationToken::new(),
             tracker: TaskTracker::new(),
         };
@@ -108,10 +122,12 @@ impl Worker {
             settings,
             home,
             service,
+            answers,
+            supervisor.clone(),
             handle.stop.clone(),
             handle.tracker.clone(),
         );
-        handle.tracker.spawn(life);
+        handle.tracker.spawn(supervisor.watch("main", life));
         Ok(handle)
     }
 }
@@ -120,6 +136,11 @@ impl WorkerHandle {
     /// What it answers.
     pub fn service(&self) -> &Arc<Service> {
         &self.service
+    }
+
+    /// Its liveness and readiness checks.
+    pub fn health(&self) -> HealthCheck {
+        self.health.clone()
     }
 
     /// Asks for other workers to take over what this one holds, and waits until they have, for
@@ -166,6 +187,8 @@ async fn live(
     settings: Settings,
     home: Arc<dyn Home>,
     service: Arc<Service>,
+    answers: watch::Sender<Arc<BeatAnswer>>,
+    supervisor: Supervisor,
     stop: CancellationToken,
     tracker: TaskTracker,
 ) {
@@ -174,6 +197,7 @@ async fn live(
         address: settings.address.clone(),
         zone: settings.zone.clone(),
         capacity: settings.capacity,
+        auto_join: settings.auto_join,
     };
     let registered = register(&home, &announcement, &stop).await;
     let Some(registration) = registered else {
@@ -182,7 +206,6 @@ async fn live(
     check_store(settings.store_cluster.as_deref(), &registration.cluster_id);
     let cluster_id = registration.cluster_id.clone();
     let cluster_id = service.cluster_id.get_or_init(|| cluster_id).clone();
-    let (answers, newest) = watch::channel(Arc::<BeatAnswer>::default());
     let ownership = Arc::new(Ownership {
         home: Arc::clone(&home),
         cluster_id,
@@ -191,21 +214,24 @@ async fn live(
         schemas: Arc::new(Schemas::default()),
         tags: Arc::clone(&service.tags),
         limits: settings.upkeep,
+        compaction_memory: CompactionMemory::new(settings.compaction_memory_bytes),
         owned: Arc::clone(&service.owned),
-        answers: newest,
+        answers: answers.subscribe(),
         tracker: tracker.clone(),
+        supervisor: supervisor.clone(),
     });
-    tracker.spawn(ownership.run(stop.clone()));
+    tracker.spawn(supervisor.watch("ownership", ownership.run(stop.clone())));
     let heartbeats = Arc::new(Heartbeats {
         home,
-        registration,
-        address: settings.address,
+        registration: registration.into(),
+        announcement,
         interval: settings.heartbeat,
         owned: Arc::clone(&service.owned),
         contact: Arc::clone(&service.contact),
         answers,
     });
-    tracker.spawn(heartbeats.run(tracker.clone(), stop.clone()));
+    let heartbeats = heartbeats.run(tracker.clone(), stop.clone());
+    tracker.spawn(supervisor.watch("heartbeat", heartbeats));
     watch_metrics(&service, &stop).await;
 }
 
@@ -235,5 +261,7 @@ async fn watch_metrics(service: &Service, stop: &CancellationToken) {
         service.threads.sql().report_held();
         let (open, stopped) = service.owned.counts();
         metrics::shards(open, stopped);
+        let shards = service.owned.progress();
+        metrics::unflushed(shards.iter().map(|shard| shard.hot_bytes).sum());
     }
 }

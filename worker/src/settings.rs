@@ -20,6 +20,8 @@ pub struct Settings {
     pub zone: String,
     /// How many shards it takes beside others, at least 1.
     pub capacity: u32,
+    /// Whether this is a StatefulSet's pod, which registers as a new worker after a removal.
+    pub auto_join: bool,
     /// Another role of this process: its queries and the worker's have memory, disk and time
     /// together, whatever the next four say. `None`: the worker has its own.
     pub shared_sql: Option<SqlRuntime>,
@@ -35,6 +37,10 @@ pub struct Settings {
     pub tag_cache_bytes: usize,
     /// Verified blocks of 64 KiB of runs held in memory.
     pub cached_blocks: usize,
+    /// Bytes of static lists held in memory.
+    pub list_cache_bytes: usize,
+    /// Bytes that all compactions together may use.
+    pub compaction_memory_bytes: usize,
     /// Threads that evaluate segments, and as many more that only count.
     pub exec_threads: usize,
     /// Threads that run SQL.
@@ -57,6 +63,7 @@ impl Settings {
             store_cluster: None,
             zone: String::new(),
             capacity: 1,
+            auto_join: false,
             shared_sql: None,
             spill_dir,
             spill_bytes: 16 << 30,
@@ -64,6 +71,8 @@ impl Settings {
             sql_time: Duration::from_secs(3_600),
             tag_cache_bytes: 1 << 30,
             cached_blocks: 4_096,
+            list_cache_bytes: 512 << 20,
+            compaction_memory_bytes: usize::MAX,
             exec_threads: threads,
             sql_threads: threads,
             heartbeat: Duration::from_millis(100),

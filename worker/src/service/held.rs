@@ -8,17 +8,14 @@ use super::Service;
 use super::error::{Error, Result};
 use crate::lru::Lru;
 
-/// Bytes of people that are held: 64 million.
-const HELD_BYTES: usize = 512 * 1024 * 1024;
-
 /// People by the names that plans have for them. What was not asked for lately is forgotten: the
 /// asker tells it again.
 pub struct HeldPeople(Lru<String, PeopleList>);
 
 impl HeldPeople {
-    /// Nobody yet.
-    pub(crate) fn new() -> Self {
-        Self(Lru::new(HELD_BYTES))
+    /// An empty cache of `bytes`, at 8 bytes per person.
+    pub(crate) fn new(bytes: usize) -> Self {
+        Self(Lru::new(bytes))
     }
 
     /// The sets, with people in the place of their names.
@@ -46,7 +43,8 @@ impl Service {
         self.check_cluster(cluster_id)?;
         let people = PeopleList::decode(people);
         let people = people.ok_or(Error::Request("the list of people cannot be decoded"))?;
-        let bytes = size_of_val(people.as_slice());
+        // A list that is not cached cannot be queried, so an oversized one evicts all others.
+        let bytes = size_of_val(people.as_slice()).min(self.people.0.limit());
         self.people.0.insert(name, people, bytes);
         Ok(())
     }
@@ -62,7 +60,7 @@ mod tests {
     fn names_become_people_and_unknown_ones_are_asked_for() {
         let shard = ShardId::new(1).expect("a shard");
         let people = PeopleList::new((0..3).map(|ordinal| OneId::new(shard, ordinal)));
-        let held = HeldPeople::new();
+        let held = HeldPeople::new(1_024);
         let name = |name: &str| Predicate::Held(name.to_owned());
         let sets = || vec![Predicate::Not(Box::new(name("a"))), name("a")];
         let error = held.put_into(sets()).expect_err("nobody was told");

@@ -7,19 +7,27 @@
 //! once, and each manifest names everything that the shard has.
 //! No row is dropped, which is the business of `rewrite`, so no answer changes at any index. Inputs
 //! stay stored, since readers may hold older snapshots; the manifest lists them as garbage.
+//!
+//! No output is larger than the maximum run size. A run that is too large to be merged with
+//! another of its size does not count towards its level's limit.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tagma_core::schema::TableSchema;
-use tagma_sql::run::{Partition, RunMeta, RunOptions, merge_runs};
+use tagma_sql::run::{Partition, RunMerger, RunMeta, RunOptions};
 use tagma_store::{Nonce, crash_point};
 
 use super::error::{Error, Result};
-use super::flush::{NewRun, framed};
-use super::manifest::{Checkpoint, Garbage, ShardManifest, run_key};
-use super::rewrite::or_take_back;
+use super::flush::framed;
+use super::limits::UpkeepLimits;
+use super::manifest::{ShardManifest, run_key};
+use super::rewrite::{POINTS, keys, or_take_back, replace_runs};
 use super::upkeep::Upkeep;
+
+/// Level of a run that a merge ended at the maximum size. Such runs are not merged again, so every
+/// merge reduces the number of candidates and compaction terminates.
+const FINAL_LEVEL: u8 = u8::MAX;
 
 /// Runs to merge.
 #[derive(Debug)]
@@ -30,81 +38,89 @@ struct Merge {
     runs: Vec<Arc<RunMeta>>,
 }
 
-/// A run, and those whose rows it holds.
-struct Merged {
-    run: NewRun,
-    inputs: Vec<Arc<RunMeta>>,
-}
-
 /// Merges every full level of every partition of one table, if there is one; whether there was.
 ///
 /// # Errors
 /// See [`Error`]. After any but `Lost`, everything is as before.
 pub async fn compact(upkeep: &mut Upkeep) -> Result<bool> {
-    let due = choose(&upkeep.checkpoint.manifest, upkeep.limits.runs_per_level);
+    let due = choose(&upkeep.checkpoint.manifest, &upkeep.limits);
     if due.is_empty() {
         return Ok(false);
     }
     crash_point("compaction.before_read");
+    let mut next = upkeep.checkpoint.clone();
     let (mut all, mut put) = (Vec::with_capacity(due.len()), Vec::new());
     for one in due {
-        let merged = merge(upkeep, one).await;
-        let merged = or_take_back(upkeep, &put, merged).await?;
-        put.push(merged.run.meta.key.clone());
-        all.push(merged);
+        let outputs = merge(upkeep, &one, &mut put).await;
+        let outputs = or_take_back(upkeep, &put, outputs).await?;
+        replace_runs(&mut next, &one.schema, &one.runs, &outputs);
+        all.push((one, outputs));
     }
-    let next = checkpoint(&upkeep.checkpoint, &all);
-    let points = [
-        "compaction.after_put",
-        "compaction.before_commit",
-        "compaction.after_commit",
-    ];
-    upkeep.replace(next, points).await?;
-    for Merged { run, inputs } in all {
-        let keys: Vec<String> = inputs.iter().map(|run| run.key.clone()).collect();
-        upkeep
-            .shard
-            .merged(&run.schema.name, &keys, Arc::new(run.meta));
+    upkeep.replace(next, POINTS).await?;
+    for (merge, outputs) in all {
+        let table = merge.schema.name.as_str();
+        upkeep.shard.rewritten(table, &keys(&merge.runs), outputs);
     }
     Ok(true)
 }
 
-/// Merges and puts; nothing names the result yet.
-async fn merge(upkeep: &Upkeep, merge: Merge) -> Result<Merged> {
-    let nonce = Nonce::random();
+/// Merges the runs and stores the outputs, usually one, adding their keys to `put`. No manifest
+/// references them yet.
+async fn merge(upkeep: &Upkeep, merge: &Merge, put: &mut Vec<String>) -> Result<Vec<RunMeta>> {
+    let input_bytes = merge.runs.iter().map(|run| run.bytes).sum();
+    let _memory = upkeep.compaction_memory.reserve(input_bytes).await;
+    let (section_rows, max_bytes) = (upkeep.limits.section_rows, upkeep.limits.run_bytes);
+    let (schema, runs) = (merge.schema.clone(), merge.runs.clone());
+    let blocks = upkeep.blocks.clone();
+    let open = async move { Ok(RunMerger::open(&schema, &runs, &blocks, section_rows).await?) };
+    let mut merger = on_blocking_thread(upkeep, open).await?;
     let owner = (upkeep.shard.id(), upkeep.epoch);
     let flushed = upkeep.checkpoint.manifest.flushed;
-    let options = RunOptions {
-        key: run_key(owner, &merge.schema.name, flushed, nonce),
-        level: merge.level.saturating_add(1),
-        partition: merge.partition,
-        section_rows: upkeep.limits.section_rows,
-    };
-    let (blocks, schema, inputs) = (upkeep.blocks.clone(), merge.schema, merge.runs);
-    let runtime = tokio::runtime::Handle::current();
-    let merged = tokio::task::spawn_blocking(move || {
-        let merged = runtime.block_on(merge_runs(&schema, &inputs, &blocks, &options))?;
-        let run = framed(schema, merged, nonce);
-        Ok::<_, Error>(Merged { run, inputs })
-    });
-    let shard = owner.0;
-    let mut merged = merged
-        .await
-        .map_err(|source| Error::Panicked { shard, source })??;
-    crash_point("compaction.after_merge");
-    let object = std::mem::take(&mut merged.run.object);
-    upkeep
-        .store
-        .create(&merged.run.meta.key, object, nonce)
-        .await?;
-    Ok(merged)
+    let mut outputs = Vec::new();
+    while !merger.is_finished() {
+        let (nonce, schema) = (Nonce::random(), merge.schema.clone());
+        let options = RunOptions {
+            key: run_key(owner, &schema.name, flushed, nonce),
+            level: merge.level + 1,
+            partition: merge.partition,
+            section_rows,
+        };
+        let encode = async move {
+            let encoded = merger.next_run(&options, max_bytes).await?;
+            Ok((merger, framed(schema, encoded, nonce)))
+        };
+        let mut run;
+        (merger, run) = on_blocking_thread(upkeep, encode).await?;
+        if !merger.is_finished() {
+            run.meta.level = FINAL_LEVEL;
+        }
+        crash_point("compaction.after_merge");
+        let key = &run.meta.key;
+        upkeep.store.create(key, run.object, nonce).await?;
+        put.push(key.clone());
+        outputs.push(run.meta);
+    }
+    Ok(outputs)
+}
+
+/// Runs CPU-heavy `work` outside the async runtime's threads.
+async fn on_blocking_thread<T: Send + 'static>(
+    upkeep: &Upkeep,
+    work: impl Future<Output = Result<T>> + Send + 'static,
+) -> Result<T> {
+    let (runtime, shard) = (tokio::runtime::Handle::current(), upkeep.shard.id());
+    let joined = tokio::task::spawn_blocking(move || runtime.block_on(work)).await;
+    joined.map_err(|source| Error::Panicked { shard, source })?
 }
 
 /// The full levels of the first table that has one.
-fn choose(manifest: &ShardManifest, runs_per_level: usize) -> Vec<Merge> {
+fn choose(manifest: &ShardManifest, limits: &UpkeepLimits) -> Vec<Merge> {
+    // The margin lets an output be slightly larger than its inputs without being split.
+    let input_bytes = (limits.run_bytes - limits.run_bytes / 8) as u64;
+    let can_be_merged = |run: &&RunMeta| run.level != FINAL_LEVEL && run.bytes <= input_bytes / 2;
     let due = manifest.tables.iter().map(|table| {
         let mut levels: BTreeMap<(Option<Partition>, u8), Vec<&RunMeta>> = BTreeMap::new();
-        for run in &table.runs {
+        for run in table.runs.iter().filter(can_be_merged) {
             levels
                 .entry((run.partition, run.level))
                 .or_default()
@@ -112,18 +128,28 @@ fn choose(manifest: &ShardManifest, runs_per_level: usize) -> Vec<Merge> {
         }
         let full = levels
             .into_iter()
-            .filter(|(_, runs)| runs.len() > runs_per_level);
+            .filter(|(_, runs)| runs.len() > limits.runs_per_level);
         let merges = full.map(|((partition, level), runs)| Merge {
             schema: table.schema.clone(),
             partition,
             level,
-            runs: alike(&runs).cloned().map(Arc::new).collect(),
+            runs: first_within(alike(&runs), input_bytes),
         });
         merges.collect::<Vec<_>>()
     });
     due.into_iter()
         .find(|due| !due.is_empty())
         .unwrap_or_default()
+}
+
+/// The leading runs whose total size is at most `max_bytes`.
+fn first_within<'a>(runs: impl Iterator<Item = &'a RunMeta>, max_bytes: u64) -> Vec<Arc<RunMeta>> {
+    let mut total = 0;
+    let within = runs.take_while(|run| {
+        total += run.bytes;
+        total <= max_bytes
+    });
+    within.cloned().map(Arc::new).collect()
 }
 
 /// Those runs of a full level that are merged.
@@ -144,24 +170,6 @@ fn rows_merged(mut rows: Vec<u64>) -> u64 {
         }
     }
     0
-}
-
-fn checkpoint(base: &Checkpoint, merged: &[Merged]) -> Checkpoint {
-    let mut next = base.clone();
-    let since = next.manifest.flushed;
-    for Merged { run, inputs } in merged {
-        let is_input = |run: &RunMeta| inputs.iter().any(|input| input.key == run.key);
-        let table = next.manifest.table_mut(&run.schema);
-        table.runs.retain(|run| !is_input(run));
-        table.runs.push(run.meta.clone());
-        let garbage = inputs.iter().map(|run| Garbage {
-            key: run.key.clone(),
-            bytes: run.bytes,
-            since,
-        });
-        next.manifest.garbage.extend(garbage);
-    }
-    next
 }
 
 #[cfg(test)]

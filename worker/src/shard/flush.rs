@@ -18,7 +18,7 @@ use tagma_store::{Nonce, ObjectBuilder, ObjectKind, crash_point};
 use super::error::{Error, Result};
 use super::manifest::{Checkpoint, run_key};
 use super::partition;
-use super::state::ShardState;
+use super::state::{HotRows, ShardState};
 use super::upkeep::Upkeep;
 
 /// Rows for one run.
@@ -89,25 +89,42 @@ async fn hot_parts(upkeep: &Upkeep, state: &ShardState) -> Result<Vec<Part>> {
     let mut parts = Vec::new();
     for (name, table) in &state.tables {
         let hot = table.hot.iter().flat_map(|hot| &hot.batches);
-        let batches: Vec<RecordBatch> = hot.cloned().collect();
-        if batches.is_empty() {
-            continue;
-        }
         let mut looks: Vec<SchemaRef> = Vec::new();
-        for batch in &batches {
+        for batch in hot {
             if !looks.iter().any(|known| *known == batch.schema()) {
                 looks.push(batch.schema());
             }
         }
+        if looks.is_empty() {
+            continue;
+        }
         let home = (&upkeep.home, upkeep.cluster_id.as_str());
         let schema = upkeep.schemas.of(home, name, &looks).await?;
-        parts.push(Part {
-            schema,
+        let groups = group_by_size(&table.hot, upkeep.limits.run_bytes);
+        parts.extend(groups.into_iter().map(|batches| Part {
+            schema: schema.clone(),
             partition: None,
             batches,
-        });
+        }));
     }
     Ok(parts)
+}
+
+/// Groups consecutive entries' rows so that a group is at most `max_bytes` before encoding. An
+/// entry is never split.
+fn group_by_size(entries: &[Arc<HotRows>], max_bytes: usize) -> Vec<Vec<RecordBatch>> {
+    let (mut groups, mut group, mut bytes) = (Vec::new(), Vec::new(), 0);
+    for entry in entries {
+        if bytes + entry.bytes > max_bytes {
+            groups.push(std::mem::take(&mut group));
+            bytes = 0;
+        }
+        group.extend(entry.batches.iter().cloned());
+        bytes += entry.bytes;
+    }
+    groups.push(group);
+    groups.retain(|group| !group.is_empty());
+    groups
 }
 
 fn split_large(parts: Vec<Part>, state: &ShardState, threshold: u64) -> Result<Vec<Part>> {

@@ -20,6 +20,7 @@ use super::error::Error;
 use super::manifest::ShardManifest;
 use super::section::Section;
 use super::state::{OutOfStep, ShardState};
+use super::unflushed_limit::UnflushedLimit;
 
 /// How a shard is doing.
 #[derive(Debug, Clone)]
@@ -50,6 +51,9 @@ pub struct Shard {
     writing: Mutex<Option<Instant>>,
     news: watch::Sender<(LogIndex, Status)>,
     closed: CancellationToken,
+    unflushed_limit: UnflushedLimit,
+    /// The cluster's log index when this worker opened the shard.
+    catch_up_index: AtomicU64,
 }
 
 impl Shard {
@@ -63,6 +67,8 @@ impl Shard {
             writing: Mutex::new(None),
             news,
             closed: CancellationToken::new(),
+            unflushed_limit: UnflushedLimit::default(),
+            catch_up_index: AtomicU64::new(0),
         }
     }
 
@@ -101,6 +107,21 @@ impl Shard {
         &self.closed
     }
 
+    /// The memory limit for its unflushed rows.
+    pub fn unflushed_limit(&self) -> &UnflushedLimit {
+        &self.unflushed_limit
+    }
+
+    /// Sets the index that the shard must apply to count as caught up.
+    pub fn set_catch_up_index(&self, index: LogIndex) {
+        self.catch_up_index.store(index.0, Ordering::Relaxed);
+    }
+
+    /// Whether it has applied everything that was committed when it was opened.
+    pub fn is_caught_up(&self) -> bool {
+        self.state.load().applied.0 >= self.catch_up_index.load(Ordering::Relaxed)
+    }
+
     /// Since when something waits to be flushed.
     pub fn unflushed_since(&self) -> Option<Instant> {
         *self.writing.lock()
@@ -136,12 +157,6 @@ impl Shard {
         self.publish(next);
     }
 
-    /// Puts `merged` in the place of the runs with the keys `inputs`.
-    pub fn merged(&self, table: &Name, inputs: &[String], merged: Arc<RunMeta>) {
-        let _writing = self.writing.lock();
-        self.publish(self.state.load().with_merge(table, inputs, merged));
-    }
-
     /// Takes a manifest that another worker has put: rows that are in its runs leave memory.
     /// `false`: the shard has not got as far.
     pub fn adopt(&self, manifest: &ShardManifest) -> bool {
@@ -156,8 +171,8 @@ impl Shard {
         true
     }
 
-    /// Puts `new` in the place of the runs of `table` with the keys `old`, which hold rows besides
-    /// that nobody can read.
+    /// Replaces the runs of `table` with the keys `old` by `new`, which have the same readable
+    /// rows.
     pub fn rewritten(&self, table: &str, old: &[String], new: Vec<RunMeta>) {
         let _writing = self.writing.lock();
         self.publish(self.state.load().with_rewritten(table, old, new));

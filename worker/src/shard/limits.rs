@@ -20,6 +20,9 @@ const CLEAN_INTERVAL: Duration = Duration::from_secs(15 * 60);
 /// Longer than any question takes.
 const CLEAN_WINDOW: Duration = Duration::from_secs(60 * 60);
 
+/// Maximum size of a run's object, which is written with one request to the object store.
+pub const RUN_BYTES_MAX: usize = 256 * 1024 * 1024;
+
 /// Limits of the upkeep of a shard.
 #[derive(Debug, Clone)]
 pub struct UpkeepLimits {
@@ -35,6 +38,10 @@ pub struct UpkeepLimits {
     pub section_rows: usize,
     /// Runs that a level may hold, at least 1; with one more they are merged.
     pub runs_per_level: usize,
+    /// Maximum size of a run, from 1 to [`RUN_BYTES_MAX`].
+    pub run_bytes: usize,
+    /// Memory for the unflushed rows of all shards of the worker, which get equal parts of it.
+    pub unflushed_bytes: usize,
     /// How often the shard's objects are listed for those that nobody reads, above 0.
     pub clean_interval: Duration,
     /// For how long they stay: as long as anybody reads by an older manifest.
@@ -50,6 +57,8 @@ impl Default for UpkeepLimits {
             partition_rows: PARTITION_ROWS,
             section_rows: SECTION_ROWS,
             runs_per_level: RUNS_PER_LEVEL_MAX,
+            run_bytes: RUN_BYTES_MAX,
+            unflushed_bytes: usize::MAX,
             clean_interval: CLEAN_INTERVAL,
             clean_window: CLEAN_WINDOW,
         }
@@ -79,6 +88,10 @@ impl UpkeepLimits {
                 "runs per level must be greater than 0",
             ),
             (
+                !(1..=RUN_BYTES_MAX).contains(&self.run_bytes),
+                "the maximum run size must be greater than 0 and at most 256 MiB",
+            ),
+            (
                 self.clean_interval.is_zero(),
                 "the cleanup interval must be greater than 0",
             ),
@@ -100,7 +113,7 @@ impl UpkeepLimits {
             .tables
             .values()
             .any(|table| table.hot_rows() >= self.rows);
-        old || large || state.hot_bytes() >= self.bytes
+        old || large || state.hot_bytes() >= self.bytes.min(shard.unflushed_limit().flush_bytes())
     }
 }
 

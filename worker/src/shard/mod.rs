@@ -10,6 +10,7 @@
 mod clean;
 mod commit;
 mod compaction;
+mod compaction_memory;
 mod error;
 mod expiry;
 mod flush;
@@ -27,15 +28,17 @@ mod tail;
 #[cfg(test)]
 mod tests;
 mod undone;
+mod unflushed_limit;
 mod upkeep;
 
 pub use self::clean::{Dead, clean};
 pub use self::compaction::compact;
+pub use self::compaction_memory::CompactionMemory;
 pub use self::error::{Error, Result};
 pub use self::expiry::expire_letters;
 pub use self::flush::flush;
 pub use self::handle::{Shard, Status};
-pub use self::limits::UpkeepLimits;
+pub use self::limits::{RUN_BYTES_MAX, UpkeepLimits};
 pub use self::manifest::{Checkpoint, Garbage, ShardManifest, TableManifest};
 pub use self::open::{open, read_checkpoint};
 pub use self::schemas::{Schemas, built_in};
@@ -43,4 +46,5 @@ pub use self::section::Section;
 pub use self::state::{HotRows, ShardState, TableState};
 pub use self::tail::follow;
 pub use self::undone::drop_undone;
+pub use self::unflushed_limit::UnflushedLimit;
 pub use self::upkeep::Upkeep;

@@ -32,6 +32,7 @@ pub(super) async fn rewrite(
     run: &Arc<RunMeta>,
     stays: impl Fn(RecordBatch) -> Result<RecordBatch, ArrowError> + Send + 'static,
 ) -> Result<Option<RunMeta>> {
+    let _memory = upkeep.compaction_memory.reserve(run.bytes).await;
     let nonce = Nonce::random();
     let owner = (upkeep.shard.id(), upkeep.epoch);
     let flushed = upkeep.checkpoint.manifest.flushed;

@@ -266,17 +266,6 @@ impl ShardState {
         next
     }
 
-    /// The state in which `merged` stands for the runs of `table` with the keys `inputs`.
-    pub fn with_merge(&self, table: &Name, inputs: &[String], merged: Arc<RunMeta>) -> Self {
-        let mut next = self.clone();
-        if let Some(table) = next.tables.get_mut(table) {
-            let table = Arc::make_mut(table);
-            table.runs.retain(|run| !inputs.contains(&run.key));
-            table.runs.push(merged);
-        }
-        next
-    }
-
     /// The state in which `new` stand for the runs of `table` with the keys `old`.
     pub fn with_rewritten(&self, table: &str, old: &[String], new: Vec<RunMeta>) -> Self {
         let mut next = self.clone();

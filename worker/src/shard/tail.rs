@@ -20,6 +20,9 @@ use crate::agent::{Home, HomeError, TailEntry, TailFrom, TailMessage};
 const PAUSE_FIRST: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 
+/// Interval between checks of whether a flush has freed memory.
+const FLUSH_POLL: Duration = Duration::from_millis(20);
+
 /// Why following ended at one coordinator.
 enum Ended {
     /// The line broke.
@@ -141,6 +144,7 @@ async fn take(shard: &Arc<Shard>, message: TailMessage) -> Result<(), (LogIndex,
         if index <= shard.state().applied {
             continue;
         }
+        wait_for_memory(shard).await;
         let section = decode(shard, entry).await.map_err(|error| (index, error))?;
         shard.apply(index, section).map_err(|source| {
             let shard = shard.id();
@@ -156,6 +160,18 @@ async fn take(shard: &Arc<Shard>, message: TailMessage) -> Result<(), (LogIndex,
     }
     shard.advance(message.through);
     Ok(())
+}
+
+/// Waits while the shard's unflushed rows are at their memory limit.
+async fn wait_for_memory(shard: &Shard) {
+    let is_full = || {
+        let state = shard.state();
+        let limit = shard.unflushed_limit();
+        limit.pauses_journal(state.hot_bytes(), state.applied)
+    };
+    while is_full() {
+        tokio::time::sleep(FLUSH_POLL).await;
+    }
 }
 
 /// Decodes away from the threads that wait for IO; whatever bytes do to the decoder ends there.

@@ -19,6 +19,7 @@ mod keyed;
 mod landing;
 mod letters;
 mod live;
+mod memory;
 mod parting;
 mod replicas;
 mod undone;
@@ -70,6 +71,7 @@ impl World {
             schemas: Arc::default(),
             owned: self.home.answers.subscribe(),
             limits: UpkeepLimits::default(),
+            compaction_memory: CompactionMemory::new(usize::MAX),
             base: key,
             base_since: LogIndex::ZERO,
             checkpoint,

@@ -13,6 +13,7 @@ use tokio::sync::watch;
 
 use super::clean::Dead;
 use super::commit::commit;
+use super::compaction_memory::CompactionMemory;
 use super::error::Result;
 use super::handle::Shard;
 use super::limits::UpkeepLimits;
@@ -40,6 +41,8 @@ pub struct Upkeep {
     pub owned: watch::Receiver<Arc<BeatAnswer>>,
     /// When to flush and merge.
     pub limits: UpkeepLimits,
+    /// Memory for compactions, shared with the worker's other shards.
+    pub compaction_memory: CompactionMemory,
     /// Key of the manifest that stands; `None`: none yet.
     pub base: Option<String>,
     /// An index at which it stands: answers from before say nothing about it.

@@ -18,7 +18,7 @@ use crate::exec::SqlThreads;
 use crate::lru::Lru;
 use crate::metrics;
 
-/// Bytes of manifests that are held beside sections.
+/// Maximum size of the manifest cache, which is otherwise an eighth of the section cache.
 const MANIFEST_BYTES: usize = 64 * 1024 * 1024;
 
 /// Why a tag version cannot be read.
@@ -89,7 +89,7 @@ impl Tags {
     pub fn new(store: Store, bytes: usize, threads: Arc<SqlThreads>) -> Self {
         Self {
             store,
-            manifests: Lru::new(MANIFEST_BYTES),
+            manifests: Lru::new(MANIFEST_BYTES.min(bytes / 8)),
             sections: Lru::new(bytes),
             live: LiveTags::new(threads, bytes),
         }

@@ -15,9 +15,12 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::supervisor::Supervisor;
 use super::upkeep::{keep_up, keep_up_live_for_a_while};
-use crate::agent::{BeatAnswer, Home, Owned, OwnedShard, Role};
-use crate::shard::{self, Checkpoint, Dead, Schemas, Shard, Status, Upkeep, UpkeepLimits};
+use crate::agent::{BeatAnswer, Home, Owned, OwnedShard, Role, Slot};
+use crate::shard::{
+    self, Checkpoint, CompactionMemory, Dead, Schemas, Shard, Status, Upkeep, UpkeepLimits,
+};
 use crate::tags::Tags;
 
 const PAUSE_FIRST: Duration = Duration::from_millis(100);
@@ -39,12 +42,16 @@ pub struct Ownership {
     pub tags: Arc<Tags>,
     /// When shards flush and merge.
     pub limits: UpkeepLimits,
+    /// Memory that the compactions of all shards share.
+    pub compaction_memory: CompactionMemory,
     /// The shards.
     pub owned: Arc<Owned>,
     /// The newest answer to a heartbeat.
     pub answers: watch::Receiver<Arc<BeatAnswer>>,
     /// All tasks.
     pub tracker: TaskTracker,
+    /// Records panics of the shards' tasks.
+    pub supervisor: Supervisor,
 }
 
 /// The manifest of a shard that stands, as far as this worker knows.
@@ -68,18 +75,37 @@ impl Ownership {
             let answer = Arc::clone(&answers.borrow_and_update());
             for (held, closed) in self.owned.follow(&answer) {
                 let this = Arc::clone(&self);
-                self.tracker
-                    .spawn(async move { this.hold(held, closed).await });
+                let hold = async move { this.hold(held, closed).await };
+                self.tracker.spawn(self.supervisor.watch("shard", hold));
             }
+            self.update_unflushed_limits(&answer);
             self.owned.raise_floors(answer.oldest_kept);
         }
         self.owned.close_all();
+    }
+
+    /// The memory for the unflushed rows of each shard: all assigned shards get the same.
+    fn unflushed_bytes_per_shard(&self, answer: &BeatAnswer) -> usize {
+        self.limits.unflushed_bytes / answer.held().count().max(1)
+    }
+
+    fn update_unflushed_limits(&self, answer: &BeatAnswer) {
+        let bytes = self.unflushed_bytes_per_shard(answer);
+        for (_, held) in answer.held() {
+            if let Some(Slot::Open(shard)) = self.owned.slot(held.shard) {
+                shard.unflushed_limit().update(bytes, held.flushed);
+            }
+        }
     }
 
     async fn hold(&self, held: OwnedShard, closed: CancellationToken) {
         let Some((shard, standing)) = self.open(held, &closed).await else {
             return;
         };
+        let answer = Arc::clone(&self.answers.borrow());
+        shard.set_catch_up_index(answer.applied);
+        let bytes = self.unflushed_bytes_per_shard(&answer);
+        shard.unflushed_limit().update(bytes, shard.state().flushed);
         // Taken away, perhaps, at the last moment.
         if closed.is_cancelled() || !self.owned.opened(&shard) {
             return;
@@ -87,8 +113,8 @@ impl Ownership {
         let (id, applied) = (shard.id(), shard.state().applied);
         tracing::info!(shard = %id, epoch = %shard.epoch(), %applied, "shard opened");
         let (home, cluster) = (Arc::clone(&self.home), self.cluster_id.clone());
-        self.tracker
-            .spawn(shard::follow(Arc::clone(&shard), home, cluster));
+        let follow = shard::follow(Arc::clone(&shard), home, cluster);
+        self.tracker.spawn(self.supervisor.watch("journal", follow));
         self.serve(&shard, Some(standing)).await;
         tracing::info!(shard = %id, "shard closed");
         self.owned.close(&shard);
@@ -238,6 +264,7 @@ impl Ownership {
             schemas: Arc::clone(&self.schemas),
             owned: self.answers.clone(),
             limits: self.limits.clone(),
+            compaction_memory: self.compaction_memory.clone(),
             base: standing.manifest,
             // It is that of an answer, and answers never go back.
             base_since: LogIndex::ZERO,

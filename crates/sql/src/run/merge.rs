@@ -1,12 +1,12 @@
-//! Compaction: several runs → one.
+//! Compaction: several runs → one, or a series of runs of bounded size.
 //!
 //! Reads each section as a stream through the verified reader, so memory is a few batches per
 //! section and the encoded result. [`merge_runs`] drops no row; which ones [`rows_staying`] drops
 //! is the caller's business: what may go, and below which floor, is not known here.
 
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
 use std::collections::binary_heap::PeekMut;
+use std::collections::{BTreeSet, BinaryHeap};
 use std::sync::Arc;
 
 use arrow::array::{Array, RecordBatch, StringArray};
@@ -24,6 +24,9 @@ use super::split::{EventCounts, events, split};
 use super::verified::BlockReader;
 
 const BATCH_ROWS: usize = 8_192;
+
+/// One part in this many of a run's maximum size is reserved for footers, checksums and the frame.
+const METADATA_DIVISOR: usize = 16;
 
 /// Merges `runs` of `table` into one run with the same rows.
 ///
@@ -61,23 +64,117 @@ async fn merge_staying(
     options: &RunOptions,
     stays: impl Fn(RecordBatch) -> Result<RecordBatch, ArrowError>,
 ) -> Result<EncodedRun, Error> {
-    let mut sources = Vec::new();
-    for run in runs {
-        for section in 0..run.sections.len() {
-            sources.push(SectionSource::new(reader.clone(), Arc::clone(run), section));
-        }
-    }
-    let counts = count_events(table, &sources).await?;
-    let pure = counts.frequent(options.section_rows);
+    let mut merger = RunMerger::open(table, runs, reader, options.section_rows).await?;
     let mut writer = RunWriter::new(table);
-    let mut merge = Merge::open(table, &sources).await?;
-    while let Some(batch) = merge.next_batch().await? {
-        let batch = stays(batch)?;
-        for (event, rows) in split(&batch, events(table, &batch)?, &pure)? {
-            writer.write(event, &rows)?;
-        }
+    while let Some(batch) = merger.merge.next_batch().await? {
+        write_by_event(&mut writer, table, &stays(batch)?, &merger.frequent_events)?;
     }
     writer.finish(options)
+}
+
+/// Merges runs into a series of runs of bounded size, one at a time.
+///
+/// The size of the inputs does not bound the output: for example, two dictionaries that each fit
+/// into a column chunk may not fit together.
+pub struct RunMerger {
+    table: TableSchema,
+    /// Events that get a section of their own.
+    frequent_events: BTreeSet<String>,
+    merge: Merge,
+    /// Merged rows that are not written yet.
+    pending: Option<RecordBatch>,
+}
+
+impl RunMerger {
+    /// Opens `runs` of `table`. `section_rows` is as in [`RunOptions`].
+    ///
+    /// # Errors
+    /// As [`merge_runs`].
+    pub async fn open(
+        table: &TableSchema,
+        runs: &[Arc<RunMeta>],
+        reader: &BlockReader,
+        section_rows: usize,
+    ) -> Result<Self, Error> {
+        let mut sources = Vec::new();
+        for run in runs {
+            for section in 0..run.sections.len() {
+                sources.push(SectionSource::new(reader.clone(), Arc::clone(run), section));
+            }
+        }
+        let counts = count_events(table, &sources).await?;
+        Ok(Self {
+            table: table.clone(),
+            frequent_events: counts.frequent(section_rows),
+            merge: Merge::open(table, &sources).await?,
+            pending: None,
+        })
+    }
+
+    /// Whether every row has been returned in a run.
+    pub fn is_finished(&self) -> bool {
+        self.pending.is_none() && self.merge.heap.is_empty()
+    }
+
+    /// Encodes the next rows as a run of at most `max_bytes`. A run gets at least one row, even if
+    /// that row alone is larger.
+    ///
+    /// # Errors
+    /// As [`merge_runs`].
+    pub async fn next_run(
+        &mut self,
+        options: &RunOptions,
+        max_bytes: usize,
+    ) -> Result<EncodedRun, Error> {
+        let capacity = max_bytes - max_bytes / METADATA_DIVISOR;
+        let mut writer = RunWriter::new(&self.table);
+        loop {
+            if self.pending.is_none() {
+                self.pending = self.merge.next_batch().await?;
+            }
+            let Some(batch) = self.pending.take() else {
+                break;
+            };
+            let free = capacity.saturating_sub(writer.estimated_bytes());
+            let rows = rows_that_fit(&batch, free).max(usize::from(writer.is_empty()));
+            let rest = batch.num_rows() - rows;
+            self.pending = (rest > 0).then(|| batch.slice(rows, rest));
+            if rows == 0 {
+                break;
+            }
+            let head = batch.slice(0, rows);
+            write_by_event(&mut writer, &self.table, &head, &self.frequent_events)?;
+        }
+        writer.finish(options)
+    }
+}
+
+/// A number of leading rows of `batch` whose unencoded size is at most `bytes`.
+fn rows_that_fit(batch: &RecordBatch, bytes: usize) -> usize {
+    let size = |rows| -> usize {
+        let columns = batch.columns().iter().map(|column| {
+            let size = column.slice(0, rows).to_data().get_slice_memory_size();
+            size.unwrap_or_else(|_| column.get_array_memory_size())
+        });
+        columns.sum()
+    };
+    let mut rows = batch.num_rows();
+    while rows > 0 && size(rows) > bytes {
+        rows /= 2;
+    }
+    rows
+}
+
+fn write_by_event(
+    writer: &mut RunWriter<'_>,
+    table: &TableSchema,
+    batch: &RecordBatch,
+    frequent_events: &BTreeSet<String>,
+) -> Result<(), Error> {
+    for (event, rows) in split(batch, events(table, batch)?, frequent_events)? {
+        writer.write(event, &rows)?;
+    }
+    Ok(())
 }
 
 async fn count_events(

@@ -34,7 +34,7 @@ mod verified;
 pub(crate) use self::encode::as_read;
 pub use self::encode::encode_run;
 pub use self::error::{Error, find};
-pub use self::merge::{merge_runs, rows_staying};
+pub use self::merge::{RunMerger, merge_runs, rows_staying};
 pub use self::meta::{Bounds, Partition, RunMeta, SectionMeta};
 pub use self::order::sort_columns;
 pub(crate) use self::order::sorted;

@@ -64,6 +64,17 @@ impl<'a> RunWriter<'a> {
         section.write(self.table, rows)
     }
 
+    /// Whether no row has been written.
+    pub(super) fn is_empty(&self) -> bool {
+        self.sections.is_empty()
+    }
+
+    /// Estimated size of the run so far, without footers and checksums.
+    pub(super) fn estimated_bytes(&self) -> usize {
+        let sections = self.sections.values();
+        sections.map(SectionWriter::estimated_bytes).sum()
+    }
+
     pub(super) fn finish(self, options: &RunOptions) -> Result<EncodedRun, Error> {
         let written = self.sections.into_values().map(SectionWriter::finish);
         let written = written.collect::<Result<Vec<_>, _>>()?;

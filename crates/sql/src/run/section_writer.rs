@@ -55,6 +55,11 @@ impl SectionWriter {
         Ok(())
     }
 
+    /// Estimated size of the section so far, without its footer.
+    pub(super) fn estimated_bytes(&self) -> usize {
+        self.writer.bytes_written() + self.writer.in_progress_size()
+    }
+
     /// The section's bytes; its offset is for the caller to set.
     pub(super) fn finish(self) -> Result<(Vec<u8>, SectionMeta), Error> {
         let bytes = self.writer.into_inner()?;

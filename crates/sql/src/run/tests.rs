@@ -132,6 +132,32 @@ fn merging_keeps_every_row_in_order() {
 }
 
 #[test]
+fn a_bounded_merge_splits_the_rows_into_runs_below_the_limit() {
+    const MAX_BYTES: usize = 192 * 1024;
+    let world = World::new();
+    let table = table("t", TableKind::Events);
+    let rows = random_rows(&mut StdRng::seed_from_u64(5), 30_000);
+    let inputs = rows.chunks(10_000).enumerate().map(|(number, part)| {
+        let options = options(&format!("part-{number}"), 2_000);
+        let run = encode_run(&table, &[batch(&table, part)], &options).expect("encodes");
+        Arc::new(world.put(run))
+    });
+    let inputs: Vec<Arc<RunMeta>> = inputs.collect();
+    let merger = RunMerger::open(&table, &inputs, world.runtime.reader(), 6_000);
+    let mut merger = block_on(merger).expect("opens");
+    let mut outputs = Vec::new();
+    while !merger.is_finished() {
+        let options = options(&format!("merged-{}", outputs.len()), 6_000);
+        let run = block_on(merger.next_run(&options, MAX_BYTES)).expect("merges");
+        assert!(run.bytes.len() <= MAX_BYTES, "{} bytes", run.bytes.len());
+        outputs.push(all_rows(&world, &table, &world.put(run)));
+    }
+    assert!((3..12).contains(&outputs.len()), "{} runs", outputs.len());
+    let merged = concat_batches(&crate::stored_schema(&table), &outputs).expect("one schema");
+    assert!(merged == sorted(&table, &batch(&table, &rows)).expect("sorts"));
+}
+
+#[test]
 fn a_flipped_bit_is_an_error_that_names_the_object() {
     let world = World::new();
     let table = table("t", TableKind::Events);
