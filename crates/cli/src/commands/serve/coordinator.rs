@@ -3,20 +3,23 @@
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, sync::Arc};
 
 use tagma_client::Failure;
-use tagma_coordinator::{Coordinator, Settings, WorkerConnector};
+use tagma_coordinator::{Coordinator, HashKey, Settings, WorkerConnector};
 use tagma_core::limits::SHARDS_DEFAULT;
-use tagma_proto::channel::connect;
+use tagma_proto::channel::Connector;
 
 use super::{
+    client_port::ClientPortArgs,
     grpc::Listener,
+    internal_port::{self, trimmed},
     keep::KeepArgs,
     key,
     load_limits::LoadLimitArgs,
-    log::LogArgs,
-    metrics,
-    parts::run_until_left,
+    memory::Pools,
     peers::{parse_id, parse_peers},
+    process::{Process, ProcessArgs},
     sql_limits::SqlLimitArgs,
+    status::Roles,
+    tls::InternalTlsArgs,
     tuning::CoordinatorTuning,
 };
 use crate::{
@@ -47,6 +50,12 @@ pub(crate) struct CoordinatorArgs {
     /// Listen address for gRPC
     #[arg(long, value_name = "ADDR")]
     listen: SocketAddr,
+    /// Separate listen address for calls from other nodes [default: they use --listen]
+    ///
+    /// With it, --listen serves only clients, and --advertise, --peers, --join and the workers'
+    /// --coordinators name this port.
+    #[arg(long, value_name = "ADDR")]
+    internal_listen: Option<SocketAddr>,
     /// URL at which other nodes reach this coordinator
     #[arg(long, value_name = "URL")]
     advertise: String,
@@ -62,6 +71,10 @@ pub(crate) struct CoordinatorArgs {
         conflicts_with = "peers"
     )]
     join: Vec<String>,
+    /// Join automatically as a pod of a StatefulSet, whose name is given by --id, even if it is
+    /// not in --peers, was removed, or has lost its data
+    #[arg(long, requires = "id", conflicts_with = "join")]
+    auto_join: bool,
     /// Cluster name, the same on all coordinators; coordinators with another name are rejected
     #[arg(long, value_name = "NAME", default_value = "tagma",
         value_parser = clap::builder::NonEmptyStringValueParser::new())]
@@ -86,13 +99,17 @@ pub(crate) struct CoordinatorArgs {
     /// coordinator.
     #[arg(long, value_name = "FILE")]
     key: Option<PathBuf>,
-    /// Listen address for /metrics and /healthz over HTTP [default: disabled]
+    /// Listen address for /metrics, /healthz and /readyz over HTTP [default: disabled]
     #[arg(long, value_name = "ADDR")]
     metrics: Option<SocketAddr>,
     #[command(flatten)]
-    keep: KeepArgs,
+    process: ProcessArgs,
     #[command(flatten)]
-    log: LogArgs,
+    clients: ClientPortArgs,
+    #[command(flatten)]
+    internal_tls: InternalTlsArgs,
+    #[command(flatten)]
+    keep: KeepArgs,
     #[command(flatten)]
     bucket: BucketArgs,
     #[command(flatten)]
@@ -108,33 +125,81 @@ pub(crate) struct CoordinatorArgs {
 /// # Errors
 /// Where it cannot start, or the log cannot be closed.
 pub(crate) async fn run(args: &CoordinatorArgs, console: &mut Console) -> Result<(), Failure> {
-    args.check()?;
-    args.log.start();
+    args.check_ports()?;
+    args.check_members()?;
     let data = DataDirectory::lock(&args.data)?;
     let listener = Listener::bind(args.listen).await?;
-    metrics::start(args.metrics).await?;
-    let coordinator = start_coordinator(args, &data).await?;
+    let process = Process::start(&args.process, "coordinator", &args.advertise, args.metrics);
+    let mut process = process.await?;
+    let listener = args.clients.configure(listener)?;
+    let tls = args.internal_tls.load()?;
+    let starting = start_coordinator(args, &data, tls.connector.clone(), process.memory.pools());
+    let mut internal = None;
+    if let Some(address) = args.internal_listen {
+        let listener = Listener::bind(address).await?;
+        internal = Some(internal_port::configure(listener, tls));
+    }
+    let Some(started) = process.unless_stopped(starting).await else {
+        return Ok(());
+    };
+    let coordinator = started?;
     let number = coordinator.number();
     let line = format!("ready: {} as coordinator {number}", listener.url());
-    let running = listener.serve(coordinator.routes()).await;
+    let running = match internal {
+        None => vec![process.serve(listener, coordinator.routes())],
+        Some(internal) => {
+            let listener = listener.without_leader_address();
+            vec![
+                process.serve(listener, coordinator.public_routes()),
+                process.serve(internal, coordinator.internal_routes()),
+            ]
+        }
+    };
     let ready = async {
         let ready = coordinator.ready().await;
         ready.map_err(|error| failed("the cluster did not become ready", error.kind(), &error))
     };
-    // Whoever writes while it stops is passed on to the next leader.
-    let farewell = coordinator.hand_over();
-    let outcome = run_until_left(running, ready, &line, console, farewell).await;
+    let roles = Roles::Coordinator(coordinator.health());
+    let outcome = process.run(roles, ready, &line, console).await;
+    // Writes that arrive during the hand-over are forwarded to the next leader.
+    process.drain(coordinator.hand_over(), running).await;
     let closed = coordinator.shutdown().await;
+    process.finish().await;
     outcome?;
     closed.map_err(|error| failed("cannot close the log", error.kind(), &error))
 }
 
 impl CoordinatorArgs {
-    fn check(&self) -> Result<(), Failure> {
+    /// Rejects security settings that would leave the calls between nodes open or unusable.
+    fn check_ports(&self) -> Result<(), Failure> {
+        let has_port = self.internal_listen.is_some();
+        let has_tls = self.internal_tls.is_enabled();
+        let problem = if self.clients.has_auth() && !(has_port && has_tls) {
+            "--auth requires --internal-listen with --internal-tls-cert, --internal-tls-key and \
+             --internal-tls-ca: otherwise any client could call the services for nodes"
+        } else if has_tls && !has_port {
+            "--internal-tls-cert requires --internal-listen, the port that it protects"
+        } else if self.clients.has_tls() && !has_port {
+            "--tls-cert requires --internal-listen, because other nodes cannot connect to a client \
+             port that uses TLS"
+        } else if self.internal_listen == Some(self.listen) && self.listen.port() != 0 {
+            "--internal-listen must differ from --listen"
+        } else {
+            return Ok(());
+        };
+        Err(Failure::Usage(problem.to_owned()))
+    }
+
+    fn check_members(&self) -> Result<(), Failure> {
+        let tls = &self.internal_tls;
+        tls.check_urls("--advertise", [&self.advertise])?;
+        tls.check_urls("--join", &trimmed(&self.join))?;
         let (Some(id), Some(peers)) = (self.id, &self.peers) else {
             return Ok(());
         };
+        tls.check_urls("--peers", peers.values())?;
         match peers.get(&id) {
+            None if self.auto_join => Ok(()),
             None => Err(Failure::Usage(format!(
                 "--id {id} is not listed in --peers"
             ))),
@@ -146,40 +211,50 @@ impl CoordinatorArgs {
             Some(_) => Ok(()),
         }
     }
+
+    /// Only the sole initial coordinator may generate a key. With `--auto-join`, a named key is
+    /// shared with the pods that join later, so it must exist.
+    fn load_key(&self, data: &DataDirectory) -> Result<HashKey, Failure> {
+        let named = self.key.as_deref();
+        let peers = self.peers.as_ref();
+        let is_alone = peers.is_some_and(|peers| peers.keys().copied().eq(self.id));
+        if is_alone && !(self.auto_join && named.is_some()) {
+            return key::of_single(named, data.path());
+        }
+        key::of_cluster(named)
+    }
 }
 
-/// Starts the role; workers are reached over the network.
+/// Starts the role; other nodes are reached over the network.
 async fn start_coordinator(
     args: &CoordinatorArgs,
     data: &DataDirectory,
+    connector: Connector,
+    pools: Pools,
 ) -> Result<Coordinator, Failure> {
-    let named = args.key.as_deref();
-    let peers = args.peers.clone().unwrap_or_default();
-    let key = match peers.len() {
-        1 => key::of_single(named, data.path())?,
-        _ => key::of_cluster(named)?,
-    };
+    let key = args.load_key(data)?;
     let store = open_store(args.store.clone(), &args.bucket).await?;
-    let connector: WorkerConnector =
-        Arc::new(|address: &str| connect(address).map_err(|error| error.to_string()));
-    let single = Settings::single(data.path().to_owned(), args.advertise.clone());
     let mut settings = Settings {
         cluster: args.cluster.clone(),
         node: args.id.unwrap_or(0),
-        members: peers,
-        join: args
-            .join
-            .iter()
-            .map(|peer| peer.trim().to_owned())
-            .collect(),
+        members: args.peers.clone().unwrap_or_default(),
+        join: trimmed(&args.join),
+        auto_join: args.auto_join,
         shards: args.shards,
         zone: args.timezone.clone(),
-        ..single
+        connector: connector.clone(),
+        ..Settings::single(data.path().to_owned(), args.advertise.clone())
     };
-    args.keep.set(&mut settings);
-    args.sql.set_coordinator(&mut settings);
+    pools.set_coordinator(&mut settings);
+    args.clients.set(&mut settings)?;
+    args.keep.set(args.sql.time(), &mut settings);
+    args.sql.set_coordinator(&pools, &mut settings);
     args.load.set(&mut settings);
     args.tuning.set(&mut settings);
-    let started = Coordinator::start(settings, store, key, connector).await;
+    let workers: WorkerConnector = Arc::new(move |address: &str| {
+        let channel = connector.connect(address);
+        channel.map_err(|error| error.to_string())
+    });
+    let started = Coordinator::start(settings, store, key, workers).await;
     started.map_err(|error| failed("the coordinator cannot start", error.kind(), &error))
 }

@@ -1,23 +1,104 @@
-//! For how long a cluster keeps what nobody asked it to keep for ever.
+//! Retention periods, and the garbage collection of unreferenced objects.
 
 use std::time::Duration;
 
 use crate::args::parse_duration;
 
-/// Flags of whatever coordinates.
+/// Ten years. Longer periods could overflow calculations with times.
+const PERIOD_MAX: Duration = Duration::from_secs(3_650 * 86_400);
+
+/// Coordinators expire history once a minute, and running queries need their index.
+const HISTORY_MIN: Duration = Duration::from_secs(60);
+
+/// Retention flags of a coordinator.
 #[derive(Debug, Clone, clap::Args)]
+#[command(next_help_heading = "Retention")]
 pub(super) struct KeepArgs {
+    /// How long a log index stays readable with --at; at least 1m
+    ///
+    /// Longer periods keep more metadata in memory. Use the same value on all coordinators: the
+    /// leader's value applies.
+    #[arg(long, value_name = "TIME", default_value = "24h", value_parser = parse_history)]
+    keep_history: Duration,
     /// Retention period of dead letters (rejected rows)
     ///
     /// Older dead letters cannot be listed or replayed, and their rows are deleted. Use the same
     /// value on all coordinators: the leader's value applies.
     #[arg(long, value_name = "TIME", default_value = "30d", value_parser = parse_duration)]
     keep_dead_letters: Duration,
+    /// Interval between scans for unreferenced journal, identity, tag and list objects
+    #[arg(long, value_name = "TIME", default_value = "15m", value_parser = parse_period)]
+    clean_interval: Duration,
+    /// Grace period before those objects are deleted; should be at least --sql-time
+    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_period)]
+    clean_window: Duration,
 }
 
 impl KeepArgs {
-    /// Changes what was given.
-    pub(super) fn set(&self, settings: &mut tagma_coordinator::Settings) {
+    /// Applies the flags. `sql_time` is the maximum run time of a query.
+    pub(super) fn set(&self, sql_time: Duration, settings: &mut tagma_coordinator::Settings) {
+        warn_if_short("--clean-window", self.clean_window, sql_time);
+        settings.retention = self.keep_history;
         settings.letter_retention = self.keep_dead_letters;
+        settings.clean.interval = self.clean_interval;
+        settings.clean.window = self.clean_window;
+    }
+}
+
+/// Retention flags of a worker.
+#[derive(Debug, Clone, clap::Args)]
+#[command(next_help_heading = "Retention")]
+pub(super) struct ShardKeepArgs {
+    /// Interval between scans for unreferenced shard objects
+    #[arg(long, value_name = "TIME", default_value = "15m", value_parser = parse_period)]
+    clean_shard_interval: Duration,
+    /// Grace period before unreferenced shard objects are deleted; should be at least --sql-time
+    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_period)]
+    clean_shard_window: Duration,
+}
+
+impl ShardKeepArgs {
+    /// Applies the flags. `sql_time` is the maximum run time of a query.
+    pub(super) fn set(&self, sql_time: Duration, settings: &mut tagma_worker::Settings) {
+        warn_if_short("--clean-shard-window", self.clean_shard_window, sql_time);
+        settings.upkeep.clean_interval = self.clean_shard_interval;
+        settings.upkeep.clean_window = self.clean_shard_window;
+    }
+}
+
+fn warn_if_short(flag: &str, window: Duration, sql_time: Duration) {
+    if window < sql_time {
+        tracing::warn!(
+            "{flag} is shorter than --sql-time: a long query fails if an object that it reads is \
+             deleted"
+        );
+    }
+}
+
+fn parse_period(text: &str) -> Result<Duration, String> {
+    match parse_duration(text)? {
+        period if period > PERIOD_MAX => Err("the maximum is 3650d".to_owned()),
+        period => Ok(period),
+    }
+}
+
+fn parse_history(text: &str) -> Result<Duration, String> {
+    match parse_period(text)? {
+        period if period < HISTORY_MIN => Err("the minimum is 1m".to_owned()),
+        period => Ok(period),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn history_is_kept_between_a_minute_and_ten_years() {
+        assert_eq!(parse_history("1m"), Ok(HISTORY_MIN));
+        assert_eq!(parse_history("3650d"), Ok(PERIOD_MAX));
+        for bad in ["59s", "0s", "3651d", "1"] {
+            assert!(parse_history(bad).is_err(), "{bad}");
+        }
     }
 }

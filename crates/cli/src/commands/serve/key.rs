@@ -1,4 +1,4 @@
-//! The secret that identifiers are hashed with: a file of 32 bytes that only its owner may read.
+//! The secret that identifiers are hashed with: a file of 32 bytes that is not world-accessible.
 
 use std::{io, path::Path};
 
@@ -13,7 +13,7 @@ const FILE_NAME: &str = "identity.key";
 /// The key in `named`; else that of the data directory, made at the first start.
 ///
 /// # Errors
-/// What cannot be read or made; a file that others may read.
+/// What cannot be read or made; a file that all users may access.
 pub(super) fn of_single(named: Option<&Path>, data: &Path) -> Result<HashKey, Failure> {
     let path = named.map_or_else(|| data.join(FILE_NAME), Path::to_owned);
     if path.exists() {

@@ -1,16 +1,23 @@
 //! Servers: everything in one process, or one role of a cluster.
 
+mod auth;
+mod client_port;
 pub(crate) mod coordinator;
 mod grpc;
+mod internal_port;
 mod keep;
 pub(crate) mod key;
 mod load_limits;
 mod log;
+mod memory;
 pub(crate) mod metrics;
-mod parts;
 mod peers;
+mod process;
 pub(crate) mod signals;
 mod sql_limits;
+mod status;
+mod telemetry;
+mod tls;
 mod tuning;
 pub(crate) mod up;
 pub(crate) mod worker;

@@ -12,7 +12,8 @@ pub(super) fn parse_peers(text: &str) -> Result<BTreeMap<u64, String>, String> {
         let wrong = || format!("`{part}` is not NUMBER=URL, such as 1=http://10.0.0.1:7700");
         let (number, address) = part.trim().split_once('=').ok_or_else(wrong)?;
         let number: u64 = number.parse().map_err(|_| wrong())?;
-        if number == 0 || !address.starts_with("http://") {
+        let is_url = address.starts_with("http://") || address.starts_with("https://");
+        if number == 0 || !is_url {
             return Err(wrong());
         }
         if peers.insert(number, address.to_owned()).is_some() {
@@ -43,6 +44,7 @@ mod tests {
     fn numbers_and_addresses_are_read() {
         let peers = parse_peers("1=http://a:1, 2=http://b:2").expect("right");
         assert_eq!(peers.get(&2).map(String::as_str), Some("http://b:2"));
+        assert!(parse_peers("1=https://a:1").is_ok());
         for bad in [
             "",
             "1",

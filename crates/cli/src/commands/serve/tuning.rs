@@ -19,12 +19,6 @@ pub(super) struct WorkerTuning {
     /// Maximum number of runs per level; one more triggers compaction
     #[arg(long, value_name = "N", hide = true)]
     compact_runs: Option<usize>,
-    /// Interval between scans for unreferenced shard objects
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, hide = true)]
-    clean_shard_interval: Option<Duration>,
-    /// Grace period before unreferenced shard objects are deleted
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, hide = true)]
-    clean_shard_window: Option<Duration>,
 }
 
 impl WorkerTuning {
@@ -34,8 +28,6 @@ impl WorkerTuning {
         limits.rows = self.flush_rows.unwrap_or(limits.rows);
         limits.age = self.flush_interval.unwrap_or(limits.age);
         limits.runs_per_level = self.compact_runs.unwrap_or(limits.runs_per_level);
-        limits.clean_interval = self.clean_shard_interval.unwrap_or(limits.clean_interval);
-        limits.clean_window = self.clean_shard_window.unwrap_or(limits.clean_window);
     }
 }
 
@@ -51,12 +43,6 @@ pub(super) struct CoordinatorTuning {
     /// Interval between checks of the checkpoint thresholds
     #[arg(long, value_name = "TIME", value_parser = parse_duration, hide = true)]
     checkpoint_interval: Option<Duration>,
-    /// Interval between scans for unreferenced objects
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, hide = true)]
-    clean_interval: Option<Duration>,
-    /// Grace period before unreferenced objects are deleted
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, hide = true)]
-    clean_window: Option<Duration>,
     /// Number of Raft log entries that triggers a snapshot
     #[arg(long, value_name = "N", hide = true)]
     snapshot_entries: Option<u64>,
@@ -69,9 +55,6 @@ impl CoordinatorTuning {
         limits.identifiers = self.checkpoint_identifiers.unwrap_or(limits.identifiers);
         limits.entries = self.checkpoint_entries.unwrap_or(limits.entries);
         limits.interval = self.checkpoint_interval.unwrap_or(limits.interval);
-        let clean = &mut settings.clean;
-        clean.interval = self.clean_interval.unwrap_or(clean.interval);
-        clean.window = self.clean_window.unwrap_or(clean.window);
         let entries = self.snapshot_entries;
         settings.snapshot_entries = entries.unwrap_or(settings.snapshot_entries);
     }

@@ -13,14 +13,15 @@ use tagma_proto::channel::{GrpcChannel, in_process, in_process_routes};
 use tagma_worker::{GrpcHome, Worker, WorkerHandle, shard_service};
 
 use super::{
+    client_port::ClientPortArgs,
     grpc::Listener,
-    keep::KeepArgs,
+    keep::{KeepArgs, ShardKeepArgs},
     key,
     load_limits::LoadLimitArgs,
-    log::LogArgs,
-    metrics,
-    parts::run_until_left,
+    memory::Pools,
+    process::{Process, ProcessArgs},
     sql_limits::SqlLimitArgs,
+    status::Roles,
     tuning::{CoordinatorTuning, WorkerTuning},
 };
 use crate::{
@@ -50,7 +51,7 @@ pub(crate) struct UpArgs {
     /// Listen address for gRPC
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:7700")]
     listen: SocketAddr,
-    /// Listen address for /metrics and /healthz over HTTP
+    /// Listen address for /metrics, /healthz and /readyz over HTTP
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:7701")]
     metrics: SocketAddr,
     /// Number of shards of a new cluster; cannot be changed later
@@ -68,9 +69,13 @@ pub(crate) struct UpArgs {
     #[arg(long, value_name = "FILE")]
     key: Option<PathBuf>,
     #[command(flatten)]
+    process: ProcessArgs,
+    #[command(flatten)]
+    clients: ClientPortArgs,
+    #[command(flatten)]
     keep: KeepArgs,
     #[command(flatten)]
-    log: LogArgs,
+    shard_keep: ShardKeepArgs,
     #[command(flatten)]
     bucket: BucketArgs,
     #[command(flatten)]
@@ -88,29 +93,38 @@ pub(crate) struct UpArgs {
 /// # Errors
 /// Where a part cannot start, or the log cannot be closed.
 pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Failure> {
-    args.log.start();
     let data = DataDirectory::lock(&args.data)?;
     let listener = Listener::bind(args.listen).await?;
-    let metrics_listener = Listener::bind(args.metrics).await?;
+    let instance = listener.address().to_string();
+    let mut process = Process::start(&args.process, "up", &instance, Some(args.metrics)).await?;
+    let listener = args.clients.configure(listener)?;
     let line = format!(
         "ready: {} (metrics: {}/metrics), data in {}",
         listener.url(),
-        metrics_listener.url(),
+        process.metrics_url.as_deref().unwrap_or_default(),
         data.path().display()
     );
-    let collected = metrics::collect()?;
-    let exporting = tokio::spawn(metrics::serve(metrics_listener.into_socket(), collected));
-    let (coordinator, worker) = start_up(args, &data, listener.url()).await?;
-    let running = listener.serve(coordinator.routes()).await;
+    let starting = start_up(args, &data, listener.url(), process.memory.shared_pools());
+    let Some(started) = process.unless_stopped(starting).await else {
+        return Ok(());
+    };
+    let (coordinator, worker) = started?;
+    let routes = if args.clients.has_auth() {
+        coordinator.public_routes()
+    } else {
+        coordinator.routes()
+    };
+    let running = process.serve(listener, routes);
     let ready = async {
         let ready = coordinator.ready().await;
         ready.map_err(|error| failed("the cluster did not become ready", error.kind(), &error))
     };
-    let farewell = coordinator.hand_over();
-    let outcome = run_until_left(running, ready, &line, console, farewell).await;
+    let roles = Roles::Both(coordinator.health(), worker.health());
+    let outcome = process.run(roles, ready, &line, console).await;
+    process.drain(coordinator.hand_over(), [running]).await;
     worker.shutdown().await;
     let closed = coordinator.shutdown().await;
-    exporting.abort();
+    process.finish().await;
     outcome?;
     closed.map_err(|error| failed("cannot close the log", error.kind(), &error))
 }
@@ -120,6 +134,7 @@ async fn start_up(
     args: &UpArgs,
     data: &DataDirectory,
     url: String,
+    pools: Pools,
 ) -> Result<(Coordinator, WorkerHandle), Failure> {
     let within = || StorePlace::Directory(data.path().join("objects"));
     let place = args.store.clone().unwrap_or_else(within);
@@ -136,16 +151,21 @@ async fn start_up(
         zone: args.timezone.clone(),
         ..tagma_coordinator::Settings::single(data.path().join("coordinator"), url.clone())
     };
-    args.keep.set(&mut settings);
-    args.sql.set_coordinator(&mut settings);
+    pools.set_coordinator(&mut settings);
+    args.clients.set(&mut settings)?;
+    args.keep.set(args.sql.time(), &mut settings);
+    args.sql.set_coordinator(&pools, &mut settings);
     args.load.set(&mut settings);
     args.coordinator_tuning.set(&mut settings);
     let coordinator = Coordinator::start(settings, store.clone(), key, connector).await;
     let coordinator = coordinator
         .map_err(|error| failed("the coordinator cannot start", error.kind(), &error))?;
-    let home = Arc::new(GrpcHome::new(vec![in_process_routes(coordinator.routes())]));
+    let internal = in_process_routes(coordinator.internal_routes());
+    let home = Arc::new(GrpcHome::new(vec![internal]));
     let mut settings = tagma_worker::Settings::new("local", &url, data.path().join("spill"));
     settings.shared_sql = Some(coordinator.sql().clone());
+    pools.set_worker(&mut settings);
+    args.shard_keep.set(args.sql.time(), &mut settings);
     args.worker_tuning.set(&mut settings);
     let worker = Worker::start(settings, store, home)
         .map_err(|error| failed("the worker cannot start", error.kind(), &error))?;

@@ -3,12 +3,19 @@
 use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
 use tagma_client::Failure;
-use tagma_proto::channel::Routes;
+use tagma_proto::channel::{Connector, Routes};
 use tagma_worker::{GrpcHome, Settings, Worker, WorkerHandle, shard_service};
 
 use super::{
-    grpc::Listener, log::LogArgs, metrics, parts::run_until_left, signals,
-    sql_limits::SqlLimitArgs, tuning::WorkerTuning,
+    grpc::Listener,
+    internal_port::{self, trimmed},
+    keep::ShardKeepArgs,
+    memory::Pools,
+    process::{Process, ProcessArgs},
+    sql_limits::SqlLimitArgs,
+    status::Roles,
+    tls::InternalTlsArgs,
+    tuning::WorkerTuning,
 };
 use crate::{
     args::{BucketArgs, StorePlace, parse_duration, parse_store},
@@ -51,6 +58,10 @@ pub(crate) struct WorkerArgs {
     /// automatically
     #[arg(long, value_name = "URL,…", value_delimiter = ',', required = true)]
     coordinators: Vec<String>,
+    /// Join automatically as a pod of a StatefulSet, whose name is given by --name, even if a
+    /// worker with that name was removed
+    #[arg(long)]
+    auto_join: bool,
     /// Data directory of this worker; must not be shared
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
@@ -58,11 +69,15 @@ pub(crate) struct WorkerArgs {
     /// cos://…
     #[arg(long, value_name = "DIR|URL", value_parser = parse_store)]
     store: StorePlace,
-    /// Listen address for /metrics and /healthz over HTTP [default: disabled]
+    /// Listen address for /metrics, /healthz and /readyz over HTTP [default: disabled]
     #[arg(long, value_name = "ADDR")]
     metrics: Option<SocketAddr>,
     #[command(flatten)]
-    log: LogArgs,
+    process: ProcessArgs,
+    #[command(flatten)]
+    internal_tls: InternalTlsArgs,
+    #[command(flatten)]
+    keep: ShardKeepArgs,
     #[command(flatten)]
     bucket: BucketArgs,
     #[command(flatten)]
@@ -76,45 +91,57 @@ pub(crate) struct WorkerArgs {
 /// # Errors
 /// Where it cannot start.
 pub(crate) async fn run(args: &WorkerArgs, console: &mut Console) -> Result<(), Failure> {
-    args.log.start();
+    let tls_args = &args.internal_tls;
+    tls_args.check_urls("--advertise", [&args.advertise])?;
+    tls_args.check_urls("--coordinators", &trimmed(&args.coordinators))?;
     let data = DataDirectory::lock(&args.data)?;
     let listener = Listener::bind(args.listen).await?;
-    metrics::start(args.metrics).await?;
+    let mut process = Process::start(&args.process, "worker", &args.name, args.metrics).await?;
+    let tls = tls_args.load()?;
+    let starting = start_worker(args, &data, tls.connector.clone(), process.memory.pools());
+    let listener = internal_port::configure(listener, tls);
+    let Some(started) = process.unless_stopped(starting).await else {
+        return Ok(());
+    };
+    let worker = started?;
     let line = format!("ready: {} as worker {}", listener.url(), args.name);
-    let worker = start_worker(args, &data).await?;
-    let running = listener.serve(Routes::new(shard_service(&worker))).await;
+    let running = process.serve(listener, Routes::new(shard_service(&worker)));
     // It takes over shards as soon as a coordinator answers: nothing to wait for here.
     let ready = std::future::ready(Ok(()));
-    // Whoever asks meanwhile is answered. Being asked to stop once more ends it.
-    let farewell = async {
-        tokio::select! {
-            left = worker.hand_over(args.hand_over) => if left > 0 {
-                tracing::warn!(left, "shards were not handed over in time");
-            },
-            _ = signals::asked_to_stop() => {}
+    let roles = Roles::Worker(worker.health());
+    let outcome = process.run(roles, ready, &line, console).await;
+    let hand_over = async {
+        let left = worker.hand_over(args.hand_over).await;
+        if left > 0 {
+            tracing::warn!(left, "shards were not handed over in time");
         }
     };
-    let outcome = run_until_left(running, ready, &line, console, farewell).await;
+    process.drain(hand_over, [running]).await;
     worker.shutdown().await;
+    process.finish().await;
     outcome
 }
 
 /// Starts the role; coordinators are reached over the network.
-async fn start_worker(args: &WorkerArgs, data: &DataDirectory) -> Result<WorkerHandle, Failure> {
+async fn start_worker(
+    args: &WorkerArgs,
+    data: &DataDirectory,
+    connector: Connector,
+    pools: Pools,
+) -> Result<WorkerHandle, Failure> {
     let store = open_store(args.store.clone(), &args.bucket).await?;
     let cluster = tagma_coordinator::backup::cluster_of(&store).await;
     let cluster = cluster.map_err(|error| failed("cannot use the store", error.kind(), &error))?;
-    let coordinators = args
-        .coordinators
-        .iter()
-        .map(|address| address.trim().to_owned());
-    let home = GrpcHome::following(&coordinators.collect::<Vec<String>>());
+    let home = GrpcHome::following(&trimmed(&args.coordinators), connector);
     let home = home.map_err(|wrong| Failure::Usage(format!("--coordinators: {wrong}")))?;
     let mut settings = Settings::new(&args.name, &args.advertise, data.path().join("spill"));
     settings.store_cluster = cluster;
     settings.zone = args.zone.clone().unwrap_or_default();
     settings.capacity = args.capacity;
-    args.sql.set_worker(&mut settings);
+    settings.auto_join = args.auto_join;
+    pools.set_worker(&mut settings);
+    args.keep.set(args.sql.time(), &mut settings);
+    args.sql.set_worker(&pools, &mut settings);
     args.tuning.set(&mut settings);
     Worker::start(settings, store, Arc::new(home))
         .map_err(|error| failed("the worker cannot start", error.kind(), &error))

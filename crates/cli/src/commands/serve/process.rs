@@ -1,0 +1,183 @@
+//! What all server roles share: the memory budget, telemetry, health reporting, and stopping.
+
+use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
+
+use futures::future::join_all;
+use tagma_client::Failure;
+use tokio::time::sleep;
+
+use super::{
+    grpc::{Health, Listener, RunningListener},
+    log::LogArgs,
+    memory::{MemoryBudget, parse_memory},
+    metrics,
+    signals::StopSignals,
+    status::{Roles, Status},
+    telemetry::{Telemetry, TelemetryArgs},
+};
+use crate::{args::parse_duration, console::Console};
+
+/// Interval between updates of the gRPC health service.
+const HEALTH_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Flags of every server.
+#[derive(Debug, clap::Args)]
+pub(super) struct ProcessArgs {
+    /// YAML file whose keys are flag names; TAGMA_<FLAG> variables and flags override it
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// Memory budget, from which all caches and pools are sized; at least 256MiB [default: the
+    /// cgroup limit, else physical memory]
+    #[arg(long, value_name = "SIZE", value_parser = parse_memory)]
+    memory: Option<u64>,
+    /// Time to keep serving after SIGTERM while reporting not ready, so that load balancers stop
+    /// sending requests first
+    #[arg(long, value_name = "TIME", default_value = "0s", value_parser = parse_duration_or_zero)]
+    shutdown_delay: Duration,
+    #[command(flatten)]
+    log: LogArgs,
+    #[command(flatten)]
+    telemetry: TelemetryArgs,
+}
+
+/// Parses a duration that may be zero, as `0` or `0s`.
+///
+/// # Errors
+/// What is wrong with the text.
+pub(super) fn parse_duration_or_zero(text: &str) -> Result<Duration, String> {
+    match text.strip_prefix('0') {
+        Some("" | "ms" | "s" | "m" | "h" | "d") => Ok(Duration::ZERO),
+        _ => parse_duration(text),
+    }
+}
+
+/// A server process, from before its roles start until after they have stopped.
+pub(super) struct Process {
+    pub(super) memory: MemoryBudget,
+    /// The URL of the HTTP port, if there is one.
+    pub(super) metrics_url: Option<String>,
+    status: Arc<Status>,
+    grpc_health: Health,
+    telemetry: Telemetry,
+    signals: StopSignals,
+    shutdown_delay: Duration,
+}
+
+impl Process {
+    /// Starts logging, metrics and traces. From here on, `/healthz` and `/readyz` respond.
+    ///
+    /// # Errors
+    /// The metrics address cannot be listened on, or the telemetry flags are invalid.
+    pub(super) async fn start(
+        args: &ProcessArgs,
+        role: &'static str,
+        instance: &str,
+        metrics_address: Option<SocketAddr>,
+    ) -> Result<Self, Failure> {
+        args.log.start();
+        if let Some(path) = &args.config {
+            tracing::info!(path = %path.display(), "read the configuration file");
+        }
+        let signals = StopSignals::install()?;
+        let status = Arc::new(Status::default());
+        let mut metrics_url = None;
+        if let Some(address) = metrics_address {
+            metrics_url = Some(metrics::start_for_server(address, &status).await?);
+        }
+        let memory = MemoryBudget::detect(args.memory);
+        metrics::describe_process(role, memory.bytes());
+        Ok(Self {
+            memory,
+            metrics_url,
+            status,
+            grpc_health: Health::new().await,
+            telemetry: args.telemetry.start(role, instance)?,
+            signals,
+            shutdown_delay: args.shutdown_delay,
+        })
+    }
+
+    /// Waits for a role to start. Returns `None` if the process is asked to stop first.
+    pub(super) async fn unless_stopped<T>(&mut self, start: impl Future<Output = T>) -> Option<T> {
+        self.signals.interrupt(Box::pin(start)).await
+    }
+
+    /// Serves `routes` and the health service on `listener`.
+    pub(super) fn serve(
+        &self,
+        listener: Listener,
+        routes: tagma_proto::channel::Routes,
+    ) -> RunningListener {
+        let listener = listener.with_telemetry(&self.telemetry);
+        listener.serve(routes, &self.grpc_health)
+    }
+
+    /// Reports the health of `roles` until SIGTERM or Ctrl-C. Prints `ready_line` once `ready` has
+    /// returned.
+    ///
+    /// # Errors
+    /// The error of `ready`.
+    pub(super) async fn run(
+        &mut self,
+        roles: Roles,
+        ready: impl Future<Output = Result<(), Failure>>,
+        ready_line: &str,
+        console: &mut Console,
+    ) -> Result<(), Failure> {
+        let (status, health) = (&self.status, &self.grpc_health);
+        status.set_started(roles);
+        let report = async {
+            if let Err(failure) = ready.await {
+                return failure;
+            }
+            status.set_has_served();
+            health.set_serving(status.serving().is_ok()).await;
+            console.note(ready_line);
+            loop {
+                sleep(HEALTH_INTERVAL).await;
+                health.set_serving(status.serving().is_ok()).await;
+            }
+        };
+        let failure = self.signals.interrupt(report).await;
+        console.note("stopping");
+        failure.map_or(Ok(()), Err)
+    }
+
+    /// Reports not ready, waits for `--shutdown-delay` and `hand_over`, and then lets the calls in
+    /// progress finish. Each further signal skips one of these waits.
+    pub(super) async fn drain(
+        &mut self,
+        hand_over: impl Future<Output = ()>,
+        listeners: impl IntoIterator<Item = RunningListener>,
+    ) {
+        self.status.set_stopping();
+        self.grpc_health.set_serving(false).await;
+        if !self.shutdown_delay.is_zero() {
+            self.signals.interrupt(sleep(self.shutdown_delay)).await;
+        }
+        self.signals.interrupt(hand_over).await;
+        let closing = listeners.into_iter().map(RunningListener::shutdown);
+        self.signals.interrupt(join_all(closing)).await;
+    }
+
+    /// Exports the remaining trace spans.
+    pub(super) async fn finish(self) {
+        self.telemetry.shutdown().await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_delay_may_be_zero() {
+        for (text, seconds) in [("0", 0), ("0s", 0), ("0ms", 0), ("05s", 5), ("2m", 120)] {
+            let expected = Duration::from_secs(seconds);
+            assert_eq!(parse_duration_or_zero(text), Ok(expected), "{text}");
+        }
+        for bad in ["", "5", "0x", "-1s"] {
+            assert!(parse_duration_or_zero(bad).is_err(), "{bad}");
+        }
+    }
+}
