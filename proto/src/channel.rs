@@ -3,17 +3,22 @@
 //! In one process a client is put directly on the server's service: messages are encoded and
 //! decoded, but no socket and no HTTP/2 lies between.
 
-use std::{convert::Infallible, error::Error, io, time::Duration};
+mod context;
+
+use std::{convert::Infallible, error::Error, fmt, io, sync::Arc, time::Duration};
 
 use http::HeaderValue;
 pub use tonic::service::Routes;
 use tonic::{
+    ConnectError,
     body::Body,
     metadata::MetadataMap,
     server::NamedService,
     transport::{Channel, Endpoint},
 };
 use tower::{Service, ServiceExt, util::BoxCloneSyncService};
+
+pub use self::context::{CallContext, REQUEST_ID, TRACEPARENT};
 
 /// Anything that answers gRPC requests; cheap to clone.
 pub type GrpcChannel = BoxCloneSyncService<http::Request<Body>, http::Response<Body>, ChannelError>;
@@ -56,27 +61,64 @@ const STREAM_WINDOW_BYTES: u32 = 2 * 1024 * 1024;
 /// All that HTTP/2 allows: streams that nobody reads for a while must not keep others back.
 const CONNECTION_WINDOW_BYTES: u32 = (1 << 31) - 1;
 
-/// A channel to `http://host:port`, connected when it is first used.
-///
-/// # Errors
-/// The address is no URI.
-pub fn connect(address: &str) -> Result<GrpcChannel, tonic::transport::Error> {
-    probed(address, PROBES)
+/// Opens channels to other nodes. The default uses plain TCP; `tagma-transport` makes one with TLS.
+#[derive(Clone)]
+pub struct Connector(Arc<dyn Fn(Endpoint) -> GrpcChannel + Send + Sync>);
+
+impl Connector {
+    /// A connector that opens channels with `open`, which must connect lazily.
+    pub fn new(open: impl Fn(Endpoint) -> GrpcChannel + Send + Sync + 'static) -> Self {
+        Self(Arc::new(open))
+    }
+
+    /// A channel to a URL with the default timeouts, connected when it is first used.
+    ///
+    /// # Errors
+    /// The address is not a URI.
+    pub fn connect(&self, address: &str) -> Result<GrpcChannel, tonic::transport::Error> {
+        Ok(self.open(probed(address, PROBES)?))
+    }
+
+    /// A channel to an endpoint that has its own timeouts, connected when it is first used.
+    pub fn open(&self, endpoint: Endpoint) -> GrpcChannel {
+        (self.0)(endpoint)
+    }
 }
 
-fn probed(address: &str, probes: Probes) -> Result<GrpcChannel, tonic::transport::Error> {
-    let endpoint = Endpoint::from_shared(address.to_owned())?
+impl Default for Connector {
+    fn default() -> Self {
+        Self::new(|endpoint| boxed(endpoint.connect_lazy()))
+    }
+}
+
+impl fmt::Debug for Connector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Connector")
+    }
+}
+
+/// A tonic channel as a [`GrpcChannel`].
+pub fn boxed(channel: Channel) -> GrpcChannel {
+    BoxCloneSyncService::new(channel.map_err(ChannelError::from))
+}
+
+/// A plain TCP channel to `http://host:port`, connected when it is first used.
+///
+/// # Errors
+/// The address is not a URI.
+pub fn connect(address: &str) -> Result<GrpcChannel, tonic::transport::Error> {
+    Connector::default().connect(address)
+}
+
+fn probed(address: &str, probes: Probes) -> Result<Endpoint, tonic::transport::Error> {
+    Ok(Endpoint::from_shared(address.to_owned())?
         .connect_timeout(CONNECT_TIMEOUT)
         .http2_keep_alive_interval(probes.interval)
         .keep_alive_timeout(probes.patience)
         .keep_alive_while_idle(true)
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
-        .tcp_nodelay(true);
-    let channel: Channel = endpoint.connect_lazy();
-    Ok(BoxCloneSyncService::new(
-        channel.map_err(ChannelError::from),
-    ))
+        .tcp_nodelay(true))
 }
 
 /// A channel to one service of this process.
@@ -114,12 +156,13 @@ pub fn is_for_cluster(metadata: &MetadataMap, cluster: &str) -> bool {
     named.is_none_or(|named| named.as_encoded_bytes() == cluster.as_bytes())
 }
 
-/// Whether nobody listened there, so that nothing was sent.
+/// Whether the call failed while connecting (name resolution, TCP or TLS), so that nothing was sent
+/// and any request can be retried.
 pub fn was_refused(error: &dyn Error) -> bool {
     let mut cause = error.source();
     while let Some(error) = cause {
         let refused = |error: &io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
-        if error.downcast_ref().is_some_and(refused) {
+        if error.is::<ConnectError>() || error.downcast_ref().is_some_and(refused) {
             return true;
         }
         cause = error.source();
@@ -215,7 +258,8 @@ mod tests {
             interval: Duration::from_millis(10),
             patience: Duration::from_millis(10),
         };
-        let channel = probed(&format!("http://{address}"), probes).expect("an address");
+        let endpoint = probed(&format!("http://{address}"), probes).expect("an address");
+        let channel = Connector::default().open(endpoint);
         let request = http::Request::post("/test.Silent/Read").body(Body::empty());
         let asked = timeout(SOON, channel.oneshot(request.expect("a request"))).await;
         assert!(asked.expect("noticed").is_err(), "nobody has answered");

@@ -1,13 +1,29 @@
 //! Error kinds ↔ gRPC codes ↔ HTTP statuses, in one place.
 //!
 //! The kind travels in the status details as `ErrorDetail`; a reply without details (from a proxy)
-//! is mapped back from its code alone.
+//! is mapped back from its code alone. The details are either the bare `ErrorDetail` (the legacy
+//! form) or a `google.rpc.Status` that contains it (the standard form); both are read.
 
 use prost::Message;
+use prost_types::Any;
 use tagma_core::{ErrorKind, ErrorReason};
 use tonic::{Code, Status};
 
 use crate::pb::common::v1::ErrorDetail;
+
+/// Type URL of `ErrorDetail` inside a `google.rpc.Status`.
+const DETAIL_TYPE_URL: &str = "type.googleapis.com/tagma.common.v1.ErrorDetail";
+
+/// `google.rpc.Status`.
+#[derive(Clone, PartialEq, Message)]
+struct RpcStatus {
+    #[prost(int32, tag = "1")]
+    code: i32,
+    #[prost(string, tag = "2")]
+    message: String,
+    #[prost(message, repeated, tag = "3")]
+    details: Vec<Any>,
+}
 
 /// An error that another process reported.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -40,6 +56,8 @@ pub fn code_of(kind: ErrorKind) -> Code {
         ErrorKind::Incompatible => Code::Unimplemented,
         ErrorKind::Corrupt => Code::DataLoss,
         ErrorKind::Internal => Code::Internal,
+        ErrorKind::Unauthenticated => Code::Unauthenticated,
+        ErrorKind::PermissionDenied => Code::PermissionDenied,
     }
 }
 
@@ -58,7 +76,8 @@ pub fn kind_of(code: Code) -> ErrorKind {
         Code::Unimplemented => ErrorKind::Incompatible,
         Code::DataLoss => ErrorKind::Corrupt,
         Code::Ok | Code::Unknown | Code::Internal => ErrorKind::Internal,
-        Code::PermissionDenied | Code::Unauthenticated => ErrorKind::Invalid,
+        Code::Unauthenticated => ErrorKind::Unauthenticated,
+        Code::PermissionDenied => ErrorKind::PermissionDenied,
     }
 }
 
@@ -66,6 +85,8 @@ pub fn kind_of(code: Code) -> ErrorKind {
 pub fn http_status_of(kind: ErrorKind) -> u16 {
     match kind {
         ErrorKind::Invalid => 400,
+        ErrorKind::Unauthenticated => 401,
+        ErrorKind::PermissionDenied => 403,
         ErrorKind::NotFound => 404,
         ErrorKind::AlreadyExists | ErrorKind::Conflict => 409,
         ErrorKind::Expired => 410,
@@ -91,9 +112,36 @@ pub fn to_status(error: &RemoteError) -> Status {
     Status::with_details(code, error.message.clone(), detail.encode_to_vec().into())
 }
 
+/// The `ErrorDetail` of a status, in either form; `None` if it has none.
+pub fn detail_of(status: &Status) -> Option<ErrorDetail> {
+    // Field 1 is a number in one form and a string in the other, so only one of them decodes.
+    let detail = match RpcStatus::decode(status.details()) {
+        Ok(standard) => {
+            let mut details = standard.details.iter();
+            let own = details.find(|any| any.type_url == DETAIL_TYPE_URL)?;
+            ErrorDetail::decode(own.value.as_slice())
+        }
+        Err(_) => ErrorDetail::decode(status.details()),
+    };
+    detail.ok().filter(|detail| !detail.kind.is_empty())
+}
+
+/// The standard form of the details: an encoded `google.rpc.Status` that contains `detail`.
+pub fn standard_details(status: &Status, detail: &ErrorDetail) -> Vec<u8> {
+    let standard = RpcStatus {
+        code: status.code().into(),
+        message: status.message().to_owned(),
+        details: vec![Any {
+            type_url: DETAIL_TYPE_URL.to_owned(),
+            value: detail.encode_to_vec(),
+        }],
+    };
+    standard.encode_to_vec()
+}
+
 /// The error in a gRPC status.
 pub fn from_status(status: &Status) -> RemoteError {
-    let detail = ErrorDetail::decode(status.details()).unwrap_or_default();
+    let detail = detail_of(status).unwrap_or_default();
     // Expired always comes with a detail: without one it is a message that is too large to read.
     let bare = match (status.code(), detail.kind.is_empty()) {
         (Code::OutOfRange, true) => ErrorKind::Invalid,
@@ -132,6 +180,23 @@ mod tests {
     }
 
     #[test]
+    fn both_forms_of_the_details_give_the_same_error() {
+        let error = RemoteError {
+            kind: ErrorKind::Exhausted,
+            message: "the queue is full".to_owned(),
+            leader_address: None,
+            retry_after_ms: Some(50),
+            reason: Some(ErrorReason::QueueFull),
+        };
+        let legacy = to_status(&error);
+        let details = standard_details(&legacy, &detail_of(&legacy).expect("a detail"));
+        let standard = Status::with_details(legacy.code(), legacy.message(), details.into());
+        assert_ne!(standard.details(), legacy.details());
+        assert_eq!(from_status(&standard), error);
+        assert_eq!(detail_of(&Status::internal("no details")), None);
+    }
+
+    #[test]
     fn every_reason_survives_the_wire() {
         for reason in [
             ErrorReason::OutOfSequence { expected: 7 },
@@ -140,6 +205,11 @@ mod tests {
             ErrorReason::DiskFull,
             ErrorReason::TooLarge,
             ErrorReason::PeopleMissing,
+            ErrorReason::CredentialsMissing,
+            ErrorReason::CredentialsInvalid,
+            ErrorReason::TokenExpired,
+            ErrorReason::TokenRevoked,
+            ErrorReason::LoginThrottled,
         ] {
             let error = RemoteError {
                 kind: ErrorKind::Conflict,

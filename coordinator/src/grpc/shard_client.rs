@@ -1,5 +1,7 @@
 //! ShardService, seen from the coordinator: questions to workers.
 
+mod trace;
+
 use std::{collections::HashMap, sync::Arc};
 
 use async_trait::async_trait;
@@ -16,6 +18,7 @@ use tagma_proto::{
 };
 use tonic::Status;
 
+use self::trace::with_call_context;
 use super::convert;
 use crate::{
     error::{Error, Result},
@@ -67,7 +70,7 @@ impl ShardClients {
                 format!("worker {address}: {reason}"),
             )
         })?;
-        let client = ShardServiceClient::new(channel)
+        let client = ShardServiceClient::new(with_call_context(channel, address))
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
         clients.insert(address.to_owned(), client.clone());

@@ -40,6 +40,35 @@ async fn the_hint_is_followed_and_remembered() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_token_is_not_sent_to_an_unlisted_leader_without_tls() {
+    let (follower, leader) = (Server::start().await, Server::start().await);
+    *follower.fake.leader.lock().expect("not poisoned") = Some(leader.endpoint.clone());
+    let unlisted = Connection::new(&follower.endpoint, Some(Duration::from_millis(500)));
+    let unlisted = unlisted.and_then(|connection| connection.with_token("secret"));
+    assert!(count(&unlisted.expect("a token")).await.is_err());
+    assert_eq!(leader.fake.called("count"), 0);
+    let listed = line(&format!("{},{}", follower.endpoint, leader.endpoint));
+    let listed = listed.with_token("secret").expect("a token");
+    assert_eq!(count(&listed).await, Ok(3_048));
+}
+
+#[test]
+fn only_remote_plain_endpoints_are_unencrypted() {
+    let safe = line("localhost:1,127.0.0.2:1,http://[::1]:1,https://tagma.test");
+    assert_eq!(safe.unencrypted_endpoint(), None);
+    let mixed = line("https://a.test,b.test:1");
+    assert_eq!(mixed.unencrypted_endpoint(), Some("http://b.test:1"));
+}
+
+#[test]
+fn a_malformed_token_is_rejected_without_being_printed() {
+    for bad in ["", "top secret", "secret\nsecond", "secreté"] {
+        let failure = line("localhost:1").with_token(bad).err().expect(bad);
+        assert!(!failure.to_string().contains("secret"), "{failure}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn endpoints_are_tried_in_turn() {
     let server = Server::start().await;
     // Nobody listens on the discard port.
@@ -83,7 +112,7 @@ async fn nobody_there_says_where_and_what_to_do() {
 
 #[test]
 fn what_is_no_endpoint_is_wrong_usage() {
-    for bad in ["", ",", "https://a:1", "http://", "unix:///a", "http://a b"] {
+    for bad in ["", ",", "ftp://a:1", "http://", "unix:///a", "http://a b"] {
         let failure = Connection::new(bad, None).err().expect(bad);
         assert_eq!(failure.exit_code(), 2, "{bad}");
     }
@@ -119,6 +148,14 @@ fn errors_lead_to_what_they_mean() {
         ),
         (error(ErrorKind::Exhausted, None, None), Reaction::GiveUp),
         (error(ErrorKind::Conflict, None, None), Reaction::GiveUp),
+        (
+            error(ErrorKind::Unauthenticated, None, Some(50)),
+            Reaction::GiveUp,
+        ),
+        (
+            error(ErrorKind::PermissionDenied, None, None),
+            Reaction::GiveUp,
+        ),
         (error(ErrorKind::Invalid, None, Some(50)), Reaction::GiveUp),
     ];
     for (error, expected) in cases {
@@ -129,6 +166,11 @@ fn errors_lead_to_what_they_mean() {
         ..error(ErrorKind::Exhausted, None, Some(50))
     };
     assert_eq!(reaction(&full, Repeat::Never), Reaction::Again(hint));
+    let throttled = RemoteError {
+        reason: Some(tagma_core::ErrorReason::LoginThrottled),
+        ..full
+    };
+    assert_eq!(reaction(&throttled, Repeat::Freely), Reaction::GiveUp);
     let unknown = error(ErrorKind::Timeout, None, None);
     assert_eq!(reaction(&unknown, Repeat::Never), Reaction::GiveUp);
 }

@@ -35,6 +35,7 @@ pub(crate) fn reaction(error: &RemoteError, repeat: Repeat) -> Reaction {
         // Nothing was done there, so that every call may be sent again.
         (ErrorKind::NotLeader, None) => Reaction::Again(hint),
         _ if error.reason == Some(ErrorReason::QueueFull) => Reaction::Again(hint),
+        _ if error.reason == Some(ErrorReason::LoginThrottled) => Reaction::GiveUp,
         _ if repeat == Repeat::Never => Reaction::GiveUp,
         (ErrorKind::Unavailable | ErrorKind::Timeout, _) => Reaction::Again(hint),
         (ErrorKind::Exhausted, _) if hint.is_some() => Reaction::Again(hint),

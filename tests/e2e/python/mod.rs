@@ -4,6 +4,7 @@
 pub(crate) mod environment;
 mod package;
 mod plugins;
+mod secure;
 mod stubs;
 
 use anyhow::{Context, Result};

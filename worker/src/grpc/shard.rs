@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use fastrace::future::FutureExt as _;
 use futures::stream::{BoxStream, StreamExt};
 use tagma_core::catalog::{JobId, ProducerId, codec};
 use tagma_core::{AsOf, OneId};
@@ -15,7 +16,7 @@ use super::convert::{
     address, invalid, leaver, one_id, part_of, read, recent_rows, sets, shard_epoch, status,
 };
 use super::deadline::deadline;
-use crate::exec::{Collect, Letters, MembersOf, Recent, UndoneLoad};
+use crate::exec::{Collect, Letters, MembersOf, Recent, UndoneLoad, shard_span};
 use crate::metrics;
 use crate::server::WorkerHandle;
 use crate::service::{self, RunTags, Service};
@@ -293,10 +294,15 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
         let address = address((request.cluster_id.clone(), request.log_index), deadline);
         let shard = shard_epoch(request.shard)?;
         let rows = self.service.sql_part(address, shard, part_of(request)?);
+        let span = shard_span("shard.sql", shard.0);
         let rows = answer("sql_part", start, rows.await)?;
-        let messages = rows.map(|batch| match batch {
-            Ok(rows_ipc) => Ok(pb::SqlPartResponse { rows_ipc }),
-            Err(error) => Err(status(&service::Error::from(error))),
+        let messages = rows.map(move |batch| {
+            // The span ends with the stream.
+            let _span = &span;
+            match batch {
+                Ok(rows_ipc) => Ok(pb::SqlPartResponse { rows_ipc }),
+                Err(error) => Err(status(&service::Error::from(error))),
+            }
         });
         Ok(Response::new(messages.boxed()))
     }
@@ -319,7 +325,9 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
             spec: request.job_spec,
             tag_manifests: request.tag_manifests,
         };
-        let pack = answer("run_tags", start, self.service.run_tags(run).await)?;
+        let span = shard_span("shard.run_tags", run.shard.0);
+        let pack = self.service.run_tags(run).in_span(span).await;
+        let pack = answer("run_tags", start, pack)?;
         Ok(Response::new(pb::RunTagsResponse {
             pack_key: pack.key,
             pack_bytes: pack.bytes,

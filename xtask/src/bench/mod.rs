@@ -14,6 +14,7 @@ mod parquet;
 pub(crate) mod peers;
 mod purchases;
 mod report;
+pub(crate) mod security;
 pub(crate) mod segment;
 pub(crate) mod sql_limits;
 mod subject;

@@ -109,6 +109,12 @@ pub(super) fn bools() -> &'static str {
     QUESTIONS[0].exprs[0]
 }
 
+/// How many of the first `people` generated customers match [`bools`].
+pub(super) fn count_bools(people: u64, seed: u64) -> u64 {
+    let customers = (1..=people).map(|number| Customer::new(seed, number));
+    customers.filter(QUESTIONS[0].holds).count() as u64
+}
+
 /// Times the question, whose answer is right.
 pub(super) fn ask_bools(cluster: &Cluster, scale: &Scale) -> Result<Value> {
     QUESTIONS[0].ask(cluster, scale)

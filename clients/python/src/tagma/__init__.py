@@ -11,7 +11,18 @@ what it has no method for: see `Client.call`.
 """
 
 from tagma.client import Client, Expression, Profile, ReadAt, at
-from tagma.errors import TagmaError
+from tagma.errors import PermissionDeniedError, TagmaError, TlsError, UnauthenticatedError
 from tagma.push import Pushed
 
-__all__ = ["Client", "Expression", "Profile", "Pushed", "ReadAt", "TagmaError", "at"]
+__all__ = [
+    "Client",
+    "Expression",
+    "PermissionDeniedError",
+    "Profile",
+    "Pushed",
+    "ReadAt",
+    "TagmaError",
+    "TlsError",
+    "UnauthenticatedError",
+    "at",
+]

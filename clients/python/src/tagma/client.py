@@ -7,6 +7,7 @@ that the next question can be about the same state: `at`.
 from __future__ import annotations
 
 import dataclasses
+import os
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
@@ -16,6 +17,7 @@ import pandas as pd
 from tagma import frames
 from tagma.catalog.v1 import catalog_service_pb2 as catalog
 from tagma.catalog.v1.catalog_service_pb2_grpc import CatalogServiceStub
+from tagma.credentials import Credentials
 from tagma.errors import TagmaError
 from tagma.identity.v1 import identity_service_pb2 as identity
 from tagma.identity.v1.identity_service_pb2_grpc import IdentityServiceStub
@@ -80,9 +82,21 @@ class Client:
     `TagmaError`. An expression is a text of the segment language (docs/segments.md) or a tree.
     """
 
-    def __init__(self, endpoints: str = "127.0.0.1:7700", *, timeout: float = 30.0) -> None:
-        """`endpoints`: `host:port` of a coordinator, several with commas."""
-        self._line = Line(endpoints, timeout)
+    def __init__(
+        self,
+        endpoints: str = "127.0.0.1:7700",
+        *,
+        timeout: float = 30.0,
+        token: str | None = None,
+        ca_cert: str | os.PathLike[str] | None = None,
+    ) -> None:
+        """`endpoints`: `host:port` or URL of a coordinator, several with commas.
+
+        `https://` endpoints use TLS. `token` is an API or OIDC token (default: TAGMA_TOKEN, or the
+        contents of TAGMA_TOKEN_FILE). `ca_cert` is a PEM file with the CAs to trust (default:
+        TAGMA_CA_CERT, or gRPC's public CAs); with it, `host:port` also uses TLS.
+        """
+        self._line = Line(endpoints, timeout, Credentials.load(token, ca_cert))
 
     def __enter__(self) -> Client:
         return self

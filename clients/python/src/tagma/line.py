@@ -13,7 +13,8 @@ from typing import Any
 
 import grpc
 
-from tagma.errors import TagmaError
+from tagma.credentials import HTTPS, Credentials
+from tagma.errors import TagmaError, TlsError
 
 # Greatest message in either direction, bytes.
 MESSAGE_BYTES_MAX = 64 * 1024 * 1024
@@ -35,12 +36,17 @@ PAUSE_MIN, PAUSE_MAX = 0.02, 1.0
 class Line:
     """Channels to the coordinators of one cluster. Threads may share it."""
 
-    def __init__(self, endpoints: str, timeout: float) -> None:
+    def __init__(
+        self, endpoints: str, timeout: float, credentials: Credentials | None = None
+    ) -> None:
         """`endpoints`: `host:port`, several with commas; `timeout`: seconds of a call."""
-        known = [endpoint.strip().removeprefix("http://") for endpoint in endpoints.split(",")]
+        self.credentials = credentials or Credentials()
+        known = [endpoint.strip() for endpoint in endpoints.split(",")]
+        known = [self.credentials.target(endpoint) for endpoint in known if endpoint]
         self.endpoints = [endpoint.rstrip("/") for endpoint in known if endpoint]
         if not self.endpoints:
             raise ValueError("no endpoint given: specify at least one host:port")
+        self.credentials.warn_if_unencrypted(self.endpoints)
         self.timeout = timeout
         self.current = self.endpoints[0]
         self.answered = False
@@ -58,7 +64,7 @@ class Line:
         """A method of a service of the coordinator that is asked now."""
         with self._lock:
             if self.current not in self._channels:
-                channel = grpc.insecure_channel(self.current, options=OPTIONS)
+                channel = self.credentials.channel(self.current, OPTIONS)
                 self._channels[self.current] = channel
             return getattr(stub(self._channels[self.current]), name)
 
@@ -115,8 +121,11 @@ class Line:
 
     def turn_to(self, address: str) -> None:
         """Asks this one from now on; empty: the next one that is configured."""
-        if address:
-            self.current = address.removeprefix("http://")
+        address = address.removeprefix("http://")
+        # A token, or a call that was encrypted so far, never goes to an unlisted host without TLS.
+        needs_tls = bool(self.credentials.token) or self.current.startswith(HTTPS)
+        if address and (address in self.endpoints or address.startswith(HTTPS) or not needs_tls):
+            self.current = address
         elif self.current in self.endpoints:
             place = self.endpoints.index(self.current) + 1
             self.current = self.endpoints[place % len(self.endpoints)]
@@ -130,6 +139,7 @@ class Attempts:
     def __init__(self, line: Line, seconds: float, repeat: bool = True) -> None:
         """`repeat`: whether it may be sent again though it may have been done."""
         self.line, self.seconds, self.repeat = line, seconds, repeat
+        self.tls_failures = 0
         self.progress()
 
     def progress(self) -> None:
@@ -147,6 +157,11 @@ class Attempts:
         passes |= error.kind == "exhausted" and error.retry_after_ms > 0 and self.repeat
         # Nothing was done there, so that every call may be sent again.
         passes |= error.kind == "not_leader" or error.reason == "queue_full"
+        passes &= error.reason != "login_throttled"
+        if isinstance(error, TlsError):
+            # A retry cannot help, but another endpoint may have a valid certificate.
+            self.tls_failures += 1
+            passes = self.tls_failures < len(self.line.endpoints)
         pause = min(error.retry_after_ms / 1_000 or self.pause, PAUSE_MAX)
         patience = self.seconds if self.line.answered else min(self.seconds, FIRST_CONTACT)
         if not passes or time.monotonic() + pause >= self.start + patience:

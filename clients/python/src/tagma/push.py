@@ -139,7 +139,7 @@ class Sender:
 
 def push(line: Line, table: str, rows: pd.DataFrame, name: str) -> Pushed:
     """Sends rows to a table: see `Client.push`."""
-    tables = line.call(CatalogServiceStub, "ListTables", catalog.ListTablesRequest()).tables
+    tables = line.call(CatalogServiceStub, "ListTables", catalog.ListTablesRequest(for_writing=True)).tables
     declared = next((one for one in tables if one.name == table.lower()), None)
     if declared is None:
         message = f"table `{table}` does not exist: declare it first (see docs/tables.md)"

@@ -4,6 +4,7 @@ use std::{error::Error as _, time::Duration};
 
 use tagma_core::ErrorKind;
 use tagma_proto::RemoteError;
+use tagma_transport::ConnectFailure;
 use tonic::{Code, Status};
 
 /// Whether the status was made on this side because the line broke, rather than sent by a server.
@@ -13,6 +14,13 @@ pub(super) fn is_transport_trouble(status: &Status) -> bool {
         Code::Unavailable | Code::Unknown | Code::Internal
     );
     code && (status.source().is_some() || status.message().starts_with("Service was not ready"))
+}
+
+/// The error for a failure to connect that a retry cannot fix, such as an untrusted certificate.
+pub(super) fn tls_error(target: &str, status: &Status) -> Option<RemoteError> {
+    let failure = ConnectFailure::find(status)?;
+    let message = format!("cannot connect to {target}: {failure}");
+    (failure.kind() == ErrorKind::Invalid).then(|| plain_error(ErrorKind::Invalid, message))
 }
 
 /// What went wrong first, in its own words.

@@ -4,10 +4,12 @@ use std::{net::SocketAddr, time::Duration};
 
 use tagma_client::Failure;
 use tagma_proto::channel::Routes;
+use tagma_transport::{CallSettings, ObservedRoutes, ServerTls, TlsIncoming};
 use tokio::{net::TcpListener, task::JoinHandle, time::timeout};
 use tokio_util::sync::CancellationToken;
 use tonic::transport::{Error, Server, server::TcpIncoming};
-use tonic_health::{ServingStatus, server::HealthReporter};
+
+use super::{super::telemetry::Telemetry, ErrorDetailsArgs, Health};
 
 const STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 const CONNECTION_WINDOW_BYTES: u32 = 16 * 1024 * 1024;
@@ -23,12 +25,13 @@ const FAREWELL: Duration = Duration::from_secs(15);
 pub(in super::super) struct Listener {
     socket: TcpListener,
     address: SocketAddr,
+    tls: Option<ServerTls>,
+    calls: CallSettings,
 }
 
 /// A socket on which calls are answered.
 pub(in super::super) struct RunningListener {
     stop: CancellationToken,
-    health: HealthReporter,
     task: JoinHandle<Result<(), Error>>,
 }
 
@@ -43,12 +46,46 @@ impl Listener {
         };
         let socket = TcpListener::bind(address).await.map_err(refused)?;
         let address = socket.local_addr().map_err(refused)?;
-        Ok(Self { socket, address })
+        Ok(Self {
+            socket,
+            address,
+            tls: None,
+            calls: CallSettings::default(),
+        })
+    }
+
+    /// Serves TLS, if `tls` is set.
+    pub(in super::super) fn with_tls(self, tls: Option<ServerTls>) -> Self {
+        Self { tls, ..self }
+    }
+
+    /// Sets the default form of error details.
+    pub(in super::super) fn with_error_details(mut self, args: &ErrorDetailsArgs) -> Self {
+        self.calls.error_details = args.form();
+        self
+    }
+
+    /// Traces calls, if tracing is enabled.
+    pub(in super::super) fn with_telemetry(mut self, telemetry: &Telemetry) -> Self {
+        self.calls.trace_sample = telemetry.sample();
+        self
+    }
+
+    /// Omits the leader's address from errors: it is an internal port, which clients cannot use.
+    pub(in super::super) fn without_leader_address(mut self) -> Self {
+        self.calls.hides_leader_address = true;
+        self
     }
 
     /// Where it listens; the port is the real one.
     pub(in super::super) fn url(&self) -> String {
-        format!("http://{}", self.address)
+        let scheme = if self.tls.is_some() { "https" } else { "http" };
+        format!("{scheme}://{}", self.address())
+    }
+
+    /// The bound address.
+    pub(in super::super) fn address(&self) -> SocketAddr {
+        self.address
     }
 
     /// The socket, for another protocol.
@@ -56,47 +93,29 @@ impl Listener {
         self.socket
     }
 
-    /// Begins to answer; health says "not serving" until it is told.
-    pub(in super::super) async fn serve(self, routes: Routes) -> RunningListener {
-        let (health, health_service) = tonic_health::server::health_reporter();
-        health
-            .set_service_status("", ServingStatus::NotServing)
-            .await;
+    /// Starts serving `routes` and the health service.
+    pub(in super::super) fn serve(self, routes: Routes, health: &Health) -> RunningListener {
+        let service = ObservedRoutes::new(routes.add_service(health.service()), self.calls);
         let stop = CancellationToken::new();
         let stopped = stop.clone().cancelled_owned();
-        let incoming = TcpIncoming::from(self.socket).with_nodelay(Some(true));
+        let sockets = TcpIncoming::from(self.socket).with_nodelay(Some(true));
         let server = Server::builder()
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
             .max_frame_size(FRAME_BYTES)
-            .http2_keepalive_interval(Some(KEEP_ALIVE))
-            .add_routes(routes)
-            .add_service(health_service)
-            .serve_with_incoming_shutdown(incoming, stopped);
-        RunningListener {
-            stop,
-            health,
-            task: tokio::spawn(server),
-        }
+            .http2_keepalive_interval(Some(KEEP_ALIVE));
+        let task = match self.tls {
+            Some(tls) => {
+                let incoming = TlsIncoming::new(sockets, tls);
+                tokio::spawn(server.serve_with_incoming_shutdown(service, incoming, stopped))
+            }
+            None => tokio::spawn(server.serve_with_incoming_shutdown(service, sockets, stopped)),
+        };
+        RunningListener { stop, task }
     }
 }
 
 impl RunningListener {
-    /// Health says "serving" from now on.
-    pub(in super::super) async fn is_ready(&self) {
-        self.health
-            .set_service_status("", ServingStatus::Serving)
-            .await;
-    }
-
-    /// Health says "not serving" from now on, so that new calls go elsewhere; those that come are
-    /// answered as before.
-    pub(in super::super) async fn is_leaving(&self) {
-        self.health
-            .set_service_status("", ServingStatus::NotServing)
-            .await;
-    }
-
     /// Takes no new calls, and lets those that are being answered finish.
     pub(in super::super) async fn shutdown(self) {
         self.stop.cancel();

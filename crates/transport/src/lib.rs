@@ -1,0 +1,32 @@
+//! TLS, connecting, and the layer around every served gRPC call.
+//!
+//! - [`ServerTls`] holds a server's certificate and reloads it; [`TlsIncoming`] accepts with it.
+//! - [`Dialer`] opens connections, for clients and between nodes.
+//! - [`ObservedRoutes`] adds request ids, metrics, spans and the form of error details.
+//! - [`TraceExporter`] sends spans to an OpenTelemetry collector.
+//!
+//! ```no_run
+//! use std::path::Path;
+//!
+//! use tagma_transport::{ClientTls, Dialer};
+//!
+//! # fn example() -> Result<(), Box<dyn std::error::Error>> {
+//! let tls = ClientTls::with_ca(Path::new("ca.crt"))?;
+//! let channel = Dialer::Client(tls).connector().connect("https://tagma.example.com:7700")?;
+//! # Ok(())
+//! # }
+//! ```
+
+mod call;
+mod connect_failure;
+mod dial;
+#[cfg(test)]
+mod testing;
+mod tls;
+mod trace;
+
+pub use self::call::{CallSettings, ErrorDetailsForm, ObservedRoutes};
+pub use self::connect_failure::ConnectFailure;
+pub use self::dial::Dialer;
+pub use self::tls::{ClientTls, ServerTls, TlsConnection, TlsError, TlsFiles, TlsIncoming};
+pub use self::trace::TraceExporter;

@@ -1,0 +1,46 @@
+//! The response to a client that speaks plain HTTP/2 to a TLS port.
+//!
+//! A TLS alert would reach such a client as a garbled frame. Instead, a separate server that has no
+//! services rejects each of its calls with an explanation.
+
+use std::{convert::Infallible, future::ready, time::Duration};
+
+use tagma_core::ErrorKind;
+use tagma_proto::{RemoteError, to_status};
+use tokio::net::TcpStream;
+use tonic::{body::Body, transport::Server};
+
+use crate::call::{ErrorDetailsForm, ErrorFormat};
+
+/// The first byte of the HTTP/2 connection preface. A TLS handshake starts with 0x16.
+pub(super) const PREFACE_START: u8 = b'P';
+
+/// How long such a connection may stay open.
+const LIFETIME: Duration = Duration::from_secs(2);
+
+/// Rejects every call on the connection, in the background.
+pub(super) async fn reject(socket: TcpStream) {
+    let service = tower::service_fn(|request: http::Request<Body>| {
+        let status = to_status(&RemoteError {
+            kind: ErrorKind::Invalid,
+            message: "this port requires TLS: use an https:// endpoint".to_owned(),
+            leader_address: None,
+            retry_after_ms: None,
+            reason: None,
+        });
+        let mut response = status.into_http::<Body>();
+        let format = ErrorFormat {
+            form: ErrorDetailsForm::Legacy.for_request(&request),
+            hides_leader_address: false,
+        };
+        format.rewrite(response.headers_mut());
+        ready(Ok::<_, Infallible>(response))
+    });
+    let server = Server::builder()
+        .max_connection_age(LIFETIME)
+        .max_connection_age_grace(LIFETIME);
+    let incoming = futures::stream::iter([Ok::<_, Infallible>(socket)]);
+    if let Err(error) = server.serve_with_incoming(service, incoming).await {
+        tracing::debug!(%error, "cannot respond to a connection without TLS");
+    }
+}
