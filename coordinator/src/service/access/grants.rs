@@ -1,0 +1,152 @@
+//! Builds grants from requests, and prevents privilege escalation.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use tagma_core::{
+    ErrorKind,
+    access::{Grant, Permission, Role},
+    schema::Sensitivity,
+};
+
+use super::accounts::{AccountService, principal};
+use crate::{
+    error::{Error, Result},
+    service::Caller,
+};
+
+/// The parts of a grant that a request sets, by name. An empty clearance or scope removes it.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct GrantPatch {
+    pub(crate) role: Option<String>,
+    pub(crate) permit: Option<Vec<String>>,
+    pub(crate) deny: Option<Vec<String>>,
+    pub(crate) clearance: Option<String>,
+    pub(crate) scope: Option<String>,
+}
+
+impl AccountService {
+    /// Applies a patch to `base` on behalf of the caller. Without a base, the role is required.
+    ///
+    /// # Errors
+    /// Invalid for an unknown name or an invalid scope; PermissionDenied for an escalation.
+    pub(super) async fn resolve_grant(
+        &self,
+        caller: &Arc<Caller>,
+        patch: &GrantPatch,
+        base: Option<&Grant>,
+    ) -> Result<Grant> {
+        let mut grant = patch.resolve_names(base)?;
+        let context = self.context.acting_for(Arc::clone(caller));
+        grant.scope = match patch.scope.as_deref() {
+            None => grant.scope,
+            Some("") => None,
+            Some(scope) => Some(context.check_scope(scope).await?),
+        };
+        check_within(&principal(caller)?.grant, &grant)?;
+        Ok(grant)
+    }
+}
+
+impl GrantPatch {
+    fn resolve_names(&self, base: Option<&Grant>) -> Result<Grant> {
+        let role = match (self.role.as_deref(), base) {
+            (None, Some(base)) => base.role,
+            (name, _) => named("role", name.unwrap_or_default(), &Role::ALL, Role::name)?,
+        };
+        let mut grant = base.cloned().unwrap_or_else(|| Grant::of(role));
+        grant.role = role;
+        if let Some(names) = &self.permit {
+            grant.permit = permissions(names)?;
+        }
+        if let Some(names) = &self.deny {
+            grant.deny = permissions(names)?;
+        }
+        grant.clearance = match self.clearance.as_deref() {
+            None => grant.clearance,
+            Some("") => None,
+            Some(name) => Some(named(
+                "clearance",
+                name,
+                &Sensitivity::ALL,
+                Sensitivity::name,
+            )?),
+        };
+        Ok(grant)
+    }
+}
+
+/// Rejects a grant that has anything which the caller's own grant lacks. The caller has
+/// `manage_access`, and therefore no row scope.
+pub(super) fn check_within(own: &Grant, grant: &Grant) -> Result<()> {
+    let excess = if grant.role == Role::Admin && own.role != Role::Admin {
+        "the admin role".to_owned()
+    } else if let Some(permission) = grant.permissions().find(|one| !own.allows(*one)) {
+        format!("the permission `{permission}`")
+    } else if grant.clearance() > own.clearance() {
+        format!("the clearance `{}`", grant.clearance().name())
+    } else {
+        return Ok(());
+    };
+    let message =
+        format!("the caller lacks {excess}, so it cannot give it or change a user who has it");
+    Err(Error::new(ErrorKind::PermissionDenied, message))
+}
+
+fn permissions(names: &[String]) -> Result<BTreeSet<Permission>> {
+    let permission = |name: &String| named("permission", name, &Permission::ALL, Permission::name);
+    names.iter().map(permission).collect()
+}
+
+fn named<T: Copy>(what: &str, name: &str, all: &[T], name_of: fn(T) -> &'static str) -> Result<T> {
+    let found = all.iter().copied().find(|one| name_of(*one) == name);
+    found.ok_or_else(|| {
+        let known = Vec::from_iter(all.iter().copied().map(name_of)).join(", ");
+        let message = format!("unknown {what} `{name}`: use one of {known}");
+        Error::new(ErrorKind::Invalid, message)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_patch_changes_only_what_it_names() {
+        let base = Grant {
+            permit: [Permission::Reveal].into(),
+            clearance: Some(Sensitivity::Public),
+            ..Grant::of(Role::Staff)
+        };
+        let mut patch = GrantPatch::default();
+        assert_eq!(patch.resolve_names(Some(&base)), Ok(base.clone()));
+        assert!(patch.resolve_names(None).is_err());
+        (patch.permit, patch.clearance) = (Some(Vec::new()), Some(String::new()));
+        assert_eq!(patch.resolve_names(Some(&base)), Ok(Grant::of(Role::Staff)));
+        patch.deny = Some(vec!["exprot".to_owned()]);
+        let error = patch.resolve_names(Some(&base)).expect_err("unknown");
+        assert!(error.to_string().contains("export"), "{error}");
+    }
+
+    #[test]
+    fn a_manager_cannot_give_more_than_their_own_grant() {
+        let manager = Grant {
+            permit: [Permission::ManageAccess].into(),
+            ..Grant::of(Role::Marketer)
+        };
+        assert_eq!(check_within(&manager, &Grant::of(Role::Staff)), Ok(()));
+        let cleared = Grant {
+            clearance: Some(Sensitivity::Restricted),
+            ..Grant::of(Role::Staff)
+        };
+        let admin_in_name = Grant {
+            deny: Permission::ALL.into(),
+            clearance: Some(Sensitivity::Public),
+            ..Grant::of(Role::Admin)
+        };
+        for grant in [Grant::of(Role::Service), cleared, admin_in_name] {
+            let error = check_within(&manager, &grant).expect_err("escalation");
+            assert_eq!(error.kind(), ErrorKind::PermissionDenied);
+            assert_eq!(check_within(&Grant::of(Role::Admin), &grant), Ok(()));
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! Creates, changes, deletes and lists local users. The caller has `manage_access`.
+
+use std::sync::Arc;
+
+use tagma_auth::Password;
+use tagma_core::{
+    ErrorKind,
+    catalog::{
+        RequestId,
+        accounts::{AccountChange, GrantChange, User, UserUpdate, check_account_name},
+    },
+};
+
+use super::{
+    accounts::{AccountService, principal},
+    grants::{GrantPatch, check_within},
+};
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    service::Caller,
+};
+
+/// Changes to a user. A field that is `None` stays as it is.
+#[derive(Debug, Clone)]
+pub(crate) struct UserPatch {
+    pub(crate) grant: GrantPatch,
+    pub(crate) disabled: Option<bool>,
+    pub(crate) password: Option<Password>,
+}
+
+impl AccountService {
+    /// Creates a user, and returns it with its normalized name.
+    pub(crate) async fn create_user(
+        &self,
+        caller: &Arc<Caller>,
+        name: &str,
+        password: Password,
+        grant: &GrantPatch,
+        id: Option<RequestId>,
+    ) -> Result<(String, User)> {
+        let (principal, name) = (principal(caller)?, normalized(name)?);
+        let grant = self.resolve_grant(caller, grant, None).await?;
+        let user = Box::new(User {
+            password: self.access()?.passwords.hash(password).await?,
+            grant,
+            disabled: false,
+            created_by: principal.actor.clone(),
+            created_at: now_micros(),
+        });
+        let change = AccountChange::CreateUser {
+            name: name.clone(),
+            user,
+        };
+        self.propose(change, id).await?;
+        self.user(&name).map(|user| (name, user))
+    }
+
+    /// Changes a user, and returns the result with its normalized name.
+    pub(crate) async fn update_user(
+        &self,
+        caller: &Arc<Caller>,
+        name: &str,
+        patch: UserPatch,
+        id: Option<RequestId>,
+    ) -> Result<(String, User)> {
+        let (principal, name) = (principal(caller)?, normalized(name)?);
+        let from = self.user(&name)?.grant;
+        let to = self
+            .resolve_grant(caller, &patch.grant, Some(&from))
+            .await?;
+        // Resetting the password of a more privileged user would also be an escalation.
+        check_within(&principal.grant, &from)?;
+        let password = match patch.password {
+            Some(password) => Some(self.access()?.passwords.hash(password).await?),
+            None => None,
+        };
+        let update = UserUpdate {
+            name: name.clone(),
+            grant: Some(GrantChange { from, to }),
+            disabled: patch.disabled,
+            password,
+            verified: None,
+            keep_session: principal.token_id.clone(),
+        };
+        self.propose(AccountChange::UpdateUser(Box::new(update)), id)
+            .await?;
+        self.user(&name).map(|user| (name, user))
+    }
+
+    /// Deletes a user and revokes their tokens.
+    pub(crate) async fn delete_user(
+        &self,
+        caller: &Caller,
+        name: &str,
+        id: Option<RequestId>,
+    ) -> Result<()> {
+        let (principal, name) = (principal(caller)?, normalized(name)?);
+        // If the user is absent, this may be a retry, which the state machine recognizes.
+        if let Ok(user) = self.user(&name) {
+            check_within(&principal.grant, &user.grant)?;
+        }
+        self.propose(AccountChange::DeleteUser { name }, id).await
+    }
+
+    /// All users by name, including those just created through another coordinator.
+    pub(crate) async fn users(&self) -> Result<Vec<(String, User)>> {
+        self.access()?;
+        self.context.read_index().await?;
+        Ok(self
+            .context
+            .catalog()
+            .accounts
+            .users
+            .clone()
+            .into_iter()
+            .collect())
+    }
+
+    pub(super) fn user(&self, name: &str) -> Result<User> {
+        let user = self.context.catalog().accounts.users.get(name).cloned();
+        user.ok_or_else(|| Error::new(ErrorKind::NotFound, format!("user `{name}` does not exist")))
+    }
+}
+
+/// The name of a user or token in lower case, if it is valid.
+pub(super) fn normalized(name: &str) -> Result<String> {
+    let name = name.to_ascii_lowercase();
+    check_account_name(&name)?;
+    Ok(name)
+}

@@ -1,0 +1,28 @@
+//! Credentials: passwords, API tokens and OIDC tokens.
+//!
+//! This crate creates and verifies them. The catalog stores the hashes, and the coordinator decides
+//! what a verified caller may do. No error message or `Debug` output contains a secret.
+//!
+//! ```
+//! use tagma_auth::ApiToken;
+//!
+//! let token = ApiToken::generate();
+//! let stored = token.hash();
+//! let presented = ApiToken::parse(token.expose()).expect("the format of a token");
+//! assert!(presented.matches(&stored));
+//! ```
+
+mod api_token;
+mod error;
+mod header;
+mod oidc;
+mod password;
+mod throttle;
+mod token_file;
+
+pub use self::api_token::ApiToken;
+pub use self::error::AuthError;
+pub use self::header::{basic_credentials, bearer_token};
+pub use self::oidc::{OidcIdentity, OidcSettings, OidcVerifier};
+pub use self::password::{LoginAttempt, Password, Passwords};
+pub use self::token_file::TokenFile;

@@ -1,0 +1,238 @@
+//! OIDC verification against a mock provider on loopback.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Instant,
+};
+
+use axum::{Router, http::Uri};
+use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
+use jsonwebtoken::{Algorithm, EncodingKey, Header, encode, get_current_timestamp};
+use parking_lot::Mutex;
+use rcgen::KeyPair;
+use serde_json::{Value, json};
+use tagma_core::access::Role;
+use tokio::net::TcpListener;
+
+use super::keys::{FETCH_INTERVAL, KeySet, REFRESH_AGE, USABLE_AGE};
+use super::*;
+use crate::AuthError;
+
+/// The modulus of a discarded RSA key, and a token that OpenSSL signed with that key.
+const RSA_MODULUS: &str = "\
+    3oP2YqedconLBNlz2w46DO1oYj8daq3gz27pYl68JNY2anrUrtaoRywHe2JioAJXHW34lvfGrJHBBUkPhjMD0pwCGlyQ\
+    3dBYhymZu_aixGXpl_3MmI8brwULPlitLONDa1Bo21OfVkgom0KUfNYtfv0sJa-kZznFA8VrhvHJMzgCQuDmqz_1ToJS\
+    N53xQa8PkLJhUou37hYaBX1B8gJngDYNyzXc2s4PPt5lAAf69dKVLwnrK0OPBWnaLnbjuShFo5ncCxsNXYJwm7wT4agv\
+    zIIF9opQg34PxOQkPRYy9y8BM7edzFi6fNKZKbgBzKzBRHHUKnKHfqAOmREDFpMHow";
+const RSA_TOKEN: &str = "\
+    eyJhbGciOiJSUzI1NiIsImtpZCI6InIifQ.eyJpc3MiOiJodHRwOi8vMTI3LjAuMC4xIiwiYXVkIjoidGFnbWEiLCJle\
+    HAiOjQxMDI0NDQ4MDAsInN1YiI6ImFubiIsImdyb3VwcyI6Imdyb3d0aCJ9.lWvpoDnDWdSlokuTHIrhTjhAfUYs_6ae\
+    1d4gpLruVgqiAPf-uRI1vMiGPHcv_r073mnQSj30HZcKU07wlFryBqeBLsHYQv5NTKLaXmn9Tn4pKcS7-Xun-4aNTbOo\
+    s7ymc4YpcEEfDlhfCtrU3gAp4KLsPFhxlU2JBI24fBAdiSYESRh-Twrz9AOlv9_bwbH0zkOyE7WVG6lkQ-fFoZtLKwVh\
+    63qKHOLfgXBDrwls8EP9h1WaVSA4Pznh7ANQMeZYM0x0tuRKXcNlgI8cHpG_VyLZDu0rR_P2wv_IWDLPWxCcnT6fYm6P\
+    pwuF9BQhV3r5OChGAgRqZbaubemtreDuQg";
+
+struct Provider {
+    issuer: String,
+    /// The body of the JWKS document.
+    jwks: Mutex<String>,
+    fetches: AtomicUsize,
+}
+
+impl Provider {
+    async fn start() -> Arc<Self> {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let provider = Arc::new(Self {
+            issuer: format!("http://{}", listener.local_addr().expect("an address")),
+            jwks: Mutex::default(),
+            fetches: AtomicUsize::new(0),
+        });
+        let served = Arc::clone(&provider);
+        let handler = move |uri: Uri| std::future::ready(served.respond(uri.path()));
+        tokio::spawn(axum::serve(listener, Router::new().fallback(handler)).into_future());
+        provider
+    }
+
+    fn respond(&self, path: &str) -> String {
+        if path == "/keys" {
+            self.fetches.fetch_add(1, Ordering::Relaxed);
+            return self.jwks.lock().clone();
+        }
+        json!({"issuer": self.issuer, "jwks_uri": format!("{}/keys", self.issuer)}).to_string()
+    }
+
+    /// Replaces the published key by a new one.
+    fn rotate(&self, id: &str) -> KeyPair {
+        let key = KeyPair::generate().expect("a P-256 key");
+        let (x, y) = key.public_key_raw()[1..].split_at(32);
+        let (x, y) = (URL_SAFE_NO_PAD.encode(x), URL_SAFE_NO_PAD.encode(y));
+        let public = json!({"kty": "EC", "crv": "P-256", "kid": id, "x": x, "y": y});
+        let symmetric = json!({"kty": "oct", "kid": "shared", "k": "c2VjcmV0"});
+        *self.jwks.lock() = json!({"keys": [symmetric, public]}).to_string();
+        key
+    }
+
+    /// Valid claims, with `changes` applied.
+    fn claims(&self, changes: &Value) -> Value {
+        let mut claims = json!({
+            "iss": self.issuer,
+            "aud": ["other", "tagma"],
+            "exp": get_current_timestamp() + 600,
+            "sub": "ann",
+            "groups": ["all", "growth"],
+        });
+        for (name, value) in changes.as_object().expect("an object") {
+            claims[name] = value.clone();
+        }
+        claims
+    }
+}
+
+fn sign(key: &KeyPair, id: &str, claims: &Value) -> String {
+    let mut header = Header::new(Algorithm::ES256);
+    header.kid = Some(id.to_owned());
+    let key = EncodingKey::from_ec_der(&key.serialize_der());
+    encode(&header, claims, &key).expect("signed")
+}
+
+fn settings(issuer: &str) -> OidcSettings {
+    let roles = [("ops", Role::Admin), ("growth", Role::Marketer)];
+    OidcSettings {
+        issuer: issuer.to_owned(),
+        audience: "tagma".to_owned(),
+        username_claim: "sub".to_owned(),
+        role_claim: "groups".to_owned(),
+        roles: roles.map(|(group, role)| (group.to_owned(), role)).into(),
+    }
+}
+
+fn ann(role: Role) -> OidcIdentity {
+    let name = "ann".to_owned();
+    OidcIdentity { name, role }
+}
+
+#[tokio::test]
+async fn claims_are_checked_and_mapped_to_a_role() {
+    let provider = Provider::start().await;
+    let key = provider.rotate("a");
+    let verifier = OidcVerifier::new(settings(&provider.issuer)).expect("valid");
+    let verify = async |changes: Value| {
+        let token = sign(&key, "a", &provider.claims(&changes));
+        verifier.verify(&token).await
+    };
+    assert_eq!(verify(json!({})).await, Ok(ann(Role::Marketer)));
+    let both = json!({"groups": ["growth", "ops"]});
+    assert_eq!(verify(both).await, Ok(ann(Role::Admin)));
+    assert_eq!(verify(json!({"exp": 1})).await, Err(AuthError::Expired));
+    for (changes, expected) in [
+        (json!({"groups": ["admin"]}), "maps to a role"),
+        (json!({"groups": null}), "maps to a role"),
+        (json!({"iss": "https://other.example"}), "issuer"),
+        (json!({"aud": "other"}), "audience"),
+        (json!({"aud": null}), "needs the claims"),
+        (json!({"iss": null}), "needs the claims"),
+        (json!({"exp": null}), "OIDC token"),
+        (
+            json!({"nbf": get_current_timestamp() + 300}),
+            "not valid yet",
+        ),
+        (json!({"sub": "a\nb"}), "no valid name"),
+    ] {
+        let error = verify(changes).await.expect_err(expected);
+        assert!(error.to_string().contains(expected), "{error}");
+    }
+    assert_eq!(provider.fetches.load(Ordering::Relaxed), 1);
+}
+
+#[tokio::test]
+async fn nested_claims_and_verified_emails_can_be_selected() {
+    let provider = Provider::start().await;
+    let key = provider.rotate("a");
+    let verifier = OidcVerifier::new(OidcSettings {
+        username_claim: "email".to_owned(),
+        role_claim: "realm_access.roles".to_owned(),
+        ..settings(&provider.issuer)
+    });
+    let verifier = verifier.expect("valid");
+    for is_verified in [true, false] {
+        let access = json!({"roles": ["ops"]});
+        let changes =
+            json!({"email": "ann", "email_verified": is_verified, "realm_access": access});
+        let token = sign(&key, "a", &provider.claims(&changes));
+        let identity = verifier.verify(&token).await.ok();
+        assert_eq!(identity, is_verified.then(|| ann(Role::Admin)));
+    }
+}
+
+#[tokio::test]
+async fn forged_signatures_are_rejected() {
+    let provider = Provider::start().await;
+    provider.rotate("a");
+    let verifier = OidcVerifier::new(settings(&provider.issuer)).expect("valid");
+    let claims = provider.claims(&json!({}));
+    let other_key = sign(&KeyPair::generate().expect("a key"), "a", &claims);
+    let mut header = Header::new(Algorithm::HS256);
+    header.kid = Some("shared".to_owned());
+    let symmetric = encode(&header, &claims, &EncodingKey::from_secret(b"secret"));
+    let parts = [json!({"alg": "none", "kid": "a"}), claims];
+    let [header, claims] = parts.map(|part| URL_SAFE_NO_PAD.encode(part.to_string()));
+    let unsigned = format!("{header}.{claims}.");
+    for token in [other_key, symmetric.expect("signed"), unsigned, "x".into()] {
+        let result = verifier.verify(&token).await;
+        assert!(matches!(result, Err(AuthError::Invalid(_))), "{result:?}");
+    }
+}
+
+#[tokio::test]
+async fn keys_rotate_with_a_rate_limit_and_outlast_an_outage() {
+    let provider = Provider::start().await;
+    let verifier = OidcVerifier::new(settings(&provider.issuer)).expect("valid");
+    let claims = provider.claims(&json!({}));
+    let mut now = Instant::now();
+    let old = sign(&provider.rotate("a"), "a", &claims);
+    assert!(verifier.verify_at(&old, now).await.is_ok());
+
+    let new = sign(&provider.rotate("b"), "b", &claims);
+    assert!(verifier.verify_at(&new, now).await.is_err());
+    assert_eq!(provider.fetches.load(Ordering::Relaxed), 1);
+    now += FETCH_INTERVAL;
+    assert!(verifier.verify_at(&new, now).await.is_ok());
+    assert!(verifier.verify_at(&old, now).await.is_err());
+
+    let newest = sign(&provider.rotate("c"), "c", &claims);
+    now += REFRESH_AGE;
+    assert!(verifier.verify_at(&new, now).await.is_err());
+
+    *provider.jwks.lock() = "not JSON".to_owned();
+    assert!(verifier.verify_at(&newest, now + REFRESH_AGE).await.is_ok());
+    let late = verifier.verify_at(&newest, now + USABLE_AGE).await;
+    assert_eq!(late, Err(AuthError::ProviderUnavailable));
+}
+
+#[tokio::test]
+async fn an_rsa_signature_by_openssl_is_accepted() {
+    let verifier = OidcVerifier::new(settings("http://127.0.0.1")).expect("valid");
+    let jwks = json!({"keys": [{"kty": "RSA", "kid": "r", "n": RSA_MODULUS, "e": "AQAB"}]});
+    // With the key in the cache, the issuer is never contacted.
+    let now = Instant::now();
+    *verifier.keys.cached.lock() = Some(KeySet::parse(&jwks, now));
+    assert_eq!(
+        verifier.verify_at(RSA_TOKEN, now).await,
+        Ok(ann(Role::Marketer))
+    );
+}
+
+#[tokio::test]
+async fn the_issuer_must_be_secure_and_match_the_discovery_document() {
+    for issuer in ["http://idp.example", "idp.example", ""] {
+        assert!(OidcVerifier::new(settings(issuer)).is_err(), "{issuer}");
+    }
+    let provider = Provider::start().await;
+    let token = sign(&provider.rotate("a"), "a", &provider.claims(&json!({})));
+    let verifier = OidcVerifier::new(settings(&format!("{}/other", provider.issuer)));
+    let result = verifier.expect("valid").verify(&token).await;
+    assert_eq!(result, Err(AuthError::ProviderUnavailable));
+}

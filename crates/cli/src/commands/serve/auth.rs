@@ -1,0 +1,164 @@
+//! The flags that turn on authentication and the audit log.
+
+use std::{path::PathBuf, time::Duration};
+
+use clap::builder::NonEmptyStringValueParser;
+use tagma_client::Failure;
+use tagma_coordinator::{AuthSettings, OidcSettings, Settings};
+use tagma_core::access::Role;
+
+use crate::args::parse_duration;
+
+const SESSION_DAYS_MAX: u64 = 30;
+
+/// Flags of `up` and `coordinator`.
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Authentication")]
+pub(super) struct AuthArgs {
+    /// Require a token with every request, enforce permissions, and write the audit log
+    #[arg(long)]
+    auth: bool,
+    /// File with the password of the first user, admin [default: generate one and print it once]
+    #[arg(long, value_name = "FILE")]
+    admin_password_file: Option<PathBuf>,
+    /// File with a secret of at least 32 characters that is accepted as an admin's token
+    ///
+    /// The file is read again when it changes.
+    #[arg(long, value_name = "FILE")]
+    admin_token_file: Option<PathBuf>,
+    /// How long a login is valid, at most 30d
+    #[arg(long, value_name = "TIME", default_value = "12h", value_parser = parse_lifetime)]
+    session_lifetime: Duration,
+    /// URL of the OpenID Connect provider whose tokens are accepted, as in their `iss` claim
+    #[arg(long, value_name = "URL")]
+    oidc_issuer: Option<String>,
+    /// Value that the `aud` claim of an OIDC token must contain
+    #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+    oidc_audience: Option<String>,
+    /// Role for a value of the role claim, such as growth=marketer; the first match applies
+    #[arg(long, value_name = "VALUE=ROLE,…", value_delimiter = ',', value_parser = parse_role)]
+    oidc_role: Vec<(String, Role)>,
+    /// Claim with the caller's groups or roles; dots select a nested claim
+    #[arg(long, value_name = "CLAIM", default_value = "groups")]
+    oidc_role_claim: String,
+    /// Claim that names the caller in the audit log
+    #[arg(long, value_name = "CLAIM", default_value = "sub")]
+    oidc_username_claim: String,
+}
+
+impl AuthArgs {
+    /// Whether `--auth` is set.
+    pub(super) fn is_enabled(&self) -> bool {
+        self.auth
+    }
+
+    /// Sets the coordinator's authentication.
+    ///
+    /// # Errors
+    /// A usage error for an incomplete combination of flags.
+    pub(super) fn set(&self, settings: &mut Settings) -> Result<(), Failure> {
+        settings.auth = self.settings()?;
+        Ok(())
+    }
+
+    fn settings(&self) -> Result<Option<AuthSettings>, Failure> {
+        let oidc = self.oidc()?;
+        let has_files = self.admin_password_file.is_some() || self.admin_token_file.is_some();
+        if !self.auth && (has_files || oidc.is_some()) {
+            let rule = "--admin-password-file, --admin-token-file and --oidc-issuer require \
+                        --auth: without it, the server accepts every request";
+            return Err(Failure::Usage(rule.to_owned()));
+        }
+        Ok(self.auth.then(|| AuthSettings {
+            admin_password_file: self.admin_password_file.clone(),
+            admin_token_file: self.admin_token_file.clone(),
+            session_lifetime: self.session_lifetime,
+            oidc,
+        }))
+    }
+
+    fn oidc(&self) -> Result<Option<OidcSettings>, Failure> {
+        match (
+            &self.oidc_issuer,
+            &self.oidc_audience,
+            self.oidc_role.as_slice(),
+        ) {
+            (None, None, []) => Ok(None),
+            (Some(issuer), Some(audience), [_, ..]) => Ok(Some(OidcSettings {
+                issuer: issuer.clone(),
+                audience: audience.clone(),
+                username_claim: self.oidc_username_claim.clone(),
+                role_claim: self.oidc_role_claim.clone(),
+                roles: self.oidc_role.clone(),
+            })),
+            _ => {
+                let rule = "--oidc-issuer, --oidc-audience and --oidc-role must be set together";
+                Err(Failure::Usage(rule.to_owned()))
+            }
+        }
+    }
+}
+
+fn parse_lifetime(text: &str) -> Result<Duration, String> {
+    let lifetime = parse_duration(text)?;
+    if lifetime.as_secs() > SESSION_DAYS_MAX * 86_400 {
+        return Err(format!(
+            "a login is valid for at most {SESSION_DAYS_MAX} days"
+        ));
+    }
+    Ok(lifetime)
+}
+
+fn parse_role(text: &str) -> Result<(String, Role), String> {
+    let pair = text.rsplit_once('=').filter(|(value, _)| !value.is_empty());
+    let parsed = pair.and_then(|(value, role)| Some((value.to_owned(), Role::from_name(role)?)));
+    parsed.ok_or_else(|| {
+        let roles = Role::ALL.map(Role::name).join(", ");
+        format!("expected VALUE=ROLE, where ROLE is one of {roles}")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Command {
+        #[command(flatten)]
+        args: AuthArgs,
+    }
+
+    fn settings(flags: &str) -> Result<Option<AuthSettings>, String> {
+        let words = ["tagma"].into_iter().chain(flags.split_whitespace());
+        let command = Command::try_parse_from(words).map_err(|error| error.to_string())?;
+        command.args.settings().map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn incomplete_flags_are_rejected() {
+        assert!(settings("").expect("open").is_none());
+        let oidc = "--oidc-issuer https://idp.example --oidc-audience tagma";
+        let complete = settings(&format!("--auth {oidc} --oidc-role a=staff,cn=b=admin"));
+        let roles = complete
+            .expect("valid")
+            .and_then(|auth| auth.oidc)
+            .expect("OIDC")
+            .roles;
+        assert_eq!(
+            roles,
+            [("a".into(), Role::Staff), ("cn=b".into(), Role::Admin)]
+        );
+        for (flags, expected) in [
+            ("--admin-token-file token", "require --auth"),
+            (&format!("{oidc} --oidc-role a=staff"), "require --auth"),
+            (&format!("--auth {oidc}"), "set together"),
+            ("--auth --oidc-role a=boss", "one of admin"),
+            ("--auth --session-lifetime 31d", "at most 30 days"),
+        ] {
+            let error = settings(flags).expect_err(flags);
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}

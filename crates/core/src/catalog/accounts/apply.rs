@@ -1,0 +1,202 @@
+//! Applies changes to users and tokens, and enforces their invariants.
+
+use super::{
+    change::{AccountChange, UserUpdate},
+    state::{Accounts, SecretHash, Token, User, check_account_name},
+};
+use crate::{
+    catalog::{Outcome, Refusal},
+    error::ErrorKind,
+};
+
+/// How long an expired or revoked token is kept, so that its holder gets a precise error.
+pub(super) const ENDED_TOKEN_RETENTION_MICROS: i64 = 7 * 24 * 60 * 60 * 1_000_000;
+
+/// Maximum number of sessions of one user, and also of their personal tokens.
+pub(super) const TOKENS_PER_USER_MAX: usize = 100;
+
+impl Accounts {
+    /// Applies one change at the time `stamp`. A rejected change leaves the state as it was.
+    pub fn apply(&mut self, change: &AccountChange, stamp: i64) -> Outcome {
+        let mut next = self.clone();
+        if let Err(refusal) = next.change(change, stamp) {
+            return Outcome::Refused(refusal);
+        }
+        if self.has_admin() && !next.has_admin() {
+            let message = "the last enabled admin cannot be deleted, disabled, demoted or given a \
+                           row scope: create another admin first";
+            return Outcome::refused(ErrorKind::Conflict, message);
+        }
+        next.prune(stamp);
+        *self = next;
+        Outcome::Done
+    }
+
+    fn change(&mut self, change: &AccountChange, stamp: i64) -> Result<(), Refusal> {
+        match change {
+            AccountChange::CreateUser { name, user } => self.create_user(name, user),
+            AccountChange::UpdateUser(update) => self.update_user(update, stamp),
+            AccountChange::DeleteUser { name } => {
+                self.users.remove(name).ok_or_else(|| no_user(name))?;
+                self.revoke_where(stamp, |_, token| token.user() == Some(name.as_str()));
+                Ok(())
+            }
+            AccountChange::CreateToken {
+                id,
+                token,
+                verified,
+            } => self.create_token(id, token, verified.as_ref(), stamp),
+            AccountChange::RevokeToken { id } => {
+                let missing = || refusal(ErrorKind::NotFound, "no token has this ID");
+                let token = self.tokens.get_mut(id).ok_or_else(missing)?;
+                token.revoked_at.get_or_insert(stamp);
+                Ok(())
+            }
+        }
+    }
+
+    fn create_user(&mut self, name: &str, user: &User) -> Result<(), Refusal> {
+        check_account_name(name)?;
+        if self.users.contains_key(name) {
+            let message = format!("user `{name}` already exists");
+            return Err(refusal(ErrorKind::AlreadyExists, message));
+        }
+        self.users.insert(name.to_owned(), user.clone());
+        Ok(())
+    }
+
+    fn update_user(&mut self, update: &UserUpdate, stamp: i64) -> Result<(), Refusal> {
+        let name = update.name.as_str();
+        let user = self.users.get_mut(name).ok_or_else(|| no_user(name))?;
+        check_verified(user, update.verified.as_ref())?;
+        if let Some(change) = &update.grant {
+            if user.grant != change.from {
+                let message = format!("user `{name}` was changed concurrently: retry");
+                return Err(refusal(ErrorKind::Conflict, message));
+            }
+            user.grant = change.to.clone();
+        }
+        if let Some(password) = &update.password {
+            user.password = password.clone();
+        }
+        user.disabled = update.disabled.unwrap_or(user.disabled);
+        let is_disabled = user.disabled;
+        if is_disabled || update.password.is_some() {
+            let kept = update.keep_session.as_deref().filter(|_| !is_disabled);
+            self.revoke_where(stamp, |id, token| {
+                token.is_session() && token.user() == Some(name) && Some(id) != kept
+            });
+        }
+        Ok(())
+    }
+
+    fn create_token(
+        &mut self,
+        id: &str,
+        token: &Token,
+        verified: Option<&SecretHash>,
+        stamp: i64,
+    ) -> Result<(), Refusal> {
+        check_account_name(&token.name)?;
+        if self.tokens.contains_key(id) {
+            let message = "the token ID is already in use: retry";
+            return Err(refusal(ErrorKind::Conflict, message));
+        }
+        let has_same_name = |other: &Token| {
+            other.name == token.name
+                && other.user() == token.user()
+                && !other.is_session()
+                && other.is_active(stamp)
+        };
+        if !token.is_session()
+            && let Some((other, _)) = self.tokens.iter().find(|(_, other)| has_same_name(other))
+        {
+            let message = format!(
+                "an active token named `{}` already exists, with the ID {other}: revoke it, or \
+                 choose another name",
+                token.name
+            );
+            return Err(refusal(ErrorKind::AlreadyExists, message));
+        }
+        if let Some(name) = token.user() {
+            let user = self.users.get(name).ok_or_else(|| no_user(name))?;
+            check_verified(user, verified)?;
+            if user.disabled {
+                let message = format!("user `{name}` is disabled");
+                return Err(refusal(ErrorKind::Conflict, message));
+            }
+            self.evict_for(token, stamp)?;
+        }
+        self.tokens.insert(id.to_owned(), token.clone());
+        Ok(())
+    }
+
+    /// Keeps a user within the limit for tokens of `token`'s kind. An ended token is removed
+    /// first, and then the oldest session. An active personal token is never removed.
+    fn evict_for(&mut self, token: &Token, stamp: i64) -> Result<(), Refusal> {
+        let siblings = self.tokens.iter();
+        let siblings: Vec<(&String, &Token)> = siblings
+            .filter(|(_, other)| other.kind == token.kind)
+            .collect();
+        if siblings.len() < TOKENS_PER_USER_MAX {
+            return Ok(());
+        }
+        let evicted = siblings
+            .into_iter()
+            .filter(|(_, other)| other.is_session() || !other.is_active(stamp))
+            .min_by_key(|(_, other)| (other.is_active(stamp), other.created_at))
+            .map(|(id, _)| id.clone());
+        let Some(id) = evicted else {
+            let message = format!(
+                "a user may have at most {TOKENS_PER_USER_MAX} active personal tokens: revoke one"
+            );
+            return Err(refusal(ErrorKind::Conflict, message));
+        };
+        self.tokens.remove(&id);
+        Ok(())
+    }
+
+    fn revoke_where(&mut self, stamp: i64, is_chosen: impl Fn(&str, &Token) -> bool) {
+        for id in self.token_ids(is_chosen) {
+            if let Some(token) = self.tokens.get_mut(&id) {
+                token.revoked_at.get_or_insert(stamp);
+            }
+        }
+    }
+
+    fn prune(&mut self, stamp: i64) {
+        let cutoff = stamp.saturating_sub(ENDED_TOKEN_RETENTION_MICROS);
+        let ended = self.token_ids(|_, token| {
+            token.expires_at < cutoff || token.revoked_at.is_some_and(|at| at < cutoff)
+        });
+        for id in ended {
+            self.tokens.remove(&id);
+        }
+    }
+
+    fn token_ids(&self, is_chosen: impl Fn(&str, &Token) -> bool) -> Vec<String> {
+        let tokens = self.tokens.iter();
+        let chosen = tokens.filter(|(id, token)| is_chosen(id, token));
+        chosen.map(|(id, _)| id.clone()).collect()
+    }
+}
+
+/// Rejects an entry that relies on a password which has changed since it was verified.
+fn check_verified(user: &User, verified: Option<&SecretHash>) -> Result<(), Refusal> {
+    if verified.is_some_and(|hash| *hash != user.password) {
+        let message = "the password was changed concurrently: log in again";
+        return Err(refusal(ErrorKind::Conflict, message));
+    }
+    Ok(())
+}
+
+fn no_user(name: &str) -> Refusal {
+    refusal(ErrorKind::NotFound, format!("user `{name}` does not exist"))
+}
+
+fn refusal(kind: ErrorKind, message: impl Into<String>) -> Refusal {
+    Refusal {
+        kind,
+        message: message.into(),
+    }
+}

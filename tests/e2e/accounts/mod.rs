@@ -1,0 +1,7 @@
+//! Users, tokens, OIDC and the audit log, through the command line of real servers.
+
+mod audit;
+mod cluster;
+mod logins;
+mod oidc;
+mod shell;
