@@ -4,7 +4,9 @@ use std::{env, error::Error, fs, path::PathBuf};
 
 use prost::Message;
 
-const FILES: [&str; 18] = [
+const FILES: [&str; 20] = [
+    "tagma/access/v1/access_service.proto",
+    "tagma/access/v1/audit_service.proto",
     "tagma/catalog/v1/catalog_service.proto",
     "tagma/cluster/v1/backup_service.proto",
     "tagma/cluster/v1/cluster_service.proto",

@@ -16,6 +16,7 @@ use crate::{
 
 /// Bytes of one shard's rows in a worker's memory from which on nobody brings more: eight times
 /// what a shard stores at once, so that one that merges files for a while keeps nobody waiting.
+/// A worker with little memory reports a lower limit.
 const UNSTORED_BYTES_MAX: u64 = 8 * FLUSH_BYTES as u64;
 
 /// Between two looks.
@@ -31,9 +32,7 @@ const RETRY_MS: u64 = 1_000;
 pub(crate) async fn until_stored(served: &Served, patience: Duration) -> Result<()> {
     let begun = Instant::now();
     loop {
-        let fullest = served.most_unstored();
-        let Some((worker, bytes)) = fullest.filter(|(_, bytes)| *bytes >= UNSTORED_BYTES_MAX)
-        else {
+        let Some((worker, bytes)) = served.full_worker(UNSTORED_BYTES_MAX) else {
             return Ok(());
         };
         if begun.elapsed() >= patience {
@@ -60,10 +59,20 @@ mod tests {
     use crate::served::Progress;
 
     fn report(served: &Served, hot_bytes: u64, stopped: Option<String>) {
+        report_with_limit(served, hot_bytes, None, stopped);
+    }
+
+    fn report_with_limit(
+        served: &Served,
+        hot_bytes: u64,
+        hot_bytes_limit: Option<u64>,
+        stopped: Option<String>,
+    ) {
         let progress = Progress {
             epoch: ShardEpoch(1),
             applied: LogIndex(1),
             hot_bytes,
+            hot_bytes_limit,
             stopped,
         };
         let shard = ShardId::new(1).expect("a shard");
@@ -85,6 +94,20 @@ mod tests {
         );
         report(&served, UNSTORED_BYTES_MAX - 1, None);
         assert_eq!(until_stored(&served, second).await, Ok(()));
+    }
+
+    #[tokio::test]
+    async fn a_worker_can_lower_the_limit_but_not_raise_it() {
+        let served = Served::new();
+        for (bytes, limit, is_full) in [
+            (999, 1_000, false),
+            (1_000, 1_000, true),
+            (UNSTORED_BYTES_MAX, u64::MAX, true),
+        ] {
+            report_with_limit(&served, bytes, Some(limit), None);
+            let waited = until_stored(&served, Duration::ZERO).await;
+            assert_eq!(waited.is_err(), is_full, "{bytes} of {limit}");
+        }
     }
 
     #[tokio::test]

@@ -7,12 +7,16 @@
 //!
 //! Owns the order of everything. Must not hold rows or tags: those are the workers'.
 
+// The futures of use cases nest more deeply than the default allows.
+#![recursion_limit = "256"]
+
 mod backlog;
 pub mod backup;
 mod clock;
 mod error;
 mod gates;
 mod grpc;
+mod health;
 mod identity;
 mod journal;
 mod lists;
@@ -35,6 +39,9 @@ mod testing;
 
 pub use self::error::{Error, Result};
 pub use self::grpc::WorkerConnector;
+pub use self::health::HealthCheck;
 pub use self::server::Coordinator;
+pub use self::service::AuthSettings;
 pub use self::settings::{AtOnce, CheckpointLimits, CleanLimits, Settings, SqlLimits};
+pub use tagma_auth::OidcSettings;
 pub use tagma_identity::{HashKey, create_key_file, load_key_file, write_key_file};

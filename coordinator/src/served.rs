@@ -51,6 +51,8 @@ pub(crate) struct Progress {
     pub(crate) applied: LogIndex,
     /// Bytes not yet flushed.
     pub(crate) hot_bytes: u64,
+    /// Value of `hot_bytes` at which the worker wants writes to pause, if it has reported one.
+    pub(crate) hot_bytes_limit: Option<u64>,
     /// Why it stands still; `None`: it does not.
     pub(crate) stopped: Option<String>,
 }
@@ -153,17 +155,18 @@ impl Served {
         report.shards.get(&shard).cloned()
     }
 
-    /// The live worker that has most of one shard's rows in memory, and how many bytes. A shard
-    /// that stands still takes no more.
-    pub(crate) fn most_unstored(&self) -> Option<(NodeId, u64)> {
+    /// A live worker whose unflushed bytes of one shard have reached its own limit or `max_bytes`,
+    /// and those bytes. Stalled shards do not count, because they take no more rows.
+    pub(crate) fn full_worker(&self, max_bytes: u64) -> Option<(NodeId, u64)> {
+        let is_full = |progress: &&Progress| {
+            let limit = progress.hot_bytes_limit.unwrap_or(max_bytes).min(max_bytes);
+            progress.stopped.is_none() && progress.hot_bytes >= limit
+        };
         let reports = self.reports.lock();
-        let unstored = reports.live().map(|(node, report)| {
-            let shards = report.shards.values();
-            let growing = shards.filter(|progress| progress.stopped.is_none());
-            let most = growing.map(|progress| progress.hot_bytes).max();
-            (*node, most.unwrap_or(0))
-        });
-        unstored.max_by_key(|(_, bytes)| *bytes)
+        reports.live().find_map(|(node, report)| {
+            let full = report.shards.values().find(is_full)?;
+            Some((*node, full.hot_bytes))
+        })
     }
 
     /// For each shard the holder that can answer at `index` soonest, its owner where several can;
@@ -261,6 +264,7 @@ mod tests {
             epoch: ShardEpoch(1),
             applied: LogIndex(applied),
             hot_bytes: 0,
+            hot_bytes_limit: None,
             stopped: None,
         };
         (shard(number), progress)

@@ -20,6 +20,7 @@ use crate::{
     error::{Error, Result},
     gates::Gates,
     grpc::{self, OverNetwork, ShardClients, WorkerConnector},
+    health::HealthCheck,
     identity::{Checkpoints, Directory, follow_journal, stand_on_checkpoints},
     journal::JournalCache,
     lists::Lists,
@@ -30,6 +31,7 @@ use crate::{
     seat::{application, mark_founded, raft_folder, take_seat},
     sequencer::Sequencer,
     served::Served,
+    service::access::{Access, create_first_admin},
     service::{ActiveRuns, AdmissionClient, Context, MergeWaiters, SegmentPolls, hand_over},
     settings::Settings,
     tasks,
@@ -38,8 +40,10 @@ use crate::{
 /// A running coordinator.
 pub struct Coordinator {
     context: Context,
+    slow_query: Option<Duration>,
     stop: CancellationToken,
     tasks: JoinSet<()>,
+    health: HealthCheck,
 }
 
 impl Coordinator {
@@ -57,10 +61,12 @@ impl Coordinator {
     ) -> Result<Self> {
         check(&settings)?;
         let settings = as_restored(settings, &store).await?;
-        let others: Arc<dyn AdmissionClient> = Arc::new(OverNetwork);
+        let others: Arc<dyn AdmissionClient> = Arc::new(OverNetwork(settings.connector.clone()));
         let seat = take_seat(&settings, &store, others.as_ref()).await?;
         let raft = start_raft(&settings, &seat, &store).await?;
         check_key(&raft, &key)?;
+        let start_access = |auth| Access::start(auth, &raft, &store, &key).map(Arc::new);
+        let access = settings.auth.as_ref().map(start_access).transpose()?;
         let checkpoints = Checkpoints::new(
             settings.data.join("identity"),
             store.clone(),
@@ -71,7 +77,10 @@ impl Coordinator {
             None => None,
         };
         let directory = Arc::new(Directory::new(key, base));
-        let journal = Arc::new(JournalCache::new(store.clone()));
+        let journal = Arc::new(JournalCache::with_capacity(
+            store.clone(),
+            settings.journal_cache_bytes,
+        ));
         let (sequencer, handle) = Sequencer::new(
             raft.clone(),
             store.clone(),
@@ -93,16 +102,25 @@ impl Coordinator {
             moves: Arc::new(MergeWaiters::new()),
             people_left: Arc::default(),
             reresolve_left: Arc::default(),
-            lists: Arc::new(Lists::new(store.clone(), directory.clone())),
+            lists: Arc::new(Lists::new(
+                store.clone(),
+                directory.clone(),
+                settings.list_cache_bytes,
+            )),
             node: raft.settings().node_id,
             leaving: CancellationToken::new(),
+            access,
+            caller: Arc::default(),
+            lineage: Arc::default(),
             raft,
             store,
             directory,
             journal,
         };
         let mut coordinator = Self {
+            health: HealthCheck::new(context.clone()),
             context,
+            slow_query: settings.slow_query,
             stop: CancellationToken::new(),
             tasks: JoinSet::new(),
         };
@@ -111,7 +129,13 @@ impl Coordinator {
         let (context, stop) = (coordinator.context.clone(), coordinator.stop.clone());
         let watching = tasks::watch_own_place(context, own, others, stop);
         coordinator.tasks.spawn(watching);
+        coordinator.start_monitoring();
         Ok(coordinator)
+    }
+
+    /// Its liveness and readiness checks.
+    pub fn health(&self) -> HealthCheck {
+        self.health.clone()
     }
 
     /// Its number in the cluster.
@@ -124,9 +148,24 @@ impl Coordinator {
         self.context.sql.sql()
     }
 
-    /// Every service of this node, Raft's included.
+    /// The services for clients.
+    pub fn public_routes(&self) -> Routes {
+        grpc::public_routes(&self.context, self.slow_query)
+    }
+
+    /// The services for other nodes, Raft's included. With authentication, only nodes may reach
+    /// them.
+    pub fn internal_routes(&self) -> Routes {
+        grpc::internal_routes(&self.context, self.slow_query)
+    }
+
+    /// The services for a port that clients and nodes share: all of them on an open server, and
+    /// only those for clients with authentication.
     pub fn routes(&self) -> Routes {
-        grpc::routes(&self.context).add_service(self.context.raft.service())
+        match self.context.access {
+            Some(_) => self.public_routes(),
+            None => self.internal_routes(),
+        }
     }
 
     /// Waits until the cluster exists and every shard is served: then reads and writes work.
@@ -164,8 +203,18 @@ impl Coordinator {
     pub async fn shutdown(mut self) -> Result<()> {
         self.stop.cancel();
         while self.tasks.join_next().await.is_some() {}
+        if let Some(access) = &self.context.access {
+            access.close().await;
+        }
         let closed = self.context.raft.shutdown().await;
         closed.map_err(|error| Error::wrap(error.kind(), &error))
+    }
+
+    /// Starts the metrics, and puts all tasks that were spawned so far under the liveness check.
+    fn start_monitoring(&mut self) {
+        let metrics = tasks::report_metrics(self.context.clone(), self.stop.clone());
+        self.tasks.spawn(metrics);
+        self.health.start(&mut self.tasks, &self.stop);
     }
 
     fn spawn_tasks(&mut self, settings: &Settings, sequencer: Sequencer, checkpoints: Checkpoints) {
@@ -181,6 +230,8 @@ impl Coordinator {
         self.tasks
             .spawn(mark_as_leader(context.clone(), stop.clone()));
         self.tasks.spawn(sequencer.run(stop.clone()));
+        self.tasks
+            .spawn(create_first_admin(context.clone(), stop.clone()));
         let (raft, journal) = (context.raft.clone(), context.journal.clone());
         let directory = context.directory.clone();
         let followed = follow_journal(raft, journal, directory, checkpoints.clone(), stop.clone());
@@ -241,7 +292,8 @@ impl Coordinator {
 }
 
 fn check(settings: &Settings) -> Result<()> {
-    if !settings.members.contains_key(&settings.node) && settings.join.is_empty() {
+    let can_join = settings.auto_join || !settings.join.is_empty();
+    if !settings.members.contains_key(&settings.node) && !can_join {
         let message = format!("node {} is not in the member list", settings.node);
         return Err(Error::new(ErrorKind::Invalid, message));
     }
@@ -306,6 +358,7 @@ async fn start_raft(settings: &Settings, seat: &Seat, store: &Store) -> Result<R
         raft_folder(settings),
     );
     raft.incarnation = seat.incarnation();
+    raft.connector = settings.connector.clone();
     raft.snapshot_entries = settings.snapshot_entries;
     raft.kept_entries = settings.snapshot_entries / KEPT_SHARE;
     if seat.founds() && !RaftNode::has_state(&raft) {

@@ -5,6 +5,9 @@ use std::{collections::BTreeMap, num::NonZeroUsize, path::PathBuf, time::Duratio
 use tagma_core::limits::{
     LETTER_RETENTION_SECONDS_DEFAULT, RETENTION_SECONDS_DEFAULT, SHARDS_DEFAULT,
 };
+use tagma_proto::channel::Connector;
+
+use crate::service::AuthSettings;
 
 /// Name of every cluster that was not restored from a backup.
 pub(crate) const CLUSTER: &str = "tagma";
@@ -39,6 +42,10 @@ pub struct Settings {
     pub clean: CleanLimits,
     /// What SQL over everybody may take.
     pub sql: SqlLimits,
+    /// Bytes of the newest journal objects held in memory.
+    pub journal_cache_bytes: usize,
+    /// Bytes of static lists held in memory; the list used last is always kept.
+    pub list_cache_bytes: usize,
     /// Bytes that are to stay free on the disks that it writes to: with less it only answers.
     pub keep_free_bytes: u64,
     /// How much is answered at once.
@@ -46,6 +53,15 @@ pub struct Settings {
     /// Entries of the log after which it is replaced by a snapshot, at least 1; a fifth of them
     /// is kept behind it.
     pub snapshot_entries: u64,
+    /// Opens connections to the other coordinators.
+    pub connector: Connector,
+    /// Whether this is a StatefulSet's pod, with the ordinal `node - 1`, that becomes a member
+    /// without an operator's command. `members` may then be out of date.
+    pub auto_join: bool,
+    /// How callers are authenticated; `None`: the server is open to every caller.
+    pub auth: Option<AuthSettings>,
+    /// Duration from which a query is written to the slow-query log; `None`: never.
+    pub slow_query: Option<Duration>,
 }
 
 /// What SQL over everybody may take on one coordinator: ad-hoc questions, and on the leader tags.
@@ -146,9 +162,15 @@ impl Settings {
             checkpoint: CheckpointLimits::default(),
             clean: CleanLimits::default(),
             sql: SqlLimits::default(),
+            journal_cache_bytes: 256 << 20,
+            list_cache_bytes: 512 << 20,
             keep_free_bytes: 256 << 20,
             at_once: AtOnce::default(),
             snapshot_entries: 5_000,
+            connector: Connector::default(),
+            auto_join: false,
+            auth: None,
+            slow_query: None,
         }
     }
 

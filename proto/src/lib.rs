@@ -10,7 +10,10 @@ mod metrics;
 pub mod pb;
 mod status;
 
-pub use self::status::{RemoteError, code_of, from_status, http_status_of, kind_of, to_status};
+pub use self::status::{
+    RemoteError, code_of, detail_of, from_status, http_status_of, kind_of, standard_details,
+    to_status,
+};
 
 /// Serialized `FileDescriptorSet` of every proto, for reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));

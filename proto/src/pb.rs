@@ -12,6 +12,7 @@ macro_rules! package {
     };
 }
 
+package!(access, "tagma.access.v1");
 package!(catalog, "tagma.catalog.v1");
 package!(cluster, "tagma.cluster.v1");
 package!(common, "tagma.common.v1");

@@ -2,6 +2,8 @@
 //!
 //! A test starts its own servers on its own ports and folders, so that all run side by side.
 
+mod access;
+mod accounts;
 mod backup;
 mod bad_input;
 mod cluster;
@@ -22,8 +24,10 @@ mod plan;
 mod python;
 mod random_journeys;
 mod rules;
+mod scaling;
 mod segment_tree;
 mod semantics;
+mod server_settings;
 mod shop;
 mod single;
 mod source_quality;
@@ -33,4 +37,5 @@ mod streams;
 mod system;
 mod tag_page;
 mod tags;
+mod transport;
 mod undo;

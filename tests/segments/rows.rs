@@ -49,6 +49,7 @@ pub(crate) fn schema(world: &World, name: &Name) -> Option<TableSchema> {
         identifiers: Vec::new(),
         keep_ids: false,
         patterns: Vec::new(),
+        sensitivity: Vec::new(),
         key: table.key.clone(),
         version: table.version.clone(),
     })

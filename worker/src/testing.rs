@@ -56,6 +56,7 @@ pub(crate) fn orders() -> TableSchema {
         identifiers: Vec::new(),
         keep_ids: false,
         patterns: Vec::new(),
+        sensitivity: Vec::new(),
         key: Vec::new(),
         version: None,
     }
@@ -350,6 +351,7 @@ impl FakeHome {
             oldest_kept: known.oldest_kept,
             letters_expired: known.letters_expired,
             keep_objects: known.keep_objects,
+            is_removed: false,
             leader_silence: Some(Duration::ZERO),
         };
         drop(known);

@@ -166,6 +166,7 @@ fn read(index: u64, predicates: Vec<Predicate>, manifest: &str) -> Read {
         tags: vec![slot("total", TagKind::Int), slot("last", TagKind::Category)],
         rows: RowPlan::default(),
         as_of: AsOf(1_000),
+        within: None,
     };
     Read {
         address: address(index),

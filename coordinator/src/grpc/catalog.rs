@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tagma_core::{
     LogIndex, OneId,
     catalog::{ChangeKind, DefinitionKind, DefinitionRef},
-    schema::Name,
+    schema::{Name, Sensitivity},
 };
 use tagma_proto::{
     MESSAGE_BYTES_MAX,
@@ -27,6 +27,7 @@ use super::{
     convert::{invalid, request_id, status},
     expression::written,
     forward::Forwarder,
+    guard::PerCaller,
     insight::value_tgi,
 };
 use crate::service::{
@@ -39,12 +40,12 @@ use crate::service::{
 const SAMPLE_MAX: u32 = 100;
 
 pub(super) struct Catalog {
-    service: service::CatalogService,
+    service: PerCaller<service::CatalogService>,
     forwarder: Forwarder,
 }
 
 impl Catalog {
-    pub(super) fn new(service: service::CatalogService, forwarder: Forwarder) -> Self {
+    pub(super) fn new(service: PerCaller<service::CatalogService>, forwarder: Forwarder) -> Self {
         Self { service, forwarder }
     }
 }
@@ -55,7 +56,10 @@ fn client(channel: GrpcChannel) -> CatalogServiceClient<GrpcChannel> {
 
 /// What the leader does itself.
 impl Catalog {
-    async fn apply_here(&self, request: ApplyRequest) -> Result<ApplyResponse, Status> {
+    async fn apply_here(
+        service: &service::CatalogService,
+        request: ApplyRequest,
+    ) -> Result<ApplyResponse, Status> {
         let id = request_id(request.request_id);
         let drafts = Drafts {
             keep_identifiers: request.keep_identifier_types,
@@ -63,7 +67,7 @@ impl Catalog {
             prunes: request.prune,
             ..drafts(request.files, request.segments)?
         };
-        let (index, changes) = self.service.apply(drafts, id).await.map_err(status)?;
+        let (index, changes) = service.apply(drafts, id).await.map_err(status)?;
         let changes = changes.into_iter().map(|change| Change {
             document: change.document,
             name: change.name.to_string(),
@@ -76,12 +80,11 @@ impl Catalog {
     }
 
     async fn delete_segment_here(
-        &self,
+        service: &service::CatalogService,
         request: DeleteSegmentRequest,
     ) -> Result<DeleteSegmentResponse, Status> {
         let id = request_id(request.request_id);
-        let index = self
-            .service
+        let index = service
             .delete_segment(&request.name, id)
             .await
             .map_err(status)?;
@@ -92,6 +95,7 @@ impl Catalog {
 #[tonic::async_trait]
 impl CatalogService for Catalog {
     async fn plan(&self, request: Request<PlanRequest>) -> Result<Response<PlanResponse>, Status> {
+        let service = self.service.of(&request)?;
         let request = request.into_inner();
         let drafts = Drafts {
             keep_identifiers: request.keep_identifier_types,
@@ -107,7 +111,7 @@ impl CatalogService for Catalog {
             people: request.sample as usize,
             values: request.values as usize,
         };
-        let planned = self.service.plan(drafts, extent).await.map_err(status)?;
+        let planned = service.plan(drafts, extent).await.map_err(status)?;
         Ok(Response::new(plan_to_wire(planned)))
     }
 
@@ -115,7 +119,8 @@ impl CatalogService for Catalog {
         &self,
         request: Request<ApplyRequest>,
     ) -> Result<Response<ApplyResponse>, Status> {
-        let here = |request| self.apply_here(request);
+        let service = self.service.of(&request)?;
+        let here = |request| Self::apply_here(&service, request);
         let there = |leader, request: Request<ApplyRequest>| async move {
             client(leader).apply(request).await
         };
@@ -126,18 +131,21 @@ impl CatalogService for Catalog {
         &self,
         request: Request<ListTablesRequest>,
     ) -> Result<Response<ListTablesResponse>, Status> {
+        let service = self.service.of(&request)?;
         // Workers store rows by these.
         self.forwarder.check_cluster(request.metadata())?;
-        let tables = self.service.tables().map_err(status)?;
+        let tables = service.tables(request.into_inner().for_writing).await;
+        let tables = tables.map_err(status)?;
         let tables = tables.iter().map(table).collect();
         Ok(Response::new(ListTablesResponse { tables }))
     }
 
     async fn list_identifier_types(
         &self,
-        _request: Request<ListIdentifierTypesRequest>,
+        request: Request<ListIdentifierTypesRequest>,
     ) -> Result<Response<ListIdentifierTypesResponse>, Status> {
-        let types = self.service.identifier_types().map_err(status)?;
+        let service = self.service.of(&request)?;
+        let types = service.identifier_types().map_err(status)?;
         let types = types.into_iter().map(|declared| IdentifierType {
             name: declared.name.to_string(),
             normalize: declared.normalize.name().to_owned(),
@@ -154,8 +162,9 @@ impl CatalogService for Catalog {
         &self,
         request: Request<ListSegmentsRequest>,
     ) -> Result<Response<ListSegmentsResponse>, Status> {
+        let service = self.service.of(&request)?;
         let index = request.into_inner().log_index.map(LogIndex);
-        let (segments, definitions) = self.service.segments(index).await.map_err(status)?;
+        let (segments, definitions) = service.segments(index).await.map_err(status)?;
         let segments = segments.into_iter().map(|segment| Segment {
             name: segment.name.to_string(),
             expr: segment.text,
@@ -176,7 +185,8 @@ impl CatalogService for Catalog {
         &self,
         request: Request<DeleteSegmentRequest>,
     ) -> Result<Response<DeleteSegmentResponse>, Status> {
-        let here = |request| self.delete_segment_here(request);
+        let service = self.service.of(&request)?;
+        let here = |request| Self::delete_segment_here(&service, request);
         let there = |leader, request: Request<DeleteSegmentRequest>| async move {
             client(leader).delete_segment(request).await
         };
@@ -311,6 +321,10 @@ fn table(declared: &DeclaredTable) -> Table {
             pattern: table
                 .pattern(column.name.as_str())
                 .unwrap_or_default()
+                .to_owned(),
+            sensitivity: table
+                .declared_sensitivity(&column.name)
+                .map_or("", Sensitivity::name)
                 .to_owned(),
         }
     });

@@ -12,7 +12,7 @@ use tagma_proto::{
 };
 use tonic::{Request, Response, Status, async_trait};
 
-use super::{convert::status, forward::Forwarder};
+use super::{convert::status, forward::Forwarder, guard::caller};
 use crate::{
     query::Letters,
     service::{self, DeadLetter, DeadLetterFilter, SegmentService},
@@ -46,7 +46,7 @@ fn client(channel: GrpcChannel) -> DeadLetterServiceClient<GrpcChannel> {
 /// What the leader does itself.
 impl DeadLetters {
     async fn replay_here(
-        &self,
+        service: &service::DeadLetterService,
         request: ReplayDeadLettersRequest,
     ) -> Result<ReplayDeadLettersResponse, Status> {
         let letters = Letters {
@@ -60,7 +60,7 @@ impl DeadLetters {
             letters,
             load: load(request.load),
         };
-        let page = self.service.replay(wanted).await.map_err(status)?;
+        let page = service.replay(wanted).await.map_err(status)?;
         Ok(ReplayDeadLettersResponse {
             rows: page.rows,
             staying: page.staying,
@@ -77,6 +77,9 @@ impl DeadLetterService for DeadLetters {
         &self,
         request: Request<ListDeadLettersRequest>,
     ) -> Result<Response<ListDeadLettersResponse>, Status> {
+        let caller = caller(&request)?;
+        caller.note("table", &request.get_ref().table);
+        let service = self.service.acting_for(caller);
         let request = request.into_inner();
         let at = request.log_index.map(LogIndex);
         let index = self.segments.read_index(at).await.map_err(status)?;
@@ -91,7 +94,7 @@ impl DeadLetterService for DeadLetters {
             letters,
             load: load(request.load),
         };
-        let page = self.service.list(wanted, index).await.map_err(status)?;
+        let page = service.list(wanted, index).await.map_err(status)?;
         Ok(Response::new(ListDeadLettersResponse {
             letters: page.letters.into_iter().map(letter).collect(),
             log_index: index.0,
@@ -103,7 +106,8 @@ impl DeadLetterService for DeadLetters {
         &self,
         request: Request<ReplayDeadLettersRequest>,
     ) -> Result<Response<ReplayDeadLettersResponse>, Status> {
-        let here = |request| self.replay_here(request);
+        let service = self.service.acting_for(caller(&request)?);
+        let here = |request| Self::replay_here(&service, request);
         let there = |leader, request: Request<ReplayDeadLettersRequest>| async move {
             client(leader).replay_dead_letters(request).await
         };

@@ -1,21 +1,24 @@
 //! Commands that only the leader can take are passed on, so that clients may ask any node.
 
-use std::{collections::HashMap, error::Error as _, time::Duration};
+use std::{collections::HashMap, error::Error as _, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use tagma_core::{ErrorKind, Term};
-use tagma_proto::channel::{GrpcChannel, connect, is_for_cluster, was_refused, within_cluster};
+use tagma_proto::channel::{GrpcChannel, is_for_cluster, was_refused, within_cluster};
 use tokio::time::{Instant, timeout};
 use tonic::{Code, Request, Response, Status, metadata::MetadataMap};
 
-use super::convert::{error, invalid, status};
+use super::{
+    convert::{error, invalid, status},
+    guard::note_subject,
+};
 use crate::{
     error::Error,
-    service::{Leader, LeaderService},
+    service::{Caller, Leader, LeaderService},
 };
 
 /// Metadata that marks a request as passed on once: it is not passed on again.
-const FORWARDED: &str = "tagma-forwarded";
+pub(super) const FORWARDED: &str = "tagma-forwarded";
 
 /// Time for somebody to lead while a request waits: longer than an election takes.
 const LEADER_PATIENCE: Duration = Duration::from_secs(5);
@@ -74,11 +77,32 @@ impl Forwarder {
         there: impl Fn(GrpcChannel, Request<Q>) -> T,
     ) -> Result<Response<R>, Status>
     where
-        Q: Clone,
+        Q: Clone + 'static,
+        R: 'static,
         H: Future<Output = Result<R, Status>>,
         T: Future<Output = Result<Response<R>, Status>>,
     {
         self.check_cluster(request.metadata())?;
+        let caller = request.extensions().get::<Arc<Caller>>().cloned();
+        let caller = caller.unwrap_or_default();
+        note_subject(&caller, request.get_ref());
+        caller.record_start().await.map_err(status)?;
+        let response = self.on_leader(request, here, there).await?;
+        note_subject(&caller, response.get_ref());
+        Ok(response)
+    }
+
+    async fn on_leader<Q, R, H, T>(
+        &self,
+        request: Request<Q>,
+        here: impl Fn(Q) -> H,
+        there: impl Fn(GrpcChannel, Request<Q>) -> T,
+    ) -> Result<Response<R>, Status>
+    where
+        Q: Clone,
+        H: Future<Output = Result<R, Status>>,
+        T: Future<Output = Result<Response<R>, Status>>,
+    {
         let mut search = Search::default();
         let mut changes = self.leader.changes();
         let is_passed_on = request.metadata().get(FORWARDED).is_some();
@@ -136,7 +160,7 @@ impl Forwarder {
         if let Some(channel) = channels.get(address) {
             return Ok(channel.clone());
         }
-        let channel = connect(address).map_err(|error| {
+        let channel = self.leader.connector().connect(address).map_err(|error| {
             Status::internal(format!("invalid leader address {address}: {error}"))
         })?;
         let channel = within_cluster(channel, self.leader.cluster());

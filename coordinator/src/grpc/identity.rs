@@ -13,19 +13,20 @@ use tonic::{Request, Response, Status};
 use super::{
     convert::{request_id, status},
     forward::Forwarder,
+    guard::PerCaller,
 };
 use crate::service::{self, AppliedChange, Operation, PersonName, ReresolveProgress};
 
 pub(super) struct Identity {
-    service: service::IdentityService,
-    segments: service::SegmentService,
+    service: PerCaller<service::IdentityService>,
+    segments: PerCaller<service::SegmentService>,
     forwarder: Forwarder,
 }
 
 impl Identity {
     pub(super) fn new(
-        service: service::IdentityService,
-        segments: service::SegmentService,
+        service: PerCaller<service::IdentityService>,
+        segments: PerCaller<service::SegmentService>,
         forwarder: Forwarder,
     ) -> Self {
         Self {
@@ -34,15 +35,15 @@ impl Identity {
             forwarder,
         }
     }
+}
 
-    async fn operate(
-        &self,
-        operation: Operation,
-        request: String,
-    ) -> Result<AppliedChange, Status> {
-        let settled = self.service.operate(operation, request_id(request));
-        settled.await.map_err(status)
-    }
+async fn operate(
+    service: &service::IdentityService,
+    operation: Operation,
+    request: String,
+) -> Result<AppliedChange, Status> {
+    let settled = service.operate(operation, request_id(request));
+    settled.await.map_err(status)
 }
 
 fn client(channel: GrpcChannel) -> IdentityServiceClient<GrpcChannel> {
@@ -61,9 +62,12 @@ fn number(person: Option<OneId>) -> i64 {
 
 /// What the leader does itself.
 impl Identity {
-    async fn merge_here(&self, request: pb::MergeRequest) -> Result<pb::MergeResponse, Status> {
+    async fn merge_here(
+        service: &service::IdentityService,
+        request: pb::MergeRequest,
+    ) -> Result<pb::MergeResponse, Status> {
         let merge = Operation::Merge(person(&request.person)?, person(&request.other_person)?);
-        let AppliedChange { changed, landed } = self.operate(merge, request.request_id).await?;
+        let AppliedChange { changed, landed } = operate(service, merge, request.request_id).await?;
         Ok(pb::MergeResponse {
             survivor_oneid: number(changed.person),
             loser_oneid: number(changed.other),
@@ -73,11 +77,12 @@ impl Identity {
     }
 
     async fn unmerge_here(
-        &self,
+        service: &service::IdentityService,
         request: pb::UnmergeRequest,
     ) -> Result<pb::UnmergeResponse, Status> {
         let unmerge = Operation::Unmerge(person(&request.person)?);
-        let AppliedChange { changed, landed } = self.operate(unmerge, request.request_id).await?;
+        let AppliedChange { changed, landed } =
+            operate(service, unmerge, request.request_id).await?;
         Ok(pb::UnmergeResponse {
             oneid: number(changed.person),
             holder_oneid: number(changed.other),
@@ -86,9 +91,12 @@ impl Identity {
         })
     }
 
-    async fn lift_here(&self, request: pb::LiftRequest) -> Result<pb::LiftResponse, Status> {
+    async fn lift_here(
+        service: &service::IdentityService,
+        request: pb::LiftRequest,
+    ) -> Result<pb::LiftResponse, Status> {
         let lift = Operation::Lift(person(&request.person)?, person(&request.other_person)?);
-        let AppliedChange { changed, .. } = self.operate(lift, request.request_id).await?;
+        let AppliedChange { changed, .. } = operate(service, lift, request.request_id).await?;
         Ok(pb::LiftResponse {
             oneid: number(changed.person),
             other_oneid: number(changed.other),
@@ -96,9 +104,12 @@ impl Identity {
         })
     }
 
-    async fn unbind_here(&self, request: pb::UnbindRequest) -> Result<pb::UnbindResponse, Status> {
+    async fn unbind_here(
+        service: &service::IdentityService,
+        request: pb::UnbindRequest,
+    ) -> Result<pb::UnbindResponse, Status> {
         let unbind = Operation::Unbind(person(&request.identifier)?);
-        let AppliedChange { changed, .. } = self.operate(unbind, request.request_id).await?;
+        let AppliedChange { changed, .. } = operate(service, unbind, request.request_id).await?;
         Ok(pb::UnbindResponse {
             oneid: number(changed.person),
             log_index: changed.index.0,
@@ -106,22 +117,22 @@ impl Identity {
     }
 
     async fn release_here(
-        &self,
+        service: &service::IdentityService,
         request: pb::ReleaseRequest,
     ) -> Result<pb::ReleaseResponse, Status> {
         let release = Operation::Release(person(&request.identifier)?);
-        let AppliedChange { changed, .. } = self.operate(release, request.request_id).await?;
+        let AppliedChange { changed, .. } = operate(service, release, request.request_id).await?;
         Ok(pb::ReleaseResponse {
             log_index: changed.index.0,
         })
     }
 
     async fn reresolve_here(
-        &self,
+        service: &service::IdentityService,
         request: pb::ReresolveRequest,
     ) -> Result<pb::ReresolveResponse, Status> {
         let begun = Some(request.begun_log_index).filter(|begun| *begun > 0);
-        let reresolving = self.service.reresolve(begun.map(LogIndex)).await;
+        let reresolving = service.reresolve(begun.map(LogIndex)).await;
         let ReresolveProgress {
             reresolution,
             people_left,
@@ -150,11 +161,13 @@ impl IdentityService for Identity {
         &self,
         request: Request<ResolveRequest>,
     ) -> Result<Response<ResolveResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let segments = self.segments.of(&request)?;
         let request = request.into_inner();
         let name = PersonName::parse(&request.person).map_err(status)?;
         let at = request.log_index.map(LogIndex);
-        let index = self.segments.read_index(at).await.map_err(status)?;
-        let found = self.service.resolve(&name, index).await.map_err(status)?;
+        let index = segments.read_index(at).await.map_err(status)?;
+        let found = service.resolve(&name, index).await.map_err(status)?;
         let identifiers = found
             .identifiers
             .into_iter()
@@ -170,11 +183,13 @@ impl IdentityService for Identity {
         &self,
         request: Request<ExplainRequest>,
     ) -> Result<Response<ExplainResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let segments = self.segments.of(&request)?;
         let request = request.into_inner();
         let name = PersonName::parse(&request.person).map_err(status)?;
         let at = request.log_index.map(LogIndex);
-        let index = self.segments.read_index(at).await.map_err(status)?;
-        let found = self.service.explain(&name, index).await.map_err(status)?;
+        let index = segments.read_index(at).await.map_err(status)?;
+        let found = service.explain(&name, index).await.map_err(status)?;
         Ok(Response::new(ExplainResponse {
             oneid: found.oneid.get(),
             identifiers: found.identifiers.into_iter().map(identifier).collect(),
@@ -187,7 +202,8 @@ impl IdentityService for Identity {
         &self,
         request: Request<pb::MergeRequest>,
     ) -> Result<Response<pb::MergeResponse>, Status> {
-        let here = |request| self.merge_here(request);
+        let service = self.service.of(&request)?;
+        let here = |request| Self::merge_here(&service, request);
         let there = |leader, request: Request<pb::MergeRequest>| async move {
             client(leader).merge(request).await
         };
@@ -198,7 +214,8 @@ impl IdentityService for Identity {
         &self,
         request: Request<pb::UnmergeRequest>,
     ) -> Result<Response<pb::UnmergeResponse>, Status> {
-        let here = |request| self.unmerge_here(request);
+        let service = self.service.of(&request)?;
+        let here = |request| Self::unmerge_here(&service, request);
         let there = |leader, request: Request<pb::UnmergeRequest>| async move {
             client(leader).unmerge(request).await
         };
@@ -209,7 +226,8 @@ impl IdentityService for Identity {
         &self,
         request: Request<pb::LiftRequest>,
     ) -> Result<Response<pb::LiftResponse>, Status> {
-        let here = |request| self.lift_here(request);
+        let service = self.service.of(&request)?;
+        let here = |request| Self::lift_here(&service, request);
         let there = |leader, request: Request<pb::LiftRequest>| async move {
             client(leader).lift(request).await
         };
@@ -220,7 +238,8 @@ impl IdentityService for Identity {
         &self,
         request: Request<pb::UnbindRequest>,
     ) -> Result<Response<pb::UnbindResponse>, Status> {
-        let here = |request| self.unbind_here(request);
+        let service = self.service.of(&request)?;
+        let here = |request| Self::unbind_here(&service, request);
         let there = |leader, request: Request<pb::UnbindRequest>| async move {
             client(leader).unbind(request).await
         };
@@ -231,7 +250,8 @@ impl IdentityService for Identity {
         &self,
         request: Request<pb::ReleaseRequest>,
     ) -> Result<Response<pb::ReleaseResponse>, Status> {
-        let here = |request| self.release_here(request);
+        let service = self.service.of(&request)?;
+        let here = |request| Self::release_here(&service, request);
         let there = |leader, request: Request<pb::ReleaseRequest>| async move {
             client(leader).release(request).await
         };
@@ -242,7 +262,8 @@ impl IdentityService for Identity {
         &self,
         request: Request<pb::ReresolveRequest>,
     ) -> Result<Response<pb::ReresolveResponse>, Status> {
-        let here = |request| self.reresolve_here(request);
+        let service = self.service.of(&request)?;
+        let here = |request| Self::reresolve_here(&service, request);
         let there = |leader, request: Request<pb::ReresolveRequest>| async move {
             client(leader).reresolve(request).await
         };

@@ -26,6 +26,7 @@ use tonic::{Request, Response, Status, Streaming};
 use super::{
     convert::{error, invalid, status},
     forward::{Forwarder, forwarded, relayed},
+    guard::{PerCaller, caller},
     quality,
 };
 use crate::{
@@ -39,14 +40,14 @@ const LOCAL_FSYNC: &str = "local_fsync";
 
 pub(super) struct Ingest {
     service: service::IngestService,
-    quality: service::QualityService,
+    quality: PerCaller<service::QualityService>,
     forwarder: Forwarder,
 }
 
 impl Ingest {
     pub(super) fn new(
         service: service::IngestService,
-        quality: service::QualityService,
+        quality: PerCaller<service::QualityService>,
         forwarder: Forwarder,
     ) -> Self {
         Self {
@@ -86,7 +87,11 @@ impl Ingest {
         Ok(write_response(recorded.map_err(status)?))
     }
 
-    async fn finish_load(&self, request: CloseLoadRequest) -> Result<CloseLoadResponse, Status> {
+    async fn finish_load(
+        &self,
+        reports: &service::QualityService,
+        request: CloseLoadRequest,
+    ) -> Result<CloseLoadResponse, Status> {
         let producer = ProducerId(request.producer);
         let profile = request.profile.map(quality::told).transpose()?;
         let merges = match request.leaves_merges {
@@ -99,7 +104,7 @@ impl Ingest {
             .close_load(producer, sent, profile, merges)
             .await
             .map_err(status)?;
-        let kept = self.quality.of_load(&closed.table, producer);
+        let kept = reports.of_load(&closed.table, producer).await;
         Ok(CloseLoadResponse {
             quality: kept.map(quality::judged),
             load: Some(load(closed)),
@@ -156,6 +161,7 @@ impl IngestService for Ingest {
         &self,
         request: Request<Streaming<StreamRequest>>,
     ) -> Result<Response<Answers>, Status> {
+        caller(&request)?.record_start().await.map_err(status)?;
         let answers: Answers = match self.forwarder.target(&request)? {
             Some(leader) => {
                 // What breaks on the way here ends what is passed on.
@@ -235,7 +241,8 @@ impl IngestService for Ingest {
         &self,
         request: Request<CloseLoadRequest>,
     ) -> Result<Response<CloseLoadResponse>, Status> {
-        let here = |request| self.finish_load(request);
+        let reports = self.quality.of(&request)?;
+        let here = |request| self.finish_load(&reports, request);
         let there = |leader, request: Request<CloseLoadRequest>| async move {
             client(leader).close_load(request).await
         };

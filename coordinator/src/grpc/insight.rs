@@ -18,15 +18,16 @@ use tonic::{Request, Response, Status};
 use super::{
     convert::{invalid, read_request, status},
     expression::written,
+    guard::PerCaller,
 };
 use crate::service::{self, Baseline, CountedTag, ExpressionInput, RetentionQuery, TagGroups};
 
 pub(super) struct Insights {
-    service: service::InsightService,
+    service: PerCaller<service::InsightService>,
 }
 
 impl Insights {
-    pub(super) fn new(service: service::InsightService) -> Self {
+    pub(super) fn new(service: PerCaller<service::InsightService>) -> Self {
         Self { service }
     }
 }
@@ -37,12 +38,13 @@ impl InsightService for Insights {
         &self,
         request: Request<DistributionRequest>,
     ) -> Result<Response<DistributionResponse>, Status> {
+        let service = self.service.of(&request)?;
         let started = Instant::now();
         let request = request.into_inner();
         let tags: Vec<TagGroups> = request.tags.into_iter().map(groups).collect();
         let audience = request.audience.map(audience).transpose()?;
         let read = read_request(request.at);
-        let spread = self.service.distribution(&tags, audience, &read).await;
+        let spread = service.distribution(&tags, audience, &read).await;
         let spread = spread.map_err(status)?;
         Ok(Response::new(DistributionResponse {
             count: spread.answer.sizes.first().copied().unwrap_or(0),
@@ -56,6 +58,7 @@ impl InsightService for Insights {
     }
 
     async fn tgi(&self, request: Request<TgiRequest>) -> Result<Response<TgiResponse>, Status> {
+        let service = self.service.of(&request)?;
         let started = Instant::now();
         let request = request.into_inner();
         let tags: Vec<TagGroups> = request.tags.into_iter().map(groups).collect();
@@ -67,9 +70,7 @@ impl InsightService for Insights {
         };
         let support_min = request.support_min.unwrap_or(SUPPORT_MIN);
         let read = read_request(request.at);
-        let asked = self
-            .service
-            .tgi(&tags, (target, baseline), support_min, &read);
+        let asked = service.tgi(&tags, (target, baseline), support_min, &read);
         let (found, left_out) = asked.await.map_err(status)?;
         let values = found
             .answer
@@ -94,13 +95,14 @@ impl InsightService for Insights {
         &self,
         request: Request<CompareRequest>,
     ) -> Result<Response<CompareResponse>, Status> {
+        let service = self.service.of(&request)?;
         let started = Instant::now();
         let request = request.into_inner();
         let tags: Vec<TagGroups> = request.tags.into_iter().map(groups).collect();
         let audiences = request.audiences.into_iter().map(audience);
         let audiences = audiences.collect::<Result<Vec<_>, _>>()?;
         let read = read_request(request.at);
-        let compared = self.service.compare(audiences, &tags, &read).await;
+        let compared = service.compare(audiences, &tags, &read).await;
         let compared = compared.map_err(status)?;
         let (sizes, overlaps) = (&compared.answer.sizes, &compared.answer.overlaps);
         let overlaps = cells(sizes.len()).into_iter().zip(overlaps);
@@ -125,13 +127,14 @@ impl InsightService for Insights {
         &self,
         request: Request<FunnelRequest>,
     ) -> Result<Response<FunnelResponse>, Status> {
+        let service = self.service.of(&request)?;
         let started = Instant::now();
         let request = request.into_inner();
         let funnel = written(request.expression)?;
         let audience = request.audience.map(audience).transpose()?;
         let tags: Vec<TagGroups> = request.tags.into_iter().map(groups).collect();
         let read = read_request(request.at);
-        let came = self.service.funnel(funnel, audience, &tags, &read).await;
+        let came = service.funnel(funnel, audience, &tags, &read).await;
         let came = came.map_err(status)?;
         let bars = came.answer.bars.iter().map(|bar| pb::FunnelBar {
             step: bar.step.clone(),
@@ -154,11 +157,12 @@ impl InsightService for Insights {
         &self,
         request: Request<RetentionRequest>,
     ) -> Result<Response<RetentionResponse>, Status> {
+        let service = self.service.of(&request)?;
         let started = Instant::now();
         let mut request = request.into_inner();
         let read = read_request(request.at.take());
         let query = retention_query(request)?;
-        let came = self.service.retention(query, &read).await;
+        let came = service.retention(query, &read).await;
         let came = came.map_err(status)?;
         let cohorts = came.answer.into_iter().map(|cohort| pb::Cohort {
             day: cohort.day,

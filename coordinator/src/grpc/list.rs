@@ -1,6 +1,6 @@
 //! ListService.
 
-use futures::{StreamExt, future};
+use futures::{StreamExt, future, stream};
 use tagma_core::LogIndex;
 use tagma_proto::{
     MESSAGE_BYTES_MAX,
@@ -18,16 +18,17 @@ use super::{
     convert::{invalid, read_request, request_id, status},
     expression::written,
     forward::{Forwarder, forwarded, relayed},
+    guard::{PerCaller, caller, note_subject},
 };
 use crate::service::{self, ListChange, ListDraft, NamedList};
 
 pub(super) struct Lists {
-    service: service::ListService,
+    service: PerCaller<service::ListService>,
     forwarder: Forwarder,
 }
 
 impl Lists {
-    pub(super) fn new(service: service::ListService, forwarder: Forwarder) -> Self {
+    pub(super) fn new(service: PerCaller<service::ListService>, forwarder: Forwarder) -> Self {
         Self { service, forwarder }
     }
 }
@@ -39,22 +40,22 @@ fn client(channel: GrpcChannel) -> ListServiceClient<GrpcChannel> {
 /// What the leader does itself.
 impl Lists {
     async fn delete_list_here(
-        &self,
+        service: &service::ListService,
         request: DeleteListRequest,
     ) -> Result<DeleteListResponse, Status> {
         let id = request_id(request.request_id);
-        let index = self.service.delete(&request.name, id).await;
+        let index = service.delete(&request.name, id).await;
         let log_index = index.map_err(status)?.0;
         Ok(DeleteListResponse { log_index })
     }
 
     async fn freeze_segment_here(
-        &self,
+        service: &service::ListService,
         request: FreezeSegmentRequest,
     ) -> Result<FreezeSegmentResponse, Status> {
         let (read, id) = (read_request(request.at), request_id(request.request_id));
         let expression = written(request.expression)?;
-        let frozen = self.service.freeze(expression, &read, &request.name, id);
+        let frozen = service.freeze(expression, &read, &request.name, id);
         let (index, kept) = frozen.await.map_err(status)?;
         Ok(FreezeSegmentResponse {
             log_index: index.0,
@@ -67,17 +68,24 @@ impl Lists {
 impl ListService for Lists {
     async fn write_list(
         &self,
-        request: Request<Streaming<WriteListRequest>>,
+        mut request: Request<Streaming<WriteListRequest>>,
     ) -> Result<Response<WriteListResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let caller = caller(&request)?;
+        let Some(Message::Header(header)) = next(request.get_mut()).await? else {
+            return Err(invalid("the first message must be `header`"));
+        };
+        note_subject(&caller, &header);
+        caller.record_start().await.map_err(status)?;
         if let Some(leader) = self.forwarder.target(&request)? {
+            let message = Some(Message::Header(header));
+            let first = stream::iter([WriteListRequest { message }]);
             // What breaks on the way here ends what is passed on, which then lacks its end.
-            let sent = forwarded(request).map(|sent| sent.scan((), |(), m| future::ready(m.ok())));
+            let rest = forwarded(request).map(|rest| rest.scan((), |(), m| future::ready(m.ok())));
+            let sent = rest.map(|rest| first.chain(rest));
             return client(leader).write_list(sent).await.map_err(relayed);
         }
         let mut messages = request.into_inner();
-        let Some(Message::Header(header)) = next(&mut messages).await? else {
-            return Err(invalid("the first message must be `header`"));
-        };
         let change = change_of(&header)?;
         let mut draft = ListDraft::default();
         loop {
@@ -92,11 +100,11 @@ impl ListService for Lists {
                 }
             };
             let (of, values) = (&entries.r#type, &entries.values);
-            self.service.take(&mut draft, of, values).map_err(status)?;
+            service.take(&mut draft, of, values).map_err(status)?;
         }
         let (rejected, sample) = (draft.rejected, std::mem::take(&mut draft.sample));
         let id = request_id(header.request_id);
-        let written = self.service.write((&header.name, change), draft, id).await;
+        let written = service.write((&header.name, change), draft, id).await;
         let (index, kept) = written.map_err(status)?;
         let sample = sample.into_iter();
         let sample = sample.map(|(entry, reason)| RejectedEntry { entry, reason });
@@ -112,8 +120,9 @@ impl ListService for Lists {
         &self,
         request: Request<ListListsRequest>,
     ) -> Result<Response<ListListsResponse>, Status> {
+        let service = self.service.of(&request)?;
         let index = request.into_inner().log_index.map(LogIndex);
-        let lists = self.service.lists(index).await.map_err(status)?;
+        let lists = service.lists(index).await.map_err(status)?;
         let lists = lists.into_iter().map(to_wire).collect();
         Ok(Response::new(ListListsResponse { lists }))
     }
@@ -122,7 +131,8 @@ impl ListService for Lists {
         &self,
         request: Request<DeleteListRequest>,
     ) -> Result<Response<DeleteListResponse>, Status> {
-        let here = |request| self.delete_list_here(request);
+        let service = self.service.of(&request)?;
+        let here = |request| Self::delete_list_here(&service, request);
         let there = |leader, request: Request<DeleteListRequest>| async move {
             client(leader).delete_list(request).await
         };
@@ -133,7 +143,8 @@ impl ListService for Lists {
         &self,
         request: Request<FreezeSegmentRequest>,
     ) -> Result<Response<FreezeSegmentResponse>, Status> {
-        let here = |request| self.freeze_segment_here(request);
+        let service = self.service.of(&request)?;
+        let here = |request| Self::freeze_segment_here(&service, request);
         let there = |leader, request: Request<FreezeSegmentRequest>| async move {
             client(leader).freeze_segment(request).await
         };

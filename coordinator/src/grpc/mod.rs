@@ -1,6 +1,8 @@
 //! The wire: one file per service. Converts, calls a use-case, converts; nothing else.
 
+mod access;
 mod admission;
+mod audit;
 mod backup;
 mod catalog;
 mod cluster;
@@ -9,6 +11,7 @@ mod dead_letter;
 mod expression;
 mod flight;
 mod forward;
+mod guard;
 mod identity;
 mod ingest;
 mod insight;
@@ -17,6 +20,7 @@ mod list;
 mod profile;
 mod quality;
 mod registry;
+mod relay;
 mod routes;
 mod segment;
 mod shard_client;
@@ -25,6 +29,6 @@ mod tag;
 mod tag_run;
 
 pub(crate) use self::admission::OverNetwork;
-pub(crate) use self::routes::routes;
+pub(crate) use self::routes::{internal_routes, public_routes};
 pub(crate) use self::shard_client::ShardClients;
 pub use self::shard_client::WorkerConnector;

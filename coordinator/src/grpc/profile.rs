@@ -17,6 +17,7 @@ use tonic::{Request, Response, Status};
 use super::{
     convert::{read_request, request_id, status},
     forward::Forwarder,
+    guard::PerCaller,
     identity::{identifier, merge},
 };
 use crate::service::{
@@ -25,15 +26,15 @@ use crate::service::{
 };
 
 pub(super) struct Profiles {
-    service: person::ProfileService,
-    catalog: CatalogService,
+    service: PerCaller<person::ProfileService>,
+    catalog: PerCaller<CatalogService>,
     forwarder: Forwarder,
 }
 
 impl Profiles {
     pub(super) fn new(
-        service: person::ProfileService,
-        catalog: CatalogService,
+        service: PerCaller<person::ProfileService>,
+        catalog: PerCaller<CatalogService>,
         forwarder: Forwarder,
     ) -> Self {
         Self {
@@ -51,11 +52,11 @@ fn client(channel: GrpcChannel) -> ProfileServiceClient<GrpcChannel> {
 /// What the leader does itself.
 impl Profiles {
     async fn delete_template_here(
-        &self,
+        catalog: &CatalogService,
         request: DeleteTemplateRequest,
     ) -> Result<DeleteTemplateResponse, Status> {
         let id = request_id(request.request_id);
-        let deleted = self.catalog.delete_template(&request.name, id).await;
+        let deleted = catalog.delete_template(&request.name, id).await;
         Ok(DeleteTemplateResponse {
             log_index: deleted.map_err(status)?.0,
         })
@@ -68,6 +69,7 @@ impl ProfileService for Profiles {
         &self,
         request: Request<ProfileRequest>,
     ) -> Result<Response<ProfileResponse>, Status> {
+        let service = self.service.of(&request)?;
         let request = request.into_inner();
         let query = ProfileQuery {
             person: request.person,
@@ -75,7 +77,7 @@ impl ProfileService for Profiles {
             template: (!request.template.is_empty()).then_some(request.template),
             rows: request.rows,
         };
-        let profile = self.service.profile(query).await.map_err(status)?;
+        let profile = service.profile(query).await.map_err(status)?;
         Ok(Response::new(profile_to_wire(profile)))
     }
 
@@ -83,8 +85,9 @@ impl ProfileService for Profiles {
         &self,
         request: Request<ListTemplatesRequest>,
     ) -> Result<Response<ListTemplatesResponse>, Status> {
+        let catalog = self.catalog.of(&request)?;
         let index = request.into_inner().log_index.map(LogIndex);
-        let templates = self.catalog.templates(index).await.map_err(status)?;
+        let templates = catalog.templates(index).await.map_err(status)?;
         Ok(Response::new(ListTemplatesResponse {
             templates: templates.into_iter().map(template).collect(),
         }))
@@ -94,7 +97,8 @@ impl ProfileService for Profiles {
         &self,
         request: Request<DeleteTemplateRequest>,
     ) -> Result<Response<DeleteTemplateResponse>, Status> {
-        let here = |request| self.delete_template_here(request);
+        let catalog = self.catalog.of(&request)?;
+        let here = |request| Self::delete_template_here(&catalog, request);
         let there = |leader, request: Request<DeleteTemplateRequest>| async move {
             client(leader).delete_template(request).await
         };

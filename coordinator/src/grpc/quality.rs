@@ -10,16 +10,19 @@ use tagma_proto::pb::ingest::v1::{
 };
 use tonic::{Request, Response, Status, async_trait};
 
-use super::convert::{invalid, status};
+use super::{
+    convert::{invalid, status},
+    guard::PerCaller,
+};
 use crate::service::{self, EvaluatedLoad};
 
 /// The service on the wire.
 pub(super) struct Quality {
-    service: service::QualityService,
+    service: PerCaller<service::QualityService>,
 }
 
 impl Quality {
-    pub(super) fn new(service: service::QualityService) -> Self {
+    pub(super) fn new(service: PerCaller<service::QualityService>) -> Self {
         Self { service }
     }
 }
@@ -30,8 +33,9 @@ impl QualityService for Quality {
         &self,
         request: Request<ListQualityRequest>,
     ) -> Result<Response<ListQualityResponse>, Status> {
+        let service = self.service.of(&request)?;
         let table = request.into_inner().table;
-        let loads = self.service.list(&table).map_err(status)?;
+        let loads = service.list(&table).await.map_err(status)?;
         let loads = loads.into_iter().map(judged).collect();
         Ok(Response::new(ListQualityResponse { loads }))
     }

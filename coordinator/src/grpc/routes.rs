@@ -1,5 +1,7 @@
 //! All services of a coordinator on one router.
 
+use std::time::Duration;
+
 use arrow_flight::flight_service_server::FlightServiceServer;
 use tagma_proto::{
     DESCRIPTORS, MESSAGE_BYTES_MAX, SEGMENT_MESSAGE_BYTES_MAX,
@@ -29,81 +31,140 @@ use tagma_proto::{
 use tonic::service::Routes;
 
 use super::{
-    backup::Backups, catalog::Catalog, cluster::Cluster, dead_letter::DeadLetters,
-    flight::FlightSql, forward::Forwarder, identity::Identity, ingest::Ingest, insight::Insights,
-    journal::Journal, list::Lists, profile::Profiles, quality::Quality, registry::Registry,
-    segment::Segments, sql::Sql, tag::Tags,
+    access, audit,
+    backup::Backups,
+    catalog::Catalog,
+    cluster::Cluster,
+    dead_letter::DeadLetters,
+    flight::FlightSql,
+    forward::Forwarder,
+    guard::{PerCaller, Port, guarded},
+    identity::Identity,
+    ingest::Ingest,
+    insight::Insights,
+    journal::Journal,
+    list::Lists,
+    profile::Profiles,
+    quality::Quality,
+    registry::Registry,
+    relay::with_relay,
+    segment::Segments,
+    sql::Sql,
+    tag::Tags,
 };
 use crate::service::{self, Context};
 
 /// Greatest question about several audiences, bytes.
 const INSIGHT_MESSAGE_BYTES_MAX: usize = 8 * SEGMENT_MESSAGE_BYTES_MAX;
 
-/// Every service but Raft's, health and reflection included.
-pub(crate) fn routes(context: &Context) -> Routes {
-    let forwarder = || Forwarder::new(service::LeaderService::new(context.raft.clone()));
-    let segments = service::SegmentService::new(context.clone());
-    let sql = service::SqlService::new(context.clone());
-    let flight = FlightServiceServer::new(FlightSql::new(sql.clone()));
-    let sql = SqlServiceServer::new(Sql::new(sql)).max_encoding_message_size(MESSAGE_BYTES_MAX);
-    let insights = service::InsightService::new(context.clone());
-    let identity = service::IdentityService::new(context.clone());
-    let quality = service::QualityService::new(context.clone());
-    let ingest = service::IngestService::new(context.clone());
-    let ingest = Ingest::new(ingest, quality.clone(), forwarder());
-    let ingest = IngestServiceServer::new(ingest)
-        .max_decoding_message_size(MESSAGE_BYTES_MAX)
-        .max_encoding_message_size(MESSAGE_BYTES_MAX);
-    let letters = service::DeadLetterService::new(context.clone());
-    let letters = DeadLetters::new(letters, segments.clone(), forwarder());
-    let letters =
-        DeadLetterServiceServer::new(letters).max_encoding_message_size(MESSAGE_BYTES_MAX);
-    let definitions = service::CatalogService::new(context.clone());
-    let profiles = service::person::ProfileService::new(context.clone());
-    let profiles = Profiles::new(profiles, definitions.clone(), forwarder());
-    let profiles = ProfileServiceServer::new(profiles).max_encoding_message_size(MESSAGE_BYTES_MAX);
-    let catalog = Catalog::new(definitions, forwarder());
-    let tags = Tags::new(context, forwarder());
-    let coordinators = || service::CoordinatorService::new(context.clone());
-    let registry = service::RegistryService::new(context.clone());
-    let registry = Registry::new(registry, coordinators(), forwarder());
+/// The services for clients, with reflection.
+pub(crate) fn public_routes(context: &Context, slow_query: Option<Duration>) -> Routes {
+    client_services(context, Port::Public, slow_query)
+}
+
+/// The services for other nodes. They include those for clients, whose requests are forwarded.
+pub(crate) fn internal_routes(context: &Context, slow_query: Option<Duration>) -> Routes {
+    let registry = Registry::new(
+        service::RegistryService::new(context.clone()),
+        service::CoordinatorService::new(context.clone()),
+        forwarder(context),
+    );
     let journal = JournalServiceServer::new(Journal::new(context.clone()))
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
-    let lists = Lists::new(service::ListService::new(context.clone()), forwarder());
-    let cluster = service::ClusterService::new(context.clone());
-    let cluster = Cluster::new(cluster, coordinators(), forwarder());
-    let backups = Backups::new(service::BackupService::new(context.clone()), forwarder());
-    let backups = BackupServiceServer::new(backups).max_encoding_message_size(MESSAGE_BYTES_MAX);
-    let routes = Routes::new(ingest)
-        .add_service(letters)
-        .add_service(QualityServiceServer::new(Quality::new(quality)))
+    client_services(context, Port::Internal, slow_query)
+        .add_service(RegistryServiceServer::new(registry))
+        .add_service(journal)
+        .add_service(context.raft.service())
+}
+
+fn forwarder(context: &Context) -> Forwarder {
+    Forwarder::new(service::LeaderService::new(context.raft.clone()))
+}
+
+fn client_services(context: &Context, port: Port, slow_query: Option<Duration>) -> Routes {
+    let routes = add_management(add_queries(Routes::default(), context), context);
+    let routes = audit::add_services(access::add_services(routes, context), context);
+    let routes = guarded(with_reflection(routes), context, port, slow_query);
+    // Outside the guard: a removed coordinator cannot authenticate, so the relay's target does.
+    with_relay(routes, context)
+}
+
+/// The services that read people.
+fn add_queries(routes: Routes, context: &Context) -> Routes {
+    let segments = || PerCaller::new(context, service::SegmentService::new);
+    let sql = || PerCaller::new(context, service::SqlService::new);
+    let insights = Insights::new(PerCaller::new(context, service::InsightService::new));
+    let identity = PerCaller::new(context, service::IdentityService::new);
+    let identity = Identity::new(identity, segments(), forwarder(context));
+    let profiles = Profiles::new(
+        PerCaller::new(context, service::person::ProfileService::new),
+        PerCaller::new(context, service::CatalogService::new),
+        forwarder(context),
+    );
+    let lists = PerCaller::new(context, service::ListService::new);
+    let lists = Lists::new(lists, forwarder(context));
+    routes
         .add_service(
-            CatalogServiceServer::new(catalog).max_decoding_message_size(MESSAGE_BYTES_MAX),
-        )
-        .add_service(TagServiceServer::new(tags))
-        .add_service(ListServiceServer::new(lists).max_decoding_message_size(MESSAGE_BYTES_MAX))
-        .add_service(sql)
-        .add_service(flight)
-        .add_service(
-            SegmentServiceServer::new(Segments::new(segments.clone()))
+            SegmentServiceServer::new(Segments::new(segments()))
                 .max_decoding_message_size(SEGMENT_MESSAGE_BYTES_MAX),
         )
+        .add_service(ListServiceServer::new(lists).max_decoding_message_size(MESSAGE_BYTES_MAX))
         .add_service(
-            InsightServiceServer::new(Insights::new(insights))
+            InsightServiceServer::new(insights)
                 .max_decoding_message_size(INSIGHT_MESSAGE_BYTES_MAX)
                 .max_encoding_message_size(MESSAGE_BYTES_MAX),
         )
-        .add_service(IdentityServiceServer::new(Identity::new(
-            identity,
-            segments,
-            forwarder(),
+        .add_service(
+            SqlServiceServer::new(Sql::new(sql())).max_encoding_message_size(MESSAGE_BYTES_MAX),
+        )
+        .add_service(FlightServiceServer::new(FlightSql::new(
+            sql(),
+            access::Accounts::new(context),
         )))
-        .add_service(profiles)
+        .add_service(IdentityServiceServer::new(identity))
+        .add_service(
+            ProfileServiceServer::new(profiles).max_encoding_message_size(MESSAGE_BYTES_MAX),
+        )
+}
+
+/// The services that manage rows, definitions and the cluster.
+fn add_management(routes: Routes, context: &Context) -> Routes {
+    let quality = || PerCaller::new(context, service::QualityService::new);
+    let ingest = service::IngestService::new(context.clone());
+    let ingest = IngestServiceServer::new(Ingest::new(ingest, quality(), forwarder(context)))
+        .max_decoding_message_size(MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(MESSAGE_BYTES_MAX);
+    let letters = DeadLetters::new(
+        service::DeadLetterService::new(context.clone()),
+        service::SegmentService::new(context.clone()),
+        forwarder(context),
+    );
+    let definitions = PerCaller::new(context, service::CatalogService::new);
+    let catalog = Catalog::new(definitions, forwarder(context));
+    let cluster = Cluster::new(
+        service::ClusterService::new(context.clone()),
+        service::CoordinatorService::new(context.clone()),
+        forwarder(context),
+    );
+    let backups = Backups::new(
+        service::BackupService::new(context.clone()),
+        forwarder(context),
+    );
+    routes
+        .add_service(ingest)
+        .add_service(
+            DeadLetterServiceServer::new(letters).max_encoding_message_size(MESSAGE_BYTES_MAX),
+        )
+        .add_service(QualityServiceServer::new(Quality::new(quality())))
+        .add_service(
+            CatalogServiceServer::new(catalog).max_decoding_message_size(MESSAGE_BYTES_MAX),
+        )
+        .add_service(TagServiceServer::new(Tags::new(
+            context,
+            forwarder(context),
+        )))
         .add_service(ClusterServiceServer::new(cluster))
-        .add_service(backups)
-        .add_service(RegistryServiceServer::new(registry))
-        .add_service(journal);
-    with_reflection(routes)
+        .add_service(BackupServiceServer::new(backups).max_encoding_message_size(MESSAGE_BYTES_MAX))
 }
 
 fn with_reflection(routes: Routes) -> Routes {

@@ -23,6 +23,7 @@ use tonic::{Request, Response, Status};
 use super::{
     convert::{invalid, read_request, status},
     expression::{tree_from, written},
+    guard::PerCaller,
 };
 use crate::service::{
     self, ExpressionInput, MembersQuery, Moment, Moved, SegmentAt, person::Membership, read_text,
@@ -32,11 +33,11 @@ use crate::service::{
 const PEOPLE_PER_MESSAGE: usize = 100_000;
 
 pub(super) struct Segments {
-    service: service::SegmentService,
+    service: PerCaller<service::SegmentService>,
 }
 
 impl Segments {
-    pub(super) fn new(service: service::SegmentService) -> Self {
+    pub(super) fn new(service: PerCaller<service::SegmentService>) -> Self {
         Self { service }
     }
 }
@@ -47,11 +48,11 @@ impl SegmentService for Segments {
         &self,
         request: Request<CountRequest>,
     ) -> Result<Response<CountResponse>, Status> {
+        let service = self.service.of(&request)?;
         let started = Instant::now();
         let request = request.into_inner();
         let read = read_request(request.at);
-        let counted = self
-            .service
+        let counted = service
             .count(written(request.expression)?, &read, request.waterfall)
             .await
             .map_err(status)?;
@@ -76,6 +77,7 @@ impl SegmentService for Segments {
         &self,
         request: Request<MembersRequest>,
     ) -> Result<Response<Self::MembersStream>, Status> {
+        let service = self.service.of(&request)?;
         let request = request.into_inner();
         let after = match request.after_oneid {
             0 => None,
@@ -89,7 +91,7 @@ impl SegmentService for Segments {
             after,
             earlier: request.earlier.map(earlier).transpose()?,
         };
-        let found = self.service.members(query).await.map_err(status)?;
+        let found = service.members(query).await.map_err(status)?;
         let head = MembersResponse {
             members_ipc: bytes::Bytes::new(),
             log_index: found.index.0,
@@ -111,10 +113,10 @@ impl SegmentService for Segments {
         &self,
         request: Request<ContainsRequest>,
     ) -> Result<Response<ContainsResponse>, Status> {
+        let service = self.service.of(&request)?;
         let request = request.into_inner();
         let read = read_request(request.at);
-        let (contains, oneid, index, as_of) = self
-            .service
+        let (contains, oneid, index, as_of) = service
             .contains(written(request.expression)?, &request.person, &read)
             .await
             .map_err(status)?;
@@ -130,6 +132,7 @@ impl SegmentService for Segments {
         &self,
         request: Request<ContainsManyRequest>,
     ) -> Result<Response<ContainsManyResponse>, Status> {
+        let service = self.service.of(&request)?;
         let request = request.into_inner();
         let read = read_request(request.at);
         let exprs = request
@@ -137,10 +140,7 @@ impl SegmentService for Segments {
             .into_iter()
             .map(ExpressionInput::Text)
             .collect();
-        let found = self
-            .service
-            .memberships(exprs, &request.people, &read)
-            .await;
+        let found = service.memberships(exprs, &request.people, &read).await;
         let found = found.map_err(status)?;
         Ok(Response::new(ContainsManyResponse {
             people: found.people.into_iter().map(person_segments).collect(),
@@ -151,9 +151,10 @@ impl SegmentService for Segments {
     }
 
     async fn diff(&self, request: Request<DiffRequest>) -> Result<Response<DiffResponse>, Status> {
+        let service = self.service.of(&request)?;
         let request = request.into_inner();
         let (before, after) = (segment_at(request.before)?, segment_at(request.after)?);
-        let found = self.service.diff(before, after).await.map_err(status)?;
+        let found = service.diff(before, after).await.map_err(status)?;
         let sizes = found.sizes;
         Ok(Response::new(DiffResponse {
             before: sizes.before,
@@ -174,12 +175,13 @@ impl SegmentService for Segments {
         &self,
         request: Request<WatchRequest>,
     ) -> Result<Response<Self::WatchStream>, Status> {
+        let service = self.service.of(&request)?;
         let request = request.into_inner();
         let since = request.since.map(|since| Moment {
             index: LogIndex(since.log_index),
             as_of: AsOf(since.as_of_unix_us),
         });
-        let moments = self.service.watch(&request.segment, since).await;
+        let moments = service.watch(&request.segment, since).await;
         let messages = moments.map_err(status)?.flat_map(|moved| {
             let messages = match moved {
                 Ok(moved) => moved_to_wire(&moved).into_iter().map(Ok).collect(),
@@ -194,11 +196,11 @@ impl SegmentService for Segments {
         &self,
         request: Request<ExplainRequest>,
     ) -> Result<Response<ExplainResponse>, Status> {
+        let service = self.service.of(&request)?;
         let request = request.into_inner();
         let read = read_request(request.at);
         let person = (!request.person.is_empty()).then_some(request.person.as_str());
-        let explained = self
-            .service
+        let explained = service
             .explain(written(request.expression)?, person, &read)
             .await
             .map_err(status)?;

@@ -11,18 +11,21 @@ use tagma_core::ErrorKind;
 use tagma_proto::pb::sql::v1::{QueryRequest, QueryResponse, sql_service_server::SqlService};
 use tonic::{Request, Response, Status};
 
-use super::convert::{read_request, status};
+use super::{
+    convert::{read_request, status},
+    guard::PerCaller,
+};
 use crate::{
     error::Error,
     service::{self, SqlQuery, SqlRows, to_ipc},
 };
 
 pub(super) struct Sql {
-    service: service::SqlService,
+    service: PerCaller<service::SqlService>,
 }
 
 impl Sql {
-    pub(super) fn new(service: service::SqlService) -> Self {
+    pub(super) fn new(service: PerCaller<service::SqlService>) -> Self {
         Self { service }
     }
 }
@@ -46,8 +49,9 @@ impl SqlService for Sql {
         &self,
         request: Request<QueryRequest>,
     ) -> Result<Response<Self::QueryStream>, Status> {
+        let service = self.service.of(&request)?;
         let query = query(request.into_inner());
-        let answer = self.service.query(query).await.map_err(status)?;
+        let answer = service.query(query).await.map_err(status)?;
         let (index, as_of) = (answer.index, answer.as_of);
         let head = SqlRows {
             rows: RecordBatch::new_empty(answer.schema),

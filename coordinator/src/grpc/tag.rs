@@ -6,7 +6,7 @@ use tagma_core::{
     schema::TagRule,
 };
 use tagma_proto::{
-    channel::GrpcChannel,
+    channel::{CallContext, GrpcChannel},
     pb::tag::v1::{
         CancelRunRequest, CancelRunResponse, DeleteRequest, DeleteResponse, FailedTest, Failure,
         ListRequest, ListResponse, ListRunsRequest, ListRunsResponse, RollbackRequest,
@@ -19,21 +19,22 @@ use tonic::{Request, Response, Status};
 use super::{
     convert::{published, request_id, status, version},
     forward::Forwarder,
+    guard::PerCaller,
     tag_run::{ended_run, open_run},
 };
 use crate::service;
 
 pub(super) struct Tags {
-    service: service::TagService,
-    runs: service::TagRunService,
+    service: PerCaller<service::TagService>,
+    runs: PerCaller<service::TagRunService>,
     forwarder: Forwarder,
 }
 
 impl Tags {
     pub(super) fn new(context: &service::Context, forwarder: Forwarder) -> Self {
         Self {
-            service: service::TagService::new(context.clone()),
-            runs: service::TagRunService::new(context.clone()),
+            service: PerCaller::new(context, service::TagService::new),
+            runs: PerCaller::new(context, service::TagRunService::new),
             forwarder,
         }
     }
@@ -45,8 +46,11 @@ fn client(channel: GrpcChannel) -> TagServiceClient<GrpcChannel> {
 
 /// What the leader does itself.
 impl Tags {
-    async fn list_runs_here(&self, _request: ListRunsRequest) -> Result<ListRunsResponse, Status> {
-        let (open, ended) = self.runs.list().map_err(status)?;
+    async fn list_runs_here(
+        runs: &service::TagRunService,
+        _request: ListRunsRequest,
+    ) -> Result<ListRunsResponse, Status> {
+        let (open, ended) = runs.list().await.map_err(status)?;
         let runs = open.iter().map(open_run).chain(ended.iter().map(ended_run));
         Ok(ListRunsResponse {
             runs: runs.collect(),
@@ -54,19 +58,21 @@ impl Tags {
     }
 
     async fn cancel_run_here(
-        &self,
+        runs: &service::TagRunService,
         request: CancelRunRequest,
     ) -> Result<CancelRunResponse, Status> {
         let job = JobId(request.run);
-        let index = self.runs.cancel(job).await.map_err(status)?;
+        let index = runs.cancel(job).await.map_err(status)?;
         Ok(CancelRunResponse { log_index: index.0 })
     }
 
-    async fn rollback_here(&self, request: RollbackRequest) -> Result<RollbackResponse, Status> {
+    async fn rollback_here(
+        service: &service::TagService,
+        request: RollbackRequest,
+    ) -> Result<RollbackResponse, Status> {
         let wanted = (request.version > 0).then_some(TagVersion(request.version));
         let id = request_id(request.request_id);
-        let (index, newest) = self
-            .service
+        let (index, newest) = service
             .rollback(&request.name, wanted, id)
             .await
             .map_err(status)?;
@@ -76,22 +82,29 @@ impl Tags {
         })
     }
 
-    async fn delete_here(&self, request: DeleteRequest) -> Result<DeleteResponse, Status> {
+    async fn delete_here(
+        service: &service::TagService,
+        request: DeleteRequest,
+    ) -> Result<DeleteResponse, Status> {
         let id = request_id(request.request_id);
-        let deleted = self.service.delete(&request.name, id).await;
+        let deleted = service.delete(&request.name, id).await;
         Ok(DeleteResponse {
             log_index: deleted.map_err(status)?.0,
         })
     }
 
-    async fn run_here(&self, request: RunRequest) -> Result<RunResponse, Status> {
+    async fn run_here(
+        service: &service::TagService,
+        request: RunRequest,
+    ) -> Result<RunResponse, Status> {
         let as_of = request.as_of_unix_us.map(AsOf);
-        let service = self.service.clone();
+        let service = service.clone();
         let begun = service.begin(&request.names, as_of, request.request_id);
         let run = begun.await.map_err(status)?;
         let job = run.job;
         // A run outlives the call that asked for it: a client that goes away stops nothing.
-        let run = tokio::spawn(async move { service.carry_out(run).await });
+        let run = Box::pin(async move { service.carry_out(run).await });
+        let run = tokio::spawn(CallContext::current().scope(run));
         if request.no_wait {
             return Ok(RunResponse {
                 run: job.0,
@@ -117,25 +130,28 @@ impl Tags {
 #[tonic::async_trait]
 impl TagService for Tags {
     async fn run(&self, request: Request<RunRequest>) -> Result<Response<RunResponse>, Status> {
-        let here = |request| self.run_here(request);
+        let service = self.service.of(&request)?;
+        let here = |request| Self::run_here(&service, request);
         let there =
             |leader, request: Request<RunRequest>| async move { client(leader).run(request).await };
         self.forwarder.led(request, here, there).await
     }
 
     async fn list(&self, request: Request<ListRequest>) -> Result<Response<ListResponse>, Status> {
+        let service = self.service.of(&request)?;
         let index = request.into_inner().log_index.map(LogIndex);
-        let listed = self.service.list(index).await.map_err(status)?;
-        let followed = index.unwrap_or_else(|| self.service.served());
+        let listed = service.list(index).await.map_err(status)?;
+        let followed = index.unwrap_or_else(|| service.served());
         Ok(Response::new(ListResponse {
             tags: listed.iter().map(|listed| tag(listed, followed)).collect(),
         }))
     }
 
     async fn show(&self, request: Request<ShowRequest>) -> Result<Response<ShowResponse>, Status> {
+        let service = self.service.of(&request)?;
         let name = request.into_inner().name;
-        let shown = self.service.show(&name).await.map_err(status)?;
-        let followed = self.service.served();
+        let shown = service.show(&name).await.map_err(status)?;
+        let followed = service.served();
         let versions: Vec<_> = shown.versions.into_iter().map(version).collect();
         let tag = Tag {
             newest: versions.first().cloned(),
@@ -153,7 +169,8 @@ impl TagService for Tags {
         &self,
         request: Request<ListRunsRequest>,
     ) -> Result<Response<ListRunsResponse>, Status> {
-        let here = |request| self.list_runs_here(request);
+        let runs = self.runs.of(&request)?;
+        let here = |request| Self::list_runs_here(&runs, request);
         let there = |leader, request: Request<ListRunsRequest>| async move {
             client(leader).list_runs(request).await
         };
@@ -164,7 +181,8 @@ impl TagService for Tags {
         &self,
         request: Request<CancelRunRequest>,
     ) -> Result<Response<CancelRunResponse>, Status> {
-        let here = |request| self.cancel_run_here(request);
+        let runs = self.runs.of(&request)?;
+        let here = |request| Self::cancel_run_here(&runs, request);
         let there = |leader, request: Request<CancelRunRequest>| async move {
             client(leader).cancel_run(request).await
         };
@@ -175,7 +193,8 @@ impl TagService for Tags {
         &self,
         request: Request<RollbackRequest>,
     ) -> Result<Response<RollbackResponse>, Status> {
-        let here = |request| self.rollback_here(request);
+        let service = self.service.of(&request)?;
+        let here = |request| Self::rollback_here(&service, request);
         let there = |leader, request: Request<RollbackRequest>| async move {
             client(leader).rollback(request).await
         };
@@ -186,7 +205,8 @@ impl TagService for Tags {
         &self,
         request: Request<DeleteRequest>,
     ) -> Result<Response<DeleteResponse>, Status> {
-        let here = |request| self.delete_here(request);
+        let service = self.service.of(&request)?;
+        let here = |request| Self::delete_here(&service, request);
         let there = |leader, request: Request<DeleteRequest>| async move {
             client(leader).delete(request).await
         };

@@ -9,9 +9,6 @@ use tagma_store::Store;
 
 use crate::error::Result;
 
-/// Bytes of objects that are kept.
-const KEPT_BYTES: usize = 256 * 1024 * 1024;
-
 /// Journal objects by key: the newest in memory, all in the store.
 #[derive(Debug)]
 pub(crate) struct JournalCache {
@@ -24,15 +21,23 @@ struct Recent {
     objects: HashMap<String, Bytes>,
     order: VecDeque<String>,
     bytes: usize,
+    capacity: usize,
 }
 
 impl JournalCache {
-    /// An empty cache over `store`.
+    /// An empty cache over `store` that holds at most `capacity` bytes.
+    pub(crate) fn with_capacity(store: Store, capacity: usize) -> Self {
+        let recent = Mutex::new(Recent {
+            capacity,
+            ..Recent::default()
+        });
+        Self { store, recent }
+    }
+
+    /// An empty cache over `store` that evicts nothing.
+    #[cfg(test)]
     pub(crate) fn new(store: Store) -> Self {
-        Self {
-            store,
-            recent: Mutex::default(),
-        }
+        Self::with_capacity(store, usize::MAX)
     }
 
     /// Remembers an object that is durable.
@@ -64,7 +69,7 @@ impl Recent {
         self.bytes += object.len();
         self.order.push_back(key.clone());
         self.objects.insert(key, object);
-        while self.bytes > KEPT_BYTES {
+        while self.bytes > self.capacity {
             let Some(oldest) = self.order.pop_front() else {
                 return;
             };

@@ -21,8 +21,8 @@ use crate::{
     identity::Directory,
 };
 
-/// Entries of all lists that are remembered: some 500 MB.
-const ENTRIES_MAX: usize = 20_000_000;
+/// Approximate memory of one cached list entry.
+const ENTRY_BYTES: usize = 25;
 
 /// Stretches of the log that are remembered of one list: questions at older indexes do not push the
 /// newest one out.
@@ -35,6 +35,8 @@ const LATER_MAX: usize = 10_000;
 pub(crate) struct Lists {
     store: Store,
     directory: Arc<Directory>,
+    /// Maximum number of cached entries, over all lists.
+    entries_max: usize,
     /// The one that was asked about last is the last.
     known: Mutex<VecDeque<Arc<Known>>>,
 }
@@ -58,10 +60,11 @@ struct Stretch {
 }
 
 impl Lists {
-    pub(crate) fn new(store: Store, directory: Arc<Directory>) -> Self {
+    pub(crate) fn new(store: Store, directory: Arc<Directory>, cache_bytes: usize) -> Self {
         Self {
             store,
             directory,
+            entries_max: cache_bytes / ENTRY_BYTES,
             known: Mutex::default(),
         }
     }
@@ -138,7 +141,7 @@ impl Lists {
         let mut size = known
             .iter()
             .fold(0, |sum: usize, one| sum.saturating_add(one.size));
-        while size > ENTRIES_MAX && known.len() > 1 {
+        while size > self.entries_max && known.len() > 1 {
             let gone = known.pop_front().map_or(0, |one| one.size);
             size = size.saturating_sub(gone);
         }

@@ -8,6 +8,7 @@ use std::{fmt, sync::Arc};
 use bytes::Bytes;
 use futures::{StreamExt, stream};
 use tagma_core::{ErrorKind, LogIndex, catalog::codec, job::SqlQuestion};
+use tagma_proto::channel::CallContext;
 use tagma_sql::{
     everybody::{Gather, GatherError, GatheredRows, PartRef},
     from_ipc,
@@ -29,6 +30,8 @@ pub(crate) struct ShardRows {
     question: Bytes,
     /// Where calls run: what they open must not live on threads that run SQL.
     runtime: Handle,
+    /// The request id and trace of the query.
+    context: CallContext,
     /// (tag, manifest object), in the order of the question.
     tags: Arc<[(String, String)]>,
 }
@@ -48,6 +51,7 @@ impl ShardRows {
             index,
             question: codec::encode(question).into(),
             runtime: Handle::current(),
+            context: CallContext::current(),
             tags: names.zip(manifests.iter().cloned()).collect(),
         }
     }
@@ -84,11 +88,11 @@ impl Gather for ShardRows {
             shards.truncate(1);
         }
         let (router, call) = (self.router.clone(), self.call(part));
-        let runtime = self.runtime.clone();
+        let (runtime, context) = (self.runtime.clone(), self.context.clone());
         // Each opens by itself: nobody asks after it while rows of the shards before it are taken.
         let opening = stream::iter(shards).map(move |shard| {
             let opening = router.clone().sql_part(shard, call.clone());
-            AbortOnDropHandle::new(runtime.spawn(opening))
+            AbortOnDropHandle::new(runtime.spawn(context.clone().scope(opening)))
         });
         let opened = opening.buffered(SHARDS_AHEAD).map(|opened| {
             let broken = |_| {

@@ -127,6 +127,7 @@ mod tests {
             }],
             rows: RowPlan::default(),
             as_of: AsOf(0),
+            within: None,
         };
         for (index, manifest) in [
             (4, ""),

@@ -11,6 +11,8 @@ use tagma_core::{
 pub(crate) struct CatalogScope<'a> {
     catalog: &'a Catalog,
     index: LogIndex,
+    /// Whether these are the names of a row scope.
+    is_row_scope: bool,
     zone: &'a str,
     /// Tags that are computed, and the one of them that asks.
     run: Option<(&'a [TagDefinition], &'a TagDefinition)>,
@@ -22,8 +24,27 @@ impl<'a> CatalogScope<'a> {
         Self {
             catalog,
             index,
+            is_row_scope: false,
             zone,
             run: None,
+        }
+    }
+
+    /// The names for a row scope, which an old index must not widen: saved segments are as they
+    /// are defined now, and a tag without a published version, whose negation is everybody, is
+    /// unknown.
+    pub(crate) fn for_row_scope(self) -> Self {
+        Self {
+            is_row_scope: true,
+            ..self
+        }
+    }
+
+    fn segments_index(&self) -> LogIndex {
+        if self.is_row_scope {
+            self.catalog.applied
+        } else {
+            self.index
         }
     }
 
@@ -47,6 +68,9 @@ impl Scope for CatalogScope<'_> {
         let version = self
             .catalog
             .version_at(definition.name.as_str(), self.index);
+        if self.is_row_scope && version.is_none() {
+            return None;
+        }
         let computed = self.run.and_then(|(tags, reader)| {
             // A tag that reads itself reads its last version.
             let mut others = tags.iter().filter(|tag| tag.name != reader.name);
@@ -69,7 +93,7 @@ impl Scope for CatalogScope<'_> {
     }
 
     fn segment(&self, name: &str) -> Option<SavedSegment> {
-        let saved = self.catalog.segment_at(name, self.index)?;
+        let saved = self.catalog.segment_at(name, self.segments_index())?;
         let zone = saved
             .timezone
             .clone()
@@ -82,7 +106,7 @@ impl Scope for CatalogScope<'_> {
 
     fn segment_names(&self) -> Vec<String> {
         self.catalog
-            .segment_names_at(self.index)
+            .segment_names_at(self.segments_index())
             .into_iter()
             .map(ToString::to_string)
             .collect()

@@ -28,7 +28,9 @@ use crate::{
     room::Room,
     sequencer::SequencerHandle,
     served::Served,
-    service::{ActiveRuns, MergeWaiters, SegmentPolls, UndoProgress},
+    service::{
+        ActiveRuns, Caller, LineageCache, MergeWaiters, SegmentPolls, UndoProgress, access::Access,
+    },
 };
 
 /// Time that a new leader has to apply what came before its term.
@@ -79,10 +81,24 @@ pub(crate) struct Context {
     pub(crate) node: u64,
     /// Cancelled when this node is about to stop: who follows it without end is to follow another.
     pub(crate) leaving: CancellationToken,
+    /// Authentication and the audit log; `None`: the server is open.
+    pub(crate) access: Option<Arc<Access>>,
+    /// On whose behalf the use case runs.
+    pub(crate) caller: Arc<Caller>,
+    /// What definitions read, and what each clearance sees.
+    pub(crate) lineage: Arc<LineageCache>,
 }
 
 impl Context {
-    /// The catalog as of the last entry applied here.
+    /// The same coordinator, acting for a caller.
+    pub(crate) fn acting_for(&self, caller: Arc<Caller>) -> Self {
+        Self {
+            caller,
+            ..self.clone()
+        }
+    }
+
+    /// The whole catalog as of the last entry applied here. Responses use [`Context::view`].
     pub(crate) fn catalog(&self) -> Arc<Catalog> {
         self.raft.catalog()
     }
@@ -96,7 +112,7 @@ impl Context {
         judge_silence(self.raft.leader_silence())
     }
 
-    /// The catalog, and the index whose definitions are asked for; `None`: the newest.
+    /// The caller's catalog, and the index whose definitions are asked for; `None`: the newest.
     ///
     /// # Errors
     /// Expired; Unavailable where no leader is heard of, or the index is not served in time.
@@ -108,7 +124,7 @@ impl Context {
             self.served_at(index, INDEX_PATIENCE).await?;
         }
         self.in_touch()?;
-        let catalog = self.catalog();
+        let catalog = self.listed_catalog().await;
         let index = index.unwrap_or(catalog.applied);
         check_readable(&catalog, index)?;
         Ok((catalog, index))
@@ -149,6 +165,20 @@ impl Context {
         let ask = || self.read_index();
         let index = self.committed_at_start.get_or_try_init(ask).await?;
         self.served_at(*index, patience).await
+    }
+
+    /// Checks that the catalog is recent enough to decide which credentials are valid.
+    ///
+    /// # Errors
+    /// Unavailable if this node is out of contact with the leader, or has not caught up since it
+    /// started.
+    pub(crate) async fn has_current_accounts(&self) -> Result<()> {
+        let read_index = || async {
+            let index = self.read_index().await;
+            index.map_err(|error| Error::new(ErrorKind::Unavailable, error.to_string()))
+        };
+        self.committed_at_start.get_or_try_init(read_index).await?;
+        self.in_touch()
     }
 
     /// An index that holds everything acknowledged before the call; a change of leaders is waited

@@ -10,7 +10,11 @@
 //! | `ingest` | loads, streams, dead letters, source quality, undo |
 //! | `identity` | lookup, evidence, merge and unmerge, re-resolution |
 //! | `cluster` | status, membership, worker heartbeats, backups |
+//! | `access` | authentication, users, tokens, the audit log |
+//! | `authz` | what a caller may see and change |
 
+pub(crate) mod access;
+mod authz;
 mod catalog;
 mod cluster;
 mod context;
@@ -21,10 +25,13 @@ mod read;
 mod segment;
 mod tag;
 
+pub use self::access::AuthSettings;
+pub(crate) use self::authz::{AuditTrail, Caller, Identity, LineageCache};
 pub(crate) use self::catalog::definitions::{CatalogService, DeclaredTable};
 pub(crate) use self::catalog::drafts::Drafts;
 pub(crate) use self::catalog::plan::{PlanExtent, Planned};
 pub(crate) use self::catalog::segment_draft::SegmentDraft;
+pub(crate) use self::cluster::auto_join::relay_targets;
 pub(crate) use self::cluster::backup::BackupService;
 pub(crate) use self::cluster::coordinators::{
     Admission, AdmissionClient, CoordinatorService, JoinApplication, hand_over, removal_notice,

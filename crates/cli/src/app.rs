@@ -2,14 +2,15 @@
 
 use std::{ffi::OsString, io::Write, process::ExitCode, time::Duration};
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use tagma_client::{Connection, Failure};
 use tokio::runtime::Builder;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    args::parse_duration,
+    args::{CredentialArgs, parse_duration},
     commands::{
+        access::{self, AccessVerb},
         backup::{self, BackupVerb},
         bench::{self, BenchVerb},
         cluster::{self, ClusterVerb},
@@ -30,6 +31,7 @@ use crate::{
         tag::{self, TagVerb},
         template::{self, TemplateVerb},
     },
+    config,
     console::{Console, Format},
 };
 
@@ -70,13 +72,15 @@ struct GlobalArgs {
     /// Timeout for each request, including retries: 500ms, 30s, 2m [default: 30s, tag runs: 24h]
     #[arg(long, global = true, value_name = "TIME", value_parser = parse_duration)]
     request_timeout: Option<Duration>,
+    #[command(flatten)]
+    credentials: CredentialArgs,
 }
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    Up(serve::up::UpArgs),
-    Coordinator(serve::coordinator::CoordinatorArgs),
-    Worker(serve::worker::WorkerArgs),
+    Up(Box<serve::up::UpArgs>),
+    Coordinator(Box<serve::coordinator::CoordinatorArgs>),
+    Worker(Box<serve::worker::WorkerArgs>),
     Load(Box<LoadArgs>),
     #[command(subcommand)]
     Stream(StreamVerb),
@@ -105,6 +109,8 @@ enum Command {
     DeadLetter(DeadLetterVerb),
     #[command(subcommand)]
     Table(TableVerb),
+    #[command(flatten)]
+    Access(AccessVerb),
     #[command(subcommand)]
     Cluster(ClusterVerb),
     #[command(subcommand)]
@@ -114,6 +120,9 @@ enum Command {
     #[command(subcommand)]
     Bench(BenchVerb),
     Completion(completion::CompletionArgs),
+    /// Print the table of server settings for docs/configuration.md
+    #[command(hide = true)]
+    ConfigReference,
 }
 
 impl Command {
@@ -135,9 +144,11 @@ impl Command {
 const THREAD_STACK_BYTES: usize = 16 * 1024 * 1024;
 
 /// Runs a command line on the standard streams; the first argument is the program's name.
-pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
+/// `--version` reports `commit`.
+pub fn run(arguments: impl IntoIterator<Item = OsString>, commit: &str) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    let cli = match Cli::try_parse_from(&arguments) {
+    let version: &'static str = format!("{} ({commit})", env!("CARGO_PKG_VERSION")).leak();
+    let cli = match parse(Cli::command().version(version), &arguments) {
         Ok(cli) => cli,
         Err(error) => return misunderstood(&arguments, &error),
     };
@@ -158,7 +169,7 @@ pub async fn run_on(
     rest: Box<dyn Write + Send>,
 ) -> u8 {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    let (format, parsed) = match Cli::try_parse_from(&arguments) {
+    let (format, parsed) = match parse(Cli::command(), &arguments) {
         Ok(cli) => (cli.global.output, Ok(cli)),
         Err(error) => (format_of(&arguments), Err(usage(&error))),
     };
@@ -172,6 +183,13 @@ pub async fn run_on(
     };
     console.failed(&failure);
     failure.exit_code()
+}
+
+/// Parses the command line, and for a server also its configuration file and environment.
+fn parse(mut command: clap::Command, arguments: &[OsString]) -> Result<Cli, clap::Error> {
+    let arguments = config::with_settings(&command, arguments, |name| std::env::var_os(name))?;
+    let matches = command.try_get_matches_from_mut(arguments)?;
+    Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))
 }
 
 fn on_runtime(cli: &Cli, console: &mut Console) -> Result<(), Failure> {
@@ -254,7 +272,8 @@ fn last_words(command: &Command) -> String {
         Command::Cluster(
             ClusterVerb::AddCoordinator(_)
             | ClusterVerb::RemoveCoordinator(_)
-            | ClusterVerb::ReplaceCoordinator(_),
+            | ClusterVerb::ReplaceCoordinator(_)
+            | ClusterVerb::Scale(_),
         ) => {
             "interrupted: the membership change continues in the cluster; see `tagma cluster \
              status`"
@@ -272,14 +291,28 @@ fn check_format(cli: &Cli) -> Result<(), Failure> {
     Ok(())
 }
 
+/// The connection of a command. One that calls no coordinator does not read the credentials.
+fn connect(cli: &Cli, console: &mut Console) -> Result<Connection, Failure> {
+    let (endpoint, timeout) = (&cli.global.endpoint, cli.global.request_timeout);
+    let is_local = matches!(
+        cli.command,
+        Command::Validate(_) | Command::Demo(_) | Command::Completion(_)
+    );
+    if is_local || cli.command.is_server() {
+        return Connection::new(endpoint, timeout);
+    }
+    let saved_token = crate::commands::access::saved_token;
+    let credentials = &cli.global.credentials;
+    credentials.connect(endpoint, timeout, saved_token, console)
+}
+
 /// Runs a parsed command on any console; `stop` asks it to end in order.
 async fn execute(
     cli: &Cli,
     console: &mut Console,
     stop: &CancellationToken,
 ) -> Result<(), Failure> {
-    let global = &cli.global;
-    let line = Connection::new(&global.endpoint, global.request_timeout)?;
+    let line = connect(cli, console)?;
     check_format(cli)?;
     match &cli.command {
         Command::Sql(args) => sql::run(args, &line, console).await,
@@ -327,6 +360,7 @@ async fn execute(
             TableVerb::List(_) => table::list::run(&line, console).await,
             TableVerb::Show(args) => table::show::run(args, &line, console).await,
         },
+        Command::Access(verb) => access::run(verb, &line, console).await,
         Command::Cluster(verb) => cluster::run(verb, &line, console).await,
         Command::Backup(verb) => backup::run(verb, &line, console).await,
         Command::Demo(verb) => match verb {
@@ -335,6 +369,7 @@ async fn execute(
         },
         Command::Bench(verb) => bench::run(verb, &line, console).await,
         Command::Completion(args) => completion::run(args, console),
+        Command::ConfigReference => config::reference::run(&Cli::command(), console),
     }
 }
 

@@ -10,6 +10,7 @@
 //! | `args` | flags that several commands share |
 //! | `backup` | backup locations and their content |
 //! | `commands` | one file per verb, a directory per noun |
+//! | `config` | server settings from a file and the environment |
 //! | `output` | tables, JSON, progress bars |
 //! | `stores` | opening an object store |
 // `cargo test --doc` ignores `doctest = false`, and the examples in help texts are shell commands.
@@ -19,6 +20,7 @@ mod app;
 mod args;
 mod backup;
 mod commands;
+mod config;
 mod console;
 mod output;
 mod stores;

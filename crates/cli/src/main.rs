@@ -1,5 +1,7 @@
 //! The binary `tagma`: sets up the process, then hands its arguments over.
 
+mod commit;
+
 use std::process::ExitCode;
 
 #[global_allocator]
@@ -11,5 +13,5 @@ fn main() -> ExitCode {
         let _closed = std::io::Write::write_all(&mut std::io::stderr(), message.as_bytes());
         return ExitCode::from(2);
     }
-    tagma_cli::run(std::env::args_os())
+    tagma_cli::run(std::env::args_os(), commit::COMMIT)
 }

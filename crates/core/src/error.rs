@@ -34,11 +34,15 @@ pub enum ErrorKind {
     Corrupt,
     /// A bug in Tagma: report it.
     Internal,
+    /// The credentials are missing or not accepted: log in, or use another token.
+    Unauthenticated,
+    /// The caller lacks a permission: ask an admin for it.
+    PermissionDenied,
 }
 
 impl ErrorKind {
     /// All kinds, in declaration order.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 14] = [
         Self::Invalid,
         Self::NotFound,
         Self::AlreadyExists,
@@ -51,6 +55,8 @@ impl ErrorKind {
         Self::Incompatible,
         Self::Corrupt,
         Self::Internal,
+        Self::Unauthenticated,
+        Self::PermissionDenied,
     ];
 
     /// The stable name used in JSON, metrics and gRPC error details.
@@ -68,6 +74,8 @@ impl ErrorKind {
             Self::Incompatible => "incompatible",
             Self::Corrupt => "corrupt",
             Self::Internal => "internal",
+            Self::Unauthenticated => "unauthenticated",
+            Self::PermissionDenied => "permission_denied",
         }
     }
 }

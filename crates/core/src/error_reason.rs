@@ -21,6 +21,16 @@ pub enum ErrorReason {
     /// The worker does not know people whom the question names: tell it, and ask again. Kind
     /// Unavailable.
     PeopleMissing,
+    /// The request has no credentials. Kind Unauthenticated.
+    CredentialsMissing,
+    /// The token, user name or password is wrong. Kind Unauthenticated.
+    CredentialsInvalid,
+    /// The token has expired. Kind Unauthenticated.
+    TokenExpired,
+    /// The token was revoked, or its user is disabled. Kind Unauthenticated.
+    TokenRevoked,
+    /// Too many logins have failed: retry after the delay. Kind Exhausted.
+    LoginThrottled,
 }
 
 impl ErrorReason {
@@ -33,6 +43,11 @@ impl ErrorReason {
             Self::DiskFull => "disk_full",
             Self::TooLarge => "too_large",
             Self::PeopleMissing => "people_missing",
+            Self::CredentialsMissing => "credentials_missing",
+            Self::CredentialsInvalid => "credentials_invalid",
+            Self::TokenExpired => "token_expired",
+            Self::TokenRevoked => "token_revoked",
+            Self::LoginThrottled => "login_throttled",
         }
     }
 
@@ -40,11 +55,7 @@ impl ErrorReason {
     pub fn expected_sequence(self) -> u64 {
         match self {
             Self::OutOfSequence { expected } => expected,
-            Self::Fenced
-            | Self::QueueFull
-            | Self::DiskFull
-            | Self::TooLarge
-            | Self::PeopleMissing => 0,
+            _ => 0,
         }
     }
 
@@ -57,6 +68,11 @@ impl ErrorReason {
             "disk_full" => Some(Self::DiskFull),
             "too_large" => Some(Self::TooLarge),
             "people_missing" => Some(Self::PeopleMissing),
+            "credentials_missing" => Some(Self::CredentialsMissing),
+            "credentials_invalid" => Some(Self::CredentialsInvalid),
+            "token_expired" => Some(Self::TokenExpired),
+            "token_revoked" => Some(Self::TokenRevoked),
+            "login_throttled" => Some(Self::LoginThrottled),
             _ => None,
         }
     }

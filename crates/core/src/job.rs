@@ -27,6 +27,9 @@ pub struct ShardPlan {
     pub rows: RowPlan,
     /// What `now()` means.
     pub as_of: AsOf,
+    /// The caller's row scope. Other people are not evaluated, so they cannot cause an error.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub within: Option<Predicate>,
 }
 
 /// What a worker needs in order to compute tags of one shard.
@@ -76,6 +79,18 @@ pub struct SqlQuestion {
     pub published: Vec<TagSlot>,
     /// Of which kind the values are where it computes a tag.
     pub tag: Option<TagKind>,
+    /// The only people whose rows it sees; `None`: all people.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub within: Option<SqlRowScope>,
+}
+
+/// A caller's row scope, which each shard evaluates before it runs SQL.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SqlRowScope {
+    /// A plan with one predicate, in which the people of lists are spelled out.
+    pub plan: ShardPlan,
+    /// The manifest object of each of its tags; empty: never published.
+    pub tag_manifests: Vec<String>,
 }
 
 /// The conditions of a tag of rules.

@@ -3,6 +3,7 @@
 //! Owns every word that the other crates share. Must not do IO, read a clock, draw random numbers,
 //! start threads or be `async`: what comes out is a function of what goes in.
 
+pub mod access;
 pub mod catalog;
 pub mod document;
 pub mod error;

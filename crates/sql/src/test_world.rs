@@ -102,6 +102,7 @@ pub(crate) fn table(table_name: &str, kind: TableKind) -> TableSchema {
         identifiers: Vec::new(),
         keep_ids: false,
         patterns: Vec::new(),
+        sensitivity: Vec::new(),
         key: Vec::new(),
         version: None,
     }

@@ -204,6 +204,24 @@ impl Store {
         Ok(listed)
     }
 
+    /// The sorted names of the objects and prefixes directly under `prefix`.
+    ///
+    /// # Errors
+    /// `InvalidKey` or `Access`.
+    pub async fn list_children(&self, prefix: &str) -> Result<Vec<String>> {
+        let location = object_path(prefix)?;
+        let listed = self.inner.list_with_delimiter(Some(&location)).await;
+        let listed = listed.map_err(|source| Error::access("list", prefix, source))?;
+        let objects = listed.objects.iter().map(|meta| &meta.location);
+        let mut names: Vec<String> = objects
+            .chain(&listed.common_prefixes)
+            .filter_map(|path| path.filename().map(str::to_owned))
+            .collect();
+        names.sort_unstable();
+        names.dedup();
+        Ok(names)
+    }
+
     /// Deletes the object; on success it is gone for good.
     ///
     /// # Errors

@@ -63,7 +63,10 @@ async fn ask_as_stranger(url: &str) -> Result<()> {
         ("tail", journal.tail(tail).await.err()),
         (
             "tables",
-            catalog.list_tables(ListTablesRequest {}).await.err(),
+            catalog
+                .list_tables(ListTablesRequest::default())
+                .await
+                .err(),
         ),
         ("producer", ingest.open_producer(open).await.err()),
     ] {

@@ -6,6 +6,7 @@
 //! Everything is killed when dropped; a wait is bounded and tells the end of the log.
 
 mod binary;
+mod certificates;
 mod clickhouse;
 mod client;
 mod cluster;
@@ -18,6 +19,7 @@ mod volume;
 mod wait;
 
 pub use binary::{binary, has_crash_points};
+pub use certificates::{Authority, Identity};
 pub use clickhouse::ClickHouse;
 pub use client::{Client, Refused};
 pub use cluster::{Cluster, Flags};

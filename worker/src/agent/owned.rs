@@ -86,6 +86,7 @@ impl Owned {
                 epoch: shard.epoch(),
                 applied: state.applied,
                 hot_bytes: state.hot_bytes() as u64,
+                hot_bytes_limit: shard.unflushed_limit().backpressure_bytes(),
                 stopped: shard.status().reason(),
             }
         })

@@ -6,6 +6,7 @@ use tagma_core::segment::scalar::EvalError;
 use tagma_core::segment::{KeyCuts, RowPlan, RowSource};
 use tagma_core::time::Zone;
 use tagma_core::{Ordinal, Value};
+use tagma_engine::OrdinalSet;
 use tagma_engine::eval::{RowLeaves, Sections};
 use tagma_sql::SqlThreads;
 use tagma_sql::person_rows::{self, ShardRows};
@@ -33,7 +34,14 @@ pub async fn find_people(
         None => leaves,
     };
     let shard = (target.snapshot(), target.sections());
-    fill(threads, shard, &target.plan().rows, leaves).await
+    fill(
+        threads,
+        shard,
+        &target.plan().rows,
+        leaves,
+        target.row_scope(),
+    )
+    .await
 }
 
 /// The leaves with everybody of the shard who is in them; `sections` are those of the plan's tags.
@@ -45,12 +53,13 @@ pub(super) async fn fill(
     (snapshot, sections): (&Snapshot, &Sections),
     plan: &RowPlan,
     leaves: RowLeaves,
+    row_scope: Option<Arc<OrdinalSet>>,
 ) -> Result<RowLeaves> {
     if leaves.is_empty() {
         return Ok(leaves);
     }
     let rows = shard_rows(snapshot, plan)?;
-    let alive = snapshot.state.people.at(snapshot.index)?;
+    let alive = snapshot.state.people.at(snapshot.index)?.within(row_scope);
     let (sql, plan, sections) = (threads.sql().clone(), plan.clone(), sections.clone());
     let found = threads.run(async move {
         let people = (&alive, &sections);

@@ -31,7 +31,14 @@ pub(super) async fn by_rules(
     }
     // Rows are read once for all rules.
     let leaves = RowLeaves::of(&conditions.predicates);
-    let known = fill(threads, (snapshot, sections), &conditions.rows, leaves).await?;
+    let known = fill(
+        threads,
+        (snapshot, sections),
+        &conditions.rows,
+        leaves,
+        None,
+    )
+    .await?;
     let mut rules = Vec::with_capacity(tag.rules.len());
     for (predicate, rule) in conditions.predicates.iter().zip(&tag.rules) {
         let one = ShardPlan {
@@ -39,6 +46,7 @@ pub(super) async fn by_rules(
             tags: conditions.tags.clone(),
             rows: conditions.rows.clone(),
             as_of: conditions.as_of,
+            within: None,
         };
         let rows = Arc::new(known.of_these(&one.predicates));
         rules.push((snapshot.view(&one, sections, &rows)?, rule.value.clone()));

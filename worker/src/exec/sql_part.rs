@@ -6,6 +6,7 @@ use bytes::Bytes;
 use futures::stream::{BoxStream, StreamExt};
 use tagma_core::job::SqlQuestion;
 use tagma_core::time;
+use tagma_engine::OrdinalSet;
 use tagma_sql::everybody::{PartRef, Question, answer_part};
 use tagma_sql::tables::{EnginePeople, EngineTag};
 use tagma_sql::{ShardAt, SqlThreads, Stop, to_ipc};
@@ -37,6 +38,7 @@ pub async fn sql_part(
     tags: &Tags,
     snapshot: &Snapshot,
     of: PartOf,
+    row_scope: Option<OrdinalSet>,
 ) -> Result<PartStream> {
     let asked = of.question;
     let cluster_zone = time::zone(&asked.cluster_zone)?;
@@ -50,14 +52,12 @@ pub async fn sql_part(
     }
     let tables = asked.tables.iter();
     let tables = tables.map(|schema| snapshot.table(Arc::new(schema.clone()), cluster_zone));
+    let people = EnginePeople::new(snapshot.state.people.at(snapshot.index)?, columns);
     let shard = ShardAt {
         shard: snapshot.shard,
         as_of: asked.as_of,
         tables: tables.collect::<Result<_, _>>()?,
-        people: Arc::new(EnginePeople::new(
-            snapshot.state.people.at(snapshot.index)?,
-            columns,
-        )),
+        people: Arc::new(people.within(row_scope)),
     };
     let published = asked.published.into_iter();
     let question = Question {

@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 use tagma_core::job::ShardPlan;
+use tagma_engine::OrdinalSet;
 use tagma_engine::chunk::chunk_count;
 use tagma_engine::eval::{Evaluator, RowLeaves, Sections, ShardView};
 use tagma_sql::BrokenOff;
@@ -13,6 +14,7 @@ use tagma_sql::BrokenOff;
 use super::error::{Error, Result};
 use super::pool::Pool;
 use super::snapshot::Snapshot;
+use super::trace::shard_span;
 
 /// Chunks below which a unit is not worth a hand-over.
 const CHUNKS_MIN: u32 = 4;
@@ -25,6 +27,8 @@ pub struct Target {
     plan: Arc<ShardPlan>,
     sections: Sections,
     rows: Arc<RowLeaves>,
+    /// The only people who are evaluated; `None`: all living people.
+    row_scope: Option<Arc<OrdinalSet>>,
     view: OnceLock<Option<ShardView>>,
 }
 
@@ -37,6 +41,7 @@ impl Target {
             plan,
             sections,
             rows,
+            row_scope: None,
             view: OnceLock::new(),
         }
     }
@@ -45,6 +50,27 @@ impl Target {
     pub fn with_rows(self, rows: RowLeaves) -> Self {
         let rows = Arc::new(rows);
         Self { rows, ..self }
+    }
+
+    /// The target that finds the people in the plan's row scope, if it has one.
+    pub(crate) fn of_row_scope(&self) -> Option<Self> {
+        let plan = ShardPlan {
+            predicates: vec![self.plan.within.clone()?],
+            within: None,
+            ..ShardPlan::clone(&self.plan)
+        };
+        let (snapshot, sections) = (self.snapshot.clone(), self.sections.clone());
+        Some(Self::new(snapshot, Arc::new(plan), sections))
+    }
+
+    /// The same target, for these people alone.
+    pub(crate) fn within(self, people: OrdinalSet) -> Self {
+        let row_scope = Some(Arc::new(people));
+        Self { row_scope, ..self }
+    }
+
+    pub(super) fn row_scope(&self) -> Option<Arc<OrdinalSet>> {
+        self.row_scope.clone()
     }
 
     /// The leaves that ask about rows.
@@ -72,7 +98,11 @@ impl Target {
     /// # Errors
     /// See [`Snapshot::view`].
     pub fn view(&self) -> Result<&ShardView> {
-        let compile = || self.snapshot.view(&self.plan, &self.sections, &self.rows);
+        let compile = || -> Result<ShardView> {
+            let view = self.snapshot.view(&self.plan, &self.sections, &self.rows)?;
+            let alive = view.alive.within(self.row_scope());
+            Ok(ShardView { alive, ..view })
+        };
         let mut failed = None;
         let view = self
             .view
@@ -123,10 +153,14 @@ where
     let (mut units, mut owners) = (Vec::new(), Vec::new());
     for (owner, target) in targets.iter().enumerate() {
         let end = chunks(target);
+        // Ends with the shard's last unit.
+        let span = Arc::new(shard_span("shard.evaluate", target.snapshot.shard));
         for start in (0..end).step_by(size as usize) {
             let (target, evaluate) = (Arc::clone(target), evaluate.clone());
             owners.push(owner);
+            let span = Arc::clone(&span);
             units.push(move || -> Result<T> {
+                let _span = span;
                 let view = target.view()?;
                 Ok(evaluate(
                     &mut Evaluator::new(view),

@@ -27,6 +27,7 @@ pub(super) fn schema(table: pb::Table) -> Result<TableSchema, String> {
         keep_ids: false,
         // Whoever reads files looks at them.
         patterns: Vec::new(),
+        sensitivity: Vec::new(),
         key: table
             .key
             .iter()

@@ -11,7 +11,8 @@ use tagma_core::catalog::codec;
 use tagma_core::insight::TallySpec;
 use tagma_core::job::ShardPlan;
 use tagma_core::segment::KeyCuts;
-use tagma_core::{OneId, ShardEpoch, ShardId};
+use tagma_core::{ErrorKind, OneId, ShardEpoch, ShardId};
+use tagma_engine::OrdinalSet;
 
 use super::Service;
 use super::admission::Address;
@@ -82,6 +83,29 @@ impl Service {
         let target = only(self.answered(&read, targets, None).await?)?;
         let pool = Arc::clone(&self.pool);
         Ok(exec::members(pool, self.threads.sql().reader(), target, of).await?)
+    }
+
+    /// The people of one shard who are in a row scope, which is the plan's one predicate.
+    pub(super) async fn ordinals(&self, read: Read) -> Result<OrdinalSet> {
+        let target = only(self.targets(&read).await?)?;
+        self.row_scope(&read, target).await
+    }
+
+    async fn row_scope(&self, read: &Read, target: Target) -> Result<OrdinalSet> {
+        let evaluated = async {
+            let target = self.with_rows(read, vec![target], None).await?;
+            let parts = exec::spread(&self.pool, &target, |sets, chunks| sets.members(chunks));
+            let mut people = OrdinalSet::new();
+            parts.await?.iter().for_each(|part| people.or(part));
+            Ok(people)
+        };
+        // An evaluation error quotes values, which the scope's holder may not be allowed to see.
+        evaluated.await.map_err(|error: Error| match error.kind() {
+            ErrorKind::Invalid => {
+                Error::Request("your row scope cannot be evaluated: ask an admin to correct it")
+            }
+            _ => error,
+        })
     }
 
     /// Asks about one person.
@@ -240,8 +264,25 @@ impl Service {
         Ok(exec::unsettled(&snapshot, blocks, &undone).await?)
     }
 
-    /// The targets, with who is in the leaves that ask about rows, and where people's `keys` lie.
+    /// The targets, limited to the plan's row scope and ready to be evaluated.
     async fn answered(
+        &self,
+        read: &Read,
+        targets: Vec<Target>,
+        keys: Option<&KeyCuts>,
+    ) -> Result<Vec<Arc<Target>>> {
+        let mut limited = Vec::with_capacity(targets.len());
+        for target in targets {
+            limited.push(match target.of_row_scope() {
+                Some(scope) => target.within(self.row_scope(read, scope).await?),
+                None => target,
+            });
+        }
+        self.with_rows(read, limited, keys).await
+    }
+
+    /// The targets, with who is in the leaves that ask about rows, and where people's `keys` lie.
+    async fn with_rows(
         &self,
         read: &Read,
         targets: Vec<Target>,
@@ -253,6 +294,7 @@ impl Service {
             false => None,
         };
         let answered = targets.into_iter().map(|target| async {
+            let _span = reads_rows.then(|| exec::shard_span("shard.rows", target.snapshot().shard));
             let found = exec::find_people(&self.threads, &target, keys).await?;
             Ok::<_, exec::Error>(Arc::new(target.with_rows(found)))
         });
@@ -266,7 +308,12 @@ impl Service {
             return Err(Error::Request("the plan has no predicate"));
         }
         let predicates = self.people.put_into(plan.predicates)?;
-        let plan = Arc::new(ShardPlan { predicates, ..plan });
+        let within = self.people.put_into(Vec::from_iter(plan.within))?.pop();
+        let plan = Arc::new(ShardPlan {
+            predicates,
+            within,
+            ..plan
+        });
         let targets = read
             .shards
             .iter()
@@ -281,6 +328,7 @@ impl Service {
         plan: &Arc<ShardPlan>,
         shard: (ShardId, ShardEpoch),
     ) -> Result<Target> {
+        let _span = exec::shard_span("shard.open", shard.0);
         let snapshot = self.admit(&read.address, shard).await?;
         // Live tags may have many rows to take in.
         let sections = snapshot.sections(&self.tags, &plan.tags, &read.tag_manifests);

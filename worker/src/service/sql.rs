@@ -1,10 +1,11 @@
 //! Parts of queries over everybody.
 
+use tagma_core::catalog::codec;
 use tagma_core::{ShardEpoch, ShardId};
 
-use super::Service;
 use super::admission::Address;
 use super::error::{Error, Result};
+use super::{Read, Service};
 use crate::exec::{self, PartOf, PartStream};
 
 impl Service {
@@ -24,6 +25,16 @@ impl Service {
             ));
         }
         let snapshot = self.admit(&address, shard).await?;
-        Ok(exec::sql_part(&self.threads, &self.tags, &snapshot, of).await?)
+        let mut row_scope = None;
+        if let Some(within) = &of.question.within {
+            let read = Read {
+                address,
+                shards: vec![shard],
+                plan: codec::encode(&within.plan).into(),
+                tag_manifests: within.tag_manifests.clone(),
+            };
+            row_scope = Some(self.ordinals(read).await?);
+        }
+        Ok(exec::sql_part(&self.threads, &self.tags, &snapshot, of, row_scope).await?)
     }
 }

@@ -97,6 +97,7 @@ pub fn built_in(table: &Name, rows: &Schema) -> Result<TableSchema> {
         identifiers: Vec::new(),
         keep_ids: false,
         patterns: Vec::new(),
+        sensitivity: Vec::new(),
         key: Vec::new(),
         version: None,
     })

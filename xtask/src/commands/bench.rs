@@ -6,7 +6,8 @@ use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
 
 use crate::bench::{
-    Report, Scale, Subject, cluster, identity, live, load, peers, segment, sql_limits, world,
+    Report, Scale, Subject, cluster, identity, live, load, peers, security, segment, sql_limits,
+    world,
 };
 use crate::cargo::Workspace;
 use crate::stage::Stage;
@@ -23,7 +24,7 @@ pub(crate) struct Arguments {
     /// Number of people to generate [default: 2000000, peers: 5000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     people: Option<u64>,
-    /// Loads per file, each into an empty cluster; for `peers`, the number of rounds
+    /// Loads per file, each into an empty cluster; for `peers` and `security`, the number of rounds
     #[arg(long, value_name = "N", default_value_t = 3,
         value_parser = clap::value_parser!(u32).range(1..=100))]
     runs: u32,
@@ -63,6 +64,8 @@ enum What {
     SqlLimits,
     /// Query overhead and failover times of a six-process cluster
     Cluster,
+    /// What TLS and a token add to a count; needs `openssl`
+    Security,
     /// Throughput of identity resolution alone
     Identity,
     /// Behavioral queries compared with ClickHouse; needs Python, installs ClickHouse on first use
@@ -90,6 +93,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         What::Live,
         What::SqlLimits,
         What::Cluster,
+        What::Security,
         What::Peers,
     ];
     if with_cluster.into_iter().any(has) {
@@ -157,6 +161,9 @@ fn measure(
     }
     if arguments.what.has(What::Cluster) {
         cluster::measure(subject, &scale, report)?;
+    }
+    if arguments.what.has(What::Security) {
+        security::measure(subject, &scale, report)?;
     }
     if arguments.what.has(What::Peers) {
         peers::measure(workspace, subject, &scale, report)?;

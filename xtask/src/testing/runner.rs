@@ -2,6 +2,7 @@
 //! then gets the machine to itself.
 
 use std::collections::BTreeMap;
+use std::process::Command;
 use std::thread;
 
 use anyhow::{Result, bail, ensure};
@@ -39,7 +40,11 @@ struct Outcome {
 /// # Errors
 /// The build fails, a test fails (after all have run), or a suite has no tests.
 pub(crate) fn run(workspace: &Workspace, suites: &[Suite], filters: &[String]) -> Result<Totals> {
-    let programs = programs::build(workspace, suites)?;
+    let programs = if suites == [Suite::Chart] {
+        Vec::new()
+    } else {
+        programs::build(workspace, suites)?
+    };
     let jobs = jobs(&programs, suites, filters)?;
     let lane = |lane| run_lane(workspace, &jobs, lane);
     let mut outcome = Outcome::default();
@@ -49,6 +54,11 @@ pub(crate) fn run(workspace: &Workspace, suites: &[Suite], filters: &[String]) -
         outcome.add(servers.join().expect("running a lane does not panic"));
     });
     outcome.add(lane(Lane::Alone));
+    for suite in [Suite::Chart, Suite::Kubernetes] {
+        if suites.contains(&suite) && filters.is_empty() {
+            outcome.add(deployment(workspace, suite));
+        }
+    }
     if suites.contains(&Suite::Lints) {
         outcome.failures.extend(lints(workspace).err());
     }
@@ -87,10 +97,7 @@ fn jobs<'a>(
     }
     jobs.sort_by_key(|job| job.suite);
     if filters.is_empty() {
-        for suite in suites
-            .iter()
-            .filter(|suite| !matches!(suite, Suite::Docs | Suite::Lints))
-        {
+        for suite in suites.iter().filter(|suite| suite.has_rust_tests()) {
             let has_tests = jobs.iter().any(|job| job.suite == *suite);
             ensure!(has_tests, "suite `{}` has no tests", suite.name());
         }
@@ -120,6 +127,25 @@ fn run_lane(workspace: &Workspace, jobs: &[Job<'_>], lane: Lane) -> Outcome {
         outcome.add(Outcome::of(stage));
     }
     outcome
+}
+
+/// Runs a suite of `deploy/test`, which reports its tests in the format of Rust's test harness.
+fn deployment(workspace: &Workspace, suite: Suite) -> Outcome {
+    let name = suite.name();
+    let mut outcome = Outcome::default();
+    let version_check = "import sys; sys.exit(sys.version_info < (3, 11))";
+    let checked = Command::new("python3").args(["-c", version_check]).status();
+    if !checked.is_ok_and(|status| status.success()) {
+        let line = format!("skipped: the {name} suite needs Python 3.11 or later");
+        outcome.totals.skipped_lines.push(line);
+        return outcome;
+    }
+    let mut command = Command::new("python3");
+    command.args(["deploy/test/run.py", &name, "--target"]);
+    command.arg(workspace.target());
+    command.current_dir(workspace.root());
+    let rerun = format!("cargo xtask test {name}");
+    Outcome::of(Stage::new(name, command, rerun))
 }
 
 /// CI lints with failpoints and without librdkafka; this is the opposite.

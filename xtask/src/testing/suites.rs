@@ -15,6 +15,8 @@ pub(crate) enum Suite {
     Demo,
     /// About a minute of fault injection into a real cluster (needs root on Linux)
     ChaosSmoke,
+    /// Static checks of the Helm chart, the alert rules and the release workflow
+    Chart,
     /// With --all: the CDNOW demo, the demo on a cluster, an interrupted demo, `bench world`
     MoreDemos,
     /// With --all: streaming from librdkafka's mock cluster
@@ -29,6 +31,8 @@ pub(crate) enum Suite {
     Chaos,
     /// With --all: known bugs are put back, and the chaos checkers must find them
     KnownBugs,
+    /// With --all: the image and the chart on a real one-node Kubernetes (needs root on Linux)
+    Kubernetes,
     /// With --all: rustdoc and its examples
     Docs,
     /// With --all: clippy on the build without failpoints, and on the Kafka suite
@@ -59,6 +63,7 @@ impl Suite {
         Self::Compatibility,
         Self::Demo,
         Self::ChaosSmoke,
+        Self::Chart,
     ];
 
     /// The suite of a test of a program.
@@ -73,6 +78,11 @@ impl Suite {
     pub(super) fn program(self) -> Option<&'static str> {
         let found = MEMBERS.iter().find(|(.., suite)| *suite == self);
         found.map(|(program, ..)| *program)
+    }
+
+    /// Whether the suite consists of Rust tests, as opposed to running other tools.
+    pub(super) fn has_rust_tests(self) -> bool {
+        self == Self::Unit || self.program().is_some()
     }
 
     /// The name on the command line.

@@ -22,11 +22,13 @@ use futures::{
 };
 use prost::Message;
 use tagma_proto::pb::{segment::v1::ReadAt, sql::v1::QueryRequest};
-use tonic::{Request, Response, Status, Streaming, metadata::MetadataValue};
+use tonic::{Request, Response, Status, Streaming};
 
 use super::{
     super::{
+        access::Accounts,
         convert::{invalid, status},
+        guard::PerCaller,
         sql::query,
     },
     abilities::abilities,
@@ -42,14 +44,19 @@ type Rows = <FlightSql as FlightService>::DoGetStream;
 
 /// Answers drivers.
 pub(in crate::grpc) struct FlightSql {
-    sql: SqlService,
+    sql: PerCaller<SqlService>,
     abilities: SqlInfoData,
+    accounts: Accounts,
 }
 
 impl FlightSql {
-    pub(in crate::grpc) fn new(sql: SqlService) -> Self {
+    pub(in crate::grpc) fn new(sql: PerCaller<SqlService>, accounts: Accounts) -> Self {
         let abilities = abilities();
-        Self { sql, abilities }
+        Self {
+            sql,
+            abilities,
+            accounts,
+        }
     }
 
     /// Decides which state the question is about; its rows are fetched with the ticket.
@@ -59,7 +66,12 @@ impl FlightSql {
         request: Request<FlightDescriptor>,
     ) -> Result<Response<FlightInfo>, Status> {
         let read = asked(request.metadata())?;
-        let outline = self.sql.outline(&sql, &read).await.map_err(status)?;
+        let outline = self
+            .sql
+            .of(&request)?
+            .outline(&sql, &read)
+            .await
+            .map_err(status)?;
         let schema = columns(&outline.schema, (outline.index, outline.as_of));
         let question = QueryRequest {
             sql,
@@ -115,15 +127,14 @@ fn at_once(rows: Result<RecordBatch, FlightError>) -> Result<Response<Rows>, Sta
 impl FlightSqlService for FlightSql {
     type FlightService = Self;
 
-    /// Lets everybody in, as all services here do. Drivers that were given a name and a password
-    /// want a token for them.
+    /// Exchanges a user name and password for a token.
     async fn do_handshake(
         &self,
-        _: Request<Streaming<HandshakeRequest>>,
+        request: Request<Streaming<HandshakeRequest>>,
     ) -> Result<Response<BoxStream<'static, Result<HandshakeResponse, Status>>>, Status> {
+        let token = self.accounts.handshake(request.map(drop)).await?;
         let answer = stream::iter([Ok(HandshakeResponse::default())]);
         let mut answer = Response::new(answer.boxed());
-        let token = MetadataValue::from_static("Bearer anybody");
         answer.metadata_mut().insert("authorization", token);
         Ok(answer)
     }
@@ -151,12 +162,17 @@ impl FlightSqlService for FlightSql {
     async fn do_get_statement(
         &self,
         ticket: TicketStatementQuery,
-        _: Request<Ticket>,
+        request: Request<Ticket>,
     ) -> Result<Response<Rows>, Status> {
         let question = QueryRequest::decode(ticket.statement_handle);
         let question =
             question.map_err(|_| invalid("invalid ticket: it was not issued by this server"))?;
-        let answer = self.sql.query(query(question)).await.map_err(status)?;
+        let answer = self
+            .sql
+            .of(&request)?
+            .query(query(question))
+            .await
+            .map_err(status)?;
         let schema = columns(&answer.schema, (answer.index, answer.as_of));
         let rows = answer.rows.map(|part| match part {
             Ok(part) => Ok(part.rows),
@@ -171,7 +187,11 @@ impl FlightSqlService for FlightSql {
         request: Request<Action>,
     ) -> Result<ActionCreatePreparedStatementResult, Status> {
         let read = asked(request.metadata())?;
-        let outline = self.sql.outline(&statement.query, &read).await;
+        let outline = self
+            .sql
+            .of(&request)?
+            .outline(&statement.query, &read)
+            .await;
         let outline = outline.map_err(status)?;
         let described = FlightInfo::new().try_with_schema(&outline.schema);
         let described = described.map_err(FlightError::from)?;
@@ -240,7 +260,7 @@ impl FlightSqlService for FlightSql {
         request: Request<Ticket>,
     ) -> Result<Response<Rows>, Status> {
         let read = asked(request.metadata())?;
-        let known = self.sql.tables(&read).await.map_err(status)?;
+        let known = self.sql.of(&request)?.tables(&read).await.map_err(status)?;
         let mut tables = command.into_builder();
         for (name, columns) in known {
             tables.append(CATALOG, SCHEMA, name, TABLE, &columns)?;

@@ -271,6 +271,7 @@ impl World {
                     epoch: ShardEpoch(1),
                     applied: LogIndex(5),
                     hot_bytes: 0,
+                    hot_bytes_limit: None,
                     stopped: None,
                 };
                 (*shard, progress)
@@ -294,6 +295,7 @@ impl World {
             tags: Vec::new(),
             rows: RowPlan::default(),
             as_of: AsOf(0),
+            within: None,
         };
         Question::new(&self.node.raft.catalog(), LogIndex(5), &plan)
     }

@@ -8,6 +8,7 @@ mod contact;
 mod handle;
 mod leadership;
 mod members;
+mod probe;
 mod propose;
 mod read;
 mod runtime;

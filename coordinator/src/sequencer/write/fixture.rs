@@ -22,6 +22,7 @@ pub(in crate::sequencer) fn write(producer: u64, sequence: u64, bytes: usize) ->
         identifiers: Vec::new(),
         keep_ids: false,
         patterns: Vec::new(),
+        sensitivity: Vec::new(),
         key: Vec::new(),
         version: None,
     };

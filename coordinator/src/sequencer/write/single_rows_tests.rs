@@ -37,6 +37,7 @@ fn table() -> TableSchema {
         identifiers: vec![(name("crm_id"), name("who"))],
         keep_ids: false,
         patterns: Vec::new(),
+        sensitivity: Vec::new(),
         key: Vec::new(),
         version: None,
     }

@@ -1,10 +1,16 @@
 //! Definitions: YAML documents in, all or none.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use tagma_core::{
     ErrorKind, LogIndex,
-    catalog::{ApplyDocuments, Change, Command, DefinitionRef, History, RequestId},
+    access::Permission,
+    catalog::{
+        ApplyDocuments, Catalog, Change, Command, DataObject, DefinitionRef, History, RequestId,
+    },
     schema::{ColumnType, IdentifierType, Name, TableSchema},
     segment::{Expr, SegmentDefinition, bind},
 };
@@ -14,7 +20,7 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     proposal::propose_accepted,
-    service::{Context, Drafts},
+    service::{Context, Drafts, authz::View},
 };
 
 /// A table as it is now.
@@ -70,24 +76,34 @@ impl CatalogService {
         let mut documents = drafts.read()?;
         self.context.leads().await;
         self.context.room.check()?;
+        let view = self.context.view().await;
+        self.context
+            .authorize_documents(&view, &documents, prunes)?;
         if prunes {
-            self.context.catalog().prune(&mut documents);
+            view.whole().prune(&mut documents);
         }
-        documents.checked = Some(self.context.catalog().applied);
-        self.check(&documents).await?;
+        documents.checked = Some(view.whole().applied);
+        self.context.protect_scopes_from(&view, &documents).await?;
+        self.check(&view, &documents).await?;
         self.context.reaches(documents.level()).await;
         let request =
             request.unwrap_or_else(|| RequestId(format!("apply-{}", tagma_store::Nonce::random())));
         self.context.sequencer.define(documents, request).await
     }
 
-    /// Tables as they are now, by name.
+    /// Tables as they are now, by name. `for_writing`: with the columns that the caller may not
+    /// read.
     ///
     /// # Errors
     /// Unavailable where no leader is heard of.
-    pub(crate) fn tables(&self) -> Result<Vec<DeclaredTable>> {
+    pub(crate) async fn tables(&self, for_writing: bool) -> Result<Vec<DeclaredTable>> {
         self.context.in_touch()?;
-        let catalog = self.context.catalog();
+        let catalog = if for_writing {
+            self.context.caller.require(Permission::Load)?;
+            self.context.catalog()
+        } else {
+            self.context.listed_catalog().await
+        };
         let tables = catalog.tables.iter();
         let declared = tables.filter_map(|(name, history)| {
             let rows = catalog.rows_of(name).rows;
@@ -102,7 +118,10 @@ impl CatalogService {
     /// Unavailable where no leader is heard of.
     pub(crate) fn identifier_types(&self) -> Result<Vec<IdentifierType>> {
         self.context.in_touch()?;
-        let catalog = self.context.catalog();
+        let mut catalog = self.context.catalog();
+        if !self.context.caller.allows(Permission::Reveal) {
+            Arc::make_mut(&mut catalog).mask_blocked_values();
+        }
         let mut types: Vec<IdentifierType> = catalog.identifiers.values().cloned().collect();
         types.sort_by_key(|declared| declared.priority);
         Ok(types)
@@ -134,18 +153,31 @@ impl CatalogService {
         request: Option<RequestId>,
     ) -> Result<LogIndex> {
         let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        let view = self
+            .context
+            .authorize_change(DataObject::Segment(name.clone()))
+            .await?;
         let command = Command::DeleteSegment { name };
-        Ok(propose_accepted(&self.context.raft, command, request)
-            .await?
-            .index)
+        let deleted = propose_accepted(&self.context.raft, command, request).await;
+        Ok(deleted.map_err(|error| view.redacted(error))?.index)
     }
 
     /// Checks what needs the definitions of others: names and types in segments, SQL of tags.
     ///
     /// # Errors
     /// Invalid with everything that is wrong.
-    pub(in crate::service) async fn check(&self, documents: &ApplyDocuments) -> Result<()> {
-        let catalog = self.context.catalog().without(&documents.removed);
+    pub(super) async fn check(&self, view: &View, documents: &ApplyDocuments) -> Result<()> {
+        self.check_against(view.visible(), documents).await?;
+        if view.hides_anything() && self.check_against(view.whole(), documents).await.is_err() {
+            let message =
+                "these documents conflict with other definitions: ask an admin to apply them";
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        Ok(())
+    }
+
+    async fn check_against(&self, catalog: &Catalog, documents: &ApplyDocuments) -> Result<()> {
+        let catalog = catalog.without(&documents.removed);
         let zone = self.context.cluster()?.zone;
         let staged = StagedCatalog::new(&catalog, documents, &zone);
         let as_of = tagma_core::AsOf(now_micros());
@@ -169,7 +201,7 @@ impl CatalogService {
             }
         }
         if wrong.is_empty() {
-            wrong = self.broken_tags(&staged, documents).await?;
+            wrong = self.broken_tags(&catalog, &staged, documents).await?;
         }
         let missed = missed(&documents.removed, &wrong);
         wrong.extend(missed);
@@ -183,10 +215,10 @@ impl CatalogService {
     /// tables, their rules by changed segments.
     async fn broken_tags(
         &self,
+        catalog: &Catalog,
         staged: &StagedCatalog<'_>,
         documents: &ApplyDocuments,
     ) -> Result<Vec<String>> {
-        let catalog = self.context.catalog().without(&documents.removed);
         let known = |table: &TableSchema| catalog.table_at(table.name.as_str(), catalog.applied);
         let changes = documents.tables.iter();
         let mut changes = changes.filter_map(|new| Some((known(new)?, new)));
@@ -201,7 +233,7 @@ impl CatalogService {
         }
         let zone = self.context.cluster()?.zone;
         let nothing = ApplyDocuments::default();
-        let before = StagedCatalog::new(&catalog, &nothing, &zone);
+        let before = StagedCatalog::new(catalog, &nothing, &zone);
         let tags = catalog.tags.values();
         for tag in tags.filter_map(|tag| tag.definitions.current()) {
             let is_concerned = changes_tables || !tag.rules.is_empty();

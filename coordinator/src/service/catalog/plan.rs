@@ -1,13 +1,14 @@
 //! What definitions would change, and whom they would move: told before anything does.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use futures::{StreamExt, TryStreamExt, stream};
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, OneId,
+    access::Permission,
     catalog::{ApplyDocuments, Awaited, Catalog, ChangeKind, PlannedChange, Preview, SqlReads},
     schema::{Name, TagDefinition},
-    segment::{Bound, Expr, Predicate, RowPlan, bind_each},
+    segment::{Bound, Expr, Predicate},
 };
 
 use super::{sql_dependencies::sql_reads, staged::StagedCatalog};
@@ -88,16 +89,22 @@ impl CatalogService {
     ///
     /// # Errors
     /// Those of applying the same; Unavailable where the newest index is not served in time.
-    pub(crate) async fn plan(&self, drafts: Drafts, extent: PlanExtent) -> Result<Planned> {
+    pub(crate) async fn plan(&self, drafts: Drafts, mut extent: PlanExtent) -> Result<Planned> {
         let prunes = drafts.prunes;
         let mut documents = drafts.read()?;
         self.context.in_touch()?;
         // What is told to go is all that goes upon these definitions, and upon no newer ones.
-        let catalog = self.context.catalog();
+        let view = self.context.view().await;
+        self.context
+            .authorize_documents(&view, &documents, prunes)?;
+        if !self.context.caller.allows(Permission::ListMembers) {
+            extent.people = 0;
+        }
+        let catalog = view.visible();
         if prunes {
             catalog.prune(&mut documents);
         }
-        self.check(&documents).await?;
+        self.check(&view, &documents).await?;
         let zone = self.context.cluster()?.zone;
         let rest = catalog.without(&documents.removed);
         let sql = self.sql_reads(&rest, &documents, &zone).await;
@@ -109,13 +116,7 @@ impl CatalogService {
         let comparison = Comparison {
             context: &self.context,
             preview: &preview,
-            point: ReadPoint {
-                catalog: Arc::clone(&catalog),
-                index,
-                as_of: AsOf(now_micros()),
-                zone: zone.clone(),
-                cluster_zone: zone,
-            },
+            point: ReadPoint::at(&self.context, &view, (index, AsOf(now_micros())), &zone),
             extent,
             insights: InsightService::new(self.context.clone()),
         };
@@ -234,7 +235,6 @@ impl Comparison<'_> {
         let ReadPoint {
             catalog,
             index,
-            as_of,
             zone,
             ..
         } = &self.point;
@@ -247,20 +247,13 @@ impl Comparison<'_> {
             false => Expr::Nothing,
         };
         let (old, new) = (in_it(catalog), in_it(planned));
-        bind_each(&[(&old, &before), (&new, &after)], *as_of, zone)
-            .map_err(|error| Error::wrap(error.kind(), &error))
+        self.point.bind_each(&[(&old, &before), (&new, &after)])
     }
 
     async fn population(&self) -> Result<u64> {
-        let everybody = Bound {
-            predicates: vec![Predicate::All],
-            tags: Vec::new(),
-            rows: RowPlan::default(),
-            as_of: self.point.as_of,
-            warnings: Vec::new(),
-        };
-        let question = self.point.question(&everybody);
-        Ok(self.context.router.count(&question).await?.population)
+        let everybody = self.point.bind_saved(&[&Expr::All])?;
+        let counted = selections::count(self.context, &self.point, &everybody).await?;
+        Ok(counted.population)
     }
 
     /// What sets the `size` people of a set apart.

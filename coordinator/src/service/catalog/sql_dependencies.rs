@@ -23,20 +23,46 @@ pub(in crate::service) async fn sql_reads(
         if !tag.rules.is_empty() || tag.source.is_some() {
             continue;
         }
-        let reads = match staged.query(sql, tag).await {
-            Ok(query) => SqlReads {
-                tables: names(query.reads_tables),
-                tags: names(query.reads_tags),
-            },
-            // It cannot run as it is. Whoever mends it may still mean what it names.
-            Err(_) => SqlReads {
-                tables: named(&tag.sql, staged.table_names()),
-                tags: named(&tag.sql, staged.tag_names()),
-            },
-        };
+        let reads = planned_reads(sql, staged, tag).await;
+        let reads = reads.unwrap_or_else(|| presumed_reads(staged, tag));
         found.insert(tag.name.clone(), reads);
     }
     found
+}
+
+/// What a tag's SQL reads; `None` if it cannot be planned.
+pub(in crate::service) async fn planned_reads(
+    sql: &SqlRuntime,
+    staged: &StagedCatalog<'_>,
+    tag: &TagDefinition,
+) -> Option<SqlReads> {
+    let query = staged.query(sql, tag).await.ok()?;
+    let columns = query.reads_columns.iter();
+    let columns =
+        columns.filter_map(|(table, name)| Name::new(table).ok().zip(Name::new(name).ok()));
+    Some(SqlReads {
+        columns: columns.collect(),
+        tables: names(query.reads_tables),
+        tags: names(query.reads_tags),
+    })
+}
+
+/// What SQL that cannot be planned may read: the tags and the whole tables that it mentions.
+pub(in crate::service) fn presumed_reads(
+    staged: &StagedCatalog<'_>,
+    tag: &TagDefinition,
+) -> SqlReads {
+    let tables = named(&tag.sql, staged.table_names());
+    let mut columns = BTreeSet::new();
+    for table in tables.iter().filter_map(|name| staged.table(name.as_str())) {
+        let names = table.columns.into_iter().map(|column| column.name);
+        columns.extend(names.map(|name| (table.name.clone(), name)));
+    }
+    SqlReads {
+        tables,
+        tags: named(&tag.sql, staged.retained_tag_names()),
+        columns,
+    }
 }
 
 fn names(texts: impl IntoIterator<Item = String>) -> BTreeSet<Name> {

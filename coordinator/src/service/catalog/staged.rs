@@ -103,6 +103,13 @@ impl<'a> StagedCatalog<'a> {
         known(template.segments(), "segment", &self.segment_names())
     }
 
+    /// Names of the staged tags, and of deleted tags that old snapshots still have.
+    pub(super) fn retained_tag_names(&self) -> Vec<String> {
+        let staged = self.documents.tags.iter().map(|tag| &tag.name);
+        let names = self.catalog.tags.keys().chain(staged);
+        names.map(ToString::to_string).collect()
+    }
+
     fn check_source(&self, source: &TagSource) -> Result<()> {
         let tables = self.tables();
         let (table, column) = (source.table.as_str(), source.column.as_str());

@@ -111,9 +111,16 @@ impl IdentityService {
             }
         }
         merges.sort_by_key(|merge| merge.evidence.index);
+        let (masker, mut identifiers) = (context.masker(), still_known(told));
+        for known in &mut identifiers {
+            masker.mask(&known.kind, &mut known.value);
+        }
+        for merge in &mut merges {
+            masker.mask(&merge.kind, &mut merge.value);
+        }
         Ok(Explained {
             oneid,
-            identifiers: still_known(told),
+            identifiers,
             merges,
             index,
         })

@@ -1,12 +1,15 @@
 //! Who is who: names of people, and what they are known as.
 
-use tagma_core::{ErrorKind, LogIndex, OneId, catalog::Catalog};
+use tagma_core::{ErrorKind, LogIndex, OneId, catalog::Catalog, segment::Expr};
 use tagma_identity::{Normalized, TypeRule};
 
 use crate::{
     error::{Error, Result},
     sequencer::NamedIdentifier,
-    service::Context,
+    service::{
+        Context, ReadRequest,
+        read::{point::ReadPoint, selections},
+    },
 };
 
 /// Look-ups of people.
@@ -72,14 +75,47 @@ impl IdentityService {
     ///
     /// # Errors
     /// NotFound for an unknown identifier or OneID, Invalid for a value that identifies nobody.
+    /// A person outside the caller's row scope is not found.
     pub(crate) async fn person(&self, name: &PersonName, index: LogIndex) -> Result<OneId> {
+        let oneid = self.any_person(name, index).await?;
+        if self.context.caller.row_scope().is_some() && !self.is_in_scope(oneid, index).await? {
+            return Err(not_found(name, index));
+        }
+        self.context.caller.note("oneid", oneid);
+        Ok(oneid)
+    }
+
+    async fn is_in_scope(&self, person: OneId, index: LogIndex) -> Result<bool> {
+        let read = ReadRequest {
+            index: Some(index),
+            ..ReadRequest::default()
+        };
+        let point = ReadPoint::resolve(&self.context, &read).await?;
+        if !point.catalog.shards.contains_key(&person.shard()) {
+            return Ok(false);
+        }
+        let bound = point.bind_saved(&[&Expr::All])?;
+        let question = selections::question(&self.context, &point, &bound).await?;
+        let answer = self.context.router.person(&question, person).await?;
+        Ok(answer.alive && answer.holds.first() == Some(&true))
+    }
+
+    /// As [`IdentityService::person`], but whether or not the person is in the caller's row scope.
+    pub(in crate::service) async fn any_person(
+        &self,
+        name: &PersonName,
+        index: LogIndex,
+    ) -> Result<OneId> {
         match name {
             PersonName::OneId(oneid) => {
                 let map = self.context.directory.snapshot();
                 Ok(map.forest().alias_at(*oneid, index))
             }
             PersonName::Identifier(type_name, raw) => {
-                self.by_identifier(type_name, raw, index).await
+                let identifier = self.identifier(type_name, raw)?;
+                self.context.directory.reached_soon(index).await?;
+                let person = self.context.directory.person_at(identifier.hash, index)?;
+                person.ok_or_else(|| not_found(name, index))
             }
         }
     }
@@ -96,27 +132,15 @@ impl IdentityService {
             .router
             .identifiers(&catalog, index, oneid)
             .await?;
-        let identifiers = found.ok_or_else(|| {
-            Error::new(
-                ErrorKind::NotFound,
-                format!("no person has OneID {oneid} at index {index}"),
-            )
-        })?;
+        let mut identifiers = found.ok_or_else(|| not_found(&PersonName::OneId(oneid), index))?;
+        let masker = self.context.masker();
+        for (identifier_type, value) in &mut identifiers {
+            masker.mask(identifier_type, value);
+        }
         Ok(Identified {
             oneid,
             identifiers,
             index,
-        })
-    }
-
-    async fn by_identifier(&self, type_name: &str, raw: &str, index: LogIndex) -> Result<OneId> {
-        let identifier = self.identifier(type_name, raw)?;
-        self.context.directory.reached_soon(index).await?;
-        let person = self.context.directory.person_at(identifier.hash, index)?;
-        person.ok_or_else(|| {
-            let message =
-                format!("no person has the identifier {type_name}:{raw} at index {index}");
-            Error::new(ErrorKind::NotFound, message)
         })
     }
 
@@ -151,6 +175,16 @@ impl IdentityService {
             value: value.to_string(),
         })
     }
+}
+
+fn not_found(name: &PersonName, index: LogIndex) -> Error {
+    let message = match name {
+        PersonName::OneId(oneid) => format!("no person has OneID {oneid} at index {index}"),
+        PersonName::Identifier(type_name, raw) => {
+            format!("no person has the identifier {type_name}:{raw} at index {index}")
+        }
+    };
+    Error::new(ErrorKind::NotFound, message)
 }
 
 /// How values of a type are normalised.

@@ -42,6 +42,7 @@ pub(crate) async fn population(context: &Context) -> Result<u64> {
         tags: Vec::new(),
         rows: RowPlan::default(),
         as_of: AsOf(now_micros()),
+        within: None,
     };
     let question = Question::new(&catalog, catalog.applied, &everybody);
     Ok(context.router.count(&question).await?.population)

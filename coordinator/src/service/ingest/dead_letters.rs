@@ -18,7 +18,7 @@ use tokio::sync::Mutex;
 use crate::{
     error::{Error, Result},
     query::Letters,
-    service::Context,
+    service::{Caller, Context},
 };
 
 /// Letters of a page that does not say how many.
@@ -81,11 +81,38 @@ impl DeadLetterService {
         }
     }
 
+    /// The same service, acting for a caller.
+    pub(crate) fn acting_for(&self, caller: Arc<Caller>) -> Self {
+        Self {
+            context: self.context.acting_for(caller),
+            replaying: Arc::clone(&self.replaying),
+        }
+    }
+
+    /// Rejects a filter that could match rows of a table with hidden columns. A dead letter is a
+    /// whole source row, and even a filter on its reason would disclose values.
+    async fn authorize(&self, wanted: &DeadLetterFilter) -> Result<()> {
+        let view = self.context.view().await;
+        let producer = wanted
+            .load
+            .and_then(|load| view.whole().producers.get(&load));
+        let load = producer.and_then(|producer| producer.load.as_ref());
+        let table = load.map_or(wanted.letters.table.as_str(), |load| load.table.as_str());
+        let mut hidden = view.partly_hidden_tables().into_iter();
+        if !hidden.any(|hidden| table.is_empty() || hidden.as_str() == table) {
+            return Ok(());
+        }
+        let message = "dead letters contain whole rows: specify a table for all of whose columns \
+                       you have the clearance";
+        Err(Error::new(ErrorKind::PermissionDenied, message))
+    }
+
     /// The first letters at `index` that `wanted` asks for.
     ///
     /// # Errors
     /// NotFound for an unknown table or load; Unavailable where a shard cannot be asked.
     pub(crate) async fn list(&self, wanted: DeadLetterFilter, index: LogIndex) -> Result<Page> {
+        self.authorize(&wanted).await?;
         let DeadLetterFilter {
             letters: wanted,
             load,

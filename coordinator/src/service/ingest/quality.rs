@@ -40,9 +40,9 @@ impl QualityService {
     ///
     /// # Errors
     /// NotFound for an unknown table, Unavailable where no leader is heard of.
-    pub(crate) fn list(&self, table: &str) -> Result<Vec<EvaluatedLoad>> {
+    pub(crate) async fn list(&self, table: &str) -> Result<Vec<EvaluatedLoad>> {
         self.context.in_touch()?;
-        let catalog = self.context.catalog();
+        let catalog = self.context.listed_catalog().await;
         if table.is_empty() {
             let tables = catalog.load_quality.keys();
             return Ok(tables
@@ -61,8 +61,8 @@ impl QualityService {
     }
 
     /// A load that was just finished; `None` where its quality is not kept.
-    pub(crate) fn of_load(&self, table: &Name, load: ProducerId) -> Option<EvaluatedLoad> {
-        let mut loads = judged(&self.context.catalog(), table).into_iter();
+    pub(crate) async fn of_load(&self, table: &Name, load: ProducerId) -> Option<EvaluatedLoad> {
+        let mut loads = judged(self.context.view().await.visible(), table).into_iter();
         loads.find(|judged| judged.quality.load == load)
     }
 }

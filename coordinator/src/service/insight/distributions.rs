@@ -267,7 +267,8 @@ impl InsightService {
         let mut is_first = true;
         while let Some(spec) = inquiry.ask() {
             let answer = self.context.router.tally(&to_shards, &spec).await?;
-            if std::mem::take(&mut is_first) {
+            // They say which values nobody has, which is a fact about people outside a row scope.
+            if std::mem::take(&mut is_first) && bound.within.is_none() {
                 warnings.extend(answer.warnings);
             }
             inquiry.take(answer.tally);

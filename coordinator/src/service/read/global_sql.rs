@@ -7,7 +7,7 @@ use arrow::datatypes::SchemaRef;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex,
     catalog::Catalog,
-    job::SqlQuestion,
+    job::{SqlQuestion, SqlRowScope},
     schema::{TableSchema, TagKind},
     segment::{Scope, TagSlot},
     time::zone,
@@ -37,6 +37,8 @@ pub(in crate::service) struct SqlSnapshot {
     pub(in crate::service) published: Vec<TagSlot>,
     /// Of each the manifest object of its version; empty: never published.
     pub(in crate::service) manifests: Vec<String>,
+    /// The only people whose rows are seen; `None`: all people.
+    pub(in crate::service) within: Option<SqlRowScope>,
 }
 
 impl SqlSnapshot {
@@ -64,6 +66,7 @@ impl SqlSnapshot {
             tables: tables.cloned().collect(),
             manifests: manifests.collect(),
             published,
+            within: None,
         }
     }
 
@@ -133,6 +136,7 @@ impl SqlSnapshot {
             tables: self.tables.clone(),
             published: self.published.clone(),
             tag,
+            within: self.within.clone(),
         }
     }
 }

@@ -4,10 +4,10 @@ use std::{sync::Arc, time::Duration};
 
 use tagma_core::{
     AsOf, ErrorKind, LogIndex,
-    catalog::Catalog,
+    catalog::{Catalog, DataObject},
     job::ShardPlan,
     schema::TableSchema,
-    segment::{BindError, Bound, Expr, Scope, bind_many, nearest},
+    segment::{BindError, Bound, Expr, RowScope, Scope, bind_within, nearest, parse, print},
 };
 
 use crate::{
@@ -15,7 +15,8 @@ use crate::{
     error::{Error, Result},
     query::{CatalogScope, Question},
     service::{
-        Context,
+        Caller, Context,
+        authz::View,
         context::{INDEX_PATIENCE, check_readable},
     },
 };
@@ -41,7 +42,13 @@ pub(crate) struct ReadRequest {
 /// A read request that has been decided.
 #[derive(Clone)]
 pub(in crate::service) struct ReadPoint {
+    /// The definitions that the caller may see.
     pub(in crate::service) catalog: Arc<Catalog>,
+    /// All definitions, for the row scope.
+    pub(super) whole: Arc<Catalog>,
+    pub(super) caller: Arc<Caller>,
+    /// Hides what is derived from raw identifiers; `None` if that need not be audited.
+    without_identifiers: Option<Arc<View>>,
     pub(in crate::service) index: LogIndex,
     pub(in crate::service) as_of: AsOf,
     /// Of the expression's calendar.
@@ -81,22 +88,84 @@ impl ReadPoint {
         }
         // Again: waiting may have taken long.
         context.in_touch()?;
-        let catalog = context.catalog();
-        check_readable(&catalog, index)?;
-        let as_of = read.as_of(&catalog).unwrap_or_else(|| AsOf(now_micros()));
-        let zone = read.zone.clone().unwrap_or_else(|| cluster.zone.clone());
-        Ok(Self {
-            catalog,
-            index,
-            as_of,
-            zone,
-            cluster_zone: cluster.zone,
-        })
+        let view = context.view().await;
+        check_readable(view.whole(), index)?;
+        let as_of = read.as_of(view.whole());
+        let as_of = as_of.unwrap_or_else(|| AsOf(now_micros()));
+        let mut point = Self::at(context, &view, (index, as_of), &cluster.zone);
+        point.without_identifiers = context.view_without_identifiers(&view).await;
+        Ok(point.in_zone(read.zone.clone().unwrap_or(cluster.zone)))
     }
 
+    /// A snapshot that is known to be readable, in the cluster's time zone.
+    pub(in crate::service) fn at(
+        context: &Context,
+        view: &View,
+        (index, as_of): (LogIndex, AsOf),
+        cluster_zone: &str,
+    ) -> Self {
+        Self {
+            catalog: Arc::clone(view.visible()),
+            whole: Arc::clone(view.whole()),
+            caller: Arc::clone(&context.caller),
+            without_identifiers: None,
+            index,
+            as_of,
+            zone: cluster_zone.to_owned(),
+            cluster_zone: cluster_zone.to_owned(),
+        }
+    }
+
+    /// The same snapshot with another calendar.
+    pub(in crate::service) fn in_zone(self, zone: String) -> Self {
+        Self { zone, ..self }
+    }
+
+    /// Binds the caller's own expressions, which become the request's query in logs.
     pub(in crate::service) fn bind(&self, exprs: &[&Expr]) -> Result<Bound> {
-        let scope = CatalogScope::new(&self.catalog, self.index, &self.cluster_zone);
-        bind_many(exprs, &scope, self.as_of, &self.zone).map_err(|error| refused(&error))
+        let texts = || exprs.iter().map(|expr| print(expr)).collect::<Vec<_>>();
+        self.caller.note_query(|| texts().join("; "));
+        self.bind_saved(exprs)
+    }
+
+    /// Binds expressions that the caller did not write.
+    pub(in crate::service) fn bind_saved(&self, exprs: &[&Expr]) -> Result<Bound> {
+        let names = CatalogScope::new(&self.catalog, self.index, &self.cluster_zone);
+        let exprs: Vec<(&Expr, &dyn Scope)> = exprs.iter().map(|e| (*e, &names as _)).collect();
+        self.bind_each(&exprs)
+    }
+
+    /// Binds each expression by its own names, together with the caller's row scope. The scope
+    /// uses the current time and segment definitions, so that a request cannot widen it.
+    pub(in crate::service) fn bind_each(&self, exprs: &[(&Expr, &dyn Scope)]) -> Result<Bound> {
+        let expr = self.caller.row_scope().map(parse).transpose();
+        let expr = expr.map_err(|_| refused(&BindError::RowScope))?;
+        let names = CatalogScope::new(&self.whole, self.index, &self.cluster_zone);
+        let names = names.for_row_scope();
+        let row_scope = expr.as_ref().map(|expr| RowScope {
+            expr,
+            names: &names,
+            as_of: AsOf(now_micros()),
+            zone: &self.cluster_zone,
+        });
+        let bound = bind_within(exprs, row_scope.as_ref(), self.as_of, &self.zone);
+        bound.map_err(|error| refused(&error))
+    }
+
+    /// Marks the request as a reveal if values of these inputs, which its response is about to
+    /// show, can contain raw identifiers.
+    pub(in crate::service) fn note_shown(&self, bound: &Bound) {
+        let Some(view) = &self.without_identifiers else {
+            return;
+        };
+        let mut tags = bound
+            .tags
+            .iter()
+            .map(|tag| DataObject::Tag(tag.name.clone()));
+        let mut sources = bound.rows.sources.iter();
+        if tags.any(|tag| view.hides(&tag)) || sources.any(|source| source.table.keep_ids) {
+            self.caller.note_reveal();
+        }
     }
 
     /// Warnings of rows that are lost.
@@ -114,14 +183,9 @@ impl ReadPoint {
         CatalogScope::new(&self.catalog, self.index, &self.cluster_zone).table(name)
     }
 
-    pub(in crate::service) fn question(&self, bound: &Bound) -> Question {
-        let plan = ShardPlan {
-            predicates: bound.predicates.clone(),
-            tags: bound.tags.clone(),
-            rows: bound.rows.clone(),
-            as_of: bound.as_of,
-        };
-        Question::new(&self.catalog, self.index, &plan)
+    /// The request to shards, without the row scope: [`super::selections::question`] adds that.
+    pub(super) fn question(&self, bound: &Bound) -> Question {
+        Question::new(&self.whole, self.index, &shard_plan(bound))
     }
 
     /// Slots of tags that are only shown, added where the expression does not read them.
@@ -150,7 +214,20 @@ impl ReadPoint {
             });
             slots.push(position as u32);
         }
+        if !names.is_empty() {
+            self.note_shown(bound);
+        }
         Ok(slots)
+    }
+}
+
+pub(super) fn shard_plan(bound: &Bound) -> ShardPlan {
+    ShardPlan {
+        predicates: bound.predicates.clone(),
+        tags: bound.tags.clone(),
+        rows: bound.rows.clone(),
+        as_of: bound.as_of,
+        within: bound.within.clone(),
     }
 }
 

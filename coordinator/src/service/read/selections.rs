@@ -6,14 +6,15 @@
 use tagma_core::{
     ErrorKind,
     insight::TallySpec,
-    segment::{Bound, Decision, Next, Predicate, Selection},
+    job::SqlRowScope,
+    segment::{Bound, Decision, Expr, Next, NodeKind, Order, Predicate, Selection},
 };
 
-use super::point::ReadPoint;
+use super::point::{ReadPoint, shard_plan};
 use crate::{
     error::{Error, Result},
     lists::{HeldPeople, ListPeople},
-    query::{Question, Router},
+    query::{CountAnswer, Question, Router},
     service::Context,
 };
 
@@ -40,21 +41,136 @@ pub(in crate::service) async fn question_naming(
     bound: &Bound,
     named: &[HeldPeople],
 ) -> Result<Question> {
+    let (bound, held) = resolved(context, point, bound, named).await?;
+    Ok(point.question(&bound).naming(&held))
+}
+
+/// Counts each set within those before it. With a row scope, the population is the scope's size.
+///
+/// # Errors
+/// As [`question`].
+pub(in crate::service) async fn count(
+    context: &Context,
+    point: &ReadPoint,
+    bound: &Bound,
+) -> Result<CountAnswer> {
+    if bound.within.is_none() {
+        let question = question(context, point, bound).await?;
+        return context.router.count(&question).await;
+    }
+    let sets = [Predicate::All]
+        .iter()
+        .chain(&bound.predicates)
+        .cloned()
+        .collect();
+    let question = question(context, point, &bound.asking(sets)).await?;
+    let mut answer = context.router.count(&question).await?;
+    answer.population = answer.counts.first().copied().unwrap_or(0);
+    answer.counts.drain(..answer.counts.len().min(1));
+    // They say which values nobody has, which is a fact about people outside the scope too.
+    answer.warnings.clear();
+    Ok(answer)
+}
+
+/// The caller's row scope as shards apply it to SQL; `None` if the caller has none.
+///
+/// # Errors
+/// As [`question`].
+pub(super) async fn sql_row_scope(
+    context: &Context,
+    point: &ReadPoint,
+) -> Result<Option<SqlRowScope>> {
+    if point.caller.row_scope().is_none() {
+        return Ok(None);
+    }
+    let (mut bound, held) =
+        resolved(context, point, &point.bind_saved(&[&Expr::All])?, &[]).await?;
+    bound.within = None;
+    for HeldPeople { name, people } in held {
+        let people = Predicate::People(people);
+        for set in &mut bound.predicates {
+            *set = set.with_held(&name, &people);
+        }
+    }
+    let manifests = bound.tags.iter().map(|slot| {
+        let version = point.whole.version_at(slot.name.as_str(), point.index);
+        version.map_or_else(String::new, |version| version.manifest.key.clone())
+    });
+    Ok(Some(SqlRowScope {
+        tag_manifests: manifests.collect(),
+        plan: shard_plan(&bound),
+    }))
+}
+
+/// The sets as shards can evaluate them, each intersected with the caller's row scope, and the
+/// people whom they name.
+async fn resolved(
+    context: &Context,
+    point: &ReadPoint,
+    bound: &Bound,
+    named: &[HeldPeople],
+) -> Result<(Bound, Vec<HeldPeople>)> {
     let mut held = named.to_vec();
     let mut bound = bound.clone();
+    if let Some(within) = bound.within.take() {
+        let mut scope = bound.asking(vec![within]);
+        resolve_sets(context, point, &mut scope, &mut held).await?;
+        bound.within = scope.predicates.pop();
+    } else if point.caller.row_scope().is_some() {
+        let message = "the query was bound without the caller's row scope";
+        return Err(Error::new(ErrorKind::Internal, message));
+    }
+    resolve_sets(context, point, &mut bound, &mut held).await?;
+    if let Some(within) = &bound.within {
+        for set in &mut bound.predicates {
+            *set = intersection(within, std::mem::replace(set, Predicate::Nothing));
+        }
+    }
+    Ok((bound, held))
+}
+
+async fn resolve_sets(
+    context: &Context,
+    point: &ReadPoint,
+    bound: &mut Bound,
+    held: &mut Vec<HeldPeople>,
+) -> Result<()> {
     let keep = |people: &ListPeople| {
         held.extend(people.held.iter().cloned());
         people.predicate()
     };
     name_people(context, point, &mut bound.predicates, keep).await?;
-    while let Some(selection) = first_open(&bound) {
-        let asked = (point, &bound, held.as_slice());
-        let people = decide(&context.router, asked, selection.clone()).await?;
+    while let Some(selection) = first_open(bound) {
+        let (mut inputs, mut candidates) = (bound.asking(Vec::new()), selection.clone());
+        match &bound.within {
+            Some(within) if !is_plain(&selection) => {
+                candidates.within = intersection(within, candidates.within);
+            }
+            _ => inputs.within = None,
+        }
+        let people = decide(&context.router, (point, &inputs, held), candidates).await?;
         for predicate in &mut bound.predicates {
             *predicate = predicate.decided(&selection, &people);
         }
     }
-    Ok(point.question(&bound).naming(&held))
+    Ok(())
+}
+
+/// Whether a selection ranks all people by a tag or by the sampling hash. Any other one could
+/// compare chosen people outside a row scope with a value, so it ranks only those inside.
+fn is_plain(selection: &Selection) -> bool {
+    let is_plain_order = match &selection.by {
+        Order::Greatest(metric) => matches!(metric.kind, NodeKind::Tag(_)),
+        Order::Lot(_) => true,
+    };
+    is_plain_order && selection.within == Predicate::All
+}
+
+fn intersection(scope: &Predicate, set: Predicate) -> Predicate {
+    match set {
+        Predicate::All => scope.clone(),
+        set => Predicate::And(vec![scope.clone(), set]),
+    }
 }
 
 /// Puts people in the place of every list, as `set` says them.
@@ -68,7 +184,7 @@ pub(in crate::service) async fn name_people(
     mut set: impl FnMut(&ListPeople) -> Predicate,
 ) -> Result<()> {
     while let Some(name) = sets.iter().find_map(Predicate::list).cloned() {
-        let list = point.catalog.list_at(name.as_str(), point.index);
+        let list = point.whole.list_at(name.as_str(), point.index);
         let list = list.ok_or_else(|| {
             let message = format!("list `{name}` does not exist at index {}", point.index);
             Error::new(ErrorKind::NotFound, message)

@@ -16,6 +16,7 @@ pub(crate) use tagma_sql::{
 use super::{
     global_sql::{SqlSnapshot, failed},
     point::ReadPoint,
+    selections::sql_row_scope,
 };
 use crate::{
     error::Result,
@@ -75,10 +76,12 @@ impl SqlService {
     /// Invalid SQL; Expired, NotFound or Unavailable indexes; Timeout and Exhausted where it takes
     /// more than it may. Later rows may be an error, too: those before it are no answer then.
     pub(crate) async fn query(&self, query: SqlQuery) -> Result<SqlAnswer> {
+        self.context.caller.note_query(|| query.sql.clone());
         let point = ReadPoint::resolve(&self.context, &query.read).await?;
         let place = self.context.gates.sql.enter().await?;
         let at = (point.index, point.as_of);
-        let seen = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+        let mut seen = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+        seen.within = sql_row_scope(&self.context, &point).await?;
         let limit = query.time_max.unwrap_or(Duration::MAX);
         let asked = (query.sql.as_str(), point.zone.as_str(), None);
         let answer = seen.ask(&self.context, asked, limit).await?;

@@ -5,10 +5,10 @@ use std::{sync::Arc, time::Duration};
 use futures::StreamExt;
 use tagma_core::{
     ErrorKind, LogIndex, OneId,
-    catalog::{Catalog, Command, Frozen, KeepList, KeptList, Outcome, RequestId},
+    catalog::{Catalog, Command, DataObject, Frozen, KeepList, KeptList, Outcome, RequestId},
     known_bug,
     schema::Name,
-    segment::{Bound, nearest, print},
+    segment::{Bound, Expr, nearest, print},
 };
 use tagma_identity::Entries;
 
@@ -76,11 +76,16 @@ impl ListService {
     ) -> Result<(LogIndex, NamedList)> {
         self.context.leads().await;
         let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
-        let catalog = self.context.catalog();
+        let view = self.context.view().await;
         let known = match change {
             ListChange::Create => None,
-            _ => Some(current(&catalog, &name)?),
+            _ => Some(current(view.visible(), &name)?),
         };
+        if known.is_some() {
+            self.context
+                .authorize_change(DataObject::List(name.clone()))
+                .await?;
+        }
         let before = match (change, known) {
             (ListChange::Add | ListChange::Remove, Some(known)) => {
                 self.context.lists.entries(known).await?
@@ -119,7 +124,17 @@ impl ListService {
         let bound = point.bind(&[&expr])?;
         let _place = self.context.gates.exports.enter().await?;
         let people = members_of(&self.context, &point, &bound).await?;
+        let label = match self.context.access {
+            Some(_) => Some(
+                self.context
+                    .lineage_of(&self.context.catalog())
+                    .await
+                    .label_of(&expr),
+            ),
+            None => None,
+        };
         let frozen = Frozen {
+            label,
             index: point.index,
             as_of: point.as_of,
             expr: print(&expr),
@@ -135,9 +150,41 @@ impl ListService {
     /// Expired; Unavailable where no leader is heard of.
     pub(crate) async fn lists(&self, index: Option<LogIndex>) -> Result<Vec<NamedList>> {
         let (catalog, index) = self.context.defined_at(index).await?;
-        let lists = catalog.lists.iter();
-        let lists = lists.filter_map(|(name, list)| Some((name.clone(), list.at(index)?.clone())));
-        Ok(lists.collect())
+        let mut lists = Vec::new();
+        for (name, list) in &catalog.lists {
+            if let Some(list) = list.at(index) {
+                lists.push(
+                    self.sized_for_caller((name.clone(), list.clone()), index)
+                        .await?,
+                );
+            }
+        }
+        Ok(lists)
+    }
+
+    /// A list whose size, for a caller with a row scope, is its number of people in that scope.
+    async fn sized_for_caller(
+        &self,
+        (name, list): NamedList,
+        index: LogIndex,
+    ) -> Result<NamedList> {
+        if self.context.caller.row_scope().is_none() {
+            return Ok((name, list));
+        }
+        let read = ReadRequest {
+            index: Some(index),
+            at_least: Some(index),
+            ..ReadRequest::default()
+        };
+        let point = ReadPoint::resolve(&self.context, &read).await?;
+        let bound = point.bind_saved(&[&Expr::List(name.clone())])?;
+        let counted = selections::count(&self.context, &point, &bound).await?;
+        let list = KeptList {
+            identifiers: 0,
+            people: counted.counts.first().copied().unwrap_or(0),
+            ..list
+        };
+        Ok((name, list))
     }
 
     /// Removes a list.
@@ -149,11 +196,15 @@ impl ListService {
         self.context.leads().await;
         let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
         if request.is_none() {
-            current(&self.context.catalog(), &name)?;
+            current(self.context.view().await.visible(), &name)?;
         }
+        let view = self
+            .context
+            .authorize_change(DataObject::List(name.clone()))
+            .await?;
         let command = Command::DeleteList { name };
-        let deleted = propose_accepted(&self.context.raft, command, request).await?;
-        Ok(deleted.index)
+        let deleted = propose_accepted(&self.context.raft, command, request).await;
+        Ok(deleted.map_err(|error| view.redacted(error))?.index)
     }
 
     /// Stores entries, then names them in the log. Their object is this term's, and so is the
@@ -189,7 +240,8 @@ impl ListService {
             return Err(refusal.into());
         }
         let kept = current(&self.context.catalog(), &name)?.clone();
-        Ok((applied.index, (name, kept)))
+        let kept = self.sized_for_caller((name, kept), applied.index).await?;
+        Ok((applied.index, kept))
     }
 }
 

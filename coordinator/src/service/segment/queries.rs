@@ -2,8 +2,9 @@
 
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, OneId,
+    access::Permission,
     schema::Name,
-    segment::{Bound, Expr, Order, Predicate, conjuncts, leaves, print},
+    segment::{Bound, Expr, Order, Predicate, TagSlot, conjuncts, leaves, print},
 };
 
 use crate::{
@@ -16,6 +17,9 @@ use crate::{
         read::{point::ReadPoint, selections},
     },
 };
+
+/// Size up to which an audience can be listed without the `export` permission.
+const LISTED_PEOPLE_MAX: u64 = 1_000;
 
 /// Answers how many, who, and why.
 #[derive(Clone)]
@@ -117,8 +121,7 @@ impl SegmentService {
         }
         let bound = point.bind(&parts)?;
         let _place = self.context.gates.count(&bound).await?;
-        let question = selections::question(&self.context, &point, &bound).await?;
-        let answer = self.context.router.count(&question).await?;
+        let answer = selections::count(&self.context, &point, &bound).await?;
         let count = answer.counts.last().copied().unwrap_or(answer.population);
         let mut steps = Vec::new();
         if waterfall {
@@ -185,21 +188,41 @@ impl SegmentService {
             }
             Some(after) => self.count_after((&point, &bound, &held), after).await?,
         };
-        let identifiers = query
-            .identifiers
-            .iter()
-            .map(|name| name.to_lowercase())
-            .collect();
-        let parts = self
-            .context
-            .router
-            .members(question, with_slots, identifiers, query.after);
+        self.authorize_members(count, &query.with, &query.identifiers)?;
+        let identifiers = query.identifiers.iter().map(|name| name.to_lowercase());
+        let router = &self.context.router;
+        let mut parts = router.members(question, with_slots, identifiers.collect(), query.after);
+        if !query.identifiers.is_empty() {
+            parts = self
+                .context
+                .masker()
+                .members(parts, query.identifiers.len());
+        }
         Ok(MembersStream {
             parts: holding(place, parts),
             index: point.index,
             as_of: point.as_of,
             count,
             remaining,
+        })
+    }
+
+    /// Checks that the caller may list so many people, and notes what is exported.
+    fn authorize_members(&self, count: u64, tags: &[String], identifiers: &[String]) -> Result<()> {
+        let caller = &self.context.caller;
+        caller.note("people", count);
+        for (key, names) in [("tags", tags), ("identifier_types", identifiers)] {
+            if !names.is_empty() {
+                caller.note(key, names.join(","));
+            }
+        }
+        if count <= LISTED_PEOPLE_MAX {
+            return Ok(());
+        }
+        caller.require(Permission::Export).map_err(|denied| {
+            let message =
+                format!("the audience has more than {LISTED_PEOPLE_MAX} people: {denied}");
+            Error::new(denied.kind(), message)
         })
     }
 
@@ -258,7 +281,8 @@ impl SegmentService {
         let mut exprs = vec![&expr];
         exprs.extend(&parts);
         let bound = point.bind(&exprs)?;
-        let tags = bound.tags.iter().map(|slot| {
+        let is_visible = |slot: &&TagSlot| point.catalog.tags.contains_key(&slot.name);
+        let tags = bound.tags.iter().filter(is_visible).map(|slot| {
             (
                 slot.name.to_string(),
                 slot.version.map_or(0, |version| version.0),
@@ -275,6 +299,8 @@ impl SegmentService {
         let Some(person) = person else {
             return Ok(explained);
         };
+        self.context.caller.require(Permission::Lookup)?;
+        point.note_shown(&bound);
         let (oneid, answer) = self.ask_person(&point, &bound, person).await?;
         explained.person = Some((oneid, answer.holds.first().copied().unwrap_or(false)));
         let asked = bound.predicates.iter().zip(&answer.holds).skip(1);

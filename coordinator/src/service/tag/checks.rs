@@ -211,6 +211,7 @@ impl PublicationChecks<'_> {
             tags,
             rows: RowPlan::default(),
             as_of: self.as_of,
+            within: None,
         };
         Question::over(self.cluster_id, self.index, &plan, manifests)
     }

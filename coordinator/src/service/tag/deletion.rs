@@ -5,7 +5,7 @@
 
 use tagma_core::{
     ErrorKind, LogIndex,
-    catalog::{ApplyDocuments, Catalog, Command, RequestId},
+    catalog::{ApplyDocuments, Catalog, Command, DataObject, RequestId},
     schema::{Name, TagDefinition},
 };
 
@@ -27,6 +27,15 @@ impl TagService {
     pub(crate) async fn delete(&self, name: &str, request: Option<RequestId>) -> Result<LogIndex> {
         let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
         self.context.leads().await;
+        let view = self
+            .context
+            .authorize_change(DataObject::Tag(name.clone()))
+            .await?;
+        let deleted = self.delete_unused(name, request).await;
+        deleted.map_err(|error| view.redacted(error))
+    }
+
+    async fn delete_unused(&self, name: Name, request: Option<RequestId>) -> Result<LogIndex> {
         let mut attempt = 1;
         loop {
             let catalog = self.context.catalog();

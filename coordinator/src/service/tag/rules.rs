@@ -72,6 +72,7 @@ pub(super) fn rule_plans(
                 tags: bound.tags,
                 rows: bound.rows,
                 as_of,
+                within: None,
             },
         });
     }

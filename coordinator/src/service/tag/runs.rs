@@ -46,9 +46,9 @@ impl TagRunService {
     ///
     /// # Errors
     /// Unavailable where no leader is heard of.
-    pub(crate) fn list(&self) -> Result<(Vec<OpenTagRun>, Vec<EndedRun>)> {
+    pub(crate) async fn list(&self) -> Result<(Vec<OpenTagRun>, Vec<EndedRun>)> {
         self.context.in_touch()?;
-        let catalog = self.context.catalog();
+        let catalog = self.context.listed_catalog().await;
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
         let open = catalog.jobs.iter().rev().map(|(job, run)| {
             let tags = run.tags.iter().map(|tag| tag.name.clone());
@@ -74,7 +74,7 @@ impl TagRunService {
     pub(crate) async fn cancel(&self, job: JobId) -> Result<LogIndex> {
         self.context.leads().await;
         let progress = self.context.runs.progress(job);
-        if !self.context.catalog().jobs.contains_key(&job) {
+        if !self.context.view().await.visible().jobs.contains_key(&job) {
             let message = format!("run {} is not in progress: see `tagma tag runs`", job.0);
             return Err(Error::new(ErrorKind::NotFound, message));
         }

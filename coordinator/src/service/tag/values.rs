@@ -37,7 +37,10 @@ use crate::{
     lists::ListPeople,
     proposal::propose_accepted,
     query::{CatalogScope, RunTagsCall},
-    service::read::{global_sql::SqlSnapshot, point::ReadPoint, selections},
+    service::{
+        authz::View,
+        read::{global_sql::SqlSnapshot, point::ReadPoint, selections},
+    },
 };
 
 /// What a run has come to.
@@ -76,7 +79,7 @@ impl TagService {
         request: String,
     ) -> Result<OpenRun> {
         self.context.leads().await;
-        let tags = self.wanted(names)?;
+        let tags = wanted(self.context.view().await.visible(), names)?;
         let as_of = as_of.unwrap_or_else(|| AsOf(now_micros()));
         let command = Command::OpenJob {
             tags,
@@ -140,32 +143,6 @@ impl TagService {
             settle(&self.context.raft, run.job, error).await?;
         }
         self.concluded(&run).await
-    }
-
-    fn wanted(&self, names: &[String]) -> Result<Vec<Name>> {
-        let catalog = self.context.catalog();
-        if names.is_empty() {
-            let all: Vec<Name> = catalog
-                .tag_names_at(catalog.applied)
-                .into_iter()
-                .cloned()
-                .collect();
-            if all.is_empty() {
-                return Err(Error::new(
-                    ErrorKind::NotFound,
-                    "no tags are defined: apply a tag document first",
-                ));
-            }
-            return Ok(all);
-        }
-        let mut wanted = Vec::with_capacity(names.len());
-        for name in names {
-            let name = Name::new(name).map_err(|e| Error::wrap(ErrorKind::Invalid, &e))?;
-            if !wanted.contains(&name) {
-                wanted.push(name);
-            }
-        }
-        Ok(wanted)
     }
 
     async fn compute_and_publish(&self, run: &OpenRun) -> Result<()> {
@@ -354,13 +331,8 @@ impl TagService {
     async fn rules(&self, run: &OpenRun, zone: &str) -> Result<Vec<RulePlan>> {
         let scope = CatalogScope::new(&run.catalog, run.index, zone);
         let mut rules = rule_plans(&run.tags, &scope, run.as_of, zone)?;
-        let point = ReadPoint {
-            catalog: Arc::clone(&run.catalog),
-            index: run.index,
-            as_of: run.as_of,
-            zone: zone.to_owned(),
-            cluster_zone: zone.to_owned(),
-        };
+        let view = View::hiding(Arc::clone(&run.catalog), Arc::default());
+        let point = ReadPoint::at(&self.context, &view, (run.index, run.as_of), zone);
         for plan in &mut rules {
             let conditions = &mut plan.conditions.predicates;
             let said = ListPeople::said_predicate;
@@ -378,6 +350,30 @@ impl TagService {
         crash_point("publish.after_manifest");
         Ok(ObjectRef { key, bytes })
     }
+}
+
+/// The tags that a run names; all of `catalog` if it names none.
+fn wanted(catalog: &Catalog, names: &[String]) -> Result<Vec<Name>> {
+    if names.is_empty() {
+        let all = catalog.tag_names_at(catalog.applied);
+        if all.is_empty() {
+            let message = "no tags are defined: apply a tag document first";
+            return Err(Error::new(ErrorKind::NotFound, message));
+        }
+        return Ok(all.into_iter().cloned().collect());
+    }
+    let mut wanted = Vec::with_capacity(names.len());
+    for name in names {
+        let name = Name::new(name).map_err(|e| Error::wrap(ErrorKind::Invalid, &e))?;
+        if catalog.tag_at(name.as_str(), catalog.applied).is_none() {
+            let message = format!("tag `{name}` does not exist");
+            return Err(Error::new(ErrorKind::NotFound, message));
+        }
+        if !wanted.contains(&name) {
+            wanted.push(name);
+        }
+    }
+    Ok(wanted)
 }
 
 impl OpenRun {

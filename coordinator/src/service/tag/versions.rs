@@ -2,7 +2,7 @@
 
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, TagVersion,
-    catalog::{Catalog, Command, Due, Published, RequestId, TagFailure, codec},
+    catalog::{Catalog, Command, DataObject, Due, Published, RequestId, TagFailure, codec},
     job::{TagInputs, TagManifest, TagStats},
     schedule::next_due,
     schema::{Name, TagDefinition},
@@ -81,7 +81,7 @@ impl TagService {
     /// leader is heard of.
     pub(crate) async fn show(&self, name: &str) -> Result<ShownTag> {
         self.context.in_touch()?;
-        let catalog = self.context.catalog();
+        let catalog = self.context.listed_catalog().await;
         let name = name.to_lowercase();
         let tag = listed(&catalog, &name, catalog.applied).ok_or_else(|| {
             Error::new(ErrorKind::NotFound, format!("tag `{name}` does not exist"))
@@ -90,7 +90,11 @@ impl TagService {
         let kept: Vec<Published> = state.versions_at(catalog.applied).cloned().collect();
         let mut versions = Vec::with_capacity(kept.len());
         for published in kept.into_iter().rev() {
-            versions.push(self.with_stats(published).await?);
+            let mut version = self.with_stats(published).await?;
+            if !self.context.caller.sees_statistics() {
+                (version.stats, version.population) = Default::default();
+            }
+            versions.push(version);
         }
         let failures = state.failures_at(catalog.applied).rev();
         Ok(ShownTag {
@@ -114,7 +118,7 @@ impl TagService {
             let message = format!("tag `{name}` has no version{what}");
             Error::new(ErrorKind::NotFound, message)
         };
-        let catalog = self.context.catalog();
+        let catalog = self.context.listed_catalog().await;
         let tag = catalog.tags.get(name.to_lowercase().as_str());
         let kept = tag.into_iter();
         let kept = kept.flat_map(|tag| tag.versions_at(catalog.applied));
@@ -124,6 +128,9 @@ impl TagService {
         let version = version.or(before);
         let version = version.ok_or_else(|| none(" before the current one"))?;
         let name = newest.definition.name.clone();
+        self.context
+            .authorize_change(DataObject::Tag(name.clone()))
+            .await?;
         let command = Command::RollbackTag {
             name: name.clone(),
             version,

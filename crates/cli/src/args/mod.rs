@@ -1,6 +1,7 @@
 //! Flags that several commands share, and how their values are read.
 
 mod bucket;
+mod credentials;
 mod duration;
 mod instant;
 mod overwrite;
@@ -11,6 +12,7 @@ mod span;
 mod text;
 
 pub(crate) use self::bucket::{BucketArgs, StorePlace, parse_store};
+pub(crate) use self::credentials::CredentialArgs;
 pub(crate) use self::duration::parse_duration;
 pub(crate) use self::instant::InstantArg;
 pub(crate) use self::overwrite::OverwriteArgs;

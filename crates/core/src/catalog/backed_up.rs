@@ -10,6 +10,7 @@ use imbl::OrdMap;
 use super::{
     history::History,
     objects::{CheckpointRef, ObjectRef},
+    scaling::ClusterSize,
     state::Catalog,
     worker::Assignment,
 };
@@ -77,6 +78,7 @@ impl Catalog {
         restored.workers = OrdMap::new();
         restored.backups = OrdMap::new();
         restored.coordinators = OrdMap::new();
+        restored.size = ClusterSize::default();
         let shards = self.shards.iter().map(|(shard, assignment)| {
             let homeless = Assignment {
                 owner: None,

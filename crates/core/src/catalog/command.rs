@@ -7,11 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{
+    accounts::AccountChange,
     change_people::ChangePeople,
     coordinator::AddCoordinator,
     kept_list::KeepList,
     objects::{CheckpointRef, ManifestRef, ObjectRef, SectionRef},
     readers::DefinitionRef,
+    scaling::ScalingChange,
     skipped::SkipEntry,
     state::{Expired, FailureReason, JobId, ProducerId},
     worker::{ShardPlacement, is_one, one},
@@ -275,6 +277,10 @@ pub enum Command {
         /// The level.
         level: u32,
     },
+    /// Changes users or tokens.
+    ChangeAccounts(AccountChange),
+    /// Declares the cluster's size, or admits a StatefulSet's pod as a new member.
+    Scale(ScalingChange),
 }
 
 /// What a cluster is, once and for ever.

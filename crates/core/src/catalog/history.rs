@@ -47,6 +47,19 @@ impl<T: Clone> History<T> {
         }
     }
 
+    /// The same history with every value changed.
+    pub(super) fn map(&self, change: impl Fn(&T) -> T) -> Self {
+        let versions = self.iter().map(|(from, value)| (from, value.map(&change)));
+        Self {
+            versions: versions.collect(),
+        }
+    }
+
+    /// Every kept value, oldest first.
+    pub fn values(&self) -> impl DoubleEndedIterator<Item = &T> {
+        self.iter().filter_map(|(_, value)| value)
+    }
+
     /// Every kept (index, value), oldest first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (LogIndex, Option<&T>)> {
         self.versions

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::objects::ObjectRef;
 use crate::{
+    access::Label,
     id::{AsOf, LogIndex},
     schema::Name,
 };
@@ -33,6 +34,9 @@ pub struct Frozen {
     pub as_of: AsOf,
     /// The expression.
     pub expr: String,
+    /// The label of what the expression read at that time; `None` on an open server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub label: Option<Label>,
 }
 
 /// Makes or changes a list.

@@ -9,7 +9,7 @@ use super::{
 };
 
 /// The newest level that this version knows.
-pub const FEATURE_LEVEL: u32 = 1;
+pub const FEATURE_LEVEL: u32 = 2;
 
 /// The level from which on an operator may take an identifier from its person: older versions stop
 /// at how the identity map is told.
@@ -69,6 +69,7 @@ impl Command {
             | Self::RemoveCoordinator { .. }
             | Self::SkipEntry(_)
             | Self::SettleSkipped { .. } => 1,
+            Self::ChangeAccounts(_) | Self::Scale(_) => 2,
         }
     }
 }
@@ -84,8 +85,15 @@ impl ChangePeople {
 
 impl ApplyDocuments {
     /// The level from which on they may be proposed: older versions overlook templates, patterns of
-    /// columns, which segments are standing, and what goes.
+    /// columns, which segments are standing, what goes, and the sensitivity of columns.
     pub fn level(&self) -> u32 {
+        if self
+            .tables
+            .iter()
+            .any(|table| !table.sensitivity.is_empty())
+        {
+            return 2;
+        }
         let has_patterns = self.tables.iter().any(|table| !table.patterns.is_empty());
         let stands = self.segments.iter().any(|segment| segment.standing);
         let removes = !self.removed.is_empty();

@@ -4,6 +4,7 @@
 //! never does IO; rows and identifiers lie in objects whose references the entries carry.
 //! Collections are persistent maps, so that a clone (a Raft snapshot, a reader) costs nothing.
 
+pub mod accounts;
 mod apply;
 mod backed_up;
 mod change_people;
@@ -14,6 +15,7 @@ mod history;
 mod kept_list;
 mod layout;
 mod level;
+mod lineage;
 mod membership;
 mod needed;
 mod next_run;
@@ -23,9 +25,11 @@ mod placement;
 mod preview;
 mod read;
 mod readers;
+mod scaling;
 mod skipped;
 mod state;
 mod tag_lives;
+mod visible;
 mod worker;
 
 pub use self::backed_up::{NamedObject, Names};
@@ -39,6 +43,7 @@ pub use self::coordinator::{AddCoordinator, Coordinator};
 pub use self::history::History;
 pub use self::kept_list::{Frozen, KeepList, KeptList};
 pub use self::level::{FEATURE_LEVEL, UNBIND_LEVEL};
+pub use self::lineage::{DataObject, Lineage};
 pub use self::membership::{Member, MemberStep, Membership};
 pub use self::needed::Needed;
 pub use self::next_run::{AfterRun, Awaited, NextRun};
@@ -47,6 +52,7 @@ pub use self::outcome::{Change, ChangeKind, LoadState, Outcome, PeopleChanged, R
 pub use self::placement::{Placer, Seen};
 pub use self::preview::{PlannedChange, Preview};
 pub use self::readers::{DefinitionKind, DefinitionRef, SqlReads};
+pub use self::scaling::{AdmitCoordinator, ClusterSize, ScalingChange, pod_ordinal};
 pub use self::skipped::{Instead, SkipEntry, Skipped};
 pub use self::state::{
     Catalog, ClusterInfo, Due, EndedRun, Expired, FailedTest, FailureReason, Job, JobId,

@@ -20,6 +20,8 @@ pub struct SqlReads {
     pub tables: BTreeSet<Name>,
     /// Tags.
     pub tags: BTreeSet<Name>,
+    /// (table, column), where `ts` and `event` may stand for the columns that they alias.
+    pub columns: BTreeSet<(Name, Name)>,
 }
 
 /// A kind of definition that reads others or is read.

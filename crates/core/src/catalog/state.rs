@@ -4,12 +4,14 @@ use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize};
 
 use super::{
+    accounts::Accounts,
     command::{RequestId, RuleCounts},
     coordinator::Coordinator,
     history::History,
     kept_list::KeptList,
     objects::{CheckpointRef, ObjectRef, SectionRef},
     outcome::Outcome,
+    scaling::ClusterSize,
     skipped::Skipped,
     worker::{Assignment, Worker},
 };
@@ -157,6 +159,12 @@ pub struct Catalog {
     /// Feature level of the log: entries of newer kinds are not proposed.
     #[serde(default)]
     pub level: u32,
+    /// Users and tokens.
+    #[serde(default, skip_serializing_if = "Accounts::is_empty")]
+    pub accounts: Accounts,
+    /// The declared number of coordinators and workers.
+    #[serde(default, skip_serializing_if = "ClusterSize::is_undeclared")]
+    pub size: ClusterSize,
 }
 
 /// Dead letters that are there no longer.

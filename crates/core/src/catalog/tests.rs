@@ -16,6 +16,7 @@ mod removal;
 mod reresolve;
 mod retention;
 mod runs;
+mod scaling;
 mod shards;
 mod skipped;
 mod tag_deletion;

@@ -89,6 +89,7 @@ impl Definition for TableSchema {
             key,
             version,
             patterns,
+            sensitivity,
         } = self;
         let columns = columns
             .iter()
@@ -109,6 +110,10 @@ impl Definition for TableSchema {
             .iter()
             .map(|(column, pattern)| format!("{column}: {pattern}"));
         said.extend(lines("patterns", &patterns.collect::<Vec<_>>()));
+        let levels = sensitivity
+            .iter()
+            .map(|(column, level)| format!("{column}: {}", level.name()));
+        said.extend(lines("sensitivity", &levels.collect::<Vec<_>>()));
         said
     }
 }

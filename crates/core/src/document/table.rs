@@ -3,8 +3,8 @@
 use super::fields::Fields;
 use crate::{
     schema::{
-        CLEAR_COLUMN, Column, ColumnType, HIDDEN_COLUMNS, Name, TableKind, TableSchema,
-        ValuePattern,
+        CLEAR_COLUMN, Column, ColumnType, HIDDEN_COLUMNS, Name, Sensitivity, TableKind,
+        TableSchema, ValuePattern,
     },
     segment::nearest,
 };
@@ -37,6 +37,7 @@ pub(super) fn table(fields: &mut Fields<'_>) -> Option<TableSchema> {
     }
     let (key, version) = key_and_version(fields, kind, &mut columns, &named);
     let patterns = patterns(fields, &columns);
+    let sensitivity = sensitivity(fields, &columns);
     let timely = [ColumnType::Timestamp, ColumnType::Date];
     check_role(fields, &columns, time.as_ref(), TIME_ALIAS, &timely);
     check_role(
@@ -61,6 +62,7 @@ pub(super) fn table(fields: &mut Fields<'_>) -> Option<TableSchema> {
         key,
         version,
         patterns,
+        sensitivity,
     })
 }
 
@@ -279,6 +281,31 @@ fn patterns(fields: &mut Fields<'_>, columns: &[(Column, u32)]) -> Vec<(Name, St
         }
     }
     patterns
+}
+
+/// The sensitivity of the columns that declare one.
+fn sensitivity(fields: &mut Fields<'_>, columns: &[(Column, u32)]) -> Vec<(Name, Sensitivity)> {
+    let mut levels: Vec<(Name, Sensitivity)> = Vec::new();
+    let written = fields.map_like("sensitivity", "for example {income: sensitive}");
+    for (column, text, line) in written.unwrap_or_default() {
+        let Some(name) = fields.name(&column, line) else {
+            continue;
+        };
+        check_column(fields, columns, (&name, line), "", |_| true);
+        let Some(level) = Sensitivity::from_name(&text) else {
+            let known = Sensitivity::ALL.map(Sensitivity::name).join(", ");
+            let problem = format!("invalid sensitivity `{text}` for the column `{name}`");
+            fields.fault(line, problem, &format!("expected one of {known}"));
+            continue;
+        };
+        if levels.iter().any(|(known, _)| *known == name) {
+            let problem = format!("the column `{name}` has two sensitivities");
+            fields.fault(line, problem, "names are case-insensitive");
+        } else {
+            levels.push((name, level));
+        }
+    }
+    levels
 }
 
 /// A column that the key, the version or a pattern names: it is stored, and of a type that fits.

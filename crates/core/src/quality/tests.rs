@@ -269,6 +269,7 @@ fn values_of_identifiers_and_what_is_too_much_are_not_admitted() {
         identifiers: vec![(name("phone"), name("mobile"))],
         keep_ids: false,
         patterns: vec![(name("c1"), "x".to_owned())],
+        sensitivity: Vec::new(),
         key: Vec::new(),
         version: None,
     };

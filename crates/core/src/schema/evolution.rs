@@ -229,6 +229,7 @@ mod tests {
             identifiers: vec![(name("phone"), name("mobile"))],
             keep_ids: false,
             patterns: Vec::new(),
+            sensitivity: Vec::new(),
             key: vec![name("a")],
             version: None,
         }

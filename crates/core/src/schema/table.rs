@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::Name;
+use super::{Name, Sensitivity};
 
 /// Columns that every table has and no file may bring.
 ///
@@ -159,12 +159,28 @@ pub struct TableSchema {
     /// otherwise are counted and taken.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub patterns: Vec<(Name, String)>,
+    /// The sensitivity of the columns that declare one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sensitivity: Vec<(Name, Sensitivity)>,
 }
 
 impl TableSchema {
     /// The stored column of that name.
     pub fn column(&self, name: &str) -> Option<&Column> {
         self.columns.iter().find(|c| c.name.as_str() == name)
+    }
+
+    /// The declared sensitivity of a column.
+    pub fn declared_sensitivity(&self, column: &Name) -> Option<Sensitivity> {
+        let found = self.sensitivity.iter().find(|(name, _)| name == column);
+        found.map(|(_, level)| *level)
+    }
+
+    /// The columns that order or combine rows. The table cannot be read without them.
+    pub fn structural_columns(&self) -> impl Iterator<Item = &Name> {
+        let clear = self.column(CLEAR_COLUMN).map(|column| &column.name);
+        let roles = [&self.time, &self.event, &self.version].into_iter();
+        roles.flatten().chain(&self.key).chain(clear)
     }
 
     /// What the values of a column look like, where that is declared.

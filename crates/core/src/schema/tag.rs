@@ -106,6 +106,19 @@ pub enum Sensitivity {
 }
 
 impl Sensitivity {
+    /// All levels, from the most open one.
+    pub const ALL: [Self; 4] = [
+        Self::Public,
+        Self::Internal,
+        Self::Sensitive,
+        Self::Restricted,
+    ];
+
+    /// The level with this name.
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|known| known.name() == name)
+    }
+
     /// As it is spelled.
     pub fn name(self) -> &'static str {
         match self {

@@ -104,6 +104,22 @@ impl Expr {
         });
         found
     }
+
+    /// Names of the columns that its subqueries read, of whichever table.
+    pub fn columns(&self) -> BTreeSet<&Name> {
+        let mut found = BTreeSet::new();
+        self.each_value(&mut |value| {
+            let join = match value {
+                Scalar::Column(column) => return found.extend([&column.name]),
+                Scalar::Subquery(query) => &query.rows.join,
+                Scalar::Exists(rows) => &rows.join,
+                _ => return,
+            };
+            let pairs = join.iter().flat_map(|join| &join.on);
+            found.extend(pairs.flat_map(|(own, joined)| [own, joined]));
+        });
+        found
+    }
 }
 
 impl Scalar {

@@ -27,7 +27,9 @@ mod timeline;
 mod tree;
 mod warning;
 
-pub use self::bind::{BindError, Bound, SavedSegment, Scope, bind, bind_each, bind_many};
+pub use self::bind::{
+    BindError, Bound, RowScope, SavedSegment, Scope, bind, bind_each, bind_many, bind_within,
+};
 pub use self::conjuncts::{conjuncts, leaves, lists, references};
 pub use self::definition::SegmentDefinition;
 pub use self::like::LikePattern;

@@ -5,18 +5,33 @@ use std::sync::Arc;
 use tagma_core::LogIndex;
 
 use super::chunk::LiveChunk;
-use crate::chunk::{ChunkSet, split};
+use crate::{
+    OrdinalSet,
+    chunk::{ChunkSet, split},
+};
 
 /// The people of a shard who are alive at one index. Immutable, cheap to clone.
 #[derive(Debug, Clone)]
 pub struct AliveView {
     chunks: Arc<Vec<Arc<LiveChunk>>>,
     index: LogIndex,
+    /// If set, these of the living people are the only ones.
+    subset: Option<Arc<OrdinalSet>>,
 }
 
 impl AliveView {
     pub(super) fn new(chunks: Arc<Vec<Arc<LiveChunk>>>, index: LogIndex) -> Self {
-        Self { chunks, index }
+        Self {
+            chunks,
+            index,
+            subset: None,
+        }
+    }
+
+    /// The view in which only `subset`, which must consist of living people, exists.
+    #[must_use]
+    pub fn within(self, subset: Option<Arc<OrdinalSet>>) -> Self {
+        Self { subset, ..self }
     }
 
     /// The index.
@@ -26,6 +41,9 @@ impl AliveView {
 
     /// Number of people.
     pub fn len(&self) -> u64 {
+        if let Some(subset) = &self.subset {
+            return subset.len();
+        }
         let counts = self.chunks.iter().map(|chunk| chunk.count_at(self.index));
         counts.map(u64::from).sum()
     }
@@ -37,6 +55,9 @@ impl AliveView {
 
     /// Number of people of one chunk.
     pub fn chunk_len(&self, chunk: u32) -> u32 {
+        if let Some(subset) = &self.subset {
+            return positions(subset, chunk).len() as u32;
+        }
         self.chunks
             .get(chunk as usize)
             .map_or(0, |chunk| chunk.count_at(self.index))
@@ -44,6 +65,13 @@ impl AliveView {
 
     /// Makes `into` the people of one chunk.
     pub fn chunk(&self, chunk: u32, into: &mut ChunkSet) {
+        if let Some(subset) = &self.subset {
+            into.clear();
+            for position in positions(subset, chunk) {
+                into.insert(position);
+            }
+            return;
+        }
         match self.chunks.get(chunk as usize) {
             Some(chunk) => chunk.at(self.index, into),
             None => into.clear(),
@@ -52,9 +80,18 @@ impl AliveView {
 
     /// Whether a person is alive.
     pub fn contains(&self, ordinal: u32) -> bool {
+        if let Some(subset) = &self.subset {
+            return subset.contains(ordinal);
+        }
         let (chunk, position) = split(ordinal);
         self.chunks
             .get(chunk as usize)
             .is_some_and(|chunk| chunk.contains_at(self.index, position))
     }
+}
+
+fn positions(people: &OrdinalSet, chunk: u32) -> Vec<u16> {
+    let mut positions = Vec::new();
+    people.positions(chunk, &mut positions);
+    positions
 }

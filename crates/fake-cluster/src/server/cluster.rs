@@ -66,6 +66,7 @@ impl cluster::cluster_service_server::ClusterService for Fake {
             timezone: "Asia/Shanghai".to_owned(),
             feature_level: 1,
             replication: 2,
+            declared_size: None,
         }))
     }
 
@@ -108,6 +109,23 @@ impl cluster::cluster_service_server::ClusterService for Fake {
         self.enter("set_replication")?;
         Ok(Response::new(cluster::SetReplicationResponse {
             log_index: 11,
+        }))
+    }
+
+    async fn scale(
+        &self,
+        _: Request<cluster::ScaleRequest>,
+    ) -> Result<Response<cluster::ScaleResponse>, Status> {
+        self.enter("scale")?;
+        let until = |call, text: &str| (self.called("scale") <= call).then(|| text.to_owned());
+        Ok(Response::new(cluster::ScaleResponse {
+            log_index: 13,
+            size: Some(cluster::ClusterSize {
+                coordinators: Some(3),
+                workers: Some(2),
+            }),
+            pending_removal: until(1, "worker w-2 is draining").unwrap_or_default(),
+            pending_growth: until(2, "waiting for worker w-1").unwrap_or_default(),
         }))
     }
 

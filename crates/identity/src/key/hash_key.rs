@@ -70,6 +70,11 @@ impl HashKey {
         KeyFingerprint(first)
     }
 
+    /// An independent secret key for the purpose that `context` names.
+    pub fn derive(&self, context: &str) -> [u8; 32] {
+        blake3::derive_key(context, &self.0)
+    }
+
     /// The hash of a normalised value of identifier type `type_number`.
     pub fn hash(&self, type_number: u16, normalized: &[u8]) -> IdentifierHash {
         let number = type_number.to_le_bytes();

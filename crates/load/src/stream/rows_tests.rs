@@ -40,6 +40,7 @@ fn builder(ignores_unknown: bool) -> RowsBuilder {
             identifiers: vec![(name("phone"), name("mobile"))],
             keep_ids: false,
             patterns: Vec::new(),
+            sensitivity: Vec::new(),
             key: Vec::new(),
             version: None,
         },

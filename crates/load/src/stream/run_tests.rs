@@ -142,6 +142,7 @@ fn options() -> StreamOptions {
             identifiers: vec![(name("crm_id"), name("who"))],
             keep_ids: false,
             patterns: Vec::new(),
+            sensitivity: Vec::new(),
             key: Vec::new(),
             version: None,
         },

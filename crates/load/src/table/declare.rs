@@ -36,7 +36,8 @@ async fn declared(
     connection: &Connection,
     options: &LoadOptions,
 ) -> Result<Option<Target>, Failure> {
-    let listed = connection.list_tables(ListTablesRequest {}).await?;
+    let request = ListTablesRequest { for_writing: true };
+    let listed = connection.list_tables(request).await?;
     let table = listed
         .tables
         .iter()

@@ -77,6 +77,12 @@ fn table_document(table: &TableSchema) -> String {
     for (column, pattern) in &table.patterns {
         push_entry(&mut text, column.as_str(), pattern);
     }
+    if !table.sensitivity.is_empty() {
+        text.push_str("sensitivity:\n");
+    }
+    for (column, level) in &table.sensitivity {
+        push_entry(&mut text, column.as_str(), level.name());
+    }
     text
 }
 

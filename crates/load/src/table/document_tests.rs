@@ -41,6 +41,7 @@ fn table() -> TableSchema {
         ],
         keep_ids: false,
         patterns: Vec::new(),
+        sensitivity: Vec::new(),
         key: Vec::new(),
         version: None,
     }
@@ -84,6 +85,7 @@ fn documents_are_read_back_as_they_were_meant() {
         .concat(),
         keep_ids: true,
         patterns: vec![(name("mobile"), "1[0-9]{10}".to_owned())],
+        sensitivity: vec![(name("mobile"), tagma_core::schema::Sensitivity::Restricted)],
         ..table()
     };
     let keyed = TableSchema {

@@ -63,6 +63,7 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
         identifiers: identifiers(options),
         keep_ids: options.keep_ids,
         patterns: Vec::new(),
+        sensitivity: Vec::new(),
         key: options.key.clone(),
         version: options.version.clone(),
     })

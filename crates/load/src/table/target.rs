@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tagma_client::{Connection, Failure};
 use tagma_core::{
-    schema::{CLEAR_COLUMN, Column, Name, TableKind, TableSchema},
+    schema::{CLEAR_COLUMN, Column, Name, Sensitivity, TableKind, TableSchema},
     time::{self, Zone},
 };
 use tagma_proto::pb::{catalog::v1::Table, cluster::v1::StatusRequest};
@@ -35,7 +35,13 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
     let kind =
         TableKind::named(&table.kind).ok_or_else(|| unknown(format!("kind `{}`", table.kind)))?;
     let (mut columns, mut patterns) = (Vec::new(), Vec::new());
+    let mut sensitivity = Vec::new();
     for column in &table.columns {
+        if !column.sensitivity.is_empty() {
+            let level = Sensitivity::from_name(&column.sensitivity);
+            let what = || unknown(format!("sensitivity `{}`", column.sensitivity));
+            sensitivity.push((name(&column.name)?, level.ok_or_else(what)?));
+        }
         if !column.pattern.is_empty() {
             patterns.push((name(&column.name)?, column.pattern.clone()));
         }
@@ -60,6 +66,7 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
         kind,
         keep_ids: identifiers.iter().any(is_kept),
         patterns,
+        sensitivity,
         columns,
         time: optional(&table.time)?,
         event: optional(&table.event)?,

@@ -39,6 +39,8 @@ pub struct TagQuery {
     pub reads_tables: BTreeSet<String>,
     /// Tags that it reads.
     pub reads_tags: BTreeSet<String>,
+    /// (table, column) of the columns that it reads.
+    pub reads_columns: BTreeSet<(String, String)>,
     /// The type of its values before they become the tag's.
     pub value_type: DataType,
     /// How it follows its rows, where it was asked for as a live tag.
@@ -100,6 +102,7 @@ pub(crate) fn describe(plan: &LogicalPlan, kind: TagKind, reach: Reach) -> Resul
     check_times(plan)?;
     let mut reads_tables = BTreeSet::new();
     let mut reads_tags = BTreeSet::new();
+    let mut reads_columns = BTreeSet::new();
     let walked = plan.apply_with_subqueries(|node| {
         if let LogicalPlan::TableScan(scan) = node {
             if scan.table_name.table() == PEOPLE {
@@ -110,7 +113,11 @@ pub(crate) fn describe(plan: &LogicalPlan, kind: TagKind, reach: Reach) -> Resul
                     .map(|f| f.name().clone());
                 reads_tags.extend(columns.filter(|name| name != ONEID));
             } else {
-                reads_tables.insert(scan.table_name.table().to_string());
+                let table = scan.table_name.table();
+                reads_tables.insert(table.to_owned());
+                // No filter is pushed down exactly, so filtered columns are projected too.
+                let columns = scan.projected_schema.fields().iter();
+                reads_columns.extend(columns.map(|f| (table.to_owned(), f.name().clone())));
             }
         }
         Ok(TreeNodeRecursion::Continue)
@@ -120,6 +127,7 @@ pub(crate) fn describe(plan: &LogicalPlan, kind: TagKind, reach: Reach) -> Resul
         reach,
         reads_tables,
         reads_tags,
+        reads_columns,
         value_type,
         live: None,
     })

@@ -76,7 +76,8 @@ pub(crate) fn build_session(
     let context = SessionContext::new_with_state(state);
     for table in &spec.tables {
         let name = table.schema.name.as_str();
-        let provider = Arc::new(ShardTable::new(table.clone(), zone)) as Arc<dyn TableProvider>;
+        let table = ShardTable::new(table.clone(), zone).within(spec.people.row_scope());
+        let provider = Arc::new(table) as Arc<dyn TableProvider>;
         context.register_table(quoted(name), provider)?;
     }
     let people = PeopleTable::new(spec.shard, Arc::clone(&spec.people), zone);

@@ -3,7 +3,8 @@
 
 use std::sync::Arc;
 
-use arrow::array::RecordBatch;
+use arrow::array::{BooleanArray, RecordBatch};
+use arrow::compute::filter_record_batch;
 use arrow::error::ArrowError;
 use datafusion::common::Result;
 use datafusion::execution::SendableRecordBatchStream;
@@ -11,14 +12,17 @@ use datafusion::execution::memory_pool::MemoryPool;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
-use tagma_core::LogIndex;
 use tagma_core::schema::{TableKind, TableSchema};
+use tagma_core::{LogIndex, OneId};
+use tagma_engine::OrdinalSet;
 
 use super::departed::Departed;
 use super::latest::latest_per_column;
 use super::newest::{VersionedKey, newest_of_key};
 use super::retracted::Retracted;
 use super::table_at::TableAt;
+use crate::arrow_types::ONEID;
+use crate::columns;
 
 /// Stored rows that count, in the order of OneIDs.
 pub(crate) type Counting = BoxStream<'static, Result<RecordBatch>>;
@@ -67,11 +71,14 @@ pub(super) struct Absent {
     /// Rows that are nobody's from some index on.
     retracted: Arc<Retracted>,
     index: LogIndex,
+    /// The only people whose rows are there; `None`: all people.
+    row_scope: Option<Arc<OrdinalSet>>,
 }
 
 impl Absent {
-    pub(super) fn of(at: &TableAt) -> Self {
+    pub(super) fn of(at: &TableAt, row_scope: Option<Arc<OrdinalSet>>) -> Self {
         Self {
+            row_scope,
             departed: Arc::clone(&at.departed),
             retracted: Arc::clone(&at.retracted),
             index: at.index,
@@ -79,7 +86,7 @@ impl Absent {
     }
 
     fn left_out(self, rows: SendableRecordBatchStream) -> SendableRecordBatchStream {
-        if self.departed.is_empty() && self.retracted.is_empty() {
+        if self.departed.is_empty() && self.retracted.is_empty() && self.row_scope.is_none() {
             return rows;
         }
         let schema = rows.schema();
@@ -90,8 +97,17 @@ impl Absent {
         Box::pin(RecordBatchStreamAdapter::new(schema, staying))
     }
 
+    fn in_scope(&self, batch: RecordBatch) -> Result<RecordBatch, ArrowError> {
+        let Some(people) = &self.row_scope else {
+            return Ok(batch);
+        };
+        let is_in = |raw| OneId::from_i64(raw).is_some_and(|id| people.contains(id.ordinal()));
+        let visible = BooleanArray::from_unary(columns::numbers(&batch, ONEID)?, is_in);
+        filter_record_batch(&batch, &visible)
+    }
+
     fn staying(&self, batch: RecordBatch) -> Result<RecordBatch, ArrowError> {
-        let somebodys = self.retracted.staying(batch, self.index)?;
+        let somebodys = self.retracted.staying(self.in_scope(batch)?, self.index)?;
         match self.departed.is_empty() {
             // Its columns were not read.
             true => Ok(somebodys),

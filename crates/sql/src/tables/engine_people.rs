@@ -5,6 +5,7 @@ use std::sync::Arc;
 use arrow::array::ArrayRef;
 use tagma_core::schema::{Name, TagKind};
 use tagma_core::{ErrorKind, Ordinal, Value};
+use tagma_engine::OrdinalSet;
 use tagma_engine::alive::AliveView;
 use tagma_engine::chunk::{ChunkSet, join, split};
 use tagma_engine::section::TagSection;
@@ -31,6 +32,7 @@ pub struct EnginePeople {
     /// Chunks up to the last one with a living person.
     chunks: u32,
     tags: Vec<EngineTag>,
+    row_scope: Option<Arc<OrdinalSet>>,
 }
 
 impl EnginePeople {
@@ -45,7 +47,15 @@ impl EnginePeople {
             alive,
             chunks,
             tags,
+            row_scope: None,
         }
+    }
+
+    /// The same source, limited to some of the living people.
+    #[must_use]
+    pub fn within(self, row_scope: Option<OrdinalSet>) -> Self {
+        let row_scope = row_scope.map(Arc::new);
+        Self { row_scope, ..self }
     }
 }
 
@@ -56,6 +66,10 @@ impl PeopleSource for EnginePeople {
         limit: usize,
         out: &mut Vec<Ordinal>,
     ) -> Result<(), PeopleError> {
+        if let Some(people) = &self.row_scope {
+            out.extend(people.iter_from(from).take(limit));
+            return Ok(());
+        }
         let end = out.len() + limit;
         let mut people = ChunkSet::default();
         for chunk in split(from).0..self.chunks {
@@ -73,7 +87,14 @@ impl PeopleSource for EnginePeople {
     }
 
     fn is_alive(&self, ordinal: Ordinal) -> Result<bool, PeopleError> {
-        Ok(self.alive.contains(ordinal))
+        Ok(match &self.row_scope {
+            Some(people) => people.contains(ordinal),
+            None => self.alive.contains(ordinal),
+        })
+    }
+
+    fn row_scope(&self) -> Option<Arc<OrdinalSet>> {
+        self.row_scope.clone()
     }
 
     fn tags(&self) -> Vec<(Name, TagKind)> {

@@ -15,6 +15,7 @@ use datafusion::physical_plan::ExecutionPlan;
 use tagma_core::schema::{Name, TagKind};
 use tagma_core::time::Zone;
 use tagma_core::{Ordinal, ShardId};
+use tagma_engine::OrdinalSet;
 
 use super::error::PeopleError;
 use super::people_exec::PeopleExec;
@@ -38,6 +39,11 @@ pub trait PeopleSource: fmt::Debug + Send + Sync {
     /// # Errors
     /// Where the list of the living cannot be read.
     fn is_alive(&self, ordinal: Ordinal) -> Result<bool, PeopleError>;
+
+    /// The only people whose rows tables show; `None`: all people.
+    fn row_scope(&self) -> Option<Arc<OrdinalSet>> {
+        None
+    }
 
     /// The declared tags, in the order of their columns.
     fn tags(&self) -> Vec<(Name, TagKind)>;

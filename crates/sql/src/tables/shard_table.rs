@@ -12,6 +12,7 @@ use datafusion::logical_expr::{Expr, TableProviderFilterPushDown, TableType};
 use datafusion::physical_plan::ExecutionPlan;
 use tagma_core::schema::CLEAR_COLUMN;
 use tagma_core::time::Zone;
+use tagma_engine::OrdinalSet;
 
 use super::combine::{Absent, Combine, Counting};
 use super::exec::{ShardScan, ShardScanExec};
@@ -27,13 +28,24 @@ use crate::run::sort_columns;
 pub struct ShardTable {
     at: TableAt,
     exposure: Exposure,
+    row_scope: Option<Arc<OrdinalSet>>,
 }
 
 impl ShardTable {
     /// `at`, its timestamps labelled `zone` (the reader's).
     pub fn new(at: TableAt, zone: Zone) -> Self {
         let exposure = Exposure::new(&at.schema, at.zone, zone);
-        Self { at, exposure }
+        Self {
+            at,
+            exposure,
+            row_scope: None,
+        }
+    }
+
+    /// The same table with only these people's rows. A reference table stays whole.
+    pub(crate) fn within(self, row_scope: Option<Arc<OrdinalSet>>) -> Self {
+        let row_scope = row_scope.filter(|_| self.at.schema.kind.is_of_people());
+        Self { row_scope, ..self }
     }
 
     fn combine(&self) -> Combine {
@@ -115,7 +127,7 @@ impl ShardTable {
             }
         };
         let context = state.task_ctx();
-        let absent = Absent::of(&self.at);
+        let absent = Absent::of(&self.at, self.row_scope.clone());
         let mut streams = Vec::new();
         for plan in plans {
             for partition in 0..plan.properties().output_partitioning().partition_count() {
@@ -173,13 +185,14 @@ impl TableProvider for ShardTable {
         let all = || (0..self.exposure.columns.len()).collect();
         let projection: Vec<usize> = projection.cloned().unwrap_or_else(all);
         let columns = self.stored_columns(&projection)?;
-        let filters = filters.iter().filter(|filter| self.may_skip_by(filter));
-        let filters: Vec<Expr> = filters.cloned().collect();
+        // A filter must not see rows outside the row scope: its errors could quote their values.
+        let is_pushed = |filter: &&Expr| self.row_scope.is_none() && self.may_skip_by(filter);
+        let filters: Vec<Expr> = filters.iter().filter(is_pushed).cloned().collect();
         let stored = scan_stored(state, &self.at, &self.exposure, &columns, &filters)?;
         let scan = ShardScan {
             table: self.at.schema.name.to_string(),
             stored,
-            absent: Absent::of(&self.at),
+            absent: Absent::of(&self.at, self.row_scope.clone()),
             exposure: self.exposure.clone(),
             projection,
             combine: self.combine(),

@@ -27,6 +27,7 @@ pub fn take_tag(
         reach: Reach::Everybody,
         reads_tables: BTreeSet::new(),
         reads_tags: BTreeSet::new(),
+        reads_columns: BTreeSet::new(),
         value_type: rows.first().map_or(DataType::Null, |batch| {
             let value = batch.schema_ref().field_with_name("value");
             value.map_or(DataType::Null, |field| field.data_type().clone())

@@ -30,11 +30,13 @@ pub enum ObjectKind {
     TagRows = 10,
     /// The mark that a cluster keeps its objects here.
     Cluster = 11,
+    /// Records of the audit log.
+    Audit = 12,
 }
 
 impl ObjectKind {
     /// All kinds, by number.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Journal,
         Self::Pack,
         Self::TagManifest,
@@ -46,6 +48,7 @@ impl ObjectKind {
         Self::List,
         Self::TagRows,
         Self::Cluster,
+        Self::Audit,
     ];
 
     /// The number in the header.
@@ -72,6 +75,7 @@ impl ObjectKind {
             Self::List => "list",
             Self::TagRows => "tag rows",
             Self::Cluster => "cluster",
+            Self::Audit => "audit",
         }
     }
 }
@@ -89,11 +93,11 @@ mod tests {
     #[test]
     fn numbers_are_those_on_disk() {
         let numbers: Vec<u16> = ObjectKind::ALL.iter().map(|kind| kind.number()).collect();
-        assert_eq!(numbers, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
+        assert_eq!(numbers, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]);
         for kind in ObjectKind::ALL {
             assert_eq!(ObjectKind::from_number(kind.number()), Some(kind));
         }
         assert_eq!(ObjectKind::from_number(0), None);
-        assert_eq!(ObjectKind::from_number(12), None);
+        assert_eq!(ObjectKind::from_number(13), None);
     }
 }

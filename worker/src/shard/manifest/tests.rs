@@ -47,6 +47,7 @@ fn checkpoint() -> Checkpoint {
         identifiers: Vec::new(),
         keep_ids: false,
         patterns: Vec::new(),
+        sensitivity: Vec::new(),
         key: Vec::new(),
         version: None,
     };

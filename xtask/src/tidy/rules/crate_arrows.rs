@@ -18,7 +18,13 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("tagma-proto", &["tagma-core"]),
     ("tagma-engine", &["tagma-core"]),
     ("tagma-cells", &["tagma-core"]),
-    ("tagma-client", &["tagma-proto", "tagma-core"]),
+    ("tagma-auth", &["tagma-core"]),
+    ("tagma-audit", &["tagma-store", "tagma-core"]),
+    ("tagma-transport", &["tagma-proto", "tagma-core"]),
+    (
+        "tagma-client",
+        &["tagma-transport", "tagma-proto", "tagma-core"],
+    ),
     (FAKE_CLUSTER, &["tagma-proto", "tagma-core"]),
     // Nothing here reaches DataFusion or a server, so that a server can depend on it.
     (
@@ -51,6 +57,8 @@ const ARROWS: &[(&str, &[&str])] = &[
             "tagma-store",
             "tagma-core",
             "tagma-identity",
+            "tagma-auth",
+            "tagma-audit",
             "tagma-cells",
             "tagma-load",
         ],
@@ -63,6 +71,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "tagma-cells",
             "tagma-client",
             "tagma-demo",
+            "tagma-transport",
             "tagma-load",
             "tagma-proto",
             "tagma-sql",

@@ -23,6 +23,7 @@ const FENCES: &[Fence] = &[
             "crates/client/src/connection.rs",
             "crates/client/src/connection/",
             "crates/fake-cluster/",
+            "crates/transport/",
             "tests/",
         ]),
         instead: "stays in proto/, grpc/, raft/network/ and the client's connection; \
@@ -54,6 +55,7 @@ const FENCES: &[Fence] = &[
             "proto/build.rs",
             "coordinator/src/raft/log_store/",
             "crates/identity/src/file/",
+            "crates/cli/src/commands/access/saved_tokens.rs",
             "crates/cli/src/output/",
             "crates/demo/src/data_files.rs",
             "crates/load/src/export/",

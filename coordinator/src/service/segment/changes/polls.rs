@@ -11,7 +11,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use tagma_core::{ErrorKind, OneId, schema::Name};
+use tagma_core::{ErrorKind, OneId, access::Label, schema::Name};
 use tokio::{
     sync::{
         OwnedSemaphorePermit, Semaphore,
@@ -44,6 +44,14 @@ pub(super) struct SegmentPoll {
     pub(super) people: Arc<Vec<OneId>>,
 }
 
+/// A segment as some callers see it. Only callers who see the same people share polls.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct WatchedSegment {
+    pub(super) name: Name,
+    pub(super) label_limit: Label,
+    pub(super) row_scope: Option<String>,
+}
+
 /// The last look at a segment, told to all who watch it.
 type LatestPoll = Sender<Option<Result<SegmentPoll>>>;
 
@@ -55,7 +63,7 @@ pub(super) struct WatchPermit {
 /// Segments that are watched on this node.
 pub(crate) struct SegmentPolls {
     places: Arc<Semaphore>,
-    segments: Mutex<BTreeMap<Name, LatestPoll>>,
+    segments: Mutex<BTreeMap<WatchedSegment, LatestPoll>>,
 }
 
 impl SegmentPolls {
@@ -89,7 +97,7 @@ impl SegmentPolls {
     /// Exhausted where too many segments are watched.
     pub(super) fn join<F, R>(
         looks: &Arc<Self>,
-        segment: Name,
+        segment: WatchedSegment,
         look: F,
     ) -> Result<Receiver<Option<Result<SegmentPoll>>>>
     where
@@ -118,7 +126,7 @@ impl SegmentPolls {
         }
     }
 
-    async fn keep_looking<F, R>(self: Arc<Self>, segment: Name, told: LatestPoll, look: F)
+    async fn keep_looking<F, R>(self: Arc<Self>, segment: WatchedSegment, told: LatestPoll, look: F)
     where
         F: Fn(Option<(Moment, Instant)>) -> R,
         R: Future<Output = Result<SegmentPoll>>,
@@ -154,8 +162,12 @@ mod tests {
 
     use super::*;
 
-    fn name(text: &str) -> Name {
-        Name::new(text).expect("a name")
+    fn name(text: &str) -> WatchedSegment {
+        WatchedSegment {
+            name: Name::new(text).expect("a name"),
+            label_limit: Label::HIGHEST,
+            row_scope: None,
+        }
     }
 
     /// Joins those who watch a segment; looks are counted, and the third one fails.

@@ -18,7 +18,7 @@ use tokio::{
     time::{Instant, sleep_until, timeout_at},
 };
 
-use super::polls::{CLOCK_PACE, PACE, SegmentPoll, SegmentPolls, WatchPermit};
+use super::polls::{CLOCK_PACE, PACE, SegmentPoll, SegmentPolls, WatchPermit, WatchedSegment};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -64,7 +64,7 @@ impl SegmentService {
         since: Option<Moment>,
     ) -> Result<BoxStream<'static, Result<Moved>>> {
         let segment = Name::new(segment).map_err(|e| Error::wrap(ErrorKind::Invalid, &e))?;
-        self.check_standing(&segment)?;
+        self.check_standing(&segment).await?;
         let looks = &self.context().looks;
         let place = looks.place()?;
         let people = match since {
@@ -76,6 +76,13 @@ impl SegmentService {
         let look = move |last| {
             let (service, segment) = (service.clone(), looked_at.clone());
             async move { service.look(&segment, last).await }
+        };
+        let caller = &self.context().caller;
+        caller.note("segment", &segment);
+        let segment = WatchedSegment {
+            name: segment,
+            label_limit: caller.label_limit(),
+            row_scope: caller.row_scope().map(str::to_owned),
         };
         let watcher = Watcher {
             looks: SegmentPolls::join(looks, segment, look)?,
@@ -92,9 +99,9 @@ impl SegmentService {
         Ok(moments.take_until(leaving.cancelled_owned()).boxed())
     }
 
-    fn check_standing(&self, segment: &Name) -> Result<()> {
+    async fn check_standing(&self, segment: &Name) -> Result<()> {
         self.context().in_touch()?;
-        let catalog = self.context().catalog();
+        let catalog = Arc::clone(self.context().view().await.visible());
         let found = catalog.segment_at(segment.as_str(), catalog.applied);
         let (kind, message) = match found {
             Some(SegmentDefinition { standing: true, .. }) => return Ok(()),
@@ -124,7 +131,7 @@ impl SegmentService {
     /// The look after `last`.
     async fn look(&self, segment: &Name, last: Option<(Moment, Instant)>) -> Result<SegmentPoll> {
         let moment = self.next_moment(last).await?;
-        self.check_standing(segment)?;
+        self.check_standing(segment).await?;
         let people = self.people_at(segment, moment).await?;
         let people = Arc::new(people);
         Ok(SegmentPoll { moment, people })

@@ -22,6 +22,9 @@ const PEOPLE_MAX: usize = 1_000;
 /// Answers of one question: a cluster may have more saved segments than a question may write.
 const ANSWERS_MAX: usize = EXPRESSIONS_MAX * PEOPLE_MAX;
 
+/// People whom the audit record of one request names.
+const NOTED_PEOPLE_MAX: usize = 100;
+
 /// What a name means, and where that person is.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Membership {
@@ -91,6 +94,13 @@ impl SegmentService {
         let sets = PersonSetQuery::new(self.context(), &point, &exprs, &[]).await?;
         let oneids: Vec<OneId> = meant.iter().flatten().flatten().copied().collect();
         let found = sets.ask(self.context(), &point, &oneids).await?;
+        let viewed = found.keys().map(ToString::to_string);
+        let caller = &self.context().caller;
+        caller.note("people", found.len());
+        caller.note(
+            "oneids",
+            viewed.take(NOTED_PEOPLE_MAX).collect::<Vec<_>>().join(","),
+        );
         let people = meant.into_iter().map(|meant| match meant {
             Err(problem) => Membership::NoName(problem),
             Ok(oneid) => match oneid.and_then(|oneid| Some((oneid, found.get(&oneid)?))) {
@@ -123,7 +133,7 @@ impl SegmentService {
         let identity = IdentityService::new(self.context().clone());
         let mut meant = Vec::with_capacity(names.len());
         for name in names {
-            meant.push(match identity.person(name, point.index).await {
+            meant.push(match identity.any_person(name, point.index).await {
                 Ok(oneid) => Ok(Some(oneid)),
                 Err(error) => match error.kind() {
                     ErrorKind::NotFound => Ok(None),

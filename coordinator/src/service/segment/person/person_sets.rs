@@ -49,7 +49,7 @@ impl PersonSetQuery {
         // Everybody stands first: a question has at least one set.
         let mut asked = vec![&Expr::All];
         for set in sets {
-            places.push(match point.bind(&[set]) {
+            places.push(match point.bind_saved(&[set]) {
                 Ok(_) => {
                     asked.push(set);
                     Ok(asked.len() - 1)
@@ -57,7 +57,7 @@ impl PersonSetQuery {
                 Err(error) => Err(error.to_string()),
             });
         }
-        let mut bound = point.bind(&asked)?;
+        let mut bound = point.bind_saved(&asked)?;
         let slots = point.add_tags(&mut bound, tags)?;
         let slots = slots.into_iter().map(|slot| slot as usize).collect();
         let mut question = selections::question(context, point, &bound).await;
@@ -90,7 +90,12 @@ impl PersonSetQuery {
         people.dedup();
         let with_values = !self.slots.is_empty();
         let found = context.router.people(&self.question, &people, with_values);
-        let alive = found.await?.into_iter().filter(|(_, sets)| sets.alive);
+        // The first set is everybody within the caller's row scope.
+        let is_visible = |sets: &PersonSets| sets.alive && sets.holds.first() == Some(&Ok(true));
+        let alive = found
+            .await?
+            .into_iter()
+            .filter(|(_, sets)| is_visible(sets));
         Ok(alive
             .map(|(person, sets)| (person, self.answers(&sets)))
             .collect())

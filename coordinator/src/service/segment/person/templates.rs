@@ -2,7 +2,7 @@
 
 use tagma_core::{
     ErrorKind, LogIndex, OneId,
-    catalog::{Command, RequestId},
+    catalog::{Command, DataObject, RequestId},
     schema::{Name, TemplateDefinition},
     segment::{Expr, nearest},
 };
@@ -37,6 +37,9 @@ impl CatalogService {
         request: Option<RequestId>,
     ) -> Result<LogIndex> {
         let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        self.context
+            .authorize_change(DataObject::Template(name.clone()))
+            .await?;
         let command = Command::DeleteTemplate { name };
         self.context.reaches(command.level()).await;
         let applied = propose_accepted(&self.context.raft, command, request).await?;
@@ -69,10 +72,7 @@ pub(super) async fn fitting(
         return Ok(Fitting::default());
     }
     // Whom a template fits does not depend on who looks.
-    let point = ReadPoint {
-        zone: point.cluster_zone.clone(),
-        ..point.clone()
-    };
+    let point = point.clone().in_zone(point.cluster_zone.clone());
     let sets: Vec<Expr> = templates.iter().map(|known| known.expr.clone()).collect();
     let sets = PersonSetQuery::new(context, &point, &sets, &[]).await?;
     let found = sets.ask(context, &point, &[person]).await?;

@@ -32,6 +32,9 @@ pub(super) struct ColumnAnswer {
     /// What its values look like; absent: nothing is said.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) pattern: Option<String>,
+    /// Absent if none is declared.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) sensitivity: Option<String>,
 }
 
 impl From<&Table> for TableAnswer {
@@ -44,6 +47,7 @@ impl From<&Table> for TableAnswer {
             name: column.name.clone(),
             r#type: column.r#type.clone(),
             pattern: text(&column.pattern),
+            sensitivity: text(&column.sensitivity),
         });
         Self {
             name: table.name.clone(),

@@ -77,7 +77,7 @@ pub(crate) async fn run(connection: &Connection, console: &mut Console) -> Resul
 }
 
 async fn ask(connection: &Connection) -> Result<Answer, Failure> {
-    let listed = connection.list_tables(ListTablesRequest {}).await?;
+    let listed = connection.list_tables(ListTablesRequest::default()).await?;
     let kept = connection
         .list_quality(ListQualityRequest::default())
         .await?;

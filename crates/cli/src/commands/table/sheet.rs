@@ -68,6 +68,20 @@ pub(super) fn patterns(table: &TableAnswer, last: Option<&LoadAnswer>) -> Option
     has_any.then_some(grid)
 }
 
+/// The columns that declare a sensitivity; `None` if there are none.
+pub(super) fn sensitivities(table: &TableAnswer) -> Option<Grid> {
+    let mut grid = Grid::new(&["column", "sensitivity"]);
+    for column in &table.columns {
+        if let Some(level) = &column.sensitivity {
+            grid.row([column.name.clone(), level.clone()]);
+        }
+    }
+    let mut columns = table.columns.iter();
+    columns
+        .any(|column| column.sensitivity.is_some())
+        .then_some(grid)
+}
+
 fn meaning(table: &TableAnswer, column: &ColumnAnswer) -> String {
     let is = |named: &Option<String>| named.as_ref() == Some(&column.name);
     let roles = [

@@ -37,7 +37,11 @@ pub(crate) async fn run(
     }
     let last = answer.loads.first();
     console.grid(&sheet::columns(&answer.table, last))?;
-    if let Some(grid) = sheet::patterns(&answer.table, last) {
+    let patterns = sheet::patterns(&answer.table, last);
+    for grid in patterns
+        .into_iter()
+        .chain(sheet::sensitivities(&answer.table))
+    {
         console.line("")?;
         console.grid(&grid)?;
     }
@@ -63,7 +67,7 @@ pub(crate) async fn run(
 }
 
 async fn ask(name: &str, connection: &Connection) -> Result<Answer, Failure> {
-    let listed = connection.list_tables(ListTablesRequest {}).await?;
+    let listed = connection.list_tables(ListTablesRequest::default()).await?;
     let name = name.to_lowercase();
     let Some(table) = listed.tables.iter().find(|table| table.name == name) else {
         let message = format!("table `{name}` does not exist; see `tagma table list`");

@@ -110,6 +110,8 @@ impl Catalog {
             Command::SkipEntry(skip) => self.skip_entry(index, skip),
             Command::SettleSkipped { entry } => self.settle_skipped(*entry),
             Command::RaiseLevel { level } => self.raise_level(*level),
+            Command::Scale(change) => self.scale(change),
+            Command::ChangeAccounts(change) => self.accounts.apply(change, self.stamp),
         }
     }
 

@@ -15,6 +15,7 @@ mod quality;
 mod removal;
 mod reresolve;
 mod retention;
+mod scaling;
 mod shards;
 mod skipped;
 mod tag_deletion;

@@ -185,6 +185,7 @@ fn tables_of_tagmas_own_cannot_be_declared() {
             identifiers: vec![],
             keep_ids: false,
             patterns: Vec::new(),
+            sensitivity: Vec::new(),
             key: Vec::new(),
             version: None,
         };

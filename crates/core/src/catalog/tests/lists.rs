@@ -52,6 +52,7 @@ fn a_frozen_segment_never_changes() {
         panic!("another command");
     };
     frozen.list.frozen = Some(Frozen {
+        label: None,
         index: LogIndex(1),
         as_of: crate::id::AsOf(7),
         expr: "TRUE".to_owned(),

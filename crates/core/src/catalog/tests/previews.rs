@@ -60,6 +60,7 @@ fn world() -> (Log, BTreeMap<Name, SqlReads>) {
     let of_sum = SqlReads {
         tables: BTreeSet::from([name("orders")]),
         tags: BTreeSet::from([name("base")]),
+        ..SqlReads::default()
     };
     (log, BTreeMap::from([(name("sum"), of_sum)]))
 }

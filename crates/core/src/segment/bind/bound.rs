@@ -9,6 +9,7 @@ use crate::{
         tree::Expr,
         warning::Warning,
     },
+    time,
 };
 
 /// Several sets over one list of tags: the steps of a waterfall, the leaves of an explanation.
@@ -24,6 +25,20 @@ pub struct Bound {
     pub as_of: AsOf,
     /// What is probably not meant.
     pub warnings: Vec<Warning>,
+    /// The caller's row scope. It is not yet intersected with `predicates`.
+    pub within: Option<Predicate>,
+}
+
+/// A caller's row scope, with a time and a time zone that the caller cannot choose.
+pub struct RowScope<'a> {
+    /// The people whom the caller may see.
+    pub expr: &'a Expr,
+    /// Resolves its names, which the caller need not be able to see.
+    pub names: &'a dyn Scope,
+    /// What `now()` means in it.
+    pub as_of: AsOf,
+    /// IANA name of its calendar's zone.
+    pub zone: &'a str,
 }
 
 impl Bound {
@@ -36,6 +51,7 @@ impl Bound {
             rows: self.rows.clone(),
             as_of: self.as_of,
             warnings: Vec::new(),
+            within: self.within.clone(),
         }
     }
 
@@ -96,20 +112,48 @@ pub fn bind_each(
     as_of: AsOf,
     zone: &str,
 ) -> Result<Bound, BindError> {
-    let Some((_, first)) = exprs.first() else {
+    bind_within(exprs, None, as_of, zone)
+}
+
+/// As [`bind_each`], with a row scope bound against the same list of tags.
+///
+/// # Errors
+/// [`BindError`]. That of a row scope does not say what is wrong with it.
+pub fn bind_within(
+    exprs: &[(&Expr, &dyn Scope)],
+    row_scope: Option<&RowScope<'_>>,
+    as_of: AsOf,
+    zone: &str,
+) -> Result<Bound, BindError> {
+    let first = exprs.first().map(|(_, names)| *names);
+    let Some(first) = first.or(row_scope.map(|row_scope| row_scope.names)) else {
         return Ok(Bound {
             predicates: Vec::new(),
             tags: Vec::new(),
             rows: RowPlan::default(),
             as_of,
             warnings: Vec::new(),
+            within: None,
         });
     };
-    let mut binder = Binder::new(*first, as_of, zone)?;
+    let mut binder = Binder::new(first, as_of, zone)?;
     let mut predicates = Vec::with_capacity(exprs.len());
     for (expr, scope) in exprs {
         binder.scope = *scope;
         predicates.push(binder.root(expr)?);
+    }
+    let mut within = None;
+    if let Some(row_scope) = row_scope {
+        binder.scope = row_scope.names;
+        binder.as_of = row_scope.as_of;
+        binder.rows.stop_sharing();
+        binder.zone = time::zone(row_scope.zone).map_err(BindError::Zone)?;
+        binder.outermost = binder.zone;
+        within = Some(
+            binder
+                .root(row_scope.expr)
+                .map_err(|_| BindError::RowScope)?,
+        );
     }
     let (tags, rows) = binder.into_inputs();
     Ok(Bound {
@@ -118,5 +162,6 @@ pub fn bind_each(
         rows,
         as_of,
         warnings: Vec::new(),
+        within,
     })
 }

@@ -24,6 +24,12 @@ pub enum BindError {
     /// `as_of` or its local day is outside years 1 to 9999.
     #[error("invalid `as_of`")]
     AsOf(#[source] TimeError),
+    /// The caller's row scope cannot be bound. Its names may be hidden from the caller.
+    #[error(
+        "your row scope cannot be evaluated at this log index: use a newer index, or ask an admin \
+         to correct the scope"
+    )]
+    RowScope,
     /// No such tag.
     #[error("tag `{name}` does not exist{}", hint(nearest.as_deref()))]
     UnknownTag {
@@ -150,7 +156,9 @@ impl BindError {
             Self::Type { fragment, .. } | Self::Literal { fragment, .. } => {
                 place::of_fragment(text, fragment)
             }
-            Self::Tree(_) | Self::Zone(_) | Self::AsOf(_) | Self::Selections => None,
+            Self::Tree(_) | Self::Zone(_) | Self::AsOf(_) | Self::Selections | Self::RowScope => {
+                None
+            }
         }
     }
 }

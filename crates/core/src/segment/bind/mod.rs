@@ -21,7 +21,7 @@ mod simplify;
 mod timeline;
 mod value;
 
-pub use self::bound::{Bound, bind, bind_each, bind_many};
+pub use self::bound::{Bound, RowScope, bind, bind_each, bind_many, bind_within};
 pub use self::error::BindError;
 pub use self::scope::{SavedSegment, Scope};
 

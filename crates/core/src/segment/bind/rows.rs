@@ -34,6 +34,13 @@ pub(super) struct RowBinding {
     known: BTreeMap<(usize, String, &'static str), usize>,
 }
 
+impl RowBinding {
+    /// Stops later subqueries from reusing earlier ones, as is needed when `now()` changes.
+    pub(super) fn stop_sharing(&mut self) {
+        self.known.clear();
+    }
+}
+
 impl Binder<'_> {
     /// A subquery, or a column in one.
     pub(super) fn of_rows(&mut self, scalar: &Scalar) -> Result<Node, BindError> {

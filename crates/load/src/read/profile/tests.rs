@@ -79,6 +79,7 @@ fn profiler_with(patterns: Vec<(Name, String)>) -> FileProfiler {
         identifiers: vec![(name("mobile_number"), name("phone"))],
         keep_ids: false,
         patterns,
+        sensitivity: Vec::new(),
         key: Vec::new(),
         version: None,
     };

@@ -164,6 +164,7 @@ impl Scope for World {
             identifiers: Vec::new(),
             keep_ids: false,
             patterns: Vec::new(),
+            sensitivity: Vec::new(),
             key,
             version: None,
         })

@@ -1,0 +1,246 @@
+//! The tower layer that admits or rejects each request, and records it.
+
+use std::{
+    convert::Infallible,
+    net::IpAddr,
+    sync::Arc,
+    task::{self, Poll},
+    time::Duration,
+};
+
+use bytes::Bytes;
+use futures::{FutureExt, future::BoxFuture};
+use http::{HeaderMap, HeaderValue, Request, Response, header::AUTHORIZATION, request::Parts};
+use tagma_core::{ErrorKind, ErrorReason};
+use tagma_proto::from_status;
+use tonic::{Code, Status, body::Body, service::Routes, transport::server::TcpConnectInfo};
+use tower::{Service, ServiceExt, layer::layer_fn};
+
+use super::{
+    super::{convert::status, forward::FORWARDED, relay::RELAYED},
+    body::{GuardedBody, SlowQueryTimer},
+    rules::{Requirement, Rule},
+};
+use crate::{
+    error::{Error, Result},
+    service::{AuditTrail, Caller, Context, Identity, access::Access},
+};
+
+/// Carries the client's address when a request is forwarded to the leader.
+const CLIENT_ADDRESS: &str = "tagma-client-address";
+
+const REQUEST_ID: &str = "x-request-id";
+
+/// The one public RPC that workers call. They have a node certificate and no token.
+const CALLED_BY_WORKERS: &str = "CatalogService/ListTables";
+
+/// The one RPC that works without a leader, because operators need it most then.
+const WORKS_WITHOUT_LEADER: &str = "ClusterService/Status";
+
+/// How often the credentials of an open stream are checked again.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Who can reach a set of routes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::grpc) enum Port {
+    /// Any client.
+    Public,
+    /// Only nodes of the cluster, if authentication is on.
+    Internal,
+}
+
+#[derive(Clone)]
+struct Guard {
+    context: Context,
+    port: Port,
+    slow_query: Option<Duration>,
+}
+
+#[derive(Clone)]
+struct Guarded<S> {
+    guard: Arc<Guard>,
+    inner: S,
+}
+
+/// The same routes behind the guard.
+pub(in crate::grpc) fn guarded(
+    routes: Routes,
+    context: &Context,
+    port: Port,
+    slow_query: Option<Duration>,
+) -> Routes {
+    let guard = Arc::new(Guard {
+        context: context.clone(),
+        port,
+        slow_query,
+    });
+    let layer = layer_fn(move |inner| Guarded {
+        guard: Arc::clone(&guard),
+        inner,
+    });
+    Routes::from(routes.into_axum_router().layer(layer))
+}
+
+impl<S, B, R> Service<Request<B>> for Guarded<S>
+where
+    S: Service<Request<B>, Response = Response<R>, Error = Infallible> + Clone + Send + 'static,
+    S::Future: Send,
+    B: Send + 'static,
+    R: http_body::Body<Data = Bytes> + Send + 'static,
+    R::Error: Into<tower::BoxError>,
+{
+    type Response = Response<Body>;
+    type Error = Infallible;
+    type Future = BoxFuture<'static, Result<Response<Body>, Infallible>>;
+
+    fn poll_ready(&mut self, _: &mut task::Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: Request<B>) -> Self::Future {
+        let (guard, inner) = (Arc::clone(&self.guard), self.inner.clone());
+        let (mut parts, body) = request.into_parts();
+        Box::pin(async move {
+            let rule = Rule::of(parts.uri.path());
+            let caller = match guard.admit(rule, &mut parts).await {
+                Ok(caller) => caller,
+                Err(error) => return Ok(status(error).into_http()),
+            };
+            let timer = guard.slow_query.zip(rule).map(|(threshold, rule)| {
+                let request_id = request_id(&parts.headers);
+                SlowQueryTimer::start(threshold, rule.action(), request_id, Arc::clone(&caller))
+            });
+            let authorization = parts.headers.get(AUTHORIZATION).cloned();
+            parts.extensions.insert(Arc::clone(&caller));
+            let Ok(response) = inner.oneshot(Request::from_parts(parts, body)).await;
+            let response = response.map(Body::new);
+            if let Err(error) = caller.record_outcome(failure(response.headers())).await {
+                return Ok(status(error).into_http());
+            }
+            let timer = timer.filter(SlowQueryTimer::has_query);
+            let revoked = caller.principal().is_some();
+            let revoked = revoked.then(|| guard.revoked(caller, authorization).boxed());
+            Ok(response.map(|body| GuardedBody::wrap(body, revoked, timer)))
+        })
+    }
+}
+
+impl Guard {
+    /// The caller of a request, if it may make it. A rejection is recorded.
+    async fn admit(&self, rule: Option<Rule>, request: &mut Parts) -> Result<Arc<Caller>> {
+        let Some(access) = &self.context.access else {
+            return Ok(Arc::default());
+        };
+        // A relayed request comes from a node, but all of its headers are a client's.
+        let is_relayed = request.headers.remove(RELAYED).is_some();
+        let is_internal = self.port == Port::Internal && !is_relayed;
+        let Some(rule) = rule.filter(|rule| rule.requirement != Requirement::Nodes) else {
+            let message = "this port does not serve the requested method";
+            return Err(Error::new(ErrorKind::Incompatible, message));
+        };
+        let is_forwarded = is_internal && request.headers.contains_key(FORWARDED);
+        let authorization = request.headers.get(AUTHORIZATION).cloned();
+        let is_worker = rule.action() == CALLED_BY_WORKERS && authorization.is_none();
+        if is_internal && is_worker {
+            return Ok(Arc::default());
+        }
+        let address = client_address(request, is_forwarded);
+        let trail = (!is_forwarded).then(|| AuditTrail {
+            access: Arc::clone(access),
+            action: rule.action(),
+            request_id: request_id(&request.headers),
+            category: rule.audit,
+        });
+        let Requirement::Needs(permissions) = rule.requirement else {
+            return Ok(Arc::new(Caller::new(Identity::Anonymous, address, trail)));
+        };
+        if rule.action() != WORKS_WITHOUT_LEADER {
+            self.context.has_current_accounts().await?;
+        }
+        let (identity, mut verdict) = match self.identify(access, authorization.as_ref()).await {
+            Ok(identity) => (identity, Ok(())),
+            Err(error) if error.reason() == Some(ErrorReason::CredentialsMissing) => {
+                return Err(error);
+            }
+            Err(error) => (Identity::Anonymous, Err(error)),
+        };
+        let caller = Caller::new(identity, address, trail);
+        verdict =
+            verdict.and_then(|()| permissions.iter().try_for_each(|one| caller.require(*one)));
+        let Err(error) = verdict else {
+            return Ok(Arc::new(caller));
+        };
+        if let Some(reason) = error.reason() {
+            caller.note("reason", reason.name());
+        }
+        if matches!(
+            error.kind(),
+            ErrorKind::Unauthenticated | ErrorKind::PermissionDenied
+        ) {
+            caller.record_outcome(Some(error.kind())).await?;
+        }
+        Err(error)
+    }
+
+    async fn identify(&self, access: &Access, header: Option<&HeaderValue>) -> Result<Identity> {
+        let header = header.map(|value| value.to_str().unwrap_or("invalid"));
+        let catalog = self.context.catalog();
+        let principal = access.authenticator.authenticate(&catalog, header).await?;
+        Ok(Identity::Known(principal))
+    }
+
+    /// Completes when the credentials of an open response no longer allow what they did.
+    async fn revoked(self: Arc<Self>, caller: Arc<Caller>, header: Option<HeaderValue>) -> Status {
+        loop {
+            tokio::time::sleep(RECHECK_INTERVAL).await;
+            if let Err(error) = self.recheck(&caller, header.as_ref()).await {
+                return status(error);
+            }
+        }
+    }
+
+    async fn recheck(&self, caller: &Caller, header: Option<&HeaderValue>) -> Result<()> {
+        let Some(access) = &self.context.access else {
+            return Ok(());
+        };
+        self.context.in_touch()?;
+        match self.identify(access, header).await? {
+            Identity::Known(now) if Some(&now) == caller.principal() => Ok(()),
+            _ => {
+                let message = "your permissions changed during the call: call again";
+                Err(Error::new(ErrorKind::Unavailable, message))
+            }
+        }
+    }
+}
+
+/// The client's address. It is also put into the header that forwarding passes on, replacing
+/// whatever the client sent there.
+fn client_address(request: &mut Parts, is_forwarded: bool) -> Option<IpAddr> {
+    if is_forwarded {
+        return request
+            .headers
+            .get(CLIENT_ADDRESS)?
+            .to_str()
+            .ok()?
+            .parse()
+            .ok();
+    }
+    request.headers.remove(CLIENT_ADDRESS);
+    let connection = request.extensions.get::<TcpConnectInfo>()?;
+    let address = connection.remote_addr()?.ip().to_canonical();
+    let value = HeaderValue::try_from(address.to_string()).ok()?;
+    request.headers.insert(CLIENT_ADDRESS, value);
+    Some(address)
+}
+
+fn request_id(headers: &HeaderMap) -> String {
+    let id = headers.get(REQUEST_ID).and_then(|id| id.to_str().ok());
+    id.unwrap_or_default().to_owned()
+}
+
+/// The kind of error of a call that failed before its first response message.
+fn failure(headers: &HeaderMap) -> Option<ErrorKind> {
+    let status = Status::from_header_map(headers).filter(|status| status.code() != Code::Ok)?;
+    Some(from_status(&status).kind)
+}

@@ -1,0 +1,14 @@
+//! The layer in front of every RPC: authentication, the RPC's permission, the audit record and the
+//! slow-query log.
+//!
+//! What a caller sees within a permitted call is decided in `service::authz`.
+
+mod body;
+mod layer;
+mod per_caller;
+mod rules;
+mod subjects;
+
+pub(super) use self::layer::{Port, guarded};
+pub(super) use self::per_caller::{PerCaller, caller};
+pub(super) use self::subjects::note_subject;

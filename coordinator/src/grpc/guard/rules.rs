@@ -1,0 +1,193 @@
+//! Who may call each RPC, and how the audit log records it. An RPC without a rule is rejected.
+
+use std::{collections::HashMap, sync::LazyLock};
+
+use tagma_audit::Category;
+use tagma_core::access::Permission::{
+    self, Audit, Backup, Browse, Count, Define, DefineSegments, EditIdentity, Export, ListMembers,
+    Load, Lookup, ManageAccess, Operate, Reveal, Sql,
+};
+
+use self::Requirement::{Anyone, Needs, Nodes};
+
+/// What a caller needs for an RPC.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Requirement {
+    /// Nothing: this is how credentials are obtained.
+    Anyone,
+    /// Valid credentials and all of these permissions. The use case may require more, depending on
+    /// the request.
+    Needs(&'static [Permission]),
+    /// A node certificate: the RPC is served only on the internal port, beside the guard.
+    Nodes,
+}
+
+/// The rule of one RPC.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Rule {
+    /// `/package.Service/Method`.
+    path: &'static str,
+    pub(super) requirement: Requirement,
+    /// `None`: only denials are recorded.
+    pub(super) audit: Option<Category>,
+}
+
+impl Rule {
+    /// The rule for a request path.
+    pub(super) fn of(path: &str) -> Option<Self> {
+        static BY_PATH: LazyLock<HashMap<&str, Rule>> =
+            LazyLock::new(|| RULES.iter().map(|rule| (rule.path, *rule)).collect());
+        BY_PATH.get(path).copied()
+    }
+
+    /// `Service/Method`.
+    pub(super) fn action(&self) -> &'static str {
+        self.path.rsplit('.').next().unwrap_or(self.path)
+    }
+}
+
+macro_rules! rules {
+    ($($service:literal { $($($method:ident)+ => $requirement:expr, $audit:expr;)+ })+) => {
+        &[$($($(Rule {
+            path: concat!("/", $service, "/", stringify!($method)),
+            requirement: $requirement,
+            audit: $audit,
+        },)+)+)+]
+    };
+}
+
+const RULES: &[Rule] = rules! {
+    "tagma.segment.v1.SegmentService" {
+        Count Diff => Needs(&[Count]), None;
+        Members => Needs(&[ListMembers]), Some(Category::Export);
+        Watch => Needs(&[Export]), Some(Category::Export);
+        Contains ContainsMany => Needs(&[Lookup]), Some(Category::View);
+        Explain => Needs(&[Browse]), Some(Category::View);
+        Parse Print => Needs(&[Browse]), None;
+    }
+    "tagma.segment.v1.ListService" {
+        ListLists => Needs(&[Browse]), None;
+        WriteList DeleteList => Needs(&[DefineSegments]), Some(Category::Change);
+        FreezeSegment => Needs(&[DefineSegments, Count]), Some(Category::Change);
+    }
+    "tagma.insight.v1.InsightService" {
+        Distribution Tgi Compare Funnel Retention => Needs(&[Count]), Some(Category::View);
+    }
+    "tagma.sql.v1.SqlService" {
+        Query => Needs(&[Sql]), Some(Category::Export);
+    }
+    "arrow.flight.protocol.FlightService" {
+        Handshake => Anyone, Some(Category::Login);
+        DoGet => Needs(&[Sql]), Some(Category::Export);
+        ListFlights GetFlightInfo PollFlightInfo GetSchema DoPut DoExchange DoAction ListActions
+            => Needs(&[Sql]), None;
+    }
+    "tagma.identity.v1.IdentityService" {
+        Resolve Explain => Needs(&[Lookup]), Some(Category::View);
+        Merge Unmerge Lift Unbind Release Reresolve => Needs(&[EditIdentity]),
+            Some(Category::Change);
+    }
+    "tagma.profile.v1.ProfileService" {
+        Profile => Needs(&[Lookup]), Some(Category::View);
+        ListTemplates => Needs(&[Browse]), None;
+        DeleteTemplate => Needs(&[Define]), Some(Category::Change);
+    }
+    "tagma.ingest.v1.IngestService" {
+        OpenLoad CloseLoad OpenProducer Stream UndoLoad => Needs(&[Load]),
+            Some(Category::Change);
+        Write AwaitMerges ListLoads ListProducers => Needs(&[Load]), None;
+    }
+    "tagma.ingest.v1.DeadLetterService" {
+        ListDeadLetters => Needs(&[Load, Reveal]), Some(Category::Reveal);
+        ReplayDeadLetters => Needs(&[Load, Reveal]), Some(Category::Change);
+    }
+    "tagma.ingest.v1.QualityService" {
+        ListQuality => Needs(&[Browse]), None;
+    }
+    "tagma.catalog.v1.CatalogService" {
+        ListTables ListIdentifierTypes ListSegments => Needs(&[Browse]), None;
+        Plan => Needs(&[Browse, Count]), Some(Category::View);
+        Apply => Needs(&[Browse]), Some(Category::Change);
+        DeleteSegment => Needs(&[DefineSegments]), Some(Category::Change);
+    }
+    "tagma.tag.v1.TagService" {
+        List Show ListRuns => Needs(&[Browse]), None;
+        Run CancelRun Rollback Delete => Needs(&[Define]), Some(Category::Change);
+    }
+    "tagma.cluster.v1.ClusterService" {
+        Status => Needs(&[]), None;
+        AddCoordinator RemoveCoordinator DrainWorker RemoveWorker SetReplication SkipEntry Scale
+            => Needs(&[Operate]), Some(Category::Change);
+    }
+    "tagma.cluster.v1.BackupService" {
+        BeginBackup EndBackup => Needs(&[Backup]), Some(Category::Change);
+        ExtendBackup => Needs(&[Backup]), None;
+        ReadObject => Needs(&[Backup]), Some(Category::View);
+    }
+    "tagma.access.v1.AuthService" {
+        Login => Anyone, Some(Category::Login);
+        WhoAmI => Needs(&[]), None;
+        Logout ChangePassword => Needs(&[]), Some(Category::Change);
+    }
+    "tagma.access.v1.AccessService" {
+        ListTokens => Needs(&[]), None;
+        CreateToken RevokeToken => Needs(&[]), Some(Category::Change);
+        ListUsers => Needs(&[ManageAccess]), None;
+        CreateUser UpdateUser DeleteUser => Needs(&[ManageAccess]), Some(Category::Change);
+    }
+    "tagma.access.v1.AuditService" {
+        ListAuditRecords VerifyAuditLog => Needs(&[Audit]), Some(Category::View);
+    }
+    "grpc.reflection.v1.ServerReflection" {
+        ServerReflectionInfo => Needs(&[]), None;
+    }
+    "grpc.reflection.v1alpha.ServerReflection" {
+        ServerReflectionInfo => Needs(&[]), None;
+    }
+    "tagma.cluster.v1.RegistryService" {
+        Register Heartbeat CommitManifest Join => Nodes, None;
+    }
+    "tagma.journal.v1.JournalService" {
+        Tail => Nodes, None;
+    }
+    "tagma.raft.v1.RaftService" {
+        Vote AppendEntries InstallSnapshot TransferLeader ReadIndex => Nodes, None;
+    }
+    "tagma.shard.v1.ShardService" {
+        Count Tally Members Person People RecentRows Identifiers CollectRows FindUnsettled
+            DeadLetters HoldPeople SqlPart RunTags => Nodes, None;
+    }
+};
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use prost::Message;
+    use prost_types::FileDescriptorSet;
+
+    use super::*;
+
+    #[test]
+    fn every_rpc_of_the_descriptors_has_exactly_one_rule() {
+        let files = FileDescriptorSet::decode(tagma_proto::DESCRIPTORS).expect("descriptors");
+        let mut declared = BTreeSet::new();
+        for file in &files.file {
+            for service in &file.service {
+                let path = |method| format!("/{}.{}/{method}", file.package(), service.name());
+                declared.extend(service.method.iter().map(|method| path(method.name())));
+            }
+        }
+        let paths = RULES.iter().map(|rule| rule.path.to_owned());
+        let mut ruled: Vec<String> = paths.filter(|path| path.starts_with("/tagma.")).collect();
+        ruled.sort();
+        assert_eq!(ruled, Vec::from_iter(declared));
+    }
+
+    #[test]
+    fn only_logging_in_needs_no_credentials() {
+        let open = RULES.iter().filter(|rule| rule.requirement == Anyone);
+        let open: Vec<&str> = open.map(Rule::action).collect();
+        assert_eq!(open, ["FlightService/Handshake", "AuthService/Login"]);
+    }
+}

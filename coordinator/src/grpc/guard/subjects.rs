@@ -1,0 +1,80 @@
+//! The fields of requests and responses that say, in the audit log, what a change was about.
+//!
+//! Only fields that cannot contain an identifier value or a secret are listed.
+
+use std::any::Any;
+
+use tagma_proto::pb::{
+    catalog::v1 as catalog, cluster::v1 as cluster, identity::v1 as identity, ingest::v1 as ingest,
+    profile::v1 as profile, segment::v1 as segment, tag::v1 as tag,
+};
+
+use crate::service::Caller;
+
+/// Notes the listed fields of `$message`, if it has one of the listed types.
+macro_rules! note_fields {
+    ($caller:ident, $message:ident; $($type:ty => $($field:ident)+;)+) => {$(
+        if let Some(message) = $message.downcast_ref::<$type>() {
+            $($caller.note(stringify!($field), &message.$field);)+
+        }
+    )+};
+}
+
+/// Adds what a request or response is about to the caller's audit record.
+pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
+    note_fields! { caller, message;
+        catalog::ApplyRequest => prune;
+        catalog::ApplyResponse => log_index;
+        catalog::DeleteSegmentRequest => name;
+        cluster::AddCoordinatorRequest => address learner replaces;
+        cluster::BeginBackupResponse => backup;
+        cluster::DrainWorkerRequest => worker undo;
+        cluster::EndBackupRequest => backup;
+        cluster::RemoveCoordinatorRequest => node;
+        cluster::RemoveWorkerRequest => worker;
+        cluster::SetReplicationRequest => holders;
+        cluster::SkipEntryRequest => entry_log_index settled;
+        identity::LiftResponse => oneid other_oneid log_index;
+        identity::MergeResponse => survivor_oneid loser_oneid log_index;
+        identity::ReleaseResponse => log_index;
+        identity::ReresolveResponse => begun_log_index;
+        identity::UnbindResponse => oneid log_index;
+        identity::UnmergeResponse => oneid holder_oneid log_index;
+        ingest::CloseLoadRequest => producer;
+        ingest::OpenLoadRequest => table file;
+        ingest::OpenProducerRequest => name;
+        ingest::OpenProducerResponse => producer;
+        ingest::ReplayDeadLettersRequest => table load;
+        ingest::UndoLoadRequest => producer;
+        profile::DeleteTemplateRequest => name;
+        segment::DeleteListRequest => name;
+        segment::FreezeSegmentRequest => name;
+        segment::ListHeader => name;
+        tag::CancelRunRequest => run;
+        tag::DeleteRequest => name;
+        tag::RollbackRequest => name version;
+        tag::RunResponse => run;
+    }
+    if let Some(request) = message.downcast_ref::<tag::RunRequest>() {
+        caller.note("tags", request.names.join(","));
+    }
+    if let Some(size) = message
+        .downcast_ref::<cluster::ScaleRequest>()
+        .and_then(|r| r.size)
+    {
+        for (role, count) in [
+            ("coordinators", size.coordinators),
+            ("workers", size.workers),
+        ] {
+            count.into_iter().for_each(|count| caller.note(role, count));
+        }
+    }
+    if let Some(response) = message.downcast_ref::<catalog::ApplyResponse>() {
+        let changes = response
+            .changes
+            .iter()
+            .filter(|one| one.change != "unchanged");
+        let changes = changes.map(|one| format!("{} {} {}", one.change, one.document, one.name));
+        caller.note("changes", changes.collect::<Vec<_>>().join(", "));
+    }
+}

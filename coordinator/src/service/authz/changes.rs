@@ -1,0 +1,156 @@
+//! Which definitions a caller may change: visible ones that no row scope depends on.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use tagma_core::{
+    AsOf, ErrorKind,
+    access::Permission,
+    catalog::{ApplyDocuments, Catalog, DataObject, DefinitionKind},
+    segment::{bind, parse, print},
+};
+
+use super::view::{View, described};
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    query::CatalogScope,
+    service::{Context, ExpressionInput},
+};
+
+impl Context {
+    /// Validates a row scope, and returns its canonical text.
+    ///
+    /// # Errors
+    /// Invalid if it is not a segment expression over existing definitions.
+    pub(crate) async fn check_scope(&self, expression: &str) -> Result<String> {
+        let invalid = |problem: String| {
+            Error::new(ErrorKind::Invalid, format!("invalid row scope: {problem}"))
+        };
+        let expr = ExpressionInput::Text(expression.to_owned()).read();
+        let expr = expr.map_err(|error| invalid(error.to_string()))?;
+        let (view, zone) = (self.view().await, self.cluster()?.zone);
+        let names = CatalogScope::new(view.visible(), view.visible().applied, &zone);
+        let bound = bind(&expr, &names, AsOf(now_micros()), &zone);
+        bound.map_err(|error| invalid(tagma_core::error::chain(&error)))?;
+        Ok(print(&expr))
+    }
+
+    /// Checks that the caller may change or delete a definition, and returns the caller's view.
+    ///
+    /// # Errors
+    /// NotFound if it is hidden; PermissionDenied if a row scope depends on it.
+    pub(in crate::service) async fn authorize_change(
+        &self,
+        object: DataObject,
+    ) -> Result<Arc<View>> {
+        let view = self.view().await;
+        view.require_visible(&object)?;
+        self.protect_scopes(&view, &[object]).await?;
+        Ok(view)
+    }
+
+    /// Checks that the caller may submit these documents, to plan or to apply them.
+    ///
+    /// # Errors
+    /// PermissionDenied.
+    pub(in crate::service) fn authorize_documents(
+        &self,
+        view: &View,
+        documents: &ApplyDocuments,
+        prunes: bool,
+    ) -> Result<()> {
+        let has_only_segments = documents.identifiers.is_empty()
+            && documents.tables.is_empty()
+            && documents.tags.is_empty()
+            && documents.templates.is_empty();
+        if prunes || !has_only_segments {
+            self.caller.require(Permission::Define)?;
+        }
+        if prunes || !documents.segments.is_empty() {
+            self.caller.require(Permission::DefineSegments)?;
+        }
+        if prunes && view.hides_anything() {
+            return Err(denied(
+                "pruning requires the clearance to see every definition".into(),
+            ));
+        }
+        let tags = documents.tags.iter().map(|tag| tag.name.clone());
+        let segments = documents.segments.iter().map(|one| one.name.clone());
+        let templates = documents.templates.iter().map(|one| one.name.clone());
+        let mut objects = tags
+            .map(DataObject::Tag)
+            .chain(segments.map(DataObject::Segment))
+            .chain(templates.map(DataObject::Template));
+        if let Some(object) = objects.find(|object| view.hides(object)) {
+            let object = described(&object);
+            return Err(denied(format!(
+                "you may not define {object}: use another name"
+            )));
+        }
+        let hidden = view.partly_hidden_tables();
+        match documents
+            .tables
+            .iter()
+            .find(|new| hidden.contains(&new.name))
+        {
+            Some(table) => Err(denied(format!(
+                "you may not define table `{}`: ask an admin to change it",
+                table.name
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Rejects documents that change what a row scope depends on, unless the caller is an admin.
+    ///
+    /// # Errors
+    /// PermissionDenied.
+    pub(in crate::service) async fn protect_scopes_from(
+        &self,
+        view: &View,
+        documents: &ApplyDocuments,
+    ) -> Result<()> {
+        self.protect_scopes(view, &changed(view.whole(), documents))
+            .await
+    }
+
+    async fn protect_scopes(&self, view: &View, changed: &[DataObject]) -> Result<()> {
+        let scopes: BTreeSet<&str> = view.whole().accounts.scopes().collect();
+        if scopes.is_empty() || self.caller.allows(Permission::ManageAccess) {
+            return Ok(());
+        }
+        let lineage = self.lineage_of(view.whole()).await;
+        for scope in scopes.into_iter().filter_map(|scope| parse(scope).ok()) {
+            let inputs = lineage.upstream(&scope);
+            if let Some(object) = changed.iter().find(|object| inputs.contains(object)) {
+                let object = described(object);
+                return Err(denied(format!(
+                    "a row scope depends on {object}, so only an admin may change it"
+                )));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The tags and segments that documents add, change or remove.
+fn changed(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<DataObject> {
+    let now = catalog.applied;
+    let tags = documents.tags.iter();
+    let tags = tags.filter(|new| catalog.tag_at(new.name.as_str(), now) != Some(new));
+    let segments = documents.segments.iter();
+    let segments = segments.filter(|new| catalog.segment_at(new.name.as_str(), now) != Some(new));
+    let removed = documents.removed.iter().filter_map(|gone| match gone.kind {
+        DefinitionKind::Tag => Some(DataObject::Tag(gone.name.clone())),
+        DefinitionKind::Segment => Some(DataObject::Segment(gone.name.clone())),
+        DefinitionKind::Table | DefinitionKind::Template => None,
+    });
+    tags.map(|tag| DataObject::Tag(tag.name.clone()))
+        .chain(segments.map(|segment| DataObject::Segment(segment.name.clone())))
+        .chain(removed)
+        .collect()
+}
+
+fn denied(message: String) -> Error {
+    Error::new(ErrorKind::PermissionDenied, message)
+}

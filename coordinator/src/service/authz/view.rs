@@ -1,0 +1,146 @@
+//! The definitions that one caller may see.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use tagma_core::{
+    ErrorKind,
+    access::{Label, Permission},
+    catalog::{Catalog, DataObject, Lineage},
+    schema::{Name, Sensitivity},
+};
+
+use crate::{
+    error::{Error, Result},
+    service::Context,
+};
+
+/// One state of the catalog, with and without what is hidden from a caller.
+pub(in crate::service) struct View {
+    visible: Arc<Catalog>,
+    whole: Arc<Catalog>,
+    hidden: Arc<BTreeSet<DataObject>>,
+}
+
+impl View {
+    /// A view that hides these objects.
+    pub(in crate::service) fn hiding(
+        whole: Arc<Catalog>,
+        hidden: Arc<BTreeSet<DataObject>>,
+    ) -> Self {
+        let visible = if hidden.is_empty() {
+            Arc::clone(&whole)
+        } else {
+            Arc::new(whole.hiding(&hidden))
+        };
+        Self {
+            visible,
+            whole,
+            hidden,
+        }
+    }
+
+    /// The catalog against which the caller's names are resolved.
+    pub(in crate::service) fn visible(&self) -> &Arc<Catalog> {
+        &self.visible
+    }
+
+    /// The whole catalog. Nothing from it may reach the caller.
+    pub(in crate::service) fn whole(&self) -> &Arc<Catalog> {
+        &self.whole
+    }
+
+    pub(in crate::service) fn hides_anything(&self) -> bool {
+        !self.hidden.is_empty()
+    }
+
+    pub(in crate::service) fn hides(&self, object: &DataObject) -> bool {
+        self.hidden.contains(object)
+    }
+
+    /// The tables that are hidden or have a hidden column.
+    pub(in crate::service) fn partly_hidden_tables(&self) -> BTreeSet<&Name> {
+        let tables = self.hidden.iter().filter_map(|object| match object {
+            DataObject::Table(table) | DataObject::Column(table, _) => Some(table),
+            _ => None,
+        });
+        tables.collect()
+    }
+
+    /// Rejects a hidden definition as the catalog rejects a missing one.
+    ///
+    /// # Errors
+    /// NotFound.
+    pub(super) fn require_visible(&self, object: &DataObject) -> Result<()> {
+        if !self.hides(object) {
+            return Ok(());
+        }
+        let message = format!("{} does not exist", described(object));
+        Err(Error::new(ErrorKind::NotFound, message))
+    }
+
+    /// The error of a deletion, without the names of hidden definitions that prevent it.
+    pub(in crate::service) fn redacted(&self, error: Error) -> Error {
+        let message = error.to_string();
+        let words = message.split(|char: char| !char.is_alphanumeric() && char != '_');
+        let mut names = words.filter_map(|word| Name::new(word).ok());
+        let kinds = [DataObject::Tag, DataObject::Segment, DataObject::Template];
+        let is_hidden = |name: Name| kinds.iter().any(|kind| self.hides(&kind(name.clone())));
+        if error.kind() != ErrorKind::Conflict || !names.any(is_hidden) {
+            return error;
+        }
+        let message = "other definitions use it: ask an admin to delete it";
+        Error::new(ErrorKind::Conflict, message)
+    }
+}
+
+/// An object as messages name it.
+pub(super) fn described(object: &DataObject) -> String {
+    match object {
+        DataObject::Rows(name) | DataObject::Table(name) => format!("table `{name}`"),
+        DataObject::Column(table, name) => format!("column `{name}` of table `{table}`"),
+        DataObject::Tag(name) => format!("tag `{name}`"),
+        DataObject::Segment(name) => format!("segment `{name}`"),
+        DataObject::List(name) => format!("list `{name}`"),
+        DataObject::Template(name) => format!("template `{name}`"),
+    }
+}
+
+impl Context {
+    /// The current catalog as the caller sees it.
+    pub(in crate::service) async fn view(&self) -> Arc<View> {
+        let (catalog, limit) = (self.catalog(), self.caller.label_limit());
+        if limit == Label::HIGHEST {
+            return Arc::new(View::hiding(catalog, Arc::default()));
+        }
+        self.lineage.view(self.sql.sql(), catalog, limit).await
+    }
+
+    /// The view that hides only what is derived from raw identifiers, if the audit log must record
+    /// that this caller sees such data.
+    pub(in crate::service) async fn view_without_identifiers(
+        &self,
+        of: &View,
+    ) -> Option<Arc<View>> {
+        let mut tables = of.whole.tables.values().filter_map(|table| table.current());
+        let can_reveal = self.access.is_some() && self.caller.allows(Permission::Reveal);
+        if !can_reveal || !tables.any(|table| table.keep_ids) {
+            return None;
+        }
+        let (catalog, limit) = (Arc::clone(&of.whole), Label::of(Sensitivity::Restricted));
+        Some(self.lineage.view(self.sql.sql(), catalog, limit).await)
+    }
+
+    /// The current catalog for listing definitions to the caller.
+    pub(in crate::service) async fn listed_catalog(&self) -> Arc<Catalog> {
+        let mut catalog = Arc::clone(self.view().await.visible());
+        if !self.caller.sees_statistics() {
+            Arc::make_mut(&mut catalog).clear_statistics();
+        }
+        catalog
+    }
+
+    /// The lineage of a catalog.
+    pub(in crate::service) async fn lineage_of(&self, catalog: &Catalog) -> Arc<Lineage> {
+        self.lineage.lineage(self.sql.sql(), catalog).await
+    }
+}

@@ -1,0 +1,109 @@
+//! The actions that a caller can be permitted to perform.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+/// One kind of action.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Permission {
+    /// List definitions, tables, loads and tag runs.
+    Browse,
+    /// Count audiences and compute insights.
+    Count,
+    /// Look up one person: profile, membership and identity.
+    Lookup,
+    /// List the members of a small audience.
+    ListMembers,
+    /// List all members of an audience, and watch its changes.
+    Export,
+    /// See raw identifiers instead of masked ones.
+    Reveal,
+    /// Run SQL.
+    Sql,
+    /// Create, change and delete segments and static lists.
+    DefineSegments,
+    /// Change every other kind of definition, and run tags.
+    Define,
+    /// Load rows, undo loads and replay dead letters.
+    Load,
+    /// Merge, unmerge and re-resolve people.
+    EditIdentity,
+    /// See and change the nodes of the cluster.
+    Operate,
+    /// Back up the cluster, which reads all of its data.
+    Backup,
+    /// Manage all users and tokens.
+    ManageAccess,
+    /// Read and verify the audit log.
+    Audit,
+}
+
+impl Permission {
+    /// All permissions, in declaration order.
+    pub const ALL: [Self; 15] = [
+        Self::Browse,
+        Self::Count,
+        Self::Lookup,
+        Self::ListMembers,
+        Self::Export,
+        Self::Reveal,
+        Self::Sql,
+        Self::DefineSegments,
+        Self::Define,
+        Self::Load,
+        Self::EditIdentity,
+        Self::Operate,
+        Self::Backup,
+        Self::ManageAccess,
+        Self::Audit,
+    ];
+
+    /// The stable name in the API and on the command line.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Browse => "browse",
+            Self::Count => "count",
+            Self::Lookup => "lookup",
+            Self::ListMembers => "list_members",
+            Self::Export => "export",
+            Self::Reveal => "reveal",
+            Self::Sql => "sql",
+            Self::DefineSegments => "define_segments",
+            Self::Define => "define",
+            Self::Load => "load",
+            Self::EditIdentity => "edit_identity",
+            Self::Operate => "operate",
+            Self::Backup => "backup",
+            Self::ManageAccess => "manage_access",
+            Self::Audit => "audit",
+        }
+    }
+
+    /// The permission with this name.
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|known| known.name() == name)
+    }
+
+    /// Whether it can be limited to some people. A row scope suspends all other permissions.
+    pub fn respects_scope(self) -> bool {
+        matches!(
+            self,
+            Self::Browse
+                | Self::Count
+                | Self::Lookup
+                | Self::ListMembers
+                | Self::Export
+                | Self::Reveal
+                | Self::Sql
+                | Self::DefineSegments
+        )
+    }
+}
+
+impl fmt::Display for Permission {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}

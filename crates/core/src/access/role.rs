@@ -1,0 +1,98 @@
+//! The built-in roles, with their permissions and clearances.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::Permission;
+use crate::schema::Sensitivity;
+
+/// A named set of permissions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Role {
+    /// Has every permission.
+    Admin,
+    /// Loads data, writes SQL and defines tags.
+    Engineer,
+    /// Builds, analyzes and exports audiences.
+    Marketer,
+    /// Looks up single customers.
+    Staff,
+    /// A program that queries audiences and writes rows.
+    Service,
+    /// Reads the audit log and the definitions.
+    Auditor,
+}
+
+impl Role {
+    /// All roles, in declaration order.
+    pub const ALL: [Self; 6] = [
+        Self::Admin,
+        Self::Engineer,
+        Self::Marketer,
+        Self::Staff,
+        Self::Service,
+        Self::Auditor,
+    ];
+
+    /// The stable name in the API and on the command line.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Admin => "admin",
+            Self::Engineer => "engineer",
+            Self::Marketer => "marketer",
+            Self::Staff => "staff",
+            Self::Service => "service",
+            Self::Auditor => "auditor",
+        }
+    }
+
+    /// The role with this name.
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|known| known.name() == name)
+    }
+
+    /// The permissions that come with the role.
+    pub fn permissions(self) -> &'static [Permission] {
+        use Permission::{
+            Audit, Browse, Count, Define, DefineSegments, EditIdentity, Export, ListMembers, Load,
+            Lookup, Reveal, Sql,
+        };
+        match self {
+            Self::Admin => &Permission::ALL,
+            Self::Engineer => &[
+                Browse,
+                Count,
+                Lookup,
+                ListMembers,
+                Export,
+                Reveal,
+                Sql,
+                DefineSegments,
+                Define,
+                Load,
+                EditIdentity,
+            ],
+            Self::Marketer => &[Browse, Count, Lookup, ListMembers, Export, DefineSegments],
+            Self::Staff => &[Browse, Lookup],
+            Self::Service => &[Browse, Count, Lookup, ListMembers, Export, Load],
+            Self::Auditor => &[Browse, Audit],
+        }
+    }
+
+    /// The highest sensitivity that the role sees by default.
+    pub fn clearance(self) -> Sensitivity {
+        match self {
+            Self::Admin => Sensitivity::Restricted,
+            Self::Engineer => Sensitivity::Sensitive,
+            Self::Marketer | Self::Staff | Self::Service | Self::Auditor => Sensitivity::Internal,
+        }
+    }
+}
+
+impl fmt::Display for Role {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}

@@ -1,0 +1,239 @@
+//! Column-level lineage, and the confidentiality labels that follow from it.
+//!
+//! Owns the rule that a definition inherits the label of everything that it reads. Old snapshots
+//! and tag versions stay readable, so every retained definition counts, not only the current one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{
+    readers::SqlReads,
+    state::{Catalog, TagState},
+};
+use crate::{
+    access::Label,
+    schema::{Name, TableSchema, TagDefinition},
+    segment::{Expr, lists, parse, references},
+};
+
+/// Something that has a label.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum DataObject {
+    /// The existence of a table's rows: as confidential as its least confidential column.
+    Rows(Name),
+    /// A table as queries read it, which requires its time, event, key and version columns.
+    Table(Name),
+    /// A table's column.
+    Column(Name, Name),
+    /// A tag.
+    Tag(Name),
+    /// A saved segment.
+    Segment(Name),
+    /// A static list.
+    List(Name),
+    /// A profile template.
+    Template(Name),
+}
+
+/// What each object reads, and its effective label.
+#[derive(Debug, Clone, Default)]
+pub struct Lineage {
+    inputs: BTreeMap<DataObject, BTreeSet<DataObject>>,
+    labels: BTreeMap<DataObject, Label>,
+    /// The tags that have or had a display name, by its lower-case form.
+    displayed: BTreeMap<String, BTreeSet<Name>>,
+}
+
+impl TagState {
+    /// Every retained definition, including those that retained versions were computed by.
+    pub fn retained_definitions(&self) -> impl Iterator<Item = &TagDefinition> {
+        let published = self.versions.iter().map(|version| &version.definition);
+        self.definitions.values().chain(published)
+    }
+
+    /// The highest declaration of any tag that had this name. For each, the last one counts.
+    fn declared_label(&self) -> Label {
+        let mut label = Label::LOWEST;
+        let mut is_last = true;
+        for (_, definition) in self.definitions.iter().rev() {
+            if let Some(definition) = definition.filter(|_| is_last) {
+                label = label.join(Label::of(definition.sensitivity));
+            }
+            is_last = definition.is_none();
+        }
+        label
+    }
+}
+
+impl Lineage {
+    /// The lineage of a catalog. `sql` has the inputs of tag SQL, by its text.
+    pub fn of(catalog: &Catalog, sql: &BTreeMap<String, SqlReads>) -> Self {
+        let mut lineage = Self::default();
+        for tag in catalog
+            .tags
+            .values()
+            .flat_map(|tag| tag.definitions.values())
+        {
+            for display in tag.display.values() {
+                let tags = lineage.displayed.entry(display.to_lowercase());
+                tags.or_default().insert(tag.name.clone());
+            }
+        }
+        for table in catalog.tables.values().filter_map(|table| table.current()) {
+            lineage.add_table(table);
+        }
+        for (name, tag) in &catalog.tags {
+            let definitions = tag.retained_definitions();
+            let inputs = definitions.flat_map(|tag| lineage.read_by_tag(tag, sql));
+            let inputs = inputs.collect();
+            lineage.add(DataObject::Tag(name.clone()), tag.declared_label(), inputs);
+        }
+        for (name, segment) in &catalog.segments {
+            let inputs = lineage.read_by_all(segment.values().map(|segment| &segment.expr));
+            lineage.add(DataObject::Segment(name.clone()), Label::LOWEST, inputs);
+        }
+        for (name, template) in &catalog.templates {
+            let inputs = lineage.read_by_all(template.values().map(|template| &template.expr));
+            lineage.add(DataObject::Template(name.clone()), Label::LOWEST, inputs);
+        }
+        for (name, list) in &catalog.lists {
+            let frozen = || list.values().filter_map(|list| list.frozen.as_ref());
+            let label = frozen().filter_map(|frozen| frozen.label);
+            let label = label.fold(Label::LOWEST, Label::join);
+            let exprs: Vec<Expr> = frozen().filter_map(|one| parse(&one.expr).ok()).collect();
+            let inputs = lineage.read_by_all(&exprs);
+            lineage.add(DataObject::List(name.clone()), label, inputs);
+        }
+        lineage.inherit();
+        lineage
+    }
+
+    /// The effective label of an object; the lowest one if there is no such object.
+    pub fn label(&self, object: &DataObject) -> Label {
+        self.labels.get(object).copied().unwrap_or(Label::LOWEST)
+    }
+
+    /// The label of an expression's result.
+    pub fn label_of(&self, expr: &Expr) -> Label {
+        let inputs = self.read_by_all([expr]);
+        let labels = inputs.iter().map(|input| self.label(input));
+        labels.fold(Label::LOWEST, Label::join)
+    }
+
+    /// The objects that a caller with this limit may not see.
+    pub fn above(&self, limit: Label) -> BTreeSet<DataObject> {
+        let labels = self.labels.iter();
+        let above = labels.filter(|(_, label)| !label.is_within(limit));
+        above.map(|(object, _)| object.clone()).collect()
+    }
+
+    /// Everything that an expression reads, directly or indirectly. A display name also counts as
+    /// a tag of that name, because such a tag would take its place.
+    pub fn upstream(&self, expr: &Expr) -> BTreeSet<DataObject> {
+        let mut found = BTreeSet::new();
+        let mut open = Vec::from_iter(self.read_by_all([expr]));
+        while let Some(object) = open.pop() {
+            if found.insert(object.clone()) {
+                open.extend(self.inputs.get(&object).into_iter().flatten().cloned());
+            }
+        }
+        found
+    }
+
+    fn add(&mut self, object: DataObject, label: Label, inputs: BTreeSet<DataObject>) {
+        self.labels.insert(object.clone(), label);
+        self.inputs.insert(object, inputs);
+    }
+
+    fn add_table(&mut self, table: &TableSchema) {
+        let column = |name: &Name| DataObject::Column(table.name.clone(), name.clone());
+        let level = |name: &Name| table.declared_sensitivity(name).unwrap_or_default();
+        let names = || table.columns.iter().map(|column| &column.name);
+        for name in names() {
+            let label = Label {
+                sensitivity: level(name),
+                identifying: table.identifiers.iter().any(|(_, source)| source == name),
+            };
+            self.add(column(name), label, BTreeSet::new());
+        }
+        for (alias, source) in [("ts", &table.time), ("event", &table.event)] {
+            let source = source.as_ref().filter(|_| table.column(alias).is_none());
+            if let (Ok(alias), Some(source)) = (Name::new(alias), source) {
+                self.add(column(&alias), Label::LOWEST, [column(source)].into());
+            }
+        }
+        let rows = DataObject::Rows(table.name.clone());
+        let lowest = Label::of(names().map(level).min().unwrap_or_default());
+        self.add(rows.clone(), lowest, BTreeSet::new());
+        let required = table.structural_columns().map(column).chain([rows]);
+        let whole = DataObject::Table(table.name.clone());
+        self.add(whole, Label::LOWEST, required.collect());
+    }
+
+    fn read_by_tag(
+        &self,
+        tag: &TagDefinition,
+        sql: &BTreeMap<String, SqlReads>,
+    ) -> BTreeSet<DataObject> {
+        let mut inputs = self.read_by_all(tag.rules.iter().map(|rule| &rule.expr));
+        let column = |table: &Name, name: &Name| DataObject::Column(table.clone(), name.clone());
+        inputs.extend(tag.source.iter().map(|of| column(&of.table, &of.column)));
+        if let Some(reads) = sql.get(&tag.sql) {
+            inputs.extend(reads.tables.iter().cloned().map(DataObject::Rows));
+            inputs.extend(reads.tags.iter().cloned().map(DataObject::Tag));
+            inputs.extend(
+                reads
+                    .columns
+                    .iter()
+                    .map(|(table, name)| column(table, name)),
+            );
+        }
+        inputs
+    }
+
+    /// What expressions name. A column name counts for every table of the same expression.
+    fn read_by_all<'e>(&self, exprs: impl IntoIterator<Item = &'e Expr>) -> BTreeSet<DataObject> {
+        let mut inputs = BTreeSet::new();
+        for expr in exprs {
+            for name in expr.tags() {
+                let displayed = self.displayed.get(name.as_str()).into_iter().flatten();
+                inputs.extend(displayed.chain([name]).cloned().map(DataObject::Tag));
+            }
+            let columns = expr.columns();
+            for table in expr.tables() {
+                inputs.insert(DataObject::Table(table.clone()));
+                let column = |name: &&Name| DataObject::Column(table.clone(), (*name).clone());
+                inputs.extend(columns.iter().map(column));
+            }
+            inputs.extend(
+                references(expr)
+                    .into_iter()
+                    .cloned()
+                    .map(DataObject::Segment),
+            );
+            inputs.extend(lists(expr).into_iter().cloned().map(DataObject::List));
+        }
+        inputs
+    }
+
+    /// Raises each label to those of its inputs. Labels only rise, so cycles end too.
+    fn inherit(&mut self) {
+        let mut readers: BTreeMap<&DataObject, Vec<&DataObject>> = BTreeMap::new();
+        for (reader, inputs) in &self.inputs {
+            for input in inputs {
+                readers.entry(input).or_default().push(reader);
+            }
+        }
+        let mut open: Vec<&DataObject> = self.inputs.keys().collect();
+        while let Some(input) = open.pop() {
+            let label = self.labels.get(input).copied().unwrap_or(Label::LOWEST);
+            for reader in readers.get(input).into_iter().flatten() {
+                if let Some(own) = self.labels.get_mut(*reader)
+                    && !label.is_within(*own)
+                {
+                    *own = own.join(label);
+                    open.push(reader);
+                }
+            }
+        }
+    }
+}

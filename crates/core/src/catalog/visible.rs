@@ -1,0 +1,157 @@
+//! The catalog as one caller sees it.
+//!
+//! Queries resolve names against such a copy, so that whatever is hidden from the caller is absent
+//! from results, errors and suggestions alike.
+
+use std::collections::BTreeSet;
+
+use imbl::{OrdMap, Vector};
+
+use super::{
+    lineage::DataObject,
+    state::{Catalog, FailureReason, RunEnd},
+};
+use crate::{
+    access::mask_identifier,
+    schema::{Name, TableSchema, TemplateDefinition},
+};
+
+/// Replaces an error of a tag run, which can quote the name or a value of any of its tags.
+const RUN_ERROR: &str = "the run failed: ask an admin for the error message";
+
+impl Catalog {
+    /// A copy without the `hidden` objects and without every mention of them.
+    #[must_use]
+    pub fn hiding(&self, hidden: &BTreeSet<DataObject>) -> Self {
+        let mut visible = self.clone();
+        for object in hidden {
+            match object {
+                DataObject::Tag(name) => drop(visible.tags.remove(name)),
+                DataObject::Segment(name) => drop(visible.segments.remove(name)),
+                DataObject::List(name) => drop(visible.lists.remove(name)),
+                DataObject::Template(name) => drop(visible.templates.remove(name)),
+                DataObject::Table(name) => {
+                    visible.tables.remove(name);
+                    visible.load_quality.remove(name);
+                }
+                DataObject::Column(table, column) => visible.hide_column(table, column),
+                DataObject::Rows(_) => {}
+            }
+        }
+        if !hidden.is_empty() {
+            visible.templates = changed(&visible.templates, |history| {
+                *history = history.map(|template| template_hiding(template, hidden));
+            });
+            visible.hide_runs(hidden);
+        }
+        visible
+    }
+
+    /// Removes the figures that describe all people, for a caller who may not count them.
+    pub fn clear_statistics(&mut self) {
+        self.tags = changed(&self.tags, |tag| {
+            tag.versions.iter_mut().for_each(|version| version.rows = 0);
+            tag.failures.clear();
+        });
+        self.table_rows.clear();
+        self.producers.clear();
+        self.load_quality.clear();
+        self.ended_runs.iter_mut().for_each(|run| {
+            if matches!(run.end, RunEnd::Failed(_)) {
+                run.end = RunEnd::Failed(RUN_ERROR.to_owned());
+            }
+        });
+    }
+
+    /// Masks the identifier values that definitions contain.
+    pub fn mask_blocked_values(&mut self) {
+        self.identifiers = changed(&self.identifiers, |declared| {
+            for value in &mut declared.blocked {
+                *value = mask_identifier(value, declared.normalize);
+            }
+        });
+    }
+
+    fn hide_column(&mut self, table: &Name, column: &Name) {
+        if let Some(history) = self.tables.get_mut(table) {
+            *history = history.map(|schema| without_column(schema, column));
+        }
+        let loads = self.load_quality.get_mut(table).into_iter();
+        for load in loads.flat_map(Vector::iter_mut) {
+            load.profile.columns.retain(|other| other.name != *column);
+        }
+    }
+
+    fn hide_runs(&mut self, hidden: &BTreeSet<DataObject>) {
+        let is_visible = |name: &Name| !hidden.contains(&DataObject::Tag(name.clone()));
+        let jobs = changed(&self.jobs, |job| {
+            job.tags.retain(|tag| is_visible(&tag.name))
+        });
+        let jobs = jobs.into_iter().filter(|(_, job)| !job.tags.is_empty());
+        self.jobs = jobs.collect();
+        // Runs in which a hidden tag took part, or may have: only the first names are recorded.
+        let mut shared = BTreeSet::new();
+        for run in self.ended_runs.iter_mut() {
+            run.tags
+                .retain(|name| is_visible(name) && self.tags.contains_key(name));
+            if run.tags.len() != run.tag_count as usize {
+                run.tag_count = run.tags.len() as u32;
+                shared.insert(run.job);
+                if matches!(run.end, RunEnd::Failed(_)) {
+                    run.end = RunEnd::Failed(RUN_ERROR.to_owned());
+                }
+            }
+        }
+        self.ended_runs.retain(|run| !run.tags.is_empty());
+        let runs = self.ended_runs.iter().map(|run| run.job);
+        let visible_runs: BTreeSet<_> = runs.filter(|job| !shared.contains(job)).collect();
+        let tags = self.tags.clone();
+        for (name, tag) in tags.iter().filter(|(_, tag)| !tag.failures.is_empty()) {
+            let mut tag = tag.clone();
+            for failure in tag.failures.iter_mut() {
+                let is_error = matches!(failure.reason, FailureReason::Error(_));
+                if is_error && !visible_runs.contains(&failure.job) {
+                    failure.reason = FailureReason::Error(RUN_ERROR.to_owned());
+                }
+            }
+            self.tags.insert(name.clone(), tag);
+        }
+        self.failed_jobs.clear();
+    }
+}
+
+fn changed<K: Ord + Clone, V: Clone>(map: &OrdMap<K, V>, change: impl Fn(&mut V)) -> OrdMap<K, V> {
+    let entries = map.iter().map(|(key, value)| {
+        let mut value = value.clone();
+        change(&mut value);
+        (key.clone(), value)
+    });
+    entries.collect()
+}
+
+fn without_column(table: &TableSchema, column: &Name) -> TableSchema {
+    let mut table = table.clone();
+    table.columns.retain(|other| other.name != *column);
+    table.identifiers.retain(|(_, source)| source != column);
+    table.patterns.retain(|(name, _)| name != column);
+    table.sensitivity.retain(|(name, _)| name != column);
+    table
+}
+
+fn template_hiding(
+    template: &TemplateDefinition,
+    hidden: &BTreeSet<DataObject>,
+) -> TemplateDefinition {
+    let mut template = template.clone();
+    template.sections.retain_mut(|section| {
+        let hide = |names: &mut Vec<Name>, object: fn(Name) -> DataObject| {
+            names.retain(|name| !hidden.contains(&object(name.clone())));
+            names.len()
+        };
+        let left = hide(&mut section.tags, DataObject::Tag)
+            + hide(&mut section.tables, DataObject::Table)
+            + hide(&mut section.segments, DataObject::Segment);
+        left > 0
+    });
+    template
+}

@@ -1,0 +1,189 @@
+# Prometheus alert rules. docs/runbook.md has an entry for each, and deploy/test/alerts.yaml a test.
+# They need the target labels `tagma_cluster` and `pod`, which the chart's ServiceMonitor sets.
+groups:
+  - name: tagma
+    rules:
+      - alert: TagmaNoLeader
+        expr: |
+          max by (tagma_cluster) (tagma_raft_has_leader) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster has no leader, so writes and queries fail."
+          runbook: docs/runbook.md#tagmanoleader
+      - alert: TagmaQuorumAtRisk
+        expr: |
+          max by (tagma_cluster) (tagma_raft_voters - tagma_raft_voters_alive
+            and tagma_raft_is_leader == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} voting coordinators are not responding."
+          runbook: docs/runbook.md#tagmaquorumatrisk
+      - alert: TagmaFrequentLeaderChanges
+        expr: |
+          max by (tagma_cluster) (increase(tagma_raft_leader_changes_total[15m])) > 6
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader has changed more than 6 times in 15 minutes."
+          runbook: docs/runbook.md#tagmafrequentleaderchanges
+      - alert: TagmaCoordinatorLagging
+        expr: |
+          max by (tagma_cluster, node) (tagma_raft_replication_lag_entries) > 1000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Coordinator {{ $labels.node }} is {{ $value }} log entries behind."
+          runbook: docs/runbook.md#tagmacoordinatorlagging
+      - alert: TagmaShardsUnavailable
+        expr: |
+          min by (tagma_cluster) (tagma_shards_unavailable) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} shards have no worker, so queries fail."
+          runbook: docs/runbook.md#tagmashardsunavailable
+      - alert: TagmaShardsUnderReplicated
+        expr: |
+          min by (tagma_cluster) (tagma_shards_under_replicated) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} shards have fewer workers than configured."
+          runbook: docs/runbook.md#tagmashardsunderreplicated
+      - alert: TagmaShardLagging
+        expr: |
+          max by (tagma_cluster) (min by (tagma_cluster, shard) (tagma_shard_lag_seconds)) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "New rows take {{ $value | humanizeDuration }} to become visible."
+          runbook: docs/runbook.md#tagmashardlagging
+      - alert: TagmaShardStalled
+        expr: |
+          max by (tagma_cluster) (tagma_worker_shards_stopped) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Shards are stalled at a corrupt journal entry."
+          runbook: docs/runbook.md#tagmashardstalled
+      - alert: TagmaShardMaintenanceFailing
+        expr: |
+          sum by (tagma_cluster, pod) (increase(tagma_worker_upkeep_failures_total[10m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Flushes or compactions keep failing on {{ $labels.pod }}."
+          runbook: docs/runbook.md#tagmashardmaintenancefailing
+      - alert: TagmaNodeNotReady
+        expr: |
+          up{tagma_cluster!=""} == 0 or tagma_ready == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.pod }} is down or not ready."
+          runbook: docs/runbook.md#tagmanodenotready
+      - alert: TagmaMemoryHigh
+        expr: |
+          process_resident_memory_bytes / tagma_memory_budget_bytes > 0.9
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.pod }} uses {{ $value | humanizePercentage }} of its memory budget."
+          runbook: docs/runbook.md#tagmamemoryhigh
+      - alert: TagmaDiskLow
+        expr: |
+          tagma_coordinator_disk_free_bytes < 1024 * 1024 * 1024
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.pod }} has {{ $value | humanize1024 }}B free ({{ $labels.folder }})."
+          runbook: docs/runbook.md#tagmadisklow
+      - alert: TagmaReadOnly
+        expr: |
+          max by (tagma_cluster) (tagma_coordinator_read_only) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A coordinator is out of disk space and rejects writes."
+          runbook: docs/runbook.md#tagmareadonly
+      - alert: TagmaHighErrorRate
+        expr: |
+          sum by (tagma_cluster) (rate(tagma_rpc_requests_total{
+            service!~"tagma.(raft|journal|shard).*|.*Registry.*|grpc.*",
+            code=~"Unknown|Internal|DataLoss|Unavailable|DeadlineExceeded"}[5m]))
+          / sum by (tagma_cluster) (rate(tagma_rpc_requests_total{
+            service!~"tagma.(raft|journal|shard).*|.*Registry.*|grpc.*"}[5m])) > 0.05
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of client calls fail with server errors."
+          runbook: docs/runbook.md#tagmahigherrorrate
+      - alert: TagmaSlowCounts
+        expr: |
+          histogram_quantile(0.99, sum by (tagma_cluster, le) (rate(tagma_rpc_duration_seconds_bucket{
+            service="tagma.segment.v1.SegmentService", method="Count"}[5m]))) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The 99th percentile of counts is {{ $value | humanizeDuration }}."
+          runbook: docs/runbook.md#tagmaslowcounts
+      - alert: TagmaOverloaded
+        expr: |
+          sum by (tagma_cluster, role, class) (rate(tagma_requests_refused_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests of class {{ $labels.class }} are rejected because the queue is full."
+          runbook: docs/runbook.md#tagmaoverloaded
+      - alert: TagmaTagFailing
+        expr: |
+          min by (tagma_cluster, tag) (tagma_tag_failing) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last run of tag {{ $labels.tag }} failed."
+          runbook: docs/runbook.md#tagmatagfailing
+      - alert: TagmaTagOverdue
+        expr: |
+          min by (tagma_cluster, tag) (tagma_tag_overdue_seconds) > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Tag {{ $labels.tag }} is overdue by {{ $value | humanizeDuration }}."
+          runbook: docs/runbook.md#tagmatagoverdue
+      - alert: TagmaRowsRejected
+        expr: |
+          sum by (tagma_cluster) (rate(tagma_ingest_rejected_rows_total[10m]))
+          > 0.1 * sum by (tagma_cluster) (rate(tagma_ingest_rows_total[10m]))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than one row is rejected for every ten that are accepted."
+          runbook: docs/runbook.md#tagmarowsrejected
+      - alert: TagmaCertificateExpiring
+        expr: |
+          min by (tagma_cluster, listener) (tagma_tls_certificate_expiry_timestamp_seconds) - time()
+          < 14 * 24 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.listener }} certificate expires in {{ $value | humanizeDuration }}."
+          runbook: docs/runbook.md#tagmacertificateexpiring
+      - alert: TagmaAuditLogFailing
+        expr: |
+          sum by (tagma_cluster, pod) (increase(tagma_audit_write_failures_total[3m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.pod }} cannot write the audit log."
+          runbook: docs/runbook.md#tagmaauditlogfailing
+      - alert: TagmaBackupMissing
+        expr: |
+          time() - (kube_cronjob_status_last_successful_time{cronjob=~".*tagma.*-backup"}
+            or kube_cronjob_created{cronjob=~".*tagma.*-backup"}) > 36 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cronjob }} has not succeeded for {{ $value | humanizeDuration }}."
+          runbook: docs/runbook.md#tagmabackupmissing

@@ -1,0 +1,56 @@
+{{/* The arguments of a server, by role. */}}
+
+{{- define "tagma.coordinatorArgs" -}}
+{{- if eq .Values.mode "single" -}}
+- up
+{{- else -}}
+- coordinator
+- --id=$(POD_NAME)
+- --auto-join
+- --cluster={{ include "tagma.fullname" . }}.{{ .Release.Namespace }}
+- --internal-listen=0.0.0.0:7710
+- --advertise={{ include "tagma.nodeUrl" (dict "root" . "component" "coordinator" "pod" "$(POD_NAME)") }}
+- --peers=$(PEERS)
+{{- end }}
+- --listen=0.0.0.0:7700
+- --shards={{ .Values.shards }}
+- --timezone={{ .Values.timezone }}
+- --key=/etc/tagma/identity/identity.key
+- --shutdown-delay={{ .Values.coordinator.shutdownDelaySeconds }}s
+{{- if .Values.tls.enabled }}
+- --tls-cert=/etc/tagma/tls/tls.crt
+- --tls-key=/etc/tagma/tls/tls.key
+{{- end }}
+{{- if .Values.auth.enabled }}
+- --auth
+- --admin-password-file=/etc/tagma/admin/password
+- --admin-token-file=/etc/tagma/admin/token
+{{- end }}
+{{- end }}
+
+{{- define "tagma.workerArgs" -}}
+- worker
+- --name=$(POD_NAME)
+- --auto-join
+- --zone=$(ZONE)
+- --listen=0.0.0.0:7710
+- --advertise={{ include "tagma.nodeUrl" (dict "root" . "component" "worker" "pod" "$(POD_NAME)") }}
+- --coordinators=$(COORDINATORS)
+{{- end }}
+
+{{/* The Secrets that a server mounts, as a map from a directory of /etc/tagma to a Secret's name. */}}
+{{- define "tagma.serverSecrets" -}}
+{{- $values := .root.Values -}}
+{{- if eq .component "coordinator" }}
+identity: {{ include "tagma.identitySecret" .root }}
+{{- if $values.tls.enabled }}
+tls: {{ include "tagma.tlsSecret" .root }}
+{{- end }}
+{{- if $values.auth.enabled }}
+admin: {{ include "tagma.adminSecret" .root }}
+{{- end }}
+{{- end }}
+{{- if and $values.internalTls.enabled (eq $values.mode "cluster") }}
+internal-tls: {{ include "tagma.internalTlsSecret" .root }}
+{{- end }}
+{{- end }}

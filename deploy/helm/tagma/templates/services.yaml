@@ -1,0 +1,39 @@
+{{- $fullname := include "tagma.fullname" . -}}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $fullname }}
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "tagma.labels" . | nindent 4 }}
+  {{- with .Values.service.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ .Values.service.type }}
+  selector: {{- include "tagma.selector" (dict "root" . "component" "coordinator") | nindent 4 }}
+  ports:
+    - name: grpc
+      port: {{ .Values.service.port }}
+      targetPort: grpc
+      appProtocol: {{ ternary "https" "kubernetes.io/h2c" .Values.tls.enabled }}
+{{- range $component := splitList " " (include "tagma.servers" .) }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $fullname }}-{{ $component }}
+  namespace: {{ $.Release.Namespace }}
+  labels:
+    {{- include "tagma.labels" $ | nindent 4 }}
+    app.kubernetes.io/component: {{ $component }}
+spec:
+  clusterIP: None
+  # Nodes must reach each other in order to become ready, and while they hand over.
+  publishNotReadyAddresses: true
+  selector: {{- include "tagma.selector" (dict "root" $ "component" $component) | nindent 4 }}
+  ports:
+    - {name: metrics, port: 7701, targetPort: metrics}
+    {{- if eq $.Values.mode "cluster" }}
+    - {name: internal, port: 7710, targetPort: internal}
+    {{- end }}
+{{- end }}

@@ -1,0 +1,70 @@
+{{- /* Rules that involve several values or the installed release. Renders nothing. */ -}}
+{{- $values := .Values }}
+{{- $fullname := include "tagma.fullname" . }}
+{{- $isCluster := eq $values.mode "cluster" }}
+
+{{- /* A StatefulSet's name has at most 52 characters, and `-coordinator` takes 12. */}}
+{{- if not (regexMatch "^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$" $fullname) }}
+{{- fail (printf "the name %q must start with a letter and have at most 40 letters, digits and hyphens: use another release name, or set fullnameOverride" $fullname) }}
+{{- end }}
+
+{{- if $isCluster }}
+{{- if eq (mod (int $values.coordinator.replicas) 2) 0 }}
+{{- fail "coordinator.replicas must be odd: an even number tolerates no more failures than the odd number below it" }}
+{{- end }}
+{{- if and $values.auth.enabled (not $values.internalTls.enabled) }}
+{{- fail "auth.enabled requires internalTls.enabled, because the internal port accepts calls without a token" }}
+{{- end }}
+{{- if and $values.tls.existingSecret (eq $values.tls.existingSecret $values.internalTls.existingSecret) }}
+{{- fail "tls.existingSecret and internalTls.existingSecret must differ: any certificate from the internal CA is trusted as a node" }}
+{{- end }}
+{{- end }}
+
+{{- range $section := list "store" "backup" "restore" }}
+{{- if and (get $values $section).url (get $values $section).existingClaim }}
+{{- fail (printf "set only one of %s.url and %s.existingClaim" $section $section) }}
+{{- end }}
+{{- end }}
+{{- if and $values.backup.enabled (not (or $values.backup.url $values.backup.existingClaim)) }}
+{{- fail "backup.enabled requires a backup location: set backup.url or backup.existingClaim" }}
+{{- end }}
+{{- if or $values.restore.url $values.restore.existingClaim }}
+{{- if not $values.identityKey.existingSecret }}
+{{- fail "a restore needs the original cluster's identity key: set identityKey.existingSecret" }}
+{{- end }}
+{{- if not (or $values.store.url $values.store.existingClaim) }}
+{{- fail "a restore runs before the chart creates any volume: set store.url or store.existingClaim to an empty location" }}
+{{- end }}
+{{- if and $values.backup.enabled (eq $values.backup.url $values.restore.url) (eq $values.backup.existingClaim $values.restore.existingClaim) }}
+{{- fail "a restored cluster needs its own backup location: change backup.url or backup.existingClaim" }}
+{{- end }}
+{{- end }}
+{{- if and $values.ingress.enabled (not $values.ingress.host) }}
+{{- fail "ingress.enabled requires ingress.host" }}
+{{- end }}
+{{- if lt (int $values.coordinator.terminationGracePeriodSeconds) (add $values.coordinator.shutdownDelaySeconds 30) }}
+{{- fail "coordinator.terminationGracePeriodSeconds must be at least coordinator.shutdownDelaySeconds plus 30, for the hand-over" }}
+{{- end }}
+
+{{- /* The chart passes these as flags, which would silently override the file. */}}
+{{- $managed := "^(id|name|cluster|listen|advertise|peers|join|auto-join|coordinators|zone|data|store|key|metrics|config|shards|timezone|log-format|shutdown-delay|auth|admin-(password|token)-file|tls-(cert|key)|internal-.*|s3-(region|endpoint|path-style|allow-http))$" }}
+{{- range $component := list "coordinator" "worker" }}
+{{- range keys (get $values $component).config }}
+{{- if regexMatch $managed . }}
+{{- fail (printf "%s.config must not contain %q, which the chart sets: use the corresponding chart value" $component .) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-coordinator" $fullname) }}
+{{- $old := (first .spec.template.spec.containers).args }}
+{{- $new := include "tagma.coordinatorArgs" $ | fromYamlArray }}
+{{- if ne (first $old) (first $new) }}
+{{- fail "mode cannot be changed by an upgrade: create a backup, and restore it into a new release" }}
+{{- end }}
+{{- range $new }}
+{{- if and (hasPrefix "--advertise=" .) (not (has . $old)) }}
+{{- fail "internalTls.enabled and dns.clusterDomain cannot be changed by an upgrade, because node addresses are stored in the log: create a backup, and restore it into a new release" }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,210 @@
+# docs/kubernetes.md explains how to install, scale, upgrade and restore.
+
+# `cluster`, or `single` for one pod that runs both roles (for evaluation). The single pod takes its
+# settings from `coordinator`. Cannot be changed after the installation.
+mode: cluster
+
+# Prefix of all resource names. Default: the release name, plus `-tagma` unless it contains that.
+fullnameOverride: ""
+
+image:
+  repository: tagma
+  # Default: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of image pull Secrets.
+  pullSecrets: []
+
+# Number of shards and time zone. Both are fixed when the cluster is created.
+shards: 12
+timezone: UTC
+# Number of workers that hold each shard.
+replication: 2
+# `json` or `text`.
+logFormat: json
+
+coordinator:
+  # An odd number. Three tolerate one failure, and five tolerate two.
+  replicas: 3
+  # Tagma sizes its caches and SQL memory from the memory limit.
+  resources:
+    requests: {cpu: 500m, memory: 2Gi}
+    limits: {memory: 2Gi}
+  # The volume for the Raft log and the identity map. Cannot be changed by an upgrade.
+  persistence:
+    size: 20Gi
+    # Default: the cluster's default storage class.
+    storageClass: ""
+  # How long a stopping pod keeps serving, so that Services stop sending connections to it first.
+  shutdownDelaySeconds: 5
+  terminationGracePeriodSeconds: 60
+  # Further settings by flag name, such as `slow-query: 500ms`. See docs/configuration.md.
+  config: {}
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
+  podAnnotations: {}
+  podLabels: {}
+  priorityClassName: ""
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  # Default: spread over nodes and zones where possible.
+  topologySpreadConstraints: []
+
+# Workers keep only temporary files on disk, so they have no persistent volume.
+worker:
+  replicas: 3
+  resources:
+    requests: {cpu: "1", memory: 4Gi}
+    limits: {memory: 4Gi}
+  # Must cover the hand-over of shards (30 s) and of running requests (15 s).
+  terminationGracePeriodSeconds: 60
+  config: {}
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
+  podAnnotations: {}
+  podLabels: {}
+  priorityClassName: ""
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  topologySpreadConstraints: []
+
+# The object store that all pods share: a bucket or a ReadWriteMany volume. With neither `url` nor
+# `existingClaim`, the chart creates a claim; in single mode, it uses the pod's own volume.
+store:
+  # s3://BUCKET/PREFIX, oss://… or cos://…
+  url: ""
+  existingClaim: ""
+  size: 100Gi
+  storageClass: ""
+
+# Settings for every bucket in `store`, `backup` and `restore`. See docs/object-store.md.
+s3:
+  region: ""
+  endpoint: ""
+  pathStyle: false
+  allowHttp: false
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a workload identity, annotate the
+  # service account instead.
+  existingSecret: ""
+
+# The key that hashes identifiers. Backups are useless without it, so keep a copy.
+identityKey:
+  # A Secret with 32 random bytes under `identity.key`. Default: generated.
+  existingSecret: ""
+
+auth:
+  enabled: true
+  # A Secret with `password` (for the first user, admin) and `token` (at least 32 characters, for
+  # the chart's jobs). Default: generated.
+  existingSecret: ""
+
+# TLS on the client port.
+tls:
+  enabled: true
+  # A Secret with tls.crt, tls.key and ca.crt. Default: generated.
+  existingSecret: ""
+  # Further DNS names for the generated certificate.
+  extraHosts: []
+
+# Mutual TLS between nodes. `enabled` cannot be changed after the installation.
+internalTls:
+  enabled: true
+  # A Secret with tls.crt, tls.key and ca.crt, from a CA that signs nothing else. Default: generated.
+  existingSecret: ""
+
+dns:
+  clusterDomain: cluster.local
+  # How long the cluster's DNS caches a record. A new pod stays unready for this long, so that the
+  # other pods can resolve its new address before a rolling upgrade stops the next one.
+  cacheSeconds: 30
+
+service:
+  type: ClusterIP
+  port: 7700
+  annotations: {}
+
+# The Ingress controller must speak gRPC to the Service, over TLS unless tls.enabled is false.
+ingress:
+  enabled: false
+  className: ""
+  host: ""
+  # A Secret with the certificate that the Ingress presents. Default: the controller's certificate.
+  tlsSecret: ""
+  annotations: {}
+
+networkPolicy:
+  enabled: true
+  # NetworkPolicy peers that may reach the client port and the metrics port. Default: all.
+  clientsFrom: []
+  metricsFrom: []
+
+podDisruptionBudget:
+  enabled: true
+
+monitoring:
+  # The first two need the Prometheus Operator, and the third Grafana's dashboard sidecar. The rules
+  # and the dashboard cover all Tagma clusters, so enable them in one release only.
+  serviceMonitor:
+    enabled: false
+    interval: 30s
+    labels: {}
+  prometheusRule:
+    enabled: false
+    labels: {}
+  dashboard:
+    enabled: false
+    labels:
+      grafana_dashboard: "1"
+
+backup:
+  enabled: false
+  schedule: "0 2 * * *"
+  # The backup location: a bucket URL, or a claim. Each cluster needs its own.
+  url: ""
+  existingClaim: ""
+
+# Restores a backup when the release is installed; upgrades ignore it. Needs an empty `store.url` or
+# `store.existingClaim`, and the original cluster's key in `identityKey.existingSecret`.
+restore:
+  # The backup location: a bucket URL, or a claim.
+  url: ""
+  existingClaim: ""
+  # Log index of the backup. Default: the latest.
+  at: null
+
+# The pods of hooks, backups and `helm test`.
+jobs:
+  # The hook that resizes the running cluster before an upgrade. Scaling does not work without it.
+  preUpgradeScale: true
+  # Time limit for scaling the cluster.
+  timeoutSeconds: 600
+  # A backup or restore holds up to four objects of 256 MiB in memory.
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+    limits: {memory: 2Gi}
+  podAnnotations: {}
+  podLabels: {}
+  nodeSelector: {}
+  tolerations: []
+
+serviceAccount:
+  create: true
+  name: ""
+  annotations: {}
+
+# These defaults meet the `restricted` Pod Security Standard.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}

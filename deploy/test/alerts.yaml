@@ -1,0 +1,254 @@
+# Unit tests of the alert rules, for `promtool test rules`. In each test, the cluster `bad` must fire
+# exactly that alert, and the cluster `good`, which is close to the condition, none.
+rule_files: [../helm/tagma/files/alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: TagmaNoLeader
+    interval: 1m
+    input_series:
+      - {series: 'tagma_raft_has_leader{tagma_cluster="bad",pod="a"}', values: 0x30}
+      - {series: 'tagma_raft_has_leader{tagma_cluster="bad",pod="b"}', values: 0x30}
+      - {series: 'tagma_raft_has_leader{tagma_cluster="good",pod="a"}', values: 0x30}
+      - {series: 'tagma_raft_has_leader{tagma_cluster="good",pod="b"}', values: 1x30}
+    promql_expr_test:
+      - expr: &firing count by (alertname, tagma_cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaNoLeader",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaQuorumAtRisk
+    interval: 1m
+    input_series:
+      - {series: 'tagma_raft_voters{tagma_cluster="bad",pod="a"}', values: 3x30}
+      - {series: 'tagma_raft_voters_alive{tagma_cluster="bad",pod="a"}', values: 2x30}
+      - {series: 'tagma_raft_is_leader{tagma_cluster="bad",pod="a"}', values: 1x30}
+      - {series: 'tagma_raft_voters{tagma_cluster="bad",pod="b"}', values: 3x30}
+      - {series: 'tagma_raft_voters_alive{tagma_cluster="bad",pod="b"}', values: 0x30}
+      - {series: 'tagma_raft_is_leader{tagma_cluster="bad",pod="b"}', values: 0x30}
+      - {series: 'tagma_raft_voters{tagma_cluster="good",pod="a"}', values: 3x30}
+      - {series: 'tagma_raft_voters_alive{tagma_cluster="good",pod="a"}', values: 3x30}
+      - {series: 'tagma_raft_is_leader{tagma_cluster="good",pod="a"}', values: 1x30}
+      - {series: 'tagma_raft_voters{tagma_cluster="good",pod="b"}', values: 3x30}
+      - {series: 'tagma_raft_voters_alive{tagma_cluster="good",pod="b"}', values: 0x30}
+      - {series: 'tagma_raft_is_leader{tagma_cluster="good",pod="b"}', values: 0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaQuorumAtRisk",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaFrequentLeaderChanges
+    interval: 1m
+    input_series:
+      - {series: 'tagma_raft_leader_changes_total{tagma_cluster="bad",pod="a"}', values: 0+1x30}
+      - {series: 'tagma_raft_leader_changes_total{tagma_cluster="good",pod="a"}', values: 0x20 1 2 3 4 5 5x5}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaFrequentLeaderChanges",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaCoordinatorLagging
+    interval: 1m
+    input_series:
+      - {series: 'tagma_raft_replication_lag_entries{tagma_cluster="bad",node="2"}', values: 1500x30}
+      - {series: 'tagma_raft_replication_lag_entries{tagma_cluster="good",node="2"}', values: 900x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaCoordinatorLagging",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaShardsUnavailable
+    interval: 1m
+    input_series:
+      - {series: 'tagma_shards_unavailable{tagma_cluster="bad",pod="a"}', values: 2x30}
+      - {series: 'tagma_shards_unavailable{tagma_cluster="bad",pod="b"}', values: 2x30}
+      - {series: 'tagma_shards_unavailable{tagma_cluster="good",pod="a"}', values: 2x30}
+      - {series: 'tagma_shards_unavailable{tagma_cluster="good",pod="b"}', values: 0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaShardsUnavailable",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaShardsUnderReplicated
+    interval: 1m
+    input_series:
+      - {series: 'tagma_shards_under_replicated{tagma_cluster="bad",pod="a"}', values: 4x30}
+      - {series: 'tagma_shards_under_replicated{tagma_cluster="good",pod="a"}', values: 0x24 4x5}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaShardsUnderReplicated",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaShardLagging
+    interval: 1m
+    input_series:
+      - {series: 'tagma_shard_lag_seconds{tagma_cluster="bad",shard="1"}', values: 90x30}
+      - {series: 'tagma_shard_lag_seconds{tagma_cluster="bad",shard="2"}', values: 0x30}
+      - {series: 'tagma_shard_lag_seconds{tagma_cluster="good",shard="1"}', values: 50x30}
+      - {series: 'tagma_shard_lag_seconds{tagma_cluster="good",shard="2"}', values: 0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaShardLagging",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaShardStalled
+    interval: 1m
+    input_series:
+      - {series: 'tagma_worker_shards_stopped{tagma_cluster="bad",pod="a"}', values: 1x30}
+      - {series: 'tagma_worker_shards_stopped{tagma_cluster="good",pod="a"}', values: 0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaShardStalled",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaShardMaintenanceFailing
+    interval: 1m
+    input_series:
+      - {series: 'tagma_worker_upkeep_failures_total{tagma_cluster="bad",pod="a"}', values: 0+1x30}
+      - {series: 'tagma_worker_upkeep_failures_total{tagma_cluster="good",pod="a"}', values: 0x10 1x19}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaShardMaintenanceFailing",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaNodeNotReady
+    interval: 1m
+    input_series:
+      - {series: 'up{tagma_cluster="bad",pod="a"}', values: 1x30}
+      - {series: 'tagma_ready{tagma_cluster="bad",pod="a"}', values: 0x30}
+      - {series: 'up{tagma_cluster="good",pod="a"}', values: 1x30}
+      - {series: 'tagma_ready{tagma_cluster="good",pod="a"}', values: 1x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaNodeNotReady",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaMemoryHigh
+    interval: 1m
+    input_series:
+      - {series: 'process_resident_memory_bytes{tagma_cluster="bad",pod="a"}', values: 95x30}
+      - {series: 'tagma_memory_budget_bytes{tagma_cluster="bad",pod="a"}', values: 100x30}
+      - {series: 'process_resident_memory_bytes{tagma_cluster="good",pod="a"}', values: 85x30}
+      - {series: 'tagma_memory_budget_bytes{tagma_cluster="good",pod="a"}', values: 100x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaMemoryHigh",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaDiskLow
+    interval: 1m
+    input_series:
+      - {series: 'tagma_coordinator_disk_free_bytes{tagma_cluster="bad",pod="a",folder="data"}', values: 900000000x30}
+      - series: 'tagma_coordinator_disk_free_bytes{tagma_cluster="good",pod="a",folder="data"}'
+        values: 2000000000x30
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaDiskLow",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaReadOnly
+    interval: 1m
+    input_series:
+      - {series: 'tagma_coordinator_read_only{tagma_cluster="bad",pod="a"}', values: 1x30}
+      - {series: 'tagma_coordinator_read_only{tagma_cluster="good",pod="a"}', values: 0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaReadOnly",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaHighErrorRate
+    interval: 1m
+    input_series:
+      - series: 'tagma_rpc_requests_total{tagma_cluster="bad",service="tagma.segment.v1.SegmentService",code="OK"}'
+        values: 0+90x30
+      - series: 'tagma_rpc_requests_total{tagma_cluster="bad",service="tagma.segment.v1.SegmentService",code="Internal"}'
+        values: 0+10x30
+      - series: 'tagma_rpc_requests_total{tagma_cluster="bad",service="tagma.segment.v1.SegmentService",code="InvalidArgument"}'
+        values: 0x30
+      - series: 'tagma_rpc_requests_total{tagma_cluster="bad",service="tagma.raft.v1.RaftService",code="OK"}'
+        values: 0+9000x30
+      - series: 'tagma_rpc_requests_total{tagma_cluster="good",service="tagma.segment.v1.SegmentService",code="OK"}'
+        values: 0+90x30
+      - series: 'tagma_rpc_requests_total{tagma_cluster="good",service="tagma.segment.v1.SegmentService",code="Internal"}'
+        values: 0+1x30
+      - series: 'tagma_rpc_requests_total{tagma_cluster="good",service="tagma.segment.v1.SegmentService",code="InvalidArgument"}'
+        values: 0+50x30
+      - series: 'tagma_rpc_requests_total{tagma_cluster="good",service="tagma.raft.v1.RaftService",code="OK"}'
+        values: 0+9000x30
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaHighErrorRate",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaSlowCounts
+    interval: 1m
+    input_series:
+      - series: 'tagma_rpc_duration_seconds_bucket{tagma_cluster="bad",service="tagma.segment.v1.SegmentService",method="Count",le="1"}'
+        values: 0+90x30
+      - series: 'tagma_rpc_duration_seconds_bucket{tagma_cluster="bad",service="tagma.segment.v1.SegmentService",method="Count",le="5"}'
+        values: 0+100x30
+      - series: 'tagma_rpc_duration_seconds_bucket{tagma_cluster="bad",service="tagma.segment.v1.SegmentService",method="Count",le="+Inf"}'
+        values: 0+100x30
+      - series: 'tagma_rpc_duration_seconds_bucket{tagma_cluster="good",service="tagma.segment.v1.SegmentService",method="Count",le="1"}'
+        values: 0+100x30
+      - series: 'tagma_rpc_duration_seconds_bucket{tagma_cluster="good",service="tagma.segment.v1.SegmentService",method="Count",le="5"}'
+        values: 0+100x30
+      - series: 'tagma_rpc_duration_seconds_bucket{tagma_cluster="good",service="tagma.segment.v1.SegmentService",method="Count",le="+Inf"}'
+        values: 0+100x30
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaSlowCounts",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaOverloaded
+    interval: 1m
+    input_series:
+      - {series: 'tagma_requests_refused_total{tagma_cluster="bad",role="coordinator",class="sql"}', values: 0+5x30}
+      - {series: 'tagma_requests_refused_total{tagma_cluster="good",role="coordinator",class="sql"}', values: 0x20 5x9}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaOverloaded",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaTagFailing
+    interval: 1m
+    input_series:
+      - {series: 'tagma_tag_failing{tagma_cluster="bad",tag="recency"}', values: 1x30}
+      - {series: 'tagma_tag_failing{tagma_cluster="good",tag="recency"}', values: 0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaTagFailing",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaTagOverdue
+    interval: 1m
+    input_series:
+      - {series: 'tagma_tag_overdue_seconds{tagma_cluster="bad",tag="recency"}', values: 3000+60x30}
+      - {series: 'tagma_tag_overdue_seconds{tagma_cluster="good",tag="recency"}', values: 0+60x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaTagOverdue",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaRowsRejected
+    interval: 1m
+    input_series:
+      - {series: 'tagma_ingest_rejected_rows_total{tagma_cluster="bad",pod="a"}', values: 0+20x30}
+      - {series: 'tagma_ingest_rows_total{tagma_cluster="bad",pod="a"}', values: 0+100x30}
+      - {series: 'tagma_ingest_rejected_rows_total{tagma_cluster="good",pod="a"}', values: 0+5x30}
+      - {series: 'tagma_ingest_rows_total{tagma_cluster="good",pod="a"}', values: 0+100x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaRowsRejected",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaCertificateExpiring
+    interval: 1m
+    input_series:
+      - series: 'tagma_tls_certificate_expiry_timestamp_seconds{tagma_cluster="bad",listener="client"}'
+        values: 1000000x30
+      - series: 'tagma_tls_certificate_expiry_timestamp_seconds{tagma_cluster="good",listener="client"}'
+        values: 1300000x30
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaCertificateExpiring",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaAuditLogFailing
+    interval: 1m
+    input_series:
+      - {series: 'tagma_audit_write_failures_total{tagma_cluster="bad",pod="a"}', values: 0+3x30}
+      - {series: 'tagma_audit_write_failures_total{tagma_cluster="good",pod="a"}', values: 0x26 1x3}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaAuditLogFailing",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaBackupMissing
+    interval: 1m
+    input_series:
+      - {series: 'kube_cronjob_created{tagma_cluster="bad",cronjob="tagma-backup"}', values: -200000x30}
+      - {series: 'kube_cronjob_status_last_successful_time{tagma_cluster="bad",cronjob="tagma-backup"}', values: _x30}
+      - {series: 'kube_cronjob_created{tagma_cluster="good",cronjob="tagma-backup"}', values: -200000x30}
+      - {series: 'kube_cronjob_status_last_successful_time{tagma_cluster="good",cronjob="tagma-backup"}', values: 0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaBackupMissing",tagma_cluster="bad"}', value: 1}]

@@ -1,0 +1,244 @@
+"""The `chart` suite: checks of deploy/ and the release workflow that need no cluster."""
+
+import base64
+import functools
+import json
+import re
+import sys
+import tempfile
+import tomllib
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from common import (
+    CHART,
+    ROOT,
+    TESTS,
+    attempt,
+    expect,
+    expect_equal,
+    expect_rejection,
+    run,
+    run_tests,
+)
+
+Manifests = dict[str, Any]
+
+# Also keeps the suite fast: generating keys takes most of the time of rendering.
+OWN_SECRETS = (
+    "identityKey.existingSecret=key,auth.existingSecret=admin,"
+    "tls.existingSecret=client,internalTls.existingSecret=node"
+)
+EVERYTHING = (
+    "store.url=s3://data/tagma,s3.region=eu-west-1,s3.pathStyle=true,s3.existingSecret=aws,"
+    "backup.enabled=true,backup.url=s3://backups/new,restore.url=s3://backups/old,"
+    "restore.at=12345678,ingress.enabled=true,ingress.host=tagma.example.com,"
+    "monitoring.serviceMonitor.enabled=true,monitoring.prometheusRule.enabled=true,"
+    "monitoring.dashboard.enabled=true,image.pullSecrets={registry},"
+    "networkPolicy.clientsFrom[0].podSelector.matchLabels.app=crm,"
+    "coordinator.nodeSelector.disk=ssd,worker.podLabels.team=data,jobs.podAnnotations.a=b"
+)
+OPEN = "auth.enabled=false,tls.enabled=false,internalTls.enabled=false"
+RESTORE = "restore.url=s3://backups/old,identityKey.existingSecret=key"
+REJECTIONS = {
+    "workers.replicas=3": "workers",
+    "worker.replica=3": "replica",
+    "worker.replicas=0": "replicas",
+    "mode=ha": "mode",
+    "store.url=/mnt/tagma": "url",
+    "coordinator.persistence.size=20GB": "size",
+    "coordinator.replicas=4": "must be odd",
+    "internalTls.enabled=false": "auth.enabled requires internalTls.enabled",
+    "internalTls.existingSecret=client": "must differ",
+    "store.url=s3://a,store.existingClaim=b": "only one of store.url",
+    "backup.enabled=true": "requires a backup location",
+    "restore.url=s3://a,identityKey.existingSecret=": "original cluster's identity key",
+    RESTORE: "set store.url or store.existingClaim",
+    f"{RESTORE},store.url=s3://a,backup.enabled=true,backup.url=s3://backups/old": "its own backup",
+    "ingress.enabled=true": "requires ingress.host",
+    "coordinator.shutdownDelaySeconds=45": "terminationGracePeriodSeconds must be",
+    "worker.config.store=/tmp": "which the chart sets",
+    f"fullnameOverride={'a' * 41}": "at most 40",
+}
+ALERTS = CHART / "files/alerts.yaml"
+
+
+def template(*values: str) -> list[str]:
+    return ["helm", "template", "tagma", str(CHART), "-n", "ns", *(f"--set={v}" for v in values)]
+
+
+@functools.cache
+def render(*values: str) -> Manifests:
+    """Returns the manifests by `Kind/name`."""
+    documents = filter(None, yaml.safe_load_all(run(*template(*values))))
+    return {f"{one['kind']}/{one['metadata']['name']}": one for one in documents}
+
+
+def find(tree: Any, key: str) -> Iterator[Any]:
+    """Yields every mapping in a document that has the key."""
+    if isinstance(tree, dict) and key in tree:
+        yield tree
+    if isinstance(tree, dict | list):
+        for child in tree.values() if isinstance(tree, dict) else tree:
+            yield from find(child, key)
+
+
+def arguments(manifests: Manifests, name: str) -> list[str]:
+    return [flag for container in find(manifests[name], "args") for flag in container["args"]]
+
+
+def helm_lint() -> None:
+    run("helm", "lint", "--strict", CHART, "--set", f"{OWN_SECRETS},{EVERYTHING}")
+    version = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
+    chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
+    expect_equal([chart["version"], chart["appVersion"]], [version] * 2, "the chart's versions")
+
+
+def defaults_are_secure() -> None:
+    manifests = render()
+    for role, flags in [("coordinator", {"--auth", "--tls-cert"}), ("worker", set())]:
+        given = {flag.split("=")[0] for flag in arguments(manifests, f"StatefulSet/tagma-{role}")}
+        expect(given >= flags | {"--internal-tls-ca"}, f"the {role} has only {given}")
+    client, node = manifests["Secret/tagma-tls"], manifests["Secret/tagma-internal-tls"]
+    expect(client["data"]["ca.crt"] != node["data"]["ca.crt"], "clients and nodes share a CA")
+    key = manifests["Secret/tagma-identity"]["data"]["identity.key"]
+    expect_equal(len(base64.b64decode(key)), 32, "bytes in the identity key")
+    for name, manifest in manifests.items():
+        if manifest["kind"] in ("Secret", "PersistentVolumeClaim"):
+            policy = manifest["metadata"]["annotations"]["helm.sh/resource-policy"]
+            expect_equal(policy, "keep", f"resource policy of {name}")
+    mounted = {volume["secretName"] for volume in find(manifests, "secretName")}
+    expect(not any(name.endswith("-ca") for name in mounted), "a pod mounts the key of a CA")
+
+
+def pods_are_restricted_and_mount_what_exists() -> None:
+    variants = [(), (OWN_SECRETS, EVERYTHING), (OWN_SECRETS, "mode=single"), (OPEN,)]
+    for values in variants:
+        manifests = render(*values)
+        for pod in find(manifests, "containers"):
+            expect(pod["securityContext"]["runAsNonRoot"], "a pod may run as root")
+            expect_equal(pod["enableServiceLinks"], False, "enableServiceLinks")
+            volumes = {volume["name"] for volume in pod["volumes"] or []} | {"data"}
+            for container in find(pod, "image"):
+                expect(container["securityContext"]["readOnlyRootFilesystem"], "a writable root")
+                mounts = container["volumeMounts"] or []
+                expect({mount["name"] for mount in mounts} <= volumes, f"{mounts} in {values}")
+                settings = json.dumps([container["args"], container.get("env")])
+                for path in re.findall(r'[="](/[^"]+)', settings):
+                    is_mounted = any(path.startswith(mount["mountPath"]) for mount in mounts)
+                    expect(is_mounted, f"{path} is not mounted with {values}")
+        used = {volume["secretName"] for volume in find(manifests, "secretName")}
+        made = {name.removeprefix("Secret/") for name in manifests if name.startswith("Secret/")}
+        if OWN_SECRETS in values:
+            expect_equal(made, set(), "generated Secrets")
+        expect(used <= (made or {"key", "admin", "client", "node"}), f"{used} with {values}")
+
+
+def only_settings_restart_pods() -> None:
+    def templates(*values: str) -> list[Any]:
+        manifests = render(OWN_SECRETS, *values)
+        roles = ["coordinator", "worker"]
+        return [manifests[f"StatefulSet/tagma-{role}"]["spec"]["template"] for role in roles]
+
+    scaled = "coordinator.replicas=5,worker.replicas=7,replication=3"
+    expect_equal(templates(scaled), templates(), "pod templates after scaling")
+    peers = render(OWN_SECRETS, scaled)["ConfigMap/tagma-peers"]["data"]["peers"].split(",")
+    last = "5=https://tagma-coordinator-4.tagma-coordinator.ns.svc.cluster.local:7710"
+    expect_equal(peers[4:], [last], "the last peer")
+    changed = zip(templates("worker.config.sql-time=5m"), templates(), strict=True)
+    expect_equal([new != old for new, old in changed], [False, True], "restarts for a setting")
+
+
+def optional_parts_render() -> None:
+    manifests = render(OWN_SECRETS, EVERYTHING)
+    for name in ["StatefulSet/tagma-worker", "CronJob/tagma-backup", "Job/tagma-restore"]:
+        flags = set(arguments(manifests, name))
+        expect(flags >= {"--s3-region=eu-west-1", "--s3-path-style"}, f"{name} has only {flags}")
+        secrets = [source["secretRef"]["name"] for source in find(manifests[name], "secretRef")]
+        expect_equal(secrets, ["aws"], f"credentials of {name}")
+    expect("--at=12345678" in arguments(manifests, "Job/tagma-restore"), "restore.at is lost")
+    expect("PersistentVolumeClaim/tagma-store" not in manifests, "a claim beside a bucket")
+    rules = manifests["PrometheusRule/tagma"]["spec"]
+    expect_equal(rules, yaml.safe_load(ALERTS.read_text()), "the PrometheusRule")
+    dashboard = json.loads(manifests["ConfigMap/tagma-dashboard"]["data"]["tagma.json"])
+    expect_equal(dashboard["uid"], "tagma", "the dashboard")
+    host = manifests["Ingress/tagma"]["spec"]["rules"][0]["host"]
+    expect_equal(host, "tagma.example.com", "the host of the Ingress")
+    single = render(OWN_SECRETS, "mode=single")
+    workloads = [name for name in single if name.startswith(("StatefulSet/", "Job/"))]
+    expect_equal(workloads, ["StatefulSet/tagma-coordinator"], "workloads in single mode")
+
+
+def bad_values_are_rejected() -> None:
+    for values, message in REJECTIONS.items():
+        expect_rejection(attempt(*template(OWN_SECRETS, values)), message)
+
+
+def alerts_are_tested_and_documented() -> None:
+    run("promtool", "check", "rules", ALERTS)
+    run("promtool", "test", "rules", TESTS / "alerts.yaml")
+    rules = list(find(yaml.safe_load(ALERTS.read_text()), "alert"))
+    names = [rule["alert"] for rule in rules]
+    tests = yaml.safe_load((TESTS / "alerts.yaml").read_text())["tests"]
+    expect_equal([test["name"] for test in tests], names, "tested alerts")
+    entries = re.findall(r"^## (.*)", (ROOT / "docs/runbook.md").read_text(), re.MULTILINE)
+    expect_equal(entries, names, "runbook entries")
+    for rule in rules:
+        link = f"docs/runbook.md#{rule['alert'].lower()}"
+        expect_equal(rule["annotations"]["runbook"], link, "runbook link")
+
+
+def dashboard_queries_parse() -> None:
+    dashboard = json.loads((CHART / "files/dashboard.json").read_text())
+    queries = [one["expr"].replace("$__rate_interval", "5m") for one in find(dashboard, "expr")]
+    rules = [{"record": f"query{number}", "expr": query} for number, query in enumerate(queries)]
+    with tempfile.TemporaryDirectory() as directory:
+        path = Path(directory) / "rules.yaml"
+        path.write_text(yaml.safe_dump({"groups": [{"name": "dashboard", "rules": rules}]}))
+        expect(f"{len(rules)} rules found" in run("promtool", "check", "rules", path), "no rules")
+
+
+def metrics_exist_in_the_code() -> None:
+    sources = [
+        path.read_text().split("#[cfg(test)]\nmod tests {")[0]
+        for directory in ["coordinator", "worker", "proto", "crates"]
+        for path in (ROOT / directory).rglob("*.rs")
+        if "tests" not in str(path.relative_to(ROOT))
+    ]
+    defined = set(re.findall(r'"((?:tagma|process)_\w+)"', "".join(sources)))
+    for path in [*(CHART / "files").iterdir(), ROOT / "docs/runbook.md"]:
+        used = set(re.findall(r"\b(?:tagma|process)_\w+", path.read_text())) - {"tagma_cluster"}
+        unknown = {name for name in used if name.removesuffix("_bucket") not in defined}
+        expect_equal(unknown, set(), f"undefined metrics in {path.name}")
+
+
+def workflow_and_compose_file_are_valid() -> None:
+    run("actionlint", *(ROOT / ".github/workflows").iterdir())
+    run("docker-compose", "--file", ROOT / "deploy/docker/compose.yaml", "config", "--quiet")
+
+
+def scripts_pass_their_linters() -> None:
+    run("shellcheck", TESTS / "cluster.sh")
+    run("ruff", "check", cwd=TESTS)
+    run("ruff", "format", "--check", cwd=TESTS)
+    run("mypy", ".", cwd=TESTS)
+
+
+if __name__ == "__main__":
+    checks = [
+        helm_lint,
+        defaults_are_secure,
+        pods_are_restricted_and_mount_what_exists,
+        only_settings_restart_pods,
+        optional_parts_render,
+        bad_values_are_rejected,
+        alerts_are_tested_and_documented,
+        dashboard_queries_parse,
+        metrics_exist_in_the_code,
+        workflow_and_compose_file_are_valid,
+        scripts_pass_their_linters,
+    ]
+    sys.exit(0 if run_tests(checks, stop_at_failure=False) else 1)

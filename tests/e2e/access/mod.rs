@@ -1,0 +1,7 @@
+//! Authorization: permissions, sensitivity, masking and row scopes.
+
+mod changes;
+mod matrix;
+mod row_scope;
+mod rpcs;
+mod store;

@@ -1,0 +1,116 @@
+//! Every RPC of the descriptors, called without credentials and without permissions.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context, Result};
+use prost::Message;
+use prost_types::FileDescriptorSet;
+use tagma_proto::{DESCRIPTORS, channel::connect};
+use tonic::{Code, Status, body::Body};
+use tower::ServiceExt;
+
+use super::store::Store;
+
+const FLIGHT: [&str; 10] = [
+    "Handshake",
+    "ListFlights",
+    "GetFlightInfo",
+    "PollFlightInfo",
+    "GetSchema",
+    "DoGet",
+    "DoPut",
+    "DoExchange",
+    "DoAction",
+    "ListActions",
+];
+
+const INTERNAL: [&str; 4] = [
+    "RaftService",
+    "JournalService",
+    "RegistryService",
+    "ShardService",
+];
+
+/// What answers without credentials.
+const OPEN: [&str; 3] = [
+    "AuthService/Login",
+    "FlightService/Handshake",
+    "Health/Check",
+];
+
+/// What answers any valid token.
+const FOR_EVERY_TOKEN: [&str; 8] = [
+    "AccessService/CreateToken",
+    "AccessService/ListTokens",
+    "AccessService/RevokeToken",
+    "AuthService/ChangePassword",
+    "AuthService/Logout",
+    "AuthService/WhoAmI",
+    "ClusterService/Status",
+    "ServerReflection/ServerReflectionInfo",
+];
+
+fn paths() -> Result<Vec<String>> {
+    let flight = FLIGHT.map(|method| format!("/arrow.flight.protocol.FlightService/{method}"));
+    let mut paths = flight.to_vec();
+    paths.push("/grpc.health.v1.Health/Check".to_owned());
+    paths.push("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo".to_owned());
+    for file in FileDescriptorSet::decode(DESCRIPTORS)?.file {
+        for service in &file.service {
+            let path = |method| format!("/{}.{}/{method}", file.package(), service.name());
+            paths.extend(service.method.iter().map(|method| path(method.name())));
+        }
+    }
+    Ok(paths)
+}
+
+/// The status of a call with one empty message, which claims to come from another coordinator.
+async fn call(endpoint: &str, path: &str, token: Option<&str>) -> Result<Status> {
+    let mut request = http::Request::post(path)
+        .header("content-type", "application/grpc")
+        .header("tagma-forwarded", "1");
+    if let Some(token) = token {
+        request = request.header("authorization", format!("Bearer {token}"));
+    }
+    let request = request.body(Body::new("\0".repeat(5)))?;
+    let response = connect(endpoint)?.oneshot(request).await?;
+    Ok(Status::from_header_map(response.headers()).unwrap_or_else(|| Status::ok("")))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_rpc_answers_without_credentials_or_without_its_permission() -> Result<()> {
+    let store = Store::empty(&[])?;
+    let powerless = store.session(&["--role", "staff", "--deny", "browse", "--deny", "lookup"])?;
+    let (mut found, mut expected) = (BTreeMap::new(), BTreeMap::new());
+    for path in paths()? {
+        let name = path.rsplit('.').next().context("a path")?;
+        let anonymous = call(&powerless.endpoint, &path, None).await?;
+        let known = call(&powerless.endpoint, &path, Some(&powerless.token)).await?;
+        let outcome = (
+            anonymous.code() == Code::Unimplemented && known.code() == Code::Unimplemented,
+            tagma_proto::from_status(&anonymous)
+                .reason
+                .map(|reason| reason.name())
+                == Some("credentials_missing"),
+            known.code() == Code::PermissionDenied && known.message().contains("lacks the"),
+        );
+        let is_internal = INTERNAL.iter().any(|service| name.starts_with(service));
+        let is_guarded = !is_internal && !OPEN.contains(&name);
+        let needs_permission = is_guarded && !FOR_EVERY_TOKEN.contains(&name);
+        // These two check their own credentials and permissions, which the requests lack.
+        if !["FlightService/Handshake", "AccessService/CreateToken"].contains(&name) {
+            found.insert(path.clone(), outcome);
+            expected.insert(path.clone(), (is_internal, is_guarded, needs_permission));
+        } else {
+            assert_eq!(anonymous.code(), Code::Unauthenticated, "{path}");
+        }
+    }
+    assert!(found.len() > 100, "{}", found.len());
+    found.retain(|path, outcome| expected[path] != *outcome);
+    assert_eq!(
+        found,
+        BTreeMap::new(),
+        "(absent, needs credentials, needs a permission)"
+    );
+    Ok(())
+}
