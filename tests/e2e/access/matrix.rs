@@ -250,9 +250,9 @@ fn check_probes(store: &Store, caller: &Caller) -> Result<()> {
             let what = format!("{}: {probe} with {name}: {}", caller.name, output.text);
             ensure!(output.error.is_none() == (caller.level >= *level), "{what}");
             if output.error.is_some() {
-                let absent = "q".repeat(name.chars().count());
-                let text = output.text.replace(name, &absent);
-                ensure!(text == run(&absent)?.text, "{what}");
+                let absent: String = "q".chars().chain(name.chars().skip(1)).collect();
+                let text = output.text.replace(name, "");
+                ensure!(text == run(&absent)?.text.replace(&absent, ""), "{what}");
                 caller.check_leaks(probe, &text)?;
             }
         }

@@ -115,17 +115,17 @@ fn check_sql(session: &Session, people: &[Customer]) -> Result<()> {
         .context("people")?;
     let count = people.len() as u64;
     for (sql, expected) in [
-        ("SELECT count(*) FROM people", count),
-        ("SELECT count(*) FROM members WHERE age = 30", count),
-        ("SELECT sum(amount) FROM orders", sum),
-        ("SELECT (SELECT max(spent) FROM people)", maximum),
+        ("SELECT count(*) n FROM people", count),
+        ("SELECT count(*) n FROM members WHERE age = 30", count),
+        ("SELECT sum(amount) n FROM orders", sum),
+        ("SELECT (SELECT max(spent) FROM people) n", maximum),
         (
-            "SELECT count(*) FROM orders a JOIN orders b ON a.amount = b.amount",
+            "SELECT count(*) n FROM orders a JOIN orders b ON a.amount = b.amount",
             count,
         ),
     ] {
         let rows = session.ask(&["sql", sql])?;
-        let found = rows["rows"][0][0].to_string();
+        let found = rows["rows"][0]["n"].to_string();
         assert_eq!(
             found.trim_matches('"'),
             expected.to_string(),

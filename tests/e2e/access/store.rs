@@ -81,7 +81,10 @@ sql: SELECT oneid, illness = 'illness0' AS value FROM people
 tag: rawid_copy
 kind: text
 sql: SELECT oneid, mobile AS value FROM members
----
+";
+
+/// Applied after the tags, whose display names they use.
+const READERS: &str = "
 segment: north
 expr: store = 'north'
 ---
@@ -270,7 +273,9 @@ impl Store {
             "{RAW_PHONE}0001,illness_rejected,2026-01-02,not a number"
         )?;
         let admin = &store.admin;
-        admin.ask(&["apply", "-f", &store.file("all.yaml", DEFINITIONS)?])?;
+        for documents in [DEFINITIONS, READERS] {
+            admin.ask(&["apply", "-f", &store.file("all.yaml", documents)?])?;
+        }
         admin.ask(&[
             "load",
             &store.file("m.csv", &members)?,
@@ -286,8 +291,8 @@ impl Store {
             "--as",
             "illness_frozen",
         ])?;
-        let frozen = admin.ask(&["segment", "freeze", "hobby = 'golf'", "--as", "golfers"])?;
-        store.index = frozen["index"].to_string();
+        admin.ask(&["segment", "freeze", "hobby = 'golf'", "--as", "golfers"])?;
+        store.index = admin.ask(&["count", "list('golfers')", "--linearizable"])?["index"].to_string();
         Ok(store)
     }
 
@@ -300,9 +305,10 @@ impl Store {
 
     /// A new token with these flags of `tagma token create`, and its ID.
     pub(super) fn token(&self, flags: &[&str]) -> Result<(Session, String)> {
+        let name = format!("test-{:x}", rand::random::<u32>());
         let created = self
             .admin
-            .ask(&[&["token", "create", "test"], flags].concat())?;
+            .ask(&[&["token", "create", &name], flags].concat())?;
         let text = |value: &Value| value.as_str().map(str::to_owned);
         let session = Session {
             token: text(&created["secret"]).context("no secret")?,
