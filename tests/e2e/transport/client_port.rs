@@ -1,7 +1,15 @@
-//! TLS on the client port of `tagma up`, as a user of the CLI sees it.
+//! TLS and limits on the client port of `tagma up`.
+
+use std::io::Read;
+use std::net::TcpStream;
 
 use anyhow::{Context, Result};
+use bytes::Bytes;
+use http_body_util::Full;
+use tagma_proto::channel::connect;
 use tagma_tests::harness::{Authority, Client, Refused, Server, wait_until};
+use tonic::{Code, Status, body::Body};
+use tower::ServiceExt;
 
 const COUNT: [&str; 2] = ["count", "TRUE"];
 
@@ -71,6 +79,28 @@ fn tls_to_a_plain_port_is_explained() -> Result<()> {
     // The next endpoint is still tried.
     let both = Client::new(&format!("{url},{}", server.client().endpoint()));
     assert_eq!(both.count("TRUE")?, 0);
+    Ok(())
+}
+
+#[tokio::test]
+async fn health_requests_and_concurrent_calls_are_limited() -> Result<()> {
+    let server = Server::start()?;
+    let url = server.client().endpoint();
+    // The header of a gRPC message of 2048 bytes.
+    let header = Full::new(Bytes::from_static(&[0, 0, 0, 8, 0]));
+    let request = http::Request::post("/grpc.health.v1.Health/Check").body(Body::new(header))?;
+    let response = connect(url)?.oneshot(request).await?;
+    let status = Status::from_header_map(response.headers()).context("no status")?;
+    assert_eq!(status.code(), Code::OutOfRange, "{status}");
+
+    // The server starts with a SETTINGS frame; setting 3 is the limit of concurrent streams.
+    let mut socket = TcpStream::connect(url.trim_start_matches("http://"))?;
+    let mut frame_header = [0; 9];
+    socket.read_exact(&mut frame_header)?;
+    let mut settings = vec![0; usize::from(frame_header[2])];
+    socket.read_exact(&mut settings)?;
+    let limit = settings.chunks(6).find(|setting| setting[..2] == [0, 3]);
+    assert_eq!(limit.context("no limit")?[2..], 4096_u32.to_be_bytes());
     Ok(())
 }
 

@@ -9,6 +9,9 @@ use tonic_health::{
     server::{HealthReporter, HealthService},
 };
 
+/// A request holds only a service name, and needs no credentials.
+const REQUEST_BYTES_MAX: usize = 1024;
+
 /// The health status of this process; clones share it.
 #[derive(Clone)]
 pub(in super::super) struct Health {
@@ -45,5 +48,6 @@ impl Health {
 
     pub(super) fn service(&self) -> HealthServer<HealthService> {
         HealthServer::new(HealthService::from_health_reporter(self.reporter.clone()))
+            .max_decoding_message_size(REQUEST_BYTES_MAX)
     }
 }

@@ -16,6 +16,8 @@ const CONNECTION_WINDOW_BYTES: u32 = 16 * 1024 * 1024;
 /// What a client may send in one piece: rows come by the megabyte, and each piece costs both sides
 /// a call of the system.
 const FRAME_BYTES: u32 = 256 * 1024;
+/// Concurrent calls on one connection of a client; further calls wait in the client.
+const CLIENT_STREAMS_MAX: u32 = 4096;
 const KEEP_ALIVE: Duration = Duration::from_secs(10);
 /// For requests that are being answered: as long as a question may take. Streams without end are
 /// cut then.
@@ -27,6 +29,7 @@ pub(in super::super) struct Listener {
     address: SocketAddr,
     tls: Option<ServerTls>,
     calls: CallSettings,
+    streams_max: Option<u32>,
 }
 
 /// A socket on which calls are answered.
@@ -51,12 +54,20 @@ impl Listener {
             address,
             tls: None,
             calls: CallSettings::default(),
+            streams_max: None,
         })
     }
 
     /// Serves TLS, if `tls` is set.
     pub(in super::super) fn with_tls(self, tls: Option<ServerTls>) -> Self {
         Self { tls, ..self }
+    }
+
+    /// Limits the concurrent calls of each connection. Not for internal ports, where one connection
+    /// carries the calls of many clients.
+    pub(in super::super) fn with_stream_limit(mut self) -> Self {
+        self.streams_max = Some(CLIENT_STREAMS_MAX);
+        self
     }
 
     /// Sets the default form of error details.
@@ -103,6 +114,7 @@ impl Listener {
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
             .max_frame_size(FRAME_BYTES)
+            .max_concurrent_streams(self.streams_max)
             .http2_keepalive_interval(Some(KEEP_ALIVE));
         let task = match self.tls {
             Some(tls) => {
