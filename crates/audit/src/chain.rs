@@ -107,7 +107,8 @@ impl Chain {
         };
         let text = String::from_utf8_lossy(&content);
         let records = text.lines().map(|line| {
-            AuditRecord::open(&self.archive.key, line).filter(|record| record.chain == self.name)
+            let record = AuditRecord::open(&self.archive.key, line);
+            record.filter(|record| record.chain == self.name && record.object == number)
         });
         Ok(Ok(records.collect()))
     }

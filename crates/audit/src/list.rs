@@ -11,7 +11,7 @@ const PAGE_RECORDS_MAX: usize = 100_000;
 /// Which records to list. A filter that is `None` matches every record.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AuditQuery {
-    /// The exact actor.
+    /// The exact actor. A user's name also matches the attempts to log in as that user.
     pub actor: Option<String>,
     /// A part of the action, in any case.
     pub action: Option<String>,
@@ -55,9 +55,12 @@ impl AuditQuery {
     fn matches(&self, record: &AuditRecord) -> bool {
         let event = &record.event;
         let is_in_action = |part: &str| event.action.to_lowercase().contains(&part.to_lowercase());
-        self.actor
-            .as_ref()
-            .is_none_or(|actor| *actor == event.actor)
+        let login = event
+            .details
+            .get("user")
+            .filter(|_| event.category == Category::Login);
+        let is_actor = |actor: &String| *actor == event.actor || login == Some(actor);
+        self.actor.as_ref().is_none_or(is_actor)
             && self.category.is_none_or(|wanted| wanted == event.category)
             && self.action.as_deref().is_none_or(is_in_action)
     }

@@ -7,7 +7,8 @@
 //! | 65… | the record as JSON, and a line feed |
 //!
 //! The hash covers the stored bytes, so later versions can add fields. The JSON contains the chain,
-//! the sequence number and the previous record's hash, which fixes the record's position.
+//! the object's number, the sequence number and the previous record's hash, which fixes the
+//! record's position.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,6 +19,9 @@ use crate::event::AuditEvent;
 pub struct AuditRecord {
     /// The name of the chain.
     pub chain: String,
+    /// The number of the object that stores the record. A copy under another key is invalid, so it
+    /// cannot mislead a search by time.
+    pub object: u64,
     /// The position in the chain, from 1.
     pub sequence: u64,
     /// Microseconds since the Unix epoch. It never decreases within a chain.

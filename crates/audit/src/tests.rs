@@ -70,6 +70,7 @@ impl Fixture {
         for (number, time_us) in (0..).zip(times) {
             let mut record = AuditRecord {
                 chain: chain.to_owned(),
+                object: number,
                 sequence: number + 1,
                 time_us,
                 previous,
@@ -124,10 +125,9 @@ async fn all_pages(log: &AuditLog, mut query: AuditQuery) -> Vec<AuditRecord> {
 
 #[test]
 fn golden_bytes_of_a_record() {
-    let json = r#"{"chain":"a","sequence":2,"time_us":3,"previous":"p","event":{"actor":"ann","#
-        .to_owned()
-        + r#""token_id":null,"address":null,"request_id":"1","action":"SegmentService/Count","#
-        + r#""category":"view","outcome":"ok","details":{}}}"#;
+    let json = r#"{"chain":"a","object":1,"sequence":2,"time_us":3,"previous":"p","#.to_owned()
+        + r#""event":{"actor":"ann","token_id":null,"address":null,"request_id":"1","#
+        + r#""action":"SegmentService/Count","category":"view","outcome":"ok","details":{}}}"#;
     let line = format!("{} {json}", blake3::keyed_hash(&KEY, json.as_bytes()));
     let mut record = AuditRecord::open(&KEY, &line).expect("valid");
     assert_eq!(record.event, event("ann", 1));
@@ -224,7 +224,7 @@ async fn tampering_with_objects_is_located() {
     }
     let first = fixture.lines(&fixture.key("a", 0)).await.remove(0);
     for (key, expected) in [
-        (fixture.key("a", 3), "record 1 instead of record 10"),
+        (fixture.key("a", 3), "changed or inserted"),
         (fixture.key("b", 0), "changed or inserted"),
         ("audit/a/000000000000/extra".to_owned(), "such a key"),
     ] {
@@ -232,6 +232,27 @@ async fn tampering_with_objects_is_located() {
         assert_only(&key, expected).await;
         fixture.store.delete(&key).await.expect("deleted");
     }
+}
+
+#[tokio::test]
+async fn a_copy_of_an_old_object_does_not_hide_later_ones_from_a_search_by_time() {
+    let fixture = Fixture::new();
+    fixture.put_chain("a", 0..10);
+    let old = fixture
+        .store
+        .read(&fixture.key("a", 0))
+        .await
+        .expect("stored");
+    let copy = fixture.key("a", 1_000);
+    fixture.put(&copy, &old);
+    let log = fixture.log("reader");
+    let result = log.verify(Some(5), Vec::new()).await.expect("readable");
+    assert_eq!(result.records, 6);
+    assert!(result.problems.iter().any(|problem| problem.object == copy));
+    let mut recent = query(100);
+    recent.since_us = Some(5);
+    let page = log.list(&recent).await.expect("readable");
+    assert_eq!((page.records.len(), page.skipped_objects), (5, vec![copy]));
 }
 
 #[tokio::test]

@@ -200,6 +200,7 @@ impl Writer {
             tail.time_us = tail.time_us.max(pending.time_us);
             let mut record = AuditRecord {
                 chain: self.chain.name.clone(),
+                object: tail.next_object,
                 sequence: tail.head.sequence + 1,
                 time_us: tail.time_us,
                 previous: tail.head.hash,

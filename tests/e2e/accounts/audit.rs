@@ -69,6 +69,8 @@ fn filter_and_page(auditor: &Shell) -> Result<()> {
     );
     assert!(column(&list("--until 2020-01-01")?["records"], "actor")?.is_empty());
 
+    let logins = list("--category login --actor admin")?;
+    assert_eq!(column(&logins["records"], "outcome")?, ["ok"]);
     let newest = list("--category login --limit 1")?;
     assert_eq!(column(&newest["records"], "outcome")?, ["unauthenticated"]);
     assert_eq!(newest["records"][0]["details"]["user"], "(unknown)");

@@ -66,6 +66,7 @@ fn manage_users(admin: &Shell) -> Result<()> {
         "user create oidc:ann --role staff --password-stdin",
         "invalid name",
     )?;
+    admin.fails(&create.replace("ann", "anonymous"), "reserved")?;
     admin.ok(&format!("{create} --deny export --scope TRUE"))?;
     admin.fails(create, "already_exists")?;
     let grant = &admin.ok("user update ann --permit reveal --clear scope")?["grant"];

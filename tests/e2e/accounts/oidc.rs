@@ -7,7 +7,7 @@ use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use hyper::{Response, server::conn::http1, service::service_fn};
 use hyper_util::rt::TokioIo;
 use jsonwebtoken::{Algorithm, EncodingKey, Header, encode, get_current_timestamp};
-use rcgen::KeyPair;
+use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256};
 use serde_json::json;
 use tokio::net::TcpListener;
 
@@ -34,7 +34,7 @@ async fn start_provider(key: &KeyPair) -> Result<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn groups_of_an_oidc_token_are_mapped_to_a_role() -> Result<()> {
-    let key = KeyPair::generate()?;
+    let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
     let issuer = start_provider(&key).await?;
     let flags = format!("--oidc-issuer {issuer} --oidc-audience tagma --oidc-role growth=marketer");
     let (server, password) = start(&Vec::from_iter(flags.split(' ')))?;

@@ -40,6 +40,10 @@ impl AccountService {
         id: Option<RequestId>,
     ) -> Result<(String, User)> {
         let (principal, name) = (principal(caller)?, normalized(name)?);
+        if name == Caller::default().actor() {
+            let message = format!("the name `{name}` is reserved for callers without credentials");
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
         let grant = self.resolve_grant(caller, grant, None).await?;
         let user = Box::new(User {
             password: self.access()?.passwords.hash(password).await?,

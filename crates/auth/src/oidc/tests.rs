@@ -12,7 +12,7 @@ use axum::{Router, http::Uri};
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use jsonwebtoken::{Algorithm, EncodingKey, Header, encode, get_current_timestamp};
 use parking_lot::Mutex;
-use rcgen::KeyPair;
+use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256};
 use serde_json::{Value, json};
 use tagma_core::access::Role;
 use tokio::net::TcpListener;
@@ -66,7 +66,7 @@ impl Provider {
 
     /// Replaces the published key by a new one.
     fn rotate(&self, id: &str) -> KeyPair {
-        let key = KeyPair::generate().expect("a P-256 key");
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).expect("a P-256 key");
         let (x, y) = key.public_key_raw()[1..].split_at(32);
         let (x, y) = (URL_SAFE_NO_PAD.encode(x), URL_SAFE_NO_PAD.encode(y));
         let public = json!({"kty": "EC", "crv": "P-256", "kid": id, "x": x, "y": y});
@@ -173,7 +173,11 @@ async fn forged_signatures_are_rejected() {
     provider.rotate("a");
     let verifier = OidcVerifier::new(settings(&provider.issuer)).expect("valid");
     let claims = provider.claims(&json!({}));
-    let other_key = sign(&KeyPair::generate().expect("a key"), "a", &claims);
+    let other_key = sign(
+        &KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).expect("a key"),
+        "a",
+        &claims,
+    );
     let mut header = Header::new(Algorithm::HS256);
     header.kid = Some("shared".to_owned());
     let symmetric = encode(&header, &claims, &EncodingKey::from_secret(b"secret"));
