@@ -38,7 +38,8 @@ struct Merge {
     runs: Vec<Arc<RunMeta>>,
 }
 
-/// Merges every full level of every partition of one table, if there is one; whether there was.
+/// Merges every full level of every partition of one table, if there is one; whether it merged any.
+/// It stops early if a flush becomes due while it waits for memory.
 ///
 /// # Errors
 /// See [`Error`]. After any but `Lost`, everything is as before.
@@ -51,10 +52,17 @@ pub async fn compact(upkeep: &mut Upkeep) -> Result<bool> {
     let mut next = upkeep.checkpoint.clone();
     let (mut all, mut put) = (Vec::with_capacity(due.len()), Vec::new());
     for one in due {
+        let input_bytes = one.runs.iter().map(|run| run.bytes).sum();
+        let Some(_memory) = upkeep.reserve_memory(input_bytes).await else {
+            break;
+        };
         let outputs = merge(upkeep, &one, &mut put).await;
         let outputs = or_take_back(upkeep, &put, outputs).await?;
         replace_runs(&mut next, &one.schema, &one.runs, &outputs);
         all.push((one, outputs));
+    }
+    if all.is_empty() {
+        return Ok(false);
     }
     upkeep.replace(next, POINTS).await?;
     for (merge, outputs) in all {
@@ -67,8 +75,6 @@ pub async fn compact(upkeep: &mut Upkeep) -> Result<bool> {
 /// Merges the runs and stores the outputs, usually one, adding their keys to `put`. No manifest
 /// references them yet.
 async fn merge(upkeep: &Upkeep, merge: &Merge, put: &mut Vec<String>) -> Result<Vec<RunMeta>> {
-    let input_bytes = merge.runs.iter().map(|run| run.bytes).sum();
-    let _memory = upkeep.compaction_memory.reserve(input_bytes).await;
     let (section_rows, max_bytes) = (upkeep.limits.section_rows, upkeep.limits.run_bytes);
     let (schema, runs) = (merge.schema.clone(), merge.runs.clone());
     let blocks = upkeep.blocks.clone();

@@ -15,7 +15,7 @@ use tagma_sql::columns::numbers;
 use tagma_sql::run::RunMeta;
 
 use super::error::Result;
-use super::rewrite::{POINTS, keys, or_take_back, replace_runs, rewrite};
+use super::rewrite::{POINTS, keys, largest_bytes, or_take_back, replace_runs, rewrite};
 use super::upkeep::Upkeep;
 
 /// Drops letters that arrived up to `through`; whether there were any.
@@ -36,6 +36,9 @@ pub async fn expire_letters(upkeep: &mut Upkeep, through: LogIndex) -> Result<bo
     if through == LogIndex::ZERO || old.is_empty() {
         return Ok(false);
     }
+    let Some(_memory) = upkeep.reserve_memory(largest_bytes(&old)).await else {
+        return Ok(false);
+    };
     let [_, seq, ..] = HIDDEN_COLUMNS;
     let is_young = move |batch: RecordBatch| {
         let seqs = numbers(&batch, seq)?.values();

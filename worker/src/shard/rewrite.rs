@@ -32,7 +32,6 @@ pub(super) async fn rewrite(
     run: &Arc<RunMeta>,
     stays: impl Fn(RecordBatch) -> Result<RecordBatch, ArrowError> + Send + 'static,
 ) -> Result<Option<RunMeta>> {
-    let _memory = upkeep.compaction_memory.reserve(run.bytes).await;
     let nonce = Nonce::random();
     let owner = (upkeep.shard.id(), upkeep.epoch);
     let flushed = upkeep.checkpoint.manifest.flushed;
@@ -104,6 +103,11 @@ pub(super) fn replace_runs(
         since,
     });
     next.manifest.garbage.extend(garbage);
+}
+
+/// Size of the largest run, which determines the memory for rewriting them one at a time.
+pub(super) fn largest_bytes<'a>(runs: impl IntoIterator<Item = &'a Arc<RunMeta>>) -> u64 {
+    runs.into_iter().map(|run| run.bytes).max().unwrap_or(0)
 }
 
 /// Keys of the objects that runs lie in.

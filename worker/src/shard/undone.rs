@@ -10,7 +10,7 @@ use tagma_sql::run::RunMeta;
 
 use super::error::Result;
 use super::manifest::TableManifest;
-use super::rewrite::{POINTS, keys, or_take_back, replace_runs, rewrite};
+use super::rewrite::{POINTS, keys, largest_bytes, or_take_back, replace_runs, rewrite};
 use super::upkeep::Upkeep;
 
 /// Drops them; whether there were any.
@@ -46,6 +46,10 @@ pub async fn drop_undone(upkeep: &mut Upkeep) -> Result<bool> {
         upkeep.checkpoint = next;
         return Ok(false);
     }
+    let run_bytes = largest_bytes(tables.iter().flat_map(|(_, old)| old));
+    let Some(_memory) = upkeep.reserve_memory(run_bytes).await else {
+        return Ok(false);
+    };
     let mut rewritten = Vec::with_capacity(tables.len());
     let mut put = Vec::new();
     for (schema, old) in tables {

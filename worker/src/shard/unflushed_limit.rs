@@ -1,9 +1,10 @@
 //! The memory limit for one shard's unflushed rows, and the three thresholds derived from it.
 //!
-//! The owner flushes at a third of the limit. At three quarters, coordinators pause writes. At the
-//! limit, the shard stops reading the journal, which bounds memory when it replays a long backlog.
+//! The owner flushes at a third of the limit. At three quarters of the owner's limit, coordinators
+//! pause writes. At the limit, any holder stops reading the journal, which bounds the memory of a
+//! replica and of a shard that replays a long backlog.
 
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use tagma_core::LogIndex;
 
@@ -16,6 +17,7 @@ pub struct UnflushedLimit {
     bytes: AtomicUsize,
     /// The index that the shard's newest committed manifest covers.
     manifest_index: AtomicU64,
+    is_owner: AtomicBool,
 }
 
 impl Default for UnflushedLimit {
@@ -23,6 +25,7 @@ impl Default for UnflushedLimit {
         Self {
             bytes: AtomicUsize::new(usize::MAX),
             manifest_index: AtomicU64::new(0),
+            is_owner: AtomicBool::new(false),
         }
     }
 }
@@ -35,13 +38,22 @@ impl UnflushedLimit {
             .fetch_max(manifest_index.0, Ordering::Relaxed);
     }
 
+    /// Sets whether this worker owns the shard.
+    pub fn set_owner(&self, is_owner: bool) {
+        self.is_owner.store(is_owner, Ordering::Relaxed);
+    }
+
     /// Unflushed bytes at which the owner flushes.
     pub fn flush_bytes(&self) -> usize {
         self.bytes() / 3
     }
 
-    /// Unflushed bytes at which coordinators pause writes.
+    /// Unflushed bytes at which coordinators should pause writes. A replica sets no limit: it
+    /// cannot flush, and the owner may be far from its own threshold.
     pub fn backpressure_bytes(&self) -> u64 {
+        if !self.is_owner.load(Ordering::Relaxed) {
+            return u64::MAX;
+        }
         (self.bytes() / 4 * 3) as u64
     }
 
@@ -68,6 +80,8 @@ mod tests {
         assert!(!limit.pauses_journal(1 << 40, LogIndex(5)));
         limit.update(12_000, LogIndex::ZERO);
         assert_eq!(limit.flush_bytes(), 4_000);
+        assert_eq!(limit.backpressure_bytes(), u64::MAX, "a replica");
+        limit.set_owner(true);
         assert_eq!(limit.backpressure_bytes(), 9_000);
         assert!(!limit.pauses_journal(11_999, LogIndex(5)));
         assert!(limit.pauses_journal(12_000, LogIndex(5)));

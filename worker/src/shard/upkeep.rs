@@ -4,12 +4,13 @@
 //! break, used by one task: so a manifest always replaces the one that this worker put before it.
 
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use tagma_core::catalog::{ManifestRef, ObjectRef};
 use tagma_core::{LogIndex, ShardEpoch};
 use tagma_sql::run::BlockReader;
 use tagma_store::{Nonce, Store, crash_point};
-use tokio::sync::watch;
+use tokio::sync::{OwnedSemaphorePermit, watch};
 
 use super::clean::Dead;
 use super::commit::commit;
@@ -20,6 +21,9 @@ use super::limits::UpkeepLimits;
 use super::manifest::{Checkpoint, Garbage, manifest_key};
 use super::schemas::Schemas;
 use crate::agent::{BeatAnswer, Home};
+
+/// Interval between checks for a due flush while a shard waits for compaction memory.
+const FLUSH_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Upkeep of one shard.
 pub struct Upkeep {
@@ -54,6 +58,21 @@ pub struct Upkeep {
 }
 
 impl Upkeep {
+    /// Waits for the memory to write a run of `run_bytes`. Returns `None` if a flush becomes due
+    /// first: the same task flushes, and writes to all shards pause if it does not.
+    pub(super) async fn reserve_memory(&self, run_bytes: u64) -> Option<OwnedSemaphorePermit> {
+        let flush_is_due = async {
+            while !self.limits.reached(&self.shard, Instant::now()) {
+                tokio::time::sleep(FLUSH_CHECK_INTERVAL).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            permit = self.compaction_memory.reserve(run_bytes) => Some(permit),
+            () = flush_is_due => None,
+        }
+    }
+
     /// Stores `next` and puts it in the place of the manifest that stands.
     ///
     /// # Errors

@@ -91,9 +91,10 @@ impl Ownership {
 
     fn update_unflushed_limits(&self, answer: &BeatAnswer) {
         let bytes = self.unflushed_bytes_per_shard(answer);
-        for (_, held) in answer.held() {
+        for (role, held) in answer.held() {
             if let Some(Slot::Open(shard)) = self.owned.slot(held.shard) {
                 shard.unflushed_limit().update(bytes, held.flushed);
+                shard.unflushed_limit().set_owner(role == Role::Owner);
             }
         }
     }

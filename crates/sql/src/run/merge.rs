@@ -25,7 +25,8 @@ use super::verified::BlockReader;
 
 const BATCH_ROWS: usize = 8_192;
 
-/// One part in this many of a run's maximum size is reserved for footers, checksums and the frame.
+/// One part in this many of a run's maximum size is reserved for checksums, the frame and errors
+/// of the size estimate.
 const METADATA_DIVISOR: usize = 16;
 
 /// Merges `runs` of `table` into one run with the same rows.

@@ -69,7 +69,7 @@ impl<'a> RunWriter<'a> {
         self.sections.is_empty()
     }
 
-    /// Estimated size of the run so far, without footers and checksums.
+    /// Estimated size of the run so far, without its checksums.
     pub(super) fn estimated_bytes(&self) -> usize {
         let sections = self.sections.values();
         sections.map(SectionWriter::estimated_bytes).sum()

@@ -4,6 +4,7 @@ use arrow::array::{Array, AsArray, PrimitiveArray, RecordBatch};
 use arrow::compute::{cast, max, min};
 use arrow::datatypes::{DataType, Int64Type};
 use parquet::arrow::ArrowWriter;
+use parquet::file::properties::DEFAULT_DATA_PAGE_ROW_COUNT_LIMIT;
 use tagma_core::schema::TableSchema;
 
 use super::error::Error;
@@ -12,16 +13,22 @@ use super::order::column;
 use super::properties::writer_properties;
 use crate::arrow_types::{FROM, ONEID, SEQ, stored_schema};
 
+/// Approximate size of one column's entries in the footer and the page index.
+const COLUMN_METADATA_BYTES: usize = 512;
+
 /// A section being written: rows come in their final order.
 pub(super) struct SectionWriter {
     writer: ArrowWriter<Vec<u8>>,
+    columns: usize,
     meta: SectionMeta,
 }
 
 impl SectionWriter {
     pub(super) fn new(table: &TableSchema, event: Option<String>) -> Result<Self, Error> {
         let properties = Some(writer_properties(table));
-        let writer = ArrowWriter::try_new(Vec::new(), stored_schema(table), properties)?;
+        let schema = stored_schema(table);
+        let columns = schema.fields().len();
+        let writer = ArrowWriter::try_new(Vec::new(), schema, properties)?;
         let nothing = Bounds {
             min: i64::MAX,
             max: i64::MIN,
@@ -36,7 +43,11 @@ impl SectionWriter {
             seq: nothing,
             from: None,
         };
-        Ok(Self { writer, meta })
+        Ok(Self {
+            writer,
+            columns,
+            meta,
+        })
     }
 
     pub(super) fn write(&mut self, table: &TableSchema, batch: &RecordBatch) -> Result<(), Error> {
@@ -55,9 +66,13 @@ impl SectionWriter {
         Ok(())
     }
 
-    /// Estimated size of the section so far, without its footer.
+    /// Estimated size of the section so far.
     pub(super) fn estimated_bytes(&self) -> usize {
-        self.writer.bytes_written() + self.writer.in_progress_size()
+        // Parquet's estimate omits each column's metadata, and the null bits of its open page.
+        let open_rows = self.writer.in_progress_rows();
+        let null_bytes = open_rows.min(DEFAULT_DATA_PAGE_ROW_COUNT_LIMIT) / 8;
+        let omitted = self.columns * (COLUMN_METADATA_BYTES + null_bytes);
+        self.writer.bytes_written() + self.writer.in_progress_size() + omitted
     }
 
     /// The section's bytes; its offset is for the caller to set.

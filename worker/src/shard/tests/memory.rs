@@ -91,3 +91,23 @@ async fn replaying_a_backlog_waits_for_flushes_at_the_memory_limit() {
     let rows = state.tables["orders"].runs.iter().map(|run| run.rows);
     assert_eq!(rows.collect::<Vec<_>>(), [1_000; 5]);
 }
+
+#[tokio::test]
+async fn a_compaction_that_waits_for_memory_gives_way_to_a_flush() {
+    let world = World::new();
+    let mut upkeep = world.open(1).await;
+    upkeep.limits.rows = 10;
+    for person in 0..6 {
+        if person > 0 {
+            flush(&mut upkeep).await.expect("flushes");
+        }
+        let index = append_orders(&world, person, 10);
+        world.catch_up(&upkeep.shard, index).await;
+    }
+    let other_shard = upkeep.compaction_memory.reserve(u64::MAX).await;
+    assert!(!compact(&mut upkeep).await.expect("gives way"));
+    assert_eq!(run_sizes(&upkeep).len(), 5);
+    drop(other_shard);
+    assert!(compact(&mut upkeep).await.expect("merges"));
+    assert_eq!(run_sizes(&upkeep).len(), 1);
+}
