@@ -42,6 +42,11 @@ fn a_configured_server_reports_metrics_and_delays_its_shutdown() -> Result<()> {
     server.wait_for_metric("tagma_memory_budget_bytes", Some(f64::from(512 << 20)))?;
     server.wait_for_metric("tagma_shards", Some(2.0))?;
 
+    if cfg!(target_os = "linux") {
+        let environment = fs::read_to_string(format!("/proc/{}/environ", server.process.id()))?;
+        ensure!(environment.contains("MIMALLOC_PURGE_DELAY=0"));
+    }
+
     check_product_metrics(&server, directory)?;
     check_metrics_are_documented(&server)?;
 
@@ -69,7 +74,9 @@ fn check_product_metrics(server: &Node, directory: &Path) -> Result<()> {
     fs::write(&tags, TAGS)?;
     client.ask(&["apply", "-f", &tags.to_string_lossy()])?;
     client.ask(&["tag", "run", "visits", "--as-of", "2024-02-01T00:00:00Z"])?;
-    client.refused(&["tag", "run", "broken"])?;
+    let mut failing = Command::new(binary()?);
+    failing.args(["tag", "run", "broken", "--endpoint", client.endpoint()]);
+    ensure!(failing.output()?.status.code() == Some(1));
     for (series, value) in [
         (r#"tagma_tag_runs_total{outcome="published"}"#, 1.0),
         (r#"tagma_tag_runs_total{outcome="partial"}"#, 1.0),

@@ -50,7 +50,7 @@ pub(crate) struct CoordinatorArgs {
     /// Listen address for gRPC
     #[arg(long, value_name = "ADDR")]
     listen: SocketAddr,
-    /// Separate listen address for calls from other nodes [default: they use --listen]
+    /// Separate listen address for calls from other nodes [default: the same as --listen]
     ///
     /// With it, --listen serves only clients, and --advertise, --peers, --join and the workers'
     /// --coordinators name this port.
@@ -106,7 +106,7 @@ pub(crate) struct CoordinatorArgs {
     process: ProcessArgs,
     #[command(flatten)]
     clients: ClientPortArgs,
-    #[command(flatten)]
+    #[command(flatten, next_help_heading = "TLS between nodes")]
     internal_tls: InternalTlsArgs,
     #[command(flatten)]
     keep: KeepArgs,

@@ -29,7 +29,8 @@ pub(super) struct KeepArgs {
     /// Interval between scans for unreferenced journal, identity, tag and list objects
     #[arg(long, value_name = "TIME", default_value = "15m", value_parser = parse_period)]
     clean_interval: Duration,
-    /// Grace period before those objects are deleted; should be at least --sql-time
+    /// Grace period before unreferenced journal, identity, tag and list objects are deleted; should
+    /// be at least --sql-time
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_period)]
     clean_window: Duration,
 }

@@ -1,6 +1,11 @@
 //! What all server roles share: the memory budget, telemetry, health reporting, and stopping.
 
-use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
 use futures::future::join_all;
 use tagma_client::Failure;
@@ -9,7 +14,7 @@ use tokio::time::sleep;
 use super::{
     grpc::{Health, Listener, RunningListener},
     log::LogArgs,
-    memory::{MemoryBudget, parse_memory},
+    memory::{MemoryBudget, parse_memory, restart_with_compact_allocator},
     metrics,
     signals::StopSignals,
     status::{Roles, Status},
@@ -64,7 +69,8 @@ pub(super) struct Process {
 }
 
 impl Process {
-    /// Starts logging, metrics and traces. From here on, `/healthz` and `/readyz` respond.
+    /// Starts logging, metrics and traces. From here on, `/healthz` and `/readyz` respond. This may
+    /// execute the program again, so everything before the call must be safe to repeat.
     ///
     /// # Errors
     /// The metrics address cannot be listened on, or the telemetry flags are invalid.
@@ -75,6 +81,16 @@ impl Process {
         metrics_address: Option<SocketAddr>,
     ) -> Result<Self, Failure> {
         args.log.start();
+        let memory = MemoryBudget::detect(args.memory);
+        // A configuration that came from a pipe cannot be read a second time.
+        let can_restart = args.config.as_deref().is_none_or(Path::is_file);
+        if memory.is_small()
+            && can_restart
+            && let Err(error) = restart_with_compact_allocator(role)
+        {
+            tracing::warn!(%error, "cannot configure the allocator for a small memory budget");
+        }
+        memory.log();
         if let Some(path) = &args.config {
             tracing::info!(path = %path.display(), "read the configuration file");
         }
@@ -84,7 +100,6 @@ impl Process {
         if let Some(address) = metrics_address {
             metrics_url = Some(metrics::start_for_server(address, &status).await?);
         }
-        let memory = MemoryBudget::detect(args.memory);
         metrics::describe_process(role, memory.bytes());
         Ok(Self {
             memory,

@@ -74,7 +74,7 @@ pub(crate) struct WorkerArgs {
     metrics: Option<SocketAddr>,
     #[command(flatten)]
     process: ProcessArgs,
-    #[command(flatten)]
+    #[command(flatten, next_help_heading = "TLS between nodes")]
     internal_tls: InternalTlsArgs,
     #[command(flatten)]
     keep: ShardKeepArgs,

@@ -13,6 +13,9 @@ const GIB: u64 = 1 << 30;
 /// The smallest budget that leaves room for the program and one batch of rows.
 const BUDGET_MIN: u64 = 256 * MIB;
 
+/// Below this limit, the memory that the allocator retains would not fit beside the pools.
+const SMALL_BUDGET: u64 = 4 * GIB;
+
 /// Assumed where the system does not report its memory. Every cache reaches its default size.
 const ASSUMED_MEMORY: u64 = 32 * GIB;
 
@@ -50,24 +53,27 @@ pub(in super::super) struct MemoryBudget {
 }
 
 impl MemoryBudget {
-    /// Uses `--memory`, else the cgroup limit, else physical memory, and logs the choice.
+    /// Uses `--memory`, else the cgroup limit, else physical memory.
     pub(in super::super) fn detect(setting: Option<u64>) -> Self {
+        if let Some(bytes) = setting {
+            let source = Source::Setting;
+            return Self { bytes, source };
+        }
         let root = Path::new("/");
-        let available = Self::available(cgroup_limit(root), physical_memory(root));
-        let budget = setting.map_or(available, |bytes| Self {
-            bytes,
-            source: Source::Setting,
-        });
-        let (budget_mib, available_mib) = (budget.bytes / MIB, available.bytes / MIB);
-        tracing::info!(budget_mib, source = ?budget.source, "memory budget");
-        if budget.bytes > available.bytes {
+        Self::available(cgroup_limit(root), physical_memory(root))
+    }
+
+    /// Logs the budget, with a warning if the system has less memory.
+    pub(in super::super) fn log(&self) {
+        let (budget_mib, available_mib) = (self.bytes / MIB, Self::detect(None).bytes / MIB);
+        tracing::info!(budget_mib, source = ?self.source, "memory budget");
+        if budget_mib > available_mib {
             tracing::warn!(
                 budget_mib,
                 available_mib,
                 "--memory is more than this process can use: it may be killed when memory runs out"
             );
         }
-        budget
     }
 
     fn available(cgroup: Option<u64>, physical: Option<u64>) -> Self {
@@ -77,6 +83,11 @@ impl MemoryBudget {
             _ => (physical, Source::Machine),
         };
         Self { bytes, source }
+    }
+
+    /// Whether there is a limit that is too small for the allocator's default options.
+    pub(in super::super) fn is_small(&self) -> bool {
+        self.source != Source::Machine && self.bytes < SMALL_BUDGET
     }
 
     /// The size of the budget.
