@@ -77,10 +77,9 @@ impl Coordinator {
             None => None,
         };
         let directory = Arc::new(Directory::new(key, base));
-        let journal = Arc::new(JournalCache::with_capacity(
-            store.clone(),
-            settings.journal_cache_bytes,
-        ));
+        let journal = JournalCache::with_capacity(store.clone(), settings.journal_cache_bytes);
+        let journal = Arc::new(journal);
+        let lists = Lists::new(store.clone(), directory.clone(), settings.list_cache_bytes);
         let (sequencer, handle) = Sequencer::new(
             raft.clone(),
             store.clone(),
@@ -102,11 +101,7 @@ impl Coordinator {
             moves: Arc::new(MergeWaiters::new()),
             people_left: Arc::default(),
             reresolve_left: Arc::default(),
-            lists: Arc::new(Lists::new(
-                store.clone(),
-                directory.clone(),
-                settings.list_cache_bytes,
-            )),
+            lists: Arc::new(lists),
             node: raft.settings().node_id,
             leaving: CancellationToken::new(),
             access,

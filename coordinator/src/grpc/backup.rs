@@ -13,17 +13,26 @@ use tagma_proto::{
 };
 use tonic::{Request, Response, Status};
 
-use super::{convert::status, forward::Forwarder};
+use super::{
+    convert::status,
+    forward::Forwarder,
+    guard::{FirstRequests, caller},
+};
 use crate::service;
 
 pub(super) struct Backups {
     service: service::BackupService,
     forwarder: Forwarder,
+    readers: FirstRequests,
 }
 
 impl Backups {
     pub(super) fn new(service: service::BackupService, forwarder: Forwarder) -> Self {
-        Self { service, forwarder }
+        Self {
+            service,
+            forwarder,
+            readers: FirstRequests::default(),
+        }
     }
 }
 
@@ -97,7 +106,10 @@ impl BackupService for Backups {
         &self,
         request: Request<ReadObjectRequest>,
     ) -> Result<Response<ReadObjectResponse>, Status> {
-        let wanted = request.into_inner();
+        let (caller, wanted) = (caller(&request)?, request.into_inner());
+        let subject = [("backup", &wanted.backup as _)];
+        let recorded = self.readers.record(&caller, &subject).await;
+        recorded.map_err(status)?;
         let backup = LogIndex(wanted.backup);
         let read = self.service.read(backup, &wanted.key, wanted.offset).await;
         let (content, object_bytes) = read.map_err(status)?;

@@ -82,7 +82,6 @@ impl Forwarder {
         H: Future<Output = Result<R, Status>>,
         T: Future<Output = Result<Response<R>, Status>>,
     {
-        self.check_cluster(request.metadata())?;
         let caller = request.extensions().get::<Arc<Caller>>().cloned();
         let caller = caller.unwrap_or_default();
         note_subject(&caller, request.get_ref());
@@ -92,7 +91,8 @@ impl Forwarder {
         Ok(response)
     }
 
-    async fn on_leader<Q, R, H, T>(
+    /// As [`Forwarder::led`], for a request whose handler writes the audit record.
+    pub(super) async fn on_leader<Q, R, H, T>(
         &self,
         request: Request<Q>,
         here: impl Fn(Q) -> H,
@@ -103,6 +103,7 @@ impl Forwarder {
         H: Future<Output = Result<R, Status>>,
         T: Future<Output = Result<Response<R>, Status>>,
     {
+        self.check_cluster(request.metadata())?;
         let mut search = Search::default();
         let mut changes = self.leader.changes();
         let is_passed_on = request.metadata().get(FORWARDED).is_some();

@@ -1,6 +1,6 @@
 //! IngestService.
 
-use std::pin::Pin;
+use std::{pin::Pin, sync::Arc};
 
 use futures::{Stream, StreamExt, TryStreamExt, future, stream};
 use tagma_core::{
@@ -26,13 +26,13 @@ use tonic::{Request, Response, Status, Streaming};
 use super::{
     convert::{error, invalid, status},
     forward::{Forwarder, forwarded, relayed},
-    guard::{PerCaller, caller},
+    guard::{FirstRequests, PerCaller, caller},
     quality,
 };
 use crate::{
     error::Error,
     sequencer::{DeadRow, RawWrite, RowValue, SingleRow},
-    service::{self, MergeProgress, MergeWait},
+    service::{self, Caller, MergeProgress, MergeWait},
 };
 
 /// Durability of every ack of a local store.
@@ -42,6 +42,7 @@ pub(super) struct Ingest {
     service: service::IngestService,
     quality: PerCaller<service::QualityService>,
     forwarder: Forwarder,
+    writers: FirstRequests,
 }
 
 impl Ingest {
@@ -54,6 +55,7 @@ impl Ingest {
             service,
             quality,
             forwarder,
+            writers: FirstRequests::default(),
         }
     }
 }
@@ -150,6 +152,9 @@ fn client(channel: GrpcChannel) -> IngestServiceClient<GrpcChannel> {
         .max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
+/// What a stream receives.
+type Messages = Pin<Box<dyn Stream<Item = Result<StreamRequest, Status>> + Send>>;
+
 /// What a stream answers.
 type Answers = Pin<Box<dyn Stream<Item = Result<StreamResponse, Status>> + Send>>;
 
@@ -161,19 +166,15 @@ impl IngestService for Ingest {
         &self,
         request: Request<Streaming<StreamRequest>>,
     ) -> Result<Response<Answers>, Status> {
-        caller(&request)?.record_start().await.map_err(status)?;
+        let caller = caller(&request)?;
+        caller.skip_outcome();
+        let request = request.map(|messages| audited(messages, caller));
         let answers: Answers = match self.forwarder.target(&request)? {
             Some(leader) => {
                 // What breaks on the way here ends what is passed on.
                 let sent =
                     forwarded(request).map(|sent| sent.scan((), |(), m| future::ready(m.ok())));
-                let passed = async move { client(leader).stream(sent).await };
-                Box::pin(
-                    stream::once(passed)
-                        .map_ok(Response::into_inner)
-                        .try_flatten()
-                        .map_err(relayed),
-                )
+                forward_stream(leader, sent)
             }
             None => {
                 // The answer begins before the first message is here: some clients wait for it.
@@ -234,7 +235,14 @@ impl IngestService for Ingest {
         let there = |leader, request: Request<WriteRequest>| async move {
             client(leader).write(request).await
         };
-        self.forwarder.led(request, here, there).await
+        let (caller, write) = (caller(&request)?, request.get_ref());
+        let subject = [
+            ("producer", &write.producer as _),
+            ("table", &write.table as _),
+        ];
+        let recorded = self.writers.record(&caller, &subject).await;
+        recorded.map_err(status)?;
+        self.forwarder.on_leader(request, here, there).await
     }
 
     async fn close_load(
@@ -300,12 +308,41 @@ fn load(load: service::Load) -> Load {
     }
 }
 
+fn forward_stream<S>(leader: GrpcChannel, sent: Request<S>) -> Answers
+where
+    S: Stream<Item = StreamRequest> + Send + 'static,
+{
+    let passed = async move { client(leader).stream(sent).await };
+    let answers = stream::once(passed).map_ok(Response::into_inner);
+    Box::pin(answers.try_flatten().map_err(relayed))
+}
+
+/// The same messages, each after the audit log has the producer that it opens or the table that it
+/// writes to.
+fn audited(messages: Streaming<StreamRequest>, caller: Arc<Caller>) -> Messages {
+    let first_requests = Arc::new(FirstRequests::default());
+    let record = move |message: StreamRequest| {
+        let (first_requests, caller) = (Arc::clone(&first_requests), Arc::clone(&caller));
+        async move {
+            let subject = match &message.message {
+                Some(Sent::Open(open)) => vec![("name", &open.name as _)],
+                Some(Sent::Write(write)) => vec![("table", &write.table as _)],
+                None => Vec::new(),
+            };
+            let recorded = first_requests.record(&caller, &subject).await;
+            recorded.map_err(status)?;
+            Ok(message)
+        }
+    };
+    Box::pin(messages.and_then(record))
+}
+
 /// Takes the first message, which opens the producer; then answers, and takes the others.
 async fn open_stream(
     service: service::IngestService,
-    mut messages: Streaming<StreamRequest>,
+    mut messages: Messages,
 ) -> Result<Answers, Status> {
-    let first = messages.message().await?.and_then(|first| first.message);
+    let first = messages.try_next().await?.and_then(|first| first.message);
     let Some(Sent::Open(open)) = first else {
         return Err(invalid("the first message of a stream must be `open`"));
     };

@@ -79,7 +79,10 @@ pub(crate) async fn watch_own_place(
 fn warn_if_moved(context: &Context, own: &JoinApplication) -> bool {
     let members = context.raft.members();
     let known = members.iter().find(|member| member.node == context.node);
-    let known = known.filter(|known| members.len() > 1 && known.address != own.address);
+    // The scheme changes when a cluster turns on mutual TLS, which nodes then use for every URL.
+    let plain = own.address.replacen("https://", "http://", 1);
+    let is_own = |address: &String| *address == own.address || *address == plain;
+    let known = known.filter(|known| members.len() > 1 && !is_own(&known.address));
     if let Some(known) = known {
         warn!(
             known = known.address,

@@ -141,6 +141,7 @@ fn changes_and_exports_are_audited(store: &Store) -> Result<()> {
                 "changed segment north",
                 "started",
                 "new.csv",
+                "IngestService/Write",
             ][..],
         ),
         (

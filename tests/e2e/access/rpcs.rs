@@ -1,11 +1,15 @@
 //! Every RPC of the descriptors, called without credentials and without permissions.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use anyhow::{Context, Result};
 use prost::Message;
 use prost_types::FileDescriptorSet;
-use tagma_proto::{DESCRIPTORS, channel::connect};
+use tagma_proto::{
+    DESCRIPTORS,
+    channel::connect,
+    pb::segment::v1::{WriteListRequest, list_service_client::ListServiceClient},
+};
 use tonic::{Code, Status, body::Body};
 use tower::ServiceExt;
 
@@ -111,6 +115,24 @@ async fn no_rpc_answers_without_credentials_or_without_its_permission() -> Resul
         found,
         BTreeMap::new(),
         "(absent, needs credentials, needs a permission)"
+    );
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_that_is_held_open_ends_when_its_token_is_revoked() -> Result<()> {
+    let store = Store::empty(&[])?;
+    let (session, id) = store.token(&["--role", "marketer"])?;
+    let mut request = tonic::Request::new(futures::stream::pending::<WriteListRequest>());
+    let bearer = format!("Bearer {}", session.token).parse()?;
+    request.metadata_mut().insert("authorization", bearer);
+    let mut client = ListServiceClient::new(connect(&session.endpoint)?);
+    let held = tokio::spawn(async move { client.write_list(request).await.map(drop) });
+    store.admin.ask(&["token", "revoke", &id])?;
+    let ended = tokio::time::timeout(Duration::from_secs(5), held).await??;
+    assert_eq!(
+        ended.map_err(|status| status.code()),
+        Err(Code::Unauthenticated)
     );
     Ok(())
 }

@@ -292,7 +292,8 @@ impl Store {
             "illness_frozen",
         ])?;
         admin.ask(&["segment", "freeze", "hobby = 'golf'", "--as", "golfers"])?;
-        store.index = admin.ask(&["count", "list('golfers')", "--linearizable"])?["index"].to_string();
+        store.index =
+            admin.ask(&["count", "list('golfers')", "--linearizable"])?["index"].to_string();
         Ok(store)
     }
 

@@ -1,4 +1,4 @@
-//! What lasts as long as a response: the check of its credentials, and the slow-query timer.
+//! What lasts as long as a body: the check of its call's credentials, and the slow-query timer.
 
 use std::{
     pin::Pin,
@@ -64,15 +64,29 @@ impl Drop for SlowQueryTimer {
     }
 }
 
-/// A response body that ends with an error when its caller's credentials are revoked.
+/// A body that ends with an error when its caller's credentials are revoked.
 pub(super) struct GuardedBody {
     inner: Body,
     revoked: Option<BoxFuture<'static, Status>>,
+    is_response: bool,
     _timer: Option<SlowQueryTimer>,
 }
 
 impl GuardedBody {
-    pub(super) fn wrap(
+    /// A request body, so that a client cannot hold a call open and complete it after a revocation.
+    pub(super) fn request(inner: Body, revoked: Option<BoxFuture<'static, Status>>) -> Body {
+        if revoked.is_none() {
+            return inner;
+        }
+        Body::new(Self {
+            inner,
+            revoked,
+            is_response: false,
+            _timer: None,
+        })
+    }
+
+    pub(super) fn response(
         inner: Body,
         revoked: Option<BoxFuture<'static, Status>>,
         timer: Option<SlowQueryTimer>,
@@ -83,6 +97,7 @@ impl GuardedBody {
         Body::new(Self {
             inner,
             revoked,
+            is_response: true,
             _timer: timer,
         })
     }
@@ -100,8 +115,11 @@ impl http_body::Body for GuardedBody {
         let Some(Poll::Ready(status)) = revoked else {
             return Pin::new(&mut self.inner).poll_frame(context);
         };
-        // tonic yields whole messages, so the trailers cannot split one.
         (self.inner, self.revoked) = (Body::empty(), None);
+        if !self.is_response {
+            return Poll::Ready(Some(Err(status)));
+        }
+        // tonic yields whole messages, so the trailers cannot split one.
         let mut trailers = HeaderMap::new();
         let added = status.add_header(&mut trailers);
         Poll::Ready(Some(added.map(|()| Frame::trailers(trailers))))

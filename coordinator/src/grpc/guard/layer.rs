@@ -5,7 +5,7 @@ use std::{
     net::IpAddr,
     sync::Arc,
     task::{self, Poll},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use bytes::Bytes;
@@ -18,6 +18,7 @@ use tower::{Service, ServiceExt, layer::layer_fn};
 
 use super::{
     super::{convert::status, forward::FORWARDED, relay::RELAYED},
+    audit_volume::RejectionLimit,
     body::{GuardedBody, SlowQueryTimer},
     rules::{Requirement, Rule},
 };
@@ -49,11 +50,11 @@ pub(in crate::grpc) enum Port {
     Internal,
 }
 
-#[derive(Clone)]
 struct Guard {
     context: Context,
     port: Port,
     slow_query: Option<Duration>,
+    rejections: RejectionLimit,
 }
 
 #[derive(Clone)]
@@ -73,6 +74,7 @@ pub(in crate::grpc) fn guarded(
         context: context.clone(),
         port,
         slow_query,
+        rejections: RejectionLimit::default(),
     });
     let layer = layer_fn(move |inner| Guarded {
         guard: Arc::clone(&guard),
@@ -83,9 +85,10 @@ pub(in crate::grpc) fn guarded(
 
 impl<S, B, R> Service<Request<B>> for Guarded<S>
 where
-    S: Service<Request<B>, Response = Response<R>, Error = Infallible> + Clone + Send + 'static,
+    S: Service<Request<Body>, Response = Response<R>, Error = Infallible> + Clone + Send + 'static,
     S::Future: Send,
-    B: Send + 'static,
+    B: http_body::Body<Data = Bytes> + Send + 'static,
+    B::Error: Into<tower::BoxError>,
     R: http_body::Body<Data = Bytes> + Send + 'static,
     R::Error: Into<tower::BoxError>,
 {
@@ -112,15 +115,19 @@ where
             });
             let authorization = parts.headers.get(AUTHORIZATION).cloned();
             parts.extensions.insert(Arc::clone(&caller));
+            let revoked = || {
+                let (guard, header) = (Arc::clone(&guard), authorization.clone());
+                let is_known = caller.principal().is_some();
+                is_known.then(|| guard.revoked(Arc::clone(&caller), header).boxed())
+            };
+            let body = GuardedBody::request(Body::new(body), revoked());
             let Ok(response) = inner.oneshot(Request::from_parts(parts, body)).await;
             let response = response.map(Body::new);
-            if let Err(error) = caller.record_outcome(failure(response.headers())).await {
+            if let Err(error) = guard.record(&caller, failure(response.headers())).await {
                 return Ok(status(error).into_http());
             }
             let timer = timer.filter(SlowQueryTimer::has_query);
-            let revoked = caller.principal().is_some();
-            let revoked = revoked.then(|| guard.revoked(caller, authorization).boxed());
-            Ok(response.map(|body| GuardedBody::wrap(body, revoked, timer)))
+            Ok(response.map(|body| GuardedBody::response(body, revoked(), timer)))
         })
     }
 }
@@ -177,9 +184,21 @@ impl Guard {
             error.kind(),
             ErrorKind::Unauthenticated | ErrorKind::PermissionDenied
         ) {
-            caller.record_outcome(Some(error.kind())).await?;
+            self.record(&caller, Some(error.kind())).await?;
         }
         Err(error)
+    }
+
+    /// Records a request's outcome, unless too many unauthenticated requests have failed lately.
+    async fn record(&self, caller: &Caller, failure: Option<ErrorKind>) -> Result<()> {
+        if failure.is_some() && self.context.access.is_some() && caller.principal().is_none() {
+            match self.rejections.admit(Instant::now()) {
+                None => return Ok(()),
+                Some(0) => {}
+                Some(omitted) => caller.note("omitted_records", omitted),
+            }
+        }
+        caller.record_outcome(failure).await
     }
 
     async fn identify(&self, access: &Access, header: Option<&HeaderValue>) -> Result<Identity> {
@@ -189,7 +208,7 @@ impl Guard {
         Ok(Identity::Known(principal))
     }
 
-    /// Completes when the credentials of an open response no longer allow what they did.
+    /// Completes when the credentials of an open call no longer allow what they did.
     async fn revoked(self: Arc<Self>, caller: Arc<Caller>, header: Option<HeaderValue>) -> Status {
         loop {
             tokio::time::sleep(RECHECK_INTERVAL).await;

@@ -3,12 +3,14 @@
 //!
 //! What a caller sees within a permitted call is decided in `service::authz`.
 
+mod audit_volume;
 mod body;
 mod layer;
 mod per_caller;
 mod rules;
 mod subjects;
 
+pub(super) use self::audit_volume::FirstRequests;
 pub(super) use self::layer::{Port, guarded};
 pub(super) use self::per_caller::{PerCaller, caller};
 pub(super) use self::subjects::note_subject;

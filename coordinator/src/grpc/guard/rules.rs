@@ -93,9 +93,9 @@ const RULES: &[Rule] = rules! {
         DeleteTemplate => Needs(&[Define]), Some(Category::Change);
     }
     "tagma.ingest.v1.IngestService" {
-        OpenLoad CloseLoad OpenProducer Stream UndoLoad => Needs(&[Load]),
+        OpenLoad CloseLoad OpenProducer Write Stream UndoLoad => Needs(&[Load]),
             Some(Category::Change);
-        Write AwaitMerges ListLoads ListProducers => Needs(&[Load]), None;
+        AwaitMerges ListLoads ListProducers => Needs(&[Load]), None;
     }
     "tagma.ingest.v1.DeadLetterService" {
         ListDeadLetters => Needs(&[Load, Reveal]), Some(Category::Reveal);
@@ -122,7 +122,7 @@ const RULES: &[Rule] = rules! {
     "tagma.cluster.v1.BackupService" {
         BeginBackup EndBackup => Needs(&[Backup]), Some(Category::Change);
         ExtendBackup => Needs(&[Backup]), None;
-        ReadObject => Needs(&[Backup]), Some(Category::View);
+        ReadObject => Needs(&[Backup]), Some(Category::Export);
     }
     "tagma.access.v1.AuthService" {
         Login => Anyone, Some(Category::Login);

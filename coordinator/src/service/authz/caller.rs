@@ -57,6 +57,7 @@ pub(crate) struct Caller {
     /// With its literals: redacted when it is read.
     query: OnceLock<String>,
     has_revealed: AtomicBool,
+    skips_outcome: AtomicBool,
 }
 
 impl Caller {
@@ -157,22 +158,29 @@ impl Caller {
         self.has_revealed.store(true, Ordering::Relaxed);
     }
 
+    /// Omits the record of the outcome, for one of many requests about a subject that is recorded.
+    pub(crate) fn skip_outcome(&self) {
+        self.skips_outcome.store(true, Ordering::Relaxed);
+    }
+
     /// The request's query text without its literals.
     pub(crate) fn redacted_query(&self) -> Option<String> {
         Some(shortened(redact_literals(self.query.get()?)))
     }
 
-    /// Durably records that a change is about to be made, so that none goes unrecorded if this
-    /// node fails. Does nothing for other requests.
+    /// Durably records that a change or an export is about to start, so that none goes unrecorded
+    /// if this node fails. Does nothing for other requests.
     ///
     /// # Errors
     /// Unavailable if the record cannot be stored; the change must not be made then.
     pub(crate) async fn record_start(&self) -> Result<()> {
-        let is_change = |trail: &&AuditTrail| trail.category == Some(Category::Change);
-        let Some(trail) = self.trail.as_ref().filter(is_change) else {
+        let category = self.trail.as_ref().and_then(|trail| trail.category);
+        let (Some(trail), Some(category @ (Category::Change | Category::Export))) =
+            (&self.trail, category)
+        else {
             return Ok(());
         };
-        let event = self.event(trail, Category::Change, "started");
+        let event = self.event(trail, category, "started");
         let recorded = trail.access.audit.record_durably(event).await;
         recorded.map_err(|error| unrecorded(ErrorKind::Unavailable, &error))
     }
@@ -183,7 +191,8 @@ impl Caller {
     /// # Errors
     /// If a durable record cannot be stored; the response must not be sent then.
     pub(crate) async fn record_outcome(&self, failure: Option<ErrorKind>) -> Result<()> {
-        let Some(trail) = &self.trail else {
+        let is_skipped = self.skips_outcome.load(Ordering::Relaxed);
+        let Some(trail) = self.trail.as_ref().filter(|_| !is_skipped) else {
             return Ok(());
         };
         let has_revealed = failure.is_none() && self.has_revealed.load(Ordering::Relaxed);

@@ -112,6 +112,10 @@ impl BackupService {
             let message = format!("backup {backup} is no longer open: start a new backup");
             return Err(Error::new(ErrorKind::NotFound, message));
         }
+        if key.trim_start_matches('/').starts_with("audit/") {
+            let message = "the audit log is not part of a backup: use `tagma audit list`";
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
         let bytes = self.context.store.head(key).await?;
         let piece = offset.min(bytes)..offset.saturating_add(PIECE_BYTES).min(bytes);
         let content = self.context.store.read_range(key, piece).await?;

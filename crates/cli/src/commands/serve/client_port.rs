@@ -46,7 +46,7 @@ impl ClientPortArgs {
         if let Some(warning) = exposure(address.ip(), self.has_auth(), self.has_tls()) {
             tracing::warn!(%address, "{warning}");
         }
-        let listener = listener.with_tls(self.tls.load()?);
+        let listener = listener.with_tls(self.tls.load()?).with_stream_limit();
         Ok(listener.with_error_details(&self.error_details))
     }
 
