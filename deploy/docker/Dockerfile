@@ -18,8 +18,8 @@ ARG TAGMA_COMMIT
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
     cargo build --locked --profile dist --package tagma-cli --bin tagma \
-    && install -D target/dist/tagma /out/tagma \
-    && mkdir /out/data
+    && mkdir -p /out/data \
+    && cp target/dist/tagma /out/tagma
 
 FROM scratch AS prebuilt
 ARG TARGETARCH

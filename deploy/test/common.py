@@ -10,6 +10,7 @@ from pathlib import Path
 TESTS = Path(__file__).resolve().parent
 ROOT = TESTS.parents[1]
 CHART = ROOT / "deploy/helm/tagma"
+COMMAND_TIMEOUT_SECONDS = 600
 
 
 class Failure(Exception):
@@ -28,7 +29,15 @@ def expect_equal(actual: object, expected: object, what: str) -> None:
 def attempt(
     *command: str | Path, stdin: str = "", env: Mapping[str, str] | None = None, cwd: Path = ROOT
 ) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(command, input=stdin, env=env, cwd=cwd, capture_output=True, text=True)
+    return subprocess.run(
+        command,
+        input=stdin,
+        env=env,
+        cwd=cwd,
+        capture_output=True,
+        text=True,
+        timeout=COMMAND_TIMEOUT_SECONDS,
+    )
 
 
 def run(

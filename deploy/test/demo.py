@@ -27,7 +27,7 @@ class Cli:
         return json.loads(run(self.program, *arguments, "--output=json", env=self.environment))
 
     def count(self, expression: str) -> int:
-        return int(self("count", expression, "--as-of", AS_OF)["count"])
+        return int(self("count", expression, "--as-of", AS_OF, "--linearizable")["count"])
 
 
 @contextlib.contextmanager

@@ -78,7 +78,7 @@ class Expected:
     def check(self, tagma: Cli) -> None:
         """Checks that each acknowledged row exists exactly once, and that nothing else changed."""
         columns = "count(*) AS n, count(DISTINCT serial) AS different, max(serial) AS last"
-        found = tagma("sql", f"SELECT {columns} FROM probes")["rows"][0]
+        found = tagma("sql", f"SELECT {columns} FROM probes", "--linearizable")["rows"][0]
         expect_equal([value or 0 for value in found.values()], [self.rows] * 3, "written rows")
         expect_equal(tagma.count("TRUE"), self.people + self.rows, "people")
         counts = {expression: tagma.count(expression) for expression in self.counts}
@@ -130,7 +130,7 @@ class Load:
         # Expression, requested minimum log index, and response.
         self.answers: list[tuple[str, int, Any]] = []
         self.failed_queries: list[str] = []
-        self.repeated_writes = 0
+        self.repeated_writes: list[str] = []
         self.slowest_query = self.slowest_write = 0.0
 
     def write(self) -> None:
@@ -158,7 +158,7 @@ class Load:
                 self.slowest_write = max(self.slowest_write, time.monotonic() - started)
                 return response
             except grpc.RpcError as error:
-                self.repeated_writes += 1
+                self.repeated_writes.append(describe(error))
                 if time.monotonic() > started + 120:
                     raise Failure(f"no acknowledgement in 120 s: {describe(error)}") from None
                 time.sleep(PAUSE_SECONDS)
@@ -199,7 +199,7 @@ class Load:
         return (
             f"{len(self.answers)} answers, {len(self.failed_queries)} failed queries, slowest "
             f"{self.slowest_query:.1f} s; {self.expected.rows - self.rows_before} rows, "
-            f"{self.repeated_writes} repeated writes, slowest {self.slowest_write:.1f} s"
+            f"{len(self.repeated_writes)} repeated writes, slowest {self.slowest_write:.1f} s"
         )
 
 
@@ -229,7 +229,9 @@ def under_load(release: Release, path: Path, name: str, *, planned: bool = True)
             load.stopping.set()
             threads.shutdown()
             load.expected.write(path)
-            print(f"  {name}: {load}", *load.failed_queries[:10], sep="\n    ", flush=True)
+            errors = [f"query: {error}" for error in load.failed_queries[:10]]
+            errors += [f"write: {error}" for error in load.repeated_writes[:3]]
+            print(f"  {name}: {load}", *errors, sep="\n    ", flush=True)
     for task in tasks:
         task.result()
     load.check_answers()

@@ -101,7 +101,7 @@ class Release:
         job = f"{self.name}-backup-now"
         kubectl("delete", "job", job, "--ignore-not-found")
         kubectl("create", "job", job, f"--from=cronjob/{self.name}-backup")
-        kubectl("wait", f"job/{job}", "--for=condition=Complete", "--timeout=2m")
+        kubectl("wait", f"job/{job}", "--for=condition=Complete", TIMEOUT)
 
     def expect_no_restarts(self) -> None:
         for name, pod in self.pods().items():

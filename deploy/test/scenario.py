@@ -1,7 +1,7 @@
 """The `kubernetes` suite. run.py starts it inside the namespaces of the test cluster.
 
 The steps from `install` to `restore` continue with the same release, in this order. Each of the
-steps from `upgrade` to `volume` can be repeated or omitted. `memory` and `single` stand alone.
+steps from `upgrade` to `quorum` can be repeated or omitted. `memory` and `single` stand alone.
 """
 
 import re
@@ -30,6 +30,12 @@ from release import TIMEOUT, Release, create_claim, create_namespace, get, kubec
 
 SMALL_DEMO_PEOPLE = 2_000
 FULL_DEMO_PEOPLE = 200_000
+IMMUTABLE_VALUES = [
+    "mode=single",
+    "dns.clusterDomain=example.test",
+    "store.url=s3://other",
+    "store.existingClaim=other",
+]
 
 
 class Scenario:
@@ -66,7 +72,7 @@ class Scenario:
         run(*count, env=environment)
         del environment["TAGMA_CA_CERT"]
         expect_rejection(attempt(*count, env=environment), "certificate")
-        for values in ["mode=single", "dns.clusterDomain=example.test"]:
+        for values in IMMUTABLE_VALUES:
             upgrade = self.release.upgrade_command(values)
             expect_rejection(attempt(*upgrade), "cannot be changed by an upgrade")
 
@@ -139,6 +145,16 @@ class Scenario:
         new_id = self.release.coordinator_ids()[pod]
         expect(new_id > max(members.values()), f"{pod} rejoined with the used ID {new_id}")
 
+    def quorum(self) -> None:
+        """Without a majority, a coordinator is unready but shows its status, and later recovers."""
+        size, pod = self.size(), "tagma-coordinator-0"
+        kubectl("scale", "statefulset/tagma-coordinator", "--replicas=1")
+        kubectl("wait", f"pod/{pod}", "--for=condition=Ready=false", "--timeout=90s")
+        kubectl("exec", pod, "--", "tagma", "cluster", "status")
+        kubectl("scale", "statefulset/tagma-coordinator", f"--replicas={size[0]}")
+        self.release.wait_for_size(*size)
+        Expected.read(self.expected).check(self.release.tagma)
+
     def restore(self) -> None:
         """A backup on a volume becomes a second release on a bucket, which backs up there too."""
         self.release.back_up()
@@ -169,7 +185,11 @@ class Scenario:
         release = Release("tagma-small", self.program, self.work)
         release.install("coordinator.replicas=1,worker.replicas=1,dns.cacheSeconds=0")
         files = demo.generate(self.program, self.work / "full", FULL_DEMO_PEOPLE)
-        figures = demo.load_and_count(release.tagma, files)
+        try:
+            figures = demo.load_and_count(release.tagma, files)
+        finally:
+            # If the worker was killed, that is the failure to report.
+            release.expect_no_restarts()
         # docs/examples/clinic/README.md has these figures.
         expect_equal(figures["people"], 241_156, "people")
         expect_equal(release.tagma.count("segment('wake_valuable')"), 619, "wake_valuable")
@@ -190,7 +210,8 @@ class Scenario:
         # The commands of the quick start in docs/kubernetes.md.
         tagma = ["exec", "tagma-single-coordinator-0", "--", "tagma"]
         kubectl(*tagma, "demo", "generate", "--out=/tmp/demo", "--people=2000")
-        kubectl(*tagma, "load", "/tmp/demo/visits", "--table=visits", "--id=phone", "--create")
+        flags = ["--table=visits", "--id=phone", "--create", "--type=campaign=text"]
+        kubectl(*tagma, "load", "/tmp/demo/visits", *flags)
         expression = "(SELECT count(*) FROM visits) >= 3"
         count = int(kubectl(*tagma, "count", expression))
         expect(0 < count < release.tagma.count("TRUE"), f"{count} people have three visits")
@@ -215,8 +236,8 @@ def peak_memory_mib(pod: str) -> int:
 
 
 STEPS = [
-    *("install", "demo", "upgrade", "workers", "coordinators", "leader", "volume", "restore"),
-    *("memory", "single"),
+    *("install", "demo", "upgrade", "workers", "coordinators", "leader", "volume", "quorum"),
+    *("restore", "memory", "single"),
 ]
 
 

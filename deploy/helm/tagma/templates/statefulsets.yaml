@@ -77,8 +77,9 @@ spec:
             - name: PEERS
               valueFrom: {configMapKeyRef: {name: {{ $fullname }}-peers, key: peers}}
             {{- end }}
-            # For `kubectl exec … -- tagma …`.
-            {{- include "tagma.clientEnv" (dict "root" $ "endpoint" (include "tagma.endpoint" $)) | nindent 12 }}
+            # For `kubectl exec … -- tagma …`. The Service has no endpoints after quorum is lost.
+            {{- $endpoints := printf "%s://localhost:7700,%s" (ternary "https" "http" $.Values.tls.enabled) (include "tagma.endpoint" $) }}
+            {{- include "tagma.clientEnv" (dict "root" $ "endpoint" $endpoints) | nindent 12 }}
             {{- else }}
             - name: COORDINATORS
               valueFrom: {configMapKeyRef: {name: {{ $fullname }}-peers, key: coordinators}}

@@ -67,4 +67,19 @@
 {{- fail "internalTls.enabled and dns.clusterDomain cannot be changed by an upgrade, because node addresses are stored in the log: create a backup, and restore it into a new release" }}
 {{- end }}
 {{- end }}
+{{- $oldStore := "" }}
+{{- range $old }}
+{{- if hasPrefix "--store=" . }}
+{{- $oldStore = trimPrefix "--store=" . }}
+{{- end }}
+{{- end }}
+{{- $oldClaim := "" }}
+{{- range .spec.template.spec.volumes }}
+{{- if eq .name "store" }}
+{{- $oldClaim = .persistentVolumeClaim.claimName }}
+{{- end }}
+{{- end }}
+{{- if or (ne $oldStore (include "tagma.store" $)) (ne $oldClaim (include "tagma.storeClaim" $)) }}
+{{- fail (printf "the store cannot be changed by an upgrade: set store.url or store.existingClaim as before (%s), or restore a backup into a new release" ($oldClaim | default $oldStore | default "both empty")) }}
+{{- end }}
 {{- end }}
