@@ -101,7 +101,7 @@ impl Worker {
             tags: Arc::new(tags),
             people: Arc::new(HeldPeople::new(settings.list_cache_bytes)),
             store,
-            gates: Gates::new(settings.exec_threads),
+            gates: Gates::new(settings.exec_threads, settings.compaction_memory_bytes),
             quick: Arc::new(Pool::new(settings.exec_threads)?),
             pool: Arc::new(Pool::new(settings.exec_threads)?),
             threads,

@@ -39,6 +39,8 @@ impl Service {
                 "each published tag must have exactly one manifest",
             ));
         }
+        let permit = self.gates.tag_runs.acquire().await;
+        let _permit = permit.expect("the semaphore is never closed");
         let snapshot = self.admit(&run.address, run.shard).await?;
         let job = JobOf {
             job: run.job,

@@ -227,6 +227,8 @@ impl Service {
         }
         let snapshot = self.admit(&address, shard).await?;
         let blocks = self.threads.sql().reader().clone();
+        let permit = self.gates.collections.acquire().await;
+        let _permit = permit.expect("the semaphore is never closed");
         // Seconds of decoding: not where requests are answered, and beside that of other shards.
         let moving = async move { exec::collect_rows(&snapshot, &blocks, &collect).await };
         let moving = self.threads.run(moving).await.map_err(exec::Error::from)?;
