@@ -40,32 +40,24 @@ struct Outcome {
 /// # Errors
 /// The build fails, a test fails (after all have run), or a suite has no tests.
 pub(crate) fn run(workspace: &Workspace, suites: &[Suite], filters: &[String]) -> Result<Totals> {
-    let has_deployment = |suite| suites.contains(&suite) && filters.is_empty();
-    let mut outcome = Outcome::default();
-    let programs = thread::scope(|scope| {
-        // Kubernetes takes longest, needs only the binary, and mostly waits for pods.
-        let mut kubernetes = None;
-        if has_deployment(Suite::Kubernetes) {
-            programs::build(workspace, &[])?;
-            kubernetes = Some(scope.spawn(|| deployment(workspace, Suite::Kubernetes)));
-        }
-        let programs = if suites == [Suite::Chart] {
-            Vec::new()
-        } else {
-            programs::build(workspace, suites)?
-        };
-        outcome.add(run_shared_lanes(
-            workspace,
-            &jobs(&programs, suites, filters)?,
-        ));
-        let kubernetes = kubernetes.map(|running| running.join().expect("a suite does not panic"));
-        outcome.add(kubernetes.unwrap_or_default());
-        Ok::<_, anyhow::Error>(programs)
-    })?;
+    let programs = if suites == [Suite::Chart] {
+        Vec::new()
+    } else {
+        programs::build(workspace, suites)?
+    };
     let jobs = jobs(&programs, suites, filters)?;
-    outcome.add(run_lane(workspace, &jobs, Lane::Alone));
-    if has_deployment(Suite::Chart) {
-        outcome.add(deployment(workspace, Suite::Chart));
+    let lane = |lane| run_lane(workspace, &jobs, lane);
+    let mut outcome = Outcome::default();
+    thread::scope(|scope| {
+        let servers = scope.spawn(|| lane(Lane::Servers));
+        outcome.add(lane(Lane::Computing));
+        outcome.add(servers.join().expect("running a lane does not panic"));
+    });
+    outcome.add(lane(Lane::Alone));
+    for suite in [Suite::Chart, Suite::Kubernetes] {
+        if suites.contains(&suite) && filters.is_empty() {
+            outcome.add(deployment(workspace, suite));
+        }
     }
     if suites.contains(&Suite::Lints) {
         outcome.failures.extend(lints(workspace).err());
@@ -121,15 +113,6 @@ fn lane_of(suite: Suite) -> Lane {
         Suite::ChaosSmoke | Suite::Chaos | Suite::KnownBugs => Lane::Alone,
         _ => Lane::Computing,
     }
-}
-
-fn run_shared_lanes(workspace: &Workspace, jobs: &[Job<'_>]) -> Outcome {
-    thread::scope(|scope| {
-        let servers = scope.spawn(|| run_lane(workspace, jobs, Lane::Servers));
-        let mut outcome = run_lane(workspace, jobs, Lane::Computing);
-        outcome.add(servers.join().expect("running a lane does not panic"));
-        outcome
-    })
 }
 
 fn run_lane(workspace: &Workspace, jobs: &[Job<'_>], lane: Lane) -> Outcome {
