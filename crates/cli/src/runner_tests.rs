@@ -15,13 +15,10 @@ pub(crate) trait RunTagma {
 
 impl RunTagma for Server {
     async fn tagma(&self, arguments: &[&str]) -> (u8, String, String) {
-        let fixed = [
-            "tagma",
-            "--endpoint",
-            self.endpoint.as_str(),
-            "--request-timeout",
-            "5s",
-        ];
+        let mut fixed = vec!["tagma", "--endpoint", self.endpoint.as_str()];
+        if !arguments.contains(&"--request-timeout") {
+            fixed.extend(["--request-timeout", "5s"]);
+        }
         let arguments = fixed.iter().chain(arguments).map(|a| (*a).into());
         let (data, rest) = (Sink::default(), Sink::default());
         let code = crate::run_on(arguments, Box::new(data.clone()), Box::new(rest.clone())).await;

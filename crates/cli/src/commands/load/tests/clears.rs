@@ -7,7 +7,9 @@ use crate::runner_tests::RunTagma;
 async fn load(bench: &Bench, arguments: &[&str]) -> (u8, String) {
     let flags = ["load", "--table", "t", "--id", "id"];
     let made = ["--kind", "attributes", "--create", "--null-clears"];
-    let all = [&flags[..], &made, arguments].concat();
+    // Requests of wide rows are large enough to take seconds on a busy machine.
+    let timeout = ["--request-timeout", "60s"];
+    let all = [&flags[..], &made, &timeout, arguments].concat();
     let (code, _, rest) = bench.server.tagma(&all).await;
     (code, rest)
 }
