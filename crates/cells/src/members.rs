@@ -2,7 +2,10 @@
 //!
 //! Must not judge: the text is valid JSON. Anything else gives other members, and no panic.
 
+use std::borrow::Cow;
+
 const SPACE: [char; 4] = [' ', '\t', '\n', '\r'];
+const NAN: &str = "NaN";
 
 /// Keys, in quotes, and values, both as written.
 pub(super) struct Members<'a> {
@@ -39,6 +42,35 @@ impl<'a> Iterator for Members<'a> {
         self.rest = self.rest.strip_prefix(',').unwrap_or(self.rest);
         Some((key, value))
     }
+}
+
+/// A value without the white space between its tokens, and with `null` for `NaN`.
+pub(super) fn compact(value: &str) -> Cow<'_, str> {
+    if !value.contains(SPACE) && !value.contains(NAN) {
+        return Cow::Borrowed(value);
+    }
+    Cow::Owned(map_unquoted(value, |tokens| {
+        tokens.replace(NAN, "null").replace(SPACE, "")
+    }))
+}
+
+/// The text with `0` for `NaN`, which Python writes although JSON does not allow it. Positions in
+/// the text do not change.
+pub(super) fn without_nan(text: &str) -> String {
+    map_unquoted(text, |tokens| tokens.replace(NAN, " 0 "))
+}
+
+/// Rewrites the text between strings.
+fn map_unquoted(mut rest: &str, rewrite: impl Fn(&str) -> String) -> String {
+    let mut mapped = String::with_capacity(rest.len());
+    while !rest.is_empty() {
+        let (tokens, quoted) = rest.split_at(rest.find('"').unwrap_or(rest.len()));
+        mapped.push_str(&rewrite(tokens));
+        let (text, after) = quoted.split_at(end_of_text(quoted));
+        mapped.push_str(text);
+        rest = after;
+    }
+    mapped
 }
 
 fn end_of_value(text: &str) -> usize {

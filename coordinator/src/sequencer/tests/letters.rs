@@ -81,11 +81,14 @@ async fn a_letter_is_read_as_the_table_says_now() {
         ("old", r#"{"phone":2,"amount":"","note":null}"#),
         ("old", r#"{"phone":"3","amount":"much"}"#),
         ("old", r#"{"phone":"4","shop":"x"}"#),
-        ("old", r#"{"phone":"5","note":[1]}"#),
+        ("old", r#"{"phone":"5","amount":[1]}"#),
         ("old", r#"{"amount":1}"#),
+        ("old", r#"{"phone":"6","$note":{"a": [1]}}"#),
     ];
     let write = prepare(&desk, open(&desk).await, &letters);
-    assert_eq!(write.source_rows, [0, 1]);
+    assert_eq!(write.source_rows, [0, 1, 6]);
+    let texts = arrow::array::AsArray::as_string::<i32>(&write.columns["note"]);
+    assert_eq!(texts.value(2), r#"{"a":[1]}"#);
     let notes = write.columns["note"].nulls().map(|nulls| nulls.is_null(0));
     assert_eq!(notes, Some(false), "nothing is a text, too");
     let told: Vec<(u64, &str)> = write
@@ -96,7 +99,7 @@ async fn a_letter_is_read_as_the_table_says_now() {
     let expected = [
         (2, "column `amount`: `much` is not a decimal number"),
         (3, "the table has no column `shop`"),
-        (4, "key `note` contains an array, which is not supported"),
+        (4, "key `amount` contains an array"),
         (5, "no identifier: every identifier column is empty"),
     ];
     assert_eq!(told, expected);

@@ -1,28 +1,36 @@
 //! A file of JSON objects as chunks of typed rows.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, collections::HashMap};
 
-use tagma_cells::{Cell, cells};
+use tagma_cells::cells_for;
 use tagma_client::Progress;
-use tagma_core::quality::Reason;
+use tagma_core::{quality::Reason, schema::ColumnType};
 
-use super::keys::{KeyColumn, Keys};
+use super::shape::Objects;
 use crate::{
     LoadError,
     read::{
         chunk::{Chunks, Read},
         rows::RowsBuilder,
         source::{Source, open_bytes},
-        text::{TextReader, TextRules, row_text},
+        text::{TextRules, row_text},
     },
     table::plan::FilePlan,
 };
 
 /// Reads a file whose keys are those of the plan.
 pub(crate) struct JsonChunks {
-    reader: TextReader<'static>,
-    keys: Keys,
+    objects: Objects<'static>,
+    columns: Columns,
     rows: RowsBuilder,
+}
+
+/// Which key is which column.
+struct Columns {
+    /// `None` for an excluded key.
+    numbers: HashMap<String, Option<usize>>,
+    /// Per column: whether it can hold arrays and objects as JSON text.
+    accepts_json: Vec<bool>,
 }
 
 impl JsonChunks {
@@ -36,26 +44,30 @@ impl JsonChunks {
         plan: &FilePlan,
     ) -> Result<Self, LoadError> {
         let input = open_bytes(&source, &Progress::hidden())?;
-        let column = |column: &crate::table::plan::PlannedColumn| KeyColumn {
-            path: column.path.clone().unwrap_or_default(),
-            name: column.name.clone(),
-        };
+        let planned = plan.columns.iter().enumerate();
+        let planned = planned.filter_map(|(number, c)| Some((c.path.clone()?, Some(number))));
+        let excluded = plan.excluded.iter().map(|path| (path.clone(), None));
+        let cell_rules = plan.columns.iter().map(|column| column.rules);
+        let accepts_json =
+            cell_rules.map(|r| r.column_type == ColumnType::Text && !r.is_identifier);
         Ok(Self {
-            reader: TextReader::open(&source, &rules.for_json(), input)?,
-            keys: Keys::known(plan.columns.iter().map(column).collect()),
+            objects: Objects::open(&source, rules, input)?,
+            columns: Columns {
+                numbers: planned.chain(excluded).collect(),
+                accepts_json: accepts_json.collect(),
+            },
             rows: RowsBuilder::new(plan),
         })
     }
 
     fn take(&mut self) -> Result<bool, LoadError> {
-        let encoding = self.reader.encoding();
-        let Some((_, record)) = self.reader.next()? else {
+        let Some((_, record)) = self.objects.reader.next()? else {
             return Ok(false);
         };
         self.rows.count(record.text_bytes);
-        match row_text(record, encoding) {
+        match row_text(record, self.objects.encoding) {
             Ok(text) => {
-                if let Err((why, reason)) = fill(&mut self.rows, &self.keys, text) {
+                if let Err((why, reason)) = fill(&mut self.rows, &self.columns, text) {
                     self.rows.reject(why, reason, text.to_owned());
                 }
             }
@@ -77,8 +89,8 @@ impl Chunks for JsonChunks {
 }
 
 /// Fills the row, with nulls where it is none.
-fn fill(rows: &mut RowsBuilder, keys: &Keys, text: &str) -> Result<(), (Reason, String)> {
-    let values = match values(keys, text) {
+fn fill(rows: &mut RowsBuilder, columns: &Columns, text: &str) -> Result<(), (Reason, String)> {
+    let values = match columns.values(text) {
         Ok(values) => values,
         Err(reason) => {
             rows.append_nulls();
@@ -89,31 +101,34 @@ fn fill(rows: &mut RowsBuilder, keys: &Keys, text: &str) -> Result<(), (Reason, 
     appended.map_err(|reason| (Reason::Value, reason))
 }
 
-/// One value per column.
-fn values<'t>(keys: &Keys, text: &'t str) -> Result<Vec<Option<Cow<'t, str>>>, (Reason, String)> {
-    let mut found: Vec<(Cow<'t, str>, Cell<'t>)> = Vec::new();
-    cells(text, &mut found).map_err(|reason| {
-        let reason = format!("the row is not a JSON object: {reason}");
-        (Reason::NotAnObject, reason)
-    })?;
-    let mut values = vec![None; keys.columns.len()];
-    let mut is_given = vec![false; keys.columns.len()];
-    for (path, cell) in found {
-        let Some(number) = keys.find(&path) else {
-            let reason = format!("key `{path}` was not present when the file was first scanned");
-            return Err((Reason::Fields, reason));
-        };
-        if std::mem::replace(&mut is_given[number], true) {
-            return Err((Reason::Fields, format!("key `{path}` appears twice")));
+impl Columns {
+    /// One value per column.
+    fn values<'t>(&self, text: &'t str) -> Result<Vec<Option<Cow<'t, str>>>, (Reason, String)> {
+        let mut found = Vec::new();
+        let read = cells_for(
+            text,
+            &mut |path| self.numbers.contains_key(path),
+            &mut found,
+        );
+        read.map_err(|reason| {
+            let reason = format!("the row is not a JSON object: {reason}");
+            (Reason::NotAnObject, reason)
+        })?;
+        let mut values = vec![None; self.accepts_json.len()];
+        let mut is_given = vec![false; self.accepts_json.len()];
+        for (path, cell) in found {
+            let Some(number) = self.numbers.get(&*path) else {
+                let reason =
+                    format!("key `{path}` was not present when the file was first scanned");
+                return Err((Reason::Fields, reason));
+            };
+            let Some(number) = *number else { continue };
+            if std::mem::replace(&mut is_given[number], true) {
+                return Err((Reason::Fields, format!("key `{path}` appears twice")));
+            }
+            let value = cell.into_text(self.accepts_json[number]);
+            values[number] = value.map_err(|why| (Reason::Value, format!("key `{path}` {why}")))?;
         }
-        values[number] = match cell {
-            Cell::Null => None,
-            Cell::Text(text) => Some(text),
-            Cell::Number(number) => Some(Cow::Borrowed(number)),
-            Cell::Bool(true) => Some(Cow::Borrowed("true")),
-            Cell::Bool(false) => Some(Cow::Borrowed("false")),
-            Cell::List => return Err((Reason::Value, format!("key `{path}` contains an array"))),
-        };
+        Ok(values)
     }
-    Ok(values)
 }

@@ -1,13 +1,20 @@
 //! A Parquet file as chunks of typed rows.
 
-use std::{collections::BTreeMap, fs::File};
+use std::collections::{BTreeMap, HashMap};
 
-use arrow::{array::RecordBatch, compute::concat_batches, datatypes::DataType};
-use parquet::arrow::arrow_reader::{ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder};
+use arrow::{
+    array::RecordBatch,
+    compute::concat_batches,
+    datatypes::{DataType, Field},
+};
+use parquet::arrow::arrow_reader::ParquetRecordBatchReader;
 use tagma_core::quality::Reason;
 use tagma_proto::pb::ingest::v1::DeadLetter;
 
-use super::{column, flat};
+use super::{
+    column, flat,
+    open::{corrupt, open},
+};
 use crate::{
     LoadError,
     read::{
@@ -24,6 +31,10 @@ use crate::{
 pub(crate) struct ParquetChunks {
     source: Source,
     plan: FilePlan,
+    /// For each column of the plan, its position among the flattened fields.
+    fields: Vec<usize>,
+    /// For each column of the plan, the NaNs that were read as null and not yet reported.
+    nans: Vec<u64>,
     rows_per_chunk: usize,
     /// Rows read so far.
     row: u64,
@@ -38,51 +49,53 @@ impl ParquetChunks {
     /// # Errors
     /// What makes the file unfit; a column whose values cannot be the table's.
     pub(crate) fn open(source: Source, plan: FilePlan) -> Result<Self, LoadError> {
-        let builder = builder(&source)?;
-        let flat = flat::schema(builder.schema());
-        let fields = flat.fields();
-        let changed = fields.len() != plan.columns.len();
-        if changed {
-            return Err(LoadError::Changed { file: source.path });
-        }
-        for (planned, field) in plan.columns.iter().zip(fields) {
-            let declared = column::declared_type(field.data_type());
-            let target = planned.rules.column_type;
-            // Narrower floats have lost digits of what they identified.
-            let is_whole = planned.rules.is_identifier && *field.data_type() == DataType::Float64;
-            let fits = |from| column::fits(from, target) || is_whole;
-            let fits = declared.map(|from| from.is_none_or(fits));
-            let reason = match fits {
-                Ok(true) => continue,
-                Ok(false) => format!(
-                    "has type {} in the file, but {} in the table",
-                    field.data_type(),
-                    column_type::print(target)
-                ),
-                Err(reason) => reason,
+        let flat = flat::schema(open(&source)?.schema());
+        let paths = flat.fields().iter().map(|field| field.name().as_str());
+        let numbers: HashMap<&str, usize> = paths.zip(0..).collect();
+        let mut fields = Vec::new();
+        for planned in &plan.columns {
+            let Some(number) = planned.path.as_deref().and_then(|path| numbers.get(path)) else {
+                return Err(LoadError::Changed { file: source.path });
             };
-            return Err(LoadError::Column {
-                file: source.path,
-                name: planned.name.to_string(),
-                reason,
-            });
+            let checked = check_type(flat.field(*number), planned);
+            checked.map_err(|reason| unusable(&source, planned, reason))?;
+            fields.push(*number);
         }
         Ok(Self {
             rows_per_chunk: chunk::rows_per_chunk(plan.columns.len()),
+            nans: vec![0; fields.len()],
             row: 0,
             reader: None,
             left: None,
             source,
             plan,
+            fields,
         })
+    }
+
+    /// The columns of the plan, under their names there.
+    fn planned(&mut self, batch: &RecordBatch) -> Result<RecordBatch, LoadError> {
+        let flat = flat::rows(batch).map_err(|error| corrupt(&self.source, error))?;
+        let mut columns = Vec::new();
+        let fields = self.fields.iter().map(|number| flat.column(*number));
+        for ((planned, stored), nans) in self.plan.columns.iter().zip(fields).zip(&mut self.nans) {
+            let values = column::plain(stored);
+            let values = values.map_err(|reason| unusable(&self.source, planned, reason))?;
+            *nans += values
+                .null_count()
+                .saturating_sub(stored.logical_null_count()) as u64;
+            columns.push((planned.name.as_str(), values, true));
+        }
+        let batch = RecordBatch::try_from_iter_with_nullable(columns);
+        batch.map_err(|error| corrupt(&self.source, error))
     }
 
     /// The next rows, as many as a chunk has.
     fn read(&mut self) -> Result<Option<RecordBatch>, LoadError> {
         if self.reader.is_none() {
-            let builder = builder(&self.source)?.with_batch_size(self.rows_per_chunk);
+            let builder = open(&self.source)?.with_batch_size(self.rows_per_chunk);
             let reader = builder.build();
-            self.reader = Some(reader.map_err(|error| damaged(&self.source, error))?);
+            self.reader = Some(reader.map_err(|error| corrupt(&self.source, error))?);
         }
         let mut parts: Vec<RecordBatch> = self.left.take().into_iter().collect();
         let count = |parts: &[RecordBatch]| parts.iter().map(RecordBatch::num_rows).sum::<usize>();
@@ -90,14 +103,14 @@ impl ParquetChunks {
             let Some(batch) = self.reader.as_mut().and_then(Iterator::next) else {
                 break;
             };
-            let batch = batch.map_err(|error| damaged(&self.source, error))?;
-            parts.push(flat::rows(&batch).map_err(|error| damaged(&self.source, error))?);
+            let batch = batch.map_err(|error| corrupt(&self.source, error))?;
+            parts.push(self.planned(&batch)?);
         }
         let Some(first) = parts.first() else {
             return Ok(None);
         };
         let all = concat_batches(&first.schema(), &parts);
-        let all = all.map_err(|error| damaged(&self.source, error))?;
+        let all = all.map_err(|error| corrupt(&self.source, error))?;
         let rows = all.num_rows().min(self.rows_per_chunk);
         if rows < all.num_rows() {
             self.left = Some(all.slice(rows, all.num_rows() - rows));
@@ -116,9 +129,10 @@ impl Chunks for ParquetChunks {
         let mut columns = Vec::new();
         let mut reasons: BTreeMap<usize, String> = BTreeMap::new();
         let mut refusals = Rejections::none(self.plan.columns.len());
+        std::mem::swap(&mut refusals.null_markers, &mut self.nans);
         let planned = self.plan.columns.iter().zip(batch.columns());
         for (number, (PlannedColumn { name, rules, .. }, array)) in planned.enumerate() {
-            let converted = column::convert(array, *rules);
+            let converted = column::convert(array, *rules, &mut refusals.null_markers[number]);
             let (values, wrong) = converted.map_err(|reason| LoadError::Column {
                 file: self.source.path.clone(),
                 name: name.to_string(),
@@ -148,14 +162,32 @@ impl Chunks for ParquetChunks {
     }
 }
 
-fn builder(source: &Source) -> Result<ParquetRecordBatchReaderBuilder<File>, LoadError> {
-    let builder = ParquetRecordBatchReaderBuilder::try_new(source.open()?);
-    builder.map_err(|error| damaged(source, error))
+/// Checks that the values of a field can be those of the table's column.
+fn check_type(field: &Field, planned: &PlannedColumn) -> Result<(), String> {
+    let (data_type, rules) = (column::value_type(field.data_type()), planned.rules);
+    let Some(from) = column::declared_type(data_type)? else {
+        return Ok(());
+    };
+    // Narrower floats have lost digits of what they identified.
+    let is_whole = rules.is_identifier && *data_type == DataType::Float64;
+    let has_numeric_times = rules.has_compact_dates || rules.spelling.numeric_times;
+    let is_time = has_numeric_times && column::can_spell_times(from);
+    if rules.is_identifier && data_type.is_nested() {
+        return Err("is a list or a map, but an identifier is a single value".to_owned());
+    }
+    if column::fits(from, rules.column_type) || is_whole || is_time {
+        return Ok(());
+    }
+    Err(format!(
+        "has type {data_type} in the file, but {} in the table",
+        column_type::print(rules.column_type)
+    ))
 }
 
-fn damaged(source: &Source, error: impl ToString) -> LoadError {
-    LoadError::Parquet {
+fn unusable(source: &Source, planned: &PlannedColumn, reason: String) -> LoadError {
+    LoadError::Column {
         file: source.path.clone(),
-        reason: error.to_string(),
+        name: planned.name.to_string(),
+        reason,
     }
 }

@@ -1,9 +1,12 @@
 //! Columns of Parquet files: which type they declare, and their values as a table's column.
 
+use std::sync::Arc;
+
 use arrow::{
     array::{Array, ArrayRef, AsArray, Float64Array, TimestampMicrosecondArray},
     compute::cast,
-    datatypes::{DataType, Float64Type, TimeUnit, TimestampMicrosecondType},
+    datatypes::{DataType, Float32Type, Float64Type, TimeUnit, TimestampMicrosecondType},
+    error::ArrowError,
     util::display::{ArrayFormatter, FormatOptions},
 };
 use tagma_cells::{CellRules, ColumnBuilder, identifier};
@@ -11,6 +14,8 @@ use tagma_core::{
     schema::ColumnType,
     time::{check_timestamp, local_to_utc},
 };
+
+use super::text;
 
 /// The type that a column of a table made from it has; `None` for a column of nulls.
 ///
@@ -20,6 +25,7 @@ pub(crate) fn declared_type(data_type: &DataType) -> Result<Option<ColumnType>, 
     use DataType as D;
     Ok(Some(match data_type {
         D::Null => return Ok(None),
+        other if text::becomes_text(other) => ColumnType::Text,
         D::Boolean => ColumnType::Bool,
         D::Int8 | D::Int16 | D::Int32 | D::Int64 => ColumnType::Int,
         D::UInt8 | D::UInt16 | D::UInt32 | D::UInt64 => ColumnType::Int,
@@ -27,6 +33,7 @@ pub(crate) fn declared_type(data_type: &DataType) -> Result<Option<ColumnType>, 
         D::Decimal32(precision, scale)
         | D::Decimal64(precision, scale)
         | D::Decimal128(precision, scale)
+        | D::Decimal256(precision, scale)
             if *scale >= 0 =>
         {
             ColumnType::Decimal {
@@ -38,15 +45,52 @@ pub(crate) fn declared_type(data_type: &DataType) -> Result<Option<ColumnType>, 
         D::Dictionary(_, values) => return declared_type(values),
         D::Date32 | D::Date64 => ColumnType::Date,
         D::Timestamp(_, _) => ColumnType::Timestamp,
-        D::List(_) | D::LargeList(_) | D::FixedSizeList(_, _) | D::Map(_, _) => {
-            return Err(format!(
-                "is nested ({data_type}): structs are supported, but lists and maps are not"
-            ));
-        }
         other => {
             return Err(format!("has unsupported type {other}"));
         }
     }))
+}
+
+/// The type of the values, whether or not they are dictionary-encoded.
+pub(super) fn value_type(data_type: &DataType) -> &DataType {
+    match data_type {
+        DataType::Dictionary(_, values) => values,
+        other => other,
+    }
+}
+
+/// Whether a time column can be stored with this type, as Unix time or as written dates.
+pub(super) fn can_spell_times(declared: ColumnType) -> bool {
+    use ColumnType::{Decimal, Float, Int, Text};
+    matches!(declared, Int | Decimal { .. } | Float | Text)
+}
+
+/// The values in a type that [`convert`] reads, and as a dead letter shows them. NaN is null.
+///
+/// # Errors
+/// Why they cannot be read, as the end of a sentence about the column.
+pub(super) fn plain(array: &ArrayRef) -> Result<ArrayRef, String> {
+    let unreadable = |error: ArrowError| format!("cannot be read: {error}");
+    match array.data_type() {
+        DataType::Dictionary(_, values) => plain(&cast(array, values).map_err(unreadable)?),
+        other if text::becomes_text(other) => Ok(Arc::new(text::to_text(array)?)),
+        other if other.is_floating() => {
+            let floats = widened(array).map_err(unreadable)?;
+            let known: Float64Array = floats.unary_opt(|float| (!float.is_nan()).then_some(float));
+            Ok(Arc::new(known))
+        }
+        _ => Ok(array.clone()),
+    }
+}
+
+/// Floats as 64-bit ones with the same shortest decimal form: 19.99 and not 19.989999771118164.
+pub(super) fn widened(array: &ArrayRef) -> Result<Float64Array, ArrowError> {
+    if let Some(floats) = array.as_primitive_opt::<Float64Type>() {
+        return Ok(floats.clone());
+    }
+    let narrow = cast(array, &DataType::Float32)?;
+    let widen = |float: f32| float.to_string().parse().unwrap_or(f64::from(float));
+    Ok(narrow.as_primitive::<Float32Type>().unary(widen))
 }
 
 /// Whether values of `from` can become values of `to` without a guess.
@@ -65,8 +109,13 @@ pub(crate) fn fits(from: ColumnType, to: ColumnType) -> bool {
 /// A converted column, and what was wrong at which row of it.
 pub(crate) type Converted = (ArrayRef, Vec<(usize, String)>);
 
-/// The values as those of the table's column. The type must be one that [`fits`].
-pub(crate) fn convert(array: &ArrayRef, rules: CellRules) -> Result<Converted, String> {
+/// The values as those of the table's column. They are [`plain`], of a type that [`fits`]. Texts
+/// such as `N/A` that are read as null are added to `null_markers`.
+pub(crate) fn convert(
+    array: &ArrayRef,
+    rules: CellRules,
+    null_markers: &mut u64,
+) -> Result<Converted, String> {
     let from = declared_type(array.data_type())?;
     let target = tagma_cells::column_data_type(rules.column_type);
     match from {
@@ -78,10 +127,10 @@ pub(crate) fn convert(array: &ArrayRef, rules: CellRules) -> Result<Converted, S
             let (floats, _) = checked(array, &DataType::Float64)?;
             let floats = floats.as_primitive::<Float64Type>().iter();
             let known = floats.map(|float| float.filter(|float| float.is_finite()));
-            let known: ArrayRef = std::sync::Arc::new(known.collect::<Float64Array>());
-            through_text(&known, rules)
+            let known: ArrayRef = Arc::new(known.collect::<Float64Array>());
+            through_text(&known, rules, null_markers)
         }
-        Some(ColumnType::Float) => {
+        Some(ColumnType::Float) if rules.column_type == ColumnType::Float => {
             let (values, mut wrong) = checked(array, &target)?;
             let floats = values.as_primitive::<Float64Type>();
             let is_odd = |row: &usize| floats.is_valid(*row) && !floats.value(*row).is_finite();
@@ -92,7 +141,7 @@ pub(crate) fn convert(array: &ArrayRef, rules: CellRules) -> Result<Converted, S
         Some(from) if from == rules.column_type => {
             let (values, wrong) = checked(array, &target)?;
             match rules.is_identifier && !are_as_they_were(&values) {
-                true => through_text(array, rules),
+                true => through_text(array, rules, null_markers),
                 false => Ok((values, wrong)),
             }
         }
@@ -100,7 +149,7 @@ pub(crate) fn convert(array: &ArrayRef, rules: CellRules) -> Result<Converted, S
             arrow::array::new_null_array(&target, array.len()),
             Vec::new(),
         )),
-        Some(_) => through_text(array, rules),
+        Some(_) => through_text(array, rules, null_markers),
     }
 }
 
@@ -127,7 +176,9 @@ fn timestamps(array: &ArrayRef, rules: CellRules) -> Result<Converted, String> {
     // Dropping the zone keeps the instant: no zone names are looked up.
     let bare = DataType::Timestamp(TimeUnit::Microsecond, None);
     let unzoned = match array.data_type() {
-        DataType::Timestamp(unit, Some(_)) => without_zone(array, *unit)?,
+        DataType::Timestamp(unit, Some(_)) => {
+            without_zone(array, *unit).map_err(|e| e.to_string())?
+        }
         _ => array.clone(),
     };
     let (values, mut wrong) = checked(&unzoned, &bare)?;
@@ -147,20 +198,23 @@ fn timestamps(array: &ArrayRef, rules: CellRules) -> Result<Converted, String> {
         });
     }
     let converted = TimestampMicrosecondArray::from(converted).with_timezone("UTC");
-    Ok((std::sync::Arc::new(converted), wrong))
+    Ok((Arc::new(converted), wrong))
 }
 
-fn without_zone(array: &ArrayRef, unit: TimeUnit) -> Result<ArrayRef, String> {
+pub(super) fn without_zone(array: &ArrayRef, unit: TimeUnit) -> Result<ArrayRef, ArrowError> {
     let data = array
         .to_data()
         .into_builder()
         .data_type(DataType::Timestamp(unit, None));
-    let data = data.build().map_err(|error| error.to_string())?;
-    Ok(arrow::array::make_array(data))
+    Ok(arrow::array::make_array(data.build()?))
 }
 
 /// Any other type: as text, which the column then reads.
-fn through_text(array: &ArrayRef, rules: CellRules) -> Result<Converted, String> {
+fn through_text(
+    array: &ArrayRef,
+    rules: CellRules,
+    null_markers: &mut u64,
+) -> Result<Converted, String> {
     let options = FormatOptions::new().with_null("");
     let formatter = ArrayFormatter::try_new(array, &options).map_err(|error| error.to_string())?;
     let mut builder = ColumnBuilder::new(rules);
@@ -174,5 +228,6 @@ fn through_text(array: &ArrayRef, rules: CellRules) -> Result<Converted, String>
             wrong.push((row, reason));
         }
     }
+    *null_markers += builder.take_null_markers();
     Ok((builder.finish(), wrong))
 }

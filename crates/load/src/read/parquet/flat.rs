@@ -9,7 +9,7 @@ use arrow::{
     error::ArrowError,
 };
 
-/// The schema without structs, in order: field `b` of `a` is `a_b`.
+/// The schema without structs, in order: field `b` of `a` is `a.b`.
 pub(crate) fn schema(nested: &Schema) -> Schema {
     let mut flat = Vec::new();
     push_fields(nested.fields(), None, &mut flat);
@@ -19,7 +19,7 @@ pub(crate) fn schema(nested: &Schema) -> Schema {
 fn push_fields(fields: &Fields, above: Option<&str>, flat: &mut Vec<Field>) {
     for field in fields {
         let name = match above {
-            Some(above) => format!("{above}_{}", field.name()),
+            Some(above) => format!("{above}.{}", field.name()),
             None => field.name().clone(),
         };
         match field.data_type() {
@@ -94,7 +94,7 @@ mod tests {
         let flat = rows(&nested.expect("fits")).expect("flat");
         let schema = flat.schema();
         let names: Vec<_> = schema.fields().iter().map(|f| f.name().as_str()).collect();
-        assert_eq!(names, ["id", "address_city", "address_area_code"]);
+        assert_eq!(names, ["id", "address.city", "address.area.code"]);
         let city = flat.column(1).as_string::<i32>();
         assert_eq!(city.iter().collect::<Vec<_>>(), [Some("上海"), None, None]);
         let code = flat.column(2).as_primitive::<arrow::datatypes::Int32Type>();

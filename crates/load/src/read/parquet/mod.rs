@@ -6,7 +6,11 @@
 mod chunks;
 mod column;
 mod flat;
+mod open;
 mod scan;
+#[cfg(test)]
+mod tests;
+mod text;
 
 pub(crate) use self::chunks::ParquetChunks;
 pub(crate) use self::scan::scan_parquet;

@@ -3,95 +3,155 @@
 
 use std::io::{self, Read, Seek, SeekFrom};
 
-use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
-use tagma_cells::Spelling;
+use arrow::{
+    array::{ArrayRef, AsArray},
+    compute::cast,
+    datatypes::{DataType, Field},
+};
+use parquet::basic::Type;
 use tagma_client::Progress;
+use tagma_core::schema::ColumnType;
 
-use super::{column, flat};
+use super::{
+    column, flat,
+    open::{corrupt, open},
+    text,
+};
 use crate::{
     LoadError,
     read::{
-        header,
-        scan::{Scan, ScannedColumn},
+        header::{ColumnNames, Header},
+        json::path_header,
+        scan::{Scan, ScanRules, ScannedColumn},
         source::{Digest, Source, open_bytes},
     },
-    table::guess::Guess,
+    table::guess::{ColumnObservations, Guess, InferenceRules},
 };
 
 const MAGIC: &[u8; 4] = b"PAR1";
 const ROWS_PER_BATCH: usize = 8_192;
 
-/// Reads the whole file once.
+/// Reads the whole file once. A file with a schema and no rows is valid: Spark writes such parts.
 ///
 /// # Errors
 /// What makes the file as a whole unfit.
-pub(crate) fn scan_parquet(source: &Source, progress: &Progress) -> Result<Scan, LoadError> {
+pub(crate) fn scan_parquet(
+    source: &Source,
+    rules: &ScanRules,
+    progress: &Progress,
+) -> Result<Scan, LoadError> {
     let mut digest = Digest::new(open_bytes(source, progress)?);
     io::copy(&mut digest, &mut io::sink()).map_err(|error| source.unreadable(error, 0))?;
     require_end(source)?;
-    let unfit = |reason: String| LoadError::Parquet {
-        file: source.path.clone(),
-        reason,
-    };
-    let builder = ParquetRecordBatchReaderBuilder::try_new(source.open()?);
-    let builder = builder.map_err(|error| unfit(error.to_string()))?;
-    let columns = columns(source, &flat::schema(builder.schema()))?;
-    let rows = u64::try_from(builder.metadata().file_metadata().num_rows()).unwrap_or(0);
-    if rows == 0 {
-        return Err(LoadError::NoRows {
-            file: source.path.clone(),
-        });
+    let builder = open(source)?;
+    let mut names = ColumnNames::new(&source.path, &rules.names);
+    let (mut columns, mut excluded) = (Vec::new(), Vec::new());
+    for (number, field) in flat::schema(builder.schema()).fields().iter().enumerate() {
+        match path_header(&mut names, field.name())? {
+            Some(header) => columns.push(Column::new(source, number, header, field, rules)?),
+            None => excluded.push(field.name().clone()),
+        }
     }
+    let leaves = builder.parquet_schema().columns();
+    let has_int96 = leaves
+        .iter()
+        .any(|leaf| leaf.physical_type() == Type::INT96);
+    let decision = has_int96.then(|| "read INT96 timestamps as UTC".to_owned());
+    let rows = u64::try_from(builder.metadata().file_metadata().num_rows()).unwrap_or(0);
     let reader = builder.with_batch_size(ROWS_PER_BATCH).build();
     let mut read = 0;
-    for batch in reader.map_err(|error| unfit(error.to_string()))? {
-        let batch = batch.map_err(|error| unfit(format!("after row {read}: {error}")))?;
+    for batch in reader.map_err(|error| corrupt(source, error))? {
+        let batch = batch.and_then(|batch| flat::rows(&batch));
+        let batch = batch.map_err(|error| corrupt(source, format!("after row {read}: {error}")))?;
+        for column in &mut columns {
+            let seen = column.see(batch.column(column.number), read, rules);
+            seen.map_err(|reason| unusable(source, &column.header, &reason))?;
+        }
         read += batch.num_rows() as u64;
     }
     if read != rows {
-        return Err(unfit(format!(
-            "it contains {read} rows, but its metadata declares {rows}"
-        )));
+        let reason = format!("it contains {read} rows, but its metadata declares {rows}");
+        return Err(corrupt(source, reason));
     }
+    let columns = columns.into_iter().map(Column::finish).collect();
     Ok(Scan {
-        file: source.path.clone(),
-        content: digest.hex(),
-        bytes: source.bytes,
-        rows,
-        columns,
-        spelling: Spelling::default(),
-        notes: Vec::new(),
+        spelling: rules.text.spelling.of_dates(),
+        excluded,
+        decisions: decision.into_iter().collect(),
+        ..Scan::new(source, digest.hex(), rows, columns)
     })
 }
 
-fn columns(
-    source: &Source,
-    schema: &arrow::datatypes::Schema,
-) -> Result<Vec<ScannedColumn>, LoadError> {
-    let fields = schema.fields();
-    let names = header::names(
-        &source.path,
-        fields.iter().map(|field| field.name().as_str()),
-    )?;
-    let mut columns = Vec::new();
-    for (name, field) in names.into_iter().zip(fields) {
+/// A column that is loaded.
+struct Column {
+    /// Among the flattened fields.
+    number: usize,
+    header: Header,
+    path: String,
+    declared: Option<ColumnType>,
+    /// The values of a time column that the file declares as numbers or text.
+    times: Option<ColumnObservations>,
+}
+
+impl Column {
+    fn new(
+        source: &Source,
+        number: usize,
+        header: Header,
+        field: &Field,
+        rules: &ScanRules,
+    ) -> Result<Self, LoadError> {
         let declared = column::declared_type(field.data_type());
-        let declared = declared.map_err(|reason| LoadError::Column {
-            file: source.path.clone(),
-            name: name.to_string(),
-            reason,
-        })?;
-        columns.push(ScannedColumn {
-            name,
-            path: None,
-            guess: declared.map(Guess::declared),
-            example: None,
-            doubt: None,
-            hint: None,
-            odd_time: None,
-        });
+        let declared = declared.map_err(|reason| unusable(source, &header, &reason))?;
+        let is_time = rules.time.as_ref() == Some(&header.name);
+        let is_written = declared.is_some_and(column::can_spell_times);
+        Ok(Self {
+            number,
+            header,
+            path: field.name().clone(),
+            declared,
+            times: (is_time && is_written).then(ColumnObservations::default),
+        })
     }
-    Ok(columns)
+
+    /// Checks the values that follow `rows` others.
+    fn see(&mut self, array: &ArrayRef, rows: u64, rules: &ScanRules) -> Result<(), String> {
+        let data_type = column::value_type(array.data_type());
+        if self.times.is_none() && !text::becomes_text(data_type) {
+            return Ok(());
+        }
+        let values = column::plain(array)?;
+        let Some(times) = &mut self.times else {
+            return Ok(());
+        };
+        let rules = InferenceRules {
+            is_time: true,
+            spelling: rules.text.spelling.of_dates(),
+        };
+        let texts = cast(&values, &DataType::Utf8).map_err(|error| error.to_string())?;
+        for (row, text) in (rows + 1..).zip(texts.as_string::<i32>()) {
+            if let Some(text) = text {
+                times.see(text, row, rules);
+            }
+        }
+        Ok(())
+    }
+
+    fn finish(self) -> ScannedColumn {
+        let path = Some(self.path);
+        match self.times {
+            Some(times) => ScannedColumn::guessed(self.header, path, times),
+            None => ScannedColumn::declared(self.header, path, self.declared.map(Guess::declared)),
+        }
+    }
+}
+
+fn unusable(source: &Source, header: &Header, reason: &str) -> LoadError {
+    LoadError::Column {
+        file: source.path.clone(),
+        name: header.name.to_string(),
+        reason: format!("{reason}: omit it with --exclude {}", header.name),
+    }
 }
 
 /// A Parquet file that ends otherwise was not written to its end.

@@ -2,10 +2,17 @@
 //!
 //! Owns what cells say, which cells are a row, and what a workbook may take: memory and disk are
 //! bounded however small the file is. What becomes of the text is the business of `text`. A load is
-//! known by it, so that **it must never change** for a sheet.
+//! identified by the digest of that text, so a correction that changes it must keep the earlier
+//! conversion available, as [`convert`] does.
 
+mod choice;
+mod convert;
+#[cfg(test)]
+mod format_tests;
 mod limits;
 mod merged;
+mod number_format;
+mod package;
 mod rows;
 #[cfg(test)]
 mod tests;

@@ -11,12 +11,14 @@ use super::{
 };
 
 /// Which rows hold what.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(super) struct Layout {
     /// Rows of the sheet before the heading.
     pub(super) skip: u64,
     /// Columns from the first one on, where there is no heading.
     pub(super) width: Option<usize>,
+    /// The first column and the headers from there on, if they replace the header row.
+    pub(super) headers: Option<(usize, Vec<String>)>,
 }
 
 /// Rows on their way into a text.
@@ -39,8 +41,8 @@ impl<W: Write> Rows<W> {
         Self {
             output: text.flexible(true).terminator(lines).from_writer(output),
             merged,
-            layout,
             columns: layout.width.map(|width| (0, width)),
+            layout,
             row: 0,
             cells: Vec::new(),
             bytes: 0,
@@ -69,6 +71,12 @@ impl<W: Write> Rows<W> {
         Ok(())
     }
 
+    /// The first cell with text that `row` has so far.
+    pub(super) fn first_cell(&self, row: u32) -> Option<&str> {
+        let first = self.cells.iter().find(|cell| !cell.is_empty());
+        first.filter(|_| row == self.row).map(String::as_str)
+    }
+
     /// Writes what is left.
     ///
     /// # Errors
@@ -83,6 +91,10 @@ impl<W: Write> Rows<W> {
         self.bytes = 0;
         if u64::from(self.row) < self.layout.skip || cells.iter().all(String::is_empty) {
             return Ok(());
+        }
+        if let Some((first, headers)) = self.layout.headers.take() {
+            self.columns = Some((first, first + headers.len()));
+            return self.output.write_record(&headers);
         }
         let Some((first, end)) = self.columns else {
             let first = cells.iter().position(|cell| !cell.is_empty());

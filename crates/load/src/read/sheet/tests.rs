@@ -9,7 +9,7 @@ use std::{
 use tagma_core::schema::Name;
 use zip::{ZipWriter, write::SimpleFileOptions};
 
-use super::{workbook::Chosen, write_sheet};
+use super::{choice::Chosen, write_sheet};
 use crate::{LoadError, TextOptions};
 
 /// Written by a spreadsheet library: dates, merged cells, formulas without values, three sheets.
@@ -17,7 +17,7 @@ const ORDERS: &[u8] = include_bytes!("fixtures/orders.xlsx");
 /// The same with the password `secret`.
 const LOCKED: &[u8] = include_bytes!("fixtures/locked.xlsx");
 
-fn read(
+pub(super) fn read(
     bytes: &[u8],
     sheet: Option<&str>,
     options: &TextOptions,
@@ -93,6 +93,7 @@ fn a_sheet_is_the_text_that_it_would_be_saved_as() {
         ",13800138002,2026-02-04,7.25,杭州\n",
     );
     assert_eq!(text, expected, "loads are known by it for ever");
+    assert_eq!((chosen.released_content, chosen.decisions), (None, vec![]));
     let (_, text) = read(ORDERS, Some("notes"), &TextOptions::default()).expect("a sheet");
     assert_eq!(text, "nothing\n");
 }

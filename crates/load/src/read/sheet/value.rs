@@ -2,7 +2,9 @@
 
 use std::borrow::Cow;
 
-use calamine::{DataRef, ExcelDateTime};
+use calamine::{DataRef, ExcelDateTime, ExcelDateTimeType};
+
+use super::number_format::NumberFormat;
 
 /// Numbers have no digits after the 15th: Excel neither keeps nor shows them, and sums that it has
 /// stored have others there.
@@ -33,6 +35,29 @@ pub(super) fn text<'v>(value: &'v DataRef<'_>) -> Option<Cow<'v, str>> {
         DataRef::DateTime(value) => moment(value).into(),
         DataRef::Error(error) => error.to_string().into(),
     })
+}
+
+/// The text of a number in a format that calamine does not recognize; `None` if the format does
+/// not apply to it.
+pub(super) fn formatted(value: f64, format: &NumberFormat, is_1904: bool) -> Option<String> {
+    match format {
+        NumberFormat::Date => Some(date(value, is_1904)),
+        NumberFormat::Padded { prefix, digits } => {
+            let is_code = (0.0..LONG_MIN).contains(&value) && value.fract() == 0.0;
+            is_code.then(|| format!("{prefix}{:0digits$}", value as u64))
+        }
+    }
+}
+
+/// The text of a date in the given date system. A time that rounds to 24:00 is the next day.
+pub(super) fn date(days: f64, is_1904: bool) -> String {
+    let is_midnight = days >= 1.0 && (days.fract() * DAY_MS).round() >= DAY_MS;
+    let days = if is_midnight { days.round() } else { days };
+    moment(&ExcelDateTime::new(
+        days,
+        ExcelDateTimeType::DateTime,
+        is_1904,
+    ))
 }
 
 fn number(value: f64) -> String {
@@ -86,7 +111,7 @@ fn fraction(ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use calamine::{CellErrorType, ExcelDateTimeType};
+    use calamine::CellErrorType;
     use tagma_cells::{Spelling, identifier};
 
     use super::*;

@@ -1,0 +1,199 @@
+//! Which sheet holds the data, and where its table starts.
+
+use std::path::Path;
+
+use calamine::{Reader, SheetType, SheetVisible};
+
+use super::{convert::Book, limits::COLUMNS_MAX, rows::Layout, value};
+use crate::{
+    Format, LoadError, TextOptions,
+    read::{layout, source::Source},
+};
+
+/// Non-blank rows that are examined.
+const SAMPLE_ROWS: usize = 100;
+const SAMPLE_BYTES_MAX: usize = 8 << 20;
+
+/// The sheet that was read.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Chosen {
+    pub(crate) name: String,
+    /// The others, where nobody said which one to take.
+    pub(crate) left_out: Vec<String>,
+    /// What was detected, as sentences.
+    pub(crate) decisions: Vec<String>,
+    /// The digest of the text that the released version made of the same rows, if that differs.
+    pub(crate) released_content: Option<String>,
+}
+
+impl Chosen {
+    /// The workbook `path` as a source, whose text was written to `copy`.
+    ///
+    /// # Errors
+    /// A sheet without cells, or a copy that cannot be read.
+    pub(crate) fn source(&self, path: &Path, copy: &Path) -> Result<Source, LoadError> {
+        let mut source = Source::look_at_copy(path, copy, Some(Format::Workbook))?;
+        source.decisions.clone_from(&self.decisions);
+        source.released_content.clone_from(&self.released_content);
+        Ok(source)
+    }
+
+    /// What people should know about the workbook `path`.
+    pub(crate) fn note(&self, path: &Path) -> Option<String> {
+        let others = self.left_out.join("`, `");
+        (!others.is_empty()).then(|| {
+            format!(
+                "`{}`: reading sheet `{}`; use --sheet to select another: `{others}`",
+                path.display(),
+                self.name,
+            )
+        })
+    }
+}
+
+/// The sheet `wanted`, or else the first visible sheet. If it `detects`, a sheet with a table is
+/// preferred, and then one with rows.
+pub(super) fn choose(
+    book: &mut Book<'_>,
+    wanted: Option<&str>,
+    detects: bool,
+) -> Result<Chosen, String> {
+    let mut sheets = book.sheets_metadata().to_vec();
+    sheets.retain(|sheet| sheet.typ == SheetType::WorkSheet);
+    let mut names: Vec<String> = sheets.iter().map(|sheet| sheet.name.clone()).collect();
+    if let Some(wanted) = wanted {
+        if !names.iter().any(|name| name == wanted) {
+            let known = names.join("`, `");
+            return Err(format!("has no sheet `{wanted}`; its sheets are `{known}`"));
+        }
+        return Ok(Chosen {
+            name: wanted.to_owned(),
+            ..Chosen::default()
+        });
+    }
+    sheets.retain(|sheet| sheet.visible == SheetVisible::Visible);
+    let mut best = (0, sheets.first().map(|sheet| &sheet.name).or(names.first()));
+    for sheet in sheets.iter().filter(|_| detects && sheets.len() > 1) {
+        let rows = Sample::read(book, &sheet.name).rows;
+        if layout::is_table(&sheet.name, &rows) {
+            best.1 = Some(&sheet.name);
+            break;
+        }
+        if rows.len().min(2) > best.0 {
+            best = (rows.len().min(2), Some(&sheet.name));
+        }
+    }
+    let name = best.1.ok_or("has no sheet with cells")?.clone();
+    names.retain(|other| *other != name);
+    Ok(Chosen {
+        name,
+        left_out: names,
+        ..Chosen::default()
+    })
+}
+
+/// Finds the header of the chosen sheet, unless the options say where it is.
+pub(super) fn find_table(
+    book: &mut Book<'_>,
+    chosen: &mut Chosen,
+    options: &TextOptions,
+) -> Layout {
+    let mut table = Layout {
+        skip: options.skip_rows,
+        width: (!options.has_heading).then_some(options.columns.len()),
+        headers: None,
+    };
+    if !options.detects || !options.has_heading || options.skip_rows > 0 {
+        return table;
+    }
+    let sample = Sample::read(book, &chosen.name);
+    let found = layout::detect(&sample.rows);
+    let data = found.skip + found.header_rows;
+    let Some(last) = sample.numbers.get(data - 1) else {
+        return table;
+    };
+    table.skip = u64::from(*last);
+    let first = u64::from(sample.numbers[found.skip]) + 1;
+    if found.header_rows > 1 {
+        let last = table.skip + 1;
+        chosen.decisions.push(format!(
+            "joined rows {first} and {last} into one header (--skip-rows)"
+        ));
+    } else if found.skip > 0 {
+        chosen.decisions.push(format!(
+            "skipped the rows above the header in row {first} (--skip-rows)"
+        ));
+    }
+    // pandas writes its index under an empty header.
+    let body = &sample.rows[data..];
+    let is_used = |column: &usize| {
+        let is_full = !body.is_empty() && body.iter().all(|row| !row[*column].is_empty());
+        is_full || !found.headers[*column].is_empty()
+    };
+    let start = (0..found.headers.len()).find(is_used).unwrap_or(0);
+    let last_named = found.headers.iter().rposition(|header| !header.is_empty());
+    let headers = found.headers.get(start..=last_named.unwrap_or(0));
+    let headers = headers.unwrap_or_default();
+    if found.header_rows > 1 || headers.first().is_some_and(String::is_empty) {
+        table.headers = Some((sample.first_column + start, headers.to_vec()));
+    }
+    table
+}
+
+/// The first non-blank rows of a sheet, all of one length.
+#[derive(Default)]
+struct Sample {
+    rows: Vec<Vec<String>>,
+    /// The number of each row in the sheet, from 0.
+    numbers: Vec<u32>,
+    /// The column of the sheet at which the rows start.
+    first_column: usize,
+}
+
+impl Sample {
+    /// Errors are ignored here: the conversion reports those of the sheet that is chosen.
+    fn read(book: &mut Book<'_>, name: &str) -> Self {
+        let mut sample = Self::default();
+        let Ok(mut cells) = book.worksheet_cells_reader(name) else {
+            return sample;
+        };
+        let mut bytes = 0;
+        loop {
+            let cell = match cells.next_cell() {
+                Ok(Some(cell)) => cell,
+                Err(calamine::XlsxError::CellError(_)) => continue,
+                Ok(None) | Err(_) => break,
+            };
+            let (row, column) = cell.get_position();
+            let text = value::text(cell.get_value()).unwrap_or_default();
+            if text.trim().is_empty() || column as usize >= COLUMNS_MAX {
+                continue;
+            }
+            bytes += text.len();
+            let is_new = sample.numbers.last() != Some(&row);
+            if bytes > SAMPLE_BYTES_MAX || (is_new && sample.rows.len() == SAMPLE_ROWS) {
+                break;
+            }
+            if is_new {
+                sample.numbers.push(row);
+                sample.rows.push(Vec::new());
+            }
+            if let Some(cells) = sample.rows.last_mut() {
+                cells.resize(cells.len().max(column as usize + 1), String::new());
+                cells[column as usize] = text.into_owned();
+            }
+        }
+        sample.align();
+        sample
+    }
+
+    fn align(&mut self) {
+        let start = |row: &Vec<String>| row.iter().position(|cell| !cell.is_empty());
+        self.first_column = self.rows.iter().filter_map(start).min().unwrap_or(0);
+        let width = self.rows.iter().map(Vec::len).max().unwrap_or(0);
+        for row in &mut self.rows {
+            row.resize(width, String::new());
+            row.drain(..self.first_column);
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! Number formats that change what a cell means and that calamine does not recognize.
+
+/// How a number is shown.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum NumberFormat {
+    /// A date or time in a built-in format of an East Asian or Thai locale.
+    Date,
+    /// A code such as `000123` or `C0123`: a fixed prefix, and digits padded with zeros.
+    Padded { prefix: String, digits: usize },
+}
+
+/// Longest format code that Excel accepts.
+const CODE_CHARS_MAX: usize = 255;
+
+impl NumberFormat {
+    /// The built-in format `id` (ECMA-376 part 1, 18.8.30).
+    pub(super) fn built_in(id: u32) -> Option<Self> {
+        matches!(id, 27..=36 | 50..=58 | 71..=81).then_some(Self::Date)
+    }
+
+    /// The format that a workbook defines with `code`.
+    pub(super) fn custom(code: &str) -> Option<Self> {
+        let (mut prefix, mut digits) = (String::new(), 0);
+        let mut chars = code.chars().take(CODE_CHARS_MAX);
+        while let Some(c) = chars.next() {
+            let literal: String = match c {
+                ';' => break,
+                '0' => {
+                    digits += 1;
+                    continue;
+                }
+                '#' => {
+                    digits += usize::from(digits > 0);
+                    continue;
+                }
+                '"' => chars.by_ref().take_while(|c| *c != '"').collect(),
+                '\\' => chars.next().into_iter().collect(),
+                '_' | '*' => {
+                    chars.next();
+                    continue;
+                }
+                '[' => {
+                    let inside: String = chars.by_ref().take_while(|c| *c != ']').collect();
+                    // Conditions, and currencies such as `[$€-407]`.
+                    let is_currency = inside.starts_with('$') && !inside.starts_with("$-");
+                    if is_currency || inside.starts_with(['<', '>', '=']) {
+                        return None;
+                    }
+                    continue;
+                }
+                '-' | ' ' | '(' | ')' => c.to_string(),
+                _ => return None,
+            };
+            if digits == 0 {
+                prefix.push_str(&literal);
+            } else if literal.contains(|c| !"- ()".contains(c)) {
+                // A unit: the number is a quantity.
+                return None;
+            }
+        }
+        let prefix = prefix.trim_matches([' ', '(']).to_owned();
+        let is_zeros = !prefix.is_empty() && prefix.bytes().all(|byte| byte == b'0');
+        let is_code = is_zeros || digits >= 3 || (digits == 2 && prefix.is_empty());
+        is_code.then_some(Self::Padded { prefix, digits })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn codes_are_padded_and_quantities_are_not() {
+        for (code, prefix, digits) in [
+            ("000000", "", 6),
+            ("00", "", 2),
+            ("000\\-0000\\-0000", "", 11),
+            ("00000_ ;[Red]\\-0", "", 5),
+            ("0##########", "", 11),
+            ("\"C\"0000", "C", 4),
+            ("\"0\"#", "0", 0),
+        ] {
+            let prefix = prefix.to_owned();
+            let expected = NumberFormat::Padded { prefix, digits };
+            assert_eq!(NumberFormat::custom(code), Some(expected), "{code}");
+        }
+        for code in [
+            "General",
+            "0",
+            "0_ ",
+            "00.00",
+            "#,##0",
+            "00%",
+            "\"$\"0",
+            "000\" kg\"",
+            "[<=9999999]000\\-0000;0",
+            "@",
+        ] {
+            assert_eq!(NumberFormat::custom(code), None, "{code}");
+        }
+    }
+}
