@@ -101,6 +101,7 @@ impl Coordinator {
             moves: Arc::new(MergeWaiters::new()),
             people_left: Arc::default(),
             reresolve_left: Arc::default(),
+            split_through: Arc::default(),
             lists: Arc::new(lists),
             node: raft.settings().node_id,
             leaving: CancellationToken::new(),
@@ -266,10 +267,7 @@ impl Coordinator {
             settings.checkpoint,
             stop.clone(),
         ));
-        self.tasks
-            .spawn(tasks::land_merges(context.clone(), stop.clone()));
-        self.tasks
-            .spawn(tasks::settle_undone(context.clone(), stop.clone()));
+        self.spawn_identity_tasks();
         self.tasks
             .spawn(tasks::run_due_tags(context.clone(), stop.clone()));
         self.tasks.spawn(tasks::expire_letters(
@@ -278,11 +276,21 @@ impl Coordinator {
             stop.clone(),
         ));
         self.tasks
-            .spawn(tasks::reresolve_people(context.clone(), stop.clone()));
-        self.tasks
             .spawn(tasks::report_sql(context.sql.clone(), stop.clone()));
         self.tasks
             .spawn(tasks::advance_floor(context, settings.retention, stop));
+    }
+
+    /// The tasks that merge and split people.
+    fn spawn_identity_tasks(&mut self) {
+        let (context, stop) = (self.context.clone(), self.stop.clone());
+        self.tasks
+            .spawn(tasks::land_merges(context.clone(), stop.clone()));
+        self.tasks
+            .spawn(tasks::settle_undone(context.clone(), stop.clone()));
+        self.tasks
+            .spawn(tasks::reresolve_people(context.clone(), stop.clone()));
+        self.tasks.spawn(tasks::split_shared(context, stop));
     }
 }
 

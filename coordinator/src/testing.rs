@@ -10,7 +10,6 @@ use tagma_core::{
     document::{Document, parse_documents},
     schema::Name,
 };
-use tagma_identity::NORMALIZE_VERSION;
 use tagma_store::Store;
 use tempfile::TempDir;
 use tokio::time::timeout;
@@ -152,9 +151,7 @@ pub(crate) fn documents(yaml: &str) -> ApplyDocuments {
     let mut documents = ApplyDocuments::default();
     for document in parse_documents(yaml, "test.yaml").expect("documents") {
         match document {
-            Document::Identifier(spec) => documents
-                .identifiers
-                .push(spec.into_type(0, NORMALIZE_VERSION)),
+            Document::Identifier(spec) => documents.identifiers.push(spec.into_type(0, 1)),
             Document::Table(table) => documents.tables.push(table),
             Document::Tag(tag) => documents.tags.push(tag),
             Document::Segment(segment) => documents.segments.push(segment),

@@ -131,7 +131,9 @@ fn add_queries(routes: Routes, context: &Context) -> Routes {
 fn add_management(routes: Routes, context: &Context) -> Routes {
     let quality = || PerCaller::new(context, service::QualityService::new);
     let ingest = service::IngestService::new(context.clone());
-    let ingest = IngestServiceServer::new(Ingest::new(ingest, quality(), forwarder(context)))
+    let identity = PerCaller::new(context, service::IdentityService::new);
+    let ingest = Ingest::new(ingest, quality(), identity, forwarder(context));
+    let ingest = IngestServiceServer::new(ingest)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let letters = DeadLetters::new(

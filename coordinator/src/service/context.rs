@@ -75,6 +75,9 @@ pub(crate) struct Context {
     pub(crate) people_left: Arc<UndoProgress>,
     /// People who are still to be resolved anew; known on the leader.
     pub(crate) reresolve_left: Arc<AtomicU64>,
+    /// The people of all shared values that were quarantined up to this index have been split;
+    /// advances on the leader.
+    pub(crate) split_through: Arc<watch::Sender<LogIndex>>,
     /// Plans SQL, and runs what takes everybody.
     pub(crate) sql: Arc<SqlThreads>,
     /// This node's number.

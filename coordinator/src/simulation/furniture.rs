@@ -79,6 +79,7 @@ impl Furniture {
             moves: Arc::new(MergeWaiters::new()),
             people_left: Arc::default(),
             reresolve_left: Arc::default(),
+            split_through: Arc::default(),
             lists: Arc::new(Lists::new(store.clone(), directory.clone(), 0)),
             node: raft.settings().node_id,
             leaving: CancellationToken::new(),

@@ -87,7 +87,7 @@ async fn carry_out(context: &Context, reresolution: &Reresolution) -> Result<()>
     for part in parts {
         context.reresolve_left.store(left, Ordering::Relaxed);
         left -= people(&part);
-        kept += change(context, reresolution.begun, part).await?;
+        kept += change(context, Some(reresolution.begun), part).await?;
     }
     crash_point("reresolve.before_finish");
     let finish = Command::FinishReresolve {
@@ -103,7 +103,7 @@ async fn carry_out(context: &Context, reresolution: &Reresolution) -> Result<()>
 }
 
 /// Merges and unmerges from before, and loads that were undone, change whose rows are whose.
-async fn others_have_landed(context: &Context, begun: LogIndex) {
+pub(super) async fn others_have_landed(context: &Context, begun: LogIndex) {
     let mut applied = context.raft.applied();
     let have_landed = || {
         let catalog = context.catalog();
@@ -117,8 +117,12 @@ async fn others_have_landed(context: &Context, begun: LogIndex) {
 }
 
 /// Makes the people of a part what the rules say; answers how many stay as they are, since they
-/// have too many rows.
-async fn change(context: &Context, begun: LogIndex, part: Groups) -> Result<u64> {
+/// have too many rows. `begun`: the re-resolution whose progress the entries count, if any.
+pub(super) async fn change(
+    context: &Context,
+    begun: Option<LogIndex>,
+    part: Groups,
+) -> Result<u64> {
     let mut kept = 0;
     let mut left = vec![part];
     while let Some(part) = left.pop() {

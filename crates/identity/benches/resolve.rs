@@ -58,6 +58,8 @@ fn weekly_limits() -> Rules {
         }),
         unique: false,
         quarantine: 50,
+        sharing_limit: None,
+        allowed: Vec::new(),
     };
     Rules::new(&[1, 2, 3].map(declared))
 }

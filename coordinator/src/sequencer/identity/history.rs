@@ -19,7 +19,7 @@ use tagma_core::{
     schema::{HIDDEN_COLUMNS, IdentifierType, Name},
 };
 use tagma_identity::{
-    IdentifierHash, IdentityMap, LayerBuilder, Normalized, TypeRule, normalize,
+    IdentifierHash, IdentityMap, LayerBuilder, Normalized, TypeRule,
     reresolve::{Outcome, Past, PastRow, reresolve},
     resolve::{RecordIdentifier, Rules},
 };
@@ -40,8 +40,9 @@ pub(crate) struct PeopleHistory {
     pub(crate) alone: BTreeSet<OneId>,
     /// Index at which their rows were read.
     pub(crate) read_at: LogIndex,
-    /// Index of the entry that began resolving people anew; 0 where it is only foreseen.
-    pub(crate) begun: LogIndex,
+    /// Index of the entry that began the re-resolution; `None` in a preview, and when people are
+    /// split after a shared value was quarantined.
+    pub(crate) begun: Option<LogIndex>,
     /// Rows without the columns of declared tables, (table, Arrow IPC stream).
     pub(crate) hidden: Vec<(Name, Bytes)>,
     /// Of whom `whole` has every row.
@@ -74,14 +75,17 @@ impl ReresolveContext {
             Ok((one.number, rule))
         };
         let names = declared().map(|one| (one.number, one.name.clone()));
+        let types: BTreeMap<u16, TypeRule> = declared().map(rule).collect::<Result<_>>()?;
+        let blocked = types.iter().flat_map(|(number, rule)| {
+            let values = rule.blocked_values();
+            values.map(|value| directory.key().hash(*number, value.as_bytes()))
+        });
         Ok(Self {
             ground: PeopleContext::new(catalog, directory),
             rules: Rules::new(declared()),
-            types: declared().map(rule).collect::<Result<_>>()?,
+            blocked: blocked.collect(),
+            types,
             names: names.collect(),
-            blocked: declared()
-                .flat_map(|one| blocked_of(one, directory))
-                .collect(),
             has_patterns: declared().any(|one| !one.blocked_patterns.is_empty()),
         })
     }
@@ -124,20 +128,6 @@ impl ReresolveContext {
             hash,
         }
     }
-}
-
-/// Blocked values count as written and as normalised.
-fn blocked_of(declared: &IdentifierType, directory: &Directory) -> Vec<IdentifierHash> {
-    let hash = |value: &str| directory.key().hash(declared.number, value.as_bytes());
-    let region = declared.region.as_deref();
-    let values = declared.blocked.iter().flat_map(|value| {
-        let normalized = match normalize(declared.normalize, region, value) {
-            Normalized::Value(value) => Some(hash(&value)),
-            _ => None,
-        };
-        [Some(hash(value)), normalized]
-    });
-    values.flatten().collect()
 }
 
 /// What the rules make of people: the difference that an entry would make, without making it.

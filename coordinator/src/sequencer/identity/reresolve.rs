@@ -87,8 +87,8 @@ pub(in crate::sequencer) fn build_reresolution(
     let mut built = BuiltPeople::new(place, layer, &writing.sections);
     built.entry.created = created;
     built.entry.read_at = remembered.read_at;
-    built.entry.operation = Some(PeopleOperation::Reresolve {
-        begun: remembered.begun,
+    built.entry.operation = remembered.begun.map(|begun| PeopleOperation::Reresolve {
+        begun,
         people: writing.outcome.counts(),
     });
     Ok(Some(built))

@@ -151,6 +151,7 @@ fn resolve(writes: &[PreparedWrite], ground: &mut BatchContext) -> Result<Resolv
     let identifiers = writes.iter().map(|write| write.identifiers.len()).sum();
     let mut records = Records::with_capacity(rows, identifiers);
     for write in writes {
+        records.set_producer(write.producer.0);
         for row in 0..write.ends.len() {
             let known = write.identifiers_of(row).iter();
             records.push(known.map(|known| known.identifier));

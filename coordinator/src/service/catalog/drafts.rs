@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use tagma_core::{
     ErrorKind, LogIndex,
-    catalog::ApplyDocuments,
+    catalog::{ApplyDocuments, Catalog},
     document::{Document, parse_documents},
     schema::{IdentifierType, Name},
 };
@@ -12,7 +12,7 @@ use tagma_identity::NORMALIZE_VERSION;
 
 use crate::{
     error::{Error, Result},
-    service::SegmentDraft,
+    service::{Context, SegmentDraft},
 };
 
 /// What is to be defined.
@@ -30,11 +30,30 @@ pub(crate) struct Drafts {
 }
 
 impl Drafts {
+    /// Reads the definitions against the newest catalog.
+    ///
+    /// # Errors
+    /// Invalid with everything that is wrong.
+    pub(in crate::service) async fn read(self, context: &Context) -> Result<ApplyDocuments> {
+        context.leads().await;
+        let catalog = context.catalog();
+        if catalog.level < IdentifierType::VERSION_2_LEVEL {
+            // A cluster that has just started is about to raise its level, and a new type keeps the
+            // version that it gets now.
+            let documents = self.clone().parse(&catalog)?;
+            let mut declared = documents.identifiers.iter();
+            if declared.any(|one| existing(&catalog, &one.name).is_none()) {
+                context.reaches(IdentifierType::VERSION_2_LEVEL).await;
+            }
+        }
+        self.parse(&context.catalog())
+    }
+
     /// Documents of all files, then segments; the catalog gives identifier types their numbers.
     ///
     /// # Errors
     /// Invalid with everything that is wrong.
-    pub(in crate::service) fn read(self) -> Result<ApplyDocuments> {
+    fn parse(self, catalog: &Catalog) -> Result<ApplyDocuments> {
         let mut documents = ApplyDocuments {
             keep_identifiers: self.keep_identifiers,
             planned: self.planned,
@@ -46,7 +65,7 @@ impl Drafts {
                 Err(error) => wrong.push(error.to_string()),
                 Ok(found) => found
                     .into_iter()
-                    .for_each(|document| add(&mut documents, document)),
+                    .for_each(|document| add(&mut documents, document, catalog)),
             }
         }
         for draft in self.segments {
@@ -66,11 +85,26 @@ impl Drafts {
     }
 }
 
-fn add(documents: &mut ApplyDocuments, document: Document) {
+fn existing<'c>(catalog: &'c Catalog, name: &Name) -> Option<&'c IdentifierType> {
+    let known = catalog.identifiers.get(name);
+    known.filter(|_| !catalog.deleted_identifiers.contains(name))
+}
+
+/// The normalizer version of a type whose document has none: an existing type keeps its own, and a
+/// new one gets the newest that all coordinators support.
+fn default_version(catalog: &Catalog, name: &Name) -> u16 {
+    match existing(catalog, name) {
+        Some(known) => known.normalize_version,
+        None if catalog.level >= IdentifierType::VERSION_2_LEVEL => NORMALIZE_VERSION,
+        None => 1,
+    }
+}
+
+fn add(documents: &mut ApplyDocuments, document: Document, catalog: &Catalog) {
     match document {
         Document::Identifier(spec) => {
-            let declared: IdentifierType = spec.into_type(0, NORMALIZE_VERSION);
-            documents.identifiers.push(declared);
+            let version = default_version(catalog, &spec.name);
+            documents.identifiers.push(spec.into_type(0, version));
         }
         Document::Table(table) => documents.tables.push(table),
         Document::Tag(tag) => documents.tags.push(tag),
@@ -127,6 +161,29 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_new_identifier_type_gets_the_newest_version_that_the_level_allows() {
+        let drafts = Drafts {
+            files: vec![("a.yaml".to_owned(), "identifier: device\n".to_owned())],
+            ..Drafts::default()
+        };
+        let parse = |catalog: &Catalog| {
+            let documents = drafts.clone().parse(catalog).expect("valid");
+            assert!(documents.level() <= catalog.level);
+            documents.identifiers[0].clone()
+        };
+        let at = |level| Catalog {
+            level,
+            ..Catalog::default()
+        };
+        let (old, new) = (parse(&at(1)), parse(&at(2)));
+        assert_eq!((old.normalize_version, old.sharing_limit), (1, None));
+        assert_eq!((new.normalize_version, new.sharing_limit), (2, Some(20)));
+        let mut upgraded = at(2);
+        upgraded.identifiers.insert(old.name.clone(), old.clone());
+        assert_eq!(parse(&upgraded), old);
+    }
+
+    #[test]
     fn files_without_documents_take_nothing_away() {
         let read = |text: &str, prunes| {
             let drafts = Drafts {
@@ -134,7 +191,7 @@ mod tests {
                 prunes,
                 ..Drafts::default()
             };
-            drafts.read().map(drop)
+            drafts.parse(&Catalog::default()).map(drop)
         };
         assert_eq!(read("# Tags follow.\n", false), Ok(()));
         assert_eq!(read("identifier: phone\n", true), Ok(()));

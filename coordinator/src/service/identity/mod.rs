@@ -7,3 +7,4 @@ pub(super) mod lookup;
 pub(super) mod merge_waiters;
 pub(super) mod operations;
 pub(super) mod reresolve;
+mod shared_values;

@@ -23,6 +23,24 @@ const PRIORITY_MAX: u32 = 1_000;
 /// Greatest number of merges that a type can allow one value.
 const QUARANTINE_MAX: u32 = 1_000_000;
 
+/// The sharing limit of a version 2 type whose document has none. It is above the size of a
+/// household and below the merge guard, which would otherwise stop a junk value first.
+const SHARING_LIMIT_DEFAULT: u32 = 20;
+
+/// Maximum value of `sharing_limit`.
+const SHARING_LIMIT_MAX: u32 = 1_000_000;
+
+/// The key `sharing_limit` of a document.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SharingLimit {
+    /// The key is absent: the default of the type's normalizer version applies.
+    Default,
+    /// `off`.
+    Off,
+    /// A number of values, from 1.
+    Values(u32),
+}
+
 /// An identifier type as its author declares it: the number is the catalog's to give.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IdentifierSpec {
@@ -44,11 +62,23 @@ pub struct IdentifierSpec {
     pub unique: bool,
     /// Merges that one value may decide.
     pub quarantine: u32,
+    /// The normalizer version, if the document specifies one.
+    pub normalize_version: Option<u16>,
+    /// Values of one stronger type that one value may link.
+    pub sharing_limit: SharingLimit,
+    /// Built-in blocked values that identify a person in this type, as written.
+    pub allowed: Vec<String>,
 }
 
 impl IdentifierSpec {
-    /// The type that the catalog keeps.
-    pub fn into_type(self, number: u16, normalize_version: u16) -> IdentifierType {
+    /// The type that the catalog keeps; `default_version` applies if the document has no version.
+    pub fn into_type(self, number: u16, default_version: u16) -> IdentifierType {
+        let normalize_version = self.normalize_version.unwrap_or(default_version);
+        let sharing_limit = match self.sharing_limit {
+            SharingLimit::Default => (normalize_version > 1).then_some(SHARING_LIMIT_DEFAULT),
+            SharingLimit::Off => None,
+            SharingLimit::Values(values) => Some(values),
+        };
         IdentifierType {
             number,
             name: self.name,
@@ -61,6 +91,8 @@ impl IdentifierSpec {
             limit: self.limit,
             unique: self.unique,
             quarantine: self.quarantine,
+            sharing_limit,
+            allowed: self.allowed,
         }
     }
 }
@@ -70,6 +102,9 @@ impl fmt::Display for IdentifierSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "identifier: {}", quoted(self.name.as_str()))?;
         writeln!(f, "normalize: {}", self.normalize.name())?;
+        if let Some(version) = self.normalize_version {
+            writeln!(f, "normalize_version: {version}")?;
+        }
         if let Some(region) = &self.region {
             writeln!(f, "region: {}", quoted(region))?;
         }
@@ -83,9 +118,15 @@ impl fmt::Display for IdentifierSpec {
         if self.quarantine != IDENTIFIER_QUARANTINE_DEFAULT {
             writeln!(f, "quarantine: {}", self.quarantine)?;
         }
+        match self.sharing_limit {
+            SharingLimit::Default => {}
+            SharingLimit::Off => writeln!(f, "sharing_limit: off")?,
+            SharingLimit::Values(values) => writeln!(f, "sharing_limit: {values}")?,
+        }
         let lists = [
             ("blocked", &self.blocked),
             ("blocked_patterns", &self.blocked_patterns),
+            ("allowed", &self.allowed),
         ];
         for (key, texts) in lists.into_iter().filter(|(_, texts)| !texts.is_empty()) {
             let texts: Vec<String> = texts.iter().map(|text| quoted(text)).collect();
@@ -113,6 +154,10 @@ pub(super) fn identifier(fields: &mut Fields<'_>) -> Option<IdentifierSpec> {
     let limit = fields.limit();
     let unique = unique(fields, limit);
     let quarantine = fields.count("quarantine", 1, QUARANTINE_MAX);
+    let sharing_limit = sharing_limit(fields);
+    let allowed = fields.texts("allowed");
+    let newest = u32::from(IdentifierType::NEWEST_VERSION);
+    let normalize_version = fields.count("normalize_version", 1, newest);
     Some(IdentifierSpec {
         name: name?,
         normalize,
@@ -123,7 +168,27 @@ pub(super) fn identifier(fields: &mut Fields<'_>) -> Option<IdentifierSpec> {
         limit,
         unique,
         quarantine: quarantine.unwrap_or(IDENTIFIER_QUARANTINE_DEFAULT),
+        normalize_version: normalize_version.map(|version| version as u16),
+        sharing_limit,
+        allowed,
     })
+}
+
+fn sharing_limit(fields: &mut Fields<'_>) -> SharingLimit {
+    let Some((text, line)) = fields.text("sharing_limit") else {
+        return SharingLimit::Default;
+    };
+    match text.parse() {
+        Ok(values @ 1..=SHARING_LIMIT_MAX) => SharingLimit::Values(values),
+        // YAML 1.1 tools rewrite `off` as `false`.
+        _ if text == "off" || text == "false" => SharingLimit::Off,
+        _ => {
+            let problem = format!("invalid value `{text}` for `sharing_limit`");
+            let hint = format!("expected an integer from 1 to {SHARING_LIMIT_MAX}, or off");
+            fields.fault(line, problem, &hint);
+            SharingLimit::Default
+        }
+    }
 }
 
 fn unique(fields: &mut Fields<'_>, limit: Option<PersonLimit>) -> bool {

@@ -364,6 +364,38 @@ fn limits_of_identifiers_are_read_and_printed() {
 }
 
 #[test]
+fn the_default_sharing_limit_depends_on_the_normalizer_version() {
+    let cases = [
+        ("", 1, (1, None, 0)),
+        ("", 2, (2, Some(20), 2)),
+        ("normalize_version: 2", 1, (2, Some(20), 2)),
+        ("normalize_version: 1", 2, (1, None, 0)),
+        ("sharing_limit: off", 2, (2, None, 2)),
+        ("sharing_limit: 7", 1, (1, Some(7), 2)),
+        ("allowed: ['0']", 1, (1, None, 2)),
+    ];
+    let parse = |text: &str| parse_documents(text, "a.yaml");
+    for (keys, default_version, expected) in cases {
+        let documents = parse(&format!("identifier: a\n{keys}\n")).expect("valid");
+        let [Document::Identifier(spec)] = documents.as_slice() else {
+            panic!("{documents:?}");
+        };
+        assert_eq!(parse(&spec.to_string()).expect("valid"), documents);
+        let kept = spec.clone().into_type(1, default_version);
+        let found = (kept.normalize_version, kept.sharing_limit, kept.level());
+        assert_eq!(found, expected, "{keys}");
+    }
+    for keys in [
+        "sharing_limit: 0",
+        "sharing_limit: on",
+        "normalize_version: 3",
+    ] {
+        let error = parse(&format!("identifier: a\n{keys}\n")).expect_err("invalid");
+        assert!(error.to_string().contains("integer from 1 to"), "{error}");
+    }
+}
+
+#[test]
 fn limits_of_identifiers_are_checked() {
     let cases: [(&str, u32, &[&str]); 9] = [
         ("limit: 3", 2, &["`limit` must be a map", "{per_person: 3"]),

@@ -85,6 +85,31 @@ pub struct IdentifierType {
     /// Merges that one value may decide; one more and the value is left out from then on.
     #[serde(default = "quarantine")]
     pub quarantine: u32,
+    /// Maximum number of values of one stronger type that one value of this type may link. A value
+    /// that exceeds it is quarantined. `None`: no limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sharing_limit: Option<u32>,
+    /// Values that identify a person although the built-in list blocks them, as written.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub allowed: Vec<String>,
+}
+
+impl IdentifierType {
+    /// The version of the normalizers and the built-in blocked values that new types get.
+    pub const NEWEST_VERSION: u16 = 2;
+
+    /// The feature level that version 2, sharing limits and allowed values require.
+    pub const VERSION_2_LEVEL: u32 = 2;
+
+    /// The feature level from which every coordinator interprets this type in the same way.
+    pub fn level(&self) -> u32 {
+        let has_new_keys = self.sharing_limit.is_some() || !self.allowed.is_empty();
+        if self.normalize_version > 1 || has_new_keys {
+            Self::VERSION_2_LEVEL
+        } else {
+            0
+        }
+    }
 }
 
 fn quarantine() -> u32 {

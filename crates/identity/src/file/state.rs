@@ -1,6 +1,7 @@
 //! The state file: creation order, forest and days, read as a whole by a map that begins with them.
 //!
-//! Body: the three one after the other, each as it encodes itself.
+//! Body: the three one after the other, each as it encodes itself, then the state of sharing
+//! limits, if there is any.
 
 use std::path::Path;
 
@@ -31,24 +32,25 @@ pub(super) fn read(pages: &Pages) -> Result<State, Error> {
     let order = CreationOrder::decode(&mut reader)
         .map_err(ends)?
         .ok_or_else(|| pages.corrupt("inconsistent creation order"))?;
-    let forest = Forest::read(&mut reader).map_err(|_| pages.corrupt("invalid merge forest"))?;
+    let mut forest =
+        Forest::read(&mut reader).map_err(|_| pages.corrupt("invalid merge forest"))?;
     let days = Days::decode(&mut reader)
         .map_err(ends)?
         .ok_or_else(|| pages.corrupt("days are not in ascending order"))?;
-    match reader.remaining() {
-        0 => Ok(State {
-            order,
-            forest,
-            days,
-        }),
-        _ => Err(pages.corrupt("trailing bytes")),
-    }
+    let sharing = forest.read_sharing(&mut reader);
+    sharing.map_err(|_| pages.corrupt("invalid state of sharing limits"))?;
+    Ok(State {
+        order,
+        forest,
+        days,
+    })
 }
 
 /// Writes what `map` has committed.
 pub(super) fn write(dir: &Path, map: &IdentityMap) -> Result<CheckpointFile, Error> {
     let (order, forest, days) = map.committed_state();
-    let body = [order.encode(), forest.encode(), days.encode()].concat();
+    let sharing = forest.sharing().encode();
+    let body = [order.encode(), forest.encode(), days.encode(), sharing].concat();
     let name = format!("identity-{:010x}-state-00000.tgm", map.index().0);
     let mut writer = Writer::create(dir, name)?;
     writer.write(&body)?;

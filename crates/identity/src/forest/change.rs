@@ -2,6 +2,7 @@
 
 use tagma_core::OneId;
 
+use super::SharedValue;
 use crate::codec::Reader;
 use crate::key::IdentifierHash;
 
@@ -15,6 +16,8 @@ const SEPARATED: u8 = 4;
 const LIFTED: u8 = 5;
 const QUARANTINED: u8 = 6;
 const RELEASED: u8 = 7;
+const LINKED: u8 = 8;
+const SHARED: u8 = 9;
 
 /// Which two identifiers of a record joined two people: the first eight bytes of their hashes.
 ///
@@ -89,17 +92,51 @@ pub enum ForestChange {
         /// The identifier.
         identifier: IdentifierHash,
     },
+    /// Sets how many values of a stronger type an identifier has linked.
+    Linked {
+        /// The identifier.
+        identifier: IdentifierHash,
+        /// Number of the stronger type.
+        stronger_type: u16,
+        /// The new count.
+        count: u32,
+    },
+    /// An identifier exceeds its sharing limit and is quarantined.
+    Shared(SharedValue),
 }
 
 impl ForestChange {
     /// Byte 0 kind, 1–7 zero, 8–15 loser i64 LE, 16–23 survivor i64 LE (0 where none), or 8–23
     /// the identifier; 24–31 and 32–39 the evidence, loser's first, as in hashes (0 where none).
+    ///
+    /// After the identifier, `Linked` has the stronger type (u16 LE) at 24 and the count (u32 LE)
+    /// at 28. `Shared` has the stronger type at 24, its own at 26 and the producer (u64 LE) at 32.
     pub(crate) fn to_bytes(self) -> [u8; CHANGE_BYTES] {
         let mut bytes = [0; CHANGE_BYTES];
         bytes[0] = self.kind();
-        if let Self::Quarantined { identifier } | Self::Released { identifier } = self {
-            bytes[8..24].copy_from_slice(&identifier.0);
-            return bytes;
+        match self {
+            Self::Quarantined { identifier } | Self::Released { identifier } => {
+                bytes[8..24].copy_from_slice(&identifier.0);
+                return bytes;
+            }
+            Self::Linked {
+                identifier,
+                stronger_type,
+                count,
+            } => {
+                bytes[8..24].copy_from_slice(&identifier.0);
+                bytes[24..26].copy_from_slice(&stronger_type.to_le_bytes());
+                bytes[28..32].copy_from_slice(&count.to_le_bytes());
+                return bytes;
+            }
+            Self::Shared(value) => {
+                bytes[8..24].copy_from_slice(&value.identifier.0);
+                bytes[24..26].copy_from_slice(&value.stronger_type.to_le_bytes());
+                bytes[26..28].copy_from_slice(&value.type_number.to_le_bytes());
+                bytes[32..].copy_from_slice(&value.producer.to_le_bytes());
+                return bytes;
+            }
+            _ => {}
         }
         let (loser, survivor, evidence) = self.people();
         bytes[8..16].copy_from_slice(&loser.map_or(0, OneId::get).to_le_bytes());
@@ -117,11 +154,24 @@ impl ForestChange {
 
     fn parse(bytes: &[u8; CHANGE_BYTES]) -> Option<Self> {
         let mut reader = Reader::new(&bytes[8..]);
-        if let QUARANTINED | RELEASED = bytes[0] {
+        if let QUARANTINED | RELEASED | LINKED | SHARED = bytes[0] {
             let identifier = IdentifierHash(reader.array().ok()?);
+            let (stronger_type, type_number) = (reader.u16().ok()?, reader.u16().ok()?);
+            let (count, producer) = (reader.u32().ok()?, reader.u64().ok()?);
             return Some(match bytes[0] {
                 QUARANTINED => Self::Quarantined { identifier },
-                _ => Self::Released { identifier },
+                RELEASED => Self::Released { identifier },
+                LINKED => Self::Linked {
+                    identifier,
+                    stronger_type,
+                    count,
+                },
+                _ => Self::Shared(SharedValue {
+                    identifier,
+                    type_number,
+                    stronger_type,
+                    producer,
+                }),
             });
         }
         let loser = OneId::from_i64(reader.i64().ok()?)?;
@@ -153,6 +203,8 @@ impl ForestChange {
             Self::Lifted { .. } => LIFTED,
             Self::Quarantined { .. } => QUARANTINED,
             Self::Released { .. } => RELEASED,
+            Self::Linked { .. } => LINKED,
+            Self::Shared(_) => SHARED,
         }
     }
 
@@ -170,7 +222,10 @@ impl ForestChange {
             Self::Landed { loser } | Self::Cut { loser } => {
                 (Some(loser), None, Evidence::default())
             }
-            Self::Quarantined { .. } | Self::Released { .. } => (None, None, Evidence::default()),
+            Self::Quarantined { .. }
+            | Self::Released { .. }
+            | Self::Linked { .. }
+            | Self::Shared(_) => (None, None, Evidence::default()),
         }
     }
 }

@@ -8,11 +8,13 @@ mod change;
 mod edge;
 mod error;
 mod people_set;
+mod sharing;
 mod tree;
 
 pub use self::change::{Evidence, ForestChange};
 pub use self::edge::Edge;
 pub use self::error::Error;
+pub use self::sharing::{SharedValue, Sharing};
 pub use self::tree::Forest;
 
 pub(crate) use self::change::CHANGE_BYTES;

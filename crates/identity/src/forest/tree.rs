@@ -5,7 +5,7 @@ use tagma_core::{LogIndex, OneId};
 
 use super::edge::EDGE_BYTES;
 use super::people_set::PeopleSet;
-use super::{Edge, Error, Evidence, ForestChange};
+use super::{Edge, Error, Evidence, ForestChange, Sharing};
 use crate::codec::Reader;
 use crate::key::IdentifierHash;
 
@@ -32,6 +32,7 @@ pub struct Forest {
     /// (loser, survivor) of undone merges that rules must not decide again.
     separations: OrdSet<(OneId, OneId)>,
     quarantined: OrdSet<IdentifierHash>,
+    sharing: Sharing,
 }
 
 impl Forest {
@@ -119,6 +120,11 @@ impl Forest {
         self.quarantined.contains(&identifier)
     }
 
+    /// The state of sharing limits.
+    pub fn sharing(&self) -> &Sharing {
+        &self.sharing
+    }
+
     /// All merges of `loser`, oldest first.
     pub fn edges_of(&self, loser: OneId) -> impl DoubleEndedIterator<Item = &Edge> {
         let all = (loser, LogIndex::ZERO)..=(loser, LogIndex(u64::MAX));
@@ -151,13 +157,28 @@ impl Forest {
             }
             ForestChange::Released { identifier } => {
                 let known = self.quarantined.remove(&identifier).is_some();
+                self.sharing.remove(identifier);
                 known.then_some(()).ok_or(Error::Quarantine(identifier))
+            }
+            ForestChange::Linked {
+                identifier,
+                stronger_type,
+                count,
+            } => {
+                self.sharing.set_links(identifier, stronger_type, count);
+                Ok(())
+            }
+            ForestChange::Shared(value) => {
+                let identifier = value.identifier;
+                self.apply(ForestChange::Quarantined { identifier }, index)?;
+                self.sharing.add(value, index);
+                Ok(())
             }
         }
     }
 
     /// Three lists, each after its length (u64): edges by loser and age, separations, identifiers
-    /// in quarantine.
+    /// in quarantine. [`Forest::sharing`] is encoded separately.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(24 + self.edges.len() * EDGE_BYTES);
         bytes.extend_from_slice(&(self.edges.len() as u64).to_le_bytes());
@@ -227,6 +248,12 @@ impl Forest {
             forest.quarantined.insert(identifier);
         }
         Ok(forest)
+    }
+
+    /// Reads the state of sharing limits from all that `reader` has left.
+    pub(crate) fn read_sharing(&mut self, reader: &mut Reader<'_>) -> Result<(), Error> {
+        self.sharing = Sharing::read(reader)?;
+        Ok(())
     }
 
     fn children_of(&self, parent: OneId) -> impl Iterator<Item = OneId> + '_ {

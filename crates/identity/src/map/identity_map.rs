@@ -9,7 +9,7 @@ use super::days::Days;
 use super::runs::Runs;
 use super::{Attached, Error, Origin};
 use crate::file::{self, Checkpoint};
-use crate::forest::Forest;
+use crate::forest::{Forest, Sharing};
 use crate::key::{IdentifierHash, KeyFingerprint};
 use crate::layer::Layer;
 use crate::resolve::{CreationOrder, Placement};
@@ -206,6 +206,11 @@ impl IdentityMap {
     /// Merges, staged ones included.
     pub fn forest(&self) -> &Forest {
         &self.newest.forest
+    }
+
+    /// The state of sharing limits, without staged layers.
+    pub fn committed_sharing(&self) -> &Sharing {
+        self.committed.forest.sharing()
     }
 
     /// Where the next person goes, after the staged ones.

@@ -9,14 +9,15 @@ use crate::resolve::Rules;
 use crate::table::MergeEntries;
 
 impl IdentityMap {
-    /// Everybody who has more values of some type than it allows, whenever they were attached;
-    /// staged layers are left out. Needs two bytes for each person ever created and limited type.
+    /// Everybody who has more values of some type than it allows, whenever they were attached,
+    /// or than one value of a weaker type may link; staged layers are left out. Needs two bytes for
+    /// each person ever created and such type.
     ///
     /// # Errors
     /// [`Error::File`] where the checkpoint is damaged.
     pub(crate) fn overfull(&self, rules: &Rules) -> Result<BTreeSet<OneId>, Error> {
         let mut found = BTreeSet::new();
-        if !rules.has_limits() {
+        if !rules.has_limits() && !rules.has_sharing_limits() {
             return Ok(found);
         }
         let (order, forest, _) = self.committed_state();
@@ -36,7 +37,7 @@ impl IdentityMap {
             if last.replace(entry.hash()) == Some(entry.hash()) || entry.is_unbound() {
                 continue;
             }
-            let Some(allowed) = rules.values_allowed(entry.type_number()) else {
+            let Some(allowed) = rules.values_without_effect(entry.type_number()) else {
                 continue;
             };
             let person = forest.root(entry.origin);

@@ -1,12 +1,17 @@
 //! Raw text of an identifier → the value that is compared, or the reason why it identifies nobody.
 //!
-//! Owns normalisers, blocked values and the phone tables. A change that gives any value another
-//! result raises [`NORMALIZE_VERSION`], for hashes in map files were made with the old one.
+//! Owns normalisers, blocked values and the phone tables, in every version. A change that gives any
+//! value another result needs a new version, because stored hashes were made with the old one.
 //! Must not keep or log a value.
 
 mod blocked;
+mod email;
+mod invisible;
 mod normalized;
+mod numbering_plan;
 mod phone;
+mod phone_v2;
+mod placeholder;
 mod region;
 mod rule;
 mod text;
@@ -16,3 +21,5 @@ pub use self::rule::{InvalidRule, TypeRule};
 
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod version_2_tests;

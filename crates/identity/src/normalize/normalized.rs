@@ -2,12 +2,12 @@
 
 use std::borrow::Cow;
 
-use tagma_core::schema::Normalizer;
+use tagma_core::schema::{IdentifierType, Normalizer};
 
-use super::{blocked, phone, text};
+use super::{blocked, email, invisible, phone, phone_v2, placeholder, text};
 
-/// Version of all that decides what a raw text becomes.
-pub const NORMALIZE_VERSION: u16 = 1;
+/// The newest version of the normalisers and the built-in blocked values; all from 1 are supported.
+pub const NORMALIZE_VERSION: u16 = IdentifierType::NEWEST_VERSION;
 
 /// What a raw text is.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,33 +22,70 @@ pub enum Normalized<'a> {
     Invalid(&'static str),
 }
 
-/// Normalises `raw`; `region` is the default region of phone numbers (ISO 3166 alpha-2).
+impl Normalized<'_> {
+    fn into_owned(self) -> Normalized<'static> {
+        match self {
+            Self::Value(value) => Normalized::Value(Cow::Owned(value.into_owned())),
+            Self::Empty => Normalized::Empty,
+            Self::Blocked(reason) => Normalized::Blocked(reason),
+            Self::Invalid(reason) => Normalized::Invalid(reason),
+        }
+    }
+}
+
+/// Normalises `raw` by a version of a normaliser; `region` is the default region of phone numbers
+/// (ISO 3166 alpha-2).
 ///
-/// Idempotent: a value that comes out goes in unchanged. Patterns that block values of every type
-/// are applied; a type's own blocked values are [`TypeRule`](crate::TypeRule)'s.
-pub fn normalize<'a>(normalizer: Normalizer, region: Option<&str>, raw: &'a str) -> Normalized<'a> {
+/// Idempotent: a value that comes out goes in unchanged. The version's built-in blocked values are
+/// applied; a type's own blocked and allowed values are [`TypeRule`](crate::TypeRule)'s.
+pub fn normalize<'a>(
+    version: u16,
+    normalizer: Normalizer,
+    region: Option<&str>,
+    raw: &'a str,
+) -> Normalized<'a> {
+    let trimmed = raw.trim();
+    let built_in = |value: &str| {
+        let reason = blocked::general(value);
+        reason.or_else(|| (version > 1).then(|| placeholder::reason(normalizer, value))?)
+    };
+    if let Some(reason) = built_in(trimmed) {
+        return Normalized::Blocked(reason);
+    }
+    match canonical(version, normalizer, region, raw) {
+        // A value that has only lost white space was checked above.
+        Normalized::Value(value) if !std::ptr::eq(value.as_ref(), trimmed) => {
+            built_in(&value).map_or(Normalized::Value(value), Normalized::Blocked)
+        }
+        other => other,
+    }
+}
+
+/// As [`normalize`], but also gives the normal form of a built-in blocked value.
+pub(super) fn canonical<'a>(
+    version: u16,
+    normalizer: Normalizer,
+    region: Option<&str>,
+    raw: &'a str,
+) -> Normalized<'a> {
+    if version > 1
+        && normalizer != Normalizer::None
+        && let Some(visible) = invisible::strip(raw)
+    {
+        return canonical(version, normalizer, region, &visible).into_owned();
+    }
     let trimmed = raw.trim();
     if trimmed.is_empty() {
         return Normalized::Empty;
     }
-    if let Some(reason) = blocked::general(trimmed) {
-        return Normalized::Blocked(reason);
-    }
-    let normalized = match normalizer {
-        Normalizer::None => Normalized::Value(Cow::Borrowed(raw)),
-        Normalizer::Trim => Normalized::Value(Cow::Borrowed(trimmed)),
-        Normalizer::Lower => text::lower(raw),
-        Normalizer::Upper => text::upper(raw),
-        Normalizer::Email => text::email(raw),
-        Normalizer::Phone => phone::normalize(region, raw),
-    };
-    match normalized {
-        // What has only lost white space was judged without it.
-        Normalized::Value(Cow::Borrowed(value)) if std::ptr::eq(value, trimmed) => normalized,
-        Normalized::Value(value) => match blocked::general(&value) {
-            Some(reason) => Normalized::Blocked(reason),
-            None => Normalized::Value(value),
-        },
-        other => other,
+    match (normalizer, version) {
+        (Normalizer::None, _) => Normalized::Value(Cow::Borrowed(raw)),
+        (Normalizer::Trim, _) => Normalized::Value(Cow::Borrowed(trimmed)),
+        (Normalizer::Lower, _) => text::lower(raw),
+        (Normalizer::Upper, _) => text::upper(raw),
+        (Normalizer::Email, 1) => text::email(raw),
+        (Normalizer::Email, _) => email::normalize(raw),
+        (Normalizer::Phone, 1) => phone::normalize(region, raw),
+        (Normalizer::Phone, _) => phone_v2::normalize(region, raw),
     }
 }

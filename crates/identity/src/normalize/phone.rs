@@ -19,11 +19,11 @@ use super::region::Region;
 const NOT_A_NUMBER: &str =
     "not a valid phone number (only digits, separators and one leading `+` are allowed)";
 const WRONG_LENGTH: &str = "not a valid phone number (wrong number of digits for its region)";
-const NO_REGION: &str =
+pub(super) const NO_REGION: &str =
     "not a valid phone number (it must start with `+` if there is no default region)";
 
 /// Digits after `+` in E.164; seven is the shortest number in use.
-const E164_DIGITS: std::ops::RangeInclusive<usize> = 7..=15;
+pub(super) const E164_DIGITS: std::ops::RangeInclusive<usize> = 7..=15;
 
 pub(super) fn normalize<'a>(region: Option<&str>, raw: &'a str) -> Normalized<'a> {
     let stripped = match strip(raw) {
@@ -43,7 +43,7 @@ pub(super) fn normalize<'a>(region: Option<&str>, raw: &'a str) -> Normalized<'a
 }
 
 /// Digits with at most a leading `+`.
-fn strip(raw: &str) -> Result<String, Normalized<'static>> {
+pub(super) fn strip(raw: &str) -> Result<String, Normalized<'static>> {
     let composed: Cow<'_, str> = if raw.is_ascii() {
         Cow::Borrowed(raw.trim())
     } else {

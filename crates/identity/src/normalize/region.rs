@@ -1,8 +1,8 @@
 //! Calling codes: what a national phone number looks like in each region that is known.
 //!
 //! Lengths are of the national significant number (without trunk prefix), the loosest that the
-//! national plans allow (ITU-T E.164 list of codes, national numbering plans). A change here is a
-//! change of `NORMALIZE_VERSION`.
+//! national plans allow (ITU-T E.164 list of codes, national numbering plans). This is the table of
+//! normaliser version 1, and must not change.
 
 /// A region's part of the numbering plan.
 #[derive(Debug, PartialEq, Eq)]

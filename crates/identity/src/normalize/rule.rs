@@ -5,18 +5,21 @@ use std::collections::BTreeSet;
 use tagma_core::ErrorKind;
 use tagma_core::schema::{BlockedPatterns, IdentifierType, InvalidPattern, Normalizer};
 
+use super::normalized::canonical;
 use super::region::Region;
-use super::{NORMALIZE_VERSION, Normalized, normalize};
+use super::{NORMALIZE_VERSION, Normalized, normalize, phone_v2};
 
 /// Normaliser, region, blocked values and patterns of one [`IdentifierType`].
 #[derive(Debug, Clone)]
 pub struct TypeRule {
     number: u16,
     priority: u16,
+    version: u16,
     normalizer: Normalizer,
     region: Option<String>,
     blocked: BTreeSet<String>,
     patterns: BlockedPatterns,
+    allowed: BTreeSet<String>,
 }
 
 /// Why a declared type cannot be used by this version.
@@ -24,7 +27,8 @@ pub struct TypeRule {
 pub enum InvalidRule {
     /// The type's hashes were made by other normalisers than this version has.
     #[error(
-        "it requires normaliser version {wanted}, but this build has version {NORMALIZE_VERSION}"
+        "it requires normaliser version {wanted}, but this build has versions 1 to \
+         {NORMALIZE_VERSION}"
     )]
     Version {
         /// Version that the type names.
@@ -53,40 +57,53 @@ impl InvalidRule {
 }
 
 impl TypeRule {
-    /// Prepares a declared type. Its blocked values count as written and as normalised.
+    /// Prepares a declared type. Its blocked and allowed values count as written and as normalised.
     ///
     /// # Errors
     /// [`InvalidRule`] for an unknown version, an unknown region of a phone type, or a pattern that
     /// is none.
     pub fn new(declared: &IdentifierType) -> Result<Self, InvalidRule> {
-        if declared.normalize_version != NORMALIZE_VERSION {
-            return Err(InvalidRule::Version {
-                wanted: declared.normalize_version,
-            });
+        let version = declared.normalize_version;
+        if !(1..=NORMALIZE_VERSION).contains(&version) {
+            return Err(InvalidRule::Version { wanted: version });
         }
         let region = declared.region.as_deref();
+        let is_known = |region| match version {
+            1 => Region::named(region).is_some(),
+            _ => phone_v2::is_region(region),
+        };
         if let (Normalizer::Phone, Some(region)) = (declared.normalize, region)
-            && Region::named(region).is_none()
+            && !is_known(region)
         {
             return Err(InvalidRule::Region {
                 region: region.to_owned(),
             });
         }
-        let mut blocked = BTreeSet::new();
-        for value in &declared.blocked {
-            if let Normalized::Value(value) = normalize(declared.normalize, region, value) {
-                blocked.insert(value.into_owned());
+        let with_normal_forms = |values: &[String]| {
+            let mut all: BTreeSet<String> = values.iter().cloned().collect();
+            for value in values {
+                let normal = canonical(version, declared.normalize, region, value);
+                if let Normalized::Value(normal) = normal {
+                    all.insert(normal.into_owned());
+                }
             }
-            blocked.insert(value.clone());
-        }
+            all
+        };
         Ok(Self {
             number: declared.number,
             priority: declared.priority,
+            version,
             normalizer: declared.normalize,
             region: declared.region.clone(),
+            blocked: with_normal_forms(&declared.blocked),
             patterns: BlockedPatterns::new(&declared.blocked_patterns)?,
-            blocked,
+            allowed: with_normal_forms(&declared.allowed),
         })
+    }
+
+    /// The type's own blocked values, as written and as normalised.
+    pub fn blocked_values(&self) -> impl Iterator<Item = &str> {
+        self.blocked.iter().map(String::as_str)
     }
 
     /// Number of the type in hashes and map files.
@@ -101,7 +118,16 @@ impl TypeRule {
 
     /// What `raw` is as a value of this type.
     pub fn normalize<'a>(&self, raw: &'a str) -> Normalized<'a> {
-        match normalize(self.normalizer, self.region.as_deref(), raw) {
+        let region = self.region.as_deref();
+        let mut normalized = normalize(self.version, self.normalizer, region, raw);
+        if matches!(normalized, Normalized::Blocked(_))
+            && !self.allowed.is_empty()
+            && let Normalized::Value(value) = canonical(self.version, self.normalizer, region, raw)
+            && self.allowed.contains(value.as_ref())
+        {
+            normalized = Normalized::Value(value);
+        }
+        match normalized {
             Normalized::Value(value) if self.blocked.contains(value.as_ref()) => {
                 Normalized::Blocked("a blocked value of its identifier type")
             }

@@ -1,4 +1,4 @@
-//! Normalisers on known values, and their laws on arbitrary text.
+//! Normalisers of version 1 on known values, and their laws on arbitrary text.
 
 use proptest::prelude::*;
 use tagma_core::schema::{IdentifierType, Name, Normalizer};
@@ -13,6 +13,10 @@ const ALL: [Normalizer; 6] = [
     Normalizer::Email,
     Normalizer::Phone,
 ];
+
+fn normalize<'a>(normalizer: Normalizer, region: Option<&str>, raw: &'a str) -> Normalized<'a> {
+    super::normalize(1, normalizer, region, raw)
+}
 
 fn value(normalizer: Normalizer, region: &str, raw: &str) -> String {
     let region = (!region.is_empty()).then_some(region);
@@ -146,12 +150,12 @@ fn place_holders_and_masked_values_identify_nobody() {
     assert_eq!(value(Normalizer::Trim, "", "a*b**c"), "a*b**c");
 }
 
-fn declared(normalizer: Normalizer, region: Option<&str>) -> IdentifierType {
+pub(super) fn declared(normalizer: Normalizer, region: Option<&str>) -> IdentifierType {
     IdentifierType {
         number: 7,
         name: Name::new("phone").expect("a name"),
         normalize: normalizer,
-        normalize_version: NORMALIZE_VERSION,
+        normalize_version: 1,
         region: region.map(str::to_owned),
         priority: 2,
         blocked: vec!["13800138000".to_owned(), "TEST".to_owned()],
@@ -159,6 +163,8 @@ fn declared(normalizer: Normalizer, region: Option<&str>) -> IdentifierType {
         limit: None,
         unique: false,
         quarantine: 50,
+        sharing_limit: None,
+        allowed: Vec::new(),
     }
 }
 

@@ -41,6 +41,11 @@ pub(super) fn email(raw: &str) -> Normalized<'_> {
         Normalized::Value(value) => value,
         other => return other,
     };
+    checked_address(value)
+}
+
+/// The address, if it has one `@` with text on both sides and no white space.
+pub(super) fn checked_address(value: Cow<'_, str>) -> Normalized<'_> {
     let mut parts = value.split('@');
     let sides = (parts.next(), parts.next(), parts.next());
     let (Some(local), Some(domain), None) = sides else {

@@ -1,6 +1,6 @@
 //! Taking an identifier from its person, and letting one out of quarantine.
 
-use tagma_core::OneId;
+use tagma_core::{LogIndex, OneId};
 
 use super::Error;
 use crate::forest::ForestChange;
@@ -56,5 +56,21 @@ pub fn release(map: &IdentityMap, identifier: IdentifierHash) -> Result<Layer, E
     }
     let mut layer = LayerBuilder::default();
     layer.change(ForestChange::Released { identifier });
+    Ok(layer.finish()?)
+}
+
+/// Releases the identifiers that exceeded their sharing limit with a record of one of `loads`,
+/// which are being undone.
+///
+/// # Errors
+/// Those of building a layer.
+pub fn release_shared(map: &IdentityMap, loads: &[u64]) -> Result<Layer, Error> {
+    let mut layer = LayerBuilder::default();
+    for (_, value) in map.forest().sharing().shared_after(LogIndex::ZERO) {
+        if loads.contains(&value.producer) {
+            let identifier = value.identifier;
+            layer.change(ForestChange::Released { identifier });
+        }
+    }
     Ok(layer.finish()?)
 }

@@ -10,7 +10,7 @@ mod people;
 mod regroup;
 
 pub use self::error::Error;
-pub use self::identifier::{Unbound, release, unbind};
+pub use self::identifier::{Unbound, release, release_shared, unbind};
 pub use self::people::{Joined, Parted, lift, merge, unmerge};
 pub use self::regroup::{Regrouped, RowsLeft, regroup};
 

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use tagma_core::OneId;
+use tagma_core::{LogIndex, OneId};
 
 use crate::key::IdentifierHash;
 use crate::map::{Error, IdentityMap};
@@ -38,10 +38,10 @@ pub fn concerned(
     let forest = map.forest();
     let mut ties = Ties::default();
     for (person, identifier) in left_out {
-        let person = ties.person(forest.root(*person));
         if forest.is_quarantined(*identifier) {
             continue;
         }
+        let person = ties.person(forest.root(*person));
         let tie = ties.identifier(*identifier);
         ties.join(person, tie);
         if let Some(owner) = map.lookup(*identifier)? {
@@ -49,8 +49,10 @@ pub fn concerned(
             ties.join(owner, tie);
         }
     }
-    for identifier in blocked {
-        if let Some(owner) = map.lookup(*identifier)? {
+    let shared = forest.sharing().shared_after(LogIndex::ZERO);
+    let shared = shared.map(|(_, value)| value.identifier);
+    for identifier in blocked.iter().copied().chain(shared) {
+        if let Some(owner) = map.lookup(identifier)? {
             ties.person(forest.root(owner.oneid));
         }
     }

@@ -1,15 +1,16 @@
 //! `Outcome`: what the rules of now make of some people, row by row and person by person.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use tagma_core::OneId;
 use tagma_core::catalog::ReresolvedPeople;
 use tagma_core::id::RowSeq;
+use tagma_core::{LogIndex, OneId};
 
 use super::owners::{Found, Owners};
 use super::resolved::Resolved;
 use super::{Error, Joined, Past, PastRow};
-use crate::forest::Forest;
+use crate::forest::{Forest, ForestChange};
 use crate::key::IdentifierHash;
 use crate::layer::{LayerBuilder, NewIdentifier};
 use crate::map::{Attached, IdentityMap};
@@ -110,11 +111,14 @@ pub fn reresolve(
         identifiers.extend(map.identifiers_of(*person)?);
     }
     identifiers.sort_unstable_by_key(|one| (one.index.is_none(), one.index, one.hash));
+    let mut past = Cow::Borrowed(past);
+    let resolved = resolve_without_shared(map, rules, &mut past, &identifiers, layer)?;
+    let past = past.as_ref();
     let mut found = Found {
         map,
         past,
         identifiers: &identifiers,
-        resolved: Resolved::of(map, rules, past)?,
+        resolved,
     };
     let owners = found.owners((placement, &mut *layer))?;
     let mut after = After {
@@ -127,6 +131,46 @@ pub fn reresolve(
     after.rows();
     after.identifiers(&identifiers, layer);
     Ok(after.finish())
+}
+
+/// Replays the rows as if every identifier that exceeds its sharing limit had always been blocked,
+/// so that it does not link even its first values. Adds these identifiers to `past.blocked`, and
+/// their quarantine and all changed link counts to `layer`.
+fn resolve_without_shared(
+    map: &IdentityMap,
+    rules: &Rules,
+    past: &mut Cow<'_, Past>,
+    identifiers: &[Attached],
+    layer: &mut LayerBuilder,
+) -> Result<Resolved, Error> {
+    let sharing = map.forest().sharing();
+    let attached = identifiers.iter().map(|one| one.hash);
+    let mut shared: Vec<_> = attached.filter(|hash| sharing.is_shared(*hash)).collect();
+    let resolved = loop {
+        if !shared.is_empty() {
+            past.to_mut().blocked.extend(shared.drain(..));
+        }
+        let resolved = Resolved::of(map, rules, past)?;
+        for (_, value) in resolved.sharing.shared_after(LogIndex::ZERO) {
+            shared.push(value.identifier);
+            if !map.forest().is_quarantined(value.identifier) {
+                layer.change(ForestChange::Shared(value));
+            }
+        }
+        if shared.is_empty() {
+            break resolved;
+        }
+    };
+    for (identifier, stronger_type, count) in resolved.sharing.all_links() {
+        if sharing.links(identifier, stronger_type) != count {
+            layer.change(ForestChange::Linked {
+                identifier,
+                stronger_type,
+                count,
+            });
+        }
+    }
+    Ok(resolved)
 }
 
 /// An outcome in the making.

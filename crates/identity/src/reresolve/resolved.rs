@@ -8,6 +8,7 @@ use std::sync::Arc;
 use tagma_core::{LogIndex, OneId};
 
 use super::{Error, Past, PastRow};
+use crate::forest::Sharing;
 use crate::key::IdentifierHash;
 use crate::map::IdentityMap;
 use crate::resolve::{
@@ -26,6 +27,8 @@ pub(super) struct Resolved {
     pub(super) identifiers: BTreeMap<IdentifierHash, usize>,
     /// Identifiers that link too many people.
     pub(super) quarantined: Vec<IdentifierHash>,
+    /// Link counts, and identifiers that exceed their sharing limit.
+    pub(super) sharing: Sharing,
     /// Of each group one of the same person, of a person's first one itself.
     persons: Vec<usize>,
 }
@@ -187,6 +190,7 @@ impl<'a> Run<'a> {
             left_out: self.left_out,
             identifiers,
             quarantined: forest.quarantined().collect(),
+            sharing: forest.sharing().clone(),
             persons: (0..numbers.len()).collect(),
         })
     }

@@ -36,6 +36,7 @@ struct Said {
     /// Whether the last type is the strongest.
     is_turned: bool,
     blocked: BTreeSet<Identifier>,
+    sharing_limit: Option<u32>,
 }
 
 impl Said {
@@ -52,12 +53,14 @@ impl Said {
                 normalize: Normalizer::None,
                 normalize_version: 1,
                 region: None,
-                priority: 1,
+                priority: self.record((number, 0)).priority,
                 blocked: Vec::new(),
                 blocked_patterns: Vec::new(),
                 limit: limit.filter(|_| !self.unique[at]),
                 unique: self.unique[at],
                 quarantine: 50,
+                sharing_limit: self.sharing_limit,
+                allowed: Vec::new(),
             }
         });
         Rules::new(&types.collect::<Vec<_>>())
@@ -255,7 +258,7 @@ fn said(with_windows: bool) -> impl Strategy<Value = Said> {
             limits,
             unique: [0, 1, 2].map(|at| unique[at] && rarely[at]),
             is_turned,
-            blocked: BTreeSet::new(),
+            ..Said::default()
         })
 }
 
@@ -346,6 +349,37 @@ fn a_value_that_is_blocked_joins_nobody_any_more_until_it_counts_again() {
     assert_eq!(world.change(&blocked), 0);
     assert_eq!(world.change(&Said::default()), 3);
     assert_eq!(people(&world), [[1, 2, 3, 4]]);
+}
+
+#[test]
+fn a_value_beyond_its_sharing_limit_links_no_users_until_it_is_released() {
+    let limited = |limit| Said {
+        sharing_limit: Some(limit),
+        ..Said::default()
+    };
+    // Users 1 and 2 also share a value of another type, within its limit.
+    let (junk, tablet) = ((1, 0), (2, 1));
+    let rows: [&[Identifier]; 4] = [
+        &[(0, 1), junk, tablet],
+        &[(0, 2), junk, tablet],
+        &[(0, 3), junk],
+        &[(0, 4), junk],
+    ];
+    let mut limited_from_the_start = World::new(&limited(3));
+    for (number, named) in (1..).zip(rows) {
+        limited_from_the_start.record(number * APART, &named.iter().copied().collect(), 0);
+    }
+    assert_eq!(people(&limited_from_the_start), [vec![1, 2, 3], vec![4]]);
+    for mut world in [limited_from_the_start, world(&rows)] {
+        assert_eq!(world.change(&limited(3)), 1);
+        assert_eq!(people(&world), [vec![1, 2], vec![3], vec![4]]);
+        assert!(world.map.forest().sharing().is_shared(hash(junk)));
+        assert_eq!(world.map.lookup(hash(junk)).expect("readable"), None);
+        assert_eq!(world.change(&limited(4)), 0, "it is still quarantined");
+        world.push(operate::release(&world.map, hash(junk)).expect("quarantined"));
+        world.change(&limited(4));
+        assert_eq!(people(&world), [[1, 2, 3, 4]]);
+    }
 }
 
 #[test]

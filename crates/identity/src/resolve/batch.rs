@@ -14,7 +14,7 @@ use super::{
     CreationOrder, DropReason, Dropped, Error, Merge, Placement, RecordIdentifier, Records,
     Rejection, Resolution, Resolved, RuleCounts, Rules,
 };
-use crate::forest::Forest;
+use crate::forest::{Forest, ForestChange, SharedValue};
 use crate::layer::{LayerBuilder, NewIdentifier};
 use crate::map::{IdentityMap, Origin};
 
@@ -22,6 +22,9 @@ use crate::map::{IdentityMap, Origin};
 pub(super) struct Batch<'a> {
     pub(super) rules: &'a Rules,
     pub(super) has_limits: bool,
+    pub(super) has_sharing_limits: bool,
+    /// Identifiers that exceeded their sharing limit, each with the number of the record.
+    pub(super) shared: Vec<(u32, SharedValue)>,
     /// UTC days since 1970.
     pub(super) day: i32,
     /// Stands for the index of the batch in `forest`.
@@ -79,6 +82,8 @@ impl<'a> Batch<'a> {
         Ok(Self {
             rules,
             has_limits: rules.has_limits(),
+            has_sharing_limits: rules.has_sharing_limits(),
+            shared: Vec::new(),
             day,
             index: map.next_provisional(),
             order: map.creation_order().open_ended(placement.shard_count)?,
@@ -104,7 +109,7 @@ impl<'a> Batch<'a> {
         records: &Records,
         known: &[Option<Origin>],
     ) -> Result<(), Error> {
-        if !self.has_limits {
+        if !self.has_limits && !self.has_sharing_limits {
             return Ok(());
         }
         let mut people = Vec::new();
@@ -118,8 +123,13 @@ impl<'a> Batch<'a> {
             let origins = known.iter().flatten();
             people.extend(origins.map(|origin| self.forest.root(origin.oneid)));
             let joins = people[start..].windows(2).any(|two| two[0] != two[1]);
-            let grows = record.iter().zip(known).any(|(identifier, known)| {
-                known.is_none() && self.rules.is_limited(identifier.type_number)
+            let identifiers = || record.iter().zip(known);
+            let links = identifiers().filter(|(_, known)| known.is_some());
+            let link = links.map(|(identifier, _)| identifier.priority).min();
+            let grows = identifiers().any(|(identifier, known)| {
+                let is_stronger = link.is_some_and(|link| identifier.priority < link);
+                let is_linked = self.has_sharing_limits && is_stronger;
+                known.is_none() && (is_linked || self.rules.is_limited(identifier.type_number))
             });
             if !joins && !grows {
                 people.truncate(start);
@@ -192,8 +202,14 @@ impl<'a> Batch<'a> {
     /// The batch as a whole, and where the next person goes.
     pub(super) fn finish(
         mut self,
+        records: &Records,
         mut resolutions: Vec<Resolution>,
     ) -> Result<(Resolved, Placement), Error> {
+        for (record, value) in std::mem::take(&mut self.shared) {
+            let producer = records.producer_of(record as usize);
+            let value = SharedValue { producer, ..value };
+            self.layer.change(ForestChange::Shared(value));
+        }
         self.find_people(&mut resolutions);
         self.layer.reserve(self.created.identifiers().len());
         for identifier in self.created.identifiers() {
@@ -241,6 +257,7 @@ impl<'a> Batch<'a> {
     fn quick(&self, record: &[RecordIdentifier]) -> Quick {
         let has_quarantine = self.forest.has_quarantined();
         let mut strongest: Option<(&RecordIdentifier, OneId, OneId)> = None;
+        let mut new_priority = u16::MAX;
         for (identifier, origin) in record.iter().zip(&self.origins) {
             if has_quarantine && self.forest.is_quarantined(identifier.hash) {
                 return Quick::Rules;
@@ -249,6 +266,7 @@ impl<'a> Batch<'a> {
                 if self.has_limits && self.rules.is_limited(identifier.type_number) {
                     return Quick::Rules;
                 }
+                new_priority = new_priority.min(identifier.priority);
                 continue;
             };
             // Most records bring identifiers that came to their person together.
@@ -263,6 +281,10 @@ impl<'a> Batch<'a> {
             };
         }
         match strongest {
+            // A new value is stronger than the identifier that links it to the person.
+            Some((link, ..)) if self.has_sharing_limits && new_priority < link.priority => {
+                Quick::Rules
+            }
             Some((_, origin, person)) => Quick::Known { origin, person },
             None => Quick::Nobody,
         }
@@ -299,7 +321,7 @@ impl<'a> Batch<'a> {
             DropReason::Limit { .. } => self.counts.limit += 1,
             DropReason::Unique { .. } => self.counts.unique += 1,
             DropReason::Guard => self.counts.guard += 1,
-            DropReason::Quarantined => self.counts.quarantined += 1,
+            DropReason::Quarantined | DropReason::Shared => self.counts.quarantined += 1,
             // Counted once a record, however many identifiers it names the other person by.
             DropReason::Barred => {}
         }

@@ -18,6 +18,9 @@ pub(super) struct Created {
     limited: HashMap<OneId, u32>,
     /// For each of `identifiers` the next older one like it in `limited`; 0: none.
     older: Vec<u32>,
+    /// Number of identifiers by origin and type, among the first `counted`. Filled on demand.
+    counts: HashMap<(OneId, u16), u32>,
+    counted: usize,
 }
 
 impl Created {
@@ -29,6 +32,8 @@ impl Created {
         self.identifiers.clear();
         self.limited.clear();
         self.older.clear();
+        self.counts.clear();
+        self.counted = 0;
     }
 
     #[inline]
@@ -67,6 +72,20 @@ impl Created {
             (older != 0).then_some(older)
         });
         positions.map(|position| &self.identifiers[position as usize - 1])
+    }
+
+    /// How many values of a type the batch attached to one origin.
+    pub(super) fn count_of(&mut self, origin: OneId, type_number: u16) -> u32 {
+        for new in &self.identifiers[self.counted..] {
+            *self
+                .counts
+                .entry((new.origin, new.type_number))
+                .or_default() += 1;
+        }
+        self.counted = self.identifiers.len();
+        self.counts
+            .get(&(origin, type_number))
+            .map_or(0, |count| *count)
     }
 
     /// The slot of a hash, or the free one where it would go; half of the slots are free.

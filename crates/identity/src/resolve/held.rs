@@ -40,7 +40,8 @@ impl<'a> Held<'a> {
     /// Asks about `origins`, which ascend, all at once.
     pub(super) fn ask(&mut self, origins: &[OneId]) -> Result<(), Error> {
         let mut found = self.map.entries_of(origins)?;
-        found.retain(|entry| !entry.is_unbound() && self.rules.is_limited(entry.type_number()));
+        let is_counted = |number| self.rules.values_without_effect(number).is_some();
+        found.retain(|entry| !entry.is_unbound() && is_counted(entry.type_number()));
         found.sort_unstable_by_key(|entry| (entry.origin, *entry));
         found.dedup();
         let mut start = self.entries.len();
@@ -55,7 +56,7 @@ impl<'a> Held<'a> {
         Ok(())
     }
 
-    /// Every entry that has ever attached an identifier of a limited type to `origin` itself: its
+    /// Every entry that has ever attached an identifier of a counted type to `origin` itself: its
     /// position here, and the number of the type.
     pub(super) fn of(
         &mut self,

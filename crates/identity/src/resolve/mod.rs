@@ -17,6 +17,7 @@ mod resolution;
 mod resolver;
 mod rules;
 mod settle;
+mod sharing;
 
 pub use self::creation_order::CreationOrder;
 pub use self::error::Error;

@@ -119,7 +119,9 @@ impl Batch<'_> {
     fn count_values(&mut self, person: OneId, counted: &mut Vec<Value>) -> Result<(), Error> {
         for origin in self.forest.subtree(person) {
             if !self.is_new(origin) {
-                counted.extend(self.held.of(origin)?.map(Value::held));
+                let held = self.held.of(origin)?;
+                let held = held.filter(|(_, type_number)| self.rules.is_limited(*type_number));
+                counted.extend(held.map(Value::held));
             }
             let new = self.created.limited_of(origin);
             counted.extend(new.map(|identifier| Value::new(identifier.type_number)));

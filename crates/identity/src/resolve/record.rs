@@ -26,6 +26,8 @@ impl RecordIdentifier {
 pub struct Records {
     identifiers: Vec<RecordIdentifier>,
     ends: Vec<usize>,
+    /// The first record of each run of one producer's records, and the producer's number.
+    producers: Vec<(usize, u64)>,
 }
 
 impl Records {
@@ -39,6 +41,7 @@ impl Records {
         Self {
             identifiers: Vec::with_capacity(identifiers),
             ends: Vec::with_capacity(records),
+            producers: Vec::new(),
         }
     }
 
@@ -48,10 +51,26 @@ impl Records {
         self.ends.push(self.identifiers.len());
     }
 
+    /// Sets the producer of the records that are added from now on.
+    pub fn set_producer(&mut self, producer: u64) {
+        self.producers.push((self.ends.len(), producer));
+    }
+
+    /// The producer of record number `record`; 0 if none was set.
+    pub(super) fn producer_of(&self, record: usize) -> u64 {
+        let runs = self
+            .producers
+            .partition_point(|(first, _)| *first <= record);
+        self.producers[..runs]
+            .last()
+            .map_or(0, |(_, producer)| *producer)
+    }
+
     /// Forgets all records, keeps the memory.
     pub fn clear(&mut self) {
         self.identifiers.clear();
         self.ends.clear();
+        self.producers.clear();
     }
 
     /// Number of records.

@@ -98,6 +98,8 @@ pub enum DropReason {
     Guard,
     /// The identifier links more people than its type allows.
     Quarantined,
+    /// The identifier is in quarantine for exceeding the sharing limit of its type.
+    Shared,
     /// The identifier means somebody who is kept apart from the record's person.
     Barred,
 }
@@ -105,7 +107,10 @@ pub enum DropReason {
 impl DropReason {
     /// Whether the rules of a type say so, which can change: then the row keeps what it has lost.
     pub fn is_of_type(self) -> bool {
-        matches!(self, Self::Limit { .. } | Self::Unique { .. })
+        matches!(
+            self,
+            Self::Limit { .. } | Self::Unique { .. } | Self::Shared
+        )
     }
 
     /// The stable name in reports and metrics.
@@ -114,7 +119,7 @@ impl DropReason {
             Self::Limit { .. } => "limit",
             Self::Unique { .. } => "unique",
             Self::Guard => "guard",
-            Self::Quarantined => "quarantined",
+            Self::Quarantined | Self::Shared => "quarantined",
             Self::Barred => "barred",
         }
     }

@@ -48,7 +48,7 @@ impl Resolver {
             let known = &self.known[range.clone()];
             resolutions.push(batch.resolve(&identifiers[range], known)?);
         }
-        let (resolved, next) = batch.finish(resolutions)?;
+        let (resolved, next) = batch.finish(records, resolutions)?;
         *placement = next;
         Ok(resolved)
     }

@@ -5,7 +5,7 @@ use tagma_core::schema::{IdentifierType, LimitWindow, PersonLimit};
 
 /// What the catalog says about identifier types, for resolving.
 ///
-/// Priorities are not here: each [`super::RecordIdentifier`] carries its own.
+/// Records are resolved by the priority that each [`super::RecordIdentifier`] carries.
 #[derive(Debug, Clone)]
 pub struct Rules {
     /// By type number; types beyond its end have no limit.
@@ -28,6 +28,9 @@ struct TypeRules {
     limit: Option<PersonLimit>,
     unique: bool,
     quarantine: u32,
+    sharing_limit: Option<u32>,
+    /// The lowest sharing limit among the weaker types.
+    weaker_sharing_limit: Option<u32>,
 }
 
 impl Default for TypeRules {
@@ -36,6 +39,8 @@ impl Default for TypeRules {
             limit: None,
             unique: false,
             quarantine: IDENTIFIER_QUARANTINE_DEFAULT,
+            sharing_limit: None,
+            weaker_sharing_limit: None,
         }
     }
 }
@@ -44,7 +49,9 @@ impl Rules {
     /// The rules of these types; any other type has neither limit nor uniqueness.
     pub fn new<'a>(types: impl IntoIterator<Item = &'a IdentifierType>) -> Self {
         let mut rules = Self::default();
-        for declared in types {
+        let types: Vec<&IdentifierType> = types.into_iter().collect();
+        for declared in &types {
+            let weaker = types.iter().filter(|one| one.priority > declared.priority);
             let at = usize::from(declared.number);
             if rules.types.len() <= at {
                 rules.types.resize(at + 1, TypeRules::default());
@@ -53,6 +60,8 @@ impl Rules {
                 limit: declared.limit,
                 unique: declared.unique,
                 quarantine: declared.quarantine,
+                sharing_limit: declared.sharing_limit,
+                weaker_sharing_limit: weaker.filter_map(|one| one.sharing_limit).min(),
             };
         }
         rules
@@ -94,6 +103,26 @@ impl Rules {
             true => Some(1),
             false => rules.limit.map(|limit| limit.per_person),
         }
+    }
+
+    /// Values of one stronger type that one value of a type may link; `None`: any number.
+    #[inline]
+    pub(super) fn sharing_limit(&self, type_number: u16) -> Option<u32> {
+        self.types.get(usize::from(type_number))?.sharing_limit
+    }
+
+    /// Whether a sharing limit can apply: a type has one, and another type is stronger.
+    pub(crate) fn has_sharing_limits(&self) -> bool {
+        let mut types = self.types.iter();
+        types.any(|rules| rules.weaker_sharing_limit.is_some())
+    }
+
+    /// Values of a type that a person can have without any limit or sharing limit being exceeded;
+    /// `None`: any number.
+    pub(crate) fn values_without_effect(&self, type_number: u16) -> Option<u32> {
+        let shared = self.of(type_number).weaker_sharing_limit;
+        let allowed = self.values_allowed(type_number);
+        allowed.into_iter().chain(shared).min()
     }
 
     /// Whether a person has at most one value of a type.

@@ -22,7 +22,11 @@ impl Batch<'_> {
             if candidates.list.is_empty() {
                 return Ok(Resolution::Rejected(Rejection::Quarantined));
             }
-            match self.objection(&candidates)? {
+            let objection = self.objection(&candidates)?;
+            if self.enforce_sharing_limits(objection.as_ref(), &mut candidates)? {
+                continue;
+            }
+            match objection {
                 None => return self.accept(&candidates),
                 Some(objection) => self.give_way(objection, &mut candidates)?,
             }
@@ -50,12 +54,16 @@ impl Batch<'_> {
         }
     }
 
-    fn leave_out_quarantined(&mut self, candidates: &mut Candidates) {
+    pub(super) fn leave_out_quarantined(&mut self, candidates: &mut Candidates) {
         let mut kept = Vec::with_capacity(candidates.list.len());
         for candidate in candidates.list.drain(..) {
-            match self.forest.is_quarantined(candidate.identifier.hash) {
-                true => self.note_dropped(candidate.at, DropReason::Quarantined),
-                false => kept.push(candidate),
+            let hash = candidate.identifier.hash;
+            if !self.forest.is_quarantined(hash) {
+                kept.push(candidate);
+            } else if self.forest.sharing().is_shared(hash) {
+                self.note_dropped(candidate.at, DropReason::Shared);
+            } else {
+                self.note_dropped(candidate.at, DropReason::Quarantined);
             }
         }
         candidates.list = kept;
@@ -152,7 +160,7 @@ impl Batch<'_> {
     }
 
     /// Changes the forest, here and in the layer.
-    fn change(&mut self, change: ForestChange) -> Result<(), Error> {
+    pub(super) fn change(&mut self, change: ForestChange) -> Result<(), Error> {
         self.forest.apply(change, self.index)?;
         self.layer.change(change);
         Ok(())

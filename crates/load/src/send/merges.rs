@@ -5,7 +5,8 @@ use tagma_proto::pb::ingest::v1::AwaitMergesRequest;
 
 use crate::{LoadProgress, LoadStep};
 
-/// Waits until the merges that rows up to an index decided have landed, and everything is served.
+/// Waits until the merges that rows up to an index decided have landed, the people linked by
+/// values that they quarantined are split, and everything is served.
 ///
 /// # Errors
 /// Those of the server.
@@ -16,7 +17,10 @@ pub async fn merges_landed(
 ) -> Result<(), Failure> {
     let mut bar: Option<(Progress, u64)> = None;
     loop {
-        let request = AwaitMergesRequest { log_index: through };
+        let request = AwaitMergesRequest {
+            log_index: through,
+            report_producers: Vec::new(),
+        };
         let answer = connection.await_merges(request).await?;
         if answer.pending == 0 {
             connection.wait_served(answer.settled_log_index).await?;

@@ -8,13 +8,17 @@ use tagma_core::schema::{Name, TableSchema};
 
 use super::column_type;
 
-/// One document per identifier type, in order of priority from 1, first to last; only those that
+/// One document per identifier type, with its entry of `priorities`; only those that
 /// are to be made, with the keys that say how each compares. Then the table.
-pub(crate) fn render(table: &TableSchema, compares_by: impl Fn(&Name) -> Option<String>) -> String {
+pub(crate) fn render(
+    table: &TableSchema,
+    priorities: &[u32],
+    compares_by: impl Fn(&Name) -> Option<String>,
+) -> String {
     let mut documents = Vec::new();
-    for (position, (identifier, _)) in table.identifiers.iter().enumerate() {
+    for ((identifier, _), priority) in table.identifiers.iter().zip(priorities) {
         if let Some(keys) = compares_by(identifier) {
-            let (name, priority) = (quoted(identifier.as_str()), position + 1);
+            let name = quoted(identifier.as_str());
             documents.push(format!("identifier: {name}\n{keys}priority: {priority}\n"));
         }
     }
@@ -44,6 +48,9 @@ fn table_document(table: &TableSchema) -> String {
     if table.keep_ids {
         text.push_str("keep_ids: true\n");
     }
+    if table.add_columns {
+        text.push_str("add_columns: true\n");
+    }
     if !table.key.is_empty() {
         let key: Vec<String> = table
             .key
@@ -61,9 +68,9 @@ fn table_document(table: &TableSchema) -> String {
     }
     if table.columns.is_empty() {
         text.push_str("columns: {}\n");
-        return text;
+    } else {
+        text.push_str("columns:\n");
     }
-    text.push_str("columns:\n");
     for column in &table.columns {
         push_entry(
             &mut text,
@@ -82,6 +89,12 @@ fn table_document(table: &TableSchema) -> String {
     }
     for (column, level) in &table.sensitivity {
         push_entry(&mut text, column.as_str(), level.name());
+    }
+    if !table.display_names.is_empty() {
+        text.push_str("display_names:\n");
+    }
+    for (column, display_name) in &table.display_names {
+        push_entry(&mut text, column.as_str(), display_name);
     }
     text
 }

@@ -4,7 +4,7 @@
 
 use std::str::FromStr;
 
-use tagma_core::schema::{Name, Normalizer};
+use tagma_core::schema::{Name, Normalizer, TableSchema};
 use tagma_proto::pb::catalog::v1::IdentifierType;
 
 use crate::{LoadError, LoadOptions};
@@ -17,6 +17,9 @@ const NORMALIZERS: [Normalizer; 6] = [
     Normalizer::Email,
     Normalizer::Phone,
 ];
+
+/// The highest priority number that a document may have.
+const PRIORITY_MAX: u32 = 1_000;
 
 /// Parts of names of types whose values are written in several ways, and what to make them with.
 const WRITTEN_IN_WAYS: [(&str, &str); 6] = [
@@ -120,6 +123,53 @@ pub(crate) fn note(options: &LoadOptions, identifier: &Name) -> Option<String> {
     })
 }
 
+/// The priority of each of a table's identifier types, which are listed strongest first.
+///
+/// A new type is weaker than the types before it, but never weaker than an existing type after it:
+/// its values would then count against that type's sharing limit the wrong way round.
+pub(crate) fn priorities(table: &TableSchema, known: &[IdentifierType]) -> Vec<u32> {
+    let existing = |(name, _): &(Name, Name)| {
+        let found = known.iter().find(|known| known.name == name.as_str());
+        found.map(|known| known.priority)
+    };
+    let existing: Vec<Option<u32>> = table.identifiers.iter().map(existing).collect();
+    assign_priorities(&existing)
+}
+
+fn assign_priorities(existing: &[Option<u32>]) -> Vec<u32> {
+    let mut priorities: Vec<u32> = Vec::new();
+    for (position, priority) in existing.iter().enumerate() {
+        let next = priorities.iter().max().map_or(1, |weakest| weakest + 1);
+        let later = existing[position..].iter().flatten().copied();
+        priorities.push(priority.unwrap_or_else(|| later.fold(next.min(PRIORITY_MAX), u32::min)));
+    }
+    priorities
+}
+
+/// A note for each new type that is listed before an existing one, but cannot be made stronger.
+pub(crate) fn priority_notes(table: &TableSchema, known: &[IdentifierType]) -> Vec<String> {
+    let names: Vec<&str> = table
+        .identifiers
+        .iter()
+        .map(|(name, _)| name.as_str())
+        .collect();
+    let priorities = priorities(table, known);
+    let is_known = |name: &str| known.iter().any(|known| known.name == name);
+    let notes = names.iter().enumerate().filter_map(|(position, name)| {
+        let mut later = names.iter().zip(&priorities).skip(position + 1);
+        let (other, priority) = later
+            .find(|(other, priority)| is_known(other) && **priority == priorities[position])?;
+        (!is_known(name)).then(|| {
+            format!(
+                "new identifier type `{name}` has the same priority ({priority}) as `{other}`, so \
+                 one `{other}` value can link any number of `{name}` values; to limit that, apply \
+                 a document that gives `{other}` a higher priority number"
+            )
+        })
+    });
+    notes.collect()
+}
+
 fn find<'o>(options: &'o LoadOptions, identifier: &Name) -> Option<&'o Normalization> {
     let mut comparisons = options.comparisons.iter();
     comparisons.find(|comparison| comparison.identifier == *identifier)
@@ -149,6 +199,14 @@ mod tests {
         for bad in ["", "phone", "phone=e164", "phone=trim:CN", "a b=trim"] {
             assert!(bad.parse::<Normalization>().is_err(), "{bad}");
         }
+    }
+
+    #[test]
+    fn new_types_keep_their_order_relative_to_existing_ones() {
+        assert_eq!(assign_priorities(&[None, None, None]), [1, 2, 3]);
+        assert_eq!(assign_priorities(&[Some(3), None]), [3, 4]);
+        assert_eq!(assign_priorities(&[None, None, Some(1)]), [1, 1, 1]);
+        assert_eq!(assign_priorities(&[None, Some(5), None]), [1, 5, 6]);
     }
 
     #[test]

@@ -10,8 +10,9 @@ use crate::{args::parse_person, console::Console};
 ///
 ///     tagma identity release device:till-7
 ///
-/// The next merge that it would cause quarantines it again, unless you raise `quarantine` for its
-/// identifier type.
+/// It is quarantined again when it exceeds `quarantine` or `sharing_limit`, unless you raise that
+/// key for its identifier type. `tagma identity re-resolve` then merges the people again who were
+/// split by a sharing limit.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ReleaseArgs {

@@ -25,6 +25,9 @@ struct TypeAnswer {
     region: Option<String>,
     priority: u32,
     blocked: Vec<String>,
+    normalize_version: u32,
+    sharing_limit: Option<u32>,
+    allowed: Vec<String>,
 }
 
 pub(crate) async fn run(connection: &Connection, console: &mut Console) -> Result<(), Failure> {
@@ -35,6 +38,9 @@ pub(crate) async fn run(connection: &Connection, console: &mut Console) -> Resul
         normalize: declared.normalize,
         priority: declared.priority,
         blocked: declared.blocked,
+        normalize_version: declared.normalize_version.max(1),
+        sharing_limit: declared.sharing_limit,
+        allowed: declared.allowed,
     });
     let answer = Answer {
         types: types.collect(),
@@ -42,14 +48,25 @@ pub(crate) async fn run(connection: &Connection, console: &mut Console) -> Resul
     if console.json(&answer)? {
         return Ok(());
     }
-    let mut grid = Grid::new(&["type", "priority", "normalize", "region", "blocked"]);
+    let mut grid = Grid::new(&[
+        "type",
+        "priority",
+        "normalize",
+        "region",
+        "blocked",
+        "version",
+        "sharing limit",
+    ]);
     for declared in answer.types {
+        let sharing_limit = declared.sharing_limit.map(|limit| limit.to_string());
         grid.row([
             declared.name,
             declared.priority.to_string(),
             declared.normalize,
             declared.region.unwrap_or_default(),
             declared.blocked.len().to_string(),
+            declared.normalize_version.to_string(),
+            sharing_limit.unwrap_or_else(|| "off".to_owned()),
         ]);
     }
     console.grid(&grid)

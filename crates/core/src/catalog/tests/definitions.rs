@@ -115,6 +115,8 @@ fn identifier_types_get_numbers_for_ever_and_cannot_be_hashed_anew() {
         limit: None,
         unique: false,
         quarantine: 50,
+        sharing_limit: None,
+        allowed: Vec::new(),
     };
     let apply = |chain, identifiers| {
         Command::Apply(Box::new(ApplyDocuments {
@@ -146,6 +148,8 @@ fn identifier_types_that_exist_are_kept_where_that_is_asked_for() {
         limit: None,
         unique: false,
         quarantine: 50,
+        sharing_limit: None,
+        allowed: Vec::new(),
     };
     let apply = |chain, keep_identifiers, identifiers| {
         Command::Apply(Box::new(ApplyDocuments {
@@ -186,6 +190,8 @@ fn tables_of_tagmas_own_cannot_be_declared() {
             keep_ids: false,
             patterns: Vec::new(),
             sensitivity: Vec::new(),
+            display_names: Default::default(),
+            add_columns: false,
             key: Vec::new(),
             version: None,
         };

@@ -65,6 +65,8 @@ fn rules_rest_while_people_are_resolved_by_them() {
             limit: None,
             unique: false,
             quarantine: 50,
+            sharing_limit: None,
+            allowed: Vec::new(),
         };
         log.apply(Command::Apply(Box::new(ApplyDocuments {
             chain,

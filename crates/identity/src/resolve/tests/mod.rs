@@ -5,6 +5,7 @@ mod oracle;
 mod order;
 mod random;
 mod rules;
+mod sharing;
 mod world;
 
 use std::sync::Arc;
@@ -62,6 +63,8 @@ fn declared(number: u16) -> IdentifierType {
         limit: None,
         unique: false,
         quarantine: 50,
+        sharing_limit: None,
+        allowed: Vec::new(),
     }
 }
 

@@ -1,0 +1,93 @@
+//! Splits the people whom a shared value linked before it was quarantined.
+//!
+//! A split is a re-resolution of the value's person, and unbinds the value. The identity map thus
+//! records what is left to do: a new leader examines all shared values, and skips the unbound ones.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use tagma_core::LogIndex;
+use tagma_identity::reresolve::Concerned;
+use tokio_util::sync::CancellationToken;
+use tracing::{info, warn};
+
+use super::reresolve::{change, others_have_landed};
+use crate::{
+    error::{Error, Result},
+    service::Context,
+};
+
+/// Delay before a failed split is retried.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// People whose rows are read for one entry.
+const PEOPLE_PER_ENTRY: usize = 512;
+
+/// Runs until `stop`.
+pub(crate) async fn split_shared(context: Context, stop: CancellationToken) {
+    let (mut applied, mut leadership) = (context.raft.applied(), context.raft.leadership());
+    loop {
+        applied.borrow_and_update();
+        let now = leadership.borrow_and_update().clone();
+        let is_ready = now.is_leader && now.first_index_of_term.is_some();
+        let mut outcome = Ok(());
+        if is_ready {
+            outcome = tokio::select! {
+                () = stop.cancelled() => return,
+                outcome = split_pending(&context) => outcome,
+            };
+        }
+        if let Err(error) = &outcome {
+            warn!(%error, "splitting people linked by a shared identifier failed, will retry");
+        }
+        tokio::select! {
+            () = stop.cancelled() => return,
+            () = tokio::time::sleep(RETRY_DELAY), if outcome.is_err() => {}
+            changed = applied.changed(), if outcome.is_ok() => if changed.is_err() { return },
+            changed = leadership.changed() => if changed.is_err() { return },
+        }
+    }
+}
+
+/// Handles the values that were quarantined since [`Context::split_through`], and advances it.
+async fn split_pending(context: &Context) -> Result<()> {
+    let (after, through) = (*context.split_through.borrow(), context.catalog().applied);
+    context.directory.reached(through).await?;
+    if !owners(context, after, through)?.is_empty() {
+        let _waiting = context.moves.wait();
+        others_have_landed(context, through).await;
+        // An undo may have moved the values meanwhile.
+        context.directory.reached(context.catalog().applied).await?;
+        let groups = owners(context, after, through)?;
+        let mut kept = 0;
+        for part in groups.chunks(PEOPLE_PER_ENTRY) {
+            kept += change(context, None, part.to_vec()).await?;
+        }
+        let people = groups.len() as u64 - kept;
+        info!(people, "split people linked by quarantined identifiers");
+        if kept > 0 {
+            warn!(
+                people = kept,
+                "people linked by quarantined identifiers have too many rows to be split"
+            );
+        }
+    }
+    context.split_through.send_replace(through);
+    Ok(())
+}
+
+/// The people who still have a value that was quarantined after `after`, up to `through`.
+fn owners(context: &Context, after: LogIndex, through: LogIndex) -> Result<Vec<Concerned>> {
+    let map = context.directory.snapshot();
+    let shared = map.committed_sharing().shared_after(after);
+    let mut people = BTreeSet::new();
+    for (_, value) in shared.take_while(|(index, _)| *index <= through) {
+        let owner = map.lookup(value.identifier);
+        let owner = owner.map_err(|error| Error::wrap(error.kind(), &error))?;
+        people.extend(owner.map(|owner| map.forest().root(owner.oneid)));
+    }
+    let groups = people.into_iter().map(|person| Concerned {
+        people: vec![person],
+        alone: false,
+    });
+    Ok(groups.collect())
+}
