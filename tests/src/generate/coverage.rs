@@ -15,7 +15,7 @@ use tagma_core::{
 use crate::oracle::{World, scalar_parts};
 
 /// Every operator and kind that a run must show.
-pub const FEATURES: [&str; 111] = [
+pub const FEATURES: [&str; 113] = [
     "all",
     "nothing",
     "and",
@@ -80,6 +80,8 @@ pub const FEATURES: [&str; 111] = [
     "trunc hour",
     "trunc minute",
     "days_between",
+    "date_part",
+    "days_until_anniversary",
     "lower",
     "prefix",
     "contains",
@@ -377,6 +379,8 @@ fn name_of(world: &World, scalar: &Scalar) -> &'static str {
         Scalar::Shift { .. } => "shift",
         Scalar::DateTrunc { unit, .. } => unit_name(*unit),
         Scalar::DaysBetween { .. } => "days_between",
+        Scalar::DatePart { .. } => "date_part",
+        Scalar::DaysUntilAnniversary(_) => "days_until_anniversary",
         Scalar::Lower(_) => "lower",
         Scalar::Prefix { .. } => "prefix",
         Scalar::Contains { .. } => "contains",

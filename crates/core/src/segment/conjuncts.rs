@@ -75,6 +75,18 @@ impl Expr {
         found
     }
 
+    /// Whether it uses a date part or `days_until_anniversary`, which need feature level 2.
+    pub fn uses_calendar_fields(&self) -> bool {
+        let mut found = false;
+        self.each_value(&mut |value| {
+            found |= matches!(
+                value,
+                Scalar::DatePart { .. } | Scalar::DaysUntilAnniversary(_)
+            );
+        });
+        found
+    }
+
     /// The tags by whose values `top()` chooses people.
     pub fn ranking_tags(&self) -> BTreeSet<&Name> {
         let mut found = BTreeSet::new();

@@ -6,6 +6,7 @@
 
 mod admit;
 mod bind;
+mod calendar_field;
 mod conjuncts;
 mod definition;
 mod like;
@@ -30,6 +31,7 @@ mod warning;
 pub use self::bind::{
     BindError, Bound, RowScope, SavedSegment, Scope, bind, bind_each, bind_many, bind_within,
 };
+pub use self::calendar_field::{CalendarField, DatePart};
 pub use self::conjuncts::{conjuncts, leaves, lists, references};
 pub use self::definition::SegmentDefinition;
 pub use self::like::LikePattern;

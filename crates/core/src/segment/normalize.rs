@@ -180,6 +180,8 @@ impl Scalar {
             | Self::IsNull { value, .. }
             | Self::Shift { value, .. }
             | Self::DateTrunc { value, .. }
+            | Self::DatePart { value, .. }
+            | Self::DaysUntilAnniversary(value)
             | Self::Prefix { value, .. }
             | Self::Contains { value, .. }
             | Self::Has { value, .. } => visit(value),

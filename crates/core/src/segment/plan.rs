@@ -6,6 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
+    calendar_field::CalendarField,
     row_plan::RowPlan,
     selection::Selection,
     tree::{ArithmeticOp, CompareOp, DateUnit, Interval},
@@ -228,6 +229,15 @@ pub enum NodeKind {
     },
     /// First that is not NULL.
     Coalesce(Vec<Node>),
+    /// A number derived from the local date or time.
+    CalendarField {
+        /// Which number.
+        field: CalendarField,
+        /// Date or timestamp.
+        value: Box<Node>,
+        /// IANA name.
+        zone: String,
+    },
 }
 
 impl Node {
@@ -249,6 +259,7 @@ impl Node {
             | NodeKind::Shift { value, .. }
             | NodeKind::DateTrunc { value, .. }
             | NodeKind::LocalMidnight { value, .. }
+            | NodeKind::CalendarField { value, .. }
             | NodeKind::Prefix { value, .. }
             | NodeKind::Contains { value, .. }
             | NodeKind::Has { value, .. }

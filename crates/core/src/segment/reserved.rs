@@ -67,13 +67,22 @@ const CLAUSES: [&str; 25] = [
 ];
 
 /// Functions of the language.
-pub(super) const FUNCTIONS: [&str; 18] = [
+pub(super) const FUNCTIONS: [&str; 27] = [
     "segment",
     "list",
     "now",
     "today",
     "date_trunc",
     "days_between",
+    "days_until_anniversary",
+    "year",
+    "quarter",
+    "month",
+    "day",
+    "day_of_week",
+    "hour",
+    "date_part",
+    "extract",
     "lower",
     "prefix",
     "contains",

@@ -7,6 +7,7 @@ use std::cmp::Ordering;
 use serde::{Deserialize, Serialize};
 
 use super::{
+    calendar_field::DatePart,
     rows::{ColumnRef, Rows, Subquery},
     selection::Amount,
     timeline::{FunnelStep, Sequence},
@@ -208,6 +209,16 @@ pub enum Scalar {
         /// Whether growth from no base at all is greater than every number.
         infinite: bool,
     },
+    /// `month(value)`, `date_part('month', value)` or `extract(month FROM value)`.
+    DatePart {
+        /// The part of the local date or time.
+        part: DatePart,
+        /// A date or timestamp.
+        value: Box<Scalar>,
+    },
+    /// `days_until_anniversary(value)`: days from `today()` to the next date with the month and
+    /// day of a date or timestamp.
+    DaysUntilAnniversary(Box<Scalar>),
 }
 
 /// A constant as spelled.

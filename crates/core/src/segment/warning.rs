@@ -17,6 +17,13 @@ pub enum Warning {
         /// The value that nobody has.
         value: String,
     },
+    /// One row can satisfy consecutive steps of a funnel, and the funnel's modes allow that.
+    OverlappingSteps {
+        /// The funnel's table.
+        table: Name,
+        /// The steps, numbered from 1, that can share a row with the following step.
+        steps: Vec<usize>,
+    },
 }
 
 impl fmt::Display for Warning {
@@ -24,6 +31,17 @@ impl fmt::Display for Warning {
         match self {
             Self::UnknownValue { tag, value } => {
                 write!(f, "no person has the value '{value}' for tag `{tag}`")
+            }
+            Self::OverlappingSteps { table, steps } => {
+                let pair = |step: &usize| format!("{step} and {}", step + 1);
+                let pairs: Vec<String> = steps.iter().map(pair).collect();
+                write!(
+                    f,
+                    "one row of `{table}` may satisfy funnel steps {}, and then counts for both; \
+                     to require a separate row for each step, use `--mode once` in `tagma funnel` \
+                     or `mode => 'once'` in funnel_step()",
+                    pairs.join(", or ")
+                )
             }
         }
     }

@@ -152,7 +152,9 @@ impl Compiler<'_> {
     fn computed_leaf(&mut self, node: &Node, slots: Vec<usize>) -> Step {
         let sections = self.leaves.sections;
         let memo = match slots.as_slice() {
-            [slot] => sections[*slot].as_deref().and_then(MemoRange::of),
+            [slot] => sections[*slot]
+                .as_deref()
+                .and_then(|section| MemoRange::of(node, section)),
             _ => None,
         };
         self.computed.push(ComputedLeaf {

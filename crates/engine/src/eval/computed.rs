@@ -1,6 +1,7 @@
 //! Leaves that no kernel answers: computed person by person.
 //!
 //! Where a leaf reads one tag of few different values, it is computed once for each value met.
+//! Where it reads only one calendar field of the tag, it is computed once for each field value.
 
 use std::sync::Arc;
 
@@ -8,13 +9,14 @@ use tagma_core::{
     Value,
     schema::TagKind,
     segment::{
-        Node,
+        CalendarField, Node,
         scalar::{self, EvalError, Input, ValueOf},
     },
 };
 
 use super::{
     Error,
+    calendar::TagField,
     leaf::slots_of,
     narrow::Narrower,
     program::{ComputedLeaf, Program},
@@ -34,6 +36,8 @@ pub(super) struct Memo(Vec<Option<bool>>);
 pub(super) struct MemoRange {
     min: i64,
     values: usize,
+    /// If set, the memo is indexed by this field of the raw value instead.
+    field: Option<TagField>,
 }
 
 /// A memo takes a byte for each raw value between the smallest and the greatest.
@@ -42,7 +46,14 @@ const MEMO_VALUES_MAX: u64 = 1 << 20;
 impl MemoRange {
     /// The range of a section; `None` where a memo would be large, and for sets, which have no raw
     /// values of their own.
-    pub(super) fn of(section: &TagSection) -> Option<Self> {
+    pub(super) fn of(leaf: &Node, section: &TagSection) -> Option<Self> {
+        if let Some(field) = TagField::of_leaf(leaf) {
+            return Some(Self {
+                min: 0,
+                values: CalendarField::MAX as usize + 1,
+                field: Some(field),
+            });
+        }
         if section.kind() == TagKind::Set {
             return None;
         }
@@ -51,12 +62,15 @@ impl MemoRange {
         (span < MEMO_VALUES_MAX).then(|| Self {
             min: bounds.min,
             values: span as usize + 1,
+            field: None,
         })
     }
 
     fn key(self, raw: Option<i64>) -> usize {
-        raw.map_or(self.values, |raw| {
-            raw.wrapping_sub(self.min).cast_unsigned() as usize
+        raw.map_or(self.values, |raw| match self.field {
+            // A key outside the memo is computed every time.
+            Some(field) => field.of_raw(raw).unwrap_or(usize::MAX),
+            None => raw.wrapping_sub(self.min).cast_unsigned() as usize,
         })
     }
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use tagma_core::{
     Value, ValueType,
     number::division_scale,
-    segment::{ArithmeticOp, Interval, Node, NodeKind},
+    segment::{ArithmeticOp, CalendarField, Interval, Node, NodeKind},
 };
 
 use crate::section::TagSection;
@@ -60,6 +60,10 @@ impl Prover<'_> {
                 moved(self.range(from)?, -2, 2)?;
                 moved(self.range(to)?, -2, 2)?;
                 Some(Range::Number(4_000_000))
+            }
+            NodeKind::CalendarField { value, .. } => {
+                self.range(value)?;
+                Some(Range::Number(CalendarField::MAX.into()))
             }
             NodeKind::Case {
                 branches,

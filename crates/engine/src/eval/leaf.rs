@@ -13,6 +13,7 @@ use tagma_core::{
 
 use super::{
     Error,
+    calendar::days_where,
     domain::{ValueSet, values_where},
     interval::IntervalSet,
     program::{BoolSet, Step},
@@ -68,6 +69,9 @@ impl<'a> LeafCompiler<'a> {
                 let texts = section.texts()?;
                 values_where(node, Ruler::Texts(texts))
                     .or_else(|| by_every_text(node, |visit| texts.each(visit)))
+            }
+            TagKind::Date => {
+                values_where(node, Ruler::Kind(TagKind::Date)).or_else(|| days_where(node, section))
             }
             kind => values_where(node, Ruler::Kind(kind)),
         };

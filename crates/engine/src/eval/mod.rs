@@ -15,6 +15,7 @@
 //! there the first such leaf in order of the plan, there the smallest ordinal. About one person,
 //! every leaf is computed likewise.
 
+mod calendar;
 mod compile;
 mod computed;
 mod domain;

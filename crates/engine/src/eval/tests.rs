@@ -1,5 +1,6 @@
 //! Random plans over random shards against the definition: everybody asked one by one.
 
+mod calendar;
 mod errors;
 mod plans;
 mod row_numbers;

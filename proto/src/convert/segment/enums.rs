@@ -1,6 +1,6 @@
 //! Enumerations of the tree, one to one; zero and unknown numbers are refused.
 
-use tagma_core::segment::{Aggregate, ArithmeticOp, CompareOp, DateUnit, FunnelMode};
+use tagma_core::segment::{Aggregate, ArithmeticOp, CompareOp, DatePart, DateUnit, FunnelMode};
 
 use super::{
     error::{Result, WireTreeError},
@@ -83,6 +83,20 @@ pairs!(
     Day = Day,
     Hour = Hour,
     Minute = Minute
+);
+
+pairs!(
+    DatePart,
+    DatePart,
+    part_from,
+    part_to,
+    Year = Year,
+    Quarter = Quarter,
+    Month = Month,
+    Day = Day,
+    DayOfWeek = DayOfWeek,
+    Dow = Dow,
+    Hour = Hour
 );
 
 /// `count(*)` is [`Aggregate::Count`] without an argument, and handled where arguments are.

@@ -3,7 +3,7 @@
 use tagma_core::segment::Scalar;
 
 use super::{
-    enums::{arithmetic_from, compare_from, refused, unit_from},
+    enums::{arithmetic_from, compare_from, part_from, refused, unit_from},
     error::Result,
     from_wire::{name_from, wrong_count},
     literal::{interval_from, literal_from},
@@ -33,7 +33,11 @@ pub(super) fn scalar_from(value: pb::Scalar, place: Place<'_>) -> Result<Scalar>
         Some(Kind::Sequence(sequence)) => sequence_from(&sequence, operands.all, place),
         Some(Kind::FunnelStep(funnel)) => funnel_step_from(&funnel, operands.all, place),
         Some(
-            kind @ (Kind::Prefix(_) | Kind::Contains(_) | Kind::DateTrunc(_) | Kind::HasTexts(_)),
+            kind @ (Kind::Prefix(_)
+            | Kind::Contains(_)
+            | Kind::DateTrunc(_)
+            | Kind::DatePart(_)
+            | Kind::HasTexts(_)),
         ) => call(kind, operands),
         Some(
             kind @ (Kind::Compare(_)
@@ -152,6 +156,11 @@ fn call(kind: Kind, operands: Operands<'_>) -> Result<Scalar> {
             let [value] = operands.exactly("date_trunc", ["value"])?;
             Scalar::DateTrunc { unit, value }
         }
+        Kind::DatePart(number) => {
+            let part = part_from(number, "date_part", place)?;
+            let [value] = operands.exactly("date_part", ["value"])?;
+            Scalar::DatePart { part, value }
+        }
         _ => return Err(place.says_nothing("kind")),
     })
 }
@@ -199,6 +208,10 @@ fn function(number: i32, operands: Operands<'_>) -> Result<Scalar> {
         Ok(Function::DaysBetween) => {
             let [from, to] = operands.exactly("days_between", ["from", "to"])?;
             Scalar::DaysBetween { from, to }
+        }
+        Ok(Function::DaysUntilAnniversary) => {
+            let [value] = operands.exactly("days_until_anniversary", ["value"])?;
+            Scalar::DaysUntilAnniversary(value)
         }
         Ok(Function::Coalesce) => Scalar::Coalesce(operands.all),
         Ok(Function::Case) => case(operands.all),

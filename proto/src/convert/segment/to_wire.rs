@@ -3,7 +3,7 @@
 use tagma_core::segment::{Amount, Expr, Scalar};
 
 use super::{
-    enums::{arithmetic_to, compare_to, unit_to},
+    enums::{arithmetic_to, compare_to, part_to, unit_to},
     literal::{interval_to, literal_to},
     rows::{column_to, rows_to, subquery_to},
     timeline::{funnel_step_to, sequence_to},
@@ -128,6 +128,7 @@ fn parts(value: &Scalar) -> (Kind, Vec<&Scalar>) {
         }
         Scalar::Shift { value, by } => (Kind::Shift(interval_to(*by)), vec![value]),
         Scalar::DateTrunc { unit, value } => (Kind::DateTrunc(unit_to(*unit)), vec![value]),
+        Scalar::DatePart { part, value } => (Kind::DatePart(part_to(*part)), vec![value]),
         Scalar::Prefix { value, start } => (Kind::Prefix(start.clone()), vec![value]),
         Scalar::Contains { value, part } => (Kind::Contains(part.clone()), vec![value]),
         Scalar::Subquery(_)
@@ -154,6 +155,7 @@ fn parts(value: &Scalar) -> (Kind, Vec<&Scalar>) {
         | Scalar::Today
         | Scalar::Lower(_)
         | Scalar::DaysBetween { .. }
+        | Scalar::DaysUntilAnniversary(_)
         | Scalar::Coalesce(_)
         | Scalar::Case { .. } => function_parts(value),
     }
@@ -187,6 +189,7 @@ fn function_parts(value: &Scalar) -> (Kind, Vec<&Scalar>) {
         Scalar::Today => (Function::Today, vec![]),
         Scalar::Lower(text) => (Function::Lower, vec![text]),
         Scalar::DaysBetween { from, to } => (Function::DaysBetween, vec![from, to]),
+        Scalar::DaysUntilAnniversary(value) => (Function::DaysUntilAnniversary, vec![value]),
         Scalar::Coalesce(items) => (Function::Coalesce, items.iter().collect()),
         Scalar::Case {
             branches,

@@ -1,7 +1,7 @@
-//! Draws numbers: tags, arithmetic, days between.
+//! Draws numbers: tags, arithmetic, days between, date parts and anniversaries.
 
 use rand::Rng;
-use tagma_core::segment::{ArithmeticOp, Scalar};
+use tagma_core::segment::{ArithmeticOp, DatePart, Scalar};
 
 use super::{
     super::coverage::arithmetic_name, Generator, order::FUNNELS, rows::NUMBERS, value::Sort,
@@ -12,6 +12,8 @@ enum Form {
     Tag,
     Arithmetic(ArithmeticOp),
     DaysBetween,
+    DatePart,
+    Anniversary,
     Subquery,
     FunnelStep,
     Case,
@@ -34,6 +36,8 @@ impl Generator<'_> {
         forms.extend([
             ("tag decimal", Form::Tag),
             ("days_between", Form::DaysBetween),
+            ("date_part", Form::DatePart),
+            ("days_until_anniversary", Form::Anniversary),
             ("case", Form::Case),
             ("coalesce", Form::Coalesce),
         ]);
@@ -54,6 +58,8 @@ impl Generator<'_> {
                 let to = Box::new(self.moment(depth - 1));
                 Scalar::DaysBetween { from, to }
             }
+            Form::DatePart => self.date_part(depth - 1),
+            Form::Anniversary => Scalar::DaysUntilAnniversary(Box::new(self.moment(depth - 1))),
             Form::Case => self.case(Sort::Number, depth),
             Form::Coalesce => self.coalesce(Sort::Number, depth),
         }
@@ -75,6 +81,16 @@ impl Generator<'_> {
         };
         let (left, right) = (Box::new(left), Box::new(right));
         Scalar::Arithmetic { op, left, right }
+    }
+
+    fn date_part(&mut self, depth: usize) -> Scalar {
+        use DatePart::{Day, DayOfWeek, Dow, Hour, Month, Quarter, Year};
+        let part = self.pick(&[Year, Quarter, Month, Day, DayOfWeek, Dow, Hour]);
+        let value = Box::new(match part {
+            Hour => self.timestamp(depth),
+            _ => self.moment(depth),
+        });
+        Scalar::DatePart { part, value }
     }
 
     /// A date or a timestamp.

@@ -60,6 +60,8 @@ impl Evaluator<'_> {
             Scalar::Shift { value, by } => self.shift(value, *by, people)?,
             Scalar::DateTrunc { unit, value } => self.date_trunc(*unit, value, people)?,
             Scalar::DaysBetween { from, to } => self.days_between(from, to, people)?,
+            Scalar::DatePart { part, value } => self.date_part(*part, value, people)?,
+            Scalar::DaysUntilAnniversary(value) => self.days_until_anniversary(value, people)?,
             Scalar::Lower(value) => self.lower(value, people)?,
             Scalar::Prefix { value, start } => {
                 self.text_test(value, people, |text| text.starts_with(start.as_str()))?

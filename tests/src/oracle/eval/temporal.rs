@@ -1,9 +1,9 @@
-//! Dates and timestamps: steps, truncation, days between, local midnights.
+//! Dates and timestamps: steps, truncation, parts, anniversaries, days between, local midnights.
 
-use chrono::{Datelike, NaiveDate, NaiveDateTime, NaiveTime, TimeDelta, Timelike};
+use chrono::{DateTime, Datelike, NaiveDate, NaiveDateTime, NaiveTime, TimeDelta, Timelike};
 use tagma_core::{
     OneId, Value,
-    segment::{DateUnit, Interval, Scalar},
+    segment::{DatePart, DateUnit, Interval, Scalar},
 };
 
 use super::{Evaluator, calendar, scalar::Column, types::Type};
@@ -108,6 +108,69 @@ impl Evaluator<'_> {
             Ok(Value::Int(days))
         };
         from.zip(to).map(days).collect()
+    }
+
+    /// A date part, read from the formatted local time.
+    pub(super) fn date_part(
+        &self,
+        part: DatePart,
+        value: &Scalar,
+        people: &[OneId],
+    ) -> Result<Column, OracleError> {
+        if part == DatePart::Hour && self.type_of(value)? == Type::Date {
+            return Err(OracleError::Mismatch("the hour of a date".to_owned()));
+        }
+        let format = match part {
+            DatePart::Year => "%Y",
+            DatePart::Quarter => "%q",
+            DatePart::Month => "%m",
+            DatePart::Day => "%d",
+            DatePart::DayOfWeek => "%u",
+            DatePart::Dow => "%w",
+            DatePart::Hour => "%H",
+        };
+        self.of_local_times(value, people, |local| {
+            local.format(format).to_string().parse().ok()
+        })
+    }
+
+    /// Walks the calendar from today until it meets the anniversary.
+    pub(super) fn days_until_anniversary(
+        &self,
+        value: &Scalar,
+        people: &[OneId],
+    ) -> Result<Column, OracleError> {
+        let today = calendar::to_local(self.as_of.0, self.zone)?.date();
+        self.of_local_times(value, people, |local| {
+            let wanted = (local.month(), local.day());
+            let days = today.iter_days().position(|day| {
+                let found = (day.month(), day.day());
+                found == wanted || (wanted == (2, 29) && found == (2, 28) && !day.leap_year())
+            });
+            i128::try_from(days?).ok()
+        })
+    }
+
+    /// A number for each local time, which may be in year 0 or 10000.
+    fn of_local_times(
+        &self,
+        value: &Scalar,
+        people: &[OneId],
+        number: impl Fn(NaiveDateTime) -> Option<i128>,
+    ) -> Result<Column, OracleError> {
+        let convert = |moment: Value| {
+            let local = match moment {
+                Value::Null => return Ok(Value::Null),
+                Value::Date(day) => calendar::day_to_date(day).map(NaiveDateTime::from),
+                Value::Timestamp(micros) => DateTime::from_timestamp_micros(micros)
+                    .map(|utc| utc.with_timezone(&self.zone).naive_local()),
+                other => return Err(OracleError::Mismatch(format!("a part of {other:?}"))),
+            };
+            let number = local.and_then(&number).ok_or(OracleError::OutOfTime)?;
+            Ok(Value::Int(number))
+        };
+        let moments = self.moments(value, people)?;
+        moments.into_iter().map(convert).collect()
     }
 
     /// Dates or timestamps, as they are.

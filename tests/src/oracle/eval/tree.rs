@@ -44,6 +44,8 @@ pub fn scalar_parts(scalar: &Scalar) -> Vec<&Scalar> {
         | Scalar::IsNull { value, .. }
         | Scalar::Shift { value, .. }
         | Scalar::DateTrunc { value, .. }
+        | Scalar::DatePart { value, .. }
+        | Scalar::DaysUntilAnniversary(value)
         | Scalar::Prefix { value, .. }
         | Scalar::Contains { value, .. }
         | Scalar::Has { value, .. } => vec![value],

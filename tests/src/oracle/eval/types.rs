@@ -71,9 +71,11 @@ impl Evaluator<'_> {
             Scalar::Literal(literal) => literal_type(literal),
             Scalar::Now => Type::Timestamp,
             Scalar::Today => Type::Date,
-            Scalar::Arithmetic { .. } | Scalar::DaysBetween { .. } | Scalar::Growth { .. } => {
-                Type::Number
-            }
+            Scalar::Arithmetic { .. }
+            | Scalar::DaysBetween { .. }
+            | Scalar::DatePart { .. }
+            | Scalar::DaysUntilAnniversary(_)
+            | Scalar::Growth { .. } => Type::Number,
             Scalar::Lower(_) => Type::Text,
             Scalar::Shift { value, by } => match self.type_of(value)? {
                 Type::Date if by.micros == 0 => Type::Date,

@@ -142,6 +142,8 @@ pub fn bind_within(
         binder.scope = *scope;
         predicates.push(binder.root(expr)?);
     }
+    // Warnings about the row scope would disclose its definition.
+    let warnings = std::mem::take(&mut binder.warnings);
     let mut within = None;
     if let Some(row_scope) = row_scope {
         binder.scope = row_scope.names;
@@ -161,7 +163,7 @@ pub fn bind_within(
         tags,
         rows,
         as_of,
-        warnings: Vec::new(),
+        warnings,
         within,
     })
 }

@@ -1,4 +1,4 @@
-//! Dates and timestamps: steps, units, days between, and the lift from one to the other.
+//! Dates and timestamps: steps, units, parts, days between, and the lift from one to the other.
 
 use super::{
     error::BindError,
@@ -8,9 +8,11 @@ use super::{
 };
 use crate::{
     segment::{
+        calendar_field::{CalendarField, DatePart},
         plan::{Node, NodeKind},
         tree::{DateUnit, Interval, Literal, Scalar},
     },
+    time::local_date,
     value::ValueType,
 };
 
@@ -92,6 +94,39 @@ impl Binder<'_> {
             zone: self.zone.name().to_owned(),
         };
         Ok(folded(ValueType::Int, kind))
+    }
+
+    pub(super) fn date_part(
+        &mut self,
+        date_part: DatePart,
+        value: &Scalar,
+        part: &Scalar,
+    ) -> Result<Node, BindError> {
+        let node = self.time(value, part)?;
+        if date_part == DatePart::Hour && node.value_type == ValueType::Date {
+            let problem = format!("`{value}` is a date, which has no hour");
+            return Err(Self::misfit(part, problem, "use a timestamp"));
+        }
+        Ok(self.calendar_field(CalendarField::Part(date_part), node))
+    }
+
+    pub(super) fn days_until_anniversary(
+        &mut self,
+        value: &Scalar,
+        part: &Scalar,
+    ) -> Result<Node, BindError> {
+        let node = self.time(value, part)?;
+        let today = local_date(self.as_of.0, self.zone).map_err(BindError::AsOf)?;
+        Ok(self.calendar_field(CalendarField::DaysUntilAnniversary { today }, node))
+    }
+
+    fn calendar_field(&self, field: CalendarField, value: Node) -> Node {
+        let kind = NodeKind::CalendarField {
+            field,
+            value: Box::new(value),
+            zone: self.zone.name().to_owned(),
+        };
+        folded(ValueType::Int, kind)
     }
 }
 

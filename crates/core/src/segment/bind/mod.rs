@@ -6,6 +6,7 @@ mod bound;
 mod calendar;
 mod certain;
 mod choice;
+mod disjoint;
 mod error;
 mod family;
 mod fold;

@@ -18,6 +18,7 @@ use crate::{
         row_plan::RowPlan,
         selection::{Order, bucket_lots},
         tree::{Expr, Scalar},
+        warning::Warning,
     },
     time::{Zone, local_date, zone},
 };
@@ -31,6 +32,8 @@ pub(super) struct Binder<'a> {
     pub(super) outermost: Zone,
     /// Questions about rows.
     pub(super) rows: RowBinding,
+    /// Warnings so far, without duplicates.
+    pub(super) warnings: Vec<Warning>,
     slots: Vec<TagSlot>,
     places: BTreeMap<Name, usize>,
     nodes: usize,
@@ -56,6 +59,7 @@ impl<'a> Binder<'a> {
             zone,
             outermost: zone,
             rows: RowBinding::default(),
+            warnings: Vec::new(),
             slots: Vec::new(),
             places: BTreeMap::new(),
             nodes: 0,

@@ -1,6 +1,8 @@
 //! Binding: names, types, zones, nested segments, simplification.
 
+mod date_parts;
 mod growth;
+mod overlap;
 mod random;
 mod rows;
 mod sets;

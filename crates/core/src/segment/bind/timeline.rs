@@ -1,11 +1,12 @@
 //! Questions about the order of rows: their tables have a time, their conditions are typed.
 
-use super::{error::BindError, set::Binder};
+use super::{disjoint::are_disjoint, error::BindError, set::Binder};
 use crate::{
     segment::{
         row_plan::{RowCondition, RowFigure},
-        timeline::{FunnelStep, Sequence},
+        timeline::{FunnelMode, FunnelStep, Sequence},
         tree::Scalar,
+        warning::Warning,
     },
     value::ValueType,
 };
@@ -30,15 +31,36 @@ impl Binder<'_> {
         part: &Scalar,
     ) -> Result<(RowFigure, ValueType), BindError> {
         self.refuse_without_time("funnel_step()", source, part)?;
+        let steps = self.row_conditions(&funnel.steps)?;
+        self.warn_of_overlap(funnel, &steps);
         let exclusion = funnel.exclusion.as_ref();
         let figure = RowFigure::FunnelStep {
             rule: funnel.rule.clone(),
-            steps: self.row_conditions(&funnel.steps)?,
+            steps,
             exclusion: exclusion
                 .map(|exclusion| self.row_condition(exclusion))
                 .transpose()?,
         };
         Ok((figure, ValueType::Int))
+    }
+
+    /// Only consecutive steps matter: a row that fills two steps also fills those between them.
+    fn warn_of_overlap(&mut self, funnel: &FunnelStep, conditions: &[RowCondition]) {
+        let modes = &funnel.rule.modes;
+        if modes.contains(&FunnelMode::Once) || modes.contains(&FunnelMode::StrictIncrease) {
+            return;
+        }
+        let steps: Vec<usize> = (1..conditions.len())
+            .filter(|step| !are_disjoint(&conditions[step - 1], &conditions[*step]))
+            .collect();
+        if steps.is_empty() {
+            return;
+        }
+        let table = funnel.table.clone();
+        let warning = Warning::OverlappingSteps { table, steps };
+        if !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
+        }
     }
 
     fn row_conditions(&mut self, conditions: &[Scalar]) -> Result<Vec<RowCondition>, BindError> {

@@ -93,6 +93,8 @@ impl Binder<'_> {
             Scalar::Shift { value, by } => self.shift(value, *by, scalar),
             Scalar::DateTrunc { unit, value } => self.date_trunc(*unit, value, scalar),
             Scalar::DaysBetween { from, to } => self.days_between(from, to, scalar),
+            Scalar::DatePart { part, value } => self.date_part(*part, value, scalar),
+            Scalar::DaysUntilAnniversary(value) => self.days_until_anniversary(value, scalar),
             Scalar::Lower(value) => {
                 let value = Box::new(self.text_operand(value, scalar)?);
                 Ok(folded(ValueType::Text, NodeKind::Lower(value)))

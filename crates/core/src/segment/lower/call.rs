@@ -7,6 +7,7 @@ use super::{
 use crate::{
     schema::Name,
     segment::{
+        calendar_field::DatePart,
         nearest,
         parse::{Ast, AstKind, Parsed, Problem},
         reserved::FUNCTIONS,
@@ -60,7 +61,12 @@ pub(super) fn call(at: usize, name: &str, arguments: &[Ast]) -> Parsed<Scalar> {
                 to: boxed(to)?,
             })
         }
+        "days_until_anniversary" => {
+            let [value] = take(at, "days_until_anniversary(date)", arguments)?;
+            Ok(Scalar::DaysUntilAnniversary(boxed(value)?))
+        }
         "date_trunc" => date_trunc(at, arguments),
+        "date_part" | "extract" => date_part(at, arguments),
         "prefix" => {
             let [value, start] = take(at, "prefix(text, 'start')", arguments)?;
             Ok(Scalar::Prefix {
@@ -89,7 +95,12 @@ pub(super) fn call(at: usize, name: &str, arguments: &[Ast]) -> Parsed<Scalar> {
             let hint = "it can be combined with other conditions only by AND, OR and NOT";
             Err(problem.hint(hint).at(at))
         }
-        _ => Err(unknown(at, name)),
+        _ => {
+            let part = DatePart::of_function(name).ok_or_else(|| unknown(at, name))?;
+            let [value] = take(at, &format!("{name}(time)"), arguments)?;
+            let value = boxed(value)?;
+            Ok(Scalar::DatePart { part, value })
+        }
     }
 }
 
@@ -142,21 +153,36 @@ fn has(at: usize, name: &str, arguments: &[Ast]) -> Parsed<Scalar> {
 fn date_trunc(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
     let form = "date_trunc('unit', time)";
     let [unit, value] = take(at, form, arguments)?;
-    let wanted = text(form, unit)?.to_lowercase();
-    let Some((_, found)) = UNITS.iter().find(|(name, _)| *name == wanted) else {
-        let shown: String = wanted.chars().take(40).collect();
-        let problem = Problem::new(format!("unknown date_trunc unit `{shown}`"));
-        let names = UNITS.map(|(name, _)| name);
-        let hint = match nearest(&wanted, names) {
-            Some(name) => format!("did you mean '{name}'?"),
-            None => format!("valid units are {}", names.join(", ")),
-        };
-        return Err(problem.hint(hint).at(unit.at));
-    };
     Ok(Scalar::DateTrunc {
-        unit: *found,
+        unit: named_unit(form, "date_trunc unit", &UNITS, unit)?,
         value: boxed(value)?,
     })
+}
+
+fn date_part(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
+    let form = "date_part('part', time)";
+    let [part, value] = take(at, form, arguments)?;
+    Ok(Scalar::DatePart {
+        part: named_unit(form, "date part", &DatePart::NAMES, part)?,
+        value: boxed(value)?,
+    })
+}
+
+/// The entry of `units` that a string argument names, in any case.
+fn named_unit<T: Copy>(form: &str, what: &str, units: &[(&str, T)], unit: &Ast) -> Parsed<T> {
+    let wanted = text(form, unit)?.to_lowercase();
+    if let Some((_, found)) = units.iter().find(|(name, _)| *name == wanted) {
+        return Ok(*found);
+    }
+    let shown: String = wanted.chars().take(40).collect();
+    let problem = Problem::new(format!("unknown {what} `{shown}`"));
+    let names: Vec<&str> = units.iter().map(|(name, _)| *name).collect();
+    let hint = match nearest(&wanted, names.iter().copied()) {
+        // The day of the year is not a misspelled `day` or `dow`.
+        Some(name) if wanted != "doy" => format!("did you mean '{name}'?"),
+        _ => format!("valid units are {}", names.join(", ")),
+    };
+    Err(problem.hint(hint).at(unit.at))
 }
 
 fn unknown(at: usize, name: &str) -> Box<crate::segment::parse::Placed> {
@@ -167,6 +193,11 @@ fn unknown(at: usize, name: &str) -> Box<crate::segment::parse::Placed> {
     }
     let shown: String = name.chars().take(40).collect();
     let problem = Problem::new(format!("unknown function `{shown}`"));
+    // Dialects number the days differently, so the hint states the numbering.
+    if matches!(name, "dayofweek" | "weekday" | "dow" | "isodow") {
+        let hint = "use day_of_week(time), which is 1 for Monday and 7 for Sunday";
+        return problem.hint(hint).at(at);
+    }
     match nearest(name, FUNCTIONS) {
         Some(near) => problem.hint(format!("did you mean `{near}`?")).at(at),
         None => problem

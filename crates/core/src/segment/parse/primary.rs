@@ -158,9 +158,31 @@ impl Grammar {
         self.skip();
         self.skip();
         self.in_rows |= asks_about_rows;
-        let arguments = self.nested(at, Self::arguments)?;
+        let arguments = if word == "extract" {
+            self.nested(at, Self::extract_arguments)?
+        } else {
+            self.nested(at, Self::arguments)?
+        };
         self.in_rows &= !asks_about_rows;
         Ast::new(at, AstKind::Call(word.to_owned(), arguments))
+    }
+
+    /// `part FROM value)`, as the arguments of `date_part`.
+    fn extract_arguments(&mut self) -> Parsed<Vec<Ast>> {
+        let at = self.offset();
+        let part = match self.peek() {
+            Some(Token::SingleQuotedString(text)) => Some(text.clone()),
+            _ => self.word(),
+        };
+        let Some(part) = part.filter(|_| self.at_word_ahead(1, "from")) else {
+            let problem = Problem::new("expected a date part followed by FROM");
+            return Err(problem.hint("usage: extract(month FROM time)").at(at));
+        };
+        self.skip();
+        self.skip();
+        let value = self.disjunction()?;
+        self.expect(&Token::RParen)?;
+        Ok(vec![Ast::new(at, AstKind::Text(part))?, value])
     }
 
     fn arguments(&mut self) -> Parsed<Vec<Ast>> {

@@ -151,6 +151,17 @@ fn write_call(out: &mut String, scalar: &Scalar) -> fmt::Result {
             out.write_str(", ")?;
             write_scalar(out, to, Level::Or)?;
         }
+        Scalar::DatePart { part, value } => {
+            match part.function() {
+                Some(function) => write!(out, "{function}(")?,
+                None => write!(out, "date_part('{}', ", part.name())?,
+            }
+            write_scalar(out, value, Level::Or)?;
+        }
+        Scalar::DaysUntilAnniversary(value) => {
+            out.write_str("days_until_anniversary(")?;
+            write_scalar(out, value, Level::Or)?;
+        }
         Scalar::Lower(value) => {
             out.write_str("lower(")?;
             write_scalar(out, value, Level::Or)?;

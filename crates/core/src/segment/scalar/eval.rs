@@ -6,7 +6,7 @@ use super::{
     logic::{all_of, any_of, negated_if, not},
     number::{arithmetic, as_type},
     text::{contains, has, like, lower, prefix},
-    time::{date_trunc, days_between, midnight, shift},
+    time::{calendar_field, date_trunc, days_between, midnight, shift},
 };
 use crate::{
     segment::plan::{Node, NodeKind},
@@ -115,6 +115,9 @@ fn eval_function(node: &Node, value_of: ValueOf<'_>) -> Result<Value, EvalError>
             days_between(&from, &eval(to, value_of)?, zone)
         }
         NodeKind::LocalMidnight { value, zone } => midnight(&eval(value, value_of)?, zone),
+        NodeKind::CalendarField { field, value, zone } => {
+            calendar_field(*field, &eval(value, value_of)?, zone)
+        }
         _ => Err(EvalError::Malformed("operation")),
     }
 }

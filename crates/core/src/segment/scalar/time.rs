@@ -2,7 +2,10 @@
 
 use super::error::EvalError;
 use crate::{
-    segment::tree::{DateUnit, Interval},
+    segment::{
+        calendar_field::CalendarField,
+        tree::{DateUnit, Interval},
+    },
     time::{self, TimeError},
     value::Value,
 };
@@ -63,6 +66,23 @@ pub(super) fn days_between(from: &Value, to: &Value, zone: &str) -> Result<Value
     }
     let (first, last) = (local_day(from, zone)?, local_day(to, zone)?);
     Ok(Value::Int(i128::from(last) - i128::from(first)))
+}
+
+pub(super) fn calendar_field(
+    field: CalendarField,
+    value: &Value,
+    zone: &str,
+) -> Result<Value, EvalError> {
+    let number = match value {
+        Value::Null => return Ok(Value::Null),
+        Value::Date(days) => field.of_date(*days),
+        Value::Timestamp(micros) => {
+            field.of_timestamp(*micros, named("date part", value, || time::zone(zone))?)
+        }
+        _ => None,
+    };
+    let number = number.ok_or(EvalError::Malformed("operand of a date part"))?;
+    Ok(Value::Int(number.into()))
 }
 
 fn local_day(value: &Value, zone: &str) -> Result<i32, EvalError> {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::{
     schema::Name,
     segment::{
-        Aggregate, ColumnRef, FunnelMode, FunnelRule, FunnelStep, Join, Rows, Sequence,
+        Aggregate, ColumnRef, DatePart, FunnelMode, FunnelRule, FunnelStep, Join, Rows, Sequence,
         SequencePattern, Subquery,
         selection::Amount,
         tree::{ArithmeticOp, CompareOp, DateUnit, Expr, Interval, Literal, Scalar},
@@ -205,7 +205,12 @@ impl Random {
 
     fn function(&mut self, below: usize) -> Scalar {
         use DateUnit::{Day, Hour, Minute, Month, Quarter, Week, Year};
-        match self.below(8) {
+        match self.below(10) {
+            8 => Scalar::DatePart {
+                part: self.pick(&DatePart::NAMES).1,
+                value: self.boxed(below),
+            },
+            9 => Scalar::DaysUntilAnniversary(self.boxed(below)),
             0 => Scalar::DateTrunc {
                 unit: *self.pick(&[Year, Quarter, Month, Week, Day, Hour, Minute]),
                 value: self.boxed(below),

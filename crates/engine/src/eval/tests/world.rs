@@ -138,6 +138,17 @@ pub(super) fn listed_world(random: &mut Random) -> World {
     world
 }
 
+/// One tag with these values, repeated over 3,000 people.
+pub(super) fn world_of(random: &mut Random, kind: TagKind, values: &[Value]) -> World {
+    let mut world = World::new(3_000);
+    let people = (0..3_000_u32).zip(values.iter().cloned().cycle());
+    let model: Model = people.filter(|(_, value)| !value.is_null()).collect();
+    let section = TagSection::parse(encode(kind, 3_000, &model).bytes, "given").expect("own bytes");
+    world.add_tag(kind, Some(section.into()), model);
+    populate(random, &mut world);
+    world
+}
+
 /// People come in batches, some leave; the view is at an index in the middle or at the end.
 fn populate(random: &mut Random, world: &mut World) {
     let mut live = LiveBitmap::new();

@@ -7,7 +7,7 @@ use crate::convert::segment::{expr_from_wire, expr_to_wire};
 use crate::pb::segment::v1::Expression;
 
 /// Together they hold every set, value, operator, unit and constant.
-pub(super) const FORMS: [&str; 36] = [
+pub(super) const FORMS: [&str; 38] = [
     "TRUE",
     "FALSE",
     "a = 1 AND b <> 2 AND c < 3",
@@ -28,6 +28,8 @@ pub(super) const FORMS: [&str; 36] = [
     "date_trunc('day', t) = date_trunc('hour', u)",
     "date_trunc('minute', t) = t",
     "days_between(a, b) > 7 AND lower(c) = 'x'",
+    "year(t) = quarter(t) AND month(t) = day(t) AND hour(t) = days_until_anniversary(u)",
+    "day_of_week(t) = date_part('dow', t)",
     "prefix(c, '') AND contains(d, 'part')",
     "has_any(s, 'a', '') AND has_all(s, 'it''s')",
     "CASE WHEN a THEN b WHEN c AND d OR NOT e THEN f ELSE g END = 1",

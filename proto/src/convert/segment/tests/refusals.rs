@@ -91,6 +91,7 @@ fn unspecified_and_unknown_operators() {
         (Kind::Arithmetic(0), "arithmetic"),
         (Kind::Logic(0), "logic"),
         (Kind::DateTrunc(0), "date_trunc"),
+        (Kind::DatePart(0), "date_part"),
     ];
     for (kind, field) in kinds {
         let tree = leaf(value(kind, vec![tag()]));

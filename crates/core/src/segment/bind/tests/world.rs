@@ -165,6 +165,8 @@ impl Scope for World {
             keep_ids: false,
             patterns: Vec::new(),
             sensitivity: Vec::new(),
+            display_names: Default::default(),
+            add_columns: false,
             key,
             version: None,
         })
