@@ -11,7 +11,10 @@ use tokio_postgres::{
     config::{Host, SslMode},
 };
 
-use super::password;
+use super::{
+    password,
+    tls_settings::{TlsSettings, Variables},
+};
 
 const SCHEMES: [&str; 2] = ["postgres://", "postgresql://"];
 
@@ -36,23 +39,21 @@ pub(crate) fn as_database(argument: &Path) -> Option<&str> {
 }
 
 impl Address {
-    /// Reads a URL as `libpq` does, `sslmode=verify-full` and `sslrootcert` included. What it does
-    /// not say of the password stands in `PGPASSWORD` or `~/.pgpass`.
+    /// Reads a URL as `libpq` does. TLS settings that it omits come from the environment, and the
+    /// password from `PGPASSWORD` or `~/.pgpass`.
     ///
     /// # Errors
-    /// Where that is wrong.
+    /// An invalid URL, variable or password file.
     pub(crate) fn parse(url: &str) -> Result<Self, Failure> {
+        let variable = |name: &str| Some(env::var_os(name)?.to_string_lossy().into_owned());
+        Self::parse_with(url, &variable)
+    }
+
+    /// As [`Self::parse`], with the TLS variables that `variable` returns.
+    pub(super) fn parse_with(url: &str, variable: &Variables<'_>) -> Result<Self, Failure> {
         let (place, parameters) = url.split_once('?').unwrap_or((url, ""));
-        let mut roots = env::var_os("PGSSLROOTCERT").map(PathBuf::from);
-        let mut kept = Vec::new();
-        for parameter in parameters.split('&').filter(|one| !one.is_empty()) {
-            match parameter.split_once('=') {
-                Some(("sslrootcert", path)) => roots = Some(path.into()),
-                // A certificate is always looked at here.
-                Some(("sslmode", "verify-ca" | "verify-full")) => kept.push("sslmode=require"),
-                _ => kept.push(parameter),
-            }
-        }
+        let mut kept: Vec<&str> = parameters.split('&').filter(|p| !p.is_empty()).collect();
+        let tls = TlsSettings::take(&mut kept, variable)?;
         let url = match kept.is_empty() {
             true => place.to_owned(),
             false => format!("{place}?{}", kept.join("&")),
@@ -65,6 +66,8 @@ impl Address {
                 "invalid database URL, expected postgres://USER@HOST:PORT/DATABASE: {why}"
             ))
         })?;
+        config.ssl_mode(tls.mode);
+        config.channel_binding(tls.channel_binding);
         if config.get_hosts().is_empty() {
             config.host("localhost");
         }
@@ -87,7 +90,7 @@ impl Address {
         Ok(Self {
             shown: shown(&config),
             config,
-            roots,
+            roots: tls.roots,
         })
     }
 }
@@ -126,7 +129,7 @@ mod tests {
 
     #[test]
     fn a_password_is_never_shown() {
-        let address = |url: &str| Address::parse(url).expect(url);
+        let address = |url: &str| Address::parse_with(url, &|_| None).expect(url);
         let with = address("postgres://shop:secret@db.internal:5433/orders?sslmode=verify-full");
         assert_eq!(with.shown, "postgres://shop@db.internal:5433/orders");
         assert_eq!(with.config.get_ssl_mode(), SslMode::Require);

@@ -10,6 +10,7 @@ mod password;
 mod query;
 mod session;
 mod tls;
+mod tls_settings;
 
 pub(crate) use self::address::{Address, as_database};
 pub(crate) use self::columns::NULL;

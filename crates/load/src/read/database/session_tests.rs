@@ -39,7 +39,7 @@ fn server(tls: Option<Arc<ServerConfig>>) -> (Address, mpsc::Receiver<Start>) {
             let _ended = stream.and_then(|stream| answer(stream, tls.clone(), &sender));
         }
     });
-    let address = Address::parse(&format!("postgres://shop:secret@{place}/shop"));
+    let address = Address::parse_with(&format!("postgres://shop:secret@{place}/shop"), &|_| None);
     (address.expect("an address"), seen)
 }
 
@@ -86,4 +86,16 @@ async fn a_server_without_tls_is_spoken_to_without_it() {
     let seen: Vec<Start> = seen.try_iter().collect();
     assert_eq!(seen[0], WISH);
     assert_eq!(seen[1][4..], PLAIN, "{seen:?}");
+}
+
+#[tokio::test]
+async fn pgsslmode_keeps_a_connection_from_falling_back_to_clear_text() {
+    let (address, seen) = server(None);
+    let url = address.shown.replace("shop@", "shop:secret@");
+    let variable = |name: &str| (name == "PGSSLMODE").then(|| "verify-full".to_owned());
+    let address = Address::parse_with(&url, &variable).expect("an address");
+    let rejected = connect(&address).await.map(drop).expect_err("no TLS");
+    let message = rejected.to_string();
+    assert!(message.contains("does not support TLS"), "{message}");
+    assert_eq!(seen.try_iter().collect::<Vec<_>>(), [WISH]);
 }
