@@ -2,6 +2,7 @@
 
 mod bucket;
 mod credentials;
+mod csv;
 mod duration;
 mod instant;
 mod overwrite;
@@ -13,6 +14,7 @@ mod text;
 
 pub(crate) use self::bucket::{BucketArgs, StorePlace, parse_store};
 pub(crate) use self::credentials::CredentialArgs;
+pub(crate) use self::csv::CsvArgs;
 pub(crate) use self::duration::parse_duration;
 pub(crate) use self::instant::InstantArg;
 pub(crate) use self::overwrite::OverwriteArgs;

@@ -7,8 +7,9 @@
 //! | date | `YYYY-MM-DD` |
 //! | decimal | all digits of its scale |
 //! | list of text | its values joined by `;` |
+//! | text that a spreadsheet would evaluate | with a leading `'`, unless [`CsvOptions::raw`] |
 
-use std::io::Write;
+use std::{borrow::Cow, io::Write};
 
 use arrow::{
     array::{Array, AsArray, RecordBatch},
@@ -25,10 +26,22 @@ use tagma_core::{
     time::{print_date, print_timestamp},
 };
 
+use super::formula::neutralized;
+
+/// How a CSV export is written.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct CsvOptions {
+    /// Whether text stays unchanged even if a spreadsheet would evaluate it as a formula.
+    pub raw: bool,
+    /// Whether the output starts with a byte order mark, by which Excel recognizes UTF-8.
+    pub bom: bool,
+}
+
 /// Writes batches of one schema as CSV.
 pub struct CsvMembers<W: Write> {
     writer: Writer<W>,
     cells: Vec<String>,
+    raw: bool,
 }
 
 impl<W: Write> CsvMembers<W> {
@@ -36,13 +49,32 @@ impl<W: Write> CsvMembers<W> {
     ///
     /// # Errors
     /// Where the output cannot be written.
-    pub fn new(output: W, schema: &SchemaRef) -> Result<Self, Failure> {
+    pub fn new(mut output: W, schema: &SchemaRef, options: CsvOptions) -> Result<Self, Failure> {
+        if options.bom {
+            let written = output.write_all("\u{feff}".as_bytes());
+            written.map_err(|error| Failure::output(&error))?;
+        }
         let mut builder = WriterBuilder::new();
-        let mut writer = builder.terminator(Terminator::CRLF).from_writer(output);
-        let names = schema.fields().iter().map(|field| field.name());
-        writer.write_record(names).map_err(|e| failure(&e))?;
-        let cells = vec![String::new(); schema.fields().len()];
-        Ok(Self { writer, cells })
+        let names = schema.fields().iter().map(|field| field.name().clone());
+        let mut csv = Self {
+            writer: builder.terminator(Terminator::CRLF).from_writer(output),
+            cells: names.collect(),
+            raw: options.raw,
+        };
+        csv.write_cells()?;
+        Ok(csv)
+    }
+
+    fn write_cells(&mut self) -> Result<(), Failure> {
+        if !self.raw {
+            for cell in &mut self.cells {
+                if let Cow::Owned(safe) = neutralized(cell) {
+                    *cell = safe;
+                }
+            }
+        }
+        let written = self.writer.write_record(&self.cells);
+        written.map_err(|error| failure(&error))
     }
 
     /// Appends the rows.
@@ -54,9 +86,7 @@ impl<W: Write> CsvMembers<W> {
             for (cell, column) in self.cells.iter_mut().zip(batch.columns()) {
                 *cell = text_of(column.as_ref(), row)?;
             }
-            self.writer
-                .write_record(&self.cells)
-                .map_err(|e| failure(&e))?;
+            self.write_cells()?;
         }
         Ok(())
     }

@@ -41,7 +41,8 @@ fn people() -> RecordBatch {
 #[test]
 fn every_kind_has_its_text_and_null_is_empty() {
     let batch = people();
-    let mut writer = CsvMembers::new(Vec::new(), &batch.schema()).expect("heading");
+    let writer = CsvMembers::new(Vec::new(), &batch.schema(), CsvOptions::default());
+    let mut writer = writer.expect("heading");
     writer.write(&batch).expect("rows");
     let bytes = writer.into_inner().expect("whole");
     let expected = "oneid,vip,city,born,ltv,seen,phone\r\n\
@@ -54,6 +55,22 @@ fn every_kind_has_its_text_and_null_is_empty() {
 #[test]
 fn nobody_is_a_heading_alone() {
     let schema = Arc::new(Schema::new(people().schema().fields()[..2].to_vec()));
-    let writer = CsvMembers::new(Vec::new(), &schema).expect("heading");
+    let writer = CsvMembers::new(Vec::new(), &schema, CsvOptions::default()).expect("heading");
     assert_eq!(writer.into_inner().expect("whole"), b"oneid,vip\r\n");
+}
+
+#[test]
+fn formulas_in_values_and_headers_are_neutralized_unless_raw() {
+    let nicknames: ArrayRef = Arc::new(StringArray::from(vec!["=SUM(1,2)", "+8613800138000"]));
+    let batch = RecordBatch::try_from_iter([("@nick", nicknames)]).expect("columns fit");
+    let written = |raw, bom| {
+        let writer = CsvMembers::new(Vec::new(), &batch.schema(), CsvOptions { raw, bom });
+        let mut writer = writer.expect("header");
+        writer.write(&batch).expect("rows");
+        String::from_utf8(writer.into_inner().expect("whole")).expect("UTF-8")
+    };
+    let safe = "'@nick\r\n\"'=SUM(1,2)\"\r\n+8613800138000\r\n";
+    assert_eq!(written(false, false), safe);
+    assert_eq!(written(false, true), format!("\u{feff}{safe}"));
+    assert_eq!(written(true, false), safe.replace('\'', ""));
 }

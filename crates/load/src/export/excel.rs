@@ -1,215 +1,215 @@
-//! Members as an Excel workbook: one sheet with a heading.
+//! Members as an Excel workbook: one sheet with a header row.
 //!
 //! | value | cell |
 //! | --- | --- |
 //! | null | empty |
-//! | int or decimal of up to 15 digits, which is what Excel keeps | a number |
-//! | anything else | text as in CSV: telephone numbers and codes keep every digit |
+//! | bool | a logical value |
+//! | finite float; int or decimal of up to 15 digits, which is what Excel keeps | a number |
+//! | date or timestamp from March 1900 to the end of 9999 | a date; timestamps are in UTC |
+//! | anything else | a string, which is never evaluated and keeps every digit |
 
-use std::{fmt::Write as _, io::Write};
+use std::{
+    ops::RangeInclusive,
+    panic::{AssertUnwindSafe, catch_unwind},
+};
 
 use arrow::{
-    array::{Array, RecordBatch},
-    datatypes::{DataType, SchemaRef},
+    array::{Array, AsArray, RecordBatch},
+    datatypes::{DataType, Date32Type, SchemaRef, TimeUnit, TimestampMicrosecondType},
 };
+use rust_xlsxwriter::{Format, Workbook, Worksheet, XlsxError};
 use tagma_client::Failure;
-use zip::{ZipWriter, result::ZipError, write::SimpleFileOptions};
+use tagma_core::{ErrorKind, time::MICROS_PER_DAY};
 
 use super::{MemberWriter, NewFile, text_of};
 
-/// Rows of a sheet, the heading among them.
+/// Rows of a sheet, including the header row.
 const ROWS_MAX: u32 = 1_048_576;
-/// What to do about more people.
 const TOO_MANY: &str = "the export exceeds Excel's limit of 1,048,576 rows per sheet, including \
                         the header row: export to a .csv, .parquet or .jsonl file, or select fewer \
                         people";
-/// UTF-16 units of a cell's text.
-const TEXT_MAX: usize = 32_767;
 /// Digits of a number that Excel does not round.
 const DIGITS_MAX: usize = 15;
+/// Decimal places that a number format can show.
+const PLACES_MAX: u8 = 30;
+/// Excel's serial number of 1970-01-01.
+const UNIX_EPOCH_SERIAL: i64 = 25_569;
+/// 1900-03-01 to 9999-12-31. Spreadsheets disagree about earlier serial numbers.
+const SERIALS: RangeInclusive<i64> = 61..=2_958_465;
+/// An upper bound for the markup around one cell, in bytes.
+const CELL_MARKUP_BYTES: u64 = 100;
+/// A larger sheet needs ZIP64, which LibreOffice 7.4 cannot open.
+const SHEET_BYTES_MAX: u64 = 4_000_000_000;
 
-const SHEET: &str = "xl/worksheets/sheet1.xml";
-
-/// What every workbook of one sheet consists of, besides the sheet.
-const PARTS: [(&str, &str); 4] = [
-    (
-        "[Content_Types].xml",
-        r#"<?xml version="1.0" encoding="UTF-8" standalone="yes"?>
-<Types xmlns="http://schemas.openxmlformats.org/package/2006/content-types">
-<Default Extension="rels"
- ContentType="application/vnd.openxmlformats-package.relationships+xml"/>
-<Default Extension="xml" ContentType="application/xml"/>
-<Override PartName="/xl/workbook.xml"
- ContentType="application/vnd.openxmlformats-officedocument.spreadsheetml.sheet.main+xml"/>
-<Override PartName="/xl/worksheets/sheet1.xml"
- ContentType="application/vnd.openxmlformats-officedocument.spreadsheetml.worksheet+xml"/>
-</Types>"#,
-    ),
-    (
-        "_rels/.rels",
-        r#"<?xml version="1.0" encoding="UTF-8" standalone="yes"?>
-<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/relationships">
-<Relationship Id="rId1" Target="xl/workbook.xml"
- Type="http://schemas.openxmlformats.org/officeDocument/2006/relationships/officeDocument"/>
-</Relationships>"#,
-    ),
-    (
-        "xl/workbook.xml",
-        r#"<?xml version="1.0" encoding="UTF-8" standalone="yes"?>
-<workbook xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main"
- xmlns:r="http://schemas.openxmlformats.org/officeDocument/2006/relationships">
-<sheets><sheet name="people" sheetId="1" r:id="rId1"/></sheets>
-</workbook>"#,
-    ),
-    (
-        "xl/_rels/workbook.xml.rels",
-        r#"<?xml version="1.0" encoding="UTF-8" standalone="yes"?>
-<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/relationships">
-<Relationship Id="rId1" Target="worksheets/sheet1.xml"
- Type="http://schemas.openxmlformats.org/officeDocument/2006/relationships/worksheet"/>
-</Relationships>"#,
-    ),
-];
-
-const SHEET_BEGIN: &str = r#"<?xml version="1.0" encoding="UTF-8" standalone="yes"?>
-<worksheet xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main"><sheetData>"#;
-const SHEET_END: &str = "</sheetData></worksheet>";
-
-/// Writes batches of one schema as a sheet.
+/// Writes batches of one schema as a sheet. Rows go to a temporary file beside the output.
 pub(crate) struct ExcelMembers {
-    archive: ZipWriter<NewFile>,
-    /// `A`, `B` and so on.
-    columns: Vec<String>,
-    /// Those written, the heading among them.
+    file: NewFile,
+    workbook: Workbook,
+    /// The number format of each column.
+    formats: Vec<Format>,
+    /// Rows written, including the header row.
     rows: u32,
+    /// The estimated size of the uncompressed sheet.
+    bytes: u64,
 }
 
 impl ExcelMembers {
-    /// Starts the workbook and writes the heading.
+    /// Starts the workbook and writes the header row.
     ///
     /// # Errors
-    /// Where the output cannot be written.
+    /// The output cannot be written.
     pub(crate) fn new(file: NewFile, schema: &SchemaRef) -> Result<Self, Failure> {
-        let mut archive = ZipWriter::new(file);
-        for (name, content) in PARTS.into_iter().chain([(SHEET, SHEET_BEGIN)]) {
-            // A sheet may grow beyond 4 GiB, which has to be said before it does.
-            let options = SimpleFileOptions::default().large_file(name == SHEET);
-            archive.start_file(name, options).map_err(failure)?;
-            write(&mut archive, content)?;
-        }
-        let mut sheet = Self {
-            archive,
-            columns: (0..schema.fields().len()).map(letters).collect(),
-            rows: 0,
-        };
-        let names = schema.fields().iter();
-        let names: Vec<(String, bool)> = names.map(|f| (f.name().clone(), false)).collect();
-        sheet.row(&names)?;
-        Ok(sheet)
-    }
-
-    /// Writes a row of texts, each with whether it is a number.
-    fn row(&mut self, cells: &[(String, bool)]) -> Result<(), Failure> {
-        if self.rows == ROWS_MAX {
-            return Err(Failure::invalid(TOO_MANY));
-        }
-        self.rows += 1;
-        let number = self.rows;
-        let mut row = format!("<row r=\"{number}\">");
-        for (column, (text, is_number)) in self.columns.iter().zip(cells) {
-            if text.is_empty() {
-                continue;
+        let mut workbook = Workbook::new();
+        let mut formats = Vec::new();
+        guarded(|| {
+            workbook.set_tempdir(file.directory())?;
+            let sheet = workbook.add_worksheet_with_constant_memory()?;
+            sheet.set_name("people")?;
+            for (column, field) in (0..=u16::MAX).zip(schema.fields()) {
+                let (format, width) = appearance(field.data_type());
+                formats.push(Format::new().set_num_format(format));
+                sheet.set_column_width(column, width)?;
+                sheet.write_string(0, column, field.name())?;
             }
-            if text.encode_utf16().count() > TEXT_MAX {
-                let message = "a string exceeds Excel's limit of 32,767 characters per cell: \
-                               export to a .csv file";
-                return Err(Failure::invalid(message));
-            }
-            let place = format!("{column}{number}");
-            let written = match is_number {
-                true => write!(row, "<c r=\"{place}\"><v>{text}</v></c>"),
-                false => {
-                    let text = escaped(text);
-                    let text = format!("<is><t xml:space=\"preserve\">{text}</t></is>");
-                    write!(row, "<c r=\"{place}\" t=\"inlineStr\">{text}</c>")
-                }
-            };
-            written.map_err(|error| Failure::internal("cannot write a cell", error))?;
-        }
-        row.push_str("</row>");
-        write(&mut self.archive, &row)
+            Ok(())
+        })?;
+        Ok(Self {
+            file,
+            workbook,
+            formats,
+            rows: 1,
+            bytes: 0,
+        })
     }
 }
 
 impl MemberWriter for ExcelMembers {
     fn check_room(&self, people: u64) -> Result<(), Failure> {
-        match people < u64::from(ROWS_MAX) {
-            true => Ok(()),
-            false => Err(Failure::invalid(TOO_MANY)),
+        if people < u64::from(ROWS_MAX) {
+            Ok(())
+        } else {
+            Err(Failure::invalid(TOO_MANY))
         }
     }
 
     fn write(&mut self, batch: &RecordBatch) -> Result<(), Failure> {
+        let sheet = self.workbook.worksheet_from_index(0).map_err(failure)?;
         for row in 0..batch.num_rows() {
-            let cells = batch.columns().iter().map(|column| {
-                let text = text_of(column.as_ref(), row)?;
-                let is_number = is_number(column.data_type(), &text);
-                Ok((text, is_number))
-            });
-            let cells = cells.collect::<Result<Vec<_>, Failure>>()?;
-            self.row(&cells)?;
+            if self.rows == ROWS_MAX {
+                return Err(Failure::invalid(TOO_MANY));
+            }
+            let columns = batch.columns().iter().zip(&self.formats);
+            for (column, (values, format)) in (0..=u16::MAX).zip(columns) {
+                let text = text_of(values.as_ref(), row)?;
+                if text.is_empty() {
+                    continue;
+                }
+                self.bytes += text.len() as u64 + CELL_MARKUP_BYTES;
+                let cell = Cell::of(values.as_ref(), row, text);
+                guarded(|| cell.write(sheet, self.rows, column, format))?;
+            }
+            self.rows += 1;
         }
         Ok(())
     }
 
-    fn finish(self: Box<Self>) -> Result<(), Failure> {
-        let mut archive = self.archive;
-        write(&mut archive, SHEET_END)?;
-        archive.finish().map_err(failure)?.publish()
+    fn finish(mut self: Box<Self>) -> Result<(), Failure> {
+        let is_large = self.bytes > SHEET_BYTES_MAX;
+        let (workbook, file) = (&mut self.workbook, &mut self.file);
+        guarded(|| workbook.use_zip_large_file(is_large).save_to_writer(file))?;
+        self.file.publish()
     }
 }
 
-fn write(archive: &mut ZipWriter<NewFile>, text: &str) -> Result<(), Failure> {
-    let written = archive.write_all(text.as_bytes());
-    written.map_err(|error| Failure::output(&error))
+/// The value of a cell. A date is a number with a date format.
+enum Cell {
+    Bool(bool),
+    Number(f64),
+    Text(String),
 }
 
-fn is_number(data_type: &DataType, text: &str) -> bool {
-    let digits = text.bytes().filter(u8::is_ascii_digit).count();
-    matches!(data_type, DataType::Int64 | DataType::Decimal128(..)) && digits <= DIGITS_MAX
+impl Cell {
+    /// The cell for a value that is not null, whose text in CSV is `text`.
+    fn of(values: &dyn Array, row: usize, text: String) -> Self {
+        let number = match values.data_type() {
+            DataType::Boolean => return Self::Bool(values.as_boolean().value(row)),
+            DataType::Float64 => text.parse().ok().filter(|number: &f64| number.is_finite()),
+            DataType::Int64 | DataType::Decimal128(..) if digits(&text) <= DIGITS_MAX => {
+                text.parse().ok()
+            }
+            DataType::Date32 => serial(values.as_primitive::<Date32Type>().value(row).into(), 0),
+            DataType::Timestamp(TimeUnit::Microsecond, _) => {
+                let micros = values.as_primitive::<TimestampMicrosecondType>().value(row);
+                let days = micros.div_euclid(MICROS_PER_DAY);
+                serial(days, micros.rem_euclid(MICROS_PER_DAY))
+            }
+            _ => None,
+        };
+        number.map_or(Self::Text(text), Self::Number)
+    }
+
+    fn write(
+        self,
+        sheet: &mut Worksheet,
+        row: u32,
+        column: u16,
+        format: &Format,
+    ) -> Result<(), XlsxError> {
+        let written = match self {
+            Self::Bool(value) => sheet.write_boolean(row, column, value),
+            Self::Number(value) => sheet.write_number_with_format(row, column, value, format),
+            Self::Text(value) => sheet.write_string(row, column, value),
+        };
+        written.map(drop)
+    }
 }
 
-/// The name of a column by its place: `A` to `Z`, `AA` and so on.
-fn letters(mut place: usize) -> String {
-    let mut letters = Vec::new();
-    loop {
-        letters.push(char::from(b'A' + (place % 26) as u8));
-        match (place / 26).checked_sub(1) {
-            Some(rest) => place = rest,
-            None => return letters.into_iter().rev().collect(),
+/// The digits of a number, without leading zeros and without zeros at the end of its fraction.
+fn digits(number: &str) -> usize {
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let all = whole.bytes().chain(fraction.trim_end_matches('0').bytes());
+    all.skip_while(|byte| matches!(byte, b'-' | b'0')).count()
+}
+
+/// Excel's serial number for days since 1970 and microseconds since midnight.
+fn serial(days: i64, micros: i64) -> Option<f64> {
+    let day = days + UNIX_EPOCH_SERIAL;
+    // The last half second of 9999 would be displayed as a day that does not exist.
+    let shown_day = day + (micros + 500_000) / MICROS_PER_DAY;
+    let fits = SERIALS.contains(&day) && SERIALS.contains(&shown_day);
+    fits.then(|| day as f64 + micros as f64 / MICROS_PER_DAY as f64)
+}
+
+/// The number format and width of a column. A number that is too wide is displayed as `###`.
+fn appearance(data_type: &DataType) -> (String, u8) {
+    match data_type {
+        DataType::Int64 | DataType::Decimal128(_, 0) => ("0".to_owned(), 18),
+        DataType::Decimal128(_, scale) => {
+            let places = scale.unsigned_abs().min(PLACES_MAX);
+            (format!("0.{}", "0".repeat(places.into())), 18 + places)
         }
+        DataType::Date32 => ("yyyy-mm-dd".to_owned(), 12),
+        DataType::Timestamp(..) => ("yyyy-mm-dd hh:mm:ss \"UTC\"".to_owned(), 25),
+        _ => ("General".to_owned(), 18),
     }
 }
 
-/// Text as XML has it; signs that it cannot have are blanks.
-fn escaped(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for letter in text.chars() {
-        match letter {
-            '&' => escaped.push_str("&amp;"),
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '\t' | '\n' => escaped.push(letter),
-            '\u{0}'..='\u{1f}' | '\u{fffe}' | '\u{ffff}' => escaped.push(' '),
-            _ => escaped.push(letter),
-        }
-    }
-    escaped
+/// Calls the library, which panics if it cannot write its temporary file.
+fn guarded(call: impl FnOnce() -> Result<(), XlsxError>) -> Result<(), Failure> {
+    let Ok(result) = catch_unwind(AssertUnwindSafe(call)) else {
+        let message = "cannot write the workbook: check that its disk has enough free space for \
+                       the uncompressed sheet";
+        return Err(Failure::local(ErrorKind::Exhausted, message));
+    };
+    result.map_err(failure)
 }
 
-fn failure(error: ZipError) -> Failure {
+fn failure(error: XlsxError) -> Failure {
     match error {
-        ZipError::Io(error) => Failure::output(&error),
+        XlsxError::IoError(error) => Failure::output(&error),
+        XlsxError::MaxStringLengthExceeded => Failure::invalid(
+            "a string exceeds Excel's limit of 32,767 characters per cell: export to a .csv file",
+        ),
         other => Failure::internal("cannot write the workbook", other),
     }
 }
@@ -219,92 +219,99 @@ mod tests {
     use std::{
         fs::{self, File},
         io::BufReader,
+        path::Path,
         sync::Arc,
     };
 
-    use arrow::array::{ArrayRef, Decimal128Array, Int64Array, StringArray};
+    use arrow::array::{
+        ArrayRef, BooleanArray, Date32Array, Decimal128Array, Float64Array, Int64Array,
+        StringArray, TimestampMicrosecondArray,
+    };
     use calamine::{Data, Reader, Xlsx, open_workbook};
     use zip::ZipArchive;
 
     use super::*;
     use crate::export::Existing;
 
-    #[test]
-    fn text_stays_text_and_numbers_are_numbers() {
+    fn start(path: &Path, values: ArrayRef) -> (ExcelMembers, RecordBatch) {
+        let batch = RecordBatch::try_from_iter([("编号", values)]).expect("fits");
+        let file = NewFile::create(path, Existing::REPLACED).expect("created");
+        let writer = ExcelMembers::new(file, &batch.schema()).expect("started");
+        (writer, batch)
+    }
+
+    /// Exports one column and describes the cells that another library reads.
+    fn cells(values: impl Array + 'static) -> Vec<String> {
         let folder = tempfile::tempdir().expect("folder");
         let path = folder.path().join("a.xlsx");
-        let spent = Decimal128Array::from(vec![Some(1_250), None]);
-        let spent = spent.with_precision_and_scale(18, 2).expect("fits");
-        let columns: [(&str, ArrayRef); 4] = [
-            ("oneid", Arc::new(Int64Array::from(vec![4_294_967_296, 2]))),
-            ("spent", Arc::new(spent)),
-            (
-                "编号",
-                Arc::new(StringArray::from(vec![
-                    "00123456789012345",
-                    "a < b\u{1}& 上海",
-                ])),
-            ),
-            (
-                "long",
-                Arc::new(Int64Array::from(vec![1_234_567_890_123_456, 7])),
-            ),
-        ];
-        let columns = columns.map(|(name, array)| (name, array, true));
-        let batch = RecordBatch::try_from_iter_with_nullable(columns).expect("fits");
-        let file = NewFile::create(&path, Existing::REPLACED).expect("created");
-        let mut writer = ExcelMembers::new(file, &batch.schema()).expect("started");
+        let (mut writer, batch) = start(&path, Arc::new(values));
         writer.write(&batch).expect("written");
         Box::new(writer).finish().expect("published");
-
+        assert_eq!(fs::read_dir(folder.path()).expect("listed").count(), 1);
         let mut book: Xlsx<BufReader<File>> = open_workbook(&path).expect("a workbook");
         let sheet = book.worksheet_range("people").expect("a sheet");
-        let rows = sheet
-            .rows()
-            .map(|row| row.iter().map(ToString::to_string).collect());
-        let rows: Vec<Vec<String>> = rows.collect();
-        let expected = [
-            ["oneid", "spent", "编号", "long"],
-            [
-                "4294967296",
-                "12.5",
-                "00123456789012345",
-                "1234567890123456",
-            ],
-            ["2", "", "a < b & 上海", "7"],
-        ];
-        assert_eq!(rows, expected);
-        let is_text = |column| matches!(sheet.get((1, column)), Some(Data::String(_)));
-        assert_eq!([0, 1, 2, 3].map(is_text), [false, false, true, true]);
+        assert_eq!(sheet.get((0, 0)), Some(&Data::String("编号".to_owned())));
+        let cells = sheet.rows().skip(1).map(|row| match &row[0] {
+            Data::String(text) => format!("text {text}"),
+            Data::DateTime(time) => format!("date {}", time.as_f64()),
+            other => other.to_string(),
+        });
+        cells.collect()
     }
 
     #[test]
-    fn a_sheet_may_be_larger_than_4_gib_and_ends_where_excel_does() {
+    fn cells_have_the_types_of_their_values() {
+        let texts = StringArray::from(vec![Some("00123"), None, Some("=1+1"), Some(" a<&上 ")]);
+        let expected = ["text 00123", "", "text =1+1", "text  a<&上 "];
+        assert_eq!(cells(texts), expected);
+        let ints = Int64Array::from(vec![-999_999_999_999_999, 0, 1_234_567_890_123_456]);
+        let expected = ["-999999999999999", "0", "text 1234567890123456"];
+        assert_eq!(cells(ints), expected);
+        let decimals = Decimal128Array::from(vec![125 * 10_i128.pow(17), 10_i128.pow(18) + 1]);
+        let decimals = decimals.with_precision_and_scale(38, 18).expect("fits");
+        assert_eq!(cells(decimals), ["12.5", "text 1.000000000000000001"]);
+        let floats = Float64Array::from(vec![0.1, f64::NAN]);
+        assert_eq!(cells(floats), ["0.1", "text NaN"]);
+        assert_eq!(cells(BooleanArray::from(vec![false])), ["false"]);
+        let dates = Date32Array::from(vec![0, -25_508, -25_509]);
+        assert_eq!(cells(dates), ["date 25569", "date 61", "text 1900-02-28"]);
+        let times = TimestampMicrosecondArray::from(vec![-MICROS_PER_DAY / 4]);
+        assert_eq!(cells(times.with_timezone("UTC")), ["date 25568.75"]);
+    }
+
+    #[test]
+    fn only_a_very_large_sheet_uses_zip64() {
         let folder = tempfile::tempdir().expect("folder");
         let path = folder.path().join("a.xlsx");
-        let oneids: ArrayRef = Arc::new(Int64Array::from(vec![7]));
-        let batch = RecordBatch::try_from_iter([("oneid", oneids)]).expect("fits");
-        let file = NewFile::create(&path, Existing::REPLACED).expect("created");
-        let mut writer = ExcelMembers::new(file, &batch.schema()).expect("started");
+        for (bytes, is_zip64) in [(0, false), (SHEET_BYTES_MAX, true)] {
+            let (mut writer, batch) = start(&path, Arc::new(Int64Array::from(vec![7])));
+            writer.bytes = bytes;
+            writer.write(&batch).expect("written");
+            Box::new(writer).finish().expect("published");
+            let mut archive = ZipArchive::new(File::open(&path).expect("there")).expect("a ZIP");
+            let sheet = archive.by_name("xl/worksheets/sheet1.xml");
+            let start = sheet.expect("a sheet").header_start();
+            let start = usize::try_from(start).expect("a small file");
+            // The version needed to extract: 4.5 has 64-bit sizes.
+            let version = fs::read(&path).expect("read")[start + 4];
+            assert_eq!(version == 45, is_zip64);
+        }
+    }
+
+    #[test]
+    fn values_beyond_the_limits_of_excel_are_rejected() {
+        let folder = tempfile::tempdir().expect("folder");
+        let path = folder.path().join("a.xlsx");
+        let (mut writer, batch) = start(&path, Arc::new(Int64Array::from(vec![7])));
         assert_eq!(writer.check_room(1_048_575), Ok(()));
         assert!(writer.check_room(1_048_576).is_err());
         writer.rows = ROWS_MAX - 1;
         writer.write(&batch).expect("the last row");
-        let refused = writer.write(&batch).expect_err("one too many").to_string();
-        assert!(refused.contains("export to a .csv"), "{refused}");
-        Box::new(writer).finish().expect("published");
-
-        let mut archive = ZipArchive::new(File::open(&path).expect("there")).expect("an archive");
-        let start = archive.by_name(SHEET).expect("a sheet").header_start();
-        let start = usize::try_from(start).expect("a small file");
-        let header = &fs::read(&path).expect("read")[start..];
-        // Version 4.5 of the format: sizes have 64 bits.
-        assert_eq!(header[4..6], [45, 0]);
-    }
-
-    #[test]
-    fn columns_go_on_behind_z() {
-        let names = [0, 25, 26, 51, 52, 701, 702].map(letters);
-        assert_eq!(names, ["A", "Z", "AA", "AZ", "BA", "ZZ", "AAA"]);
+        assert_eq!(writer.write(&batch), Err(Failure::invalid(TOO_MANY)));
+        drop(writer);
+        let long = StringArray::from(vec!["a".repeat(32_768)]);
+        let (mut writer, batch) = start(&path, Arc::new(long));
+        let rejected = writer.write(&batch).expect_err("too long").to_string();
+        assert!(rejected.contains("32,767 characters"), "{rejected}");
     }
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use tagma_client::Failure;
 
-use super::{CsvMembers, ExcelMembers, Existing, JsonLines, NewFile, ParquetMembers};
+use super::{CsvMembers, CsvOptions, ExcelMembers, Existing, JsonLines, NewFile, ParquetMembers};
 
 /// Takes batches of members of one schema, then is finished.
 pub trait MemberWriter {
@@ -90,11 +90,12 @@ impl MemberTarget {
 pub fn open_file(
     (path, existing): (&Path, Existing),
     format: MemberFormat,
+    csv: CsvOptions,
     schema: &SchemaRef,
 ) -> Result<Box<dyn MemberWriter>, Failure> {
     let file = NewFile::create(path, existing)?;
     Ok(match format {
-        MemberFormat::Csv => Box::new(FileCsv(CsvMembers::new(file, schema)?)),
+        MemberFormat::Csv => Box::new(FileCsv(CsvMembers::new(file, schema, csv)?)),
         MemberFormat::Excel => Box::new(ExcelMembers::new(file, schema)?),
         MemberFormat::Parquet => Box::new(ParquetMembers::new(file, schema)?),
         MemberFormat::JsonLines => Box::new(JsonLines::new(file)),

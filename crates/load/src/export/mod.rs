@@ -3,13 +3,14 @@
 
 mod csv;
 mod excel;
+mod formula;
 mod json_lines;
 mod json_rows;
 mod members;
 mod new_file;
 mod parquet;
 
-pub use self::csv::{CsvMembers, text_of};
+pub use self::csv::{CsvMembers, CsvOptions, text_of};
 pub(crate) use self::excel::ExcelMembers;
 pub(crate) use self::json_lines::JsonLines;
 pub use self::json_rows::JsonRows;

@@ -2,7 +2,7 @@
 
 use std::{
     fs::{self, File, OpenOptions},
-    io::{self, Seek, SeekFrom, Write},
+    io::{self, Write},
     path::{Path, PathBuf},
 };
 
@@ -76,6 +76,12 @@ impl NewFile {
         })
     }
 
+    /// The directory in which the file will appear.
+    pub(super) fn directory(&self) -> &Path {
+        let parent = self.path.parent().filter(|p| !p.as_os_str().is_empty());
+        parent.unwrap_or(Path::new("."))
+    }
+
     /// Makes the file durable and gives it its name.
     ///
     /// # Errors
@@ -91,8 +97,7 @@ impl NewFile {
         self.file.get_ref().sync_all()?;
         fs::rename(&self.partial, &self.path)?;
         self.published = true;
-        let parent = self.path.parent().filter(|p| !p.as_os_str().is_empty());
-        File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
+        File::open(self.directory())?.sync_all()
     }
 }
 
@@ -103,12 +108,6 @@ impl Write for NewFile {
 
     fn flush(&mut self) -> io::Result<()> {
         self.file.flush()
-    }
-}
-
-impl Seek for NewFile {
-    fn seek(&mut self, position: SeekFrom) -> io::Result<u64> {
-        self.file.seek(position)
     }
 }
 

@@ -9,11 +9,10 @@ use tagma_proto::pb::segment::v1::{
 
 use super::{
     freeze::saved,
-    members::{Received, write_to},
+    members::{Destination, Received, write_to},
 };
 use crate::{
-    args::OverwriteArgs,
-    args::{InstantArg, micros, parse_zone},
+    args::{CsvArgs, InstantArg, OverwriteArgs, micros, parse_zone},
     console::Console,
     output::{Grid, Instant},
 };
@@ -58,6 +57,8 @@ pub(crate) struct DiffArgs {
     stayed: Option<MemberTarget>,
     #[command(flatten)]
     overwrite: OverwriteArgs,
+    #[command(flatten)]
+    csv: CsvArgs,
     /// Tags to export with each person
     #[arg(long, value_name = "TAG,…", value_delimiter = ',')]
     with: Vec<String>,
@@ -156,8 +157,13 @@ pub(crate) async fn run(
             }),
             ..MembersRequest::default()
         };
-        let (target, mut received) = ((target, args.overwrite.existing()), Received::default());
-        write_to(target, request, connection, console, &mut received).await?;
+        let destination = Destination {
+            target,
+            existing: args.overwrite.existing(),
+            csv: args.csv.options(),
+        };
+        let mut received = Received::default();
+        write_to(destination, request, connection, console, &mut received).await?;
     }
     tell(&Answer::from(&found), console)
 }

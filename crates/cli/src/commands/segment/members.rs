@@ -10,7 +10,7 @@ use arrow::{
 use serde::Serialize;
 use tagma_client::{Connection, Failure, thousands};
 use tagma_core::{OneId, time::print_timestamp};
-use tagma_load::export::{CsvMembers, Existing, MemberTarget, MemberWriter, open_file};
+use tagma_load::export::{CsvMembers, CsvOptions, Existing, MemberTarget, MemberWriter, open_file};
 use tagma_proto::{
     RemoteError,
     pb::segment::v1::{MembersRequest, MembersResponse},
@@ -18,8 +18,7 @@ use tagma_proto::{
 
 use super::member_stream::MemberStream;
 use crate::{
-    args::OverwriteArgs,
-    args::ReadAtArgs,
+    args::{CsvArgs, OverwriteArgs, ReadAtArgs},
     console::Console,
     output::{Bar, Instant},
 };
@@ -45,6 +44,8 @@ pub(crate) struct MembersArgs {
     out: MemberTarget,
     #[command(flatten)]
     overwrite: OverwriteArgs,
+    #[command(flatten)]
+    csv: CsvArgs,
     /// Tags to export with each person
     #[arg(long, value_name = "TAG,…", value_delimiter = ',')]
     with: Vec<String>,
@@ -83,8 +84,13 @@ pub(crate) async fn run(
         after_oneid: args.after.map_or(0, OneId::get),
         ..MembersRequest::default()
     };
-    let (target, mut received) = ((&args.out, args.overwrite.existing()), Received::default());
-    let written = write_to(target, request, connection, console, &mut received).await;
+    let destination = Destination {
+        target: &args.out,
+        existing: args.overwrite.existing(),
+        csv: args.csv.options(),
+    };
+    let mut received = Received::default();
+    let written = write_to(destination, request, connection, console, &mut received).await;
     let MemberTarget::File { path, .. } = &args.out else {
         return written.map_err(|failure| received.broken_off(failure));
     };
@@ -108,25 +114,33 @@ pub(crate) async fn run(
     Ok(())
 }
 
+/// Where and how members are written.
+pub(super) struct Destination<'a> {
+    pub(super) target: &'a MemberTarget,
+    pub(super) existing: Existing,
+    pub(super) csv: CsvOptions,
+}
+
 /// Writes everybody who is asked for; `received` tells how far that came.
 ///
 /// # Errors
 /// As for every call; where the output cannot be written.
 pub(super) async fn write_to(
-    (target, existing): (&MemberTarget, Existing),
+    destination: Destination<'_>,
     request: MembersRequest,
     connection: &Connection,
     console: &mut Console,
     received: &mut Received,
 ) -> Result<(), Failure> {
     let shows_progress = console.shows_progress();
-    let open: Box<Open<'_>> = match target {
+    let (existing, csv) = (destination.existing, destination.csv);
+    let open: Box<Open<'_>> = match destination.target {
         MemberTarget::StandardOutput => {
             let output: &mut dyn Write = console.data();
-            Box::new(|schema| Ok(Box::new(CsvMembers::new(output, schema)?)))
+            Box::new(|schema| Ok(Box::new(CsvMembers::new(output, schema, csv)?)))
         }
         MemberTarget::File { path, format } => {
-            Box::new(|schema| open_file((path, existing), *format, schema))
+            Box::new(|schema| open_file((path, existing), *format, csv, schema))
         }
     };
     receive(connection, request, open, (shows_progress, received)).await
