@@ -22,7 +22,7 @@ use tokio::sync::watch;
 
 use crate::agent::{
     Announcement, Beat, BeatAnswer, Home, HomeError, ManifestCommit, OwnedShard, Registration,
-    ShardProgress, TailEntry, TailFrom, TailMessage, TailStream,
+    ShardProgress, StoredTable, TailEntry, TailFrom, TailMessage, TailStream,
 };
 use crate::exec::Pack;
 
@@ -57,6 +57,8 @@ pub(crate) fn orders() -> TableSchema {
         keep_ids: false,
         patterns: Vec::new(),
         sensitivity: Vec::new(),
+        display_names: Default::default(),
+        add_columns: false,
         key: Vec::new(),
         version: None,
     }
@@ -188,6 +190,8 @@ struct Known {
     takers: u32,
     /// The declared table, where it is not [`orders`].
     declared: Option<TableSchema>,
+    /// Its [`StoredTable::generation`].
+    generation: LogIndex,
     journal: BTreeMap<ShardId, Vec<TailEntry>>,
     through: LogIndex,
     oldest_kept: LogIndex,
@@ -258,6 +262,12 @@ impl FakeHome {
     /// The one table that is declared from here on.
     pub(crate) fn declare(&self, table: TableSchema) {
         self.known.lock().declared = Some(table);
+    }
+
+    /// Declares a table under a name that was freed at `generation`.
+    pub(crate) fn recreate(&self, table: TableSchema, generation: LogIndex) {
+        self.declare(table);
+        self.known.lock().generation = generation;
     }
 
     pub(crate) fn take_away(&self, shard: ShardId) {
@@ -451,9 +461,12 @@ impl Home for FakeHome {
         Ok(stream.boxed())
     }
 
-    async fn tables(&self, _cluster_id: &str) -> Result<Vec<TableSchema>, HomeError> {
-        let declared = self.known.lock().declared.clone();
-        Ok(vec![declared.unwrap_or_else(orders)])
+    async fn tables(&self, _cluster_id: &str) -> Result<Vec<StoredTable>, HomeError> {
+        let known = self.known.lock();
+        Ok(vec![StoredTable {
+            schema: known.declared.clone().unwrap_or_else(orders),
+            generation: known.generation,
+        }])
     }
 }
 

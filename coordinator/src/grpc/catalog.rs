@@ -5,14 +5,15 @@ use std::collections::BTreeSet;
 use tagma_core::{
     LogIndex, OneId,
     catalog::{ChangeKind, DefinitionKind, DefinitionRef},
-    schema::{Name, Sensitivity},
+    schema::{ColumnType, Name, NewColumn, Sensitivity},
 };
 use tagma_proto::{
     MESSAGE_BYTES_MAX,
     channel::GrpcChannel,
     convert::segment::expr_to_wire,
     pb::catalog::v1::{
-        ApplyRequest, ApplyResponse, Change, Column, DeleteSegmentRequest, DeleteSegmentResponse,
+        AddColumnsRequest, AddColumnsResponse, ApplyRequest, ApplyResponse, Change, Column,
+        DeleteSegmentRequest, DeleteSegmentResponse, DeleteTableRequest, DeleteTableResponse,
         IdentifierColumn, IdentifierType, KeyChange, ListIdentifierTypesRequest,
         ListIdentifierTypesResponse, ListSegmentsRequest, ListSegmentsResponse, ListTablesRequest,
         ListTablesResponse, MergedPerson, PeopleEffect, PlanRequest, PlanResponse, PlannedChange,
@@ -31,8 +32,8 @@ use super::{
     insight::value_tgi,
 };
 use crate::service::{
-    self, DeclaredTable, DistinctiveValues, Drafts, PlanExtent, Planned, ReresolvePreview,
-    SegmentDraft,
+    self, DeclaredTable, DeletionProgress, DistinctiveValues, Drafts, PlanExtent, Planned,
+    ReresolvePreview, SegmentDraft,
 };
 
 /// People that a plan names of those who enter a segment, and of those who leave it, and values
@@ -67,7 +68,7 @@ impl Catalog {
             prunes: request.prune,
             ..drafts(request.files, request.segments)?
         };
-        let (index, changes) = service.apply(drafts, id).await.map_err(status)?;
+        let (index, changes, warnings) = service.apply(drafts, id).await.map_err(status)?;
         let changes = changes.into_iter().map(|change| Change {
             document: change.document,
             name: change.name.to_string(),
@@ -76,7 +77,33 @@ impl Catalog {
         Ok(ApplyResponse {
             log_index: index.0,
             changes: changes.collect(),
+            warnings,
         })
+    }
+
+    async fn add_columns_here(
+        service: &service::CatalogService,
+        request: AddColumnsRequest,
+    ) -> Result<AddColumnsResponse, Status> {
+        let name = parse_name(&request.table)?;
+        let columns = request.columns.into_iter().map(new_column);
+        let columns: Vec<NewColumn> = columns.collect::<Result<_, Status>>()?;
+        let added = service.add_columns(&name, &columns).await;
+        let (declared, index) = added.map_err(status)?;
+        Ok(AddColumnsResponse {
+            table: Some(table(&declared)),
+            log_index: index.0,
+        })
+    }
+
+    async fn delete_table_here(
+        service: &service::CatalogService,
+        request: DeleteTableRequest,
+    ) -> Result<DeleteTableResponse, Status> {
+        let name = parse_name(&request.name)?;
+        let started = (request.log_index != 0).then_some(LogIndex(request.log_index));
+        let deleted = service.delete_table(&name, request_id(request.request_id), started);
+        Ok(deletion_to_wire(&deleted.await.map_err(status)?))
     }
 
     async fn delete_segment_here(
@@ -134,10 +161,41 @@ impl CatalogService for Catalog {
         let service = self.service.of(&request)?;
         // Workers store rows by these.
         self.forwarder.check_cluster(request.metadata())?;
-        let tables = service.tables(request.into_inner().for_writing).await;
-        let tables = tables.map_err(status)?;
-        let tables = tables.iter().map(table).collect();
-        Ok(Response::new(ListTablesResponse { tables }))
+        let for_writing = request.into_inner().for_writing;
+        let tables = service.tables(for_writing).await.map_err(status)?;
+        let deleted = if for_writing {
+            service.deleted_tables().map_err(status)?
+        } else {
+            Vec::new()
+        };
+        Ok(Response::new(ListTablesResponse {
+            tables: tables.iter().map(table).collect(),
+            deleted_tables: deleted.iter().map(table).collect(),
+        }))
+    }
+
+    async fn add_columns(
+        &self,
+        request: Request<AddColumnsRequest>,
+    ) -> Result<Response<AddColumnsResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let here = |request| Self::add_columns_here(&service, request);
+        let there = |leader, request: Request<AddColumnsRequest>| async move {
+            client(leader).add_columns(request).await
+        };
+        self.forwarder.led(request, here, there).await
+    }
+
+    async fn delete_table(
+        &self,
+        request: Request<DeleteTableRequest>,
+    ) -> Result<Response<DeleteTableResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let here = |request| Self::delete_table_here(&service, request);
+        let there = |leader, request: Request<DeleteTableRequest>| async move {
+            client(leader).delete_table(request).await
+        };
+        self.forwarder.led(request, here, there).await
     }
 
     async fn list_identifier_types(
@@ -152,6 +210,9 @@ impl CatalogService for Catalog {
             region: declared.region.unwrap_or_default(),
             priority: declared.priority.into(),
             blocked: declared.blocked,
+            normalize_version: declared.normalize_version.into(),
+            sharing_limit: declared.sharing_limit,
+            allowed: declared.allowed,
         });
         Ok(Response::new(ListIdentifierTypesResponse {
             types: types.collect(),
@@ -247,6 +308,7 @@ fn plan_to_wire(planned: Planned) -> PlanResponse {
         as_of_unix_us: planned.as_of.0,
         population: planned.population,
         people: planned.people.map(people_effect),
+        warnings: planned.warnings,
     }
 }
 
@@ -309,8 +371,47 @@ fn change_name(change: ChangeKind) -> &'static str {
     }
 }
 
+#[allow(clippy::result_large_err, reason = "tonic's own error type")]
+fn parse_name(text: &str) -> Result<Name, Status> {
+    Name::new(text).map_err(|error| invalid(error.to_string()))
+}
+
+#[allow(clippy::result_large_err, reason = "tonic's own error type")]
+fn new_column(column: Column) -> Result<NewColumn, Status> {
+    let name = parse_name(&column.name)?;
+    let Some(column_type) = ColumnType::named(&column.r#type) else {
+        return Err(invalid(format!(
+            "the type of column `{name}` must be bool, int, float, decimal(p,s), text, date or \
+             timestamp"
+        )));
+    };
+    Ok(NewColumn {
+        name,
+        column_type,
+        display_name: Some(column.display_name),
+    })
+}
+
+fn deletion_to_wire(progress: &DeletionProgress) -> DeleteTableResponse {
+    let (deletion, undone) = (&progress.deletion, progress.deletion.undone);
+    let types = deletion.identifier_types.iter();
+    DeleteTableResponse {
+        log_index: undone.index.0,
+        finished_log_index: undone.settled.map_or(0, |index| index.0),
+        was_deleted: progress.was_deleted,
+        rows: deletion.rows,
+        people_left: progress.people_left,
+        people_removed: undone.people.gone,
+        people_split: undone.people.parted,
+        identifiers_removed: undone.people.identifiers,
+        people_kept: undone.people.kept,
+        identifier_types: types.map(Name::to_string).collect(),
+    }
+}
+
 fn table(declared: &DeclaredTable) -> Table {
     let table = &declared.schema;
+    let display_name = |name: &Name| table.display_names.get(name).cloned().unwrap_or_default();
     let columns = table.columns.iter().map(|column| {
         let first = declared.first_types.get(&column.name);
         let first = first.filter(|first| **first != column.column_type);
@@ -326,6 +427,7 @@ fn table(declared: &DeclaredTable) -> Table {
                 .declared_sensitivity(&column.name)
                 .map_or("", Sensitivity::name)
                 .to_owned(),
+            display_name: display_name(&column.name),
         }
     });
     let identifiers = table
@@ -334,6 +436,7 @@ fn table(declared: &DeclaredTable) -> Table {
         .map(|(name, column)| IdentifierColumn {
             r#type: name.to_string(),
             column: column.to_string(),
+            display_name: display_name(column),
         });
     let text = |name: &Option<Name>| name.as_ref().map(ToString::to_string).unwrap_or_default();
     Table {
@@ -347,5 +450,7 @@ fn table(declared: &DeclaredTable) -> Table {
         key: table.key.iter().map(ToString::to_string).collect(),
         version: text(&table.version),
         rows: declared.rows,
+        add_columns: table.add_columns,
+        generation: declared.generation.0,
     }
 }

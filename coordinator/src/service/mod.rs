@@ -31,6 +31,7 @@ pub(crate) use self::catalog::definitions::{CatalogService, DeclaredTable};
 pub(crate) use self::catalog::drafts::Drafts;
 pub(crate) use self::catalog::plan::{PlanExtent, Planned};
 pub(crate) use self::catalog::segment_draft::SegmentDraft;
+pub(crate) use self::catalog::table_deletion::DeletionProgress;
 pub(crate) use self::cluster::auto_join::relay_targets;
 pub(crate) use self::cluster::backup::BackupService;
 pub(crate) use self::cluster::coordinators::{

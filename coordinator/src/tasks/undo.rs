@@ -1,6 +1,8 @@
 //! Settles people after a load was undone: everybody who had rows of it is looked at, and taken
 //! apart, let go or left as they are.
 //!
+//! A deleted table is repaired in the same way, as if all of its rows were one load.
+//!
 //! Owns the order: merges that were decided before land first, loads are settled one after the
 //! other, shards in order, some people at a time. What is pending stands in the catalog. Whoever
 //! leads next begins from the front, and finds nothing to do where people are settled.
@@ -13,7 +15,7 @@ use std::{
 
 use tagma_core::{
     ErrorKind, LogIndex, OneId, ShardId,
-    catalog::{Catalog, Command, ProducerId},
+    catalog::{Catalog, Command, DropTable, ProducerId, RequestId},
     limits::{LANDING_BYTES, PEOPLE_PER_LANDING, PERSON_BYTES_MAX},
     schema::Name,
 };
@@ -25,7 +27,7 @@ use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
     query::{CollectedRows, Leavers, UndoneLoad, named},
-    sequencer::{AffectedPeople, IdentityRepair},
+    sequencer::{AffectedPeople, IdentityRepair, PeopleChange},
     service::Context,
 };
 
@@ -98,8 +100,13 @@ struct Look {
 
 impl Look {
     fn at(catalog: &Catalog, load: ProducerId, undone: LogIndex) -> Option<Self> {
-        let table = &catalog.producers.get(&load)?.load.as_ref()?.table;
-        let schema = catalog.table_at(table.as_str(), undone);
+        let (table, schema) = match catalog.table_deletions.get(&load) {
+            Some(deletion) => (&deletion.schema.name, Some(&deletion.schema)),
+            None => {
+                let table = &catalog.producers.get(&load)?.load.as_ref()?.table;
+                (table, catalog.table_at(table.as_str(), undone))
+            }
+        };
         // Nobody has rows of a reference table.
         let is_of_people = schema.is_none_or(|schema| schema.kind.is_of_people());
         let shards = catalog.shards.keys().copied().filter(|_| is_of_people);
@@ -145,17 +152,33 @@ impl Look {
             }
         }
         crash_point("undo.before_finish");
-        let (load, kept) = (self.load, self.kept.len() as u64);
-        let finish = Command::FinishUndo { load, kept };
-        let finished = propose_accepted(&context.raft, finish, None).await?;
+        let finished = self.finish(context).await?;
         crash_point("undo.after_finish");
-        context.people_left.set(load, 0);
+        context.people_left.set(self.load, 0);
         info!(
-            load = load.0,
-            log_index = finished.index.0,
+            load = self.load.0,
+            table = %self.table,
+            log_index = finished.0,
             "identity repair after an undo finished"
         );
         Ok(())
+    }
+
+    /// Records that the repair has finished. For a deleted table, this also removes its rows.
+    async fn finish(&self, context: &Context) -> Result<LogIndex> {
+        let (load, kept) = (self.load, self.kept.len() as u64);
+        let catalog = context.catalog();
+        if !catalog.table_deletions.contains_key(&load) {
+            let finish = Command::FinishUndo { load, kept };
+            return Ok(propose_accepted(&context.raft, finish, None).await?.index);
+        }
+        let change = PeopleChange::DropTable(DropTable {
+            deletion: load,
+            kept,
+            identifier_types: catalog.identifier_types_deleted_by(load),
+        });
+        let request = RequestId(format!("drop-table-{}", load.0));
+        Ok(context.sequencer.change(change, request).await?.index)
     }
 
     /// Merges that the load may have decided bring rows to people who are looked at.

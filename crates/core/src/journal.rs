@@ -70,6 +70,18 @@ pub struct ShardHeader {
     /// they were until here is there no longer.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reread: Vec<(i64, i64)>,
+    /// A step in the deletion of a table.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deletion: Option<DeletionStep>,
+}
+
+/// One of the two steps in which shards delete a table.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DeletionStep {
+    /// Its rows and dead letters no longer count. The rows stay stored for the identity repair.
+    Hide(Name),
+    /// Its rows are removed. Later rows under this name belong to a new table.
+    Drop(Name),
 }
 
 /// The rows of a load that is undone, on all shards: in every table but those about people
@@ -139,6 +151,8 @@ pub struct SectionParts {
     pub retracted: Option<Retraction>,
     /// Dead letters that were read again: [`ShardHeader::reread`].
     pub reread: Vec<(i64, i64)>,
+    /// A step in the deletion of a table.
+    pub deletion: Option<DeletionStep>,
 }
 
 /// A decoded section: the header and one stream per table.
@@ -156,6 +170,8 @@ pub struct ShardSection<'a> {
     pub retracted: Option<Retraction>,
     /// Dead letters that were read again: [`ShardHeader::reread`].
     pub reread: Vec<(i64, i64)>,
+    /// A step in the deletion of a table.
+    pub deletion: Option<DeletionStep>,
 }
 
 /// Bytes that are no section.
@@ -208,6 +224,7 @@ pub fn section_pieces(parts: &SectionParts) -> Vec<Cow<'_, [u8]>> {
         moved: directory(&parts.moved),
         retracted: parts.retracted.clone(),
         reread: parts.reread.clone(),
+        deletion: parts.deletion.clone(),
     });
     let length = (header.len() as u32).to_le_bytes().to_vec();
     let streams = parts.tables.iter().chain(&parts.moved);
@@ -253,6 +270,7 @@ pub fn decode_section(bytes: &[u8]) -> Result<ShardSection<'_>, Error> {
         moved,
         retracted: header.retracted,
         reread: header.reread,
+        deletion: header.deletion,
     })
 }
 
@@ -281,6 +299,7 @@ mod tests {
         let bytes = encode_section(&SectionParts {
             retracted: retracted.clone(),
             reread: vec![(3, 4)],
+            deletion: Some(DeletionStep::Hide(name("x"))),
             created,
             people: people.clone(),
             tables: vec![(name("events"), vec![1, 2, 3]), (name("x"), vec![])],
@@ -290,6 +309,7 @@ mod tests {
         assert_eq!((section.created, &section.people), (created, &people));
         assert_eq!(section.retracted, retracted);
         assert_eq!(section.reread, [(3, 4)]);
+        assert_eq!(section.deletion, Some(DeletionStep::Hide(name("x"))));
         assert_eq!(section.tables[0].1, [1, 2, 3]);
         assert_eq!(section.moved[0].1, [4]);
         for cut in 0..bytes.len() {

@@ -110,6 +110,9 @@ pub const SHARDS_DEFAULT: u16 = 4;
 /// Bytes of a name: tag, table, segment, column, identifier type.
 pub const NAME_BYTES_MAX: usize = 128;
 
+/// Stored columns of a table beyond which loads and streams add no more.
+pub const ADDED_COLUMNS_MAX: usize = 1_000;
+
 /// Bytes of a text of a category or of a set.
 pub const CATEGORY_BYTES_MAX: usize = 1_024;
 

@@ -165,6 +165,8 @@ impl ingest::ingest_service_server::IngestService for Fake {
                 table: request.table,
                 file: request.file,
                 file_bytes: request.file_bytes,
+                content: request.content,
+                mapping: request.mapping,
                 ..ingest::Load::default()
             },
             taken: Vec::new(),
@@ -283,6 +285,7 @@ impl ingest::ingest_service_server::IngestService for Fake {
         Ok(Response::new(ingest::AwaitMergesResponse {
             settled_log_index,
             pending: 0,
+            quarantined: None,
         }))
     }
 
@@ -362,6 +365,7 @@ impl catalog::catalog_service_server::CatalogService for Fake {
         Ok(Response::new(catalog::ApplyResponse {
             log_index: 7,
             changes,
+            warnings: Vec::new(),
         }))
     }
 
@@ -371,7 +375,49 @@ impl catalog::catalog_service_server::CatalogService for Fake {
     ) -> Result<Response<catalog::ListTablesResponse>, Status> {
         self.enter("list_tables")?;
         let tables = self.tables.lock().expect("not poisoned").clone();
-        Ok(Response::new(catalog::ListTablesResponse { tables }))
+        Ok(Response::new(catalog::ListTablesResponse {
+            tables,
+            deleted_tables: Vec::new(),
+        }))
+    }
+
+    async fn add_columns(
+        &self,
+        request: Request<catalog::AddColumnsRequest>,
+    ) -> Result<Response<catalog::AddColumnsResponse>, Status> {
+        self.enter("add_columns")?;
+        let request = request.into_inner();
+        let mut tables = self.tables.lock().expect("not poisoned");
+        let mut open = tables.iter_mut().filter(|table| table.add_columns);
+        let Some(table) = open.find(|table| table.name == request.table) else {
+            let message = "the table does not add columns automatically";
+            return Err(refused(ErrorKind::Invalid, message, None));
+        };
+        for column in request.columns {
+            if table.columns.iter().all(|known| known.name != column.name) {
+                table.columns.push(column);
+            }
+        }
+        Ok(Response::new(catalog::AddColumnsResponse {
+            table: Some(table.clone()),
+            log_index: 7,
+        }))
+    }
+
+    async fn delete_table(
+        &self,
+        request: Request<catalog::DeleteTableRequest>,
+    ) -> Result<Response<catalog::DeleteTableResponse>, Status> {
+        self.enter("delete_table")?;
+        let is_waiting = request.into_inner().log_index == 8;
+        Ok(Response::new(catalog::DeleteTableResponse {
+            log_index: 8,
+            finished_log_index: if is_waiting { 11 } else { 0 },
+            rows: 1_203,
+            people_removed: 40,
+            identifier_types: vec!["phone".to_owned()],
+            ..catalog::DeleteTableResponse::default()
+        }))
     }
 
     async fn list_identifier_types(
@@ -388,6 +434,7 @@ impl catalog::catalog_service_server::CatalogService for Fake {
                 region: "CN".to_owned(),
                 priority,
                 blocked: vec!["0".to_owned()],
+                ..catalog::IdentifierType::default()
             });
         Ok(Response::new(catalog::ListIdentifierTypesResponse {
             types: types.collect(),

@@ -12,6 +12,15 @@ use tagma_core::catalog::ManifestRef;
 use tagma_core::schema::TableSchema;
 use tagma_core::{ErrorKind, LogIndex, NodeId, ShardEpoch, ShardId};
 
+/// A table whose rows a shard may have to store.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredTable {
+    /// Its newest definition.
+    pub schema: TableSchema,
+    /// The index at which the previous table with its name was dropped, or 0.
+    pub generation: LogIndex,
+}
+
 /// Why a coordinator gave no answer that can be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
@@ -228,9 +237,9 @@ pub trait Home: Send + Sync + 'static {
     /// Unavailable where it does not answer.
     async fn tail(&self, coordinator: usize, from: TailFrom) -> Result<TailStream, HomeError>;
 
-    /// Every table declared so far. A table never changes once it is declared.
+    /// Every table declared so far, including deleted ones.
     ///
     /// # Errors
     /// Unavailable where nobody answers, Invalid from a coordinator of another cluster.
-    async fn tables(&self, cluster_id: &str) -> Result<Vec<TableSchema>, HomeError>;
+    async fn tables(&self, cluster_id: &str) -> Result<Vec<StoredTable>, HomeError>;
 }

@@ -14,7 +14,7 @@ pub use self::contact::Contact;
 pub use self::heartbeat::Heartbeats;
 pub use self::home::{
     Announcement, Beat, BeatAnswer, Home, HomeError, ManifestCommit, OwnedShard, Registration,
-    Role, ShardProgress, TailEntry, TailFrom, TailMessage, TailStream,
+    Role, ShardProgress, StoredTable, TailEntry, TailFrom, TailMessage, TailStream,
 };
 pub use self::owned::{Owned, Slot};
 pub use self::register::register;

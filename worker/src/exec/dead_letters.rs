@@ -53,6 +53,7 @@ impl Letters {
         let end = RowSeq::end_of(snapshot.index).0;
         let retracted = &snapshot.state.retracted;
         let batch = retracted.staying(batch.clone(), snapshot.index)?;
+        let batch = snapshot.state.deleted.staying_letters(batch)?;
         let batch = &snapshot.state.reread.staying(batch, snapshot.index)?;
         let seqs = numbers(batch, SEQ)?;
         let (tables, sources) = (texts(batch, TABLE)?, texts(batch, SOURCE)?);

@@ -7,6 +7,7 @@ use tagma_engine::{alive, eval};
 use tagma_sql::{BrokenOff, Late, everybody, person_rows};
 
 use super::run_tags;
+use super::snapshot::TableError;
 use super::stored_rows;
 use crate::tags;
 
@@ -47,6 +48,9 @@ pub enum Error {
     /// A zone is not known here.
     #[error("unknown time zone")]
     Zone(#[from] TimeError),
+    /// A table cannot be read.
+    #[error(transparent)]
+    Table(#[from] TableError),
     /// The answer cannot be written as Arrow.
     #[error("the result cannot be encoded")]
     Arrow(#[from] arrow::error::ArrowError),
@@ -87,6 +91,7 @@ impl Error {
             Self::Values(source) => source.kind(),
             Self::PersonRows(source) => source.kind(),
             Self::Everybody(source) => source.kind(),
+            Self::Table(source) => source.kind(),
             Self::Zone(_) => ErrorKind::Invalid,
             Self::Arrow(_) | Self::BrokenOff(_) => ErrorKind::Internal,
         }

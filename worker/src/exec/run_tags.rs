@@ -30,7 +30,7 @@ use super::given::by_given;
 use super::keep_last::keep_last;
 use super::packs::put;
 use super::rules::by_rules;
-use super::snapshot::Snapshot;
+use super::snapshot::{Snapshot, TableError};
 use super::tag_order::in_order;
 use crate::tags::Tags;
 
@@ -40,6 +40,9 @@ pub enum Error {
     /// A zone is not known here.
     #[error("the job uses an unknown time zone")]
     Zone(#[from] TimeError),
+    /// A table cannot be read.
+    #[error(transparent)]
+    Table(#[from] TableError),
     /// A tag's SQL failed.
     #[error("tag `{tag}` cannot be computed")]
     Tag {
@@ -109,6 +112,7 @@ impl Error {
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Zone(_) | Self::Circle { .. } => ErrorKind::Invalid,
+            Self::Table(source) => source.kind(),
             Self::Tag { source, .. } => source.kind(),
             Self::Values { source, .. } => source.kind(),
             Self::Rule { source, .. } => source.kind(),

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use tagma_core::job::ShardPlan;
-use tagma_core::schema::TableSchema;
+use tagma_core::schema::{Name, TableSchema};
 use tagma_core::segment::{Plan, TagSlot};
 use tagma_core::time::{self, TimeError, Zone};
-use tagma_core::{LogIndex, ShardId};
+use tagma_core::{ErrorKind, LogIndex, ShardId};
 use tagma_engine::eval::{Program, RowLeaves, Sections, ShardView};
 use tagma_engine::section::TagSection;
 use tagma_sql::TableAt;
@@ -16,6 +16,32 @@ use super::error::{Error, Result};
 use super::live::live_section;
 use crate::shard::ShardState;
 use crate::tags::Tags;
+
+/// Why a table cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub enum TableError {
+    /// Its zone is not known here.
+    #[error("unknown time zone")]
+    Zone(#[from] TimeError),
+    /// It was deleted after the index that is read.
+    #[error(
+        "table `{table}` was deleted at index {at}: use a later index, and run the tags that read \
+         it again"
+    )]
+    Deleted {
+        /// The table.
+        table: Name,
+        /// The index of the deletion.
+        at: LogIndex,
+    },
+}
+
+impl TableError {
+    /// What the caller should do.
+    pub fn kind(&self) -> ErrorKind {
+        ErrorKind::Invalid
+    }
+}
 
 /// One shard as of an index.
 #[derive(Debug, Clone)]
@@ -72,9 +98,23 @@ impl Snapshot {
     /// A table as the snapshot has it; `default` is the zone of one that names none.
     ///
     /// # Errors
-    /// Where the table's zone is unknown.
-    pub fn table(&self, schema: Arc<TableSchema>, default: Zone) -> Result<TableAt, TimeError> {
+    /// See [`TableError`].
+    pub fn table(&self, schema: Arc<TableSchema>, default: Zone) -> Result<TableAt, TableError> {
         self.table_since(schema, default, LogIndex::ZERO)
+    }
+
+    /// Checks that the table which had this name at `index` has not been deleted since.
+    pub(super) fn check_not_deleted(
+        &self,
+        table: &Name,
+        index: LogIndex,
+    ) -> Result<(), TableError> {
+        let at = self.state.deleted.hidden_at(table.as_str());
+        if at <= index {
+            return Ok(());
+        }
+        let table = table.clone();
+        Err(TableError::Deleted { table, at })
     }
 
     /// The same, with those rows alone that have come, or moved in, after `since`.
@@ -83,7 +123,8 @@ impl Snapshot {
         schema: Arc<TableSchema>,
         default: Zone,
         since: LogIndex,
-    ) -> Result<TableAt, TimeError> {
+    ) -> Result<TableAt, TableError> {
+        self.check_not_deleted(&schema.name, self.index)?;
         let zone = schema.timezone.as_deref().map_or(Ok(default), time::zone)?;
         let state = self.state.tables.get(&schema.name);
         let state = state.cloned().unwrap_or_default();

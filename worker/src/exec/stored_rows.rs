@@ -48,9 +48,15 @@ pub(super) fn there(
     let [_, seq, from, ..] = HIDDEN_COLUMNS;
     let (seqs, froms) = (numbers(&batch, seq)?, numbers(&batch, from)?);
     let (end, last_from) = (RowSeq::end_of(index).0, index.0.cast_signed());
+    let deleted = state.deleted.hidden_at(table);
+    let start = if (LogIndex(1)..=index).contains(&deleted) {
+        RowSeq::end_of(deleted).0
+    } else {
+        i64::MIN
+    };
     let is_there = (0..batch.num_rows()).map(|row| {
         let has_moved_in = froms.is_null(row) || froms.value(row) <= last_from;
-        Some(seqs.value(row) < end && has_moved_in)
+        Some((start..end).contains(&seqs.value(row)) && has_moved_in)
     });
     let there: BooleanArray = is_there.collect();
     match there.true_count() == batch.num_rows() {

@@ -123,12 +123,14 @@ async fn had_rows(
     let table = snapshot.state.tables.get(wanted.table.as_str());
     let table = table.cloned().unwrap_or_default();
     let before = LogIndex(undone.at.0.saturating_sub(1));
+    // A deletion covers every row of the table, also those of streams.
+    let is_deletion = snapshot.state.deleted.hidden_at(&wanted.table) == undone.at;
     let choose = |batch: RecordBatch| -> Result<Vec<i64>, ArrowError> {
         let batch = there(&snapshot.state, &wanted.table, batch, before)?;
         let [oneid, seq, ..] = HIDDEN_COLUMNS;
         let (oneids, seqs) = (numbers(&batch, oneid)?, numbers(&batch, seq)?);
         let rows = oneids.values().iter().zip(seqs.values());
-        let own = rows.filter(|(_, seq)| undone.has(**seq));
+        let own = rows.filter(|(_, seq)| is_deletion || undone.has(**seq));
         Ok(own.map(|(oneid, _)| *oneid).collect())
     };
     let mut people = BTreeSet::new();
@@ -144,7 +146,7 @@ async fn had_rows(
         for (number, section) in run.sections.iter().enumerate() {
             let concerned = section.oneid.max >= range.start
                 && section.oneid.min < range.end
-                && undone.overlaps(section.seq.min, section.seq.max);
+                && (is_deletion || undone.overlaps(section.seq.min, section.seq.max));
             if !concerned {
                 continue;
             }

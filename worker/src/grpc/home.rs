@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures::StreamExt;
-use tagma_core::schema::TableSchema;
 use tagma_core::{ErrorKind, LogIndex, NodeId, ShardEpoch};
 use tagma_proto::channel::{Connector, GrpcChannel, within_cluster};
 use tagma_proto::pb::catalog::v1 as catalog;
@@ -26,7 +25,7 @@ use super::lines::Lines;
 use super::tables;
 use crate::agent::{
     Announcement, Beat, BeatAnswer, Home, HomeError, ManifestCommit, OwnedShard, Registration,
-    TailEntry, TailFrom, TailMessage, TailStream,
+    StoredTable, TailEntry, TailFrom, TailMessage, TailStream,
 };
 
 /// A heartbeat that takes longer counts as unanswered.
@@ -251,9 +250,10 @@ impl Home for GrpcHome {
             .boxed())
     }
 
-    async fn tables(&self, cluster_id: &str) -> Result<Vec<TableSchema>, HomeError> {
+    async fn tables(&self, cluster_id: &str) -> Result<Vec<StoredTable>, HomeError> {
         let call = |channel| {
-            let request = timed(catalog::ListTablesRequest::default(), READ_TIMEOUT);
+            let request = catalog::ListTablesRequest { for_writing: true };
+            let request = timed(request, READ_TIMEOUT);
             async move {
                 CatalogServiceClient::new(within_cluster(channel, cluster_id))
                     .list_tables(request)
@@ -261,11 +261,14 @@ impl Home for GrpcHome {
             }
         };
         let answer = self.ask(READ_TIMEOUT, call).await?;
-        answer
-            .tables
-            .into_iter()
-            .map(|table| tables::schema(table).map_err(unreadable))
-            .collect()
+        let stored = |table: catalog::Table| {
+            Ok(StoredTable {
+                generation: LogIndex(table.generation),
+                schema: tables::schema(table).map_err(unreadable)?,
+            })
+        };
+        let all = answer.tables.into_iter().chain(answer.deleted_tables);
+        all.map(stored).collect()
     }
 }
 

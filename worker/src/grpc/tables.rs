@@ -28,6 +28,8 @@ pub(super) fn schema(table: pb::Table) -> Result<TableSchema, String> {
         // Whoever reads files looks at them.
         patterns: Vec::new(),
         sensitivity: Vec::new(),
+        display_names: Default::default(),
+        add_columns: false,
         key: table
             .key
             .iter()
@@ -103,6 +105,7 @@ mod tests {
             identifiers: vec![pb::IdentifierColumn {
                 r#type: "phone".to_owned(),
                 column: "mobile".to_owned(),
+                display_name: String::new(),
             }],
             timezone: String::new(),
             key: vec!["order_id".to_owned(), "line".to_owned()],

@@ -16,7 +16,7 @@ use tagma_sql::run::{self, EncodedRun, Partition, RunMeta, RunOptions, encode_ru
 use tagma_store::{Nonce, ObjectBuilder, ObjectKind, crash_point};
 
 use super::error::{Error, Result};
-use super::manifest::{Checkpoint, run_key};
+use super::manifest::{Checkpoint, Garbage, TableManifest, run_key};
 use super::partition;
 use super::state::{HotRows, ShardState};
 use super::upkeep::Upkeep;
@@ -99,7 +99,8 @@ async fn hot_parts(upkeep: &Upkeep, state: &ShardState) -> Result<Vec<Part>> {
             continue;
         }
         let home = (&upkeep.home, upkeep.cluster_id.as_str());
-        let schema = upkeep.schemas.of(home, name, &looks).await?;
+        let generation = state.deleted.dropped_at(name.as_str());
+        let schema = upkeep.schemas.of(home, name, generation, &looks).await?;
         let groups = group_by_size(&table.hot, upkeep.limits.run_bytes);
         parts.extend(groups.into_iter().map(|batches| Part {
             schema: schema.clone(),
@@ -195,6 +196,17 @@ fn checkpoint(
     manifest.departed = Arc::clone(&state.departed);
     manifest.retracted = Arc::clone(&state.retracted);
     manifest.reread = Arc::clone(&state.reread);
+    manifest.deleted = Arc::clone(&state.deleted);
+    let is_dropped = |table: &mut TableManifest| {
+        state.is_dropped_after(table.schema.name.as_str(), base.manifest.flushed)
+    };
+    let dropped = manifest.tables.extract_if(.., is_dropped);
+    let garbage = dropped.flat_map(|table| table.runs).map(|run| Garbage {
+        key: run.key,
+        bytes: run.bytes,
+        since: state.applied,
+    });
+    manifest.garbage.extend(garbage);
     for run in runs {
         manifest.table_mut(&run.schema).runs.push(run.meta.clone());
     }

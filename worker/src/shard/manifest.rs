@@ -24,6 +24,7 @@ use tagma_sql::run::RunMeta;
 use tagma_sql::tables::{Departed, Retracted};
 use tagma_store::{Nonce, ObjectBuilder, ObjectKind, ObjectReader};
 
+use super::deleted::DeletedTables;
 use super::error::{Error, Result};
 use super::reread::Reread;
 use super::state::{ShardState, TableState};
@@ -61,6 +62,9 @@ pub struct ShardManifest {
     /// can be read.
     #[serde(default, skip_serializing_if = "nothing_cleared")]
     pub cleared: LogIndex,
+    /// Tables that were deleted.
+    #[serde(default, skip_serializing_if = "nothing_deleted")]
+    pub deleted: Arc<DeletedTables>,
 }
 
 /// Manifests of shards that nothing ever left stay as they always were.
@@ -74,6 +78,10 @@ fn nothing_retracted(retracted: &Retracted) -> bool {
 
 fn nothing_reread(reread: &Reread) -> bool {
     reread.is_empty()
+}
+
+fn nothing_deleted(deleted: &DeletedTables) -> bool {
+    deleted.is_empty()
 }
 
 fn nothing_cleared(cleared: &LogIndex) -> bool {
@@ -123,6 +131,7 @@ impl Checkpoint {
             retracted: Arc::default(),
             reread: Arc::default(),
             cleared: LogIndex::ZERO,
+            deleted: Arc::default(),
         };
         Self {
             manifest,
@@ -179,6 +188,7 @@ impl Checkpoint {
             departed: Arc::clone(&self.manifest.departed),
             retracted: Arc::clone(&self.manifest.retracted),
             reread: Arc::clone(&self.manifest.reread),
+            deleted: Arc::clone(&self.manifest.deleted),
             ordinals: self.manifest.ordinals,
             unflushed: 0,
             tables: tables.collect::<BTreeMap<_, _>>(),

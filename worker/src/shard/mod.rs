@@ -11,6 +11,7 @@ mod clean;
 mod commit;
 mod compaction;
 mod compaction_memory;
+mod deleted;
 mod error;
 mod expiry;
 mod flush;

@@ -9,17 +9,18 @@ use std::sync::Arc;
 
 use arrow::datatypes::{Schema, SchemaRef};
 use parking_lot::Mutex;
+use tagma_core::LogIndex;
 use tagma_core::journal::BUILT_IN;
 use tagma_core::schema::{Column, HIDDEN_COLUMNS, Name, TableKind, TableSchema};
 use tagma_sql::column_type;
 
 use super::error::{Error, Result};
-use crate::agent::Home;
+use crate::agent::{Home, StoredTable};
 
-/// The tables known so far.
+/// The tables known so far, by name and generation.
 #[derive(Debug, Default)]
 pub struct Schemas {
-    known: Mutex<BTreeMap<Name, TableSchema>>,
+    known: Mutex<BTreeMap<(Name, LogIndex), TableSchema>>,
 }
 
 /// Whether a table is one that every cluster has.
@@ -37,6 +38,7 @@ impl Schemas {
         &self,
         (home, cluster_id): (&Arc<dyn Home>, &str),
         table: &Name,
+        generation: LogIndex,
         rows: &[SchemaRef],
     ) -> Result<TableSchema> {
         if is_built_in(table) {
@@ -44,15 +46,16 @@ impl Schemas {
             return built_in(table, &first.unwrap_or_else(|| Arc::new(Schema::empty())));
         }
         let holds = |schema: &&TableSchema| rows.iter().all(|rows| holds(schema, rows));
-        if let Some(schema) = self.known.lock().get(table).filter(holds) {
+        let key = (table.clone(), generation);
+        if let Some(schema) = self.known.lock().get(&key).filter(holds) {
             return Ok(schema.clone());
         }
         let declared = home.tables(cluster_id).await.map_err(Error::Tables)?;
         let mut known = self.known.lock();
-        for schema in declared {
-            known.insert(schema.name.clone(), schema);
+        for StoredTable { schema, generation } in declared {
+            known.insert((schema.name.clone(), generation), schema);
         }
-        let declared = known.get(table).filter(holds);
+        let declared = known.get(&key).filter(holds);
         declared.cloned().ok_or_else(|| Error::UnknownTable {
             table: table.to_string(),
         })
@@ -98,6 +101,8 @@ pub fn built_in(table: &Name, rows: &Schema) -> Result<TableSchema> {
         keep_ids: false,
         patterns: Vec::new(),
         sensitivity: Vec::new(),
+        display_names: Default::default(),
+        add_columns: false,
         key: Vec::new(),
         version: None,
     })
@@ -126,7 +131,11 @@ mod tests {
         let narrow = rows(&[("amount", DataType::Int64)]);
         let wide = rows(&[("amount", DataType::Decimal128(21, 2))]);
         let longer = rows(&[("amount", DataType::Int64), ("city", DataType::Utf8)]);
-        let of = async |rows: &[SchemaRef]| schemas.of((&home, "c"), &name("orders"), rows).await;
+        let table = name("orders");
+        let of = async |rows: &[SchemaRef]| {
+            let first = LogIndex::ZERO;
+            schemas.of((&home, "c"), &table, first, rows).await
+        };
         let first = of(std::slice::from_ref(&narrow)).await.expect("known");
         assert_eq!(first, orders());
         for ahead in [&wide, &longer] {
@@ -144,5 +153,7 @@ mod tests {
         );
         let newest = of(&[narrow, wide, longer]).await.expect("declared");
         assert_eq!(newest, evolved);
+        let recreated = schemas.of((&home, "c"), &table, LogIndex(9), &[]).await;
+        recreated.expect_err("a deleted table's schema is not that of the next one");
     }
 }

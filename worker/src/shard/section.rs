@@ -12,7 +12,7 @@ use arrow::datatypes::{DataType, Field, Int64Type, Schema};
 use arrow::error::ArrowError;
 use tagma_core::catalog::CreatedPeople;
 use tagma_core::id::RowSeq;
-use tagma_core::journal::{self, PeopleMoves, Retraction, decode_section};
+use tagma_core::journal::{self, DeletionStep, PeopleMoves, Retraction, decode_section};
 use tagma_core::schema::{HIDDEN_COLUMNS, Name};
 use tagma_core::{ErrorKind, LogIndex, OneId, ShardId};
 use tagma_sql::{hidden_data_type, ipc_batches};
@@ -34,6 +34,8 @@ pub struct Section {
     pub retracted: Option<Retraction>,
     /// Dead letters that were read again, as half-open ranges of `_seq`.
     pub reread: Vec<(i64, i64)>,
+    /// A step in the deletion of a table.
+    pub deletion: Option<DeletionStep>,
 }
 
 /// Why bytes are no section of the shard.
@@ -114,6 +116,7 @@ pub(super) fn decode(
         tables: Vec::with_capacity(outline.tables.len()),
         retracted: outline.retracted,
         reread: outline.reread,
+        deletion: outline.deletion,
     };
     let new = outline
         .tables

@@ -8,13 +8,14 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use tagma_core::catalog::CreatedPeople;
-use tagma_core::journal::{DEAD_LETTERS, PeopleMoves};
+use tagma_core::journal::{DEAD_LETTERS, DeletionStep, PeopleMoves};
 use tagma_core::schema::Name;
 use tagma_core::{LogIndex, OneId, Ordinal, ShardId, known_bug};
 use tagma_engine::alive::LiveBitmap;
 use tagma_sql::run::RunMeta;
 use tagma_sql::tables::{Departed, Left, Retracted};
 
+use super::deleted::DeletedTables;
 use super::manifest::ShardManifest;
 use super::reread::Reread;
 use super::section::Section;
@@ -56,6 +57,8 @@ pub struct ShardState {
     pub retracted: Arc<Retracted>,
     /// Dead letters that are not what they were from some index on.
     pub reread: Arc<Reread>,
+    /// Tables that were deleted.
+    pub deleted: Arc<DeletedTables>,
     /// Ordinals given so far: the next person's.
     pub ordinals: Ordinal,
     /// Entries with something for the shard that are not flushed.
@@ -140,6 +143,12 @@ impl ShardState {
         if !section.reread.is_empty() {
             Arc::make_mut(&mut next.reread).add(index, section.reread);
         }
+        if let Some(step) = section.deletion {
+            if let DeletionStep::Drop(table) = &step {
+                next.tables.remove(table);
+            }
+            Arc::make_mut(&mut next.deleted).record(index, step);
+        }
         for (name, rows) in section.tables {
             let table = next.tables.entry(name).or_default();
             Arc::make_mut(table).hot.push(Arc::new(rows));
@@ -214,6 +223,11 @@ impl ShardState {
         }
     }
 
+    /// Whether runs of `table` that were flushed up to an index belong to a deleted table.
+    pub fn is_dropped_after(&self, table: &str, flushed: LogIndex) -> bool {
+        self.deleted.dropped_at(table) > flushed
+    }
+
     /// The state after learning that nothing else comes up to `through`.
     pub fn through(&self, through: LogIndex) -> Self {
         Self {
@@ -231,6 +245,9 @@ impl ShardState {
     ) -> Self {
         let mut next = self.clone();
         for (name, table) in &mut next.tables {
+            if self.is_dropped_after(name.as_str(), flushed) {
+                continue;
+            }
             let new = runs.get(name).map_or(&[][..], Vec::as_slice);
             if new.is_empty() && table.hot.first().is_none_or(|hot| hot.index > flushed) {
                 continue;
@@ -255,6 +272,9 @@ impl ShardState {
             table.runs.clear();
         }
         for table in &manifest.tables {
+            if self.is_dropped_after(table.schema.name.as_str(), manifest.flushed) {
+                continue;
+            }
             let runs = table.runs.iter().cloned().map(Arc::new);
             let known = next.tables.entry(table.schema.name.clone()).or_default();
             Arc::make_mut(known).runs = runs.collect();
@@ -269,6 +289,9 @@ impl ShardState {
     /// The state in which `new` stand for the runs of `table` with the keys `old`.
     pub fn with_rewritten(&self, table: &str, old: &[String], new: Vec<RunMeta>) -> Self {
         let mut next = self.clone();
+        if self.is_dropped_after(table, self.flushed) {
+            return next;
+        }
         if let Some(table) = next.tables.get_mut(table) {
             let table = Arc::make_mut(table);
             table.runs.retain(|run| !old.contains(&run.key));

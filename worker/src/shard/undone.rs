@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use tagma_core::journal::is_about_people;
+use tagma_core::journal::{DEAD_LETTERS, is_about_people};
 use tagma_sql::run::RunMeta;
 
 use super::error::Result;
@@ -25,11 +25,15 @@ pub async fn drop_undone(upkeep: &mut Upkeep) -> Result<bool> {
         return Ok(false);
     }
     let undone = Arc::new(manifest.retracted.between(manifest.cleared, through));
-    let may_hold = |run: &&RunMeta| {
-        run.seq()
-            .is_some_and(|seq| undone.overlaps(seq.min, seq.max))
-    };
+    let deleted = Arc::clone(&manifest.deleted);
+    // Dead letters of a deleted table's streams are in no range: they are found by its name.
+    let has_deleted = deleted.has_between(manifest.cleared, through);
     let runs_of = |table: &TableManifest| {
+        let by_name = has_deleted && table.schema.name.as_str() == DEAD_LETTERS;
+        let may_hold = |run: &&RunMeta| {
+            let seq = run.seq();
+            by_name || seq.is_some_and(|seq| undone.overlaps(seq.min, seq.max))
+        };
         let runs = table.runs.iter().filter(may_hold).cloned().map(Arc::new);
         (table.schema.clone(), runs.collect::<Vec<_>>())
     };
@@ -55,8 +59,14 @@ pub async fn drop_undone(upkeep: &mut Upkeep) -> Result<bool> {
     for (schema, old) in tables {
         let mut new = Vec::with_capacity(old.len());
         for run in &old {
-            let undone = Arc::clone(&undone);
-            let stays = move |batch| undone.staying(batch, through);
+            let (undone, deleted) = (Arc::clone(&undone), Arc::clone(&deleted));
+            let has_letters = schema.name.as_str() == DEAD_LETTERS;
+            let stays = move |mut batch| {
+                if has_letters {
+                    batch = deleted.staying_letters(batch)?;
+                }
+                undone.staying(batch, through)
+            };
             let written = rewrite(upkeep, &schema, run, stays).await;
             let written = or_take_back(upkeep, &put, written).await?;
             put.extend(written.iter().map(|run| run.key.clone()));

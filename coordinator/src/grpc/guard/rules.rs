@@ -108,6 +108,8 @@ const RULES: &[Rule] = rules! {
         ListTables ListIdentifierTypes ListSegments => Needs(&[Browse]), None;
         Plan => Needs(&[Browse, Count]), Some(Category::View);
         Apply => Needs(&[Browse]), Some(Category::Change);
+        AddColumns => Needs(&[Load]), Some(Category::Change);
+        DeleteTable => Needs(&[Define, Load]), Some(Category::Change);
         DeleteSegment => Needs(&[DefineSegments]), Some(Category::Change);
     }
     "tagma.tag.v1.TagService" {

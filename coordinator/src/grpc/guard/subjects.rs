@@ -23,9 +23,13 @@ macro_rules! note_fields {
 /// Adds what a request or response is about to the caller's audit record.
 pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
     note_fields! { caller, message;
+        catalog::AddColumnsRequest => table;
+        catalog::AddColumnsResponse => log_index;
         catalog::ApplyRequest => prune;
         catalog::ApplyResponse => log_index;
         catalog::DeleteSegmentRequest => name;
+        catalog::DeleteTableRequest => name;
+        catalog::DeleteTableResponse => log_index;
         cluster::AddCoordinatorRequest => address learner replaces;
         cluster::BeginBackupResponse => backup;
         cluster::DrainWorkerRequest => worker undo;

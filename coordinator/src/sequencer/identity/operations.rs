@@ -8,8 +8,10 @@ use std::collections::BTreeMap;
 use arrow::{array::RecordBatch, error::ArrowError, ipc::writer::StreamWriter};
 use tagma_core::{
     ErrorKind, OneId, ShardId, Term,
-    catalog::{Catalog, PeopleList, PeopleOperation, ProducerId},
-    journal::{IDENTITIES, MERGES, Retraction, SectionParts},
+    catalog::{
+        Catalog, DeleteTable, DropTable, PeopleList, PeopleOperation, ProducerId, TableDeletion,
+    },
+    journal::{DeletionStep, IDENTITIES, MERGES, Retraction, SectionParts},
     limits::ORIGINS_PER_UNMERGE,
     schema::Name,
 };
@@ -37,6 +39,10 @@ pub(crate) enum PeopleChange {
     Release(NamedIdentifier),
     /// A load is undone: its rows are nobody's.
     Retract(ProducerId),
+    /// A table is deleted: its rows no longer count.
+    DeleteTable(DeleteTable),
+    /// The rows of a deleted table are removed.
+    DropTable(DropTable),
 }
 
 /// A person, by whatever name.
@@ -91,6 +97,12 @@ pub(in crate::sequencer) fn build_change(
             (layer, PeopleOperation::Release, BTreeMap::new())
         }
         PeopleChange::Retract(load) => retract(catalog, *load)?,
+        PeopleChange::DeleteTable(delete) => delete_table(catalog, delete, place.1)?,
+        PeopleChange::DropTable(step) => drop_table(catalog, step)?,
+    };
+    let layer = match undone_loads(change, catalog).as_slice() {
+        [] => layer,
+        loads => operate::release_shared(map, loads).map_err(|error| refused(&error, None))?,
     };
     let mut built = BuiltPeople::new(place, layer, &sections);
     if let PeopleOperation::Merge { loser, .. } = operation {
@@ -98,6 +110,19 @@ pub(in crate::sequencer) fn build_change(
     }
     built.entry.operation = Some(operation);
     Ok(built)
+}
+
+/// The loads whose rows a change retracts. The values that they quarantined are released, which is
+/// all that such a change does to the identity map.
+fn undone_loads(change: &PeopleChange, catalog: &Catalog) -> Vec<u64> {
+    match change {
+        PeopleChange::Retract(load) => vec![load.0],
+        PeopleChange::DeleteTable(delete) => catalog
+            .loads_of(&delete.table)
+            .map(|(id, _)| id.0)
+            .collect(),
+        _ => Vec::new(),
+    }
 }
 
 fn merge(map: &IdentityMap, a: &NamedPerson, b: &NamedPerson) -> Result<Parts> {
@@ -184,6 +209,40 @@ fn retract(catalog: &Catalog, load: ProducerId) -> Result<Parts> {
     };
     let sections = catalog.shards.keys().map(|shard| (*shard, section.clone()));
     let operation = PeopleOperation::Retract { load };
+    Ok((Layer::default(), operation, sections.collect()))
+}
+
+/// Every shard hides the table. The rows of its loads are retracted too, which covers what they
+/// added to built-in tables.
+fn delete_table(catalog: &Catalog, delete: &DeleteTable, chain: u64) -> Result<Parts> {
+    catalog.check_deletable(delete)?;
+    let loads = catalog.loads_of(&delete.table);
+    let rows = loads.flat_map(|(_, load)| load.rows_at.iter().flatten().copied());
+    let mut rows: Vec<(i64, i64)> = rows.collect();
+    rows.sort_unstable();
+    let load = TableDeletion::id(chain);
+    let section = SectionParts {
+        retracted: Some(Retraction { load, rows }),
+        deletion: Some(DeletionStep::Hide(delete.table.clone())),
+        ..SectionParts::default()
+    };
+    let sections = catalog.shards.keys().map(|shard| (*shard, section.clone()));
+    let operation = PeopleOperation::DeleteTable(Box::new(delete.clone()));
+    Ok((Layer::default(), operation, sections.collect()))
+}
+
+fn drop_table(catalog: &Catalog, step: &DropTable) -> Result<Parts> {
+    let deletion = catalog.table_deletions.get(&step.deletion);
+    let Some(deletion) = deletion.filter(|deletion| deletion.undone.settled.is_none()) else {
+        let message = "the deletion of the table has already finished";
+        return Err(Error::new(ErrorKind::Conflict, message));
+    };
+    let section = SectionParts {
+        deletion: Some(DeletionStep::Drop(deletion.schema.name.clone())),
+        ..SectionParts::default()
+    };
+    let sections = catalog.shards.keys().map(|shard| (*shard, section.clone()));
+    let operation = PeopleOperation::DropTable(step.clone());
     Ok((Layer::default(), operation, sections.collect()))
 }
 

@@ -51,11 +51,17 @@ impl TermLoop<'_> {
             return Ok(());
         }
         let catalog = self.sequencer.raft.catalog();
+        let deletes_table = matches!(change, PeopleChange::DeleteTable(_));
         self.stage_people(
             move |map, place| build_change(&change, &catalog, map, place).map(Some),
             Waiting::Change(request, reply),
         )
-        .await
+        .await?;
+        if deletes_table {
+            // Later writes must be checked against a catalog without the table.
+            self.drain().await?;
+        }
+        Ok(())
     }
 
     /// What came of a request that was carried out before.

@@ -23,6 +23,8 @@ pub(in crate::sequencer) fn write(producer: u64, sequence: u64, bytes: usize) ->
         keep_ids: false,
         patterns: Vec::new(),
         sensitivity: Vec::new(),
+        display_names: Default::default(),
+        add_columns: false,
         key: Vec::new(),
         version: None,
     };

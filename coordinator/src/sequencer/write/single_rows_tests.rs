@@ -38,6 +38,8 @@ fn table() -> TableSchema {
         keep_ids: false,
         patterns: Vec::new(),
         sensitivity: Vec::new(),
+        display_names: Default::default(),
+        add_columns: false,
         key: Vec::new(),
         version: None,
     }

@@ -8,14 +8,12 @@ use std::{
 use tagma_core::{
     ErrorKind, LogIndex,
     access::Permission,
-    catalog::{
-        ApplyDocuments, Catalog, Change, Command, DataObject, DefinitionRef, History, RequestId,
-    },
+    catalog::{ApplyDocuments, Catalog, Change, Command, DataObject, DefinitionRef, RequestId},
     schema::{ColumnType, IdentifierType, Name, TableSchema},
     segment::{Expr, SegmentDefinition, bind},
 };
 
-use super::staged::StagedCatalog;
+use super::{add_columns::keep_added_columns, staged::StagedCatalog};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -32,10 +30,13 @@ pub(crate) struct DeclaredTable {
     pub(crate) first_types: BTreeMap<Name, ColumnType>,
     /// Rows that ever came to it.
     pub(crate) rows: u64,
+    /// See [`Catalog::table_generation`].
+    pub(crate) generation: LogIndex,
 }
 
 impl DeclaredTable {
-    fn new(history: &History<TableSchema>, rows: u64) -> Option<Self> {
+    pub(super) fn of(catalog: &Catalog, name: &Name) -> Option<Self> {
+        let history = catalog.tables.get(name)?;
         let schema = history.current()?.clone();
         let mut first_types = BTreeMap::new();
         for version in history.iter().filter_map(|(_, version)| version) {
@@ -47,7 +48,8 @@ impl DeclaredTable {
         Some(Self {
             schema,
             first_types,
-            rows,
+            rows: catalog.rows_of(name).rows,
+            generation: catalog.table_generation(name, catalog.applied),
         })
     }
 }
@@ -63,7 +65,7 @@ impl CatalogService {
         Self { context }
     }
 
-    /// Takes definitions, all or none.
+    /// Applies definitions, all or none. Returns the index, the changes and any warnings.
     ///
     /// # Errors
     /// Invalid with everything that is wrong, and the catalog's refusals.
@@ -71,9 +73,9 @@ impl CatalogService {
         &self,
         drafts: Drafts,
         request: Option<RequestId>,
-    ) -> Result<(LogIndex, Vec<Change>)> {
+    ) -> Result<(LogIndex, Vec<Change>, Vec<String>)> {
         let prunes = drafts.prunes;
-        let mut documents = drafts.read()?;
+        let mut documents = drafts.read(&self.context).await?;
         self.context.leads().await;
         self.context.room.check()?;
         let view = self.context.view().await;
@@ -82,13 +84,15 @@ impl CatalogService {
         if prunes {
             view.whole().prune(&mut documents);
         }
+        keep_added_columns(view.whole(), &mut documents);
         documents.checked = Some(view.whole().applied);
         self.context.protect_scopes_from(&view, &documents).await?;
-        self.check(&view, &documents).await?;
+        let warnings = self.check(&view, &documents).await?;
         self.context.reaches(documents.level()).await;
         let request =
             request.unwrap_or_else(|| RequestId(format!("apply-{}", tagma_store::Nonce::random())));
-        self.context.sequencer.define(documents, request).await
+        let (index, changes) = self.context.sequencer.define(documents, request).await?;
+        Ok((index, changes, warnings))
     }
 
     /// Tables as they are now, by name. `for_writing`: with the columns that the caller may not
@@ -104,12 +108,26 @@ impl CatalogService {
         } else {
             self.context.listed_catalog().await
         };
-        let tables = catalog.tables.iter();
-        let declared = tables.filter_map(|(name, history)| {
-            let rows = catalog.rows_of(name).rows;
-            DeclaredTable::new(history, rows)
-        });
+        let names = catalog.tables.keys();
+        let declared = names.filter_map(|name| DeclaredTable::of(&catalog, name));
         Ok(declared.collect())
+    }
+
+    /// The last definitions of deleted tables, oldest first.
+    ///
+    /// # Errors
+    /// PermissionDenied.
+    pub(crate) fn deleted_tables(&self) -> Result<Vec<DeclaredTable>> {
+        self.context.caller.require(Permission::Load)?;
+        let catalog = self.context.catalog();
+        let deletions = catalog.table_deletions.values();
+        let deleted = deletions.map(|deletion| DeclaredTable {
+            schema: deletion.schema.clone(),
+            first_types: BTreeMap::new(),
+            rows: deletion.rows,
+            generation: catalog.table_generation(&deletion.schema.name, deletion.undone.index),
+        });
+        Ok(deleted.collect())
     }
 
     /// Identifier types as they are now, strongest first, then by name.
@@ -123,6 +141,7 @@ impl CatalogService {
             Arc::make_mut(&mut catalog).mask_blocked_values();
         }
         let mut types: Vec<IdentifierType> = catalog.identifiers.values().cloned().collect();
+        types.retain(|declared| !catalog.deleted_identifiers.contains(&declared.name));
         types.sort_by_key(|declared| declared.priority);
         Ok(types)
     }
@@ -163,20 +182,29 @@ impl CatalogService {
     }
 
     /// Checks what needs the definitions of others: names and types in segments, SQL of tags.
+    /// Returns the warnings about that SQL.
     ///
     /// # Errors
     /// Invalid with everything that is wrong.
-    pub(super) async fn check(&self, view: &View, documents: &ApplyDocuments) -> Result<()> {
-        self.check_against(view.visible(), documents).await?;
+    pub(super) async fn check(
+        &self,
+        view: &View,
+        documents: &ApplyDocuments,
+    ) -> Result<Vec<String>> {
+        let warnings = self.check_against(view.visible(), documents).await?;
         if view.hides_anything() && self.check_against(view.whole(), documents).await.is_err() {
             let message =
                 "these documents conflict with other definitions: ask an admin to apply them";
             return Err(Error::new(ErrorKind::Invalid, message));
         }
-        Ok(())
+        Ok(warnings)
     }
 
-    async fn check_against(&self, catalog: &Catalog, documents: &ApplyDocuments) -> Result<()> {
+    pub(super) async fn check_against(
+        &self,
+        catalog: &Catalog,
+        documents: &ApplyDocuments,
+    ) -> Result<Vec<String>> {
         let catalog = catalog.without(&documents.removed);
         let zone = self.context.cluster()?.zone;
         let staged = StagedCatalog::new(&catalog, documents, &zone);
@@ -190,9 +218,11 @@ impl CatalogService {
                 wrong.push(format!("segment `{}`: {told}", segment.name));
             }
         }
+        let mut warnings = Vec::new();
         for tag in &documents.tags {
-            if let Err(error) = staged.check_tag(self.context.sql.sql(), tag).await {
-                wrong.push(format!("tag `{}`: {error}", tag.name));
+            match staged.check_tag(self.context.sql.sql(), tag).await {
+                Ok(found) => warnings.extend(found),
+                Err(error) => wrong.push(format!("tag `{}`: {error}", tag.name)),
             }
         }
         for template in &documents.templates {
@@ -206,7 +236,7 @@ impl CatalogService {
         let missed = missed(&documents.removed, &wrong);
         wrong.extend(missed);
         match wrong.is_empty() {
-            true => Ok(()),
+            true => Ok(warnings),
             false => Err(Error::new(ErrorKind::Invalid, wrong.join("\n"))),
         }
     }
@@ -276,7 +306,7 @@ fn missed(removed: &[DefinitionRef], wrong: &[String]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use tagma_core::catalog::Catalog;
+    use tagma_core::catalog::{Catalog, History};
 
     use super::*;
     use crate::testing::documents;

@@ -1,8 +1,10 @@
 //! Definitions: listing, planning and applying documents.
 
+mod add_columns;
 pub(super) mod definitions;
 pub(super) mod drafts;
 pub(super) mod plan;
 pub(super) mod segment_draft;
 pub(super) mod sql_dependencies;
 pub(super) mod staged;
+pub(super) mod table_deletion;

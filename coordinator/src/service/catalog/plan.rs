@@ -57,6 +57,8 @@ pub(crate) struct Planned {
     pub(crate) as_of: AsOf,
     /// People in all.
     pub(crate) population: u64,
+    /// Warnings about the SQL of the tags in the documents.
+    pub(crate) warnings: Vec<String>,
 }
 
 /// Whom a segment would gain and lose.
@@ -91,7 +93,7 @@ impl CatalogService {
     /// Those of applying the same; Unavailable where the newest index is not served in time.
     pub(crate) async fn plan(&self, drafts: Drafts, mut extent: PlanExtent) -> Result<Planned> {
         let prunes = drafts.prunes;
-        let mut documents = drafts.read()?;
+        let mut documents = drafts.read(&self.context).await?;
         self.context.in_touch()?;
         // What is told to go is all that goes upon these definitions, and upon no newer ones.
         let view = self.context.view().await;
@@ -104,7 +106,8 @@ impl CatalogService {
         if prunes {
             catalog.prune(&mut documents);
         }
-        self.check(&view, &documents).await?;
+        super::add_columns::keep_added_columns(catalog, &mut documents);
+        let warnings = self.check(&view, &documents).await?;
         let zone = self.context.cluster()?.zone;
         let rest = catalog.without(&documents.removed);
         let sql = self.sql_reads(&rest, &documents, &zone).await;
@@ -136,6 +139,7 @@ impl CatalogService {
             as_of: comparison.point.as_of,
             population: comparison.population().await?,
             changes: preview.changes,
+            warnings,
         })
     }
 

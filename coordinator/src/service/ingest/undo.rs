@@ -3,7 +3,10 @@
 //! Owns how many people are still to be looked at, for whoever waits. Settling is
 //! `tasks::settle_undone`'s, and goes on whether or not anybody does.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use parking_lot::Mutex;
 use tagma_core::{
@@ -34,7 +37,8 @@ impl UndoProgress {
         };
     }
 
-    fn of(&self, load: ProducerId) -> Option<u64> {
+    /// People who are left; `None` if the repair has not started or has finished.
+    pub(crate) fn of(&self, load: ProducerId) -> Option<u64> {
         self.0.lock().get(&load).copied()
     }
 }
@@ -86,7 +90,7 @@ impl IngestService {
             )
         };
         let undone = self.undone(id).ok_or_else(vanished)?;
-        let mut loads = self.list_loads()?.into_iter();
+        let mut loads = self.list_loads(&BTreeSet::new())?.into_iter();
         let load = loads.find(|load| load.state.producer == id);
         Ok(UndoneLoad {
             load: load.ok_or_else(vanished)?,

@@ -25,6 +25,12 @@ calls! {
     /// Lists tables.
     list_tables: CatalogServiceClient.list_tables(catalog::ListTablesRequest)
         -> catalog::ListTablesResponse;
+    /// Adds the columns that a table does not have yet.
+    add_columns: CatalogServiceClient.add_columns(catalog::AddColumnsRequest)
+        -> catalog::AddColumnsResponse;
+    /// Deletes a table and waits some seconds for the identity repair; retried with `request_id`.
+    delete_table: CatalogServiceClient.delete_table(catalog::DeleteTableRequest)
+        -> catalog::DeleteTableResponse;
     /// Lists identifier types.
     list_identifier_types:
         CatalogServiceClient.list_identifier_types(catalog::ListIdentifierTypesRequest)

@@ -9,6 +9,7 @@ use super::{
     command::CreatedPeople,
     objects::{ObjectRef, SectionRef},
     state::{ProducerId, ReresolvedPeople, SettledPeople},
+    table_deletion::{DeleteTable, DropTable},
 };
 use crate::id::{LogIndex, OneId, PeopleList, ShardId};
 
@@ -126,6 +127,10 @@ pub enum PeopleOperation {
         /// The load.
         load: ProducerId,
     },
+    /// A table is deleted: its rows no longer count.
+    DeleteTable(Box<DeleteTable>),
+    /// Identities are repaired after a table was deleted, and its rows are removed.
+    DropTable(DropTable),
     /// Some people are as if an undone load had never been.
     Settle {
         /// The load; its undoing must be pending.

@@ -64,6 +64,15 @@ impl TagState {
     }
 }
 
+/// The label that a tag's retained versions have inherited from tables that were deleted since.
+fn deleted_label(catalog: &Catalog, name: &Name, tag: &TagState) -> Label {
+    let has_version_before = |index| tag.versions.iter().any(|one| one.source_index < index);
+    let deletions = catalog.table_deletions.values();
+    let read = deletions.filter(|deletion| has_version_before(deletion.undone.index));
+    let labels = read.filter_map(|deletion| deletion.tag_labels.get(name).copied());
+    labels.fold(Label::LOWEST, Label::join)
+}
+
 impl Lineage {
     /// The lineage of a catalog. `sql` has the inputs of tag SQL, by its text.
     pub fn of(catalog: &Catalog, sql: &BTreeMap<String, SqlReads>) -> Self {
@@ -85,7 +94,8 @@ impl Lineage {
             let definitions = tag.retained_definitions();
             let inputs = definitions.flat_map(|tag| lineage.read_by_tag(tag, sql));
             let inputs = inputs.collect();
-            lineage.add(DataObject::Tag(name.clone()), tag.declared_label(), inputs);
+            let label = tag.declared_label().join(deleted_label(catalog, name, tag));
+            lineage.add(DataObject::Tag(name.clone()), label, inputs);
         }
         for (name, segment) in &catalog.segments {
             let inputs = lineage.read_by_all(segment.values().map(|segment| &segment.expr));
@@ -129,8 +139,31 @@ impl Lineage {
     /// Everything that an expression reads, directly or indirectly. A display name also counts as
     /// a tag of that name, because such a tag would take its place.
     pub fn upstream(&self, expr: &Expr) -> BTreeSet<DataObject> {
+        self.with_inputs(Vec::from_iter(self.read_by_all([expr])))
+    }
+
+    /// The labels of the tags whose retained definitions read a table, directly or indirectly.
+    pub fn tags_reading(&self, table: &Name) -> BTreeMap<Name, Label> {
+        let is_table = |object: &DataObject| match object {
+            DataObject::Rows(name) | DataObject::Table(name) | DataObject::Column(name, _) => {
+                name == table
+            }
+            _ => false,
+        };
+        let mut tags = BTreeMap::new();
+        for (object, label) in &self.labels {
+            if let DataObject::Tag(name) = object
+                && self.with_inputs(vec![object.clone()]).iter().any(is_table)
+            {
+                tags.insert(name.clone(), *label);
+            }
+        }
+        tags
+    }
+
+    /// The given objects and everything that they read, directly or indirectly.
+    fn with_inputs(&self, mut open: Vec<DataObject>) -> BTreeSet<DataObject> {
         let mut found = BTreeSet::new();
-        let mut open = Vec::from_iter(self.read_by_all([expr]));
         while let Some(object) = open.pop() {
             if found.insert(object.clone()) {
                 open.extend(self.inputs.get(&object).into_iter().flatten().cloned());

@@ -28,6 +28,7 @@ mod readers;
 mod scaling;
 mod skipped;
 mod state;
+mod table_deletion;
 mod tag_lives;
 mod visible;
 mod worker;
@@ -60,6 +61,7 @@ pub use self::state::{
     Published, Recorded, Reresolution, ReresolvedPeople, RowCount, RunEnd, SettledPeople,
     TagFailure, TagState, Undone,
 };
+pub use self::table_deletion::{DeleteTable, DropTable, TableDeletion};
 pub use self::worker::{Assignment, ShardPlacement, Worker, WorkerState};
 pub use crate::id::PeopleList;
 

@@ -114,6 +114,16 @@ impl Readers {
 }
 
 impl Catalog {
+    /// The definitions that read a table directly. `sql` has the inputs of tag SQL.
+    pub fn table_readers(
+        &self,
+        table: &Name,
+        sql: &BTreeMap<Name, SqlReads>,
+    ) -> BTreeSet<DefinitionRef> {
+        let table = DefinitionRef::new(DefinitionKind::Table, table);
+        self.readers(sql).direct.remove(&table).unwrap_or_default()
+    }
+
     /// Who reads whom now. `sql` says it of the tags that have some.
     pub(super) fn readers(&self, sql: &BTreeMap<Name, SqlReads>) -> Readers {
         use DefinitionKind::{Segment, Tag, Template};

@@ -1,6 +1,6 @@
 //! Everything that the log decides.
 
-use imbl::{OrdMap, Vector};
+use imbl::{OrdMap, OrdSet, Vector};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -13,6 +13,7 @@ use super::{
     outcome::Outcome,
     scaling::ClusterSize,
     skipped::Skipped,
+    table_deletion::TableDeletion,
     worker::{Assignment, Worker},
 };
 use crate::{
@@ -165,6 +166,17 @@ pub struct Catalog {
     /// The declared number of coordinators and workers.
     #[serde(default, skip_serializing_if = "ClusterSize::is_undeclared")]
     pub size: ClusterSize,
+    /// Deleted tables by the ID of the deletion. A running one is also in `pending_undos`.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub table_deletions: OrdMap<ProducerId, TableDeletion>,
+    /// Identifier types that a load created and that no document has declared since. Older versions
+    /// do not record them, so `apply` must not depend on this.
+    #[serde(default, skip_serializing_if = "OrdSet::is_empty")]
+    pub implicit_identifiers: OrdSet<Name>,
+    /// Identifier types that were deleted with a table. They stay in `identifiers` to keep their
+    /// numbers, but are not listed.
+    #[serde(default, skip_serializing_if = "OrdSet::is_empty")]
+    pub deleted_identifiers: OrdSet<Name>,
 }
 
 /// Dead letters that are there no longer.

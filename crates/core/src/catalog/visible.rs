@@ -135,6 +135,7 @@ fn without_column(table: &TableSchema, column: &Name) -> TableSchema {
     table.identifiers.retain(|(_, source)| source != column);
     table.patterns.retain(|(name, _)| name != column);
     table.sensitivity.retain(|(name, _)| name != column);
+    table.display_names.remove(column);
     table
 }
 

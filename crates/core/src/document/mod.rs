@@ -21,7 +21,7 @@ mod yaml;
 
 pub use self::error::{DocumentError, Fault};
 pub use self::fields::is_language;
-pub use self::identifier::IdentifierSpec;
+pub use self::identifier::{IdentifierSpec, SharingLimit};
 pub use self::read::{Document, parse_documents};
 pub use self::said::{Definition, KeyChange, Said, key_changes};
 

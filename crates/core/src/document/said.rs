@@ -54,7 +54,7 @@ impl Definition for IdentifierType {
             number: _,
             name: _,
             normalize,
-            normalize_version: _,
+            normalize_version,
             region,
             priority,
             blocked,
@@ -62,13 +62,19 @@ impl Definition for IdentifierType {
             limit,
             unique,
             quarantine,
+            sharing_limit,
+            allowed,
         } = self;
         let mut said = vec![("normalize", normalize.name().to_owned())];
+        said.push(("normalize_version", normalize_version.to_string()));
         said.extend(optional("region", region.clone()));
         said.push(("priority", priority.to_string()));
         said.extend(optional("limit", limit.map(|limit| limit.to_string())));
         said.extend(unique.then(|| ("unique", "true".to_owned())));
         said.push(("quarantine", quarantine.to_string()));
+        let sharing_limit = sharing_limit.map_or("off".to_owned(), |limit| limit.to_string());
+        said.push(("sharing_limit", sharing_limit));
+        said.extend(list("allowed", allowed));
         said.extend(list("blocked", blocked));
         said.extend(list("blocked_patterns", blocked_patterns));
         said
@@ -90,6 +96,8 @@ impl Definition for TableSchema {
             version,
             patterns,
             sensitivity,
+            display_names,
+            add_columns,
         } = self;
         let columns = columns
             .iter()
@@ -114,6 +122,11 @@ impl Definition for TableSchema {
             .iter()
             .map(|(column, level)| format!("{column}: {}", level.name()));
         said.extend(lines("sensitivity", &levels.collect::<Vec<_>>()));
+        let displayed = display_names
+            .iter()
+            .map(|(column, text)| format!("{column}: {text}"));
+        said.extend(lines("display_names", &displayed.collect::<Vec<_>>()));
+        said.extend(add_columns.then(|| ("add_columns", "true".to_owned())));
         said
     }
 }

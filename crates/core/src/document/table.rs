@@ -1,5 +1,7 @@
 //! `table:` documents.
 
+use std::collections::BTreeMap;
+
 use super::fields::Fields;
 use crate::{
     schema::{
@@ -38,6 +40,8 @@ pub(super) fn table(fields: &mut Fields<'_>) -> Option<TableSchema> {
     let (key, version) = key_and_version(fields, kind, &mut columns, &named);
     let patterns = patterns(fields, &columns);
     let sensitivity = sensitivity(fields, &columns);
+    let display_names = display_names(fields, &columns, &identifiers);
+    let add_columns = fields.flag("add_columns").is_some_and(|(add, _)| add);
     let timely = [ColumnType::Timestamp, ColumnType::Date];
     check_role(fields, &columns, time.as_ref(), TIME_ALIAS, &timely);
     check_role(
@@ -63,6 +67,8 @@ pub(super) fn table(fields: &mut Fields<'_>) -> Option<TableSchema> {
         version,
         patterns,
         sensitivity,
+        display_names,
+        add_columns,
     })
 }
 
@@ -306,6 +312,32 @@ fn sensitivity(fields: &mut Fields<'_>, columns: &[(Column, u32)]) -> Vec<(Name,
         }
     }
     levels
+}
+
+/// Display names of stored columns and identifier columns.
+fn display_names(
+    fields: &mut Fields<'_>,
+    columns: &[(Column, u32)],
+    identifiers: &[Mapped],
+) -> BTreeMap<Name, String> {
+    let mut names = BTreeMap::new();
+    let written = fields.map_like("display_names", "for example {order_no: 'Order No.'}");
+    for (column, text, line) in written.unwrap_or_default() {
+        let Some(name) = fields.name(&column, line) else {
+            continue;
+        };
+        if !identifiers.iter().any(|((_, source), _)| *source == name) {
+            check_column(fields, columns, (&name, line), "", |_| true);
+        }
+        if text.is_empty() {
+            let problem = format!("the display name of the column `{name}` is empty");
+            fields.fault(line, problem, "remove it");
+        } else if names.insert(name.clone(), text).is_some() {
+            let problem = format!("the column `{name}` has two display names");
+            fields.fault(line, problem, "names are case-insensitive");
+        }
+    }
+    names
 }
 
 /// A column that the key, the version or a pattern names: it is stored, and of a type that fits.

@@ -270,6 +270,8 @@ fn values_of_identifiers_and_what_is_too_much_are_not_admitted() {
         keep_ids: false,
         patterns: vec![(name("c1"), "x".to_owned())],
         sensitivity: Vec::new(),
+        display_names: Default::default(),
+        add_columns: false,
         key: Vec::new(),
         version: None,
     };

@@ -230,6 +230,8 @@ mod tests {
             keep_ids: false,
             patterns: Vec::new(),
             sensitivity: Vec::new(),
+            display_names: Default::default(),
+            add_columns: false,
             key: vec![name("a")],
             version: None,
         }

@@ -1,5 +1,6 @@
 //! What tables, identifier types, tags and templates are: the declarations that the catalog keeps.
 
+mod added_columns;
 mod blocked;
 mod evolution;
 mod identifier;
@@ -10,6 +11,7 @@ mod tag;
 mod tag_test;
 mod template;
 
+pub use self::added_columns::{AddColumnError, NewColumn};
 pub use self::blocked::{BlockedPatterns, InvalidPattern};
 pub use self::evolution::NoSuccessor;
 pub use self::identifier::{IdentifierType, LimitWindow, Normalizer, PersonLimit};

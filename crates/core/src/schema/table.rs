@@ -1,6 +1,6 @@
 //! Tables: kind, columns, time, identifiers.
 
-use std::fmt;
+use std::{collections::BTreeMap, fmt};
 
 use serde::{Deserialize, Serialize};
 
@@ -108,6 +108,26 @@ impl fmt::Display for ColumnType {
 }
 
 impl ColumnType {
+    /// The type that displays as `text`, if there is one.
+    pub fn named(text: &str) -> Option<Self> {
+        let Some(digits) = text.strip_prefix("decimal(") else {
+            let simple = [
+                Self::Bool,
+                Self::Int,
+                Self::Float,
+                Self::Text,
+                Self::Date,
+                Self::Timestamp,
+            ];
+            return simple.into_iter().find(|known| known.to_string() == text);
+        };
+        let (precision, scale) = digits.strip_suffix(')')?.split_once(',')?;
+        let precision: u8 = precision.trim().parse().ok()?;
+        let scale: u8 = scale.trim().parse().ok()?;
+        let fits = (1..=38).contains(&precision) && scale <= precision;
+        fits.then_some(Self::Decimal { precision, scale })
+    }
+
     /// Whether values of the type are found again by equality: a column of a key.
     pub fn fits_key(self) -> bool {
         self != Self::Float
@@ -162,6 +182,12 @@ pub struct TableSchema {
     /// The sensitivity of the columns that declare one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sensitivity: Vec<(Name, Sensitivity)>,
+    /// Display names of stored columns and identifier columns, such as their original headers.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub display_names: BTreeMap<Name, String>,
+    /// Whether loads and streams may add columns.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub add_columns: bool,
 }
 
 impl TableSchema {

@@ -127,6 +127,7 @@ pub(super) fn plan() -> catalog::PlanResponse {
         as_of_unix_us: AS_OF,
         population: 23_570,
         people: None,
+        warnings: Vec::new(),
     }
 }
 
@@ -150,12 +151,19 @@ fn table(name: &str, document: &str) -> catalog::Table {
             (true, "identifiers", _) => table.identifiers.push(catalog::IdentifierColumn {
                 r#type: key,
                 column: value,
+                display_name: String::new(),
             }),
+            (true, "display_names", _) => {
+                if let Some(column) = table.columns.iter_mut().find(|column| column.name == key) {
+                    column.display_name = value;
+                }
+            }
             (true, _, _) => table.columns.push(catalog::Column {
                 name: key,
                 r#type: value,
                 ..catalog::Column::default()
             }),
+            (false, _, "add_columns") => table.add_columns = value == "true",
             (false, _, "kind") => table.kind = value,
             (false, _, "time") => table.time = value,
             (false, _, "event") => table.event = value,

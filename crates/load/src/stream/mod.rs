@@ -9,6 +9,7 @@
 //! | --- | --- |
 //! | what a partitioned log is | `log_source`; Kafka as one: `kafka` |
 //! | messages become typed rows, wrong ones dead letters | `rows` |
+//! | new keys become columns | `new_columns` |
 //! | one partition: open, read, cut, send | `partition` |
 //! | one request, until it is answered | `send` |
 //! | all partitions, those that are added, the end | `run` |
@@ -16,6 +17,7 @@
 mod kafka;
 mod log_source;
 mod metrics;
+mod new_columns;
 mod options;
 mod partition;
 mod report;

@@ -18,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     StartFrom, StreamOptions,
     log_source::{Bounds, FetchLimits, Fetched, LogSource, Message, SourceError},
-    metrics,
+    metrics, new_columns,
     report::StreamProgress,
     rows::{Rows, RowsBuilder},
     send::{passes, send},
@@ -197,7 +197,12 @@ impl<S: LogSource> Partition<S> {
                 self.progressed
                     .update(self.partition, |standing| standing.end = end);
                 self.judge_empty(running, &fetched)?;
-                self.cut(running, rows, fetched.messages);
+                // A log may give whole blocks, which begin before the offset asked for.
+                let wanted = running.next..running.until.unwrap_or(i64::MAX);
+                let mut messages = fetched.messages;
+                messages.retain(|message| wanted.contains(&message.offset));
+                self.add_columns(rows, &messages).await?;
+                self.cut(running, rows, messages);
             }
             Err(SourceError::OutOfRange) => self.go_on_behind_deleted(running).await?,
             Err(SourceError::Refused(why)) => return Err(self.refused(&why)),
@@ -206,11 +211,26 @@ impl<S: LogSource> Partition<S> {
         Ok(())
     }
 
+    /// Adds columns for the new keys of `messages`. `rows` is empty, and is replaced.
+    async fn add_columns(
+        &self,
+        rows: &mut RowsBuilder,
+        messages: &[Message],
+    ) -> Result<(), Failure> {
+        let columns = new_columns::find(rows, messages);
+        if columns.is_empty() {
+            return Ok(());
+        }
+        let table = new_columns::add(&self.connection, rows.table(), &columns, &self.stop).await?;
+        *rows = RowsBuilder::new(&StreamOptions {
+            table,
+            ..StreamOptions::clone(&self.options)
+        });
+        Ok(())
+    }
+
     /// Cuts messages into requests and sends these.
     fn cut(&self, running: &mut Running, rows: &mut RowsBuilder, messages: Vec<Message>) {
-        // A log may give whole blocks, which begin before the offset asked for.
-        let wanted = running.next..running.until.unwrap_or(i64::MAX);
-        let messages = messages.into_iter().filter(|m| wanted.contains(&m.offset));
         for message in messages {
             rows.push(message.offset, message.value.as_deref());
             running.next = message.offset + 1;

@@ -12,8 +12,8 @@ use arrow::{
     datatypes::{Field, Schema, SchemaRef},
 };
 use tagma_cells::column_data_type;
-use tagma_cells::{Cell, CellRules, ColumnBuilder, Spelling, cells};
-use tagma_core::schema::{ColumnType, Name};
+use tagma_cells::{Cell, CellRules, ColumnBuilder, Spelling, cells_for, key_column};
+use tagma_core::schema::{ColumnType, Name, TableSchema};
 use tagma_proto::pb::ingest::v1::DeadLetter;
 
 use super::StreamOptions;
@@ -43,11 +43,17 @@ pub(super) struct Rows {
     pub(super) skipped: u64,
 }
 
+/// The values of a message, each with its path of keys.
+type Cells<'v> = Vec<(Cow<'v, str>, Cell<'v>)>;
+
 /// Appends messages to columns.
 pub(super) struct RowsBuilder {
+    table: TableSchema,
     schema: SchemaRef,
     names: Vec<Name>,
     builders: Vec<ColumnBuilder>,
+    /// Whether each column stores arrays and objects, as JSON text.
+    accepts_json: Vec<bool>,
     /// Which column a path of keys is. Never walked: order does not leak.
     paths: HashMap<String, Option<usize>>,
     ignores_unknown: bool,
@@ -83,7 +89,13 @@ impl RowsBuilder {
                 spelling: Spelling::default(),
             })
         };
+        let accepts_json = |(name, column_type): &(Name, ColumnType)| {
+            let mut identifiers = table.identifiers.iter();
+            *column_type == ColumnType::Text && !identifiers.any(|(_, column)| column == name)
+        };
         Self {
+            table: table.clone(),
+            accepts_json: columns.iter().map(accepts_json).collect(),
             schema: Arc::new(Schema::new(columns.iter().map(field).collect::<Vec<_>>())),
             builders: columns.iter().map(builder).collect(),
             names: columns.into_iter().map(|(name, _)| name).collect(),
@@ -95,6 +107,26 @@ impl RowsBuilder {
             skipped: 0,
             bytes: 0,
         }
+    }
+
+    /// The table that the rows are built for.
+    pub(super) fn table(&self) -> &TableSchema {
+        &self.table
+    }
+
+    /// Whether new keys become columns.
+    pub(super) fn adds_columns(&self) -> bool {
+        self.table.add_columns && !self.ignores_unknown
+    }
+
+    /// The values of a message that have no column. Empty if the message cannot be read.
+    pub(super) fn unknown_keys<'v>(&mut self, value: &'v [u8]) -> Cells<'v> {
+        let text = std::str::from_utf8(value).ok();
+        let text = text.filter(|text| text.len() <= MESSAGE_BYTES_MAX);
+        let found = text.and_then(|text| self.cells(text).ok());
+        let mut found = found.unwrap_or_default();
+        found.retain(|(path, _)| self.column(path).is_none());
+        found
     }
 
     /// Whether the request is to be sent before another message comes in.
@@ -205,38 +237,56 @@ impl RowsBuilder {
 
     /// One value per column.
     fn values<'v>(&mut self, text: &'v str) -> Result<Vec<Option<Cow<'v, str>>>, String> {
-        let mut found: Vec<(Cow<'v, str>, Cell<'v>)> = Vec::new();
-        cells(text, &mut found)
-            .map_err(|why| format!("the message is not a JSON object: {why}"))?;
+        let found = self.cells(text)?;
         let mut values = vec![None; self.builders.len()];
         let mut is_given = vec![false; self.builders.len()];
         for (path, cell) in found {
             let Some(number) = self.column(&path) else {
-                if self.ignores_unknown {
+                // Null has no type, so its column is added with the first value.
+                if self.ignores_unknown || (self.adds_columns() && cell == Cell::Null) {
                     continue;
                 }
-                return Err(format!("key `{path}` is not a column of the table"));
+                return Err(self.unknown(&path));
             };
+            let accepts_json = self.accepts_json[number];
+            let is_object = matches!(&cell, Cell::Json(json) if json.starts_with('{'));
+            if is_object && !accepts_json && self.ignores_unknown {
+                // None of its keys has a column.
+                continue;
+            }
             if std::mem::replace(&mut is_given[number], true) {
                 return Err(format!("key `{path}` appears twice"));
             }
-            values[number] = match cell {
-                Cell::Null => None,
-                Cell::Text(text) => Some(text),
-                Cell::Number(number) => Some(Cow::Borrowed(number)),
-                Cell::Bool(true) => Some(Cow::Borrowed("true")),
-                Cell::Bool(false) => Some(Cow::Borrowed("false")),
-                Cell::List => return Err(format!("key `{path}` contains an array")),
-            };
+            let value = cell.into_text(accepts_json);
+            values[number] = value.map_err(|reason| format!("key `{path}` {reason}"))?;
         }
         Ok(values)
+    }
+
+    fn cells<'v>(&mut self, text: &'v str) -> Result<Cells<'v>, String> {
+        let mut found = Vec::new();
+        cells_for(text, &mut |path| self.column(path).is_some(), &mut found)
+            .map_err(|why| format!("the message is not a JSON object: {why}"))?;
+        Ok(found)
+    }
+
+    /// Why a message with a key that has no column is rejected.
+    fn unknown(&self, path: &str) -> String {
+        let reason = format!("key `{path}` is not a column of the table");
+        if !self.adds_columns() {
+            return reason;
+        }
+        format!(
+            "{reason} and cannot be added: its name is reserved or invalid, the table has too many \
+             columns, or the column would break a tag"
+        )
     }
 
     fn column(&mut self, path: &str) -> Option<usize> {
         if let Some(known) = self.paths.get(path) {
             return *known;
         }
-        let name = Name::new(&path.replace('.', "_")).ok();
+        let name = key_column(path);
         let found = name.and_then(|name| self.names.iter().position(|known| *known == name));
         if self.paths.len() < PATHS_MAX {
             self.paths.insert(path.to_owned(), found);

@@ -41,6 +41,8 @@ fn builder(ignores_unknown: bool) -> RowsBuilder {
             keep_ids: false,
             patterns: Vec::new(),
             sensitivity: Vec::new(),
+            display_names: Default::default(),
+            add_columns: false,
             key: Vec::new(),
             version: None,
         },

@@ -10,7 +10,7 @@ use tagma_core::{
     time,
 };
 use tagma_fake_cluster::Server;
-use tagma_proto::pb::ingest::v1::WriteRequest;
+use tagma_proto::pb::{catalog::v1 as catalog, ingest::v1::WriteRequest};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -143,6 +143,8 @@ fn options() -> StreamOptions {
             keep_ids: false,
             patterns: Vec::new(),
             sensitivity: Vec::new(),
+            display_names: Default::default(),
+            add_columns: false,
             key: Vec::new(),
             version: None,
         },
@@ -351,4 +353,44 @@ async fn the_check_catches_a_cluster_that_accepts_gaps() {
         }
     }
     panic!("twenty runs of a cluster that accepts gaps looked fine");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn new_keys_become_columns_of_a_table_that_adds_them() {
+    let mut bench = Bench::new().await;
+    bench.options.table.add_columns = true;
+    bench.options.table.columns.clear();
+    *bench.server.fake.tables.lock().expect("not poisoned") = vec![catalog::Table {
+        name: "visits".to_owned(),
+        kind: "events".to_owned(),
+        identifiers: vec![catalog::IdentifierColumn {
+            r#type: "crm_id".to_owned(),
+            column: "who".to_owned(),
+            display_name: String::new(),
+        }],
+        add_columns: true,
+        ..catalog::Table::default()
+    }];
+    for value in [
+        r#"{"who":"C1","price":10,"p":{"$os":"iOS"},"later":null,"code":1}"#,
+        r#"{"who":"C2","code":"a","skus":[1,2],"vip":true,"at":"2026-01-31T08:00:00Z"}"#,
+        r#"{"who":"C3","oneid":1}"#,
+        r#"{"who":"C4","id":12345678901234567,"born":"1990-01-31"}"#,
+    ] {
+        bench.log.send(0, Some(value));
+    }
+    // These arrive in later reads.
+    (0..6).for_each(|_| bench.log.send(0, Some(r#"{"who":"C5","price":9.99}"#)));
+    bench.log.send(0, Some(r#"{"who":"C6","later":"x"}"#));
+    let (report, outcome) = bench.until_end().await;
+    assert_eq!((outcome, report.rows), (Ok(()), 10));
+    let letters = bench.letters(0);
+    assert_eq!(letters.len(), 1, "{letters:?}");
+    assert!(letters[0].starts_with("2: key `oneid` is not a column of the table and cannot be"));
+    let tables = bench.server.fake.tables.lock().expect("not poisoned");
+    let columns = tables[0].columns.iter();
+    let columns = columns.map(|c| format!("{} {} [{}]", c.name, c.r#type, c.display_name));
+    let expected = "price float [], p__os text [p.$os], code text [], skus text [], vip bool [], \
+                    at timestamp [], id text [], born date [], later text []";
+    assert_eq!(columns.collect::<Vec<_>>().join(", "), expected);
 }

@@ -60,6 +60,7 @@ pub(super) fn table_since(
     base: &LiveBase,
     since: LogIndex,
 ) -> Result<TableAt> {
+    snapshot.check_not_deleted(&base.table.name, base.index)?;
     let schema = Arc::new(as_wide_as_its_rows(snapshot, &base.table));
     // The zone is said by the schema.
     Ok(snapshot.table_since(schema, Zone::UTC, since)?)

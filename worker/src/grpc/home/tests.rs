@@ -150,7 +150,22 @@ impl CatalogService for Fake {
         };
         Ok(Response::new(catalog::ListTablesResponse {
             tables: vec![table],
+            deleted_tables: Vec::new(),
         }))
+    }
+
+    async fn add_columns(
+        &self,
+        _: Request<catalog::AddColumnsRequest>,
+    ) -> Answer<catalog::AddColumnsResponse> {
+        Err(refused(ErrorKind::Invalid))
+    }
+
+    async fn delete_table(
+        &self,
+        _: Request<catalog::DeleteTableRequest>,
+    ) -> Answer<catalog::DeleteTableResponse> {
+        Err(refused(ErrorKind::Invalid))
     }
 
     async fn list_identifier_types(
@@ -284,7 +299,7 @@ async fn heartbeats_tails_and_tables_come_back_in_domain_types() {
     );
 
     let tables = home.tables("c").await.expect("tables");
-    assert_eq!(tables[0].name.as_str(), "orders");
+    assert_eq!(tables[0].schema.name.as_str(), "orders");
 }
 
 #[test]

@@ -48,6 +48,8 @@ fn checkpoint() -> Checkpoint {
         keep_ids: false,
         patterns: Vec::new(),
         sensitivity: Vec::new(),
+        display_names: Default::default(),
+        add_columns: false,
         key: Vec::new(),
         version: None,
     };

@@ -16,7 +16,7 @@ pub(super) fn seq(index: u64, row: u32) -> i64 {
     RowSeq::new(LogIndex(index), row).expect("in range").0
 }
 
-fn tail_entry(index: u64, parts: &SectionParts) -> TailEntry {
+pub(super) fn tail_entry(index: u64, parts: &SectionParts) -> TailEntry {
     let section = bytes::Bytes::from(encode_section(parts));
     TailEntry {
         index: LogIndex(index),

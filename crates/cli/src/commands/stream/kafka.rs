@@ -13,6 +13,7 @@ use tagma_load::{
     stream::{KafkaLog, StartFrom, StreamOptions, StreamReport, Streaming, stream},
     table_zone,
 };
+use tagma_proto::pb::catalog::v1::ListTablesRequest;
 use tokio_util::sync::CancellationToken;
 
 use crate::{args::parse_duration, commands::serve::metrics, console::Console, output::Grid};
@@ -63,7 +64,8 @@ pub(crate) struct KafkaArgs {
     /// Position to start from if no offset is stored yet
     #[arg(long, value_enum, default_value_t)]
     from: StartFlag,
-    /// Ignore keys that are not columns of the table, instead of rejecting their rows
+    /// Ignore keys that are not columns of the table, instead of rejecting their rows or adding
+    /// columns
     #[arg(long)]
     ignore_unknown: bool,
     /// Continue if messages were deleted before they were read
@@ -120,7 +122,7 @@ pub(crate) async fn run(
     metrics::start(args.metrics).await?;
     let table = args.declared(&connection).await?;
     let options = StreamOptions {
-        log_name: format!("kafka/{}/{}", args.cluster, args.topic),
+        log_name: args.log_name(&connection).await?,
         zone: table_zone(&connection, &table).await?,
         table,
         ignores_unknown: args.ignore_unknown,
@@ -163,6 +165,19 @@ pub(crate) async fn run(
 }
 
 impl KafkaArgs {
+    /// The name under which offsets are stored. A table that was deleted and created again has no
+    /// rows, so it must not resume at the offsets of the deleted one.
+    async fn log_name(&self, connection: &Connection) -> Result<String, Failure> {
+        let request = ListTablesRequest { for_writing: true };
+        let mut tables = connection.list_tables(request).await?.tables.into_iter();
+        let table = tables.find(|table| table.name == self.table.as_str());
+        let name = format!("kafka/{}/{}", self.cluster, self.topic);
+        Ok(match table.map_or(0, |table| table.generation) {
+            0 => name,
+            generation => format!("{name}@{generation}"),
+        })
+    }
+
     async fn declared(&self, connection: &Connection) -> Result<TableSchema, Failure> {
         let options = LoadOptions {
             ids: self.ids.clone(),

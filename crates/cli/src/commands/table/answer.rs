@@ -15,6 +15,9 @@ pub(super) struct TableAnswer {
     pub(super) key: Vec<String>,
     pub(super) version: Option<String>,
     pub(super) rows: u64,
+    /// Absent unless loads and streams may add columns.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) add_columns: bool,
     pub(super) identifiers: Vec<IdentifierAnswer>,
     pub(super) columns: Vec<ColumnAnswer>,
 }
@@ -23,6 +26,9 @@ pub(super) struct TableAnswer {
 pub(super) struct IdentifierAnswer {
     pub(super) r#type: String,
     pub(super) column: String,
+    /// Absent if none is defined.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) display_name: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -35,6 +41,9 @@ pub(super) struct ColumnAnswer {
     /// Absent if none is declared.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) sensitivity: Option<String>,
+    /// Absent if none is defined.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) display_name: Option<String>,
 }
 
 impl From<&Table> for TableAnswer {
@@ -42,12 +51,14 @@ impl From<&Table> for TableAnswer {
         let identifiers = table.identifiers.iter().map(|identifier| IdentifierAnswer {
             r#type: identifier.r#type.clone(),
             column: identifier.column.clone(),
+            display_name: text(&identifier.display_name),
         });
         let columns = table.columns.iter().map(|column| ColumnAnswer {
             name: column.name.clone(),
             r#type: column.r#type.clone(),
             pattern: text(&column.pattern),
             sensitivity: text(&column.sensitivity),
+            display_name: text(&column.display_name),
         });
         Self {
             name: table.name.clone(),
@@ -58,6 +69,7 @@ impl From<&Table> for TableAnswer {
             key: table.key.clone(),
             version: text(&table.version),
             rows: table.rows,
+            add_columns: table.add_columns,
             identifiers: identifiers.collect(),
             columns: columns.collect(),
         }

@@ -1,6 +1,7 @@
 //! Tables.
 
 mod answer;
+pub(crate) mod delete;
 pub(crate) mod list;
 mod load_answer;
 mod sheet;
@@ -8,11 +9,12 @@ pub(crate) mod show;
 
 use clap::Subcommand;
 
-/// List and inspect tables
+/// List, inspect and delete tables
 #[derive(Debug, Subcommand)]
 pub(crate) enum TableVerb {
     List(list::ListArgs),
     Show(show::ShowArgs),
+    Delete(delete::DeleteArgs),
 }
 
 #[cfg(test)]

@@ -82,6 +82,22 @@ pub(super) fn sensitivities(table: &TableAnswer) -> Option<Grid> {
         .then_some(grid)
 }
 
+/// The columns that have a display name; `None` if there are none.
+pub(super) fn display_names(table: &TableAnswer) -> Option<Grid> {
+    let is_stored = |name: &String| table.columns.iter().any(|column| column.name == *name);
+    let identifiers = table.identifiers.iter().filter(|i| !is_stored(&i.column));
+    let identifiers = identifiers.map(|i| (&i.column, &i.display_name));
+    let stored = table.columns.iter().map(|c| (&c.name, &c.display_name));
+    let mut grid = None;
+    for (name, display_name) in identifiers.chain(stored) {
+        if let Some(display_name) = display_name {
+            let grid = grid.get_or_insert_with(|| Grid::new(&["column", "display name"]));
+            grid.row([name.clone(), display_name.clone()]);
+        }
+    }
+    grid
+}
+
 fn meaning(table: &TableAnswer, column: &ColumnAnswer) -> String {
     let is = |named: &Option<String>| named.as_ref() == Some(&column.name);
     let roles = [

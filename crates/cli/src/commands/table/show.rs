@@ -41,6 +41,7 @@ pub(crate) async fn run(
     for grid in patterns
         .into_iter()
         .chain(sheet::sensitivities(&answer.table))
+        .chain(sheet::display_names(&answer.table))
     {
         console.line("")?;
         console.grid(&grid)?;
@@ -57,8 +58,10 @@ pub(crate) async fn run(
         }
     }
     let zone = answer.table.timezone.as_deref();
+    let adds = answer.table.add_columns;
+    let adds = if adds { ", adds new columns" } else { "" };
     console.note(&format!(
-        "{} table, {} rows received, time zone: {}",
+        "{} table{adds}, {} rows received, time zone: {}",
         answer.table.kind,
         thousands(answer.table.rows),
         zone.unwrap_or("cluster default")

@@ -27,6 +27,7 @@ fn table() -> Table {
         identifiers: vec![IdentifierColumn {
             r#type: "phone".to_owned(),
             column: "mobile".to_owned(),
+            display_name: String::new(),
         }],
         key: vec!["order_id".to_owned()],
         rows: 1_203,
@@ -254,4 +255,18 @@ async fn a_load_that_differs_says_so_shortly() {
     assert_eq!((amount.refused, amount.min.as_deref()), (1, Some("2.50")));
     let mobile = &profile.columns[0];
     assert!(mobile.is_identifier && mobile.min.is_none() && mobile.top.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deletion_is_polled_until_it_has_finished() {
+    let server = server(&[]).await;
+    let arguments = ["table", "delete", "Orders", "--output", "json"];
+    let (code, data, rest) = server.tagma(&arguments).await;
+    let expected = concat!(
+        r#"{"table":"orders","already_deleted":false,"index":8,"finished_index":11,"rows":1203,"#,
+        r#""people_removed":40,"people_split":0,"identifiers_removed":0,"people_kept":0,"#,
+        r#""identifier_types":["phone"]}"#,
+        "\n"
+    );
+    assert_eq!((code, data.as_str(), rest.as_str()), (0, expected, ""));
 }

@@ -106,14 +106,10 @@ impl Catalog {
             });
         }
         self.refuse_deleted_since(documents)?;
+        self.refuse_table_deleted_since(documents)?;
         let mut changes = Vec::new();
         for identifier in &documents.identifiers {
-            let is_kept =
-                documents.keep_identifiers && self.identifiers.contains_key(&identifier.name);
-            changes.push(match is_kept {
-                true => changed("identifier", &identifier.name, ChangeKind::Unchanged),
-                false => self.define_identifier(identifier)?,
-            });
+            changes.push(self.declare_identifier(identifier, documents.keep_identifiers)?);
         }
         for table in &documents.tables {
             changes.push(self.define_table(index, table)?);
@@ -131,6 +127,25 @@ impl Catalog {
         self.refuse_cycles(documents)?;
         self.refuse_unknown_lists(documents)?;
         Ok(changes)
+    }
+
+    /// `keep_existing` is set by a load that creates its table.
+    fn declare_identifier(&mut self, new: &IdentifierType, keep_existing: bool) -> Defined {
+        let name = &new.name;
+        let change = match self.replace_identifier(new, keep_existing) {
+            Some(change) => {
+                self.check_rules_rest(name.as_str())?;
+                change
+            }
+            None if keep_existing && self.identifiers.contains_key(name) => ChangeKind::Unchanged,
+            None => self.define_identifier(new)?.change,
+        };
+        if !keep_existing {
+            self.implicit_identifiers.remove(name);
+        } else if change == ChangeKind::Added {
+            self.implicit_identifiers.insert(name.clone());
+        }
+        Ok(changed("identifier", name, change))
     }
 
     fn define_identifier(&mut self, new: &IdentifierType) -> Defined {
@@ -172,8 +187,10 @@ impl Catalog {
                 message,
             });
         }
+        self.check_name_is_free(&new.name)?;
         for (identifier, column) in &new.identifiers {
-            if !self.identifiers.contains_key(identifier) {
+            let is_deleted = self.deleted_identifiers.contains(identifier);
+            if is_deleted || !self.identifiers.contains_key(identifier) {
                 let message = format!(
                     "table `{}` maps column `{column}` to identifier type `{identifier}`, which \
                      is not declared: add an `identifier:` document",
@@ -186,6 +203,11 @@ impl Catalog {
             }
         }
         let known = self.tables.get(&new.name).and_then(History::current);
+        let mut complete = new.clone();
+        if let Some(known) = known {
+            complete.keep_columns_of(known);
+        }
+        let new = &complete;
         if let Some(Err(unfit)) = known.map(|known| known.check_successor(new)) {
             return Err(Refusal {
                 kind: ErrorKind::Conflict,

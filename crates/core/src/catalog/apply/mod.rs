@@ -18,5 +18,6 @@ mod retention;
 mod scaling;
 mod shards;
 mod skipped;
+mod table_deletion;
 mod tag_deletion;
 mod undo;

@@ -40,7 +40,7 @@ impl Catalog {
             Ok(staged) => staged,
             Err(refusal) => return Outcome::Refused(refusal),
         };
-        self.undo(index, operation);
+        self.undo(index, change);
         self.count_reresolved(operation);
         if change.moves_rows() {
             self.rows_moved = index;
@@ -195,6 +195,7 @@ fn told(index: LogIndex, operation: &PeopleOperation) -> Outcome {
         PeopleOperation::Lift { first, second } => (Some(first), Some(second)),
         PeopleOperation::Unbind { person } => (Some(person), None),
         PeopleOperation::Release | PeopleOperation::Retract { .. } => (None, None),
+        PeopleOperation::DeleteTable(_) | PeopleOperation::DropTable(_) => (None, None),
         PeopleOperation::Settle { .. } | PeopleOperation::Reresolve { .. } => return Outcome::Done,
     };
     Outcome::People(PeopleChanged {

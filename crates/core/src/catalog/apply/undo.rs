@@ -6,9 +6,10 @@
 use std::ops::Range;
 
 use super::super::{
-    change_people::PeopleOperation,
+    change_people::{ChangePeople, PeopleOperation},
     outcome::{Outcome, Refusal},
     state::{Catalog, LoadInfo, Producer, ProducerId, SettledPeople, Undone},
+    table_deletion::TableDeletion,
 };
 use crate::{
     error::ErrorKind,
@@ -133,6 +134,8 @@ impl Catalog {
         match operation {
             Some(PeopleOperation::Retract { load }) => self.undoable(*load).map(|_| ()),
             Some(PeopleOperation::Settle { load, .. }) => self.check_pending(*load),
+            Some(PeopleOperation::DeleteTable(delete)) => self.check_deletable(delete),
+            Some(PeopleOperation::DropTable(step)) => self.check_pending(step.deletion),
             _ => Ok(()),
         }
     }
@@ -148,8 +151,12 @@ impl Catalog {
     }
 
     /// Carries out what [`Catalog::check_undo`] lets pass.
-    pub(super) fn undo(&mut self, index: LogIndex, operation: Option<&PeopleOperation>) {
-        match operation {
+    pub(super) fn undo(&mut self, index: LogIndex, change: &ChangePeople) {
+        match &change.operation {
+            Some(PeopleOperation::DeleteTable(delete)) => {
+                self.delete_table(index, TableDeletion::id(change.chain), delete);
+            }
+            Some(PeopleOperation::DropTable(step)) => self.drop_table(index, step),
             Some(PeopleOperation::Retract { load }) => self.retract(index, *load),
             Some(PeopleOperation::Settle { load, people }) => {
                 self.change_undone(*load, |undone| undone.people.add(people));
@@ -160,6 +167,18 @@ impl Catalog {
 
     /// The load is as if it had never been; the same file is another load from here.
     fn retract(&mut self, index: LogIndex, id: ProducerId) {
+        let undone = Undone {
+            index,
+            settled: None,
+            people: SettledPeople::default(),
+        };
+        self.mark_undone(id, undone);
+        self.fence_replay();
+        self.pending_undos.insert(id, index);
+    }
+
+    /// Removes a load from its table's figures, so that the same file can be loaded again.
+    pub(super) fn mark_undone(&mut self, id: ProducerId, undone: Undone) {
         let Some(producer) = self.producers.get_mut(&id) else {
             return;
         };
@@ -168,11 +187,7 @@ impl Catalog {
         let Some(load) = &mut producer.load else {
             return;
         };
-        load.undone = Some(Undone {
-            index,
-            settled: None,
-            people: SettledPeople::default(),
-        });
+        load.undone = Some(undone);
         if let Some(count) = self.table_rows.get_mut(&load.table) {
             count.rows = count.rows.saturating_sub(producer.rows);
             count.bytes = count.bytes.saturating_sub(load.stored_bytes);
@@ -182,8 +197,6 @@ impl Catalog {
         }
         self.producer_names.remove(&producer.name);
         self.load_counts.remove(&id);
-        self.fence_replay();
-        self.pending_undos.insert(id, index);
     }
 
     pub(super) fn finish_undo(
@@ -203,6 +216,9 @@ impl Catalog {
     }
 
     fn change_undone(&mut self, load: ProducerId, change: impl FnOnce(&mut Undone)) {
+        if let Some(deletion) = self.table_deletions.get_mut(&load) {
+            return change(&mut deletion.undone);
+        }
         let producer = self.producers.get_mut(&load);
         let load = producer.and_then(|producer| producer.load.as_mut());
         if let Some(undone) = load.and_then(|load| load.undone.as_mut()) {

@@ -209,3 +209,57 @@ fn a_load_that_is_not_complete_is_undone_and_its_sender_fenced() {
     assert_eq!(refusal(world.log.apply(close)), ErrorKind::Conflict);
     assert_eq!(world.log.catalog.rows_of(&name("orders")).rows, 0);
 }
+
+#[test]
+fn a_deleted_table_keeps_its_name_until_it_is_dropped() {
+    let mut world = World::new();
+    let declare = |world: &mut World| {
+        let text = "table: orders\nkind: reference\nkey: [id]";
+        let mut documents = crate::document::parse_documents(text, "t.yaml").expect("valid");
+        let crate::document::Document::Table(table) = documents.remove(0) else {
+            panic!("not a table");
+        };
+        let outcome = world.log.apply(Command::Apply(Box::new(ApplyDocuments {
+            chain: world.chain + 1,
+            tables: vec![table],
+            ..Default::default()
+        })));
+        world.chain += u64::from(!outcome.is_refusal());
+        outcome
+    };
+    let delete = |checked| {
+        PeopleOperation::DeleteTable(Box::new(DeleteTable {
+            table: name("orders"),
+            checked,
+            tag_labels: Default::default(),
+        }))
+    };
+    let missing = world.change(delete(world.log.catalog.defined));
+    assert_eq!(refusal(missing), ErrorKind::NotFound);
+    assert!(!declare(&mut world).is_refusal());
+    let defined = world.log.catalog.defined;
+    let load = open(&mut world.log, "a");
+    world.take(&[(load.producer, 1, 5, 0)]);
+    assert_eq!(refusal(world.change(delete(defined))), ErrorKind::Conflict);
+    world.close(&load, 1);
+    let outdated = world.change(delete(LogIndex::ZERO));
+    assert_eq!(refusal(outdated), ErrorKind::Conflict);
+
+    assert!(!world.change(delete(defined)).is_refusal());
+    assert!(world.log.catalog.table_at("orders", defined).is_none());
+    assert_eq!(refusal(declare(&mut world)), ErrorKind::Conflict);
+    let drop = PeopleOperation::DropTable(DropTable {
+        deletion: TableDeletion::id(world.chain),
+        kept: 0,
+        identifier_types: Vec::new(),
+    });
+    assert!(!world.change(drop.clone()).is_refusal());
+    let dropped = LogIndex(world.log.index);
+    assert!(world.change(drop).is_refusal());
+
+    assert!(!declare(&mut world).is_refusal());
+    let (catalog, orders) = (&world.log.catalog, name("orders"));
+    assert_eq!(catalog.table_generation(&orders, catalog.applied), dropped);
+    assert_eq!(catalog.rows_of(&orders).rows, 0);
+    assert_ne!(open(&mut world.log, "a").producer, load.producer);
+}

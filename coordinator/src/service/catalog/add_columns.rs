@@ -1,0 +1,80 @@
+//! Adding columns to a table whose definition has `add_columns: true`.
+
+use tagma_core::{
+    ErrorKind, LogIndex,
+    catalog::{ApplyDocuments, Catalog, RequestId},
+    schema::{Name, NewColumn, TableSchema},
+};
+
+use super::definitions::{CatalogService, DeclaredTable};
+use crate::error::{Error, Result};
+
+/// Attempts per call while other clients change definitions.
+const ATTEMPTS: u32 = 8;
+
+impl CatalogService {
+    /// Adds the columns that a table does not have yet. Returns the table and an index at which it
+    /// has them.
+    ///
+    /// # Errors
+    /// NotFound; Invalid if the columns cannot be added; those of the sequencer.
+    pub(crate) async fn add_columns(
+        &self,
+        table: &Name,
+        columns: &[NewColumn],
+    ) -> Result<(DeclaredTable, LogIndex)> {
+        self.context.leads().await;
+        self.context.in_touch()?;
+        for _ in 0..ATTEMPTS {
+            let catalog = self.context.catalog();
+            let Some(current) = DeclaredTable::of(&catalog, table) else {
+                let message = format!("table `{table}` does not exist");
+                return Err(Error::new(ErrorKind::NotFound, message));
+            };
+            let extended = current.schema.with_columns(columns);
+            let extended = extended.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+            if extended == current.schema {
+                return Ok((current, catalog.applied));
+            }
+            // After a success, the next attempt finds nothing to add.
+            match self.extend(&catalog, extended).await {
+                Err(error) if error.kind() != ErrorKind::Conflict => return Err(error),
+                _ => {}
+            }
+        }
+        let message = "other clients keep changing definitions: try again";
+        Err(Error::new(ErrorKind::Unavailable, message))
+    }
+
+    /// Replaces a table's definition, unless any definition is newer than in `catalog`.
+    async fn extend(&self, catalog: &Catalog, table: TableSchema) -> Result<()> {
+        self.context.room.check()?;
+        let documents = ApplyDocuments {
+            planned: Some(catalog.defined),
+            tables: vec![table],
+            ..ApplyDocuments::default()
+        };
+        // A new column can make a name in a tag's SQL ambiguous.
+        if let Err(error) = self.check_against(catalog, &documents).await {
+            let message = if self.context.view().await.hides_anything() {
+                "the new columns would break a tag: ask an admin to add them".to_owned()
+            } else {
+                format!("cannot add the new columns: {error}")
+            };
+            return Err(Error::new(error.kind(), message));
+        }
+        let request = RequestId(format!("add-columns-{}", tagma_store::Nonce::random()));
+        let defined = self.context.sequencer.define(documents, request).await;
+        defined.map(drop)
+    }
+}
+
+/// Completes the tables of `documents` as the catalog will, so that tags and segments in the same
+/// documents can read added columns.
+pub(super) fn keep_added_columns(catalog: &Catalog, documents: &mut ApplyDocuments) {
+    for table in &mut documents.tables {
+        if let Some(current) = catalog.table_at(table.name.as_str(), catalog.applied) {
+            table.keep_columns_of(current);
+        }
+    }
+}

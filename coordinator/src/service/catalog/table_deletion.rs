@@ -1,0 +1,187 @@
+//! Deleting a table that nothing reads or writes.
+//!
+//! Owns the checks and the first log entry. `tasks::undo` repairs identities and finishes the
+//! deletion, whether or not a client waits for it.
+
+use std::time::Duration;
+
+use tagma_core::{
+    ErrorKind, LogIndex,
+    access::Permission,
+    catalog::{
+        ApplyDocuments, Catalog, DataObject, DeleteTable, FEATURE_LEVEL, Outcome, Producer,
+        ProducerId, RequestId, TableDeletion,
+    },
+    schema::{Name, TagDefinition},
+    segment::parse,
+};
+
+use super::{definitions::CatalogService, sql_dependencies::sql_reads, staged::StagedCatalog};
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    sequencer::PeopleChange,
+};
+
+/// Longest time for which one call waits for the identity repair.
+const WAIT: Duration = Duration::from_secs(2);
+
+/// A stream counts as writing until it has sent no rows for this long.
+const STREAM_IDLE: Duration = Duration::from_secs(5);
+
+/// A deletion that is running or has finished.
+#[derive(Debug, Clone)]
+pub(crate) struct DeletionProgress {
+    pub(crate) deletion: TableDeletion,
+    /// Whether another request started it.
+    pub(crate) was_deleted: bool,
+    /// People that the identity repair has yet to process.
+    pub(crate) people_left: u64,
+}
+
+impl CatalogService {
+    /// Deletes a table, and waits a short time for the deletion to finish. With `started`, only
+    /// waits for the deletion that started at that index.
+    ///
+    /// # Errors
+    /// NotFound; PermissionDenied; Conflict if the table is in use; those of the sequencer.
+    pub(crate) async fn delete_table(
+        &self,
+        name: &Name,
+        request: Option<RequestId>,
+        started: Option<LogIndex>,
+    ) -> Result<DeletionProgress> {
+        self.context.leads().await;
+        self.context.in_touch()?;
+        // Pending merges are applied immediately while a client waits.
+        let _waiting = self.context.moves.wait();
+        let catalog = self.context.catalog();
+        let outcome = request.as_ref().and_then(|id| catalog.requests.get(id));
+        let mut own = match outcome {
+            Some((_, Outcome::People(changed))) => Some(changed.index),
+            _ => None,
+        };
+        let exists = catalog.table_at(name.as_str(), catalog.applied).is_some();
+        if exists && own.is_none() && started.is_none() {
+            own = Some(self.start_deletion(name, request).await?);
+        }
+        let id = find(&self.context.catalog(), name, started.or(own))?;
+        let mut applied = self.context.raft.applied();
+        let is_finished = || !self.context.catalog().pending_undos.contains_key(&id);
+        let _ = tokio::time::timeout(WAIT, applied.wait_for(|_| is_finished())).await;
+        let catalog = self.context.catalog();
+        let deletion = catalog.table_deletions.get(&id).cloned();
+        let deletion = deletion.ok_or_else(|| not_found(name))?;
+        let left = self.context.people_left.of(id);
+        Ok(DeletionProgress {
+            people_left: match deletion.undone.settled {
+                Some(_) => 0,
+                None => left.unwrap_or(catalog.people.created),
+            },
+            was_deleted: own.is_none(),
+            deletion,
+        })
+    }
+
+    async fn start_deletion(&self, name: &Name, request: Option<RequestId>) -> Result<LogIndex> {
+        let context = &self.context;
+        let table = DataObject::Table(name.clone());
+        let view = context.authorize_change(table).await?;
+        if view.partly_hidden_tables().contains(name) {
+            let message = format!("you may not delete table `{name}`: ask an admin to delete it");
+            return Err(Error::new(ErrorKind::PermissionDenied, message));
+        }
+        let catalog = view.whole();
+        let unread = self.check_unread(catalog, name).await;
+        unread.map_err(|error| view.redacted(error))?;
+        let delete = DeleteTable {
+            table: name.clone(),
+            checked: catalog.defined,
+            tag_labels: context.lineage_of(catalog).await.tags_reading(name),
+        };
+        catalog.check_deletable(&delete)?;
+        self.check_no_stream(catalog, name).await?;
+        context.reaches(FEATURE_LEVEL).await;
+        let random = || RequestId(format!("delete-table-{}", tagma_store::Nonce::random()));
+        let change = PeopleChange::DeleteTable(delete);
+        let request = request.unwrap_or_else(random);
+        Ok(context.sequencer.change(change, request).await?.index)
+    }
+
+    /// Rejects a table that definitions or row scopes read, and names them.
+    async fn check_unread(&self, catalog: &Catalog, name: &Name) -> Result<()> {
+        let zone = self.context.cluster()?.zone;
+        let nothing = ApplyDocuments::default();
+        let staged = StagedCatalog::new(catalog, &nothing, &zone);
+        let tags = catalog.tags.values();
+        let tags: Vec<&TagDefinition> = tags.filter_map(|tag| tag.definitions.current()).collect();
+        let sql = sql_reads(self.context.sql.sql(), &staged, &tags).await;
+        let readers = catalog.table_readers(name, &sql).into_iter();
+        let readers = readers.map(|reader| format!("{} {}", reader.kind.document(), reader.name));
+        let mut readers: Vec<String> = readers.collect();
+        for scope in catalog.accounts.scopes() {
+            let reader = if self.context.caller.allows(Permission::ManageAccess) {
+                format!("the row scope `{scope}`")
+            } else {
+                "a row scope".to_owned()
+            };
+            let reads = parse(scope).is_ok_and(|expr| expr.tables().contains(&name));
+            if reads && !readers.contains(&reader) {
+                readers.push(reader);
+            }
+        }
+        if readers.is_empty() {
+            return Ok(());
+        }
+        let message = format!(
+            "table `{name}` is used by {}: delete or change them first",
+            readers.join(", ")
+        );
+        Err(Error::new(ErrorKind::Conflict, message))
+    }
+
+    /// Rejects a table that still receives rows. The catalog does not record the table of a stream,
+    /// so if any stream has written recently, this watches the table until that stream is idle.
+    async fn check_no_stream(&self, before: &Catalog, name: &Name) -> Result<()> {
+        let last_write = streams(before).map(|(_, stream)| stream.last_index).max();
+        let Some(written) = last_write.and_then(|index| before.commit_time(index)) else {
+            return Ok(());
+        };
+        let idle = now_micros().saturating_sub(written.0).max(0);
+        let wait = STREAM_IDLE.saturating_sub(Duration::from_micros(idle.cast_unsigned()));
+        let rows = before.rows_of(name).rows;
+        let has_grown = || self.context.catalog().rows_of(name).rows > rows;
+        let mut applied = self.context.raft.applied();
+        let _ = tokio::time::timeout(wait, applied.wait_for(|_| has_grown())).await;
+        if !has_grown() {
+            return Ok(());
+        }
+        let now = self.context.catalog();
+        let active = streams(&now).filter(|(_, stream)| stream.last_index > before.applied);
+        let active: Vec<String> = active.map(|(name, _)| format!("`{name}`")).collect();
+        let message = format!(
+            "table `{name}` is still receiving rows (active streams: {}): stop the load or stream \
+             that writes to it first",
+            active.join(", ")
+        );
+        Err(Error::new(ErrorKind::Conflict, message))
+    }
+}
+
+/// The producers that are streams, with their names.
+fn streams(catalog: &Catalog) -> impl Iterator<Item = (&str, &Producer)> {
+    let producers = catalog.producers.values();
+    producers.filter_map(|producer| Some((producer.stream_name()?, producer)))
+}
+
+/// The deletion of a table that started at an index, or its last deletion.
+fn find(catalog: &Catalog, name: &Name, started: Option<LogIndex>) -> Result<ProducerId> {
+    let deletions = catalog.deletions_of(name);
+    let found = deletions.filter(|(_, one)| started.is_none_or(|at| at == one.undone.index));
+    found.map(|(id, _)| id).max().ok_or_else(|| not_found(name))
+}
+
+fn not_found(name: &Name) -> Error {
+    let message = format!("table `{name}` does not exist");
+    Error::new(ErrorKind::NotFound, message)
+}

@@ -1,0 +1,126 @@
+//! `tagma table delete`.
+
+use serde::Serialize;
+use tagma_client::{Connection, Failure, request_id, thousands};
+use tagma_proto::pb::catalog::v1::{DeleteTableRequest, DeleteTableResponse};
+
+use crate::{console::Console, output::Bars};
+
+/// Permanently delete a table with its rows and dead letters
+///
+///     tagma table delete orders
+///
+/// Also removes people known only from the table, and splits people linked only by it. Afterwards,
+/// the name can be used for a new table, and the same files can be loaded again. Fails if a tag,
+/// segment, template or row scope reads the table, or if a load or stream is writing to it. If the
+/// command is interrupted, the work continues in the cluster.
+#[derive(Debug, clap::Args)]
+#[command(verbatim_doc_comment)]
+pub(crate) struct DeleteArgs {
+    /// Table name
+    name: String,
+}
+
+#[derive(Debug, Serialize)]
+struct Answer {
+    table: String,
+    already_deleted: bool,
+    /// The index from which the table is gone.
+    index: u64,
+    /// The index from which identities are repaired.
+    finished_index: u64,
+    rows: u64,
+    people_removed: u64,
+    people_split: u64,
+    identifiers_removed: u64,
+    people_kept: u64,
+    identifier_types: Vec<String>,
+}
+
+pub(crate) async fn run(
+    args: &DeleteArgs,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let request = DeleteTableRequest {
+        name: args.name.clone(),
+        request_id: request_id(),
+        log_index: 0,
+    };
+    let first = connection.delete_table(request).await?;
+    let already_deleted = first.was_deleted;
+    let finished = finished(&args.name, first, connection, console).await?;
+    connection.wait_served(finished.finished_log_index).await?;
+    let answer = Answer {
+        table: args.name.to_lowercase(),
+        already_deleted,
+        index: finished.log_index,
+        finished_index: finished.finished_log_index,
+        rows: finished.rows,
+        people_removed: finished.people_removed,
+        people_split: finished.people_split,
+        identifiers_removed: finished.identifiers_removed,
+        people_kept: finished.people_kept,
+        identifier_types: finished.identifier_types,
+    };
+    if !console.json(&answer)? {
+        lines(&answer).iter().for_each(|line| console.note(line));
+    }
+    Ok(())
+}
+
+/// Polls until the deletion has finished. The server delays each response.
+async fn finished(
+    name: &str,
+    mut progress: DeleteTableResponse,
+    connection: &Connection,
+    console: &Console,
+) -> Result<DeleteTableResponse, Failure> {
+    if progress.finished_log_index != 0 {
+        return Ok(progress);
+    }
+    let bars = Bars::new(console.shows_progress());
+    let mut left = progress.people_left;
+    let bar = bars.people(left, "repairing identities");
+    while progress.finished_log_index == 0 {
+        let request = DeleteTableRequest {
+            name: name.to_owned(),
+            request_id: String::new(),
+            log_index: progress.log_index,
+        };
+        progress = connection.delete_table(request).await?;
+        bar.advance(left.saturating_sub(progress.people_left));
+        left = left.min(progress.people_left);
+    }
+    bar.done();
+    Ok(progress)
+}
+
+fn lines(answer: &Answer) -> Vec<String> {
+    let Answer { table, index, .. } = answer;
+    let mut lines = vec![if answer.already_deleted {
+        format!("table `{table}` was already deleted at index {index}")
+    } else {
+        let rows = thousands(answer.rows);
+        format!("table `{table}` deleted at index {index}: removed {rows} rows")
+    }];
+    lines.push(format!(
+        "identities repaired by index {}: {} people removed, {} created by splits, {} identifiers \
+         removed",
+        answer.finished_index,
+        thousands(answer.people_removed),
+        thousands(answer.people_split),
+        thousands(answer.identifiers_removed),
+    ));
+    if answer.people_kept > 0 {
+        lines.push(format!(
+            "{} people have too many rows to be split and remain unchanged",
+            thousands(answer.people_kept)
+        ));
+    }
+    if !answer.identifier_types.is_empty() {
+        let types = answer.identifier_types.join(", ");
+        lines.push(format!("unused identifier types deleted: {types}"));
+    }
+    lines
+}

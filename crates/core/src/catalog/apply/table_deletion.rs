@@ -1,0 +1,164 @@
+//! Deleting a table: its definition, its loads and the identifier types that came with it.
+
+use super::super::{
+    command::ApplyDocuments,
+    history::History,
+    outcome::{ChangeKind, Refusal},
+    state::{Catalog, LoadInfo, ProducerId, Undone},
+    table_deletion::{DeleteTable, DropTable, TableDeletion},
+};
+use crate::{
+    error::ErrorKind,
+    id::LogIndex,
+    schema::{IdentifierType, Name},
+};
+
+impl Catalog {
+    /// Checks that a table can be deleted. The caller has checked that no definition reads it.
+    ///
+    /// # Errors
+    /// NotFound; Conflict if definitions have changed, or a load of the table is incomplete.
+    pub fn check_deletable(&self, delete: &DeleteTable) -> Result<(), Refusal> {
+        let table = &delete.table;
+        if self.tables.get(table).and_then(History::current).is_none() {
+            return Err(Refusal {
+                kind: ErrorKind::NotFound,
+                message: format!("table `{table}` does not exist"),
+            });
+        }
+        if delete.checked != self.defined {
+            return Err(conflict(format!(
+                "definitions changed while the dependents of table `{table}` were being checked: \
+                 retry the deletion"
+            )));
+        }
+        // A load without recorded rows cannot be undone, so it must not block the deletion.
+        let loads = self.loads_of(table);
+        let open = loads.filter(|(_, load)| !load.finished && load.rows_at.is_some());
+        let open = open.map(|(id, load)| format!("load {} ({})", id.0, load.file));
+        let open: Vec<String> = open.collect();
+        if open.is_empty() {
+            return Ok(());
+        }
+        Err(conflict(format!(
+            "table `{table}` is being written by {}: wait until it is complete, or end it with \
+             `tagma load undo ID`",
+            open.join(", ")
+        )))
+    }
+
+    /// The loads of a table that are not undone.
+    pub fn loads_of<'a>(
+        &'a self,
+        table: &'a Name,
+    ) -> impl Iterator<Item = (ProducerId, &'a LoadInfo)> {
+        let producers = self.producers.iter();
+        let loads = producers.filter_map(|(id, producer)| Some((*id, producer.load.as_ref()?)));
+        loads.filter(move |(_, load)| load.table == *table && load.undone.is_none())
+    }
+
+    pub(super) fn delete_table(&mut self, index: LogIndex, id: ProducerId, delete: &DeleteTable) {
+        let table = &delete.table;
+        let Some(schema) = self.tables.get(table).and_then(History::current) else {
+            return;
+        };
+        let undone = Undone {
+            index,
+            ..Undone::default()
+        };
+        let deletion = TableDeletion {
+            schema: schema.clone(),
+            rows: self.rows_of(table).rows,
+            undone,
+            tag_labels: delete.tag_labels.clone(),
+            identifier_types: Vec::new(),
+        };
+        self.table_deletions.insert(id, deletion);
+        // Earlier definitions go too: the rows will not be readable at any index.
+        let mut history = History::default();
+        history.set(index, None);
+        self.tables.insert(table.clone(), history);
+        self.table_rows.remove(table);
+        self.load_quality.remove(table);
+        let loads: Vec<ProducerId> = self.loads_of(table).map(|(id, _)| id).collect();
+        for load in loads {
+            // The deletion repairs the identities of all of them in one pass.
+            let settled = Some(index);
+            self.mark_undone(load, Undone { settled, ..undone });
+        }
+        self.fence_replay();
+        self.pending_undos.insert(id, index);
+        self.defined = index;
+    }
+
+    pub(super) fn drop_table(&mut self, index: LogIndex, step: &DropTable) {
+        self.finish_undo(index, (step.deletion, step.kept));
+        let types = step.identifier_types.iter();
+        let types = types.filter(|name| !self.is_identifier_used(name, None));
+        let types: Vec<Name> = types.cloned().collect();
+        self.deleted_identifiers.extend(types.iter().cloned());
+        if let Some(deletion) = self.table_deletions.get_mut(&step.deletion) {
+            deletion.identifier_types = types;
+        }
+    }
+
+    /// Rejects a table name whose deletion is still running.
+    pub(super) fn check_name_is_free(&self, table: &Name) -> Result<(), Refusal> {
+        let mut deletions = self.deletions_of(table);
+        if deletions.all(|(_, deletion)| deletion.undone.settled.is_some()) {
+            return Ok(());
+        }
+        Err(conflict(format!(
+            "table `{table}` is still being deleted: run `tagma table delete {table}` to wait for \
+             it, and try again"
+        )))
+    }
+
+    /// Rejects documents that were validated before a table was deleted: they may read it.
+    pub(super) fn refuse_table_deleted_since(
+        &self,
+        documents: &ApplyDocuments,
+    ) -> Result<(), Refusal> {
+        let is_later = |index| documents.checked.is_some_and(|checked| checked < index);
+        let mut deletions = self.table_deletions.values();
+        match deletions.find(|deletion| is_later(deletion.undone.index)) {
+            None => Ok(()),
+            Some(deletion) => Err(conflict(format!(
+                "table `{}` was deleted while these documents were being validated: apply them \
+                 again",
+                deletion.schema.name
+            ))),
+        }
+    }
+
+    /// Replaces an identifier type that was deleted, or that only deleted tables used: its
+    /// normalization may change. `None` for other types. It keeps its number.
+    pub(super) fn replace_identifier(
+        &mut self,
+        new: &IdentifierType,
+        keep_existing: bool,
+    ) -> Option<ChangeKind> {
+        let known = self.identifiers.get(&new.name)?;
+        let change = if self.deleted_identifiers.contains(&new.name) {
+            ChangeKind::Added
+        } else {
+            let differs = known.normalize != new.normalize || known.region != new.region;
+            let is_replaced = !keep_existing && differs && self.is_identifier_released(&new.name);
+            is_replaced.then_some(ChangeKind::Changed)?
+        };
+        let replaced = IdentifierType {
+            number: known.number,
+            ..new.clone()
+        };
+        self.identifiers.insert(new.name.clone(), replaced);
+        self.deleted_identifiers.remove(&new.name);
+        Some(change)
+    }
+}
+
+fn conflict(message: String) -> Refusal {
+    Refusal {
+        kind: ErrorKind::Conflict,
+        message,
+    }
+}

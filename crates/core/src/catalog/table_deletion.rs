@@ -1,0 +1,114 @@
+//! The record of a deleted table, and the two log entries that delete one.
+//!
+//! [`DeleteTable`] removes the definition and hides the rows. Identities are then repaired as after
+//! an undone load. [`DropTable`] removes the rows and frees the name.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::state::{Catalog, ProducerId, Undone};
+use crate::{
+    access::Label,
+    id::LogIndex,
+    schema::{Name, TableSchema},
+};
+
+/// A deletion is repaired under an ID, like a load. Its IDs start here, above those of producers.
+const FIRST_DELETION_ID: u64 = 1 << 62;
+
+/// The first step of a deletion.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeleteTable {
+    /// The table.
+    pub table: Name,
+    /// The [`Catalog::defined`] at which nothing was found to read the table. The step is rejected
+    /// if definitions have changed since.
+    pub checked: LogIndex,
+    /// [`TableDeletion::tag_labels`].
+    pub tag_labels: BTreeMap<Name, Label>,
+}
+
+/// The last step of a deletion.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DropTable {
+    /// The deletion's ID.
+    pub deletion: ProducerId,
+    /// People who have too many rows to be split.
+    pub kept: u64,
+    /// Identifier types that are deleted with the table.
+    pub identifier_types: Vec<Name>,
+}
+
+/// A table that is being deleted, or was deleted.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct TableDeletion {
+    /// Its last definition. A shard that is behind still flushes rows with it.
+    pub schema: TableSchema,
+    /// Rows that it had received.
+    pub rows: u64,
+    /// The indexes of both steps, and the effect on people.
+    pub undone: Undone,
+    /// Labels of the tags whose earlier definitions read it. Their retained versions keep them.
+    pub tag_labels: BTreeMap<Name, Label>,
+    /// Identifier types that were deleted with it.
+    pub identifier_types: Vec<Name>,
+}
+
+impl TableDeletion {
+    /// The ID of the deletion that starts with this number of the chain.
+    pub fn id(chain: u64) -> ProducerId {
+        ProducerId(FIRST_DELETION_ID.saturating_add(chain))
+    }
+}
+
+impl Catalog {
+    /// The deletions of tables with this name, oldest first.
+    pub fn deletions_of<'a>(
+        &'a self,
+        table: &'a Name,
+    ) -> impl Iterator<Item = (ProducerId, &'a TableDeletion)> {
+        let deletions = self.table_deletions.iter();
+        let named = deletions.filter(move |(_, deletion)| deletion.schema.name == *table);
+        named.map(|(id, deletion)| (*id, deletion))
+    }
+
+    /// Distinguishes tables that had the same name: the index at which the name was last freed
+    /// before `index`, or 0.
+    pub fn table_generation(&self, table: &Name, index: LogIndex) -> LogIndex {
+        let deletions = self.deletions_of(table);
+        let dropped = deletions.filter_map(|(_, deletion)| deletion.undone.settled);
+        dropped.filter(|at| *at <= index).max().unwrap_or_default()
+    }
+
+    /// The identifier types that go with a pending deletion: those that a load created and that no
+    /// other table uses.
+    pub fn identifier_types_deleted_by(&self, id: ProducerId) -> Vec<Name> {
+        let deletion = self.table_deletions.get(&id).into_iter();
+        let used = deletion.flat_map(|deletion| &deletion.schema.identifiers);
+        used.map(|(name, _)| name)
+            .filter(|name| self.implicit_identifiers.contains(*name))
+            .filter(|name| !self.is_identifier_used(name, Some(id)))
+            .cloned()
+            .collect()
+    }
+
+    /// Whether only deleted tables used an identifier type, so that it has no stored values.
+    pub(super) fn is_identifier_released(&self, name: &Name) -> bool {
+        let mut deletions = self.table_deletions.values();
+        deletions.any(|deletion| uses(&deletion.schema, name))
+            && !self.is_identifier_used(name, None)
+    }
+
+    /// Whether a table uses an identifier type, or a pending deletion other than `except`.
+    pub(super) fn is_identifier_used(&self, name: &Name, except: Option<ProducerId>) -> bool {
+        let pending = self.pending_undos.keys().filter(|id| Some(**id) != except);
+        let pending = pending.filter_map(|id| Some(&self.table_deletions.get(id)?.schema));
+        let tables = self.tables.values().filter_map(|table| table.current());
+        tables.chain(pending).any(|table| uses(table, name))
+    }
+}
+
+fn uses(table: &TableSchema, identifier: &Name) -> bool {
+    table.identifiers.iter().any(|(name, _)| name == identifier)
+}

@@ -1,0 +1,132 @@
+//! Columns for the new keys of messages, in a table with `add_columns: true`.
+//!
+//! A type is chosen from the first few values, so it is the one that later values most likely fit.
+
+use std::{collections::BTreeMap, slice, time::Duration};
+
+use tagma_cells::{Cell, key_column};
+use tagma_client::{Connection, Failure};
+use tagma_core::{
+    ErrorKind,
+    limits::ADDED_COLUMNS_MAX,
+    schema::{ColumnType, Name, TableSchema},
+    time::{parse_date, parse_timestamp},
+};
+use tokio_util::sync::CancellationToken;
+
+use super::{Message, rows::RowsBuilder, send::passes};
+use crate::table::add_columns::{NewColumn, add_columns};
+
+/// Digits of an integer that a float holds exactly.
+const FLOAT_DIGITS: usize = 15;
+
+/// The delay before a retry.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// The columns that `messages` need and that the table of `rows` has room for, in order.
+pub(super) fn find(rows: &mut RowsBuilder, messages: &[Message]) -> Vec<NewColumn> {
+    let room = ADDED_COLUMNS_MAX.saturating_sub(rows.table().columns.len());
+    if !rows.adds_columns() || room == 0 {
+        return Vec::new();
+    }
+    let (mut columns, mut positions) = (Vec::<NewColumn>::new(), BTreeMap::<Name, usize>::new());
+    for value in messages
+        .iter()
+        .filter_map(|message| message.value.as_deref())
+    {
+        for (path, cell) in rows.unknown_keys(value) {
+            let name = key_column(&path).filter(|name| !rows.table().is_reserved(name));
+            let (Some(name), Some(column_type)) = (name, type_of(&cell)) else {
+                continue;
+            };
+            if let Some(position) = positions.get(&name) {
+                let known = &mut columns[*position].column_type;
+                *known = common_type(*known, column_type);
+            } else if columns.len() < room {
+                positions.insert(name.clone(), columns.len());
+                let is_plain = Name::new(&path.replace('.', "_")).is_ok();
+                columns.push(NewColumn {
+                    name,
+                    column_type,
+                    display_name: (!is_plain).then(|| path.into_owned()),
+                });
+            }
+        }
+    }
+    columns
+}
+
+/// `None` for null. A number is a float, because a price of `10` can be followed by `9.99`, unless
+/// it is an integer that a float would round.
+fn type_of(cell: &Cell<'_>) -> Option<ColumnType> {
+    Some(match cell {
+        Cell::Null => return None,
+        Cell::Bool(_) => ColumnType::Bool,
+        Cell::Number(number) => {
+            let digits = number.trim_start_matches('-');
+            if digits.len() <= FLOAT_DIGITS || digits.contains(['.', 'e', 'E']) {
+                ColumnType::Float
+            } else {
+                ColumnType::Text
+            }
+        }
+        Cell::Text(text) if parse_date(text).is_ok() => ColumnType::Date,
+        Cell::Text(text) if parse_timestamp(text).is_ok() => ColumnType::Timestamp,
+        Cell::Text(_) | Cell::Json(_) => ColumnType::Text,
+    })
+}
+
+fn common_type(first: ColumnType, second: ColumnType) -> ColumnType {
+    use ColumnType::{Date, Text, Timestamp};
+    match (first, second) {
+        _ if first == second => first,
+        (Date, Timestamp) | (Timestamp, Date) => Timestamp,
+        _ => Text,
+    }
+}
+
+/// Adds those of `columns` that the cluster accepts, and returns the table as it is afterwards.
+/// Messages that need a rejected column become dead letters, and do not stop the stream.
+///
+/// # Errors
+/// Errors that a retry cannot fix; [`Failure::Interrupted`].
+pub(super) async fn add(
+    connection: &Connection,
+    table: &TableSchema,
+    columns: &[NewColumn],
+    stop: &CancellationToken,
+) -> Result<TableSchema, Failure> {
+    if let Some(extended) = try_add(connection, &table.name, columns, stop).await? {
+        return Ok(extended);
+    }
+    let mut table = table.clone();
+    if columns.len() > 1 {
+        for column in columns {
+            let extended = try_add(connection, &table.name, slice::from_ref(column), stop).await?;
+            table = extended.unwrap_or(table);
+        }
+    }
+    Ok(table)
+}
+
+/// Adds all of `columns`; `None` if the cluster rejects one of them.
+async fn try_add(
+    connection: &Connection,
+    table: &Name,
+    columns: &[NewColumn],
+    stop: &CancellationToken,
+) -> Result<Option<TableSchema>, Failure> {
+    loop {
+        match add_columns(connection, table, columns).await {
+            Ok(target) => return Ok(Some(target.table)),
+            Err(Failure::Remote(error)) if error.kind == ErrorKind::Invalid => return Ok(None),
+            Err(Failure::Remote(error)) if passes(&error) => {
+                if stop.is_cancelled() {
+                    return Err(Failure::Interrupted(error.message));
+                }
+                tokio::time::sleep(PAUSE).await;
+            }
+            Err(failure) => return Err(failure),
+        }
+    }
+}
