@@ -27,8 +27,8 @@ fn sql_that_is_no_question_is_refused() -> Result<()> {
         ("COPY orders TO '/tmp/orders.csv'", "only SELECT is allowed"),
         ("SET x = 1", "only SELECT is allowed"),
         (
-            "SELECT repeat(city, 1000000000) FROM orders",
-            "unknown function `repeat`",
+            "SELECT repeat('x', 1000000000)",
+            "at most 1 MiB",
         ),
         (
             &format!("SELECT 1 FROM orders WHERE {terms}"),

@@ -53,6 +53,7 @@ impl SqlService for Sql {
         let query = query(request.into_inner());
         let answer = service.query(query).await.map_err(status)?;
         let (index, as_of) = (answer.index, answer.as_of);
+        let mut warnings = answer.warnings;
         let head = SqlRows {
             rows: RecordBatch::new_empty(answer.schema),
             cut: false,
@@ -67,6 +68,7 @@ impl SqlService for Sql {
                 rows_ipc: rows_ipc
                     .map_err(|error| status(Error::wrap(ErrorKind::Internal, &error)))?,
                 cut: part.cut,
+                warnings: std::mem::take(&mut warnings),
             })
         });
         Ok(Response::new(parts.boxed()))

@@ -33,6 +33,7 @@ pub mod tag_run;
 #[cfg(test)]
 mod test_world;
 
+pub use analyse::sql_warnings;
 pub use arrow_types::{column_data_type, column_type, hidden_data_type, stored_schema};
 pub use ipc::{from_ipc, ipc_batches, to_ipc};
 pub use run::{EncodedRun, RunMeta, RunOptions, encode_run, merge_runs};

@@ -103,6 +103,8 @@ pub(crate) fn table(table_name: &str, kind: TableKind) -> TableSchema {
         keep_ids: false,
         patterns: Vec::new(),
         sensitivity: Vec::new(),
+        display_names: Default::default(),
+        add_columns: false,
         key: Vec::new(),
         version: None,
     }

@@ -41,6 +41,7 @@ impl<'a> StagedCatalog<'a> {
 
     /// Whether the tag can be computed. Its SQL: one SELECT, known names, person-local, a fitting
     /// type. Its rules: known names and types that fit. Its source: a column of attributes.
+    /// Returns the warnings about its SQL.
     ///
     /// # Errors
     /// Invalid with what is wrong and what to do.
@@ -48,14 +49,16 @@ impl<'a> StagedCatalog<'a> {
         &self,
         sql: &SqlRuntime,
         tag: &TagDefinition,
-    ) -> Result<()> {
+    ) -> Result<Vec<String>> {
         if !tag.rules.is_empty() {
-            return check_rules(tag, self, AsOf(now_micros()), self.zone);
+            return check_rules(tag, self, AsOf(now_micros()), self.zone).map(|()| Vec::new());
         }
         if let Some(source) = &tag.source {
             self.check_source(source)?;
         }
-        self.query(sql, tag).await.map(|_| ())
+        let warnings = self.query(sql, tag).await?.warnings.into_iter();
+        let named = warnings.map(|warning| format!("tag `{}`: {warning}", tag.name));
+        Ok(named.collect())
     }
 
     /// What a tag's SQL is found to be.

@@ -53,6 +53,7 @@ pub(crate) struct SqlAnswer {
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
     pub(crate) schema: SchemaRef,
+    pub(crate) warnings: Vec<String>,
     pub(crate) rows: BoxStream<'static, Result<SqlRows>>,
 }
 
@@ -91,6 +92,7 @@ impl SqlService {
             index: point.index,
             as_of: point.as_of,
             schema: answer.schema,
+            warnings: answer.warnings,
             rows: holding(place, first(rows, query.rows_max)),
         })
     }

@@ -9,11 +9,11 @@ use arrow::{
 };
 use tagma_client::{Connection, Failure, Messages, thousands};
 use tagma_core::time::print_timestamp;
-use tagma_load::export::{CsvMembers, JsonRows, text_of};
+use tagma_load::export::{CsvMembers, CsvOptions, JsonRows, text_of};
 use tagma_proto::pb::sql::v1::{QueryRequest, QueryResponse};
 
 use crate::{
-    args::{ReadAtArgs, parse_duration},
+    args::{CsvArgs, ReadAtArgs, parse_duration},
     console::{Console, Format},
     output::{Grid, Instant},
 };
@@ -43,6 +43,8 @@ pub(crate) struct SqlArgs {
     time: Option<Duration>,
     #[command(flatten)]
     at: ReadAtArgs,
+    #[command(flatten)]
+    csv: CsvArgs,
 }
 
 /// What is told beside the rows.
@@ -52,6 +54,7 @@ struct Told {
     cut: bool,
     log_index: u64,
     as_of_unix_us: i64,
+    warnings: Vec<String>,
 }
 
 /// Takes batches; the first one is empty and tells the columns.
@@ -79,9 +82,12 @@ pub(crate) async fn run(
     let answer = connection.sql(request).await?;
     let told = match format {
         Format::Table => table(answer, console).await?,
-        Format::Csv => csv(answer, console).await?,
+        Format::Csv => csv(answer, args.csv.options(), console).await?,
         Format::Json => return json(answer, console).await,
     };
+    for warning in &told.warnings {
+        console.note(&format!("warning: {warning}"));
+    }
     let (count, more) = (thousands(told.rows), if told.cut { "first " } else { "" });
     let rows = if told.rows == 1 { "row" } else { "rows" };
     console.note(&format!(
@@ -132,7 +138,11 @@ fn heading(schema: &SchemaRef) -> Grid {
     Grid::new(&names.collect::<Vec<&str>>())
 }
 
-async fn csv(answer: Messages<QueryResponse>, console: &mut Console) -> Result<Told, Failure> {
+async fn csv(
+    answer: Messages<QueryResponse>,
+    options: CsvOptions,
+    console: &mut Console,
+) -> Result<Told, Failure> {
     let mut output = Some(console.data());
     let (mut writer, mut columns) = (None, None);
     let told = receive(answer, &mut |batch| {
@@ -142,13 +152,13 @@ async fn csv(answer: Messages<QueryResponse>, console: &mut Console) -> Result<T
             return Ok(());
         }
         if let Some(output) = output.take() {
-            writer = Some(CsvMembers::new(output, batch.schema_ref())?);
+            writer = Some(CsvMembers::new(output, batch.schema_ref(), options)?);
         }
         writer.as_mut().map_or(Ok(()), |writer| writer.write(batch))
     })
     .await?;
     let writer = match (writer, output, columns) {
-        (None, Some(output), Some(columns)) => Some(CsvMembers::new(output, &columns)?),
+        (None, Some(output), Some(columns)) => Some(CsvMembers::new(output, &columns, options)?),
         (writer, ..) => writer,
     };
     if let Some(writer) = writer {
@@ -161,12 +171,16 @@ async fn csv(answer: Messages<QueryResponse>, console: &mut Console) -> Result<T
 async fn json(answer: Messages<QueryResponse>, console: &mut Console) -> Result<(), Failure> {
     let mut writer = JsonRows::new(console.data());
     let told = receive(answer, &mut |batch| writer.write(batch)).await?;
-    writer.finish(&serde_json::json!({
+    let mut summary = serde_json::json!({
         "count": told.rows,
         "cut": told.cut,
         "index": told.log_index,
         "as_of": Instant::new(told.as_of_unix_us),
-    }))
+    });
+    if !told.warnings.is_empty() {
+        summary["warnings"] = told.warnings.into();
+    }
+    writer.finish(&summary)
 }
 
 /// Hands every batch on.
@@ -185,6 +199,7 @@ async fn receive(
             take(&batch)?;
         }
         told.cut |= message.cut;
+        told.warnings.extend(message.warnings);
         told.log_index = message.log_index;
         told.as_of_unix_us = message.as_of_unix_us;
     }

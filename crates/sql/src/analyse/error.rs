@@ -24,7 +24,7 @@ pub enum Error {
     /// The values are of another type than the tag's.
     #[error("`value` has type {found}, which is not valid for a tag of kind {kind}: {instead}")]
     Type {
-        /// Arrow's name of the type.
+        /// The SQL name of the type.
         found: String,
         /// Of the tag.
         kind: TagKind,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use datafusion::common::DFSchema;
 use datafusion::logical_expr::utils::split_conjunction;
-use datafusion::logical_expr::{BinaryExpr, Expr, Operator};
+use datafusion::logical_expr::{Aggregate, BinaryExpr, Expr, GroupingSet, Operator};
 
 /// Numbers of columns.
 pub(crate) type Columns = BTreeSet<usize>;
@@ -77,6 +77,19 @@ pub(super) fn oneids_among(exprs: &[Expr], schema: &DFSchema, oneids: &Columns) 
         .filter(|(_, e)| is_oneid(e, schema, oneids))
         .map(|(n, _)| n)
         .collect()
+}
+
+/// The keys that are in every grouping set, each with the number of its output column.
+pub(super) fn common_keys(aggregate: &Aggregate) -> Vec<(usize, &Expr)> {
+    match aggregate.group_expr.first().map(unaliased) {
+        Some(Expr::GroupingSet(all @ GroupingSet::GroupingSets(sets))) => {
+            let keys = all.distinct_expr().into_iter().enumerate();
+            keys.filter(|(_, key)| sets.iter().all(|set| set.contains(key)))
+                .collect()
+        }
+        Some(Expr::GroupingSet(_)) => Vec::new(),
+        _ => aggregate.group_expr.iter().enumerate().collect(),
+    }
 }
 
 /// Whether `condition` demands that a OneID of these rows equals that of the outer row.

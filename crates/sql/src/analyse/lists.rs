@@ -8,7 +8,7 @@ use datafusion::logical_expr::expr::{Cast, InList};
 use datafusion::logical_expr::{Expr, ExprSchemable, LogicalPlan};
 
 use super::error::Error;
-use crate::session::{Family, family};
+use crate::session::{Family, family, in_sql_terms, reason_of};
 
 /// Refuses lists whose values are of another family than their left side.
 pub(crate) fn check_lists(plan: &LogicalPlan) -> std::result::Result<(), Error> {
@@ -26,7 +26,7 @@ pub(crate) fn check_lists(plan: &LogicalPlan) -> std::result::Result<(), Error> 
     });
     if let Err(error) = walked {
         return Err(Error::MixedList {
-            list: error.to_string(),
+            list: reason_of(&error),
         });
     }
     mixed.map_or(Ok(()), |list| Err(Error::MixedList { list }))
@@ -45,7 +45,7 @@ pub(crate) fn check_times(plan: &LogicalPlan) -> std::result::Result<(), Error> 
                         DataType::Timestamp(TimeUnit::Nanosecond, _)
                     )
                 {
-                    found = Some(expr.to_string());
+                    found = Some(in_sql_terms(&expr.to_string()));
                 }
                 Ok(TreeNodeRecursion::Continue)
             })?;
@@ -59,7 +59,7 @@ pub(crate) fn check_times(plan: &LogicalPlan) -> std::result::Result<(), Error> 
     }
 }
 
-fn input_schema(node: &LogicalPlan) -> Result<DFSchema> {
+pub(super) fn input_schema(node: &LogicalPlan) -> Result<DFSchema> {
     let mut schema = DFSchema::empty();
     for input in node.inputs() {
         schema.merge(input.schema());
@@ -76,7 +76,7 @@ fn mixed_list(expr: &Expr, schema: &DFSchema) -> Result<Option<String>> {
         if let Expr::InList(list) = node
             && is_mixed(list, schema)?
         {
-            found = Some(node.to_string());
+            found = Some(in_sql_terms(&node.to_string()));
             return Ok(TreeNodeRecursion::Stop);
         }
         Ok(TreeNodeRecursion::Continue)

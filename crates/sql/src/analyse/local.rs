@@ -7,7 +7,9 @@ use datafusion::logical_expr::expr::WindowFunction;
 use datafusion::logical_expr::{Aggregate, Distinct, Expr, Join, LogicalPlan, Union, Window};
 
 use super::error::{Error, not_local};
-use super::keys::{Columns, Outer, Rows, is_oneid, joins, oneids_among, pins, unaliased};
+use super::keys::{
+    Columns, Outer, Rows, common_keys, is_oneid, joins, oneids_among, pins, unaliased,
+};
 use super::subqueries::check_subqueries;
 use crate::arrow_types::ONEID;
 
@@ -65,6 +67,13 @@ pub(crate) fn rows_of(plan: &LogicalPlan, outer: Option<Outer>) -> Result<Rows, 
         LogicalPlan::Window(window) => window_rows(plan, window, outer),
         LogicalPlan::Join(join) => join_rows(plan, join, outer),
         LogicalPlan::Union(union) => union_rows(union, outer),
+        LogicalPlan::Unnest(unnest) => {
+            let input = rows_of(&unnest.input, outer)?;
+            let sources = unnest.dependency_indices.iter().enumerate();
+            let oneids = sources.filter(|(_, source)| input.oneids.contains(source));
+            let oneids = oneids.map(|(number, _)| number).collect();
+            Ok(Rows { oneids, ..input })
+        }
         _ => Err(not_local(UNKNOWN)),
     }
 }
@@ -98,18 +107,9 @@ fn aggregate_rows(
     outer: Option<Outer>,
 ) -> Result<Rows, Error> {
     let input = inner_rows(plan, &aggregate.input, outer)?;
-    let sets = aggregate
-        .group_expr
-        .iter()
-        .any(|e| matches!(unaliased(e), Expr::GroupingSet(_)));
-    let oneids = match sets {
-        true => Columns::new(),
-        false => oneids_among(
-            &aggregate.group_expr,
-            aggregate.input.schema(),
-            &input.oneids,
-        ),
-    };
+    let keys = common_keys(aggregate).into_iter();
+    let oneids = keys.filter(|(_, key)| input.is_oneid(key, aggregate.input.schema()));
+    let oneids: Columns = oneids.map(|(number, _)| number).collect();
     demand(input.is_one_person() || !oneids.is_empty(), GROUP)?;
     Ok(Rows { oneids, ..input })
 }

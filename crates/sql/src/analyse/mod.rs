@@ -12,6 +12,7 @@ mod local;
 mod person;
 mod query;
 mod subqueries;
+mod warnings;
 
 pub use self::error::Error;
 pub(crate) use self::keys::Rows;
@@ -21,3 +22,5 @@ pub use self::live::{LiveForm, NO_MOMENT};
 pub(crate) use self::local::rows_of;
 pub use self::query::{Reach, TagQuery};
 pub(crate) use self::query::{check_written, describe, reach};
+pub use self::warnings::sql_warnings;
+pub(crate) use self::warnings::warnings;

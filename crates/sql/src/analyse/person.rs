@@ -4,7 +4,7 @@
 use datafusion::common::JoinType;
 use datafusion::logical_expr::{Distinct, Expr, Join, LogicalPlan};
 
-use super::keys::unaliased;
+use super::keys::{common_keys, unaliased};
 use crate::arrow_types::ONEID;
 
 /// Whether column `number` of `plan` is the column `oneid` of a table, unchanged.
@@ -18,7 +18,14 @@ pub(super) fn is_person(plan: &LogicalPlan, number: usize) -> bool {
             is_column_of(&projection.input, projection.expr.get(number))
         }
         LogicalPlan::Aggregate(aggregate) => {
-            is_column_of(&aggregate.input, aggregate.group_expr.get(number))
+            let key = common_keys(aggregate)
+                .into_iter()
+                .find(|(own, _)| *own == number);
+            is_column_of(&aggregate.input, key.map(|(_, key)| key))
+        }
+        LogicalPlan::Unnest(unnest) => {
+            let source = unnest.dependency_indices.get(number);
+            source.is_some_and(|source| is_person(&unnest.input, *source))
         }
         LogicalPlan::Filter(filter) => is_person(&filter.input, number),
         LogicalPlan::Sort(sort) => is_person(&sort.input, number),

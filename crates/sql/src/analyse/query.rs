@@ -13,7 +13,7 @@ use super::live::LiveForm;
 use super::local::rows_of;
 use super::person::is_person;
 use crate::arrow_types::ONEID;
-use crate::session::{Family, family};
+use crate::session::{Family, family, in_sql_terms};
 use crate::tables::PEOPLE;
 
 /// The column that holds a tag's values.
@@ -45,6 +45,8 @@ pub struct TagQuery {
     pub value_type: DataType,
     /// How it follows its rows, where it was asked for as a live tag.
     pub live: Option<LiveForm>,
+    /// What is valid in its SQL but probably not what was meant.
+    pub warnings: Vec<String>,
 }
 
 /// Whom the query of a tag has to see, by the plan as it was written.
@@ -130,6 +132,7 @@ pub(crate) fn describe(plan: &LogicalPlan, kind: TagKind, reach: Reach) -> Resul
         reads_columns,
         value_type,
         live: None,
+        warnings: Vec::new(),
     })
 }
 
@@ -151,7 +154,7 @@ fn check_type(kind: TagKind, found: &DataType) -> Result<(), Error> {
         return Ok(());
     }
     Err(Error::Type {
-        found: found.to_string(),
+        found: in_sql_terms(&found.to_string()),
         kind,
         instead: instead(kind),
     })

@@ -16,7 +16,7 @@ use futures::{StreamExt, TryStreamExt};
 use super::columns::columns_of;
 use super::error::Error;
 use super::gather::Gather;
-use super::plan::{optimised, physical};
+use super::plan::{physical, with_warnings};
 use super::question::Question;
 use super::scalars::{answered, row_of, subqueries};
 use super::split::Splitter;
@@ -29,6 +29,8 @@ pub struct Answer {
     pub schema: SchemaRef,
     /// Its rows.
     pub rows: BoxStream<'static, Result<RecordBatch, Error>>,
+    /// What is valid in the SQL but probably not what was meant.
+    pub warnings: Vec<String>,
     /// Ends it from outside.
     pub stop: Stop,
 }
@@ -58,19 +60,24 @@ pub async fn ask(
         gather,
         stop: stop.clone(),
     };
-    let (schema, rows) = stop.within(asking.rows(question)).await??;
+    let (plan, warnings) = stop.within(asking.plan(question)).await??;
+    let (schema, rows) = stop.within(asking.rows(plan)).await??;
     let told = Arc::clone(&schema);
     let rows = in_time(rows, stop.clone()).map(move |rows| as_told(&told, rows?));
     let rows = rows.boxed();
-    Ok(Answer { schema, rows, stop })
+    Ok(Answer {
+        schema,
+        rows,
+        warnings,
+        stop,
+    })
 }
 
 impl Asking {
     async fn rows(
         &self,
-        question: &Question,
+        plan: LogicalPlan,
     ) -> Result<(SchemaRef, SendableRecordBatchStream), Error> {
-        let plan = self.plan(question).await?;
         let schema = columns_of(&plan);
         let mut answers = Vec::new();
         let asked = subqueries(&plan).map_err(Error::planning)?;
@@ -83,14 +90,14 @@ impl Asking {
         Ok((schema, self.run(plan, 0, scalars).await?))
     }
 
-    async fn plan(&self, question: &Question) -> Result<LogicalPlan, Error> {
+    async fn plan(&self, question: &Question) -> Result<(LogicalPlan, Vec<String>), Error> {
         let (context, question) = (self.context.clone(), question.clone());
         let planning = on_deep_stack(async move {
-            let plan = optimised(&context, &question).await?;
+            let (plan, warnings) = with_warnings(&context, &question).await?;
             if let Some(kind) = question.tag {
                 describe(&plan, kind, Reach::Everybody)?;
             }
-            Ok::<_, Error>(plan)
+            Ok::<_, Error>((plan, warnings))
         });
         planning.await.map_err(|_| BrokenOff)?
     }

@@ -3,7 +3,7 @@
 use datafusion::common::DataFusionError;
 use tagma_core::ErrorKind;
 
-use crate::session::{BrokenOff, Late, kind_of, reason_of};
+use crate::session::{BrokenOff, Late, kind_of, reason_of, reworded};
 use crate::{analyse, guard};
 
 /// Why a question is not answered; rows that came before are no answer.
@@ -76,7 +76,7 @@ impl Error {
     pub(super) fn running(source: DataFusionError) -> Self {
         match kind_of(&source) {
             ErrorKind::Exhausted => Self::TooBig(source),
-            _ => Self::Execute(source),
+            _ => Self::Execute(reworded(source)),
         }
     }
 }

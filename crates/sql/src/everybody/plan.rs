@@ -10,7 +10,7 @@ use datafusion::prelude::SessionContext;
 use super::error::Error;
 use super::ordered::ordered;
 use super::question::Question;
-use crate::analyse::{check_lists, check_times, reach};
+use crate::analyse::{check_lists, check_times, reach, warnings};
 use crate::arrow_types::ONEID;
 use crate::guard::read_query;
 use crate::session::{Stop, bounded, stopping, written_plan};
@@ -20,6 +20,14 @@ pub(super) async fn optimised(
     context: &SessionContext,
     question: &Question,
 ) -> Result<LogicalPlan, Error> {
+    Ok(with_warnings(context, question).await?.0)
+}
+
+/// The same, and the warnings about its SQL.
+pub(super) async fn with_warnings(
+    context: &SessionContext,
+    question: &Question,
+) -> Result<(LogicalPlan, Vec<String>), Error> {
     let query = read_query(&question.sql)?;
     let written = written_plan(context, query).await;
     let written = written.map_err(Error::planning)?;
@@ -27,10 +35,11 @@ pub(super) async fn optimised(
         Some(_) => reach(&written).map(|_| ())?,
         None => check_lists(&written)?,
     }
+    let warnings = warnings(&written);
     let optimised = optimise(context, written, question.tag.is_some());
     let optimised = optimised.map_err(Error::planning)?;
     check_times(&optimised)?;
-    Ok(optimised)
+    Ok((optimised, warnings))
 }
 
 fn optimise(

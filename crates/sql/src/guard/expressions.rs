@@ -1,8 +1,8 @@
 //! Which expressions are allowed.
 
 use sqlparser::ast::{
-    BinaryOperator, CastKind, CeilFloorKind, DataType, DateTimeField, Expr, Ident, UnaryOperator,
-    Value,
+    ArrayElemTypeDef, BinaryOperator, CastKind, CeilFloorKind, DataType, DateTimeField, Expr,
+    Ident, UnaryOperator, Value,
 };
 
 use super::error::{Error, place_of, refused};
@@ -59,6 +59,14 @@ pub(super) fn check(expr: &Expr) -> Result<(), Error> {
         | Expr::Position { .. }
         | Expr::Substring { .. }
         | Expr::Trim { .. }
+        | Expr::Overlay { .. }
+        | Expr::CompoundFieldAccess { .. }
+        | Expr::Lambda(_)
+        | Expr::Struct { .. }
+        | Expr::Named { .. }
+        | Expr::Rollup(_)
+        | Expr::Cube(_)
+        | Expr::GroupingSets(_)
         | Expr::Nested(_)
         | Expr::Case { .. }
         | Expr::Exists { .. }
@@ -148,12 +156,28 @@ fn check_type(data_type: &DataType, expr: &Expr) -> Result<(), Error> {
         | DataType::DoublePrecision
         | DataType::Float(_)
         | DataType::Real
-        | DataType::Varchar(None)
+        | DataType::TinyInt(_)
+        | DataType::Int4(_)
+        | DataType::Int8(_)
+        | DataType::Int32
+        | DataType::Int64
+        | DataType::Signed
+        | DataType::SignedInteger
+        | DataType::Unsigned
+        | DataType::UnsignedInteger
+        | DataType::Float8
+        | DataType::Float64
+        | DataType::Char(_)
+        | DataType::Varchar(_)
         | DataType::Text
         | DataType::String(None)
         | DataType::Date
         | DataType::Timestamp(..)
         | DataType::Datetime(None) => Ok(()),
+        DataType::Array(
+            ArrayElemTypeDef::AngleBracket(element)
+            | ArrayElemTypeDef::SquareBracket(element, None),
+        ) => check_type(element, expr),
         other => Err(refused(
             format!("the type `{other}`"),
             place_of(expr),

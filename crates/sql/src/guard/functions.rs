@@ -9,8 +9,12 @@ use sqlparser::ast::{
 };
 use tagma_core::segment::nearest;
 
+use super::aliases;
 use super::error::{Error, Place, place_of, refused};
 use crate::session::{aggregate_names, scalar_names, window_names};
+
+/// Functions that are deliberately missing. Each line is `names: what to do instead`.
+pub(crate) const UNSUPPORTED: &str = include_str!("unsupported.txt");
 
 struct Names {
     all: BTreeSet<String>,
@@ -25,6 +29,7 @@ static NAMES: LazyLock<Names> = LazyLock::new(|| {
     let mut all: BTreeSet<String> = scalar_names().into_iter().collect();
     all.extend(aggregates.iter().cloned());
     all.extend(windows.iter().cloned());
+    all.extend(["unnest", "unnest_outer"].map(String::from));
     Names {
         all,
         aggregates,
@@ -43,7 +48,13 @@ pub(super) fn check(function: &Function) -> Result<(), Error> {
     };
     let name = value.to_lowercase();
     if !NAMES.all.contains(&name) {
-        return Err(unknown(&name, place));
+        let what = format!("this call of `{name}`");
+        return Err(match aliases::usage(&name) {
+            Some(usage) => refused(what, place, &format!("write {usage}")),
+            None if name == "multiif" => refused(what, place, "write multiIf(c1, a, c2, b, other)"),
+            None if name == "map" => refused(what, place, "write map(k1, v1, k2, v2)"),
+            None => unknown(&name, place),
+        });
     }
     check_form(function, &name, place)?;
     check_arguments(function, place)?;
@@ -139,18 +150,14 @@ fn has_order(function: &Function) -> bool {
 }
 
 fn unknown(name: &str, place: Place) -> Error {
-    let hint = match name {
-        "approx_distinct" => {
-            ": approximate functions are not supported, use count(DISTINCT x)".into()
-        }
-        _ if name.starts_with("approx_") || name.contains("percentile") || name == "median" => {
-            ": use quantile(x, 0.5), which is exact".into()
-        }
-        "random" | "rand" | "uuid" => ": results must be deterministic".into(),
-        _ => match nearest(name, NAMES.all.iter().map(String::as_str)) {
-            Some(near) => format!("; did you mean `{near}`?"),
-            None => String::new(),
-        },
+    let mut unsupported = UNSUPPORTED.lines().filter_map(|line| line.split_once(": "));
+    let reason = unsupported.find(|(names, _)| names.split(' ').any(|own| own == name));
+    let known = NAMES.all.iter().map(String::as_str);
+    let known = known.chain(aliases::names().map(|name| -> &str { name }));
+    let hint = match (reason, nearest(name, known)) {
+        (Some((_, reason)), _) => format!(": {reason}"),
+        (None, Some(near)) => format!("; did you mean `{near}`?"),
+        (None, None) => "; docs/sql-functions.md lists all functions".into(),
     };
     Error::UnknownFunction {
         name: name.to_string(),

@@ -7,20 +7,30 @@
 //! Traps of DataFusion that are handled here: a chain of 20,000 ORs overflows the stack (chains
 //! of AND and OR are balanced, the depth is bounded); a WITH is planned again at each of its uses
 //! (tables are counted there); unary minus wraps (`-x` becomes `0 - x`); BETWEEN does not pass
-//! through the planner of operators (it becomes two comparisons).
+//! through the planner of operators (it becomes two comparisons); `WITH ROLLUP` is ignored (it
+//! becomes `ROLLUP (…)`).
 
+mod aliases;
 mod allowed;
+mod calls;
+mod dialect;
 mod error;
 mod expressions;
 mod functions;
+mod generators;
+mod grouping;
+mod operators;
 mod queries;
 mod read;
 mod rewrite;
+mod syntax;
 mod tables;
 #[cfg(test)]
 mod tests;
 mod tokens;
 
+pub(crate) use self::aliases::ALIASES;
 pub use self::error::{Error, Place};
+pub(crate) use self::functions::UNSUPPORTED;
 pub use self::read::check_text;
 pub(crate) use self::read::read_query;

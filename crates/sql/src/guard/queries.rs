@@ -3,6 +3,7 @@
 use sqlparser::ast::{Ident, ObjectName, ObjectNamePart, Query, Select, SetExpr, TableFactor};
 
 use super::error::{Error, place_of, refused};
+use super::generators::is_generated;
 use crate::session::{CATALOG, SCHEMA};
 
 const PLAIN: &str = "write a plain SELECT";
@@ -52,7 +53,6 @@ pub(super) fn check_select(select: &Select) -> Result<(), Error> {
         (select.top.is_some(), "TOP"),
         (select.exclude.is_some(), "EXCLUDE"),
         (select.into.is_some(), "INTO"),
-        (!select.lateral_views.is_empty(), "LATERAL VIEW"),
         (select.prewhere.is_some(), "PREWHERE"),
         (!select.connect_by.is_empty(), "CONNECT BY"),
         (!select.cluster_by.is_empty(), "CLUSTER BY"),
@@ -93,6 +93,7 @@ pub(super) fn check_table(table: &TableFactor) -> Result<(), Error> {
             ..
         }
         | TableFactor::NestedJoin { .. } => Ok(()),
+        TableFactor::Derived { subquery, .. } if is_generated(subquery) => Ok(()),
         TableFactor::Table {
             name,
             args: Some(_),
@@ -100,7 +101,7 @@ pub(super) fn check_table(table: &TableFactor) -> Result<(), Error> {
         } => Err(refused(
             format!("the table function `{name}`"),
             place_of(table),
-            "refer to a table by name",
+            "refer to a table by name, or use UNNEST or generate_series",
         )),
         _ => Err(refused(
             "this kind of table reference",

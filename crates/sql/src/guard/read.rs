@@ -1,9 +1,9 @@
 //! From text to a query of the allowed forms.
 
 use sqlparser::ast::{Query, Statement};
-use sqlparser::dialect::GenericDialect;
 use sqlparser::parser::Parser;
 
+use super::dialect::TagmaDialect;
 use super::error::{self, Error};
 use super::{allowed, rewrite, tables, tokens};
 
@@ -28,7 +28,7 @@ pub fn check_text(sql: &str) -> Result<(), Error> {
 /// [`Error`] says what is not allowed, where, and what to write instead.
 pub(crate) fn read_query(sql: &str) -> Result<Box<Query>, Error> {
     let tokens = tokens::tokens(sql)?;
-    let mut parser = Parser::new(&GenericDialect {})
+    let mut parser = Parser::new(&TagmaDialect)
         .with_recursion_limit(PARSER_DEPTH)
         .with_tokens_with_locations(tokens);
     let mut statements = parser.parse_statements().map_err(error::syntax)?;

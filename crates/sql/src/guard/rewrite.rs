@@ -1,40 +1,65 @@
-//! Forms that DataFusion would plan with another meaning, or too deeply, in equal forms.
+//! Rewrites forms that DataFusion lacks, or would plan with another meaning or too deeply.
 
-use std::mem::replace;
+use std::convert::Infallible;
 use std::ops::ControlFlow;
 
 use sqlparser::ast::{
-    BinaryOperator, Expr, Query, UnaryOperator, Value, ValueWithSpan, Visit, VisitMut, Visitor,
-    VisitorMut,
+    BinaryOperator, Expr, Ident, Query, Select, SelectItem, UnaryOperator, VisitMut, VisitorMut,
+    visit_expressions, visit_expressions_mut,
 };
 use tagma_core::limits::SEGMENT_NODES_MAX;
 
+use super::aliases::{self, Alias};
 use super::error::{Error, place_of};
+use super::syntax::{arguments, binary, call, nested, null, number, plain_name, rename, take};
+use super::{calls, generators, grouping, operators};
 
 /// Levels of expressions, chains of AND and OR balanced.
 const DEPTH_MAX: usize = 256;
 
-/// Balances chains of AND and OR; turns `x BETWEEN a AND b` into `x >= a AND x <= b` and `-x`
-/// into `0 - x`.
+/// Balances chains of AND and OR, turns `x BETWEEN a AND b` into `x >= a AND x <= b` and `-x`
+/// into `0 - x`, and translates the functions and clauses of other dialects.
 pub(super) fn rewrite(query: &mut Query) -> Result<(), Error> {
     let mut rewriter = Rewriter {
         depth: 0,
         copied: 0,
     };
-    match query.visit(&mut rewriter) {
-        ControlFlow::Continue(()) => Ok(()),
-        ControlFlow::Break(error) => Err(error),
-    }
+    query.visit(&mut rewriter).break_value().map_or(Ok(()), Err)
 }
 
-struct Rewriter {
+pub(super) struct Rewriter {
     depth: usize,
     /// Nodes that exist twice now.
     copied: usize,
 }
 
+fn stop_at(result: Result<(), Error>) -> ControlFlow<Error> {
+    result.map_or_else(ControlFlow::Break, ControlFlow::Continue)
+}
+
 impl VisitorMut for Rewriter {
     type Break = Error;
+
+    /// Names a column after the alias that was written, not after the SQL that replaces it.
+    fn pre_visit_select(&mut self, select: &mut Select) -> ControlFlow<Error> {
+        for item in &mut select.projection {
+            if let SelectItem::UnnamedExpr(expr) = item
+                && let Expr::Function(function) = expr
+                && aliases::contains(&plain_name(&function.name))
+            {
+                let alias = Ident::with_quote('"', function.to_string());
+                *item = SelectItem::ExprWithAlias {
+                    expr: take(expr),
+                    alias,
+                };
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    fn post_visit_select(&mut self, select: &mut Select) -> ControlFlow<Error> {
+        stop_at(grouping::rewrite(select).and_then(|()| generators::rewrite(select, self)))
+    }
 
     fn pre_visit_expr(&mut self, expr: &mut Expr) -> ControlFlow<Error> {
         self.depth += 1;
@@ -50,16 +75,16 @@ impl VisitorMut for Rewriter {
 
     fn post_visit_expr(&mut self, expr: &mut Expr) -> ControlFlow<Error> {
         self.depth -= 1;
+        operators::as_call(expr);
         match expr {
-            Expr::Between { .. } => self.between(expr),
+            Expr::Between { .. } => stop_at(self.between(expr)),
+            Expr::Function(_) => stop_at(self.expand(expr)),
             Expr::UnaryOp {
                 op: UnaryOperator::Minus,
                 expr: operand,
             } => {
                 if !matches!(**operand, Expr::Value(_) | Expr::Interval(_)) {
-                    let operand = replace(&mut **operand, null());
-                    let zero = Expr::Value(Value::Number("0".into(), false).into());
-                    *expr = nested(binary(zero, BinaryOperator::Minus, operand));
+                    *expr = nested(binary(number(0), BinaryOperator::Minus, take(operand)));
                 }
                 ControlFlow::Continue(())
             }
@@ -69,27 +94,94 @@ impl VisitorMut for Rewriter {
 }
 
 impl Rewriter {
-    fn between(&mut self, between: &mut Expr) -> ControlFlow<Error> {
-        let place = place_of(between);
+    /// A copy of `expr`. Copies are limited, since nested ones grow exponentially.
+    pub(super) fn copy(&mut self, expr: &Expr) -> Result<Expr, Error> {
+        let _ = visit_expressions(expr, |_| {
+            self.copied += 1;
+            ControlFlow::<Infallible>::Continue(())
+        });
+        if self.copied > SEGMENT_NODES_MAX {
+            return Err(Error::TooDeep {
+                max: DEPTH_MAX,
+                place: place_of(expr),
+            });
+        }
+        Ok(expr.clone())
+    }
+
+    /// A rewritten call of `name` with arguments that are already rewritten.
+    pub(super) fn call(&mut self, name: &str, args: Vec<Expr>) -> Result<Expr, Error> {
+        let mut expr = call(name, args);
+        self.expand(&mut expr)?;
+        Ok(expr)
+    }
+
+    fn expand(&mut self, expr: &mut Expr) -> Result<(), Error> {
+        let Expr::Function(function) = expr else {
+            return Ok(());
+        };
+        calls::gather_arguments(function)?;
+        let Some(count) = arguments(function).map(|args| args.len()) else {
+            return Ok(());
+        };
+        let mut replacement = match aliases::find(&plain_name(&function.name), count) {
+            Some(Alias::Name(name)) => {
+                rename(function, name);
+                return self.expand(expr);
+            }
+            Some(Alias::Template(parameters, body)) => {
+                let args = arguments(function).into_iter().flatten().map(take);
+                self.fill(body, parameters, args.collect())?
+            }
+            None => match calls::specialize(function) {
+                Some(replacement) => replacement,
+                None => return Ok(()),
+            },
+        };
+        if let Expr::Function(function) = take(expr) {
+            calls::move_clauses(function, &mut replacement)?;
+        }
+        *expr = replacement;
+        Ok(())
+    }
+
+    /// The rewritten `body` of an alias, with `args` in place of its parameters.
+    fn fill(&mut self, body: &Expr, parameters: &[&str], args: Vec<Expr>) -> Result<Expr, Error> {
+        let mut body = body.clone();
+        if let ControlFlow::Break(error) = body.visit(self) {
+            return Err(error);
+        }
+        let mut is_used = vec![false; args.len()];
+        let filled = visit_expressions_mut(&mut body, |part| {
+            let Expr::Identifier(name) = part else {
+                return ControlFlow::Continue(());
+            };
+            let Some(position) = parameters.iter().position(|own| *own == name.value) else {
+                return ControlFlow::Continue(());
+            };
+            let is_copy = std::mem::replace(&mut is_used[position], true);
+            let arg = &args[position];
+            let arg = if is_copy {
+                self.copy(arg)
+            } else {
+                Ok(arg.clone())
+            };
+            stop_at(arg.map(|arg| *part = arg))
+        });
+        filled.break_value().map_or(Ok(body), Err)
+    }
+
+    fn between(&mut self, between: &mut Expr) -> Result<(), Error> {
         let Expr::Between {
             expr,
             negated,
             low,
             high,
-        } = replace(between, null())
+        } = take(between)
         else {
-            return ControlFlow::Continue(());
+            return Ok(());
         };
-        let mut nodes = Nodes(0);
-        let _ = expr.visit(&mut nodes);
-        self.copied += nodes.0;
-        if self.copied > SEGMENT_NODES_MAX {
-            return ControlFlow::Break(Error::TooDeep {
-                max: DEPTH_MAX,
-                place,
-            });
-        }
-        let above = binary((*expr).clone(), BinaryOperator::GtEq, *low);
+        let above = binary(self.copy(&expr)?, BinaryOperator::GtEq, *low);
         let below = binary(*expr, BinaryOperator::LtEq, *high);
         let both = nested(binary(above, BinaryOperator::And, below));
         *between = match negated {
@@ -99,18 +191,7 @@ impl Rewriter {
             }),
             false => both,
         };
-        ControlFlow::Continue(())
-    }
-}
-
-struct Nodes(usize);
-
-impl Visitor for Nodes {
-    type Break = ();
-
-    fn pre_visit_expr(&mut self, _: &Expr) -> ControlFlow<()> {
-        self.0 += 1;
-        ControlFlow::Continue(())
+        Ok(())
     }
 }
 
@@ -125,7 +206,7 @@ fn balance(expr: &mut Expr) {
     }
     let op = op.clone();
     let mut operands = Vec::new();
-    let mut open = vec![replace(expr, null())];
+    let mut open = vec![take(expr)];
     while let Some(next) = open.pop() {
         match next {
             Expr::BinaryOp {
@@ -145,20 +226,4 @@ fn tree(mut operands: Vec<Expr>, op: &BinaryOperator) -> Expr {
         return binary(tree(operands, op), op.clone(), tree(right, op));
     }
     operands.pop().unwrap_or_else(null)
-}
-
-fn binary(left: Expr, op: BinaryOperator, right: Expr) -> Expr {
-    Expr::BinaryOp {
-        left: Box::new(left),
-        op,
-        right: Box::new(right),
-    }
-}
-
-fn nested(expr: Expr) -> Expr {
-    Expr::Nested(Box::new(expr))
-}
-
-fn null() -> Expr {
-    Expr::Value(ValueWithSpan::from(Value::Null))
 }

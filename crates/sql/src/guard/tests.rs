@@ -55,12 +55,7 @@ fn nothing_but_tables_is_read() {
     );
     refused_with("SELECT * FROM other.public.people", "must be unqualified");
     refused_with("SELECT * FROM public.\"/etc/passwd\"", "not files");
-    refused_with(
-        "SELECT * FROM generate_series(1, 1000000000)",
-        "table function",
-    );
     refused_with("SELECT * FROM read_csv('/etc/passwd')", "table function");
-    refused_with("SELECT * FROM UNNEST([1, 2])", "not allowed");
     refused_with("SELECT * FROM a, LATERAL (SELECT 1)", "not allowed");
     refused_with("SELECT 1 INTO t", "INTO");
     refused_with("SELECT a FROM t FOR UPDATE", "FOR UPDATE");
@@ -71,28 +66,23 @@ fn nothing_but_tables_is_read() {
 }
 
 #[test]
-fn only_listed_functions_are_called() {
+fn only_deterministic_functions_are_called() {
     refused_with(
         "SELECT random()",
         "unknown function `random` at line 1, column 8",
     );
     refused_with("SELECT uuid()", "unknown function `uuid`");
     refused_with("SELECT version()", "unknown function `version`");
-    refused_with("SELECT approx_distinct(a) FROM t", "count(DISTINCT x)");
-    refused_with(
-        "SELECT approx_percentile_cont(a, 0.5) FROM t",
-        "quantile(x, 0.5)",
-    );
-    refused_with("SELECT generate_series(1, 9)", "unknown function");
-    refused_with("SELECT repeat('x', 1000000000)", "unknown function");
+    refused_with("SELECT input_file_name()", "how rows are stored");
+    refused_with("SELECT sysdate()", "use now()");
+    refused_with("SELECT if(a, 1, 2) OVER () FROM t", "not an aggregate");
     refused_with("SELECT row_number() FROM t", "without OVER");
     refused_with("SELECT lower(a) OVER () FROM t", "not a window function");
     refused_with("SELECT first_value(a) FROM t", "without ORDER BY");
     refused_with("SELECT $1", "literal");
     refused_with("SELECT @other", "@as_of");
-    refused_with("SELECT ARRAY[1, 2]", "not allowed");
     refused_with("SELECT CAST(a AS BYTEA) FROM t", "the type");
-    refused_with("SELECT a & 1 FROM t", "operator");
+    refused_with("SELECT a @> 1 FROM t", "operator");
 }
 
 #[test]
@@ -141,6 +131,41 @@ fn size_and_nesting_are_bounded() {
     refused_with(&"x".repeat(300 * 1024), "bytes");
     let doubling = (0..40).fold("a".to_string(), |sql, _| format!("({sql} BETWEEN 0 AND 1)"));
     refused_with(&format!("SELECT {doubling} FROM t"), "nested deeper");
+}
+
+#[test]
+fn aliases_and_grouping_sets_cannot_grow_without_bound() {
+    let doubling = (0..40).fold("a".to_string(), |sql, _| format!("pmod({sql}, 2)"));
+    refused_with(&format!("SELECT {doubling} FROM t"), "nested deeper");
+    refused_with(
+        &format!("SELECT 1{}", " DIV 1".repeat(3_000)),
+        "nested deeper",
+    );
+    refused_with(
+        "SELECT 1 FROM t GROUP BY a, b, c, d, e, f, g, h, i WITH CUBE",
+        "256 grouping sets",
+    );
+    refused_with("SELECT 1 FROM t GROUP BY a WITH TOTALS", "modifier");
+}
+
+#[test]
+fn every_alias_stands_for_allowed_sql() {
+    let known = [
+        crate::session::scalar_names(),
+        crate::session::aggregate_names(),
+    ]
+    .concat();
+    let lines = ALIASES.lines().filter(|line| !line.starts_with('#'));
+    for (head, body) in lines.filter_map(|line| line.split_once(" = ")) {
+        if !head.contains('(') {
+            assert!(
+                known.iter().any(|name| name == body) || aliases::contains(body),
+                "{head}"
+            );
+        } else if !head.contains("(f, ") {
+            assert_eq!(refusal(&format!("SELECT {head}")), None, "{head}");
+        }
+    }
 }
 
 #[test]

@@ -82,6 +82,8 @@ fn step(token: &Token) -> Step {
             Keyword::END => Step::Out,
             Keyword::NOT => Step::Prefix,
             Keyword::UNION | Keyword::INTERSECT | Keyword::EXCEPT | Keyword::MINUS => Step::Set,
+            // The parser copies the left operand of each.
+            Keyword::DIV => Step::Set,
             _ => Step::Other,
         },
         _ => Step::Other,

@@ -1,12 +1,14 @@
 //! Builds sessions.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use datafusion::catalog::TableProvider;
 use datafusion::common::config::Dialect;
 use datafusion::common::{Result, TableReference};
 use datafusion::execution::context::{SessionConfig, SessionContext};
-use datafusion::execution::{SessionState, SessionStateBuilder};
+use datafusion::execution::runtime_env::RuntimeEnv;
+use datafusion::execution::{SessionState, SessionStateBuilder, SessionStateDefaults};
 use datafusion::functions::core::planner::CoreFunctionPlanner;
 use datafusion::functions::datetime::planner::DatetimeFunctionPlanner;
 use datafusion::functions::unicode::planner::UnicodeFunctionPlanner;
@@ -18,6 +20,7 @@ use datafusion::logical_expr::var_provider::VarType;
 use tagma_core::time::Zone;
 use tagma_core::{AsOf, ShardId};
 
+use super::access::AccessPlanner;
 use super::allowance::Allowance;
 use super::functions::{aggregates, scalars, windows};
 use super::operators::Operators;
@@ -57,20 +60,30 @@ pub(crate) fn build_session(
         .tables
         .iter()
         .flat_map(|t| t.runs.iter().map(Arc::clone));
+    session(runtime.over(runs)?, spec, stop)
+}
+
+/// A session that only plans, for checks without a server.
+pub(crate) fn planning_session(spec: &SessionSpec) -> Result<SessionContext> {
+    session(Arc::default(), spec, &Stop::after(Duration::MAX))
+}
+
+fn session(env: Arc<RuntimeEnv>, spec: &SessionSpec, stop: &Stop) -> Result<SessionContext> {
     let zone = spec.zone;
     let allowance = Allowance {
         stop: stop.clone(),
-        memory: runtime.memory(),
+        memory: Arc::clone(&env.memory_pool),
     };
     let state = SessionStateBuilder::new()
         .with_config(config())
-        .with_runtime_env(runtime.over(runs)?)
+        .with_runtime_env(env)
         .with_execution_props(execution_props(spec))
         .with_optimizer_rules(optimiser_rules(stop))
         .with_scalar_functions(scalars(spec.as_of, zone, &allowance)?)
         .with_expr_planners(planners(zone, allowance))
         .with_type_planner(Arc::new(LocalTypes { zone }))
         .with_aggregate_functions(aggregates(stop))
+        .with_higher_order_functions(SessionStateDefaults::default_higher_order_functions())
         .with_window_functions(windows())
         .build();
     let context = SessionContext::new_with_state(state);
@@ -127,6 +140,10 @@ fn execution_props(spec: &SessionSpec) -> ExecutionProps {
 
 fn planners(zone: Zone, allowance: Allowance) -> Vec<Arc<dyn ExprPlanner>> {
     vec![
+        Arc::new(AccessPlanner {
+            zone,
+            allowance: allowance.clone(),
+        }),
         Arc::new(Operators { zone, allowance }),
         Arc::new(CoreFunctionPlanner::default()),
         Arc::new(DatetimeFunctionPlanner),

@@ -20,12 +20,14 @@
 //!   windows and functions over texts hold memory without telling the pool: see `stop`, `bounded`
 //!   and `functions`.
 
+mod access;
 mod allowance;
 mod bounded;
 mod build;
 mod classify;
 mod functions;
 mod held;
+mod messages;
 mod operators;
 mod planning;
 mod runtime;
@@ -34,17 +36,20 @@ mod stoppable;
 mod stores;
 mod threads;
 mod types;
+mod unnest;
 mod variables;
 
 pub(crate) use self::bounded::bounded;
 pub use self::build::{CATALOG, SCHEMA};
-pub(crate) use self::build::{SessionSpec, build_session, scan_state};
+pub(crate) use self::build::{SessionSpec, build_session, planning_session, scan_state};
 pub(crate) use self::classify::kind_of;
-pub use self::functions::{aggregate_names, scalar_names, window_names};
+pub use self::functions::{aggregate_names, function_reference, scalar_names, window_names};
 pub(crate) use self::functions::{exact_sum, mean};
+pub(crate) use self::messages::{in_sql_terms, reason_of, reworded, type_list};
 pub(crate) use self::operators::{Family, family};
-pub(crate) use self::planning::{on_deep_stack, reason_of, written_plan};
+pub(crate) use self::planning::{on_deep_stack, written_plan};
 pub use self::runtime::{SqlRuntime, SqlRuntimeOptions};
 pub use self::stop::{Late, Stop};
 pub(crate) use self::stop::{spelled, stopping};
 pub use self::threads::{BrokenOff, SqlThreads};
+pub(crate) use self::unnest::UNNEST_ELEMENT;

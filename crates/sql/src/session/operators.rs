@@ -12,7 +12,7 @@ use sqlparser::ast::BinaryOperator;
 use tagma_core::time::{TimestampText, Zone, local_to_utc, parse_date, parse_timestamp};
 
 use super::allowance::Allowance;
-use super::functions::{Op, arithmetic, joined, midnight, shift};
+use super::functions::{Op, arithmetic, call, joined, midnight, shift};
 
 /// Plans operators in `zone`'s calendar.
 #[derive(Debug)]
@@ -61,6 +61,11 @@ impl ExprPlanner for Operators {
     fn plan_binary_op(&self, expr: RawBinaryExpr, schema: &DFSchema) -> Planned {
         let left = family(&expr.left.get_type(schema)?);
         let right = family(&expr.right.get_type(schema)?);
+        let is_array = |side: &Expr| {
+            let is_text = [left, right].contains(&Family::Text);
+            side.get_type(schema)
+                .map(|found| !is_text && matches!(found, DataType::List(_)))
+        };
         match expr.op {
             BinaryOperator::Plus => self.arithmetic(Op::Add, expr, left, right),
             BinaryOperator::Minus => self.arithmetic(Op::Subtract, expr, left, right),
@@ -73,6 +78,9 @@ impl ExprPlanner for Operators {
             | BinaryOperator::LtEq
             | BinaryOperator::Gt
             | BinaryOperator::GtEq => self.comparison(expr, left, right),
+            BinaryOperator::StringConcat if is_array(&expr.left)? || is_array(&expr.right)? => {
+                planned(self.call("array_concat", vec![expr.left, expr.right]))
+            }
             BinaryOperator::StringConcat if [left, right].contains(&Family::Text) => {
                 planned(Ok(joined(&self.allowance, expr.left, expr.right)))
             }
@@ -85,6 +93,10 @@ impl ExprPlanner for Operators {
 }
 
 impl Operators {
+    fn call(&self, name: &'static str, args: Vec<Expr>) -> Result<Expr> {
+        call(name, args, self.zone, &self.allowance)
+    }
+
     fn arithmetic(&self, op: Op, expr: RawBinaryExpr, left: Family, right: Family) -> Planned {
         use Family::{Date, Float, Instant, Interval, Null, Number};
         let RawBinaryExpr {
@@ -106,19 +118,36 @@ impl Operators {
                 planned(shift(self.zone, true, expr.left, expr.right))
             }
             (Interval, Op::Add | Op::Subtract, Interval) => Ok(PlannerResult::Original(expr)),
-            (Date | Instant, Op::Subtract, Date | Instant) => plan_error(format!(
-                "dates and timestamps cannot be subtracted from each other: use days_between({r}, \
-                 {l})"
-            )),
+            (Date, Op::Add, Number) => planned(self.call("date_add", vec![expr.left, expr.right])),
+            (Number, Op::Add, Date) => planned(self.call("date_add", vec![expr.right, expr.left])),
+            (Date, Op::Subtract, Number) => {
+                planned(self.call("date_sub", vec![expr.left, expr.right]))
+            }
+            (Date, Op::Subtract, Date) => {
+                planned(self.call("datediff", vec![expr.left, expr.right]))
+            }
+            (Date | Instant, Op::Subtract, Date | Instant) => {
+                planned(self.call("interval_between", vec![expr.right, expr.left]))
+            }
+            (Interval, Op::Multiply, Number) => {
+                planned(self.call("interval_times", vec![expr.left, expr.right]))
+            }
+            (Number, Op::Multiply, Interval) => {
+                planned(self.call("interval_times", vec![expr.right, expr.left]))
+            }
             (Date | Instant, _, _) | (_, _, Date | Instant) => plan_error(format!(
-                "`{l} {op} {r}`: dates and timestamps only support `+` and `-` with an INTERVAL"
+                "`{l} {op} {r}`: add or subtract an INTERVAL, as in ts + n * INTERVAL '1 day'; \
+                 only a date also accepts a number of days"
+            )),
+            (Interval, _, _) | (_, _, Interval) => plan_error(format!(
+                "`{l} {op} {r}`: convert the INTERVAL to seconds with extract(epoch FROM x)"
             )),
             _ => plan_error(format!("`{l} {op} {r}`: arithmetic requires numbers")),
         }
     }
 
     fn comparison(&self, mut expr: RawBinaryExpr, left: Family, right: Family) -> Planned {
-        use Family::{Date, Float, Instant, Null, Number, Other, Set};
+        use Family::{Date, Float, Instant, Interval, Null, Number, Other, Set};
         match (left, right) {
             (Set, _) | (_, Set) => {
                 let set = if left == Set { &expr.left } else { &expr.right };
@@ -128,6 +157,12 @@ impl Operators {
             }
             (Null | Other, _) | (_, Null | Other) => Ok(PlannerResult::Original(expr)),
             (Number | Float, Number | Float) => Ok(PlannerResult::Original(expr)),
+            // Arrow compares months, days and time separately: 1 day would exceed 50 hours.
+            (Interval, Interval) => {
+                expr.left = self.call("interval_micros", vec![expr.left])?;
+                expr.right = self.call("interval_micros", vec![expr.right])?;
+                Ok(PlannerResult::Original(expr))
+            }
             (a, b) if a == b => Ok(PlannerResult::Original(expr)),
             (Date, Instant) => {
                 expr.left = midnight(self.zone, expr.left);

@@ -1,4 +1,4 @@
-//! From a query's syntax tree to a plan, and what to say where there is none.
+//! From a query's syntax tree to a plan.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -16,6 +16,7 @@ use tokio::runtime::Handle;
 use tokio::task::JoinError;
 
 use super::stop::Stop;
+use super::unnest::unnest_joins;
 
 /// Parts of a condition. On its way down a plan it doubles at each column that is computed from
 /// another one twice.
@@ -103,13 +104,5 @@ pub(crate) async fn written_plan(
         .with_allow_dml(false)
         .with_allow_statements(false);
     read_only.verify_plan(&plan)?;
-    Ok(plan)
-}
-
-/// What the planner says, without its own name for it.
-pub(crate) fn reason_of(error: &DataFusionError) -> String {
-    let reason = error.strip_backtrace();
-    let prefixes = ["Error during planning: ", "Schema error: ", "SQL error: "];
-    let bare = prefixes.iter().find_map(|p| reason.strip_prefix(p));
-    bare.unwrap_or(&reason).to_string()
+    unnest_joins(plan)
 }

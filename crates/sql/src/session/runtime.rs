@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use datafusion::common::DataFusionError;
-use datafusion::execution::memory_pool::{FairSpillPool, MemoryPool, TrackConsumersPool};
+use datafusion::execution::memory_pool::{FairSpillPool, TrackConsumersPool};
 use datafusion::execution::runtime_env::{RuntimeEnv, RuntimeEnvBuilder};
 use object_store::ObjectStore;
 
@@ -98,11 +98,6 @@ impl SqlRuntime {
     /// Sets the metrics of what queries hold; to be called now and then.
     pub fn report_held(&self) {
         metrics::held(self.held_bytes());
-    }
-
-    /// What functions that make much tell of it.
-    pub(super) fn memory(&self) -> Arc<dyn MemoryPool> {
-        Arc::clone(&self.env.memory_pool)
     }
 
     /// The verified reader of runs, for compaction.

@@ -20,9 +20,21 @@ impl TypePlanner for LocalTypes {
     fn plan_type_field(&self, sql_type: &SqlType) -> Result<Option<FieldRef>> {
         let data_type = match sql_type {
             SqlType::Timestamp(..) | SqlType::Datetime(..) => timestamp_type(self.zone.name()),
-            SqlType::Int(_) | SqlType::Integer(_) | SqlType::SmallInt(_) | SqlType::BigInt(_) => {
-                DataType::Int64
-            }
+            SqlType::Int(_)
+            | SqlType::Integer(_)
+            | SqlType::SmallInt(_)
+            | SqlType::BigInt(_)
+            | SqlType::TinyInt(_)
+            | SqlType::Int4(_)
+            | SqlType::Int8(_)
+            | SqlType::Int32
+            | SqlType::Int64
+            | SqlType::Signed
+            | SqlType::SignedInteger
+            | SqlType::Unsigned
+            | SqlType::UnsignedInteger => DataType::Int64,
+            SqlType::Float8 | SqlType::Float64 => DataType::Float64,
+            SqlType::Char(_) | SqlType::Varchar(_) => DataType::Utf8,
             _ => return Ok(None),
         };
         Ok(Some(Arc::new(Field::new("", data_type, true))))

@@ -6,7 +6,7 @@ use datafusion::common::DataFusionError;
 use tagma_core::schema::Name;
 use tagma_core::{ErrorKind, OneId};
 
-use crate::session::{Late, kind_of, spelled};
+use crate::session::{Late, kind_of, reworded, spelled};
 use crate::tables::PeopleError;
 use crate::{analyse, guard};
 
@@ -122,7 +122,10 @@ impl Error {
         let tag = tag.clone();
         match kind_of(&source) {
             ErrorKind::Exhausted => Self::TooBig { tag, source },
-            _ => Self::Execute { tag, source },
+            _ => Self::Execute {
+                tag,
+                source: reworded(source),
+            },
         }
     }
 

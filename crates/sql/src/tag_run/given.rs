@@ -33,6 +33,7 @@ pub fn take_tag(
             value.map_or(DataType::Null, |field| field.data_type().clone())
         }),
         live: None,
+        warnings: Vec::new(),
     };
     let mut taken = Rows::new(spec, shard, query);
     for batch in rows {

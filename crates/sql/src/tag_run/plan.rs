@@ -11,7 +11,9 @@ use tagma_core::OneId;
 
 use super::error::Error;
 use super::job::{TagPart, TagSpec};
-use crate::analyse::{LiveForm, Reach, TagQuery, check_written, describe, live_query, reach};
+use crate::analyse::{
+    LiveForm, Reach, TagQuery, check_written, describe, live_query, reach, warnings,
+};
 use crate::arrow_types::ONEID;
 use crate::guard::read_query;
 use crate::session::{
@@ -65,6 +67,7 @@ async fn plan_here(
         Reach::Everybody => reach(&written),
     };
     let reach = reach.map_err(unfit)?;
+    let warnings = warnings(&written);
     let (written, live) = part_of(written, spec, &session.tables)?;
     let asked = only(written, spec.only.as_deref()).map_err(|e| unplanned(spec, &e))?;
     let (optimised, plan) = physical(&context, asked, stop)
@@ -72,7 +75,11 @@ async fn plan_here(
         .map_err(|e| unplanned(spec, &e))?;
     let query = describe(&optimised, spec.kind, reach).map_err(unfit)?;
     Ok(Planned {
-        query: TagQuery { live, ..query },
+        query: TagQuery {
+            live,
+            warnings,
+            ..query
+        },
         plan,
         context: context.task_ctx(),
     })

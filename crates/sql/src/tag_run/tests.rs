@@ -3,4 +3,5 @@
 mod live;
 mod local;
 mod meaning;
+mod recipes;
 mod values;

@@ -38,6 +38,9 @@ pub(crate) struct ApplyArgs {
 struct Answer {
     index: u64,
     changes: Vec<ChangeAnswer>,
+    /// SQL that is valid but probably not what was meant.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -78,6 +81,7 @@ pub(crate) async fn run(
     let answer = Answer {
         index: applied.log_index,
         changes: changes.collect(),
+        warnings: applied.warnings,
     };
     if console.json(&answer)? {
         return Ok(());
@@ -87,6 +91,9 @@ pub(crate) async fn run(
         grid.row([change.document, change.name, change.change]);
     }
     console.grid(&grid)?;
+    for warning in &answer.warnings {
+        console.note(&format!("warning: {warning}"));
+    }
     console.note(&format!("applied at index {}", answer.index));
     Ok(())
 }

@@ -15,7 +15,7 @@ use tagma_core::{
         references,
     },
 };
-use tagma_sql::guard::check_text;
+use tagma_sql::{guard::check_text, sql_warnings};
 
 /// Where local times lie of which no document says the zone: the cluster's is not known here.
 const ZONE: &str = "UTC";
@@ -27,6 +27,8 @@ pub(super) struct Findings {
     pub(super) wrong: Vec<String>,
     /// What expressions name and no document defines: the cluster has to know it.
     pub(super) undefined: BTreeSet<String>,
+    /// SQL that is valid but probably not what was meant.
+    pub(super) warnings: Vec<String>,
 }
 
 /// Checks documents, each with its file, against each other.
@@ -37,17 +39,22 @@ pub(super) fn cross_check(documents: &[(String, Document)]) -> Findings {
         let whose = format!("{file}: {} `{}`", document.kind_name(), document.name());
         if let Document::Tag(tag) = document
             && !tag.sql.is_empty()
-            && let Err(error) = check_text(&tag.sql)
         {
-            found
-                .wrong
-                .push(format!("{whose}: `sql`: {}", chain(&error)));
+            let located = |text: String| format!("{whose}: `sql`: {text}");
+            match check_text(&tag.sql) {
+                Ok(()) => {
+                    let warnings = defined.sql_warnings(&tag.sql);
+                    found.warnings.extend(warnings.into_iter().map(located));
+                }
+                Err(error) => found.wrong.push(located(chain(&error))),
+            }
         }
         for (part, expr, zone) in expressions(document) {
             found.undefined.extend(defined.missing(expr));
             let bound = bind(expr, &defined, AsOf(0), zone.unwrap_or(ZONE));
             if let Err(error) = bound
                 && !is_unknown(&error)
+                && !defined.may_be_added(expr, &error)
             {
                 let problem = chain(&error);
                 found.wrong.push(format!("{whose}: {part}: {problem}"));
@@ -118,6 +125,19 @@ impl<'d> Defined<'d> {
             }
         }
         defined
+    }
+
+    fn sql_warnings(&self, sql: &str) -> Vec<String> {
+        let tables = self.tables.values().map(|table| (*table).clone());
+        let tags = self.tags.values().map(|tag| (tag.name.clone(), tag.kind));
+        sql_warnings(sql, tables.collect(), tags.collect())
+    }
+
+    /// Whether the error is an unknown column that loads may have added to one of the tables.
+    fn may_be_added(&self, expr: &Expr, error: &BindError) -> bool {
+        let names = expr.tables().into_iter();
+        let mut tables = names.filter_map(|name| self.tables.get(name.as_str()));
+        matches!(error, BindError::UnknownColumn { .. }) && tables.any(|table| table.add_columns)
     }
 
     /// What the expression itself names and no file defines, each with the nearest name that is

@@ -93,6 +93,7 @@ fn answer(planned: PlanResponse) -> Answer {
     let breaking = breaking(&planned.changes, &planned.segments);
     let warnings = [
         breaking.clone(),
+        planned.warnings,
         failing(&planned.changes, &planned.segments),
         consequences(&planned.changes),
         empty(&planned.segments).into_iter().collect(),

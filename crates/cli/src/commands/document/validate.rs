@@ -34,6 +34,9 @@ struct Answer {
     documents: Vec<DocumentAnswer>,
     /// What expressions name and no document defines.
     undefined: Vec<String>,
+    /// SQL that is valid but probably not what was meant.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -57,6 +60,9 @@ pub(crate) async fn run(args: &ValidateArgs, console: &mut Console) -> Result<()
         grid.row([document.document, document.name, document.file]);
     }
     console.grid(&grid)?;
+    for warning in &answer.warnings {
+        console.note(&format!("warning: {warning}"));
+    }
     if !answer.undefined.is_empty() {
         let names = answer.undefined.join(", ");
         console.note(&format!(
@@ -103,6 +109,7 @@ fn check(files: &[SourceFile]) -> Result<Answer, Failure> {
     Ok(Answer {
         documents: documents.collect(),
         undefined: findings.undefined.into_iter().collect(),
+        warnings: findings.warnings,
     })
 }
 

@@ -155,6 +155,25 @@ pub(super) fn asked_within(
     })
 }
 
+/// Asks `question` of the given shards.
+pub(super) fn asked_of(
+    runtime: &SqlRuntime,
+    question: Question,
+    shards: Vec<ShardAt>,
+) -> Result<Vec<RecordBatch>, Error> {
+    let cluster = Cluster {
+        runtime: runtime.clone(),
+        question: question.clone(),
+        shards,
+        sent: Arc::default(),
+    };
+    block_on(async {
+        let stop = runtime.stop_after(Duration::from_secs(60));
+        let answer = ask(runtime, &question, Arc::new(cluster), stop).await?;
+        answer.rows.try_collect().await
+    })
+}
+
 /// How many rows leave the shards for the answer to `sql`.
 pub(super) fn rows_sent(people: &[Person], shards: u16, sql: &str) -> usize {
     let world = World::new();

@@ -1,10 +1,10 @@
-//! The lists of functions.
+//! The functions of a session, and their names.
 
 use std::sync::Arc;
 
-use datafusion::common::Result;
+use datafusion::common::{DataFusionError, Result};
 use datafusion::execution::SessionStateDefaults;
-use datafusion::logical_expr::{AggregateUDF, ScalarUDF, WindowUDF};
+use datafusion::logical_expr::{AggregateUDF, Expr, ScalarUDF, WindowUDF};
 use tagma_core::AsOf;
 use tagma_core::time::Zone;
 
@@ -12,89 +12,49 @@ use super::aggregate::ExactAggregate;
 use super::calendar::{DateTrunc, DaysBetween};
 use super::clock::Clock;
 use super::has::Has;
-use super::in_steps::{self, InSteps};
 use super::last_value::LastValue;
+use super::library::{LIBRARY, OWN};
 use super::mean::Mean;
+use super::native::{Native, native_names};
 use super::quantile::Quantile;
 use super::rounding::{Rounding, RoundingFunction};
+use super::sorted::SortedAggregate;
+use super::summary::Summary;
+use super::to_array::ToArray;
 use crate::session::Stop;
 use crate::session::allowance::Allowance;
 
-/// DataFusion's scalar functions that are taken as they are.
-const SCALARS: &[&str] = &[
-    "ascii",
-    "btrim",
-    "character_length",
-    "chr",
-    "coalesce",
-    "concat",
-    "concat_ws",
-    "contains",
-    "date_part",
-    "ends_with",
-    "greatest",
-    "initcap",
-    "least",
-    "left",
-    "levenshtein",
-    "lower",
-    "ltrim",
-    "md5",
-    "nullif",
-    "nvl",
-    "nvl2",
-    "octet_length",
-    "regexp_count",
-    "regexp_like",
-    "regexp_replace",
-    "replace",
-    "reverse",
-    "right",
-    "rtrim",
-    "split_part",
-    "starts_with",
-    "strpos",
-    "substr",
-    "translate",
-    "upper",
-];
+/// DataFusion's aggregates that are used unchanged.
+const AGGREGATES: &str =
+    "bit_and bit_or bit_xor bool_and bool_or count first_value grouping max min";
 
-/// Our own scalar functions.
-const OWN_SCALARS: &[&str] = &[
-    "now",
-    "current_timestamp",
-    "today",
-    "current_date",
-    "days_between",
-    "date_trunc",
-    "abs",
-    "ceil",
-    "floor",
-    "round",
-    "has_any",
-    "has_all",
-];
+/// Tagma's aggregates that do not sort their input.
+const OWN_AGGREGATES: [&str; 4] = ["sum", "avg", "last_value", "quantile"];
 
-/// DataFusion's aggregates that are taken as they are.
-const AGGREGATES: &[&str] = &["bool_and", "bool_or", "count", "first_value", "max", "min"];
+/// A call of the native or library function `name`, or of `to_array`.
+pub(in crate::session) fn call(
+    name: &'static str,
+    args: Vec<Expr>,
+    zone: Zone,
+    allowance: &Allowance,
+) -> Result<Expr> {
+    let function = match LIBRARY.get(name) {
+        Some(entry) => entry.build(name, allowance),
+        None if name == "to_array" => to_array(zone, allowance),
+        None if native_names().any(|own| own == name) => native(name, zone, allowance),
+        None => return Err(DataFusionError::Internal(format!("no function `{name}`"))),
+    };
+    Ok(function.call(args))
+}
 
-/// Our own aggregates.
-const OWN_AGGREGATES: &[&str] = &["sum", "avg", "last_value", "quantile"];
+fn native(name: &'static str, zone: Zone, allowance: &Allowance) -> Arc<ScalarUDF> {
+    Arc::new(Native::new(name, zone, allowance.clone()).into())
+}
 
-/// Window functions.
-const WINDOWS: &[&str] = &[
-    "cume_dist",
-    "dense_rank",
-    "first_value",
-    "lag",
-    "last_value",
-    "lead",
-    "nth_value",
-    "ntile",
-    "percent_rank",
-    "rank",
-    "row_number",
-];
+fn to_array(zone: Zone, allowance: &Allowance) -> Arc<ScalarUDF> {
+    let elements = Native::new("json_array_elements", zone, allowance.clone());
+    Arc::new(ToArray { elements }.into())
+}
 
 /// The scalar functions of a session.
 pub(in crate::session) fn scalars(
@@ -102,43 +62,75 @@ pub(in crate::session) fn scalars(
     zone: Zone,
     allowance: &Allowance,
 ) -> Result<Vec<Arc<ScalarUDF>>> {
-    let mut functions = SessionStateDefaults::default_scalar_functions();
-    functions.retain(|f| SCALARS.contains(&f.name()));
-    for function in &mut functions {
-        if in_steps::FUNCTIONS.contains(&function.name()) {
-            *function = Arc::new(ScalarUDF::new_from_impl(InSteps {
-                function: Arc::clone(function),
-                allowance: allowance.clone(),
-            }));
-        }
+    let mut own: Vec<ScalarUDF> = vec![
+        Clock::now(as_of, zone).into(),
+        Clock::today(as_of, zone)?.into(),
+        DaysBetween::new(zone).into(),
+        DateTrunc::new(zone).into(),
+        Has::new(false).into(),
+        Has::new(true).into(),
+    ];
+    own.extend(Rounding::ALL.map(|which| ScalarUDF::from(RoundingFunction::new(which))));
+    let library = LIBRARY
+        .iter()
+        .map(|(name, entry)| entry.build(name, allowance));
+    let natives = native_names().map(|name| native(name, zone, allowance));
+    let own = own
+        .into_iter()
+        .map(Arc::new)
+        .chain([to_array(zone, allowance)]);
+    Ok(library.chain(natives).chain(own).collect())
+}
+
+/// The aggregates that sort their input.
+fn summaries() -> Vec<(String, Summary)> {
+    let own = [
+        (
+            "approx_percentile_cont_with_weight",
+            Summary::WeightedPercentile,
+        ),
+        ("array_agg", Summary::ArrayAgg),
+        ("collect_list", Summary::CollectList),
+        ("max_by", Summary::MaxBy),
+        ("min_by", Summary::MinBy),
+        ("mode", Summary::Mode),
+        ("nth_value", Summary::NthValue),
+        ("percentile", Summary::Percentile),
+        ("string_agg", Summary::StringAgg),
+    ];
+    let mut all = own
+        .map(|(name, summary)| (name.to_owned(), summary))
+        .to_vec();
+    for function in SessionStateDefaults::default_aggregate_functions() {
+        let (name, arguments) = match function.name() {
+            "var" => ("var_samp", 1),
+            name @ ("var_pop" | "stddev" | "stddev_pop") => (name, 1),
+            name @ ("corr" | "covar_pop" | "covar_samp") => (name, 2),
+            name if name.starts_with("regr_") => (name, 2),
+            _ => continue,
+        };
+        all.push((
+            name.to_owned(),
+            Summary::Statistic(Arc::clone(&function), arguments),
+        ));
     }
-    functions.push(Arc::new(ScalarUDF::new_from_impl(Clock::now(as_of, zone))));
-    functions.push(Arc::new(ScalarUDF::new_from_impl(Clock::today(
-        as_of, zone,
-    )?)));
-    functions.push(Arc::new(ScalarUDF::new_from_impl(DaysBetween::new(zone))));
-    functions.push(Arc::new(ScalarUDF::new_from_impl(DateTrunc::new(zone))));
-    for all in [false, true] {
-        functions.push(Arc::new(ScalarUDF::new_from_impl(Has::new(all))));
-    }
-    for which in Rounding::ALL {
-        functions.push(Arc::new(ScalarUDF::new_from_impl(RoundingFunction::new(
-            which,
-        ))));
-    }
-    Ok(functions)
+    all
 }
 
 /// The aggregates of a session, those that take long until `stop`.
 pub(in crate::session) fn aggregates(stop: &Stop) -> Vec<Arc<AggregateUDF>> {
+    let mut own: Vec<AggregateUDF> = vec![
+        ExactAggregate::sum().into(),
+        ExactAggregate::avg().into(),
+        LastValue::new().into(),
+        Quantile::new(stop.clone()).into(),
+    ];
+    for (name, summary) in summaries() {
+        own.push(SortedAggregate::new(&name, summary, stop.clone()).into());
+    }
     let mut functions = SessionStateDefaults::default_aggregate_functions();
-    functions.retain(|f| AGGREGATES.contains(&f.name()));
-    functions.push(Arc::new(AggregateUDF::new_from_impl(ExactAggregate::sum())));
-    functions.push(Arc::new(AggregateUDF::new_from_impl(ExactAggregate::avg())));
-    functions.push(Arc::new(AggregateUDF::new_from_impl(LastValue::new())));
-    functions.push(Arc::new(AggregateUDF::new_from_impl(Quantile::new(
-        stop.clone(),
-    ))));
+    functions.retain(|function| AGGREGATES.split(' ').any(|name| name == function.name()));
+    functions.extend(own.into_iter().map(Arc::new));
     functions
 }
 
@@ -154,38 +146,39 @@ pub(crate) fn mean() -> ScalarUDF {
 
 /// The window functions of a session.
 pub(in crate::session) fn windows() -> Vec<Arc<WindowUDF>> {
-    let mut functions = SessionStateDefaults::default_window_functions();
-    functions.retain(|f| WINDOWS.contains(&f.name()));
-    functions
+    SessionStateDefaults::default_window_functions()
 }
 
 /// Names of scalar functions that may be called, aliases included.
 pub fn scalar_names() -> Vec<String> {
-    let functions = SessionStateDefaults::default_scalar_functions();
-    let allowed = functions.iter().filter(|f| SCALARS.contains(&f.name()));
-    let mut names: Vec<String> = OWN_SCALARS.iter().map(ToString::to_string).collect();
-    for function in allowed {
-        names.push(function.name().to_string());
-        names.extend(function.aliases().iter().cloned());
-    }
+    let mut names: Vec<String> = LIBRARY.keys().cloned().collect();
+    names.extend(OWN.split(' ').chain(native_names()).map(String::from));
+    let with_lambdas = SessionStateDefaults::default_higher_order_functions();
+    names.extend(
+        with_lambdas
+            .iter()
+            .map(|function| function.name().to_owned()),
+    );
     names.sort();
     names
 }
 
-/// Names of aggregates that may be called, aliases included.
+/// Names of aggregates that may be called.
 pub fn aggregate_names() -> Vec<String> {
-    let functions = SessionStateDefaults::default_aggregate_functions();
-    let allowed = functions.iter().filter(|f| AGGREGATES.contains(&f.name()));
-    let mut names: Vec<String> = OWN_AGGREGATES.iter().map(ToString::to_string).collect();
-    for function in allowed {
-        names.push(function.name().to_string());
-        names.extend(function.aliases().iter().cloned());
-    }
+    let plain = AGGREGATES
+        .split(' ')
+        .chain(OWN_AGGREGATES)
+        .map(String::from);
+    let mut names: Vec<String> = plain.collect();
+    names.extend(summaries().into_iter().map(|(name, _)| name));
     names.sort();
     names
 }
 
 /// Names of functions that may be called with OVER, aggregates apart.
 pub fn window_names() -> Vec<String> {
-    WINDOWS.iter().map(ToString::to_string).collect()
+    windows()
+        .iter()
+        .map(|function| function.name().to_owned())
+        .collect()
 }

@@ -110,11 +110,11 @@ impl DateTrunc {
 
 fn unit(text: &str) -> Result<DateUnit> {
     Ok(match text.to_ascii_lowercase().as_str() {
-        "year" => DateUnit::Year,
+        "year" | "yyyy" | "yy" => DateUnit::Year,
         "quarter" => DateUnit::Quarter,
-        "month" => DateUnit::Month,
+        "month" | "mm" | "mon" => DateUnit::Month,
         "week" => DateUnit::Week,
-        "day" => DateUnit::Day,
+        "day" | "dd" => DateUnit::Day,
         "hour" => DateUnit::Hour,
         "minute" => DateUnit::Minute,
         _ => {

@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, make_array};
+use arrow::array::{Array, ArrayRef, make_array};
 use arrow::buffer::Buffer;
 use arrow::compute::concat;
 use arrow::datatypes::{DataType, FieldRef};
@@ -18,25 +18,17 @@ use datafusion::logical_expr::{
     ColumnarValue, Expr, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature,
 };
 
+use super::sizes::{bytes, is_growing};
 use crate::session::allowance::Allowance;
-
-/// DataFusion's functions of that kind.
-pub(super) const FUNCTIONS: [&str; 8] = [
-    "concat",
-    "concat_ws",
-    "levenshtein",
-    "regexp_count",
-    "regexp_like",
-    "regexp_replace",
-    "replace",
-    "translate",
-];
 
 /// Bytes that one step reads, compares or makes, at most and roughly: a fraction of a second.
 const STEP_BYTES: usize = 32 << 20;
 
 /// Such bytes of a single row; above it is refused.
 const ROW_BYTES: usize = 256 << 20;
+
+/// The same for a function whose result is as large as a number says, in one step and in one row.
+const GROWN_BYTES: usize = 1 << 20;
 
 /// Results below which the memory pool is not bothered.
 const SMALL_BYTES: usize = 256 << 10;
@@ -83,7 +75,7 @@ impl ScalarUDFImpl for InSteps {
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let is_array = |arg: &ColumnarValue| matches!(arg, ColumnarValue::Array(_));
-        if !args.args.iter().any(is_array) {
+        if !args.args.iter().any(is_array) && !is_growing(self.name()) {
             self.check(bytes(self.name(), &args.args, 1))?;
             return self.function.invoke_with_args(args);
         }
@@ -102,7 +94,7 @@ impl InSteps {
     fn compute(&self, args: ScalarFunctionArgs, parts: &mut Vec<ArrayRef>) -> Result<()> {
         let rows = args.number_rows;
         let bytes = bytes(self.name(), &args.args, rows);
-        if bytes > STEP_BYTES && rows > 1 {
+        if bytes > self.limit(STEP_BYTES) && rows > 1 {
             let half = rows / 2;
             self.compute(slice(&args, 0, half), parts)?;
             return self.compute(slice(&args, half, rows - half), parts);
@@ -113,15 +105,26 @@ impl InSteps {
         Ok(())
     }
 
+    fn limit(&self, usual: usize) -> usize {
+        if is_growing(self.name()) {
+            GROWN_BYTES
+        } else {
+            usual
+        }
+    }
+
     fn check(&self, bytes: usize) -> Result<()> {
         self.allowance.stop.check()?;
-        match bytes > ROW_BYTES {
-            true => Err(DataFusionError::ResourcesExhausted(format!(
-                "the strings are too long for `{}`",
-                self.name()
-            ))),
-            false => Ok(()),
+        let (name, limit) = (self.name(), self.limit(ROW_BYTES));
+        if bytes <= limit {
+            return Ok(());
         }
+        Err(if is_growing(name) {
+            let limit = limit >> 20;
+            DataFusionError::Execution(format!("a result of `{name}` can have at most {limit} MiB"))
+        } else {
+            DataFusionError::ResourcesExhausted(format!("the strings are too long for `{name}`"))
+        })
     }
 }
 
@@ -139,65 +142,6 @@ fn slice(args: &ScalarFunctionArgs, start: usize, rows: usize) -> ScalarFunction
     }
 }
 
-/// What the function reads, compares or makes over some rows, at most.
-fn bytes(function: &str, args: &[ColumnarValue], rows: usize) -> usize {
-    let texts: Vec<Lengths> = args.iter().map(|arg| Lengths::of(arg, rows)).collect();
-    let all = texts
-        .iter()
-        .fold(0, |sum: usize, text| sum.saturating_add(text.all));
-    let Some((first, others)) = texts.split_first() else {
-        return 0;
-    };
-    let more = match function {
-        // It stands between all the others.
-        "concat_ws" => first.all.saturating_mul(others.len()),
-        // Something as long as the others may be put, or looked for, at each byte.
-        "levenshtein" | "regexp_count" | "regexp_like" | "regexp_replace" | "replace" => {
-            let longest = others.iter().map(|text| text.longest).max();
-            (first.all + rows).saturating_mul(longest.unwrap_or(0))
-        }
-        _ => 0,
-    };
-    all.saturating_add(more)
-}
-
-/// Of the texts of an argument, in bytes.
-struct Lengths {
-    all: usize,
-    longest: usize,
-}
-
-impl Lengths {
-    fn of(arg: &ColumnarValue, rows: usize) -> Self {
-        let values = match arg {
-            ColumnarValue::Array(values) => values,
-            ColumnarValue::Scalar(value) => {
-                let longest = value.try_as_str().flatten().map_or(0, str::len);
-                let all = longest.saturating_mul(rows);
-                return Self { all, longest };
-            }
-        };
-        match values.data_type() {
-            DataType::Utf8 => Self::sum(values.as_string::<i32>().offsets().lengths()),
-            DataType::LargeUtf8 => Self::sum(values.as_string::<i64>().offsets().lengths()),
-            DataType::Utf8View => {
-                let lengths = values.as_string_view().lengths();
-                Self::sum(lengths.map(|length| length as usize))
-            }
-            // Numbers.
-            _ => Self { all: 0, longest: 0 },
-        }
-    }
-
-    fn sum(lengths: impl Iterator<Item = usize>) -> Self {
-        let none = Self { all: 0, longest: 0 };
-        lengths.fold(none, |sum, length| Self {
-            all: sum.all + length,
-            longest: sum.longest.max(length),
-        })
-    }
-}
-
 /// A buffer of which the memory pool knows until it is dropped.
 struct Told {
     buffer: Buffer,
@@ -211,7 +155,7 @@ impl AsRef<[u8]> for Told {
 }
 
 /// The same values, of which `memory` knows if they are large.
-fn told(values: ArrayRef, memory: &Arc<dyn MemoryPool>) -> Result<ArrayRef> {
+pub(super) fn told(values: ArrayRef, memory: &Arc<dyn MemoryPool>) -> Result<ArrayRef> {
     let bytes = values.get_array_memory_size();
     if bytes < SMALL_BYTES {
         return Ok(values);
@@ -234,7 +178,7 @@ fn told(values: ArrayRef, memory: &Arc<dyn MemoryPool>) -> Result<ArrayRef> {
 mod tests {
     use std::time::Duration;
 
-    use arrow::array::StringArray;
+    use arrow::array::{AsArray, StringArray};
     use arrow::datatypes::Field;
     use datafusion::common::ScalarValue;
     use datafusion::common::config::ConfigOptions;

@@ -1,9 +1,10 @@
-//! The functions that SQL may call: what is not listed here does not exist.
+//! The functions that SQL may call.
 //!
-//! Owns the lists and our own functions. Everything listed is deterministic and bounded: nothing
-//! reads a clock, draws numbers, builds text of a length given by number, or names the machine.
+//! All are deterministic and bounded in memory. `library` selects those of DataFusion and its
+//! extensions, `native` and the other modules are Tagma's own, and `allowed` puts them together.
 //! What could take long over one batch of rows works `in_steps`.
 
+mod adapted;
 mod aggregate;
 mod allowed;
 mod arithmetic;
@@ -15,17 +16,26 @@ mod has;
 mod in_steps;
 mod joined;
 mod last_value;
+mod library;
 mod mean;
 mod midnight;
+mod native;
 mod numbers;
 mod quantile;
+mod reference;
 mod rounding;
 mod shift;
+mod sizes;
+mod sorted;
+mod summary;
+mod to_array;
 
 pub use self::allowed::{aggregate_names, scalar_names, window_names};
-pub(super) use self::allowed::{aggregates, scalars, windows};
+pub(super) use self::allowed::{aggregates, call, scalars, windows};
 pub(crate) use self::allowed::{exact_sum, mean};
 pub(super) use self::arithmetic::{Op, arithmetic};
 pub(super) use self::joined::joined;
 pub(super) use self::midnight::midnight;
+pub use self::reference::function_reference;
 pub(super) use self::shift::shift;
+pub(super) use self::sorted::order_window_input;

@@ -1,4 +1,4 @@
-//! `abs`, `floor`, `ceil` and `round(x [, digits])`: exact, halves away from zero.
+//! `abs`, `floor`, `ceil`, `round` and `trunc`: exact; `round` takes halves away from zero.
 //!
 //! Floats are taken as the decimals that `sum` takes them for.
 
@@ -20,10 +20,12 @@ pub(super) enum Rounding {
     Floor,
     Ceil,
     Round,
+    Trunc,
 }
 
 impl Rounding {
-    pub(super) const ALL: [Self; 4] = [Self::Abs, Self::Floor, Self::Ceil, Self::Round];
+    pub(super) const ALL: [Self; 5] =
+        [Self::Abs, Self::Floor, Self::Ceil, Self::Round, Self::Trunc];
 
     fn name(self) -> &'static str {
         match self {
@@ -31,6 +33,7 @@ impl Rounding {
             Self::Floor => "floor",
             Self::Ceil => "ceil",
             Self::Round => "round",
+            Self::Trunc => "trunc",
         }
     }
 
@@ -40,6 +43,7 @@ impl Rounding {
             Self::Abs => value.abs(),
             Self::Floor => value.div_euclid(unit),
             Self::Ceil => -(-value).div_euclid(unit),
+            Self::Trunc => value / unit,
             Self::Round => {
                 let rest = (value % unit).abs();
                 let away = i128::from(rest >= unit - rest && rest != 0);
@@ -68,14 +72,9 @@ impl RoundingFunction {
         let kept = match self.which {
             Rounding::Abs => scale,
             Rounding::Floor | Rounding::Ceil => 0,
-            Rounding::Round => {
-                let digits = digits.unwrap_or(0);
-                let digits = u8::try_from(digits).map_err(|_| {
-                    DataFusionError::Plan(format!(
-                        "round: the number of digits must be from 0 to 38, not {digits}"
-                    ))
-                })?;
-                digits.min(scale)
+            Rounding::Round | Rounding::Trunc => {
+                let digits = digits.unwrap_or(0).clamp(0, scale.into());
+                u8::try_from(digits).unwrap_or(scale)
             }
         };
         // One digit more for what rounds up.
@@ -85,9 +84,9 @@ impl RoundingFunction {
 
 fn literal(argument: Option<&ScalarValue>) -> Result<Option<i64>> {
     match argument {
-        Some(ScalarValue::Int64(Some(digits))) => Ok(Some(*digits)),
+        Some(ScalarValue::Int64(Some(digits))) if *digits >= -18 => Ok(Some(*digits)),
         _ => Err(DataFusionError::Plan(
-            "round: the number of digits must be a non-negative integer literal".into(),
+            "the number of digits to round to must be an integer literal of at least -18".into(),
         )),
     }
 }
@@ -103,7 +102,7 @@ impl ScalarUDFImpl for RoundingFunction {
 
     fn coerce_types(&self, arg_types: &[DataType]) -> Result<Vec<DataType>> {
         let fits = match self.which {
-            Rounding::Round => (1..=2).contains(&arg_types.len()),
+            Rounding::Round | Rounding::Trunc => (1..=2).contains(&arg_types.len()),
             _ => arg_types.len() == 1,
         };
         let number = arg_types.first().and_then(coerced).filter(|_| fits);
@@ -145,11 +144,23 @@ impl ScalarUDFImpl for RoundingFunction {
         })?;
         let (_, from) = digits_and_scale(argument.data_type())?;
         let (precision, to) = digits_and_scale(args.return_field.data_type())?;
-        let unit = power_of_ten(u32::from(from - to)).unwrap_or(1);
+        // Zeros before the decimal point, for a negative number of digits.
+        let zeros = match args.args.get(1) {
+            Some(ColumnarValue::Scalar(digits)) => literal(Some(digits))?.unwrap_or(0).min(0),
+            _ => 0,
+        };
+        let zeros = u32::try_from(-zeros).unwrap_or(0);
+        let unit = power_of_ten(u32::from(from - to) + zeros).unwrap_or(i128::MAX);
+        let factor = power_of_ten(zeros).unwrap_or(1);
         let values = unscaled(&argument, self.name())?;
         let rounded = values.iter().map(|value| {
             let rounded = value.map(|value| {
-                decimal(self.which.divide(value, unit), to, self.name()).map(|d| d.unscaled())
+                decimal(
+                    self.which.divide(value, unit).saturating_mul(factor),
+                    to,
+                    self.name(),
+                )
+                .map(|d| d.unscaled())
             });
             rounded.transpose()
         });

@@ -228,8 +228,7 @@ fn time_follows_the_calendar_of_the_tag() {
     }
     let coalesce = "coalesce(CAST(day AS TIMESTAMP), ts) = CAST(day AS TIMESTAMP)";
     assert!(holds(&world, coalesce) && holds(&world, "CAST(day AS TIMESTAMP) = day"));
-    let error = world.error("SELECT oneid, now() - ts AS value FROM events");
-    assert!(error.contains("days_between"), "{error}");
+    assert!(holds(&world, "now() - ts = INTERVAL '16 hours'"));
 }
 
 #[test]

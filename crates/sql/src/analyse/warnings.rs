@@ -1,0 +1,85 @@
+//! Warnings about SQL that is valid but probably not what was meant.
+
+use std::collections::BTreeSet;
+
+use arrow::datatypes::DataType;
+use datafusion::common::DFSchema;
+use datafusion::common::tree_node::{TreeNode, TreeNodeRecursion};
+use datafusion::logical_expr::expr::{Cast, TryCast};
+use datafusion::logical_expr::{Expr, ExprSchemable, LogicalPlan};
+use futures::FutureExt;
+use tagma_core::AsOf;
+use tagma_core::schema::{Name, TableSchema, TagKind};
+use tagma_core::time::Zone;
+
+use super::lists::input_schema;
+use crate::everybody::Question;
+use crate::guard::read_query;
+use crate::session::{Family, family, in_sql_terms, planning_session, written_plan};
+
+/// The warnings about `sql` over these tables and tags; none if it cannot be planned.
+///
+/// Call it on a thread with at least 16 MiB of stack.
+pub fn sql_warnings(
+    sql: &str,
+    tables: Vec<TableSchema>,
+    tags: Vec<(Name, TagKind)>,
+) -> Vec<String> {
+    let question = Question {
+        sql: sql.to_owned(),
+        zone: Zone::UTC,
+        as_of: AsOf(0),
+        tables,
+        tags,
+        tag: None,
+    };
+    let plan = || {
+        let context = planning_session(&question.of_nobody()).ok()?;
+        // All tables are in memory, so planning never waits.
+        written_plan(&context, read_query(sql).ok()?)
+            .now_or_never()?
+            .ok()
+    };
+    plan().map(|plan| warnings(&plan)).unwrap_or_default()
+}
+
+/// The warnings about a plan as it was written.
+pub(crate) fn warnings(plan: &LogicalPlan) -> Vec<String> {
+    let mut found = BTreeSet::new();
+    // A plan that cannot be walked fails elsewhere, with its own error.
+    let _ = plan.apply_with_subqueries(|node| {
+        let schema = input_schema(node)?;
+        node.apply_expressions(|expr| {
+            expr.apply(|part| {
+                found.extend(numeric_time(part, &schema));
+                Ok(TreeNodeRecursion::Continue)
+            })
+        })
+    });
+    found.into_iter().collect()
+}
+
+/// The warning if `expr` casts a number to a timestamp or a date.
+fn numeric_time(expr: &Expr, schema: &DFSchema) -> Option<String> {
+    let (Expr::Cast(Cast { expr, field }) | Expr::TryCast(TryCast { expr, field })) = expr else {
+        return None;
+    };
+    let (target, meaning) = match field.data_type() {
+        DataType::Timestamp(..) => (
+            "TIMESTAMP",
+            "microseconds since 1970: use to_timestamp(x) for seconds, to_timestamp_millis(x) for \
+             milliseconds, or to_timestamp_micros(x)",
+        ),
+        DataType::Date32 => (
+            "DATE",
+            "days since 1970: use to_date(x, 'yyyyMMdd') for 20260301, to_date(to_timestamp(x)) \
+             for seconds, or date_from_unix_date(x)",
+        ),
+        _ => return None,
+    };
+    let source = family(&expr.get_type(schema).ok()?);
+    matches!(source, Family::Number | Family::Float).then(|| {
+        let number = in_sql_terms(&expr.to_string());
+        format!("CAST({number} AS {target}) reads the number as {meaning}")
+    })
+}

@@ -1,0 +1,66 @@
+//! The table of other dialects' function names, and the SQL that each stands for.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use sqlparser::ast::Expr;
+use sqlparser::dialect::GenericDialect;
+use sqlparser::parser::Parser;
+
+/// The format is described at the top of the file.
+pub(crate) const ALIASES: &str = include_str!("aliases.txt");
+
+#[derive(Debug)]
+pub(super) enum Alias {
+    /// Another name for a function, with any arguments.
+    Name(&'static str),
+    /// SQL in which the arguments replace these parameters.
+    Template(Vec<&'static str>, Box<Expr>),
+}
+
+static TABLE: LazyLock<BTreeMap<String, Vec<Alias>>> = LazyLock::new(|| {
+    let mut table: BTreeMap<String, Vec<Alias>> = BTreeMap::new();
+    let lines = ALIASES.lines().filter(|line| !line.starts_with('#'));
+    for (head, body) in lines.filter_map(|line| line.split_once(" = ")) {
+        let (name, alias) = parse(head, body);
+        table.entry(name.to_lowercase()).or_default().push(alias);
+    }
+    table
+});
+
+fn parse(head: &'static str, body: &'static str) -> (&'static str, Alias) {
+    let Some((name, parameters)) = head.trim_end_matches(')').split_once('(') else {
+        return (head, Alias::Name(body));
+    };
+    let parameters = parameters.split(", ").filter(|name| !name.is_empty());
+    let parser = Parser::new(&GenericDialect {}).try_with_sql(body);
+    let body = parser.and_then(|mut parser| parser.parse_expr());
+    let body = body.expect("a test expands every alias");
+    (name, Alias::Template(parameters.collect(), Box::new(body)))
+}
+
+/// The names of all aliases, in lowercase.
+pub(super) fn names() -> impl Iterator<Item = &'static str> {
+    TABLE.keys().map(String::as_str)
+}
+
+pub(super) fn contains(name: &str) -> bool {
+    TABLE.contains_key(name)
+}
+
+/// What `name` stands for with `count` arguments.
+pub(super) fn find(name: &str, count: usize) -> Option<&'static Alias> {
+    TABLE.get(name)?.iter().find(|alias| match alias {
+        Alias::Name(_) => true,
+        Alias::Template(parameters, _) => parameters.len() == count,
+    })
+}
+
+/// The ways to call `name`, for an error; `None` if it is not an alias with parameters.
+pub(super) fn usage(name: &str) -> Option<String> {
+    let forms = TABLE.get(name)?.iter().filter_map(|alias| match alias {
+        Alias::Name(_) => None,
+        Alias::Template(parameters, _) => Some(format!("{name}({})", parameters.join(", "))),
+    });
+    Some(forms.collect::<Vec<String>>().join(" or ")).filter(|usage| !usage.is_empty())
+}

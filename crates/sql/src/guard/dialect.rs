@@ -1,0 +1,151 @@
+//! The SQL dialect: the parser's generic one, with lambdas, `DIV` and tightly binding JSON arrows.
+
+use std::any::TypeId;
+
+use sqlparser::ast::{
+    BinaryOperator, Expr, Ident, LambdaFunction, LambdaFunctionParameter, LambdaSyntax, ObjectName,
+    OneOrManyWithParens,
+};
+use sqlparser::dialect::{Dialect, GenericDialect, Precedence};
+use sqlparser::keywords::Keyword;
+use sqlparser::parser::{Parser, ParserError};
+use sqlparser::tokenizer::Token;
+
+use super::syntax::{binary, call_at};
+
+/// Functions whose second argument is a lambda. Anywhere else, `->` reads JSON.
+const LAMBDA_FUNCTIONS: &str = "transform array_transform list_transform filter array_filter \
+    list_filter any_match array_any_match list_any_match array_first list_first";
+
+/// ClickHouse's functions, whose first argument is a lambda.
+const LAMBDA_FIRST_FUNCTIONS: [&str; 3] = ["arraymap", "arrayfilter", "arrayexists"];
+
+/// Above multiplication and below `::`, so that `j ->> 'a' = 'x'` compares the value.
+const ARROW_PRECEDENCE: u8 = 45;
+
+#[derive(Debug)]
+pub(super) struct TagmaDialect;
+
+macro_rules! as_generic {
+    ($($feature:ident)*) => {
+        $(fn $feature(&self) -> bool {
+            GenericDialect {}.$feature()
+        })*
+    };
+}
+
+impl Dialect for TagmaDialect {
+    fn dialect(&self) -> TypeId {
+        TypeId::of::<GenericDialect>()
+    }
+
+    fn is_delimited_identifier_start(&self, ch: char) -> bool {
+        GenericDialect {}.is_delimited_identifier_start(ch)
+    }
+
+    fn is_identifier_start(&self, ch: char) -> bool {
+        GenericDialect {}.is_identifier_start(ch)
+    }
+
+    fn is_identifier_part(&self, ch: char) -> bool {
+        GenericDialect {}.is_identifier_part(ch)
+    }
+
+    fn prec_value(&self, precedence: Precedence) -> u8 {
+        match precedence {
+            Precedence::PgOther => ARROW_PRECEDENCE,
+            other => GenericDialect {}.prec_value(other),
+        }
+    }
+
+    fn parse_prefix(&self, parser: &mut Parser) -> Option<Result<Expr, ParserError>> {
+        let Token::Word(word) = &parser.peek_token_ref().token else {
+            return None;
+        };
+        if parser.peek_nth_token_ref(1).token != Token::LParen {
+            return None;
+        }
+        let name = word.value.to_lowercase();
+        if name == "array" {
+            // The generic dialect expects a subquery here.
+            let name = parser
+                .parse_identifier()
+                .map(|name| ObjectName::from(vec![name]));
+            return Some(name.and_then(|name| parser.parse_function(name)));
+        }
+        let is_first = LAMBDA_FIRST_FUNCTIONS.contains(&name.as_str());
+        let has_lambda = is_first || LAMBDA_FUNCTIONS.split(' ').any(|known| known == name);
+        has_lambda.then(|| lambda_call(parser, is_first))
+    }
+
+    fn parse_infix(
+        &self,
+        parser: &mut Parser,
+        left: &Expr,
+        precedence: u8,
+    ) -> Option<Result<Expr, ParserError>> {
+        parser.parse_keyword(Keyword::DIV).then(|| {
+            let right = parser.parse_subexpr(precedence)?;
+            Ok(binary(left.clone(), BinaryOperator::MyIntegerDivide, right))
+        })
+    }
+
+    as_generic! {
+        supports_unicode_string_literal supports_partition_by_after_order_by
+        supports_array_join_syntax supports_group_by_expr supports_group_by_with_modifier
+        supports_left_associative_joins_without_parens supports_connect_by
+        supports_match_recognize supports_pipe_operator supports_start_transaction_modifier
+        supports_window_function_null_treatment_arg supports_dictionary_syntax
+        supports_window_clause_named_window_reference supports_parenthesized_set_variables
+        supports_select_wildcard_except support_map_literal_syntax allow_extract_custom
+        allow_extract_single_quotes supports_extract_comma_syntax
+        supports_create_view_comment_syntax supports_parens_around_table_factor
+        supports_values_as_table_factor supports_create_index_with_clause
+        supports_explain_with_utility_options supports_limit_comma supports_update_order_by
+        supports_from_first_select supports_projection_trailing_commas
+        supports_asc_desc_in_column_definition supports_try_convert
+        supports_bitwise_shift_operators supports_comment_on supports_load_extension
+        supports_named_fn_args_with_assignment_operator supports_struct_literal
+        supports_empty_projections supports_nested_comments supports_multiline_comment_hints
+        supports_user_host_grantee supports_string_escape_constant
+        supports_array_typedef_with_brackets supports_match_against supports_set_names
+        supports_comma_separated_set_assignments supports_filter_during_aggregation
+        supports_select_wildcard_exclude supports_data_type_signed_suffix
+        supports_interval_options supports_quote_delimited_string supports_select_wildcard_replace
+        supports_select_wildcard_ilike supports_select_wildcard_rename supports_optimize_table
+        supports_install supports_detach supports_prewhere supports_with_fill supports_limit_by
+        supports_interpolate supports_settings supports_select_format
+        supports_comment_optimizer_hint supports_constraint_keyword_without_name
+        supports_key_column_option supports_comma_separated_trim supports_cte_without_as
+        supports_select_item_multi_column_alias supports_xml_expressions
+    }
+}
+
+fn lambda_call(parser: &mut Parser, is_first: bool) -> Result<Expr, ParserError> {
+    let name = parser.parse_identifier()?;
+    parser.expect_token(&Token::LParen)?;
+    let first = if is_first {
+        lambda(parser)?
+    } else {
+        parser.parse_expr()?
+    };
+    parser.expect_token(&Token::Comma)?;
+    let second = if is_first {
+        parser.parse_expr()?
+    } else {
+        lambda(parser)?
+    };
+    parser.expect_token(&Token::RParen)?;
+    Ok(call_at(name, vec![first, second]))
+}
+
+fn lambda(parser: &mut Parser) -> Result<Expr, ParserError> {
+    let name: Ident = parser.parse_identifier()?;
+    parser.expect_token(&Token::Arrow)?;
+    let data_type = None;
+    Ok(Expr::Lambda(LambdaFunction {
+        params: OneOrManyWithParens::One(LambdaFunctionParameter { name, data_type }),
+        body: Box::new(parser.parse_expr()?),
+        syntax: LambdaSyntax::Arrow,
+    }))
+}

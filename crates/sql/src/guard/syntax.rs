@@ -1,0 +1,105 @@
+//! Builds and inspects small parts of a syntax tree.
+
+use std::mem::replace;
+
+use sqlparser::ast::{
+    BinaryOperator, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArgumentList,
+    FunctionArguments, Ident, ObjectName, ObjectNamePart, Value,
+};
+
+pub(super) fn binary(left: Expr, op: BinaryOperator, right: Expr) -> Expr {
+    Expr::BinaryOp {
+        left: Box::new(left),
+        op,
+        right: Box::new(right),
+    }
+}
+
+pub(super) fn nested(expr: Expr) -> Expr {
+    Expr::Nested(Box::new(expr))
+}
+
+pub(super) fn null() -> Expr {
+    Expr::value(Value::Null)
+}
+
+pub(super) fn number(value: u8) -> Expr {
+    Expr::value(Value::Number(value.to_string(), false))
+}
+
+pub(super) fn string(text: impl Into<String>) -> Expr {
+    Expr::value(Value::SingleQuotedString(text.into()))
+}
+
+/// Moves an expression out, and leaves NULL in its place.
+pub(super) fn take(expr: &mut Expr) -> Expr {
+    replace(expr, null())
+}
+
+/// The text of a string literal.
+pub(super) fn as_string(expr: &Expr) -> Option<&str> {
+    match expr {
+        Expr::Value(value) => match &value.value {
+            Value::SingleQuotedString(text) => Some(text),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+pub(super) fn argument(expr: Expr) -> FunctionArg {
+    FunctionArg::Unnamed(FunctionArgExpr::Expr(expr))
+}
+
+pub(super) fn call(name: &str, args: Vec<Expr>) -> Expr {
+    call_at(Ident::new(name), args)
+}
+
+/// A call whose name keeps its position in the text.
+pub(super) fn call_at(name: Ident, args: Vec<Expr>) -> Expr {
+    Expr::Function(Function {
+        name: ObjectName::from(vec![name]),
+        uses_odbc_syntax: false,
+        parameters: FunctionArguments::None,
+        args: FunctionArguments::List(FunctionArgumentList {
+            duplicate_treatment: None,
+            args: args.into_iter().map(argument).collect(),
+            clauses: Vec::new(),
+        }),
+        filter: None,
+        null_treatment: None,
+        over: None,
+        within_group: Vec::new(),
+    })
+}
+
+/// An unqualified name in lowercase; empty for any other.
+pub(super) fn plain_name(name: &ObjectName) -> String {
+    match name.0.as_slice() {
+        [ObjectNamePart::Identifier(name)] => name.value.to_lowercase(),
+        _ => String::new(),
+    }
+}
+
+pub(super) fn rename(function: &mut Function, to: &str) {
+    if let [ObjectNamePart::Identifier(name)] = function.name.0.as_mut_slice() {
+        to.clone_into(&mut name.value);
+    }
+}
+
+/// The arguments, if all are positional expressions.
+pub(super) fn positional(args: &mut [FunctionArg]) -> Option<Vec<&mut Expr>> {
+    let exprs = args.iter_mut().map(|arg| match arg {
+        FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => Some(expr),
+        _ => None,
+    });
+    exprs.collect()
+}
+
+/// The arguments of a call, if it has parentheses and all are positional expressions.
+pub(super) fn arguments(function: &mut Function) -> Option<Vec<&mut Expr>> {
+    match &mut function.args {
+        FunctionArguments::List(list) => positional(&mut list.args),
+        _ => None,
+    }
+}
