@@ -96,7 +96,7 @@ fn a_wrong_first_load_is_replaced_after_its_table_is_deleted() -> Result<()> {
     // The same file, with another kind and other column types.
     let again = "load @orders.csv --table orders --kind attributes --id member --create --type \
                  amount=text";
-    assert_eq!(run(&server, again)?["rows"], 3);
+    assert_eq!(run(&server, again)?["loads"][0]["rows"], 3);
     for _ in 0..2 {
         assert_eq!(people(&server, "orders WHERE card = 'shop'")?, 2);
         assert_eq!(people(&server, "orders WHERE amount = '3'")?, 1);
