@@ -26,10 +26,7 @@ fn sql_that_is_no_question_is_refused() -> Result<()> {
         ("SELECT * FROM '/etc/passwd'", "not files"),
         ("COPY orders TO '/tmp/orders.csv'", "only SELECT is allowed"),
         ("SET x = 1", "only SELECT is allowed"),
-        (
-            "SELECT repeat('x', 1000000000)",
-            "at most 1 MiB",
-        ),
+        ("SELECT repeat('x', 1000000000)", "at most 1 MiB"),
         (
             &format!("SELECT 1 FROM orders WHERE {terms}"),
             "the maximum is",

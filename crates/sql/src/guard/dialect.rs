@@ -63,7 +63,9 @@ impl Dialect for TagmaDialect {
             return None;
         };
         if parser.peek_nth_token_ref(1).token != Token::LParen {
-            return None;
+            // The generic dialect reads this common column name as a function.
+            let is_column = word.keyword == Keyword::USER;
+            return is_column.then(|| parser.parse_identifier().map(Expr::Identifier));
         }
         let name = word.value.to_lowercase();
         if name == "array" {

@@ -7,7 +7,7 @@
 use arrow::datatypes::DataType;
 use datafusion::common::{DFSchema, DataFusionError, Result, ScalarValue};
 use datafusion::logical_expr::planner::{ExprPlanner, PlannerResult, RawBinaryExpr};
-use datafusion::logical_expr::{Expr, ExprSchemable};
+use datafusion::logical_expr::{Expr, ExprSchemable, cast};
 use sqlparser::ast::BinaryOperator;
 use tagma_core::time::{TimestampText, Zone, local_to_utc, parse_date, parse_timestamp};
 
@@ -123,7 +123,7 @@ impl Operators {
             (Date, Op::Subtract, Number) => {
                 planned(self.call("date_sub", vec![expr.left, expr.right]))
             }
-            (Date, Op::Subtract, Date) => {
+            (Date, Op::Subtract, Date | Family::Text) | (Family::Text, Op::Subtract, Date) => {
                 planned(self.call("datediff", vec![expr.left, expr.right]))
             }
             (Date | Instant, Op::Subtract, Date | Instant) => {
@@ -156,6 +156,15 @@ impl Operators {
                 ))
             }
             (Null | Other, _) | (_, Null | Other) => Ok(PlannerResult::Original(expr)),
+            // DataFusion would cast the float to a decimal of 15 digits, which `exp` soon exceeds.
+            (Float, Number) if is_call(&expr.left) => {
+                expr.right = cast(expr.right, DataType::Float64);
+                Ok(PlannerResult::Original(expr))
+            }
+            (Number, Float) if is_call(&expr.right) => {
+                expr.left = cast(expr.left, DataType::Float64);
+                Ok(PlannerResult::Original(expr))
+            }
             (Number | Float, Number | Float) => Ok(PlannerResult::Original(expr)),
             // Arrow compares months, days and time separately: 1 day would exceed 50 hours.
             (Interval, Interval) => {
@@ -226,6 +235,10 @@ fn planned(expr: Result<Expr>) -> Planned {
 
 fn plan_error<T>(reason: String) -> Result<T> {
     Err(DataFusionError::Plan(reason))
+}
+
+fn is_call(expr: &Expr) -> bool {
+    matches!(expr, Expr::ScalarFunction(_) | Expr::AggregateFunction(_))
 }
 
 fn literal_text(expr: &Expr) -> Option<&str> {

@@ -269,6 +269,9 @@ fn deliberate_differences_are_as_documented() {
         ("CAST(2.9 AS BIGINT)", json!(2)),
         ("CAST('[1, 2]' AS BIGINT[])", json!([1, 2])),
         ("trunc(-1.9)", json!(-1)),
+        ("exp(100) > 0.5", json!(true)),
+        ("DATE '2026-03-01' - '2026-02-01'", json!(28)),
+        ("user + u.user FROM (SELECT 1 AS user) u", json!(2)),
     ] {
         let rows = fixture
             .ask(&format!("SELECT {expression}"), 1)
