@@ -12,7 +12,7 @@ use tagma_core::{
     time::{self, MICROS_PER_DAY, TimeError, TimestampText, Zone},
 };
 
-use super::{Spelling, identifier};
+use super::{NumericTime, Spelling, identifier, is_null_marker};
 
 /// How the cells of a column are read.
 #[derive(Debug, Clone, Copy)]
@@ -21,7 +21,7 @@ pub struct CellRules {
     pub column_type: ColumnType,
     /// Zone of timestamps without offset.
     pub zone: Zone,
-    /// Whether `YYYYMMDD` is a date: in the declared time column.
+    /// Whether `YYYYMMDD` and [other numbers](NumericTime) are times: in the declared time column.
     pub has_compact_dates: bool,
     /// Whether texts are identifiers of people.
     pub is_identifier: bool,
@@ -33,6 +33,7 @@ pub struct CellRules {
 pub struct ColumnBuilder {
     rules: CellRules,
     values: Values,
+    null_markers: u64,
 }
 
 enum Values {
@@ -77,7 +78,16 @@ impl ColumnBuilder {
                 Values::Timestamp(TimestampMicrosecondBuilder::new().with_data_type(data_type))
             }
         };
-        Self { rules, values }
+        Self {
+            rules,
+            values,
+            null_markers: 0,
+        }
+    }
+
+    /// The rules that it reads cells by.
+    pub fn rules(&self) -> CellRules {
+        self.rules
     }
 
     /// Appends no value.
@@ -93,11 +103,20 @@ impl ColumnBuilder {
         let appended = self.try_append(text);
         if appended.is_err() {
             self.append_null();
+            if self.rules.spelling.null_markers && is_null_marker(text.trim()) {
+                self.null_markers += 1;
+                return Ok(());
+            }
         }
         appended.map_err(|what| {
             let start: String = text.chars().take(64).collect();
             format!("`{start}` is {what}")
         })
+    }
+
+    /// The number of null markers that were read as null since the last call.
+    pub fn take_null_markers(&mut self) -> u64 {
+        std::mem::take(&mut self.null_markers)
     }
 
     fn try_append(&mut self, text: &str) -> Result<(), String> {
@@ -142,13 +161,71 @@ impl CellRules {
     fn number(self, text: &str) -> Result<Cow<'_, str>, String> {
         let number = self.spelling.number(text);
         number.ok_or_else(|| match self.spelling.thousands {
+            _ if self.spelling.formatted => {
+                "not written like the other numbers of its column".to_owned()
+            }
             None => "written with a decimal point, but a decimal comma is expected".to_owned(),
             Some(mark) => format!("not a number with `{mark}` as the thousands separator"),
         })
     }
 
+    fn has_numeric_times(&self) -> bool {
+        self.has_compact_dates || self.spelling.numeric_times
+    }
+
+    /// A time that is not in ISO 8601.
+    fn other_time(&self, text: &str) -> Option<TimestampText> {
+        let number = NumericTime::parse(text, self.spelling.compact_hours);
+        match number.filter(|_| self.has_numeric_times()) {
+            Some(_) if self.has_compact_dates && self.is_doubtful(text) => None,
+            Some(number) => Some(number.time),
+            None => time::parse_timestamp(&self.iso_time(text)?).ok(),
+        }
+    }
+
+    /// Whether a number in the time column more likely means something else: days since 1970,
+    /// `YYYYMMDDhh` (as Unix time, 2033 to 2036), or a phone number.
+    fn is_doubtful(&self, text: &str) -> bool {
+        let whole = text.split('.').next().unwrap_or(text);
+        match whole.len() {
+            _ if self.spelling.text_times => true,
+            5 => whole < "25569",
+            10 if self.spelling.compact_hours => false,
+            10 => whole >= "4102444800" || NumericTime::parse(text, true).is_some(),
+            _ => false,
+        }
+    }
+
+    fn iso_time(&self, text: &str) -> Option<String> {
+        match self.has_compact_dates {
+            true => self.spelling.event_time(text),
+            false => self.spelling.time(text),
+        }
+    }
+
+    /// `text` in the notation that needs no flags, so that a stored row means the same when it is
+    /// read again. `None` is null.
+    pub fn standard_text(self, text: &str) -> Option<Cow<'_, str>> {
+        let (spelling, trimmed) = (self.spelling, text.trim());
+        let is_formatted =
+            spelling.formatted || spelling.decimal_comma || spelling.thousands.is_some();
+        let standard = match self.column_type {
+            ColumnType::Text => None,
+            _ if spelling.null_markers && is_null_marker(trimmed) => return None,
+            ColumnType::Bool => None,
+            ColumnType::Date | ColumnType::Timestamp => {
+                let is_ordered = spelling.date_order.is_some();
+                self.iso_time(trimmed)
+                    .filter(|_| is_ordered)
+                    .map(Cow::Owned)
+            }
+            _ => spelling.number(trimmed).filter(|_| is_formatted),
+        };
+        Some(standard.unwrap_or(Cow::Borrowed(text)))
+    }
+
     fn parse_date(&self, text: &str) -> Result<i32, String> {
-        let compact = parse_compact_date(text).filter(|_| self.has_compact_dates);
+        let compact = parse_compact_date(text).filter(|_| self.has_numeric_times());
         let days = compact.or_else(|| time::parse_date(text).ok());
         let days = days.or_else(|| self.day_of(text));
         days.ok_or_else(|| "not a date: expected YYYY-MM-DD".to_owned())
@@ -156,8 +233,7 @@ impl CellRules {
 
     /// The day of a date that is written otherwise, or as its midnight.
     fn day_of(&self, text: &str) -> Option<i32> {
-        let written = time::parse_timestamp(&self.spelling.time(text)?);
-        match written.ok()? {
+        match self.other_time(text)? {
             TimestampText::Local(micros) if micros % MICROS_PER_DAY == 0 => {
                 i32::try_from(micros / MICROS_PER_DAY).ok()
             }
@@ -166,20 +242,19 @@ impl CellRules {
     }
 
     fn parse_timestamp(&self, text: &str) -> Result<i64, String> {
-        let compact = parse_compact_date(text).filter(|_| self.has_compact_dates);
+        let compact = parse_compact_date(text).filter(|_| self.has_numeric_times());
         let micros = match compact {
             Some(days) => time::local_midnight(days, self.zone),
-            None => self.instant(text).or_else(|error| {
-                let written = self.spelling.time(text);
-                written.map_or(Err(error), |written| self.instant(&written))
-            }),
+            None => time::parse_timestamp(text)
+                .or_else(|error| self.other_time(text).ok_or(error))
+                .and_then(|written| self.instant(written)),
         };
         let needed = "not a timestamp: expected YYYY-MM-DD HH:MM:SS in years 1 to 9999";
         micros.map_err(|_| needed.to_owned())
     }
 
-    fn instant(&self, text: &str) -> Result<i64, TimeError> {
-        match time::parse_timestamp(text)? {
+    fn instant(&self, written: TimestampText) -> Result<i64, TimeError> {
+        match written {
             TimestampText::Instant(micros) => Ok(micros),
             TimestampText::Local(micros) => time::local_to_utc(micros, self.zone),
         }

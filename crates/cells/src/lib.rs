@@ -5,16 +5,26 @@
 //! One place for all who read rows, so that a row that is read again by another is the same row.
 
 mod column;
+mod column_name;
 mod data_type;
+mod date_text;
+mod formatted_number;
+mod full_width;
 mod identifier;
 mod members;
+mod null_marker;
+mod numeric_time;
 mod object;
 mod original;
 mod spelling;
 
 pub use self::column::{CellRules, ColumnBuilder, parse_compact_date};
+pub use self::column_name::column_name;
 pub use self::data_type::column_data_type;
+pub use self::formatted_number::FormattedNumber;
 pub use self::identifier::identifier;
-pub use self::object::{Cell, cells};
+pub use self::null_marker::is_null_marker;
+pub use self::numeric_time::NumericTime;
+pub use self::object::{Cell, cells, cells_for, key_column};
 pub use self::original::original_of_row;
 pub use self::spelling::{DateOrder, Spelling};

@@ -5,6 +5,8 @@
 
 use std::borrow::Cow;
 
+use crate::{FormattedNumber, date_text, full_width::half_width};
+
 /// What dates begin with that do not begin with the year.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DateOrder {
@@ -12,6 +14,16 @@ pub enum DateOrder {
     DayFirst,
     /// `01/31/2026`.
     MonthFirst,
+}
+
+impl DateOrder {
+    /// The value of `--date-order`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::DayFirst => "dmy",
+            Self::MonthFirst => "mdy",
+        }
+    }
 }
 
 /// What has to be said about the texts of a source.
@@ -23,13 +35,39 @@ pub struct Spelling {
     pub thousands: Option<char>,
     /// How dates are written that do not begin with the year; `None`: such texts are none.
     pub date_order: Option<DateOrder>,
+    /// Whether numbers can be [formatted for display](FormattedNumber).
+    pub formatted: bool,
+    /// The currency of formatted numbers. An amount in another currency is invalid.
+    pub currency: Option<char>,
+    /// Whether [`N/A` and the like](crate::is_null_marker) are null in columns other than text.
+    pub null_markers: bool,
+    /// Whether [numbers are times](crate::NumericTime), as they always are in the time column.
+    pub numeric_times: bool,
+    /// Whether the time column is written as text, so that a number in it is a stray value.
+    pub text_times: bool,
+    /// Whether a time of ten digits is `YYYYMMDDhh`.
+    pub compact_hours: bool,
 }
 
 impl Spelling {
-    /// What is said about dates alone.
+    /// The default, as a constant.
+    pub const PLAIN: Self = Self {
+        decimal_comma: false,
+        thousands: None,
+        date_order: None,
+        formatted: false,
+        currency: None,
+        null_markers: false,
+        numeric_times: false,
+        text_times: false,
+        compact_hours: false,
+    };
+
+    /// The part that applies to sources whose numbers are typed: dates and null markers.
     pub fn of_dates(self) -> Self {
         Self {
             date_order: self.date_order,
+            null_markers: self.null_markers,
             ..Self::default()
         }
     }
@@ -42,6 +80,20 @@ impl Spelling {
     /// A number with a point and nothing between its thousands; `None` where it is written
     /// otherwise than the source says. Whether the rest is a number at all is not looked at.
     pub fn number(self, text: &str) -> Option<Cow<'_, str>> {
+        if self.formatted
+            && let Some(number) = FormattedNumber::parse(text)
+        {
+            let is_expected = number.currency.is_none() || number.currency == self.currency;
+            let plain = number.plain(self.point()).filter(|_| is_expected);
+            return plain.map(Cow::Owned);
+        }
+        match half_width(text) {
+            Cow::Borrowed(text) => self.ascii_number(text),
+            Cow::Owned(text) => Some(Cow::Owned(self.ascii_number(&text)?.into_owned())),
+        }
+    }
+
+    fn ascii_number(self, text: &str) -> Option<Cow<'_, str>> {
         if let Some(whole) = whole_of_sheet(text) {
             return Some(Cow::Owned(whole));
         }
@@ -78,28 +130,12 @@ impl Spelling {
     /// A date, and the time behind it, as `YYYY-MM-DD HH:MM:SS`; `None` for what is written in no
     /// way that is known. Whether there is such a day is not looked at.
     pub fn time(self, text: &str) -> Option<String> {
-        let (first, rest) = digits(text)?;
-        let mark = rest.chars().next()?;
-        if !matches!(mark, '-' | '/' | '.' | '年') {
-            return None;
-        }
-        let (second, rest) = digits(&rest[mark.len_utf8()..])?;
-        let rest = rest.strip_prefix(if mark == '年' { '月' } else { mark })?;
-        let (third, rest) = digits(rest)?;
-        let clock = match mark {
-            '年' => rest.strip_prefix('日')?,
-            _ => rest,
-        };
-        let (year, month, day) = match self.date_order {
-            _ if first.len() == 4 => (first, second, third),
-            Some(DateOrder::DayFirst) => (third, second, first),
-            Some(DateOrder::MonthFirst) => (third, first, second),
-            None => return None,
-        };
-        if year.len() != 4 || month.len() > 2 || day.len() > 2 {
-            return None;
-        }
-        Some(format!("{year}-{month:0>2}-{day:0>2}{}", padded(clock)?))
+        date_text::to_iso(text, self.date_order, false)
+    }
+
+    /// As [`Self::time`], for a table's time column, where a two-digit year is a recent one.
+    pub fn event_time(self, text: &str) -> Option<String> {
+        date_text::to_iso(text, self.date_order, true)
     }
 }
 
@@ -108,26 +144,6 @@ impl Spelling {
 fn whole_of_sheet(text: &str) -> Option<String> {
     let (first, decimals) = text.strip_suffix("E+15")?.split_once('.')?;
     (decimals.len() == 15).then(|| format!("{first}{decimals}"))
-}
-
-/// The time of day behind a date, its hour with two digits.
-fn padded(clock: &str) -> Option<String> {
-    if clock.is_empty() {
-        return Some(String::new());
-    }
-    let clock = clock.strip_prefix([' ', 'T', 't'])?.trim_start();
-    let (hour, _) = digits(clock)?;
-    Some(match hour.len() {
-        1 => format!(" 0{clock}"),
-        _ => format!(" {clock}"),
-    })
-}
-
-/// The digits that a text begins with, and the rest.
-fn digits(text: &str) -> Option<(&str, &str)> {
-    let end = text.bytes().position(|byte| !byte.is_ascii_digit());
-    let end = end.unwrap_or(text.len());
-    (end > 0).then(|| text.split_at(end))
 }
 
 #[cfg(test)]
@@ -191,7 +207,7 @@ mod tests {
             let spelling = Spelling {
                 decimal_comma,
                 thousands: Some(thousands),
-                date_order: None,
+                ..Spelling::PLAIN
             };
             spelling.number(text).map(Cow::into_owned)
         };

@@ -5,10 +5,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use tagma_client::Failure;
-use tagma_core::{ErrorKind, schema::InvalidName};
+use tagma_client::{Failure, thousands};
+use tagma_core::ErrorKind;
 
-use crate::read::text::RECORD_BYTES_MAX;
+use crate::read::{header::COLUMNS_MAX, text::RECORD_BYTES_MAX};
 
 /// What is wrong with a file or with how it should be read. Wrong rows are no error: they go to
 /// the dead letters.
@@ -115,15 +115,6 @@ pub enum LoadError {
         /// What is wrong with it.
         reason: String,
     },
-    /// A JSON array.
-    #[error(
-        "`{}` is a JSON array: convert it to one object per line, e.g. with `jq -c '.[]'`",
-        .file.display()
-    )]
-    JsonArray {
-        /// The file.
-        file: PathBuf,
-    },
     /// A key of JSON that can be no column.
     #[error("`{}`: key `{path}` in row {row} {reason}", .file.display())]
     Key {
@@ -181,26 +172,19 @@ pub enum LoadError {
         /// What is wrong with it, as the end of a sentence.
         reason: String,
     },
-    /// A heading that is no name.
+    /// More columns than a load can have.
     #[error(
-        "`{}`: header of column {position}: {reason}{}",
-        .file.display(), after_heading(*is_only, instead.as_deref())
+        "`{}` has more than {} columns: check --delimiter, or store one row per value",
+        .file.display(), thousands(COLUMNS_MAX as u64)
     )]
-    HeadingNotName {
+    TooManyColumns {
         /// The file.
         file: PathBuf,
-        /// From 1.
-        position: usize,
-        /// Whether there is no other heading, which says that the delimiter is a wrong one.
-        is_only: bool,
-        /// Names for all columns, as `--columns` takes them.
-        instead: Option<String>,
-        /// Why; part of the message, which is all that a user sees.
-        reason: InvalidName,
     },
     /// Two headings of one name.
     #[error(
-        "`{}`: columns {first} and {second} are both named `{name}` (names are case-insensitive)",
+        "`{}`: columns {first} and {second} are both named `{name}` (names are case-insensitive): \
+         use --rename or --exclude",
         .file.display()
     )]
     DuplicateHeading {
@@ -214,7 +198,10 @@ pub enum LoadError {
         second: usize,
     },
     /// A heading that Tagma keeps for itself.
-    #[error("`{}`: the column name `{name}` is reserved: rename the column", .file.display())]
+    #[error(
+        "`{}`: the column name `{name}` is reserved: use --rename {name}=NAME or --exclude {name}",
+        .file.display()
+    )]
     ReservedHeading {
         /// The file.
         file: PathBuf,
@@ -239,7 +226,7 @@ pub enum LoadError {
     /// A column that the table does not have.
     #[error(
         "`{}` has a column `{name}` that is not in table `{table}` (columns: {}): add it to the \
-         table definition and run `tagma apply`, or remove it from the file",
+         table definition and run `tagma apply`, or use --exclude {name}",
         .file.display(), .columns.join(", ")
     )]
     UnknownColumn {
@@ -274,9 +261,9 @@ pub enum LoadError {
     },
     /// A time column without times.
     #[error(
-        "`{}`: the time column `{name}` contains {found}: expected dates (YYYY-MM-DD, YYYYMMDD) or \
-         timestamps (YYYY-MM-DD HH:MM:SS); use --date-order for dates such as 31/01/2026",
-        .file.display()
+        "`{}`: the time column `{name}` contains {found}: expected dates, timestamps, \
+         Unix time, or Excel serial dates{}",
+        .file.display(), .hint.as_ref().map_or(String::new(), |hint| format!("; {hint}"))
     )]
     NoTime {
         /// The file.
@@ -285,6 +272,8 @@ pub enum LoadError {
         name: String,
         /// An example with its row, or a type.
         found: String,
+        /// The flags that would make it readable.
+        hint: Option<String>,
     },
     /// A Parquet column that does not fit.
     #[error("`{}`: column `{name}` {reason}", .file.display())]
@@ -331,14 +320,6 @@ pub enum LoadError {
     Options(String),
 }
 
-fn after_heading(is_only: bool, instead: Option<&str>) -> String {
-    match instead {
-        Some(columns) => format!("; to rename the columns, use --columns {columns}"),
-        None if is_only => "; check --delimiter".to_owned(),
-        None => String::new(),
-    }
-}
-
 fn no_files(argument: &Path, passed_over: usize) -> String {
     let shown = argument.display();
     match (argument.is_dir(), passed_over) {
@@ -352,6 +333,16 @@ fn no_files(argument: &Path, passed_over: usize) -> String {
 }
 
 impl LoadError {
+    /// Whether it is about a file without rows that is named like a part of a data set. Spark,
+    /// Hadoop and Hive write one for each task, even if the task has no rows.
+    pub(crate) fn is_empty_part(&self) -> bool {
+        let (Self::Empty { file } | Self::NoRows { file }) = self else {
+            return false;
+        };
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        name.starts_with("part-") || name.starts_with("0000")
+    }
+
     /// What the caller should do.
     pub fn kind(&self) -> ErrorKind {
         match self {

@@ -26,7 +26,9 @@ pub mod stream;
 mod table;
 
 pub use self::error::LoadError;
-pub use self::options::{IdColumn, LoadOptions, TextOptions, TypedColumn};
+pub use self::options::{
+    IdColumn, LoadOptions, RenamedColumn, TextOptions, TypedColumn, parse_column,
+};
 pub use self::progress::{LoadProgress, LoadStep, NoProgress};
 pub use self::read::chunk::ROWS_PER_CHUNK;
 pub(crate) use self::read::chunk::stream as encode_stream;
@@ -38,6 +40,7 @@ pub use self::read::text::ONLY_ITS_START;
 pub use self::report::{FailedFile, FlaggedDrift, LoadDrift, LoadEvent, LoadOutcome, LoadReport};
 pub use self::send::load_files::{Session, draft_table, load_files};
 pub use self::send::merges::merges_landed;
+pub use self::send::quarantined::{Quarantined, QuarantinedValue};
 pub use self::table::declare::declared_table;
 pub use self::table::normalization::Normalization;
 pub use self::table::target::zone as table_zone;

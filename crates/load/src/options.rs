@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use encoding_rs::Encoding;
-use tagma_cells::Spelling;
+use tagma_cells::{Spelling, column_name};
 use tagma_core::schema::{ColumnType, Name, TableKind};
 use tagma_store::BucketOptions;
 
@@ -30,11 +30,42 @@ impl FromStr for IdColumn {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (identifier, column) = text.split_once('=').unwrap_or((text, text));
-        let name = |text: &str| Name::new(text.trim()).map_err(|error| error.to_string());
+        let (identifier, column) = match text.split_once('=') {
+            Some((identifier, column)) => {
+                let identifier = Name::new(identifier.trim()).map_err(|error| error.to_string());
+                (identifier?, parse_column(column)?)
+            }
+            None => (parse_column(text)?, parse_column(text)?),
+        };
+        Ok(Self { identifier, column })
+    }
+}
+
+/// The column that a flag names, by its name or by its header in the file.
+///
+/// # Errors
+/// A text without letters or digits.
+pub fn parse_column(text: &str) -> Result<Name, String> {
+    column_name(text).ok_or_else(|| format!("`{text}` is not a column name or header"))
+}
+
+/// A header and the name of its column: `--rename HEADER=NAME`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RenamedColumn {
+    /// The header, or the name that it would become.
+    pub from: String,
+    /// The name in the table.
+    pub to: Name,
+}
+
+impl FromStr for RenamedColumn {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (from, to) = text.rsplit_once('=').ok_or("expected HEADER=NAME")?;
         Ok(Self {
-            identifier: name(identifier)?,
-            column: name(column)?,
+            from: from.to_owned(),
+            to: Name::new(to.trim()).map_err(|error| error.to_string())?,
         })
     }
 }
@@ -53,7 +84,7 @@ impl FromStr for TypedColumn {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let parts = text.split_once('=').ok_or("expected COLUMN=TYPE")?;
-        let column = Name::new(parts.0.trim()).map_err(|error| error.to_string())?;
+        let column = parse_column(parts.0)?;
         let column_type = column_type::parse(parts.1.trim()).ok_or_else(|| {
             format!(
                 "unknown type `{}`: use bool, int, float, decimal(p,s), text, date or timestamp",
@@ -70,7 +101,7 @@ impl FromStr for TypedColumn {
 /// How text files are read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TextOptions {
-    /// `None`: as a byte order mark says, else UTF-8. For NDJSON, too.
+    /// `None`: detected. For NDJSON, too.
     pub encoding: Option<&'static Encoding>,
     /// `None`: a tab in `.tsv` files, else a comma.
     pub delimiter: Option<Delimiter>,
@@ -84,6 +115,10 @@ pub struct TextOptions {
     pub columns: Vec<Name>,
     /// Lines before the heading that are left out. For NDJSON, too.
     pub skip_rows: u64,
+    /// Last rows that are not data; `None`: detected.
+    pub skip_footer: Option<usize>,
+    /// Whether what the other options leave open is detected.
+    pub detects: bool,
     /// Texts that mean null.
     pub nulls: Vec<String>,
     /// How numbers and dates are written; of dates also in NDJSON and workbooks.
@@ -100,6 +135,8 @@ impl Default for TextOptions {
             has_heading: true,
             columns: Vec::new(),
             skip_rows: 0,
+            skip_footer: None,
+            detects: true,
             nulls: vec![String::new()],
             spelling: Spelling::default(),
         }
@@ -121,6 +158,12 @@ pub struct LoadOptions {
     pub keep_ids: bool,
     /// Types of columns of a table that is made, instead of guesses.
     pub types: Vec<TypedColumn>,
+    /// Columns that are not loaded, by header or name.
+    pub exclude: Vec<String>,
+    /// Columns that have another name in the table.
+    pub rename: Vec<RenamedColumn>,
+    /// Whether a table that is made adds the columns that later files and streams have.
+    pub add_columns: bool,
     /// Whether a null takes away what an earlier row gave.
     pub null_clears: bool,
     /// The column that is also `ts`.
@@ -159,6 +202,9 @@ impl LoadOptions {
             comparisons: Vec::new(),
             keep_ids: false,
             types: Vec::new(),
+            exclude: Vec::new(),
+            rename: Vec::new(),
+            add_columns: false,
             null_clears: false,
             time: None,
             event: None,
@@ -208,42 +254,67 @@ impl TextOptions {
         Ok(())
     }
 
-    /// The rules for one file. Where nothing names its delimiter, its heading shows it.
+    /// The rules for one file, with its delimiter and layout detected.
     pub(crate) fn rules(&self, source: &Source) -> TextRules {
-        if source.format == Format::Workbook {
-            return self.of_made(self.nulls.clone());
-        }
         if source.answer.is_some() {
             return TextRules {
                 // The database always says what its columns are called.
                 has_heading: true,
+                skip_footer: None,
+                detects: false,
+                spelling: self.spelling.of_dates(),
                 ..self.of_made(vec![NULL.to_owned()])
             };
         }
+        let rules = match source.format {
+            Format::Workbook => self.of_made(self.nulls.clone()),
+            _ => self.of_file(source),
+        };
+        // The rows above a sheet's header are gone when it has become text.
+        match source.format {
+            Format::Text if self.detects => rules.with_layout(source, self.finds_header()),
+            Format::Workbook if self.detects => rules.with_layout(source, false),
+            _ => rules,
+        }
+    }
+
+    fn finds_header(&self) -> bool {
+        self.detects && self.has_heading && self.skip_rows == 0
+    }
+
+    fn of_file(&self, source: &Source) -> TextRules {
         let is_tabbed = self.delimiter.is_none() && source.is_tabbed();
         let by_name = if is_tabbed {
             Delimiter::tab()
         } else {
             Delimiter::default()
         };
+        let made = self.of_made(Vec::new());
         let rules = TextRules {
             dialect: Dialect {
                 delimiter: self.delimiter.clone().unwrap_or(by_name),
                 quote: self.quote,
                 escape: self.escape,
                 nulls: self.nulls.clone(),
+                skips_spaces: self.detects,
             },
             encoding: self.encoding,
-            has_heading: self.has_heading,
-            columns: self.columns.clone(),
             skip_rows: self.skip_rows,
-            spelling: self.spelling,
+            spelling: Spelling {
+                null_markers: made.spelling.null_markers,
+                ..self.spelling
+            },
+            ..made
         };
         let is_named = self.delimiter.is_some() || is_tabbed || source.format != Format::Text;
         // A file of one column has none.
-        match is_named || !self.has_heading || self.columns.len() == 1 {
-            true => rules,
-            false => rules.by_heading_of(source),
+        if is_named || !self.has_heading || self.columns.len() == 1 {
+            return rules;
+        }
+        let rules = rules.by_heading_of(source);
+        match self.finds_header() && rules.skip_rows == 0 {
+            true => rules.with_even_delimiter(source),
+            false => rules,
         }
     }
 
@@ -254,11 +325,15 @@ impl TextOptions {
                 nulls,
                 ..Dialect::default()
             },
-            encoding: None,
             has_heading: self.has_heading,
             columns: self.columns.clone(),
-            skip_rows: 0,
-            spelling: self.spelling.of_dates(),
+            skip_footer: self.skip_footer,
+            spelling: Spelling {
+                null_markers: self.detects && self.nulls == [""],
+                ..self.spelling.of_dates()
+            },
+            detects: self.detects,
+            ..TextRules::default()
         }
     }
 }
@@ -281,7 +356,9 @@ mod tests {
             (id.identifier.as_str(), id.column.as_str()),
             ("crm_id", "crm_id")
         );
-        for bad in ["", "=", "phone=", "=mobile", "a b"] {
+        let id: IdColumn = "Customer ID".parse().expect("a header");
+        assert_eq!(id.identifier.as_str(), "customer_id");
+        for bad in ["", "=", "phone=", "=mobile", "a b=c"] {
             assert!(bad.parse::<IdColumn>().is_err(), "{bad}");
         }
     }

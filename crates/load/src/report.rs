@@ -1,23 +1,28 @@
 //! What loading says: while it goes on, and at its end.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 use tagma_client::Failure;
 use tagma_proto::pb::ingest::v1::{Drift, LoadQuality};
 
 /// What a load did. Field names are a promise to scripts.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
 pub struct LoadReport {
     /// The file as it was named.
     pub file: String,
     /// The table.
     pub table: String,
+    /// Number of the load; 0: none was opened.
+    #[serde(skip)]
+    pub producer: u64,
     /// Rows in the table.
     pub rows: u64,
     /// Rows in the dead letters.
     pub rejected: u64,
     /// People created.
     pub created: u64,
-    /// Index from which all rows are readable; 0: a database answered with none.
+    /// Index from which all rows are readable; 0: the source has none.
     pub index: u64,
     /// Whether the file had been loaded before: nothing was changed.
     pub already_loaded: bool,
@@ -26,6 +31,15 @@ pub struct LoadReport {
     /// What is flagged against the load before; left out: nothing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drift: Option<LoadDrift>,
+    /// What was detected about the file, as sentences. Omitted: nothing.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub detected: Vec<String>,
+    /// By column, the number of values such as `N/A` that were read as null. Omitted: none.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub null_markers: BTreeMap<String, u64>,
+    /// How to replace an earlier load that read the same content differently. Omitted: none did.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub advice: Option<String>,
 }
 
 /// How a load differs from the one before it. Field names are a promise to scripts.
@@ -110,6 +124,8 @@ pub struct LoadOutcome {
     pub loads: Vec<LoadReport>,
     /// Those that are not.
     pub failed: Vec<FailedFile>,
+    /// Identifiers that the files took beyond their sharing limit.
+    pub quarantined: Option<crate::Quarantined>,
 }
 
 /// What is told while files are loaded.

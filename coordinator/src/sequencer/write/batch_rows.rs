@@ -10,8 +10,8 @@
 use std::collections::{BTreeMap, HashSet, btree_map::Entry};
 
 use arrow::{
-    array::{RecordBatch, UInt32Array},
-    compute::take_record_batch,
+    array::{RecordBatch, RecordBatchOptions, UInt32Array},
+    compute::take_arrays,
     error::ArrowError,
     ipc::writer::StreamWriter,
 };
@@ -328,7 +328,10 @@ impl<'a> BatchRows<'a> {
         write: &PreparedWrite,
         rows: Addressed,
     ) -> Result<(), ArrowError> {
-        let taken = take_record_batch(&write.columns, &UInt32Array::from(rows.take))?;
+        // A table of identifiers alone has no columns, so the row count must be given.
+        let options = RecordBatchOptions::new().with_row_count(Some(rows.take.len()));
+        let taken = take_arrays(write.columns.columns(), &UInt32Array::from(rows.take), None)?;
+        let taken = RecordBatch::try_new_with_options(write.columns.schema(), taken, &options)?;
         let place = (shard, Arrival::of(write));
         self.stream(place, &write.table.name, &rows.hidden.before(&taken)?)
     }

@@ -12,7 +12,9 @@ use arrow::{
     datatypes::{Field, Schema},
     error::ArrowError,
 };
-use tagma_cells::{Cell, CellRules, ColumnBuilder, Spelling, cells, column_data_type};
+use tagma_cells::{
+    Cell, CellRules, ColumnBuilder, Spelling, cells_for, column_data_type, key_column,
+};
 use tagma_core::{
     ErrorKind, ShardId,
     catalog::ProducerId,
@@ -98,6 +100,8 @@ impl ReplayedLetters {
 struct Rows<'t> {
     columns: &'t [(&'t str, ColumnType)],
     builders: Vec<ColumnBuilder>,
+    /// Per column: whether it can hold arrays and objects as JSON text.
+    accepts_json: Vec<bool>,
 }
 
 impl<'t> Rows<'t> {
@@ -117,9 +121,15 @@ impl<'t> Rows<'t> {
                 spelling: Spelling::default(),
             })
         };
+        let accepts_json = |(name, column_type): &(&str, ColumnType)| {
+            let mut identifiers = table.identifiers.iter();
+            *column_type == ColumnType::Text
+                && !identifiers.any(|(_, column)| column.as_str() == *name)
+        };
         Self {
             columns,
             builders: columns.iter().map(builder).collect(),
+            accepts_json: columns.iter().map(accepts_json).collect(),
         }
     }
 
@@ -152,26 +162,25 @@ impl<'t> Rows<'t> {
     /// One value per column.
     fn values<'o>(&self, original: &'o str) -> Result<Vec<Option<Cow<'o, str>>>, String> {
         let mut found = Vec::new();
-        cells(original, &mut found)
+        let place_of = |path: &str| {
+            let name = key_column(path).map_or_else(|| path.to_owned(), String::from);
+            let place = self.columns.iter().position(|(known, _)| *known == name);
+            place.ok_or_else(|| format!("the table has no column `{name}`"))
+        };
+        cells_for(original, &mut |path| place_of(path).is_ok(), &mut found)
             .map_err(|why| format!("the row is not a JSON object: {why}"))?;
+        found.retain(|(_, cell)| *cell != Cell::Null);
         let mut values = vec![None; self.columns.len()];
         for (path, cell) in found {
-            let value = match cell {
-                Cell::Null => continue,
-                Cell::Text(text) => text,
-                Cell::Number(number) => Cow::Borrowed(number),
-                Cell::Bool(true) => Cow::Borrowed("true"),
-                Cell::Bool(false) => Cow::Borrowed("false"),
-                Cell::List => {
-                    return Err(format!(
-                        "key `{path}` contains an array, which is not supported"
-                    ));
-                }
-            };
-            let name = path.replace('.', "_").to_lowercase();
-            let place = self.columns.iter().position(|(known, _)| *known == name);
-            let place = place.ok_or_else(|| format!("the table has no column `{name}`"))?;
-            values[place] = Some(value);
+            let place = place_of(&path)?;
+            if values[place].is_some() {
+                let (name, _) = self.columns[place];
+                return Err(format!(
+                    "key `{path}` is a second value for column `{name}`"
+                ));
+            }
+            let value = cell.into_text(self.accepts_json[place]);
+            values[place] = value.map_err(|reason| format!("key `{path}` {reason}"))?;
         }
         Ok(values)
     }

@@ -1,6 +1,6 @@
 //! Rows in: loads, producers, writes.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use futures::{Stream, StreamExt};
 use tagma_core::{
@@ -49,6 +49,9 @@ pub(crate) struct Load {
     pub(crate) table: Name,
     pub(crate) file: String,
     pub(crate) bytes: u64,
+    /// The digests that identify it within its table.
+    pub(crate) content: String,
+    pub(crate) mapping: String,
     /// From this index on every merge that a finished load decided has landed; 0: not waited for.
     pub(crate) settled: LogIndex,
     /// From this index on it is as if it had never been; 0: it was not undone.
@@ -306,14 +309,18 @@ impl IngestService {
                 let catalog = self.context.catalog();
                 let pending = catalog.pending_merges.values();
                 let due = pending.filter(|decided| **decided <= through);
-                Ok(MergeProgress::Pending(due.count() as u64))
+                let due = due.count() as u64 + self.context.pending_splits(through);
+                // The identity map may be behind, and 0 would mean that nothing is pending.
+                Ok(MergeProgress::Pending(due.max(1)))
             }
         }
     }
 
-    /// The index at which no merge decided up to `through` is pending; `None` where the node stops.
+    /// The index at which no merge or split decided up to `through` is pending; `None` where the
+    /// node stops.
     async fn landed(&self, through: LogIndex) -> Option<LogIndex> {
         let _waiting = self.context.moves.wait();
+        self.context.splits_applied(through).await?;
         let mut applied = self.context.raft.applied();
         loop {
             applied.borrow_and_update();
@@ -346,19 +353,13 @@ impl IngestService {
     ///
     /// # Errors
     /// Unavailable where no leader is heard of.
-    pub(crate) fn list_loads(&self) -> Result<Vec<Load>> {
+    pub(crate) fn list_loads(&self, contents: &BTreeSet<String>) -> Result<Vec<Load>> {
         self.context.in_touch()?;
         let catalog = self.context.catalog();
         let loads = catalog.producers.iter().rev().filter_map(|(id, producer)| {
-            let info = producer.load.as_ref()?;
-            Some(Load {
-                state: producer.load_state(*id),
-                table: info.table.clone(),
-                file: info.file.clone(),
-                bytes: info.bytes,
-                settled: LogIndex::ZERO,
-                undone: undone_at(info),
-            })
+            let content = &producer.load.as_ref()?.content;
+            let is_wanted = contents.is_empty() || contents.contains(content);
+            is_wanted.then(|| Load::of(producer, producer.load_state(*id)))?
         });
         Ok(loads.collect())
     }
@@ -371,20 +372,27 @@ impl IngestService {
             ));
         };
         let catalog = self.context.catalog();
-        let info = catalog
-            .producers
-            .get(&state.producer)
-            .and_then(|p| p.load.clone());
-        let info = info.ok_or_else(|| {
-            Error::new(ErrorKind::Internal, "the load is missing from the catalog")
-        })?;
-        Ok(Load {
+        let producer = catalog.producers.get(&state.producer);
+        let load = producer.and_then(|producer| Load::of(producer, state));
+        load.ok_or_else(|| Error::new(ErrorKind::Internal, "the load is missing from the catalog"))
+    }
+}
+
+impl Load {
+    /// `None` if the producer is a stream.
+    fn of(producer: &Producer, state: LoadState) -> Option<Self> {
+        let info = producer.load.as_ref()?;
+        // The name is `load:TABLE:MAPPING:CONTENT`.
+        let mapping = producer.name.split(':').nth(2).unwrap_or_default();
+        Some(Self {
             state,
-            undone: undone_at(&info),
-            table: info.table,
-            file: info.file,
+            table: info.table.clone(),
+            file: info.file.clone(),
             bytes: info.bytes,
+            content: info.content.clone(),
+            mapping: mapping.to_owned(),
             settled: LogIndex::ZERO,
+            undone: undone_at(info),
         })
     }
 }

@@ -76,6 +76,8 @@ pub(crate) struct Rejections {
     pub(crate) by_reason: BTreeMap<Reason, u64>,
     /// Values that are none of their column's type, one per planned column.
     pub(crate) by_column: Vec<u64>,
+    /// Values such as `N/A` that were read as null, one per planned column.
+    pub(crate) null_markers: Vec<u64>,
 }
 
 impl Rejections {
@@ -84,6 +86,7 @@ impl Rejections {
         Self {
             by_reason: BTreeMap::new(),
             by_column: vec![0; columns],
+            null_markers: vec![0; columns],
         }
     }
 

@@ -6,6 +6,7 @@ use arrow::{
     array::{Array, ArrayRef, RecordBatch, StringArray},
     datatypes::{DataType, Field, Schema},
 };
+use serde_json::Value;
 use tagma_cells::cells;
 use tagma_core::schema::{CLEAR_COLUMN, TableSchema};
 
@@ -52,7 +53,8 @@ impl Clears {
         for letter in &mut read.rejected {
             let row = (letter.source_row - read.first_row) as usize;
             let names = self.names(&read.columns, row);
-            if let Some(whole) = names.and_then(|names| clearing(&letter.original, &names)) {
+            let clearing = |names| with_member(&letter.original, CLEAR_COLUMN, &Value::from(names));
+            if let Some(whole) = names.and_then(clearing) {
                 letter.original = whole;
             }
         }
@@ -67,12 +69,12 @@ impl Clears {
     }
 }
 
-/// A JSON object with the names of what it takes away behind its members, which stay as they are
-/// written; `None` for what is no object, and will never be a row.
-fn clearing(object: &str, names: &str) -> Option<String> {
+/// A JSON object with one more member; the others stay as they are written. `None` for what is no
+/// object, and will never be a row.
+pub(super) fn with_member(object: &str, name: &str, value: &Value) -> Option<String> {
     cells(object, &mut Vec::new()).ok()?;
     let members = object.trim_end().strip_suffix('}')?;
     let is_empty = members.trim_end().ends_with('{');
     let comma = if is_empty { "" } else { "," };
-    Some(format!("{members}{comma}\"{CLEAR_COLUMN}\":\"{names}\"}}"))
+    Some(format!("{members}{comma}\"{name}\":{value}}}"))
 }

@@ -3,12 +3,16 @@
 use std::time::{Duration, Instant};
 
 use tagma_client::{Failure, Progress};
+use tagma_core::schema::TableSchema;
 
 use super::{
-    scan::{Scan, ScanRules, scan},
+    detect::scan_file,
+    header::NameRules,
+    partition::add_partition_columns,
+    scan::{Scan, ScanRules},
     source::Source,
 };
-use crate::{LoadOptions, Session, table::schema};
+use crate::{LoadError, LoadOptions, Session};
 
 /// Files that are read at the same time: nothing is sent yet, and each keeps one processor busy.
 pub(crate) const READ_AT_ONCE: usize = 4;
@@ -16,26 +20,22 @@ pub(crate) const READ_AT_ONCE: usize = 4;
 /// What came of reading a file once.
 pub(crate) struct FirstPassResult {
     pub(crate) source: Source,
-    pub(crate) outcome: Result<Scan, Failure>,
+    /// `None`: it has no rows, and that is no error.
+    pub(crate) outcome: Result<Option<Scan>, Failure>,
     /// How long it took.
     pub(crate) reading: Duration,
 }
 
-/// Reads a file once; `infers`: for a table that is to be made.
+/// Reads a file once, for an existing `table` or a new one.
 pub(crate) async fn first_pass(
     session: &Session<'_>,
     options: &LoadOptions,
     source: Source,
-    infers: bool,
+    table: Option<&TableSchema>,
     progress: Progress,
 ) -> FirstPassResult {
     let begin = Instant::now();
-    let outcome = match read(session, options, &source, infers, progress).await {
-        Ok(scan) if infers && scan.rows > 0 => schema::check(options, &scan)
-            .map(|()| scan)
-            .map_err(Failure::from),
-        outcome => outcome,
-    };
+    let outcome = read(session, options, &source, table, progress).await;
     FirstPassResult {
         source,
         outcome,
@@ -47,19 +47,30 @@ async fn read(
     session: &Session<'_>,
     options: &LoadOptions,
     source: &Source,
-    infers: bool,
+    table: Option<&TableSchema>,
     progress: Progress,
-) -> Result<Scan, Failure> {
+) -> Result<Option<Scan>, Failure> {
     let rules = ScanRules {
-        text: options.text.rules(source),
-        time: options.time.clone(),
-        infers,
+        names: NameRules {
+            exclude: options.exclude.clone(),
+            rename: options.rename.clone(),
+        },
+        time: table.map_or(&options.time, |table| &table.time).clone(),
+        infers: table.is_none_or(|table| table.add_columns),
+        ..ScanRules::default()
     };
-    let source = source.clone();
-    let scanned = tokio::task::spawn_blocking(move || {
-        let scanned = scan(&source, &rules, &progress);
+    let (source, text) = (source.clone(), options.text.clone());
+    let scanned = tokio::task::spawn_blocking(move || -> Result<Option<Scan>, LoadError> {
+        let scanned = scan_file(&source, &text, &rules, &progress);
         progress.done();
-        scanned
+        let mut scan = match scanned {
+            Err(error) if error.is_empty_part() => return Ok(None),
+            scanned => scanned?,
+        };
+        if source.answer.is_none() {
+            add_partition_columns(&mut scan)?;
+        }
+        Ok(Some(scan).filter(|scan| scan.rows > 0))
     });
     tokio::select! {
         scanned = scanned => {

@@ -8,7 +8,8 @@ use tagma_client::Progress;
 use tagma_core::schema::ColumnType;
 
 use super::{
-    scan::{Scan, ScanRules, scan},
+    detect::scan_file,
+    scan::{Scan, ScanRules},
     sheet::write_sheet,
     source::Source,
 };
@@ -62,14 +63,9 @@ impl IdentifierFile {
         // Gone with what is in it once everything is read.
         let mut copies = Copies::default();
         let (source, note) = self.open(&mut copies)?;
-        let rules = ScanRules {
-            text: self.text.rules(&source),
-            time: None,
-            infers: false,
-        };
-        let scanned = scan(&source, &rules, progress)?;
+        let scanned = scan_file(&source, &self.text, &ScanRules::default(), progress)?;
         let plan = self.plan(&scanned)?;
-        let mut chunks = open_chunks(&source, &self.text, &plan)?;
+        let mut chunks = open_chunks(&source, &scanned, &plan)?;
         let mut identifiers = Vec::new();
         while let Some(read) = chunks.next()? {
             if let Some(wrong) = read.rejected.first() {
@@ -92,6 +88,10 @@ impl IdentifierFile {
                 });
             }
         }
+        let file = self.path.display();
+        let decisions = scanned.decisions.iter().map(|d| format!("`{file}`: {d}"));
+        let notes: Vec<String> = note.into_iter().chain(decisions).collect();
+        let note = Some(notes.join("\n")).filter(|note| !note.is_empty());
         Ok(FoundIdentifiers { identifiers, note })
     }
 
@@ -113,7 +113,7 @@ impl IdentifierFile {
         let (copy, output) = copies.create().map_err(unwritable)?;
         let sheet = self.sheet.as_deref();
         let chosen = write_sheet(&self.path, book, sheet, &self.text, output)?;
-        let source = Source::look_at_copy(&self.path, &copy, Some(Format::Workbook))?;
+        let source = chosen.source(&self.path, &copy)?;
         Ok((source, chosen.note(&self.path)))
     }
 
@@ -125,7 +125,8 @@ impl IdentifierFile {
         }
         let columns = scanned.columns.iter().map(|column| {
             let is_wanted = self.ids.iter().any(|id| id.column == column.name);
-            let known = column.guess.filter(|_| !is_wanted);
+            let known = column.guess;
+            let known = known.filter(|_| !is_wanted && scanned.format == Format::Parquet);
             PlannedColumn {
                 name: column.name.clone(),
                 path: column.path.clone(),
@@ -140,6 +141,7 @@ impl IdentifierFile {
         });
         Ok(FilePlan {
             columns: columns.collect(),
+            excluded: scanned.excluded.clone(),
         })
     }
 }

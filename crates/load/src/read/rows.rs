@@ -1,6 +1,6 @@
 //! Rows of text being collected into a chunk.
 
-use tagma_cells::ColumnBuilder;
+use tagma_cells::{CellRules, ColumnBuilder};
 use tagma_core::quality::Reason;
 use tagma_proto::pb::ingest::v1::DeadLetter;
 
@@ -35,13 +35,10 @@ impl RowsBuilder {
         }
     }
 
-    pub(crate) fn columns(&self) -> usize {
-        self.builders.len()
-    }
-
-    /// Names of the columns, in order.
-    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
-        self.names.iter().map(String::as_str)
+    /// The name and the rules of each column, in order.
+    pub(crate) fn columns(&self) -> impl Iterator<Item = (&str, CellRules)> {
+        let names = self.names.iter().map(String::as_str);
+        names.zip(self.builders.iter().map(ColumnBuilder::rules))
     }
 
     /// Whether the chunk ends here: a function of the rows alone.
@@ -97,6 +94,11 @@ impl RowsBuilder {
         if self.rows == 0 {
             return None;
         }
+        let markers = self
+            .builders
+            .iter_mut()
+            .map(ColumnBuilder::take_null_markers);
+        self.refusals.null_markers = markers.collect();
         let columns = self.builders.iter_mut().map(ColumnBuilder::finish);
         let read = Read {
             first_row: self.first_row,

@@ -3,27 +3,32 @@
 //! The whole file is read before anything is sent, so that a file that is damaged, cut short or of
 //! another kind changes nothing.
 
-use std::path::PathBuf;
+use std::{collections::BTreeMap, path::PathBuf};
 
 use encoding_rs::Encoding;
-use tagma_cells::Spelling;
+use tagma_cells::{Spelling, column_name};
 use tagma_client::{Progress, thousands};
-use tagma_core::schema::Name;
+use tagma_core::schema::{ColumnType, Name};
 
 use super::{
+    header::{Header, NameRules},
     json, parquet,
     source::Source,
     text::{self, TextRules},
 };
 use crate::{
     Format, LoadError,
-    table::guess::{ColumnObservations, Example, Guess},
+    table::{
+        conventions::{Evidence, NumberSource},
+        guess::{ColumnObservations, Example, Guess},
+    },
 };
 
 /// How a file is looked at.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct ScanRules {
     pub(crate) text: TextRules,
+    pub(crate) names: NameRules,
     pub(crate) time: Option<Name>,
     /// Whether types are guessed, which is most of the work.
     pub(crate) infers: bool,
@@ -33,26 +38,46 @@ pub(crate) struct ScanRules {
 #[derive(Debug, Clone)]
 pub(crate) struct Scan {
     pub(crate) file: PathBuf,
+    pub(crate) format: Format,
     /// Hex digest of the content, decompressed.
     pub(crate) content: String,
+    /// The digest that version 0.1 computed, if it differs.
+    pub(crate) released: Option<String>,
     /// Of the file as it lies there.
     pub(crate) bytes: u64,
-    /// Rows without the heading, wrong ones included.
+    /// Rows without header and footer, wrong ones included.
     pub(crate) rows: u64,
+    /// The file's own columns, then those of its partition directories.
     pub(crate) columns: Vec<ScannedColumn>,
-    /// How its numbers and dates are written.
+    /// Headers or paths of the columns that are not loaded.
+    pub(crate) excluded: Vec<String>,
+    /// Paths of the JSON objects whose keys are data, each of which is one column.
+    pub(crate) maps: Vec<String>,
+    /// Its `key=value` directories, joined by `/`.
+    pub(crate) partition: String,
+    /// The columns that come from those directories; `None` is null.
+    pub(crate) partition_values: BTreeMap<Name, Option<String>>,
+    /// How the flags say that its numbers and dates are written.
     pub(crate) spelling: Spelling,
+    /// The rules that it was read with, including what was detected.
+    pub(crate) rules: ScanRules,
     /// What people should know about the file, though it can be loaded.
     pub(crate) notes: Vec<String>,
+    /// What was detected about the file as a whole, as sentences.
+    pub(crate) decisions: Vec<String>,
+    /// Whether flags decided its layout or its encoding where detection would have.
+    pub(crate) is_overridden: bool,
 }
 
 /// A column as the file has it.
 #[derive(Debug, Clone)]
 pub(crate) struct ScannedColumn {
     pub(crate) name: Name,
-    /// In NDJSON, the keys that lead to it.
+    /// Its header, if that differs from the name.
+    pub(crate) display_name: Option<String>,
+    /// In JSON and Parquet, the keys that lead to it.
     pub(crate) path: Option<String>,
-    /// `None` where every value is null, or where nothing was to be guessed.
+    /// `None` where every value is null. If no types are inferred, it is based on a sample.
     pub(crate) guess: Option<Guess>,
     /// A value that made the guess what it is.
     pub(crate) example: Option<Example>,
@@ -62,23 +87,129 @@ pub(crate) struct ScannedColumn {
     pub(crate) hint: Option<String>,
     /// In the time column: the first value that is no time.
     pub(crate) odd_time: Option<Example>,
+    /// How its numbers or dates are written, if that was detected.
+    pub(crate) spelling: Option<Spelling>,
+    /// The same as the end of a sentence about the column.
+    pub(crate) decision: Option<String>,
+    /// Whether it has values such as `N/A`.
+    pub(crate) has_null_markers: bool,
+    /// In the time column: whether most values are not numbers.
+    pub(crate) has_text_times: bool,
+    /// Kept until [`Self::detect`].
+    looks: Option<Box<ColumnObservations>>,
 }
 
 impl ScannedColumn {
-    pub(crate) fn guessed(name: Name, path: Option<String>, looks: ColumnObservations) -> Self {
+    /// A column whose type the file declares.
+    pub(crate) fn declared(header: Header, path: Option<String>, guess: Option<Guess>) -> Self {
         Self {
-            name,
+            name: header.name,
+            display_name: header.display_name,
             path,
-            guess: looks.guess(),
-            example: looks.example(),
-            doubt: looks.doubt(),
-            hint: looks.hint(),
-            odd_time: looks.odd_time().cloned(),
+            guess,
+            example: None,
+            doubt: None,
+            hint: None,
+            odd_time: None,
+            spelling: None,
+            decision: None,
+            has_null_markers: false,
+            has_text_times: false,
+            looks: None,
+        }
+    }
+
+    /// A column whose type is inferred from its values.
+    pub(crate) fn guessed(header: Header, path: Option<String>, looks: ColumnObservations) -> Self {
+        let mut column = Self::declared(header, path, None);
+        column.observe(looks);
+        column
+    }
+
+    /// The column with the type that a database declares.
+    pub(crate) fn with_type(self, declared: ColumnType) -> Self {
+        Self {
+            guess: Some(Guess::declared(declared)),
+            doubt: None,
+            hint: None,
+            looks: None,
+            ..self
+        }
+    }
+
+    /// Infers the type from `looks`.
+    pub(crate) fn observe(&mut self, looks: ColumnObservations) {
+        self.guess = looks.guess();
+        self.example = looks.example();
+        self.doubt = looks.doubt();
+        self.hint = looks.hint();
+        self.odd_time = looks.odd_time().cloned();
+        self.spelling = looks.spelling();
+        self.decision = looks.decision();
+        self.has_null_markers = looks.has_null_markers();
+        self.has_text_times = looks.has_text_times();
+        self.looks = Some(Box::new(looks));
+    }
+
+    pub(crate) fn evidence(&self) -> Evidence {
+        let looks = self.looks.as_ref();
+        looks.map_or_else(Evidence::default, |looks| looks.evidence())
+    }
+
+    /// Decides how the column writes numbers and dates, and infers its type again.
+    pub(crate) fn detect(&mut self, related: Evidence, numbers: NumberSource) {
+        if let Some(mut looks) = self.looks.take() {
+            looks.detect(related, numbers);
+            self.observe(*looks);
+            self.looks = None;
         }
     }
 }
 
 impl Scan {
+    /// The result for `source`, with nothing noted or detected.
+    pub(crate) fn new(
+        source: &Source,
+        content: String,
+        rows: u64,
+        columns: Vec<ScannedColumn>,
+    ) -> Self {
+        Self {
+            file: source.path.clone(),
+            format: source.format,
+            content,
+            released: source.released_content.clone(),
+            bytes: source.bytes,
+            rows,
+            columns,
+            excluded: Vec::new(),
+            maps: Vec::new(),
+            partition: String::new(),
+            partition_values: BTreeMap::new(),
+            spelling: Spelling::default(),
+            rules: ScanRules::default(),
+            notes: Vec::new(),
+            decisions: Vec::new(),
+            is_overridden: false,
+        }
+    }
+
+    /// Excludes the file's own columns that have no value and are not `known`.
+    pub(crate) fn exclude_empty(&mut self, known: impl Fn(&Name) -> bool) {
+        let is_empty = |column: &mut ScannedColumn| {
+            // A numbered name cannot be excluded without the first column of that name.
+            let header = column.display_name.as_deref();
+            let is_numbered = header.is_some_and(|h| column_name(h).as_ref() != Some(&column.name));
+            let is_own = !self.partition_values.contains_key(&column.name);
+            column.guess.is_none() && is_own && !is_numbered && !known(&column.name)
+        };
+        for column in self.columns.extract_if(.., is_empty) {
+            let name = column.name.to_string();
+            self.excluded.push(column.path.unwrap_or(name.clone()));
+            self.rules.names.exclude.push(name);
+        }
+    }
+
     pub(crate) fn headings(&self) -> Vec<Name> {
         self.columns
             .iter()
@@ -99,7 +230,7 @@ pub(crate) fn scan(
     match source.format {
         Format::Text | Format::Workbook => text::scan_text(source, rules, progress),
         Format::Json => json::scan_json(source, rules, progress),
-        Format::Parquet => parquet::scan_parquet(source, progress),
+        Format::Parquet => parquet::scan_parquet(source, rules, progress),
     }
 }
 
@@ -206,8 +337,8 @@ mod tests {
         let scan_of = |source: &Source| {
             let rules = ScanRules {
                 text: TextOptions::default().rules(source),
-                time: None,
                 infers: true,
+                ..ScanRules::default()
             };
             scan(source, &rules, &Progress::hidden())
         };

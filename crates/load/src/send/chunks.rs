@@ -3,7 +3,7 @@
 //! Requests that overtake each other on the way are refused by the one that comes too early; it
 //! waits until its predecessor is taken, and is then sent again.
 
-use std::{path::PathBuf, time::Duration};
+use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use arrow::datatypes::SchemaRef;
 use futures::{StreamExt, stream::FuturesOrdered};
@@ -52,6 +52,8 @@ pub(crate) struct SendResult {
     pub(crate) wrong: Vec<RejectedRow>,
     /// How it differs from the load before, where that is known.
     pub(crate) quality: Option<LoadQuality>,
+    /// For each column that has any, the number of values such as `N/A` that were read as null.
+    pub(crate) null_markers: BTreeMap<String, u64>,
 }
 
 /// What is sent.
@@ -105,7 +107,7 @@ impl SendRequest<'_> {
         chunks: Box<dyn Chunks>,
     ) -> Result<SendResult, Failure> {
         let (sender, read) = mpsc::channel(READ_AHEAD);
-        let reader = Reader {
+        let mut reader = Reader {
             chunks,
             file: self.source.path.clone(),
             schema: chunk::arrow_schema(self.plan),
@@ -113,8 +115,12 @@ impl SendRequest<'_> {
             clears: self.clears.clone(),
             taken: load.rows + load.rejected,
             progress: self.progress.clone(),
+            null_markers: BTreeMap::new(),
         };
-        let reading = tokio::task::spawn_blocking(move || reader.read_all(&sender));
+        let reading = tokio::task::spawn_blocking(move || {
+            let profile = reader.read_all(&sender);
+            profile.map(|profile| (profile, reader.null_markers))
+        });
         self.turn.to_send().await;
         self.progress.begin();
         let state = self.send_all(load, read).await?;
@@ -122,7 +128,7 @@ impl SendRequest<'_> {
             return Err(self.interrupted(state.row));
         }
         self.turn.all_taken();
-        let profile = reading
+        let (profile, null_markers) = reading
             .await
             .map_err(|error| Failure::internal("cannot read the file", error))??;
         self.progress.done();
@@ -142,6 +148,7 @@ impl SendRequest<'_> {
                 .ok_or_else(|| Failure::internal("CloseLoad", "the response contains no load"))?,
             wrong: state.wrong,
             quality: closed.quality,
+            null_markers,
         })
     }
 
@@ -227,13 +234,18 @@ struct Reader {
     /// Rows of the file that were taken already, wrong ones included: these are not sent.
     taken: u64,
     progress: Progress,
+    null_markers: BTreeMap<String, u64>,
 }
 
 impl Reader {
     /// Reads until the end, or until nobody takes chunks any more; answers what the file holds.
-    fn read_all(mut self, sender: &mpsc::Sender<Chunk>) -> Result<FileProfile, Failure> {
+    fn read_all(&mut self, sender: &mpsc::Sender<Chunk>) -> Result<FileProfile, Failure> {
         while let Some(mut read) = self.chunks.next()? {
             self.profiler.refuse(&read.refusals);
+            let markers = self.schema.fields().iter().zip(&read.refusals.null_markers);
+            for (field, count) in markers.filter(|(_, count)| **count > 0) {
+                *self.null_markers.entry(field.name().clone()).or_default() += count;
+            }
             if let Some(clears) = &self.clears {
                 clears.add_to_letters(&mut read);
             }

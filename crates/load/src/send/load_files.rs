@@ -2,32 +2,34 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fs::File,
     path::{Path, PathBuf},
     time::Duration,
 };
 
 use futures::{StreamExt, stream::FuturesOrdered};
 use tagma_client::{Connection, Failure};
-use tagma_core::ErrorKind;
+use tagma_core::{ErrorKind, schema::TableSchema};
 use tokio_util::sync::CancellationToken;
 
 use super::{
     chunks::RejectedRow,
+    earlier::EarlierLoads,
     file_order::{FILES_AT_ONCE, FileOrder},
     merges::merges_landed,
     one_file::OneFile,
 };
 use crate::{
-    FailedFile, Format, LoadEvent, LoadOptions, LoadOutcome, LoadProgress, LoadReport, LoadStep,
+    FailedFile, LoadEvent, LoadOptions, LoadOutcome, LoadProgress, LoadReport, LoadStep,
     read::{
-        database::{Address, Query, as_database, fetch},
+        database::as_database,
+        detect::detect_conventions,
         first_pass::{FirstPassResult, READ_AT_ONCE, first_pass},
+        json::keep_maps_whole,
         scan::Scan,
-        sheet::write_sheet,
-        source::{Copies, Expanded, FoundObjects, Source, as_bucket, expand, find_objects},
+        source::{Copies, Source},
     },
     table::{
+        add_columns::add_columns,
         declare::{self, Draft},
         plan::{self, FilePlan},
         schema,
@@ -70,11 +72,14 @@ pub async fn load_files(
     let mut run = Run::new(session, options, tell);
     let sources = run.find(files).await?;
     let known = declare::find(session.connection, options).await?;
-    let scanned = run.scan(sources, known.is_none()).await?;
+    let table = known.as_ref().map(|known| &known.table);
+    let scanned = run.scan(sources, table).await?;
+    let scanned = run.check(scanned, table)?;
     if scanned.is_empty() {
         return Ok(run.done);
     }
     let target = match known {
+        Some(target) if target.table.add_columns => run.extend(&scanned, target).await?,
         Some(target) => target,
         None => run.make(&scanned).await?,
     };
@@ -95,12 +100,17 @@ pub async fn draft_table(
     options.text.check()?;
     let mut run = Run::new(session, options, tell);
     let sources = run.find(files).await?;
-    let scanned = run.scan(sources, true).await?;
+    let scanned = run.scan(sources, None).await?;
+    let scanned = run.check(scanned, None)?;
     if scanned.is_empty() {
         let message = "cannot infer a table: none of the files can be loaded";
         return Err(Failure::local(ErrorKind::Invalid, message.to_owned()));
     }
-    Ok(run.draft(&scanned).await?.text)
+    let draft = run.draft(&scanned).await?;
+    for file in &scanned {
+        run.note_decisions(&file.scan, &draft.table);
+    }
+    Ok(draft.text)
 }
 
 /// A file and what the first pass found.
@@ -127,44 +137,37 @@ fn opened_after(planned: &[(&Scanned, FilePlan)]) -> Vec<usize> {
     after.collect()
 }
 
-struct Run<'a> {
-    session: &'a Session<'a>,
-    options: &'a LoadOptions,
+/// A table that adds columns adds one only once it has a value, which gives its type.
+fn exclude_empty_columns(
+    scans: Vec<&mut Scan>,
+    options: &LoadOptions,
+    table: Option<&TableSchema>,
+) {
+    if !table.map_or(options.add_columns, |table| table.add_columns) {
+        return;
+    }
+    let types = table.map(plan::column_types).unwrap_or_default();
+    let ids = options.ids.iter().map(|id| &id.column);
+    let typed = options.types.iter().map(|typed| &typed.column);
+    let roles = [&options.time, &options.event, &options.version];
+    let named = ids.chain(typed).chain(&options.key);
+    let named: BTreeSet<_> = named.chain(roles.into_iter().flatten()).collect();
+    for scan in scans {
+        scan.exclude_empty(|name| types.contains_key(name) || named.contains(name));
+    }
+}
+
+/// The state of one command.
+pub(super) struct Run<'a> {
+    pub(super) session: &'a Session<'a>,
+    pub(super) options: &'a LoadOptions,
     tell: &'a mut (dyn FnMut(LoadEvent<'_>) + Send),
-    is_one: bool,
+    /// Whether there is just one file, whose error is then the command's.
+    pub(super) is_one: bool,
     done: LoadOutcome,
-    copies: Copies,
-}
-
-/// The files of one argument, or why there are none.
-type Found<'a> = (&'a PathBuf, Result<FoundFiles, Failure>);
-
-/// What an argument stands for.
-enum FoundFiles {
-    /// Files of this machine.
-    Here(Expanded),
-    /// Objects of a bucket.
-    There(FoundObjects),
-    /// What a database answers.
-    Rows(Box<Address>),
-}
-
-impl FoundFiles {
-    fn count(&self) -> usize {
-        match self {
-            Self::Here(expanded) => expanded.files.len(),
-            Self::There(found) => found.objects.len(),
-            Self::Rows(_) => 1,
-        }
-    }
-
-    fn passed_over(&self) -> usize {
-        match self {
-            Self::Here(expanded) => expanded.passed_over,
-            Self::There(found) => found.passed_over,
-            Self::Rows(_) => 0,
-        }
-    }
+    pub(super) copies: Copies,
+    /// Decisions that were printed. Each is printed once, however many files it applies to.
+    noted: BTreeSet<String>,
 }
 
 impl<'a> Run<'a> {
@@ -180,173 +183,16 @@ impl<'a> Run<'a> {
             is_one: false,
             done: LoadOutcome::default(),
             copies: Copies::default(),
-        }
-    }
-
-    /// Looks at all files; objects are fetched first.
-    async fn find(&mut self, arguments: &[PathBuf]) -> Result<Vec<Source>, Failure> {
-        let mut all: Vec<Found<'_>> = Vec::new();
-        for argument in arguments {
-            all.push((argument, self.find_one(argument).await));
-        }
-        let count = |(_, found): &Found<'_>| found.as_ref().map_or(1, FoundFiles::count);
-        self.is_one = all.iter().map(count).sum::<usize>() == 1;
-        let (mut known, mut sources) = (BTreeSet::new(), Vec::new());
-        for (argument, found) in all {
-            match found {
-                Ok(found) => {
-                    self.note_passed_over(argument, found.passed_over());
-                    self.look_at(found, &mut known, &mut sources).await?;
-                }
-                Err(failure) => self.fail(argument, failure)?,
-            }
-        }
-        Ok(sources)
-    }
-
-    async fn find_one(&self, argument: &Path) -> Result<FoundFiles, Failure> {
-        let is_given = self.options.format.is_some();
-        if let Some(url) = as_database(argument) {
-            return Ok(FoundFiles::Rows(Box::new(Address::parse(url)?)));
-        }
-        let Some(url) = as_bucket(argument) else {
-            return Ok(FoundFiles::Here(expand(argument, is_given)?));
-        };
-        let found = find_objects(url, &self.options.bucket, is_given);
-        Ok(FoundFiles::There(self.unless_stopped(found).await?))
-    }
-
-    /// Looks at files that are not `known` yet.
-    async fn look_at(
-        &mut self,
-        found: FoundFiles,
-        known: &mut BTreeSet<PathBuf>,
-        sources: &mut Vec<Source>,
-    ) -> Result<(), Failure> {
-        match found {
-            FoundFiles::Here(expanded) => {
-                for path in expanded.files {
-                    if known.insert(path.clone()) {
-                        match self.open(&path, &path).await {
-                            Ok(source) => sources.push(source),
-                            Err(failure) => self.fail(&path, failure)?,
-                        }
-                    }
-                }
-            }
-            FoundFiles::Rows(address) => match self.ask(&address).await {
-                Ok(source) => sources.push(source),
-                Err(failure) => self.fail(Path::new(&address.shown), failure)?,
-            },
-            FoundFiles::There(found) => {
-                for (key, bytes) in &found.objects {
-                    let path = PathBuf::from(format!("{}/{key}", found.root));
-                    if known.insert(path.clone()) {
-                        match self.fetch(&found, key, *bytes, &path).await {
-                            Ok(source) => sources.push(source),
-                            Err(failure) => self.fail(&path, failure)?,
-                        }
-                    }
-                }
-            }
-        }
-        Ok(())
-    }
-
-    async fn fetch(
-        &mut self,
-        found: &FoundObjects,
-        key: &str,
-        bytes: u64,
-        path: &Path,
-    ) -> Result<Source, Failure> {
-        let shown = path.to_string_lossy();
-        let progress = self
-            .session
-            .progress
-            .start(LoadStep::Bytes(bytes), format!("fetching {shown}"));
-        let mut copies = std::mem::take(&mut self.copies);
-        let fetching = async {
-            let fetched = copies.fetch(&found.store, key, bytes, &progress).await;
-            fetched.map_err(|error| error.into_failure(&shown))
-        };
-        let fetched = self.unless_stopped(fetching).await;
-        self.copies = copies;
-        progress.done();
-        self.open(path, &fetched?).await
-    }
-
-    /// Copies what a database answers.
-    async fn ask(&mut self, address: &Address) -> Result<Source, Failure> {
-        let Some(query) = self.options.query.as_deref().map(Query::parse) else {
-            let message = "loading from a database requires --query 'SELECT …' or --query TABLE";
-            return Err(Failure::Usage(message.to_owned()));
-        };
-        let name = PathBuf::from(format!("{}#{}", address.shown, query.name));
-        let unwritable = |error| Failure::file("cannot write a local copy of", &name, &error);
-        let (copy, mut output) = self.copies.create().map_err(unwritable)?;
-        let progress = self
-            .session
-            .progress
-            .start(LoadStep::Download, format!("querying {}", address.shown));
-        let asked = fetch(address, &query, &mut output, &progress);
-        let types = self.unless_stopped(asked).await;
-        progress.done();
-        Ok(Source::of_query(&name, &copy, types?)?)
-    }
-
-    /// Looks at the file `path`, whose bytes are in `content`. A workbook becomes text first.
-    async fn open(&mut self, path: &Path, content: &Path) -> Result<Source, Failure> {
-        let format = self.options.format;
-        if !Source::is_workbook(content, format) {
-            return Ok(Source::look_at_copy(path, content, format)?);
-        }
-        let unreadable = |error| Failure::file("cannot read", path, &error);
-        let book = File::open(content).map_err(unreadable)?;
-        let unwritable = |error| Failure::file("cannot write a local copy of", path, &error);
-        let (copy, output) = self.copies.create().map_err(unwritable)?;
-        let (name, options) = (path.to_owned(), self.options.clone());
-        let written = tokio::task::spawn_blocking(move || {
-            let sheet = options.sheet.as_deref();
-            write_sheet(&name, book, sheet, &options.text, output)
-        });
-        let written = self.unless_stopped(async {
-            let written = written.await;
-            let written =
-                written.map_err(|error| Failure::internal("cannot read the file", error))?;
-            Ok(written?)
-        });
-        let chosen = written.await?;
-        if let Some(note) = chosen.note(path) {
-            self.tell(LoadEvent::Note(&note));
-        }
-        Ok(Source::look_at_copy(path, &copy, Some(Format::Workbook))?)
-    }
-
-    async fn unless_stopped<T>(
-        &self,
-        work: impl Future<Output = Result<T, Failure>>,
-    ) -> Result<T, Failure> {
-        tokio::select! {
-            done = work => done,
-            () = self.session.stop.cancelled() => {
-                let message = "interrupted before anything was sent".to_owned();
-                Err(Failure::Interrupted(message))
-            }
-        }
-    }
-
-    fn note_passed_over(&mut self, argument: &Path, count: usize) {
-        if count > 0 {
-            self.tell(LoadEvent::Note(&format!(
-                "`{}`: skipped {count} files with an unknown extension",
-                argument.display()
-            )));
+            noted: BTreeSet::new(),
         }
     }
 
     /// Reads every file once, several at a time; what is said of them comes in their order.
-    async fn scan(&mut self, sources: Vec<Source>, infers: bool) -> Result<Vec<Scanned>, Failure> {
+    async fn scan(
+        &mut self,
+        sources: Vec<Source>,
+        table: Option<&TableSchema>,
+    ) -> Result<Vec<Scanned>, Failure> {
         let mut scanned = Vec::new();
         let mut waiting = sources.into_iter();
         let mut passes = FuturesOrdered::new();
@@ -359,10 +205,15 @@ impl<'a> Run<'a> {
                     .session
                     .progress
                     .start(LoadStep::Bytes(source.bytes), what);
-                let pass = first_pass(self.session, self.options, source, infers, progress);
+                let pass = first_pass(self.session, self.options, source, table, progress);
                 passes.push_back(pass);
             }
             let Some(passed) = passes.next().await else {
+                let scans = scanned.iter_mut().map(|file: &mut Scanned| &mut file.scan);
+                let mut scans: Vec<&mut Scan> = scans.collect();
+                keep_maps_whole(&mut scans, &self.options.types, table);
+                detect_conventions(&mut scans);
+                exclude_empty_columns(scans, self.options, table);
                 return Ok(scanned);
             };
             let FirstPassResult {
@@ -371,8 +222,8 @@ impl<'a> Run<'a> {
                 reading,
             } = passed;
             match outcome {
-                Ok(scan) if scan.rows == 0 => self.pass_over_empty(&scan, reading),
-                Ok(scan) => {
+                Ok(None) => self.pass_over_empty(&source.path, reading),
+                Ok(Some(scan)) => {
                     for note in &scan.notes {
                         self.tell(LoadEvent::Note(note));
                     }
@@ -387,19 +238,40 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Counts an answer without rows. It is no load: else whoever gets nothing again would be told
-    /// that it is loaded already.
-    fn pass_over_empty(&mut self, scan: &Scan, reading: Duration) {
+    /// Checks the flags against the files, and each file's columns before they change any table.
+    fn check(
+        &mut self,
+        scanned: Vec<Scanned>,
+        table: Option<&TableSchema>,
+    ) -> Result<Vec<Scanned>, Failure> {
+        let scans: Vec<&Scan> = scanned.iter().map(|file| &file.scan).collect();
+        schema::require_matched(self.options, &scans)?;
+        let mut fit = Vec::new();
+        for file in scanned {
+            let scan = &file.scan;
+            let checked = match table {
+                None => schema::check(self.options, scan),
+                Some(table) if table.add_columns => {
+                    plan::require_needed(&scan.file, &scan.headings(), self.options, table)
+                }
+                Some(_) => Ok(()),
+            };
+            match checked {
+                Ok(()) => fit.push(file),
+                Err(error) => self.fail(&file.source.path, error.into())?,
+            }
+        }
+        Ok(fit)
+    }
+
+    /// Counts a source without rows. It is no load: otherwise the next empty source would be
+    /// reported as already loaded.
+    pub(super) fn pass_over_empty(&mut self, file: &Path, reading: Duration) {
         let report = LoadReport {
-            file: scan.file.display().to_string(),
+            file: file.display().to_string(),
             table: self.options.table.to_string(),
-            rows: 0,
-            rejected: 0,
-            created: 0,
-            index: 0,
-            already_loaded: false,
             seconds: reading.as_secs_f64(),
-            drift: None,
+            ..LoadReport::default()
         };
         self.tell(LoadEvent::Loaded(&report));
         self.done.loads.push(report);
@@ -408,6 +280,34 @@ impl<'a> Run<'a> {
     async fn make(&mut self, scanned: &[Scanned]) -> Result<Target, Failure> {
         let draft = self.draft(scanned).await?;
         declare::make(self.session.connection, draft).await
+    }
+
+    /// Adds the columns that the table does not have yet.
+    async fn extend(&mut self, scanned: &[Scanned], target: Target) -> Result<Target, Failure> {
+        let scans: Vec<Scan> = scanned.iter().map(|scanned| scanned.scan.clone()).collect();
+        let new = schema::new_columns(self.options, &scans, &target.table)?;
+        if new.is_empty() {
+            return Ok(target);
+        }
+        let name = &target.table.name;
+        let extended = add_columns(self.session.connection, name, &new).await?;
+        let added = new
+            .iter()
+            .map(|c| format!("`{}` ({})", c.name, c.column_type));
+        let added = added.collect::<Vec<_>>().join(", ");
+        self.tell(LoadEvent::Note(&format!(
+            "added to table `{name}`: {added}"
+        )));
+        Ok(extended)
+    }
+
+    fn note_decisions(&mut self, scan: &Scan, table: &TableSchema) {
+        for decision in plan::decisions(scan, table) {
+            let note = format!("`{}`: {decision}", scan.file.display());
+            if self.noted.insert(decision) {
+                self.tell(LoadEvent::Note(&note));
+            }
+        }
     }
 
     /// The table that holds all rows; what is doubtful about it is told.
@@ -425,17 +325,34 @@ impl<'a> Run<'a> {
         Ok(draft)
     }
 
-    /// Sends every file; all are planned before the first is sent.
-    async fn load(&mut self, scanned: &[Scanned], target: &Target) -> Result<(), Failure> {
-        let table = &target.table;
+    /// Maps the columns of each file to the table.
+    async fn plan<'s>(
+        &mut self,
+        scanned: &'s [Scanned],
+        table: &TableSchema,
+    ) -> Result<Vec<(&'s Scanned, FilePlan)>, Failure> {
         let zone = target::zone(self.session.connection, table).await?;
-        let mut planned: Vec<(&Scanned, FilePlan)> = Vec::new();
+        let mut planned = Vec::new();
         for file in scanned {
             match plan::plan(&file.scan, self.options, table, zone) {
-                Ok(plan) => planned.push((file, plan)),
+                Ok(plan) => {
+                    self.note_decisions(&file.scan, table);
+                    for hint in plan::hints(&file.scan, &plan) {
+                        self.tell(LoadEvent::Note(&hint));
+                    }
+                    planned.push((file, plan));
+                }
                 Err(error) => self.fail(&file.source.path, error.into())?,
             }
         }
+        Ok(planned)
+    }
+
+    /// Sends every file; all are planned before the first is sent.
+    async fn load(&mut self, scanned: &[Scanned], target: &Target) -> Result<(), Failure> {
+        let planned = self.plan(scanned, &target.table).await?;
+        let scans: Vec<&Scan> = planned.iter().map(|(file, _)| &file.scan).collect();
+        let earlier = EarlierLoads::of(self.session.connection, &target.table.name, &scans).await?;
         self.session.progress.expect(
             planned.iter().map(|(file, _)| file.source.bytes).sum(),
             planned.len(),
@@ -452,6 +369,7 @@ impl<'a> Run<'a> {
                     options: self.options,
                     target,
                     scan: &next.scan,
+                    earlier: &earlier,
                     reading: next.reading,
                     turn: turns.of(position, opens_after),
                 };
@@ -476,7 +394,10 @@ impl<'a> Run<'a> {
             }
             turns.told();
         }
-        self.settle().await
+        self.settle().await?;
+        let quarantined = crate::Quarantined::by(self.session.connection, &self.done.loads);
+        self.done.quarantined = quarantined.await?;
+        Ok(())
     }
 
     /// Waits until the merges that all files decided have landed, and everything is served.
@@ -502,7 +423,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    fn tell(&mut self, told: LoadEvent<'_>) {
+    pub(super) fn tell(&mut self, told: LoadEvent<'_>) {
         let tell = &mut self.tell;
         self.session.progress.suspended(&mut || tell(told));
     }
@@ -511,7 +432,7 @@ impl<'a> Run<'a> {
     ///
     /// # Errors
     /// Where that ends everything.
-    fn fail(&mut self, file: &Path, failure: Failure) -> Result<(), Failure> {
+    pub(super) fn fail(&mut self, file: &Path, failure: Failure) -> Result<(), Failure> {
         let is_everybodys = match &failure {
             Failure::Interrupted(_) | Failure::OutputClosed => true,
             Failure::Remote(error) => matches!(

@@ -8,15 +8,20 @@ use tagma_proto::pb::ingest::v1::{ListLoadsRequest, Load, OpenLoadRequest};
 
 use super::{
     chunks::{self, RejectedRow},
+    earlier::{EarlierLoads, advice, is_plain},
     file_order::FileTurn,
 };
 use crate::{
-    Format, LoadDrift, LoadError, LoadOptions, LoadReport, Session, TextOptions,
+    Format, LoadDrift, LoadError, LoadOptions, LoadReport, Session,
     read::{
-        chunk::Chunks, clears::Clears, json::JsonChunks, parquet::ParquetChunks, scan::Scan,
-        source::Source, text::TextChunks,
+        chunk::Chunks, clears::Clears, json::JsonChunks, parquet::ParquetChunks,
+        partition::PartitionChunks, scan::Scan, source::Source, text::TextChunks,
     },
-    table::{mapping, plan::FilePlan, target::Target},
+    table::{
+        mapping,
+        plan::{self, FilePlan},
+        target::Target,
+    },
 };
 
 /// What one file of several needs to be loaded.
@@ -25,6 +30,7 @@ pub(crate) struct OneFile<'a> {
     pub(crate) options: &'a LoadOptions,
     pub(crate) target: &'a Target,
     pub(crate) scan: &'a Scan,
+    pub(super) earlier: &'a EarlierLoads,
     /// How long the first pass took.
     pub(crate) reading: Duration,
     /// When it may do what.
@@ -45,14 +51,29 @@ impl OneFile<'_> {
     ) -> Result<(LoadReport, Vec<RejectedRow>), Failure> {
         self.turn.to_open().await;
         let begin = Instant::now();
-        let rules = self.options.text.rules(source);
         let null_clears = self.options.null_clears;
-        let mapping = mapping::digest(source.format, &rules, self.target, plan, null_clears);
-        let chunks = open_chunks(source, &self.options.text, plan)?;
-        let load = self.open(mapping).await?;
+        let mapping = mapping::digest(self.scan, self.target, plan, null_clears);
+        let chunks = open_chunks(source, self.scan, plan)?;
+        let detected = plan::decisions(self.scan, &self.target.table);
+        let earlier = self.earlier.other_reading(self.scan, &mapping);
+        let is_plain = is_plain(self.scan, &self.target.table, earlier);
+        let load = match earlier.filter(|_| !is_plain) {
+            Some(load) if load.finished => load.clone(),
+            Some(load) => {
+                let file = self.scan.file.display();
+                let message = format!("`{file}`: nothing was sent: {}", advice(load));
+                return Err(Failure::local(ErrorKind::Conflict, message));
+            }
+            None => self.open(mapping).await?,
+        };
         if load.finished {
             self.pass().await;
-            return Ok((self.report(&load, true, begin), Vec::new()));
+            let again = format!("to load it again, run `tagma load undo {}`", load.producer);
+            let report = LoadReport {
+                advice: earlier.map(advice).or((!is_plain).then_some(again)),
+                ..self.report(&load, true, begin)
+            };
+            return Ok((report, Vec::new()));
         }
         if source.answer.is_some() {
             self.refuse_beside_broken(&load).await?;
@@ -71,10 +92,16 @@ impl OneFile<'_> {
             load,
             wrong,
             quality,
+            null_markers,
         } = sending.send(&load, chunks).await?;
-        let report = self.report(&load, false, begin);
-        let drift = quality.as_ref().and_then(LoadDrift::of);
-        Ok((LoadReport { drift, ..report }, wrong))
+        let report = LoadReport {
+            drift: quality.as_ref().and_then(LoadDrift::of),
+            detected,
+            null_markers,
+            advice: earlier.map(advice),
+            ..self.report(&load, false, begin)
+        };
+        Ok((report, wrong))
     }
 
     /// Lets the next file begin: there is nothing to read and nothing to send.
@@ -88,7 +115,7 @@ impl OneFile<'_> {
     /// can never be completed then, and some of its rows would be there twice.
     async fn refuse_beside_broken(&self, load: &Load) -> Result<(), Failure> {
         let connection = self.session.connection;
-        let listed = connection.list_loads(ListLoadsRequest {}).await?;
+        let listed = connection.list_loads(ListLoadsRequest::default()).await?;
         let file = self.scan.file.display().to_string();
         match broken(load, &file, &listed.loads) {
             Some(broken) => Err(Failure::local(ErrorKind::Conflict, beside(broken))),
@@ -120,10 +147,11 @@ impl OneFile<'_> {
             rows: load.rows,
             rejected: load.rejected,
             created: load.created,
+            producer: load.producer,
             index: load.last_log_index,
             already_loaded,
             seconds: (self.reading + begin.elapsed()).as_secs_f64(),
-            drift: None,
+            ..LoadReport::default()
         }
     }
 }
@@ -156,15 +184,24 @@ fn beside(broken: &Load) -> String {
 /// What makes the file unfit.
 pub(crate) fn open_chunks(
     source: &Source,
-    options: &TextOptions,
+    scan: &Scan,
     plan: &FilePlan,
 ) -> Result<Box<dyn Chunks>, LoadError> {
-    let rules = options.rules(source);
+    let own = scan.columns.len() - scan.partition_values.len();
+    let (own, partition) = plan.columns.split_at(own);
+    let plan = FilePlan {
+        columns: own.to_vec(),
+        excluded: plan.excluded.clone(),
+    };
     let source = source.clone();
-    Ok(match source.format {
-        Format::Text | Format::Workbook => Box::new(TextChunks::open(source, rules, plan)?),
-        Format::Json => Box::new(JsonChunks::open(source, &rules, plan)?),
-        Format::Parquet => Box::new(ParquetChunks::open(source, plan.clone())?),
+    let chunks: Box<dyn Chunks> = match source.format {
+        Format::Text | Format::Workbook => Box::new(TextChunks::open(source, scan, &plan)?),
+        Format::Json => Box::new(JsonChunks::open(source, &scan.rules.text, &plan)?),
+        Format::Parquet => Box::new(ParquetChunks::open(source, plan)?),
+    };
+    Ok(match partition {
+        [] => chunks,
+        columns => Box::new(PartitionChunks::new(chunks, scan, columns)?),
     })
 }
 

@@ -77,7 +77,7 @@ pub(crate) async fn find(
 
 /// A table that can be made.
 pub(crate) struct Draft {
-    table: TableSchema,
+    pub(crate) table: TableSchema,
     /// Its document, after those of identifier types that do not exist yet.
     pub(crate) text: String,
     /// What people should know about these.
@@ -101,8 +101,10 @@ pub(crate) async fn draft(
     let new = table.identifiers.iter().map(|(identifier, _)| identifier);
     let new = new.filter(|identifier| is_new(identifier));
     let notes = new.filter_map(|identifier| normalization::note(options, identifier));
-    let notes = notes.collect();
-    let text = document::render(&table, |identifier| {
+    let mut notes: Vec<String> = notes.collect();
+    notes.extend(normalization::priority_notes(&table, &known));
+    let priorities = normalization::priorities(&table, &known);
+    let text = document::render(&table, &priorities, |identifier| {
         is_new(identifier).then(|| normalization::keys(options, identifier))
     });
     Ok(Draft { table, text, notes })

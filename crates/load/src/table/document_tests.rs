@@ -42,6 +42,8 @@ fn table() -> TableSchema {
         keep_ids: false,
         patterns: Vec::new(),
         sensitivity: Vec::new(),
+        display_names: Default::default(),
+        add_columns: false,
         key: Vec::new(),
         version: None,
     }
@@ -49,7 +51,7 @@ fn table() -> TableSchema {
 
 #[test]
 fn every_scalar_is_quoted_and_known_types_are_left_out() {
-    let text = render(&table(), |identifier| {
+    let text = render(&table(), &[1, 2], |identifier| {
         (identifier.as_str() == "crm_id").then(trimmed)
     });
     let expected = r#"identifier: "crm_id"
@@ -95,7 +97,7 @@ fn documents_are_read_back_as_they_were_meant() {
         ..table()
     };
     for table in [table(), kept, keyed] {
-        let text = render(&table, |_| Some(trimmed()));
+        let text = render(&table, &[1, 2], |_| Some(trimmed()));
         let documents = parse_documents(&text, "x").expect("understood");
         assert_eq!(documents.last(), Some(&Document::Table(table)));
         let [Document::Identifier(phone), Document::Identifier(crm), _] = documents.as_slice()
@@ -117,7 +119,7 @@ fn a_table_of_identifiers_alone_has_no_columns() {
         keep_ids: true,
         ..table()
     };
-    let text = render(&bare, |_| None);
+    let text = render(&bare, &[1, 2], |_| None);
     assert!(
         text.starts_with("table: \"purchases\"\nkind: events\nevent: \"what\"\n"),
         "{text}"
@@ -136,7 +138,7 @@ fn a_reference_table_maps_no_identifiers() {
         key: vec![name("yes")],
         ..table()
     };
-    let text = render(&reference, |_| Some(trimmed()));
+    let text = render(&reference, &[1, 2], |_| Some(trimmed()));
     assert!(text.contains("key: [\"yes\"]\ncolumns:\n"), "{text}");
     let documents = parse_documents(&text, "x").expect("understood");
     assert_eq!(documents, [Document::Table(reference)]);

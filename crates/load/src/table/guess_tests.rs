@@ -1,5 +1,7 @@
 //! Which values make which type.
 
+use tagma_core::schema::ColumnType;
+
 use super::*;
 use crate::table::column_type::print;
 
@@ -133,9 +135,14 @@ fn flags_that_would_make_values_of_texts_are_told() {
         looks.hint()
     };
     let told = |value: &str, row: u64, flags: &str| {
-        let hint =
-            format!("is inferred as text: `{value}` in row {row} can be parsed with {flags}");
-        Some(hint)
+        let cause = match (flags.contains(" or "), flags.contains("date")) {
+            (false, _) => "",
+            (true, true) => "is ambiguous, because every day is 12 or less: it ",
+            (true, false) => "is ambiguous, because the comma can mark decimals or thousands: it ",
+        };
+        Some(format!(
+            "`{value}` in row {row} {cause}can be parsed with {flags}"
+        ))
     };
     let either = "--decimal-comma or --thousands ,";
     assert_eq!(hint(&["1,234"]), told("1,234", 1, either));
@@ -150,8 +157,7 @@ fn flags_that_would_make_values_of_texts_are_told() {
     assert_eq!(hint(&["01/02/2026"]), told("01/02/2026", 1, either));
     let day = hint(&["01/02/2026", "31/01/2026 8:30"]);
     assert_eq!(day, told("01/02/2026", 1, "--date-order dmy"));
-    let nothing = "is inferred as text: `NULL` in row 2 can be read as null with --null-value '' \
-                   --null-value 'NULL'";
+    let nothing = "`NULL` in row 2 can be read as null with --null-value '' --null-value 'NULL'";
     assert_eq!(hint(&["7", "NULL"]).as_deref(), Some(nothing));
     for texts in [
         &["上海"][..],

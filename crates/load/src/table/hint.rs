@@ -1,18 +1,14 @@
 //! Which flags would make values of a column's texts.
 //!
 //! `1,234` may be a large number or a small one, and `01/02/2026` a day of January or of February.
-//! Nothing of the kind is guessed: whoever loads the file is told what to say.
+//! If no other value decides it, the column stays text and the message names the flags.
 
 use tagma_cells::{DateOrder, Spelling};
 
 /// Texts that mean "no value" in many sources.
 const NOTHING: [&str; 8] = ["null", "\\n", "none", "nil", "n/a", "#n/a", "nan", "-"];
 
-const USUAL: Spelling = Spelling {
-    decimal_comma: false,
-    thousands: None,
-    date_order: None,
-};
+const USUAL: Spelling = Spelling::PLAIN;
 
 /// Flags, and how texts are written that need them.
 const FLAGS: [(&str, Spelling); 5] = [
@@ -103,6 +99,14 @@ impl Hint {
                 told.push(flags);
             }
         }
-        (!told.is_empty()).then(|| format!("can be parsed with {}", told.join(" or ")))
+        let cause = match told.as_slice() {
+            [] => return None,
+            [_] => "",
+            [first, ..] if first.contains("date") => {
+                "is ambiguous, because every day is 12 or less: it "
+            }
+            _ => "is ambiguous, because the comma can mark decimals or thousands: it ",
+        };
+        Some(format!("{cause}can be parsed with {}", told.join(" or ")))
     }
 }

@@ -11,7 +11,10 @@ use tagma_cells::DateOrder;
 use tagma_core::schema::ColumnType;
 
 use super::{column_type, plan::FilePlan, target::Target};
-use crate::{Format, read::text::TextRules};
+use crate::{
+    Format,
+    read::{scan::Scan, text::TextRules},
+};
 
 /// Field order is part of the digest: add at the end, never change. What is added is left out of
 /// the digest where it says the usual, so that older loads are known by theirs.
@@ -28,6 +31,8 @@ struct Mapping<'a> {
     text: Option<Unusual<'a>>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     null_clears: bool,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    partition: &'a str,
 }
 
 /// How text is read where that is not the usual way.
@@ -48,13 +53,8 @@ struct Unusual<'a> {
 
 /// Hex digest of the mapping, by the types that columns had at first. Compression is no part of it:
 /// `x.csv` and `x.csv.gz` say the same.
-pub(crate) fn digest(
-    format: Format,
-    rules: &TextRules,
-    target: &Target,
-    plan: &FilePlan,
-    null_clears: bool,
-) -> String {
+pub(crate) fn digest(scan: &Scan, target: &Target, plan: &FilePlan, null_clears: bool) -> String {
+    let rules = &scan.rules.text;
     let table = &target.table;
     let ids = table
         .identifiers
@@ -62,14 +62,16 @@ pub(crate) fn digest(
         .map(|(id, column)| (id.as_str(), column.as_str()));
     // Priorities may change, and do not change what a row says.
     let ids: BTreeSet<_> = ids.collect();
+    // Whether the table has a partition's column does not change which rows are loaded.
     let columns = plan.columns.iter();
+    let columns = columns.filter(|c| !scan.partition_values.contains_key(&c.name));
     let columns = columns.map(|c| {
         let first = target.first_types.get(c.name.as_str()).cloned();
         let known_by = first.unwrap_or_else(|| column_type::print(c.rules.column_type));
         (c.name.as_str(), known_by)
     });
     let json = rules.for_json();
-    let (delimiter, null, text) = match format {
+    let (delimiter, null, text) = match scan.format {
         // A sheet and the same text in a file are one load.
         Format::Text | Format::Workbook => {
             let null = rules.dialect.nulls.first().map_or("", String::as_str);
@@ -88,6 +90,7 @@ pub(crate) fn digest(
         timezone: zone_of_timestamps(plan),
         text,
         null_clears,
+        partition: &scan.partition,
     };
     let text = serde_json::to_vec(&mapping).expect("texts and lists are always JSON");
     blake3::hash(&text).to_hex().to_string()
@@ -109,10 +112,7 @@ fn unusual(rules: &TextRules) -> Option<Unusual<'_>> {
         skip_rows: rules.skip_rows,
         decimal_comma: rules.spelling.decimal_comma,
         thousands: rules.spelling.thousands,
-        date_order: rules.spelling.date_order.map(|order| match order {
-            DateOrder::DayFirst => "dmy",
-            DateOrder::MonthFirst => "mdy",
-        }),
+        date_order: rules.spelling.date_order.map(DateOrder::name),
     };
     Some(unusual).filter(|unusual| *unusual != Unusual::default())
 }

@@ -1,8 +1,8 @@
 //! Which column of a file is which column of the table.
 
-use std::path::Path;
+use std::{collections::HashMap, path::Path};
 
-use tagma_cells::CellRules;
+use tagma_cells::{CellRules, Spelling};
 use tagma_core::{
     schema::{CLEAR_COLUMN, ColumnType, Name, TableSchema},
     time::Zone,
@@ -14,9 +14,11 @@ use crate::{
 };
 
 /// How a file's columns are read, in the file's order.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct FilePlan {
     pub(crate) columns: Vec<PlannedColumn>,
+    /// Paths of the columns that are not loaded.
+    pub(crate) excluded: Vec<String>,
 }
 
 /// A column of the file.
@@ -41,22 +43,110 @@ pub(crate) fn plan(
     let file = &scan.file;
     refuse_own_clears(options, scan)?;
     require_needed(file, &scan.headings(), options, table)?;
+    refuse_swapped(scan, options, table)?;
+    let types = column_types(table);
     let mut columns = Vec::new();
-    for ScannedColumn { name, path, .. } in &scan.columns {
-        let column_type = type_in(table, name).ok_or_else(|| unknown(file, name, table))?;
+    for column in &scan.columns {
+        let name = &column.name;
+        let column_type = match types.get(name) {
+            Some(column_type) => *column_type,
+            None if scan.partition_values.contains_key(name) => continue,
+            None => return Err(unknown(file, name, table)),
+        };
         columns.push(PlannedColumn {
             name: name.clone(),
-            path: path.clone(),
+            path: column.path.clone(),
             rules: CellRules {
                 column_type,
                 zone,
                 has_compact_dates: table.time.as_ref() == Some(name),
                 is_identifier: table.identifiers.iter().any(|(_, column)| column == name),
-                spelling: scan.spelling,
+                spelling: Spelling {
+                    numeric_times: has_numeric_times(column, column_type),
+                    text_times: column.has_text_times,
+                    ..column.spelling.unwrap_or(scan.spelling)
+                },
             },
         });
     }
-    Ok(FilePlan { columns })
+    Ok(FilePlan {
+        columns,
+        excluded: scan.excluded.clone(),
+    })
+}
+
+/// `Price ($)` and `Price (€)` become `price` and `price_2` by their order, which can change.
+fn refuse_swapped(
+    scan: &Scan,
+    options: &LoadOptions,
+    table: &TableSchema,
+) -> Result<(), LoadError> {
+    let names = table.display_names.iter();
+    let by_header: HashMap<&String, &Name> = names.map(|(name, header)| (header, name)).collect();
+    for column in &scan.columns {
+        let (name, header) = (&column.name, column.display_name.as_ref());
+        let is_renamed = options.rename.iter().any(|rule| rule.to == *name);
+        if let Some(header) = header.filter(|_| !is_renamed)
+            && table
+                .display_names
+                .get(name)
+                .is_some_and(|own| own != header)
+            && let Some(other) = by_header.get(header)
+        {
+            return Err(LoadError::Options(format!(
+                "`{}`: `{header}` would be loaded into column `{name}`, but is the header of \
+                 column `{other}`: use --rename '{header}={other}'",
+                scan.file.display()
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Whether the file has only numbers where the table has dates or timestamps.
+fn has_numeric_times(column: &ScannedColumn, column_type: ColumnType) -> bool {
+    use ColumnType::{Date, Decimal, Float, Int, Timestamp};
+    let found = column.guess.map(|guess| guess.column_type);
+    matches!(found, Some(Int | Decimal { .. } | Float)) && matches!(column_type, Date | Timestamp)
+}
+
+/// What was detected about a file and affects the rows of `table`, as sentences.
+pub(crate) fn decisions(scan: &Scan, table: &TableSchema) -> Vec<String> {
+    let types = column_types(table);
+    let mut decisions = scan.decisions.clone();
+    for column in &scan.columns {
+        let name = &column.name;
+        let Some(column_type) = types.get(name).copied() else {
+            decisions.push(format!(
+                "ignored the directories `{name}=…`: the table has no such column"
+            ));
+            continue;
+        };
+        if scan.partition_values.contains_key(name) {
+            decisions.push(format!("column `{name}` comes from the directory names"));
+        }
+        let numeric = || "holds Unix times or Excel serial dates".to_owned();
+        let numeric = has_numeric_times(column, column_type).then(numeric);
+        let decision = column.decision.clone().or(numeric);
+        if let Some(decision) = decision.filter(|_| column_type != ColumnType::Text) {
+            decisions.push(format!("column `{name}` {decision}"));
+        }
+    }
+    decisions
+}
+
+/// The flags that would keep values of typed columns from being rejected.
+pub(crate) fn hints(scan: &Scan, plan: &FilePlan) -> Vec<String> {
+    let columns = scan.columns.iter().zip(&plan.columns);
+    let typed = columns.filter(|(own, planned)| {
+        own.name == planned.name && planned.rules.column_type != ColumnType::Text
+    });
+    let file = scan.file.display();
+    let hint = |(column, _): (&ScannedColumn, _)| {
+        let hint = column.hint.as_ref()?;
+        Some(format!("`{file}`: column `{}`: {hint}", column.name))
+    };
+    typed.filter_map(hint).collect()
 }
 
 /// Checks that nulls take nothing away in a file whose rows say themselves what they do.
@@ -97,7 +187,11 @@ pub(crate) fn require(
     })
 }
 
-fn require_needed(
+/// Checks that a file has the columns that every row of `table` needs.
+///
+/// # Errors
+/// [`LoadError::MissingColumn`].
+pub(crate) fn require_needed(
     file: &Path,
     headings: &[Name],
     options: &LoadOptions,
@@ -140,12 +234,12 @@ fn require_needed(
     Ok(())
 }
 
-fn type_in(table: &TableSchema, name: &Name) -> Option<ColumnType> {
-    let is_identifier = table.identifiers.iter().any(|(_, column)| column == name);
-    if is_identifier {
-        return Some(ColumnType::Text);
-    }
-    table.column(name.as_str()).map(|column| column.column_type)
+/// The type of each column that a file can have. Identifiers are text.
+pub(crate) fn column_types(table: &TableSchema) -> HashMap<&Name, ColumnType> {
+    let stored = table.columns.iter().map(|c| (&c.name, c.column_type));
+    let identifiers = table.identifiers.iter();
+    let identifiers = identifiers.map(|(_, column)| (column, ColumnType::Text));
+    stored.chain(identifiers).collect()
 }
 
 fn unknown(file: &Path, name: &Name, table: &TableSchema) -> LoadError {

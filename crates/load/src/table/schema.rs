@@ -1,8 +1,13 @@
 //! The schema of a table that is made from files.
 
-use std::path::PathBuf;
+use std::{
+    collections::{BTreeMap, HashMap},
+    path::PathBuf,
+};
 
-use tagma_core::schema::{CLEAR_COLUMN, Column, ColumnType, Name, TableKind, TableSchema};
+use tagma_core::schema::{
+    CLEAR_COLUMN, Column, ColumnType, Name, NewColumn, TableKind, TableSchema,
+};
 
 use super::{
     column_type,
@@ -11,7 +16,10 @@ use super::{
 };
 use crate::{
     LoadError, LoadOptions,
-    read::scan::{Scan, ScannedColumn},
+    read::{
+        header::excludes,
+        scan::{Scan, ScannedColumn},
+    },
 };
 
 /// A guess and where it comes from.
@@ -38,15 +46,9 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
                        in each row";
         return Err(LoadError::Options(message.to_owned()));
     }
-    let mut columns: Vec<Found> = Vec::new();
-    for scan in scans {
-        check(options, scan)?;
-        for column in &scan.columns {
-            add(options, &mut columns, scan, column)?;
-        }
-    }
+    scans.iter().try_for_each(|scan| check(options, scan))?;
+    let mut columns = infer_columns(options, scans, |_| true)?;
     require_typed(options, &columns)?;
-    let mut columns: Vec<Column> = columns.into_iter().map(stored).collect();
     if options.null_clears {
         columns.push(Column {
             name: Name::new(CLEAR_COLUMN).expect("it is a name"),
@@ -66,7 +68,85 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
         sensitivity: Vec::new(),
         key: options.key.clone(),
         version: options.version.clone(),
+        display_names: display_names(scans),
+        add_columns: options.add_columns,
     })
+}
+
+/// The columns of `scans` that `table` does not have.
+///
+/// # Errors
+/// A column that is text in one file and something else in another.
+pub(crate) fn new_columns(
+    options: &LoadOptions,
+    scans: &[Scan],
+    table: &TableSchema,
+) -> Result<Vec<NewColumn>, LoadError> {
+    let known = plan::column_types(table);
+    let columns = infer_columns(options, scans, |name| !known.contains_key(name))?;
+    let mut headers = display_names(scans);
+    let new = columns.into_iter().map(|column| NewColumn {
+        display_name: headers.remove(&column.name),
+        name: column.name,
+        column_type: column.column_type,
+    });
+    Ok(new.collect())
+}
+
+/// Checks that each `--exclude` and `--rename` applies to some file. A misspelled `--exclude` would
+/// otherwise load the column.
+///
+/// # Errors
+/// [`LoadError::Options`].
+pub(crate) fn require_matched(options: &LoadOptions, scans: &[&Scan]) -> Result<(), LoadError> {
+    let excluded = || scans.iter().flat_map(|scan| &scan.excluded);
+    let columns = || scans.iter().flat_map(|scan| &scan.columns);
+    let exclude = options.exclude.iter();
+    let exclude = exclude.filter(|rule| !excluded().any(|header| excludes(rule, header)));
+    let rename = options.rename.iter();
+    let rename = rename.filter(|rule| !columns().any(|column| column.name == rule.to));
+    let exclude = exclude.map(|rule| ("--exclude", rule));
+    let mut unmatched = exclude.chain(rename.map(|rule| ("--rename", &rule.from)));
+    match unmatched.next().filter(|_| !scans.is_empty()) {
+        Some((flag, column)) => Err(LoadError::Options(format!(
+            "{flag} refers to column `{column}`, which is not in any file"
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// The stored columns of `scans` that are `wanted`, with the types that hold all their values.
+///
+/// # Errors
+/// A column that is text in one file and something else in another.
+fn infer_columns(
+    options: &LoadOptions,
+    scans: &[Scan],
+    wanted: impl Fn(&Name) -> bool,
+) -> Result<Vec<Column>, LoadError> {
+    let (mut columns, mut positions) = (Vec::new(), HashMap::new());
+    for scan in scans {
+        for column in scan.columns.iter().filter(|column| wanted(&column.name)) {
+            let name = &column.name;
+            if !options.keep_ids && options.ids.iter().any(|id| id.column == *name) {
+                continue;
+            }
+            let position = *positions.entry(name).or_insert_with(|| {
+                let (name, guess) = (name.clone(), None);
+                columns.push(Found { name, guess });
+                columns.len() - 1
+            });
+            add(options, &mut columns[position], scan, column)?;
+        }
+    }
+    Ok(columns.into_iter().map(stored).collect())
+}
+
+/// The first header of each column whose name differs from it.
+fn display_names(scans: &[Scan]) -> BTreeMap<Name, String> {
+    let columns = scans.iter().rev().flat_map(|scan| &scan.columns);
+    let named = |column: &ScannedColumn| Some((column.name.clone(), column.display_name.clone()?));
+    columns.filter_map(named).collect()
 }
 
 /// Checks that the flags that a kind needs are there, and none that it has no use for.
@@ -140,7 +220,7 @@ pub(crate) fn doubts(options: &LoadOptions, scan: &Scan) -> Vec<String> {
             continue;
         }
         let told = match (&column.hint, &column.doubt) {
-            (Some(hint), _) => hint.clone(),
+            (Some(hint), _) => format!("is inferred as text: {hint}"),
             (None, Some(doubt)) => {
                 format!(
                     "{doubt}; use --type {name}=TYPE to store such rows as dead letters instead"
@@ -164,7 +244,7 @@ fn is_text(options: &LoadOptions, name: &Name) -> bool {
     options.ids.iter().any(|id| id.column == *name) || options.event.as_ref() == Some(name)
 }
 
-fn require_typed(options: &LoadOptions, columns: &[Found]) -> Result<(), LoadError> {
+fn require_typed(options: &LoadOptions, columns: &[Column]) -> Result<(), LoadError> {
     for typed in &options.types {
         if !columns.iter().any(|found| found.name == typed.column) {
             return Err(LoadError::Options(format!(
@@ -207,17 +287,14 @@ fn require_named(options: &LoadOptions, scan: &Scan) -> Result<(), LoadError> {
 
 fn add(
     options: &LoadOptions,
-    columns: &mut Vec<Found>,
+    known: &mut Found,
     scan: &Scan,
     column: &ScannedColumn,
 ) -> Result<(), LoadError> {
-    let is_id = options.ids.iter().any(|id| id.column == column.name);
-    if is_id && !options.keep_ids {
-        return Ok(());
-    }
     let guess = match declared(options, &column.name) {
         Some(declared) => Some(Guess::declared(declared)),
         None if is_text(options, &column.name) => Some(Guess::declared(ColumnType::Text)),
+        None if options.time.as_ref() == Some(&column.name) => column.guess.map(as_time),
         None => column.guess,
     };
     let new = guess.map(|guess| {
@@ -227,13 +304,6 @@ fn add(
         };
         (guess, origin)
     });
-    let Some(known) = columns.iter_mut().find(|known| known.name == column.name) else {
-        columns.push(Found {
-            name: column.name.clone(),
-            guess: new,
-        });
-        return Ok(());
-    };
     known.guess = match (known.guess.take(), new) {
         (Some((a, first)), Some((b, second))) => match a.with(b) {
             Some(wider) => Some((wider, first)),
@@ -250,6 +320,14 @@ fn add(
         (a, b) => a.or(b),
     };
     Ok(())
+}
+
+/// A time column that its source declares as a number or a string holds timestamps.
+fn as_time(guess: Guess) -> Guess {
+    match guess.column_type {
+        ColumnType::Date => guess,
+        _ => Guess::declared(ColumnType::Timestamp),
+    }
 }
 
 fn differ(name: &Name, first: (String, Origin), second: (String, Origin)) -> LoadError {
@@ -278,14 +356,15 @@ fn require_time(scan: &Scan, column: &ScannedColumn) -> Result<(), LoadError> {
         column.guess.map(|guess| guess.column_type),
     ) {
         (Some(Example { row, value }), _) => format!("`{value}` in row {row}"),
-        (None, Some(ColumnType::Date | ColumnType::Timestamp)) => return Ok(()),
-        (None, Some(other)) => column_type::print(other),
+        (None, Some(ColumnType::Bool)) => column_type::print(ColumnType::Bool),
+        (None, Some(_)) => return Ok(()),
         (None, None) => "no values".to_owned(),
     };
     Err(LoadError::NoTime {
         file: scan.file.clone(),
         name: column.name.to_string(),
         found,
+        hint: column.hint.clone(),
     })
 }
 

@@ -32,6 +32,7 @@ fn inferred(options: &LoadOptions, files: &[&str]) -> Result<TableSchema, LoadEr
             text: options.text.rules(&source),
             time: options.time.clone(),
             infers: true,
+            ..ScanRules::default()
         };
         scans.push(scan(&source, &rules, &Progress::hidden()).expect("scanned"));
     }

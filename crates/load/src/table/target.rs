@@ -60,6 +60,13 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
     for column in &table.key {
         key.push(name(column)?);
     }
+    let stored = table.columns.iter().map(|c| (&c.name, &c.display_name));
+    let sources = table.identifiers.iter();
+    let sources = sources.map(|id| (&id.column, &id.display_name));
+    let mut display_names = BTreeMap::new();
+    for (column, text) in stored.chain(sources).filter(|(_, text)| !text.is_empty()) {
+        display_names.insert(name(column)?, text.clone());
+    }
     let is_kept = |(_, source): &(Name, Name)| columns.iter().any(|c| c.name == *source);
     Ok(TableSchema {
         name: name(&table.name)?,
@@ -67,6 +74,8 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
         keep_ids: identifiers.iter().any(is_kept),
         patterns,
         sensitivity,
+        display_names,
+        add_columns: table.add_columns,
         columns,
         time: optional(&table.time)?,
         event: optional(&table.event)?,
@@ -133,6 +142,12 @@ pub(crate) fn check(options: &LoadOptions, table: &TableSchema) -> Result<(), Lo
         return Err(LoadError::Options(format!(
             "--null-clears requires a table of kind attributes with a text column \
              `{CLEAR_COLUMN}`: add the column to the definition of `{name}` and run `tagma apply`"
+        )));
+    }
+    if options.add_columns && !table.add_columns {
+        return Err(LoadError::Options(format!(
+            "table `{name}` does not add columns: set `add_columns: true` in its definition and \
+             run `tagma apply`"
         )));
     }
     if options.timezone.is_some() && options.timezone != table.timezone {

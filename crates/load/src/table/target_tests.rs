@@ -22,6 +22,7 @@ fn listed() -> Table {
         identifiers: vec![IdentifierColumn {
             r#type: "phone".to_owned(),
             column: "mobile".to_owned(),
+            display_name: String::new(),
         }],
         timezone: String::new(),
         ..Table::default()

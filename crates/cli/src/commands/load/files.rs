@@ -10,7 +10,8 @@ use tagma_client::{Connection, Failure, thousands};
 use tagma_core::schema::{Name, TableKind};
 use tagma_load::{
     Delimiter, FailedFile, IdColumn, LoadDrift, LoadEvent, LoadOptions, LoadOutcome, LoadReport,
-    Normalization, Session, TextOptions, TypedColumn, draft_table, load_files,
+    Normalization, RenamedColumn, Session, TextOptions, TypedColumn, draft_table, load_files,
+    parse_column,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -27,7 +28,7 @@ use crate::{
 ///         --id phone=mobile --id crm_id --time paid_at --timezone Asia/Shanghai
 ///     tagma load CDNOW_master.txt --table purchases --kind events --create \
 ///         --id customer_id --time date --delimiter whitespace
-///     tagma load '会员*.csv.gz' --table members --encoding gb18030 --null-value NULL
+///     tagma load '会员*.csv.gz' --table members --exclude 身份证号 --rename '会员 ID=member'
 ///     tagma load clicks.ndjson.zst --table clicks
 ///     tagma load 客户.xlsx --table customers --sheet 2026
 ///     tagma load orders.csv --table order_lines --kind keyed --create --id phone \
@@ -35,6 +36,9 @@ use crate::{
 ///     tagma load stores.csv --table stores --kind reference --create --key store_id
 ///     tagma load 's3://exports/2026-*/part-*.parquet' --table purchases --s3-region eu-west-1
 ///     tagma load postgres://reader@db/shop --query 'SELECT * FROM orders' --table orders
+///
+/// The encoding, the header row, total rows, and the notation of numbers and dates are detected and
+/// reported; flags override them.
 ///
 /// Files can be compressed with gzip or zstd. Directories and quoted glob patterns expand to their
 /// files, in name order. A file is identified by its content: loading it again changes nothing, and
@@ -71,11 +75,11 @@ pub(crate) struct LoadArgs {
     kind: Option<Kind>,
     /// Key column of a keyed or reference table: rows with the same key replace each other; can be
     /// repeated
-    #[arg(long = "key", value_name = "COLUMN", value_parser = Name::new)]
+    #[arg(long = "key", value_name = "COLUMN", value_parser = parse_column)]
     key: Vec<Name>,
     /// Version column: of rows with the same key, the one with the highest value is kept
     /// [default: the last to arrive]
-    #[arg(long = "version", id = "row_version", value_name = "COLUMN", value_parser = Name::new)]
+    #[arg(long = "version", id = "row_version", value_name = "COLUMN", value_parser = parse_column)]
     version: Option<Name>,
     /// Identifier type, and its column if the name differs; can be repeated, highest priority first
     #[arg(long = "id", value_name = "TYPE[=COLUMN]")]
@@ -88,10 +92,10 @@ pub(crate) struct LoadArgs {
     #[arg(long)]
     keep_ids: bool,
     /// Time column, also available as `ts`
-    #[arg(long, value_name = "COLUMN", value_parser = Name::new)]
+    #[arg(long, value_name = "COLUMN", value_parser = parse_column)]
     time: Option<Name>,
     /// Event name column, also available as `event`
-    #[arg(long, value_name = "COLUMN", value_parser = Name::new)]
+    #[arg(long, value_name = "COLUMN", value_parser = parse_column)]
     event: Option<Name>,
     /// Time zone of timestamps without a UTC offset, for --create [default: the cluster's]
     #[arg(long, value_name = "ZONE", value_parser = parse_zone)]
@@ -99,6 +103,15 @@ pub(crate) struct LoadArgs {
     /// Column type for --create, instead of the inferred one: int, decimal(18,2), text, …
     #[arg(long = "type", value_name = "COLUMN=TYPE")]
     types: Vec<TypedColumn>,
+    /// Column that is not loaded, by its header or name; can be repeated
+    #[arg(long, value_name = "COLUMN")]
+    exclude: Vec<String>,
+    /// Name in the table for a column of the file; can be repeated
+    #[arg(long, value_name = "HEADER=NAME")]
+    rename: Vec<RenamedColumn>,
+    /// Let the table that --create creates add the columns that later files and streams have
+    #[arg(long)]
+    add_columns: bool,
     /// In an attributes table, let an empty field clear the earlier value instead of keeping it
     #[arg(long)]
     null_clears: bool,
@@ -108,7 +121,7 @@ pub(crate) struct LoadArgs {
     /// SELECT statement or table name to read from a database
     #[arg(long, value_name = "SQL|TABLE")]
     query: Option<String>,
-    /// Excel worksheet to read [default: the first visible one]
+    /// Excel worksheet to read [default: the first visible one that holds a table]
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
     /// Stop at the first file that cannot be loaded
@@ -129,8 +142,7 @@ pub(crate) struct TextArgs {
     /// contain it: `;`, a tab or `|`]
     #[arg(long, value_name = "D")]
     delimiter: Option<Delimiter>,
-    /// Character encoding: utf-8, gb18030, gbk, big5, utf-16le, shift_jis, … [default: from the
-    /// byte order mark, otherwise utf-8]
+    /// Character encoding: utf-8, gb18030, gbk, big5, utf-16le, shift_jis, … [default: detected]
     #[arg(long, value_name = "NAME", value_parser = parse_encoding)]
     encoding: Option<&'static Encoding>,
     /// Quote character, or `none`
@@ -145,10 +157,18 @@ pub(crate) struct TextArgs {
     /// Column names to use instead of those in the header row
     #[arg(long, value_name = "A,B,…", value_delimiter = ',', value_parser = Name::new)]
     columns: Vec<Name>,
-    /// Number of lines to skip before the header row
+    /// Number of lines to skip before the header row; with 0, title rows are detected
     #[arg(long, value_name = "N", default_value_t = 0)]
     skip_rows: u64,
-    /// String that represents NULL; can be repeated [default: the empty string]
+    /// Number of rows to skip at the end, such as totals [default: detected]
+    #[arg(long, value_name = "N")]
+    skip_footer: Option<u16>,
+    /// Read the file only as the flags say: detect no encoding, title or total rows, null markers,
+    /// or notation of numbers and dates, and keep the padding and marks around values
+    #[arg(long)]
+    no_detect: bool,
+    /// String that represents NULL; can be repeated [default: the empty string, and markers such as
+    /// N/A in columns other than text]
     #[arg(long = "null-value", value_name = "TOKEN")]
     null_values: Vec<String>,
     /// Parse numbers with a decimal comma, as in `1,5`
@@ -193,6 +213,8 @@ struct Answer {
     loads: Vec<LoadReport>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     failed: Vec<FailedFile>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    quarantined: Option<tagma_load::Quarantined>,
 }
 
 /// The table that would be made.
@@ -218,11 +240,7 @@ pub(crate) async fn run(
         LoadEvent::Note(note) => console.note(note),
         LoadEvent::Loaded(report) => {
             console.note(&loaded_line(report));
-            report
-                .drift
-                .iter()
-                .flat_map(drift_lines)
-                .for_each(|line| console.note(&line));
+            detail_lines(report).for_each(|line| console.note(&line));
         }
         LoadEvent::Failed(failed) => {
             console.note(&format!("error: {}", failed.message));
@@ -239,10 +257,14 @@ pub(crate) async fn run(
     let done = load_files(&session, &args.files, &options, &mut tell).await?;
     drop(bars);
     summarise(&done, console);
+    for line in done.quarantined.iter().flat_map(|report| report.lines()) {
+        console.note(&line);
+    }
     let outcome = outcome(&done);
     let answer = Answer {
         loads: done.loads,
         failed: done.failed,
+        quarantined: done.quarantined,
     };
     console.json(&answer)?;
     outcome
@@ -279,7 +301,13 @@ fn summarise(done: &LoadOutcome, console: &mut Console) {
 
 fn outcome(done: &LoadOutcome) -> Result<(), Failure> {
     let Some(first) = done.failed.first() else {
-        return Ok(());
+        let is_rejected = |load: &&LoadReport| load.rows == 0 && load.rejected > 0;
+        return done.loads.iter().find(is_rejected).map_or(Ok(()), |load| {
+            Err(Failure::invalid(format!(
+                "`{}`: every row was rejected: see `tagma dead-letter list --table {}`",
+                load.file, load.table
+            )))
+        });
     };
     let (failed, all) = (done.failed.len(), done.failed.len() + done.loads.len());
     let message = format!(
@@ -311,6 +339,9 @@ impl LoadArgs {
             event: self.event.clone(),
             timezone: self.timezone.clone(),
             types: self.types.clone(),
+            exclude: self.exclude.clone(),
+            rename: self.rename.clone(),
+            add_columns: self.add_columns,
             null_clears: self.null_clears,
             create: self.create,
             format: self.format.map(FileFormat::format),
@@ -350,6 +381,8 @@ impl TextArgs {
             has_heading: !self.no_header,
             columns: self.columns.clone(),
             skip_rows: self.skip_rows,
+            skip_footer: self.skip_footer.map(usize::from),
+            detects: !self.no_detect,
             nulls,
             spelling: Spelling {
                 decimal_comma: self.decimal_comma,
@@ -358,6 +391,7 @@ impl TextArgs {
                     DatesBegin::ByDay => DateOrder::DayFirst,
                     DatesBegin::ByMonth => DateOrder::MonthFirst,
                 }),
+                ..Spelling::PLAIN
             },
         }
     }
@@ -383,6 +417,17 @@ fn loaded_line(report: &LoadReport) -> String {
         report.seconds,
         thousands(rate as u64)
     )
+}
+
+/// What follows the line of a loaded file.
+fn detail_lines(report: &LoadReport) -> impl Iterator<Item = String> {
+    let markers = report.null_markers.iter().map(|(column, count)| {
+        let count = thousands(*count);
+        format!("  column `{column}`: {count} missing or error values, such as N/A, are null")
+    });
+    let advice = report.advice.iter().map(|advice| format!("  {advice}"));
+    let drift = report.drift.iter().flat_map(drift_lines);
+    markers.chain(advice).chain(drift)
 }
 
 /// Flagged differences that are shown after a load; `tagma table show` has all.

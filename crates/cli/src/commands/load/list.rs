@@ -60,7 +60,7 @@ pub(crate) async fn run(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
-    let listed = connection.list_loads(ListLoadsRequest {}).await?;
+    let listed = connection.list_loads(ListLoadsRequest::default()).await?;
     let is_wanted = |load: &Load| {
         let table = args.table.as_ref();
         table.is_none_or(|table| table.as_str() == load.table)

@@ -182,10 +182,19 @@ fn two_rows(rows: &[Vec<String>], skip: usize) -> Option<Layout> {
     // Without merged cells, a label above a different label is more likely above data.
     let is_regular = joined.stacked == 0 || joined.tall > 0;
     let is_header = evidence.values == 0 && (evidence.labels > 0 || evidence.common >= 2);
-    (is_regular && is_header && !has_duplicates(&joined.headers)).then_some(Layout {
-        skip,
-        header_rows: 2,
-        headers: joined.headers,
+    if !is_regular || !is_header || has_duplicates(&joined.headers) {
+        return None;
+    }
+    // If the lower row names every column by itself, the groups are only a title.
+    let is_complete = filled(bottom).count() == extent(&joined.headers) && !has_duplicates(bottom);
+    Some(Layout {
+        skip: skip + usize::from(is_complete),
+        header_rows: if is_complete { 1 } else { 2 },
+        headers: if is_complete {
+            bottom.clone()
+        } else {
+            joined.headers
+        },
     })
 }
 

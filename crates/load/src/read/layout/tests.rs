@@ -80,11 +80,6 @@ fn two_header_rows_are_joined() {
         ("id,Order,Order|id,amount,qty|a,1,2", 0, joined),
         ("Report,,|id,Order,|,amount,qty|a,1,2", 1, joined),
         (
-            "Customer,,Order,|id,city,amount,qty|a,Wuhan,1,2",
-            0,
-            "Customer id,Customer city,Order amount,Order qty",
-        ),
-        (
             ",2025,,2026,|id,a,b,a,b|x,1,2,3,4",
             0,
             "id,2025 a,2025 b,2026 a,2026 b",
@@ -92,6 +87,8 @@ fn two_header_rows_are_joined() {
     ] {
         assert_eq!(layout(text), (skip, 2, expected.to_owned()), "{text}");
     }
+    let complete = layout("Customer,,Order,|id,city,amount,qty|a,Wuhan,1,2");
+    assert_eq!(complete, (1, 1, "id,city,amount,qty".to_owned()));
 }
 
 #[test]

@@ -64,6 +64,7 @@ fn profiler_with(patterns: Vec<(Name, String)>) -> FileProfiler {
     });
     let plan = FilePlan {
         columns: columns.into(),
+        excluded: Default::default(),
     };
     let stored = COLUMNS[1..].iter().map(|(text, column_type)| Column {
         name: name(text),
@@ -80,6 +81,8 @@ fn profiler_with(patterns: Vec<(Name, String)>) -> FileProfiler {
         keep_ids: false,
         patterns,
         sensitivity: Vec::new(),
+        display_names: Default::default(),
+        add_columns: false,
         key: Vec::new(),
         version: None,
     };

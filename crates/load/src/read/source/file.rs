@@ -33,6 +33,10 @@ pub(crate) struct Source {
     modified: Option<SystemTime>,
     /// The types of its columns, where it is the answer of a query.
     pub(crate) answer: Option<Arc<[Option<ColumnType>]>>,
+    /// What was detected while it was converted to text, as sentences.
+    pub(crate) decisions: Vec<String>,
+    /// The digest that version 0.1 computed for it, if that differs from the current one.
+    pub(crate) released_content: Option<String>,
 }
 
 impl Source {
@@ -78,6 +82,8 @@ impl Source {
             bytes: metadata.len(),
             modified: metadata.modified().ok(),
             answer: None,
+            decisions: Vec::new(),
+            released_content: None,
         };
         let content = match source.compression {
             Compression::None => start,

@@ -71,7 +71,8 @@ impl Format {
 
     /// By the file's name, else by the first bytes of its content; Parquet always by these.
     pub(crate) fn of(path: &Path, start: &[u8]) -> Self {
-        let first = start.iter().find(|byte| !byte.is_ascii_whitespace());
+        let mut tokens = start.iter().filter(|byte| !byte.is_ascii_whitespace());
+        let first = tokens.find(|byte| **byte != b'[');
         match Self::by_name(path) {
             _ if begins(start, PARQUET) => Self::Parquet,
             None if first == Some(&b'{') => Self::Json,

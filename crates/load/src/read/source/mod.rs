@@ -4,6 +4,7 @@
 
 mod bucket;
 mod bytes;
+mod encoding;
 mod expand;
 mod file;
 mod format;
@@ -13,6 +14,7 @@ mod transcoder;
 
 pub(crate) use self::bucket::{FoundObjects, as_bucket, find_objects};
 pub(crate) use self::bytes::{Digest, open_bytes};
+pub(crate) use self::encoding::{detect_encoding, is_common_chinese};
 pub(crate) use self::expand::{Expanded, expand};
 pub(crate) use self::file::Source;
 pub use self::format::Format;

@@ -6,22 +6,25 @@ use serde_json::Value;
 use tagma_client::Progress;
 use tagma_core::quality::Reason;
 
-use super::{Dialect, TextReader, TextRules, fields_of, is_common_chinese, row_text};
+use super::{TextReader, row_text, splitter::RowSplitter};
 use crate::{
     LoadError,
     read::{
         chunk::{Chunks, Read},
         rows::RowsBuilder,
-        source::{Source, open_bytes},
+        scan::Scan,
+        source::{Source, is_common_chinese, open_bytes},
     },
     table::plan::FilePlan,
 };
 
 /// Reads a text file whose headings are those of the plan.
 pub(crate) struct TextChunks {
-    rules: TextRules,
     reader: TextReader<'static>,
+    splitter: RowSplitter,
     rows: RowsBuilder,
+    /// The footer starts after this row.
+    last_row: u64,
 }
 
 impl TextChunks {
@@ -29,33 +32,31 @@ impl TextChunks {
     ///
     /// # Errors
     /// What makes the file unfit.
-    pub(crate) fn open(
-        source: Source,
-        rules: TextRules,
-        plan: &FilePlan,
-    ) -> Result<Self, LoadError> {
+    pub(crate) fn open(source: Source, scan: &Scan, plan: &FilePlan) -> Result<Self, LoadError> {
         let input = open_bytes(&source, &Progress::hidden())?;
-        let mut reader = TextReader::open(&source, &rules, input)?;
-        let headings = reader.headings(&rules)?;
-        let planned = plan.columns.iter().map(|column| &column.name);
-        if !headings.iter().eq(planned) {
+        let mut reader = TextReader::open(&source, &scan.rules.text, input)?;
+        let splitter = RowSplitter::open(&mut reader, &source.path, &scan.rules)?;
+        let found = splitter.columns.iter().map(|column| &column.name);
+        if !found.eq(plan.columns.iter().map(|column| &column.name)) {
             return Err(LoadError::Changed { file: source.path });
         }
         Ok(Self {
-            rules,
             reader,
+            splitter,
             rows: RowsBuilder::new(plan),
+            last_row: scan.rows,
         })
     }
 
     fn take(&mut self) -> Result<bool, LoadError> {
         let encoding = self.reader.encoding();
-        let Some((_, record)) = self.reader.next()? else {
+        let next = self.reader.next()?;
+        let Some((_, record)) = next.filter(|(row, _)| *row <= self.last_row) else {
             return Ok(false);
         };
         self.rows.count(record.text_bytes);
         match row_text(record, encoding) {
-            Ok(text) => fill(&mut self.rows, text, &self.rules),
+            Ok(text) => fill(&mut self.rows, text, &self.splitter),
             Err(wrong) => {
                 self.rows.append_nulls();
                 let reason = format!("the row {}", wrong.reason);
@@ -67,10 +68,10 @@ impl TextChunks {
                     Reason::TooLong => !record.is_cut,
                     _ => false,
                 };
-                let original = match is_whole {
-                    true => with_columns(&self.rows, wrong.readable, &self.rules.dialect),
-                    false => wrong.readable,
-                };
+                let fields = is_whole.then(|| self.splitter.split(&wrong.readable));
+                let whole = fields.and_then(Result::ok);
+                let whole = whole.map(|fields| object(&self.rows, &self.splitter, &fields));
+                let original = whole.unwrap_or(wrong.readable);
                 self.rows.reject(wrong.why, reason, original);
             }
         }
@@ -86,41 +87,25 @@ impl Chunks for TextChunks {
 }
 
 /// A row as a JSON object of its columns, for the dead letters.
-fn object(rows: &RowsBuilder, fields: &[Cow<'_, str>], dialect: &Dialect) -> String {
-    let value = |field: &str| match dialect.is_null(field) {
-        true => Value::Null,
-        false => Value::from(field),
-    };
-    let members = rows.names().zip(fields);
-    let members = members.map(|(name, field)| (name.to_owned(), value(field)));
+fn object(rows: &RowsBuilder, splitter: &RowSplitter, fields: &[Cow<'_, str>]) -> String {
+    let members = rows.columns().zip(splitter.values(fields));
+    let members = members.map(|((name, rules), value)| {
+        let value = value.and_then(|value| rules.standard_text(value));
+        (name.to_owned(), Value::from(value))
+    });
     Value::Object(members.collect()).to_string()
 }
 
-/// The text of a row as [`object`]; as it is, where it has another number of fields.
-fn with_columns(rows: &RowsBuilder, text: String, dialect: &Dialect) -> String {
-    let mut fields = Vec::new();
-    match fields_of(&text, dialect, rows.columns(), &mut fields) {
-        Ok(()) => object(rows, &fields, dialect),
-        Err(_) => text,
-    }
-}
-
-fn fill(rows: &mut RowsBuilder, text: &str, rules: &TextRules) {
-    let columns = rows.columns();
-    let mut fields: Vec<Cow<'_, str>> = Vec::with_capacity(columns);
-    let outcome = match fields_of(text, &rules.dialect, columns, &mut fields) {
-        Ok(()) => {
-            let value = |field| (!rules.dialect.is_null(field)).then_some(field);
-            let appended = rows.append(fields.iter().map(|field| value(field.as_ref())));
-            appended
-                .map_err(|reason| (Reason::Value, reason, object(rows, &fields, &rules.dialect)))
+fn fill(rows: &mut RowsBuilder, text: &str, splitter: &RowSplitter) {
+    match splitter.split(text) {
+        Ok(fields) => {
+            if let Err(reason) = rows.append(splitter.values(&fields)) {
+                rows.reject(Reason::Value, reason, object(rows, splitter, &fields));
+            }
         }
         Err(reason) => {
             rows.append_nulls();
-            Err((Reason::Fields, reason, text.to_owned()))
+            rows.reject(Reason::Fields, reason, text.to_owned());
         }
-    };
-    if let Err((why, reason, original)) = outcome {
-        rows.reject(why, reason, original);
     }
 }

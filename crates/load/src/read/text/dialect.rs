@@ -12,6 +12,8 @@ pub(crate) struct Dialect {
     pub(crate) escape: Option<u8>,
     /// Fields that mean null, compared before escapes are resolved, so that `\N` may be one.
     pub(crate) nulls: Vec<String>,
+    /// Whether spaces can precede an opening quote, and a line of spaces is blank.
+    pub(crate) skips_spaces: bool,
 }
 
 impl Default for Dialect {
@@ -21,6 +23,7 @@ impl Default for Dialect {
             quote: Some(b'"'),
             escape: None,
             nulls: vec![String::new()],
+            skips_spaces: false,
         }
     }
 }
@@ -33,6 +36,7 @@ impl Dialect {
             quote: None,
             escape: None,
             nulls: Vec::new(),
+            skips_spaces: false,
         }
     }
 

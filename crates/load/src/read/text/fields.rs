@@ -71,9 +71,13 @@ impl Cutter<'_> {
     fn split<'a>(&self, record: &'a str, fields: &mut Vec<Cow<'a, str>>) {
         let mut rest = Some(record);
         while let Some(text) = rest {
-            let is_quoted = self.quote.is_some() && text.as_bytes().first() == self.quote.as_ref();
+            let start = match self.dialect.skips_spaces && !self.delimiter.starts_with(' ') {
+                true => text.trim_start_matches(' '),
+                false => text,
+            };
+            let is_quoted = self.quote.is_some() && start.as_bytes().first() == self.quote.as_ref();
             let (field, after) = match is_quoted {
-                true => self.quoted(&text[1..]),
+                true => self.quoted(&start[1..]),
                 false => self.plain(text),
             };
             fields.push(field);

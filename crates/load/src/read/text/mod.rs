@@ -8,10 +8,13 @@ mod chunks;
 mod delimiter;
 mod dialect;
 mod fields;
+mod layout;
 mod reader;
 mod records;
 mod rules;
 mod scan;
+mod splitter;
+mod unwrap;
 mod wrong_text;
 
 pub(crate) use self::chunks::TextChunks;
@@ -24,4 +27,4 @@ pub(crate) use self::records::{
 };
 pub(crate) use self::rules::TextRules;
 pub(crate) use self::scan::scan_text;
-pub(crate) use self::wrong_text::{NotText, is_common_chinese, text_of};
+pub(crate) use self::wrong_text::{NotText, text_of};

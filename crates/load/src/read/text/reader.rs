@@ -6,7 +6,7 @@ use std::{
 };
 
 use encoding_rs::Encoding;
-use tagma_core::{quality::Reason, schema::Name};
+use tagma_core::quality::Reason;
 
 use super::{
     Dialect, LETTER_BYTES_MAX, NotText, RECORD_BYTES_MAX, RawRecord, RecordError, Records,
@@ -14,10 +14,7 @@ use super::{
 };
 use crate::{
     LoadError,
-    read::{
-        header,
-        source::{Source, open_text},
-    },
+    read::source::{Source, open_text},
 };
 
 /// Reads the records below the heading.
@@ -55,14 +52,36 @@ impl<'a> TextReader<'a> {
         Ok(reader)
     }
 
-    /// The names of the columns: the heading's, or those that the rules give.
+    /// Reads the rows above the data. Returns the headers, or the names that replace them.
     ///
     /// # Errors
-    /// A heading that is none.
-    pub(crate) fn headings(&mut self, rules: &TextRules) -> Result<Vec<Name>, LoadError> {
+    /// A header row that is missing or not text.
+    pub(crate) fn headers(&mut self, rules: &TextRules) -> Result<Vec<String>, LoadError> {
+        let named: Vec<String> = rules.columns.iter().map(ToString::to_string).collect();
         if !rules.has_heading {
-            return header::distinct(&self.source.path, rules.columns.clone());
+            return Ok(named);
         }
+        let mut headers = self.next_header(rules)?;
+        if let Some(layout) = &rules.layout {
+            for _ in 1..layout.skip + layout.header_rows {
+                self.next_header(rules)?;
+            }
+            headers = layout.headers.clone();
+        }
+        let kept = headers.iter().rposition(|header| !header.trim().is_empty());
+        headers.truncate(kept.map_or(1, |last| last + 1).max(named.len()));
+        match named.len() {
+            0 => Ok(headers),
+            count if count == headers.len() => Ok(named),
+            count => Err(LoadError::ColumnsDiffer {
+                file: self.source.path.clone(),
+                named: count,
+                found: headers.len(),
+            }),
+        }
+    }
+
+    fn next_header(&mut self, rules: &TextRules) -> Result<Vec<String>, LoadError> {
         let file = || self.source.path.clone();
         let encoding = self.encoding;
         let Some(record) = self
@@ -91,18 +110,7 @@ impl<'a> TextReader<'a> {
         }
         let mut headings = Vec::new();
         fields::split(text, &rules.dialect, &mut headings);
-        drop_empty_end(&mut headings, rules.columns.len().max(1));
-        if rules.columns.is_empty() {
-            return header::names_of_text(&self.source.path, &headings);
-        }
-        if rules.columns.len() != headings.len() {
-            return Err(LoadError::ColumnsDiffer {
-                file: file(),
-                named: rules.columns.len(),
-                found: headings.len(),
-            });
-        }
-        header::distinct(&self.source.path, rules.columns.clone())
+        Ok(headings.into_iter().map(String::from).collect())
     }
 
     /// The next record and its number.
@@ -174,7 +182,7 @@ pub(crate) fn row_text<'r>(
 /// Takes empty fields beyond the columns away: many programs write a delimiter behind every field,
 /// and spreadsheets as many as the longest row has.
 fn drop_empty_end(fields: &mut Vec<Cow<'_, str>>, columns: usize) {
-    while fields.len() > columns && fields.last().is_some_and(|field| field.is_empty()) {
+    while fields.len() > columns && fields.last().is_some_and(|field| field.trim().is_empty()) {
         fields.pop();
     }
 }

@@ -194,6 +194,9 @@ impl<R: BufRead> Records<R> {
         let line = without_line_end(&self.buffer, self.line_end);
         match &self.dialect.delimiter {
             Delimiter::Text(_) if line.is_empty() => true,
+            Delimiter::Text(_) if self.dialect.skips_spaces && line.iter().all(|b| *b == b' ') => {
+                true
+            }
             Delimiter::Text(delimiter) => {
                 let delimiter = delimiter.as_bytes();
                 // What spreadsheets write for rows that were cleared.
@@ -261,6 +264,7 @@ impl Quotes {
                     self.place = Place::FieldStart;
                     delimiter.len()
                 }
+                b' ' if self.place == Place::FieldStart && dialect.skips_spaces => 1,
                 _ => {
                     self.place = self.place.after(Some(byte) == dialect.quote);
                     1

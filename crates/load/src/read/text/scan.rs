@@ -1,19 +1,25 @@
 //! The first pass over a text file.
 
-use std::borrow::Cow;
+use std::collections::VecDeque;
 
 use tagma_client::Progress;
-use tagma_core::schema::{ColumnType, Name};
+use tagma_core::schema::ColumnType;
 
-use super::{RawRecord, TextReader, fields_of, row_text};
+use super::{Delimiter, RawRecord, TextReader, TextRules, fields, row_text, splitter::RowSplitter};
 use crate::{
     LoadError,
     read::{
+        layout::footer_rows,
         scan::{Rows, Scan, ScanRules, ScannedColumn},
         source::{Digest, Source, open_bytes},
     },
-    table::guess::{ColumnObservations, Guess, InferenceRules},
+    table::guess::{ColumnObservations, InferenceRules},
 };
+
+/// Last rows that can be detected as a footer.
+const FOOTER_ROWS_MAX: usize = 12;
+/// If no types are inferred, later rows are only looked at where they can change a notation.
+const SAMPLE_ROWS: u64 = 1_000;
 
 /// Reads the whole file once.
 ///
@@ -26,98 +32,177 @@ pub(crate) fn scan_text(
 ) -> Result<Scan, LoadError> {
     let mut digest = Digest::new(open_bytes(source, progress)?);
     let mut reader = TextReader::open(source, &rules.text, &mut digest)?;
-    let headings = reader.headings(&rules.text)?;
+    let splitter = RowSplitter::open(&mut reader, &source.path, rules)?;
     let encoding = reader.encoding();
-    let mut columns = Columns::new(headings, rules);
-    let mut rows = Rows::default();
+    let mut columns = Columns::new(&splitter, rules);
+    // The last rows are held back until it is known whether they are a footer.
+    let held_back = rules.text.skip_footer.unwrap_or(FOOTER_ROWS_MAX) + 1;
+    let (mut last, mut spare) = (VecDeque::new(), Line::default());
     while let Some((row, record)) = reader.next()? {
-        let text = row_text(record, encoding);
-        let outcome = match &text {
-            Ok(text) => columns.take(text, row, !rows.has_good() || !record.is_ended),
-            Err(error) => Err(format!("the row {}", error.reason)),
-        };
-        rows.count(row, is_undecodable(&text, record), outcome);
-        rows.is_ended = record.is_ended;
+        spare.set(
+            row,
+            record,
+            row_text(record, encoding).map_err(|e| e.reason),
+        );
+        last.push_back(std::mem::take(&mut spare));
+        if last.len() > held_back
+            && let Some(line) = last.pop_front()
+        {
+            columns.take(&line);
+            spare = line;
+        }
     }
     drop(reader);
-    let count = rows.all;
-    let notes = rows.judge(source, encoding)?;
+    let footer = footer(last.make_contiguous(), &splitter.headers, &rules.text);
+    let footer = last.split_off(last.len() - footer);
+    last.iter().for_each(|line| columns.take(line));
+    let (rows, columns) = columns.finish(source.answer.as_deref());
+    let scan = Scan::new(source, digest.hex(), rows.all, columns);
     Ok(Scan {
-        file: source.path.clone(),
-        content: digest.hex(),
-        bytes: source.bytes,
-        rows: count,
-        columns: match &source.answer {
-            Some(types) => columns.finish_as(types),
-            None => columns.finish(),
-        },
         spelling: rules.text.spelling,
-        notes,
+        notes: rows.judge(source, encoding)?,
+        decisions: describe_footer(&footer).into_iter().collect(),
+        excluded: splitter.excluded,
+        ..scan
     })
 }
 
-fn is_undecodable<T>(text: &Result<&str, T>, record: RawRecord<'_>) -> bool {
-    text.is_err() && record.too_long.is_none() && !record.is_unclosed
+/// A copy of a record.
+#[derive(Default)]
+struct Line {
+    row: u64,
+    text: String,
+    /// Why the record is not text.
+    error: Option<String>,
+    is_undecodable: bool,
+    is_ended: bool,
 }
 
-/// Columns, guessed at.
+impl Line {
+    fn set(&mut self, row: u64, record: RawRecord<'_>, text: Result<&str, String>) {
+        self.row = row;
+        self.is_ended = record.is_ended;
+        self.is_undecodable = text.is_err() && record.too_long.is_none() && !record.is_unclosed;
+        self.text.clear();
+        self.error = text.map(|text| self.text.push_str(text)).err();
+    }
+}
+
+/// How many of the last lines are a footer.
+fn footer(last: &[Line], headers: &[String], rules: &TextRules) -> usize {
+    match rules.skip_footer {
+        Some(rows) => return rows.min(last.len()),
+        None if !rules.detects => return 0,
+        None => {}
+    }
+    let readable = last.iter().rev().take_while(|line| line.error.is_none());
+    let mut rows: Vec<Vec<String>> = readable
+        .map(|line| {
+            let mut row = Vec::new();
+            fields::split(&line.text, &rules.dialect, &mut row);
+            row.into_iter().map(String::from).collect()
+        })
+        .collect();
+    let previous = (rows.len() > FOOTER_ROWS_MAX).then(|| rows.pop()).flatten();
+    rows.reverse();
+    footer_rows(headers, &rows, previous.as_deref())
+}
+
+fn describe_footer(footer: &VecDeque<Line>) -> Option<String> {
+    let start: String = footer.front()?.text.chars().take(40).collect();
+    let rows = match footer.len() {
+        1 => "the last row".to_owned(),
+        rows => format!("the last {rows} rows"),
+    };
+    Some(format!(
+        "skipped {rows}, a footer that starts `{start}` (--skip-footer)"
+    ))
+}
+
+/// The rows so far, and what their values look like.
 struct Columns<'a> {
-    rules: &'a ScanRules,
-    names: Vec<Name>,
+    splitter: &'a RowSplitter,
+    infers: bool,
+    rows: Rows,
     looks: Vec<ColumnObservations>,
-    look_rules: Vec<InferenceRules>,
+    /// `None`: the column is no longer looked at.
+    rules: Vec<Option<InferenceRules>>,
+    is_looking: bool,
+    /// In comma-delimited text, a number with a comma is quoted.
+    looks_at_quoted: bool,
 }
 
 impl<'a> Columns<'a> {
-    fn new(names: Vec<Name>, rules: &'a ScanRules) -> Self {
-        let look_rules = names.iter().map(|name| InferenceRules {
-            is_time: Some(name) == rules.time.as_ref(),
+    fn new(splitter: &'a RowSplitter, rules: &ScanRules) -> Self {
+        let look_rules = splitter.columns.iter().map(|column| InferenceRules {
+            is_time: Some(&column.name) == rules.time.as_ref(),
             spelling: rules.text.spelling,
         });
         Self {
-            rules,
-            looks: vec![ColumnObservations::default(); names.len()],
-            look_rules: look_rules.collect(),
-            names,
+            splitter,
+            infers: rules.infers,
+            rows: Rows::default(),
+            looks: vec![ColumnObservations::default(); splitter.columns.len()],
+            rules: look_rules.map(Some).collect(),
+            is_looking: true,
+            looks_at_quoted: rules.text.dialect.delimiter == Delimiter::default(),
         }
     }
 
-    /// Rows that are wrong as a whole say nothing about types. Where nothing is to be guessed, rows
-    /// are not even split, unless that `is_asked`.
-    fn take(&mut self, text: &str, row: u64, is_asked: bool) -> Result<(), String> {
-        if !self.rules.infers && !is_asked {
-            return Ok(());
+    fn take(&mut self, line: &Line) {
+        if line.row == SAMPLE_ROWS && !self.infers {
+            self.end_sample();
         }
-        let dialect = &self.rules.text.dialect;
-        let mut values: Vec<Cow<'_, str>> = Vec::with_capacity(self.names.len());
-        fields_of(text, dialect, self.names.len(), &mut values)?;
-        if !self.rules.infers {
-            return Ok(());
+        let has_comma = || match self.looks_at_quoted {
+            true => line.text.contains('"'),
+            false => line.text.contains(','),
+        };
+        let is_looking = self.is_looking || has_comma();
+        let outcome = match &line.error {
+            Some(reason) => Err(format!("the row {reason}")),
+            None if is_looking || !self.rows.has_good() || !line.is_ended => self.see(line),
+            None => Ok(()),
+        };
+        self.rows.count(line.row, line.is_undecodable, outcome);
+        self.rows.is_ended = line.is_ended;
+    }
+
+    /// From here on, only columns without a known notation and numbers are looked at.
+    fn end_sample(&mut self) {
+        use ColumnType::{Decimal, Float, Int};
+        self.is_looking = false;
+        for (rules, looks) in self.rules.iter_mut().zip(&self.looks) {
+            let found = looks.guess().map(|guess| guess.column_type);
+            let is_open = found.is_none() || looks.is_undecided();
+            self.is_looking |= is_open;
+            *rules =
+                rules.filter(|_| is_open || matches!(found, Some(Int | Decimal { .. } | Float)));
         }
-        for (position, value) in values.iter().enumerate() {
-            if !dialect.is_null(value) {
-                self.looks[position].see(value, row, self.look_rules[position]);
+    }
+
+    /// Rows that are wrong as a whole say nothing about types.
+    fn see(&mut self, line: &Line) -> Result<(), String> {
+        let fields = self.splitter.split(&line.text)?;
+        let columns = self.looks.iter_mut().zip(&self.rules);
+        for (value, (looks, rules)) in self.splitter.values(&fields).zip(columns) {
+            if let (Some(value), Some(rules)) = (value, rules) {
+                looks.see(value, line.row, *rules);
             }
         }
         Ok(())
     }
 
-    /// The columns where their types are known; `None`: the values of one say.
-    fn finish_as(self, types: &[Option<ColumnType>]) -> Vec<ScannedColumn> {
-        let mut columns = self.finish();
-        for (column, declared) in columns.iter_mut().zip(types) {
-            if let Some(declared) = declared {
-                column.guess = Some(Guess::declared(*declared));
-                (column.doubt, column.hint) = (None, None);
-            }
+    /// `types` are those that a database declares for each field; `None`: the values decide.
+    fn finish(self, types: Option<&[Option<ColumnType>]>) -> (Rows, Vec<ScannedColumn>) {
+        let mut columns = Vec::new();
+        let named = self.splitter.columns.iter().zip(self.splitter.positions());
+        for ((header, field), looks) in named.zip(self.looks) {
+            let column = ScannedColumn::guessed(header.clone(), None, looks);
+            columns.push(match types.and_then(|types| *types.get(field)?) {
+                Some(declared) => column.with_type(declared),
+                None => column,
+            });
         }
-        columns
-    }
-
-    fn finish(self) -> Vec<ScannedColumn> {
-        let columns = self.names.into_iter().zip(self.looks);
-        columns
-            .map(|(name, looks)| ScannedColumn::guessed(name, None, looks))
-            .collect()
+        (self.rows, columns)
     }
 }

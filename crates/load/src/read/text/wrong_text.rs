@@ -80,14 +80,6 @@ fn as_gb18030(bytes: &[u8]) -> Option<String> {
     Some(text.into_owned())
 }
 
-/// Whether all that is not ASCII comes in pairs as those of GB 2312, the common characters of
-/// GB18030. Much else is valid there by chance: `ül` of Latin-1 is a rare character.
-pub(crate) fn is_common_chinese(bytes: &[u8]) -> bool {
-    let is_half = |byte: &u8| (0xa1..=0xfe).contains(byte);
-    let mut runs = bytes.split(u8::is_ascii);
-    runs.all(|run| run.len().is_multiple_of(2) && run.iter().all(is_half))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -2,10 +2,7 @@
 
 use std::{fmt::Write, sync::Arc};
 
-use arrow::{
-    array::{BinaryArray, Int64Array, ListBuilder, StringBuilder},
-    datatypes::Field,
-};
+use arrow::array::{BinaryArray, Int64Array};
 use tagma_proto::pb::ingest::v1::DeadLetter;
 
 use super::bench::{Bench, gzip, write_parquet, zstd};
@@ -15,7 +12,7 @@ use crate::runner_tests::RunTagma;
 const NOISE: &[u8] = b"\x9b\x07\xe1\x00\x42\x1a\xf3\n\x88\x05\xd0,\x11\x7c\xee\n\x02\xb4";
 
 /// Name, bytes, and what the message says.
-const UNFIT: [(&str, &[u8], &str); 27] = [
+const UNFIT: [(&str, &[u8], &str); 20] = [
     ("empty.csv", b"", "is empty: it has no header row"),
     ("blank.csv", b"\n\r\n", "is empty: it has no header row"),
     (
@@ -24,34 +21,9 @@ const UNFIT: [(&str, &[u8], &str); 27] = [
         "has a header row but no data rows",
     ),
     (
-        "twice.csv",
-        b"id,A,a\nx,1,2\n",
-        "columns 2 and 3 are both named `a`",
-    ),
-    (
-        "name.csv",
-        b"id,a b\nx,1\n",
-        "header of column 2: `a b` is not a valid name",
-    ),
-    (
         "other.csv",
         b"id a\nx 1\n",
-        "at most 128 bytes, and do not start with a digit; check --delimiter",
-    ),
-    (
-        "none.csv",
-        b"id,,a\nx,1,2\n",
-        "header of column 2: `` is not a valid name",
-    ),
-    (
-        "names.csv",
-        b"id,Order No.,2026\nx,1,2\n",
-        "to rename the columns, use --columns id,order_no,column_3",
-    ),
-    (
-        "chinese.csv",
-        b"id,\xca\xd6\xbb\xfa\nx,1\n",
-        "byte 4 is 0xca; decoded as gb18030 it reads `id,\u{624b}\u{673a}`; check --encoding",
+        "no column `id`, which is required by --id id; its columns are id_a",
     ),
     (
         "binary.csv",
@@ -93,40 +65,45 @@ const UNFIT: [(&str, &[u8], &str); 27] = [
         "is compressed with xz: only gzip and zstd are supported",
     ),
     (
-        "wide.csv",
-        b"i\0d\0\n\0",
-        "the header row contains NUL bytes, which suggests UTF-16",
-    ),
-    (
         "semicolons.csv",
         b"id,a\nx;1\ny;2\n",
         "no row can be read: the row has 1 fields, expected 2 (row 1)",
+    ),
+    ("empty.json", b"[]", "is an empty JSON array"),
+    (
+        "cut.json",
+        b"[{\"id\":1},{\"id\"",
+        "is not closed, so the file may be truncated",
+    ),
+    (
+        "arrays.json",
+        b"[[1,2],[3,4]]",
+        "no row can be read: the row is not a JSON object",
+    ),
+    (
+        "clash.ndjson",
+        b"{\"id\":1,\"a_b\":1,\"a\":{\"b\":2}}\n",
+        "key `a.b` in row 1 maps to column `a_b`, as does key `a_b`",
+    ),
+];
+
+/// Likewise, for files that only detection makes readable.
+const UNDETECTED: [(&str, &[u8], &str); 3] = [
+    (
+        "chinese.csv",
+        b"id,\xca\xd6\xbb\xfa\nx,1\n",
+        "byte 4 is 0xca; decoded as gb18030 it reads `id,\u{624b}\u{673a}`; check --encoding",
+    ),
+    (
+        "wide.csv",
+        b"i\0d\0\n\0",
+        "the header row contains NUL bytes, which suggests UTF-16",
     ),
     (
         "gbk.csv",
         b"id,a\nx,\xc9\xcf\ny,\xba\xa3\nz,1\n",
         "2 of 3 rows cannot be decoded, first at row 1: the row is not valid UTF-8: byte 3 is \
          0xc9; if all or part of the file uses another encoding, set --encoding, e.g. gb18030",
-    ),
-    (
-        "list.ndjson",
-        b"[{\"id\":1}]",
-        "is a JSON array: convert it to one object per line",
-    ),
-    (
-        "pretty.json",
-        b"{\n  \"id\": 1\n}\n",
-        "no row can be read: the row is not a JSON object: EOF while parsing an object",
-    ),
-    (
-        "lists.ndjson",
-        b"{\"id\":1}\n{\"id\":2,\"a\":{\"b\":[1]}}\n",
-        "key `a.b` in row 2 contains arrays, which cannot be stored in a table column",
-    ),
-    (
-        "clash.ndjson",
-        b"{\"id\":1,\"a_b\":1,\"a\":{\"b\":2}}\n",
-        "key `a.b` in row 1 maps to column `a_b`, as does key `a_b`",
     ),
 ];
 
@@ -136,6 +113,10 @@ async fn each_unfit_file_has_its_own_message() {
     for (name, bytes, expected) in UNFIT {
         let file = bench.file(name, bytes);
         bench.refused(&[&file], expected).await;
+    }
+    for (name, bytes, expected) in UNDETECTED {
+        let file = bench.file(name, bytes);
+        bench.refused(&[&file, "--no-detect"], expected).await;
     }
     let pattern = bench.folder.path().join("*.nothing");
     let pattern = pattern.to_str().expect("UTF-8");
@@ -248,7 +229,7 @@ async fn wrong_rows_are_rejected_with_number_reason_and_original() {
         b"i,1,2026-01-31,\"1.50",
     ];
     let bad = bench.file("bad.csv", rows.join(&b'\n'));
-    let (code, rest) = bench.load(&[&bad]).await;
+    let (code, rest) = bench.load(&[&bad, "--no-detect"]).await;
     assert_eq!(code, 0);
     assert!(rest.contains("2 rows, 7 rejected"), "{rest}");
     let loads = bench
@@ -274,31 +255,16 @@ async fn wrong_rows_are_rejected_with_number_reason_and_original() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nested_and_unknown_parquet_columns_are_refused_by_name() {
+async fn a_parquet_column_that_cannot_be_stored_is_rejected_by_name() {
     let bench = Bench::new().await;
     let path = bench.folder.path().join("a.parquet");
     let file = path.to_str().expect("UTF-8");
-    let mut lists = ListBuilder::new(StringBuilder::new()).with_field(Field::new_list_field(
-        arrow::datatypes::DataType::Utf8,
-        true,
-    ));
-    lists.append_value([Some("a")]);
-    write_parquet(&path, "phones", Arc::new(lists.finish()));
-    bench
-        .refused(&[file], "column `phones` is nested (List")
-        .await;
-    write_parquet(&path, "blob", Arc::new(BinaryArray::from(vec![&b"a"[..]])));
-    bench
-        .refused(&[file], "column `blob` has unsupported type Binary")
-        .await;
-    write_parquet(&path, "a b", Arc::new(Int64Array::from(vec![1])));
-    bench
-        .refused(&[file], "header of column 2: `a b` is not a valid name")
-        .await;
-    write_parquet(&path, "a", Arc::new(Int64Array::from(vec![0_i64; 0])));
-    bench
-        .refused(&[file], "has a header row but no data rows")
-        .await;
+    let blobs = BinaryArray::from(vec![&b"\xff"[..]]);
+    write_parquet(&path, "blob", Arc::new(blobs));
+    let expected = "is not UTF-8 text: omit it with --exclude blob";
+    bench.refused(&[file], expected).await;
+    bench.loaded(&[file, "--exclude", "blob"]).await;
+    assert_eq!(bench.rows(file), ["1"]);
 }
 
 /// A line beyond the limit is set aside; the rows around it are kept.

@@ -313,7 +313,10 @@ async fn parquet_values_become_the_tables_and_wrong_ones_are_dead_letters() {
             Arc::new(Int32Array::from(vec![Some(7), None, Some(9)])),
         ),
         ("big", Arc::new(UInt64Array::from(vec![1, u64::MAX, 3]))),
-        ("x", Arc::new(Float64Array::from(vec![0.5, 1.5, f64::NAN]))),
+        (
+            "x",
+            Arc::new(Float64Array::from(vec![0.5, 1.5, f64::INFINITY])),
+        ),
         ("money", Arc::new(money)),
         (
             "at",
@@ -341,7 +344,7 @@ async fn parquet_values_become_the_tables_and_wrong_ones_are_dead_letters() {
         .collect();
     let expected = [
         "column `big`: the value is out of range",
-        "column `x`: `NaN` is not finite",
+        "column `x`: `inf` is not finite",
     ];
     assert_eq!(reasons, expected);
     let original = concat!(

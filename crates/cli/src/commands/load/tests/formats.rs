@@ -160,7 +160,7 @@ async fn what_can_be_read_in_two_ways_is_read_as_flags_say() {
     let text = "id,m,day\nx,\"1,234.50\",31/01/2026\n";
     let bench = Bench::new().await;
     let file = bench.file("a.csv", text);
-    let rest = bench.loaded(&[&file]).await;
+    let rest = bench.loaded(&[&file, "--no-detect"]).await;
     assert_eq!(bench.columns(), ["m text", "day text"]);
     for said in [
         "column `m` is inferred as text: `1,234.50` in row 1 can be parsed with --thousands ,",
@@ -328,7 +328,7 @@ async fn json_objects_become_rows_and_wrong_ones_dead_letters() {
     let text = lines.join("\n").replace("\"ID\"", "\"id\"");
     let file = bench.file("a.ndjson", text);
     let rest = bench.loaded(&[&file, "--time", "at"]).await;
-    assert!(rest.contains("4 rows, 4 rejected"), "{rest}");
+    assert!(rest.contains("5 rows, 3 rejected"), "{rest}");
     let columns = [
         "at timestamp",
         "n int",
@@ -347,6 +347,7 @@ async fn json_objects_become_rows_and_wrong_ones_dead_letters() {
         "123|2026-01-31T08:00:00Z|1|12345678901234567890|true|~|~|~|~",
         "x|~|2|~|~|~|~|~|~",
         "y|~|~|~|~|上海|31.23|12|~",
+        "z|~|~|~|~|~|~|~|[]",
         "z|~|~|~|~|~|~|~|a",
     ];
     assert_eq!(bench.rows(&file), rows);
@@ -357,7 +358,6 @@ async fn json_objects_become_rows_and_wrong_ones_dead_letters() {
             "6: the row is not a JSON object: EOF while parsing an object at character 9: {}",
             lines[5]
         ),
-        format!("7: key `tags` contains an array: {}", lines[7]),
     ];
     assert_eq!(bench.letters(&file), letters);
 }

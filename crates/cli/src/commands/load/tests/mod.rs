@@ -4,5 +4,7 @@ mod bad_input;
 mod bench;
 mod chunks;
 mod clears;
+mod detection;
 mod formats;
+mod mapping;
 mod several_files;

@@ -1,0 +1,100 @@
+//! Keeps a file from being loaded twice when it is read differently than before.
+//!
+//! A load is identified by its content and its mapping. Detection can change both, compared with a
+//! version that had no detection or a command that used flags. So earlier loads are also looked up
+//! by content alone.
+
+use std::path::Path;
+
+use tagma_client::{Connection, Failure, thousands};
+use tagma_core::schema::{ColumnType, Name, TableSchema};
+use tagma_proto::pb::ingest::v1::{ListLoadsRequest, Load};
+
+use crate::{
+    read::{
+        partition::partition_path,
+        scan::{Scan, ScannedColumn},
+    },
+    table::plan,
+};
+
+/// The loads of a table that have rows and have the content of one of the files.
+pub(super) struct EarlierLoads(Vec<Load>);
+
+impl EarlierLoads {
+    /// # Errors
+    /// As for every call.
+    pub(super) async fn of(
+        connection: &Connection,
+        table: &Name,
+        scans: &[&Scan],
+    ) -> Result<Self, Failure> {
+        let contents = scans
+            .iter()
+            .flat_map(|scan| [&scan.content].into_iter().chain(&scan.released));
+        let request = ListLoadsRequest {
+            contents: contents.cloned().collect(),
+        };
+        let mut loads = connection.list_loads(request).await?.loads;
+        loads.retain(|load| {
+            load.table == table.as_str() && load.undone_log_index == 0 && load.rows > 0
+        });
+        Ok(Self(loads))
+    }
+
+    /// A load of the same file that was read in another way. `None` if there is also a load with
+    /// this `mapping`, which then resumes or is already complete.
+    pub(super) fn other_reading(&self, scan: &Scan, mapping: &str) -> Option<&Load> {
+        let is_same = |load: &Load| load.content == scan.content && load.mapping == mapping;
+        let is_same_file = |load: &&Load| {
+            let has_content =
+                load.content == scan.content || Some(&load.content) == scan.released.as_ref();
+            // The same file has no partition if it is named from within its directory.
+            let partition = partition_path(Path::new(&load.file));
+            let is_unknown = partition.is_empty() || scan.partition.is_empty();
+            has_content && (is_unknown || partition == scan.partition)
+        };
+        let found = self.0.iter().find(is_same_file);
+        found.filter(|_| !self.0.iter().any(is_same))
+    }
+}
+
+/// Whether detection has no say in how a file is read. Only then does another mapping show that
+/// the user wants another load, and not that a flag or a version has changed.
+pub(super) fn is_plain(scan: &Scan, table: &TableSchema, earlier: Option<&Load>) -> bool {
+    let types = plan::column_types(table);
+    let flags = scan.spelling;
+    let has_nulls = scan
+        .rules
+        .text
+        .dialect
+        .nulls
+        .iter()
+        .any(|null| !null.is_empty());
+    let depends_on_notation = |column: &ScannedColumn| match types.get(&column.name) {
+        None | Some(ColumnType::Text) => false,
+        Some(_) if has_nulls || column.has_null_markers => true,
+        Some(ColumnType::Date | ColumnType::Timestamp) => flags.date_order.is_some(),
+        Some(_) => flags.decimal_comma || flags.thousands.is_some(),
+    };
+    let was_partition = |load: &Load| !partition_path(Path::new(&load.file)).is_empty();
+    !(scan.is_overridden
+        || scan.released.is_some()
+        || table.add_columns
+        || !scan.partition.is_empty()
+        || earlier.is_some_and(was_partition)
+        || scan.columns.iter().any(depends_on_notation))
+        && plan::decisions(scan, table).is_empty()
+}
+
+/// What to do about an earlier load that was read in another way.
+pub(super) fn advice(load: &Load) -> String {
+    let state = if load.finished { "" } else { "partly " };
+    format!(
+        "its content was {state}loaded as load {0} ({1} rows from `{2}`), with other options or by \
+         an earlier version. To replace those rows, run `tagma load undo {0}`",
+        load.producer,
+        thousands(load.rows),
+        load.file,
+    )
+}

@@ -1,0 +1,65 @@
+//! Exported files, from the command line to the answers of a real server.
+
+use std::fs;
+
+use anyhow::Result;
+use serde_json::{Value, json};
+use tagma_tests::harness::Server;
+
+/// Writes a file and loads it into `table`: the load's report.
+fn load(server: &Server, table: &str, text: &str, flags: &[&str]) -> Result<Value> {
+    let path = server.folder().join(format!("{table}.csv"));
+    fs::write(&path, text)?;
+    let path = path.to_string_lossy();
+    let command = ["load", &path, "--table", table, "--id", "user", "--create"];
+    let answer = server.client().ask(&[&command[..], flags].concat())?;
+    Ok(answer["loads"][0].clone())
+}
+
+fn rows(server: &Server, sql: &str) -> Result<Value> {
+    Ok(server.client().ask(&["sql", sql])?["rows"].clone())
+}
+
+#[test]
+fn a_payment_statement_loads_once_and_without_its_totals() -> Result<()> {
+    let server = Server::start()?;
+    let statement = "交易时间,user,商品 名称,金额(元)\n\
+                     `2026-03-01 10:00:00,`u1,`面膜,`99.00\n\
+                     `2026-03-02 11:00:00,`u2,`面膜,`N/A\n\
+                     总交易单数,总金额\n`2,`99.00\n";
+    let flags = ["--time", "交易时间"];
+    let report = load(&server, "bill", statement, &flags)?;
+    assert_eq!(report["rows"], 2, "{report}");
+    assert_eq!(report["rejected"], 0, "{report}");
+    assert_eq!(report["null_markers"], json!({"金额_元": 1}));
+    let sql = "SELECT count(*) AS n FROM bill WHERE 商品_名称 = '面膜' AND 金额_元 = 99";
+    assert_eq!(rows(&server, sql)?, json!([{"n": 1}]));
+
+    let other_flags = ["--null-value", "N/A", "--skip-footer", "2"];
+    let again = load(&server, "bill", statement, &other_flags)?;
+    let advice = again["advice"].as_str().unwrap_or_default();
+    assert!(advice.contains("tagma load undo"), "{again}");
+    let all = rows(&server, "SELECT count(*) AS n FROM bill")?;
+    assert_eq!(all, json!([{"n": 2}]));
+
+    // A table without columns of its own.
+    load(&server, "members", "user\nu1\nu3\n", &[])?;
+    assert_eq!(server.client().count("TRUE")?, 3);
+    Ok(())
+}
+
+#[test]
+fn a_table_that_adds_columns_takes_those_of_later_files() -> Result<()> {
+    let server = Server::start()?;
+    load(
+        &server,
+        "events",
+        "user,n,page_depth\nu1,1,\n",
+        &["--add-columns"],
+    )?;
+    load(&server, "events", "user,Page Depth\nu2,3\n", &[])?;
+    let sql = "SELECT n, page_depth FROM events ORDER BY n";
+    let expected = json!([{"n": 1, "page_depth": null}, {"n": null, "page_depth": 3}]);
+    assert_eq!(rows(&server, sql)?, expected);
+    Ok(())
+}
