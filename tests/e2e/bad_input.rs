@@ -146,7 +146,7 @@ fn letters(server: &Server) -> Result<()> {
         broken\n";
     let path = write(server, "nobody.csv", nobody)?;
     let client = server.client();
-    client.ask(&["load", &path, "--table", "orders"])?;
+    client.load_even_if_rejected(&["load", &path, "--table", "orders"])?;
     let listed = client.ask(&["dead-letter", "list", "--table", "Orders"])?;
     let letters = listed["letters"].as_array().context("no letters")?;
     let told: Vec<(&str, u64)> = letters

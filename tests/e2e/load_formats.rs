@@ -191,8 +191,8 @@ fn mixed(server: &Server) -> Result<()> {
     );
     assert_eq!(answer["failed"][0]["file"], "mixed/b.csv", "{answer}");
     let said = String::from_utf8_lossy(&output.stderr);
-    let expected = "1 of 3 files were not loaded; first error: `mixed/b.csv`: columns 2 and 3 \
-        are both named `n` (names are case-insensitive)";
+    let expected = "1 of 3 files were not loaded; first error: `mixed/b.csv` has a column `n_2` \
+        that is not in table `members`";
     assert!(said.contains(expected), "{said}");
     Ok(())
 }

@@ -108,6 +108,8 @@ fn sql_that_takes_too_much_is_stopped_and_leaves_nothing() -> Result<()> {
         };
         ensure!(refused.message.contains(says), "{text}: {refused:?}");
     }
+    // A stopped query releases its memory a little later, and the tags need it.
+    nothing_is_left(&server, endless.len()).context("before the tags")?;
     for tag in ENDLESS {
         let refused = client.refused(&["tag", "run", tag])?;
         ensure!(refused.kind == "exhausted", "{tag}: {refused:?}");

@@ -50,6 +50,8 @@ pub(crate) fn schema(world: &World, name: &Name) -> Option<TableSchema> {
         keep_ids: false,
         patterns: Vec::new(),
         sensitivity: Vec::new(),
+        display_names: Default::default(),
+        add_columns: false,
         key: table.key.clone(),
         version: table.version.clone(),
     })

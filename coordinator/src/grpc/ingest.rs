@@ -15,8 +15,8 @@ use tagma_proto::{
         Ack, AwaitMergesRequest, AwaitMergesResponse, CloseLoadRequest, CloseLoadResponse,
         ListLoadsRequest, ListLoadsResponse, ListProducersRequest, ListProducersResponse, Load,
         OpenLoadRequest, OpenLoadResponse, OpenProducerRequest, OpenProducerResponse, Producer,
-        Row, StreamRequest, StreamResponse, UndoLoadRequest, UndoLoadResponse, WriteRequest,
-        WriteResponse, ingest_service_client::IngestServiceClient,
+        QuarantineReport, QuarantinedValue, Row, StreamRequest, StreamResponse, UndoLoadRequest,
+        UndoLoadResponse, WriteRequest, WriteResponse, ingest_service_client::IngestServiceClient,
         ingest_service_server::IngestService, stream_request::Message as Sent,
         stream_response::Message as Answer, value::Kind,
     },
@@ -41,6 +41,7 @@ const LOCAL_FSYNC: &str = "local_fsync";
 pub(super) struct Ingest {
     service: service::IngestService,
     quality: PerCaller<service::QualityService>,
+    identity: PerCaller<service::IdentityService>,
     forwarder: Forwarder,
     writers: FirstRequests,
 }
@@ -49,11 +50,13 @@ impl Ingest {
     pub(super) fn new(
         service: service::IngestService,
         quality: PerCaller<service::QualityService>,
+        identity: PerCaller<service::IdentityService>,
         forwarder: Forwarder,
     ) -> Self {
         Self {
             service,
             quality,
+            identity,
             forwarder,
             writers: FirstRequests::default(),
         }
@@ -115,6 +118,7 @@ impl Ingest {
 
     async fn await_merges_here(
         &self,
+        identity: &service::IdentityService,
         request: AwaitMergesRequest,
     ) -> Result<AwaitMergesResponse, Status> {
         let through = LogIndex(request.log_index);
@@ -123,9 +127,25 @@ impl Ingest {
             MergeProgress::Done(index) => (index.0, 0),
             MergeProgress::Pending(pending) => (0, pending),
         };
+        let producers = if pending == 0 {
+            request.report_producers.as_slice()
+        } else {
+            &[]
+        };
+        let report = identity.quarantined_by(producers).await.map_err(status)?;
+        let values = report.examples.into_iter().map(|one| QuarantinedValue {
+            identifier_type: one.identifier_type,
+            value: one.value,
+            stronger_type: one.stronger_type,
+        });
         Ok(AwaitMergesResponse {
             settled_log_index,
             pending,
+            quarantined: (report.count > 0).then(|| QuarantineReport {
+                count: report.count,
+                unsplit: report.unsplit,
+                values: values.collect(),
+            }),
         })
     }
 
@@ -261,7 +281,8 @@ impl IngestService for Ingest {
         &self,
         request: Request<AwaitMergesRequest>,
     ) -> Result<Response<AwaitMergesResponse>, Status> {
-        let here = |request| self.await_merges_here(request);
+        let identity = self.identity.of(&request)?;
+        let here = |request| self.await_merges_here(&identity, request);
         let there = |leader, request: Request<AwaitMergesRequest>| async move {
             client(leader).await_merges(request).await
         };
@@ -270,9 +291,10 @@ impl IngestService for Ingest {
 
     async fn list_loads(
         &self,
-        _request: Request<ListLoadsRequest>,
+        request: Request<ListLoadsRequest>,
     ) -> Result<Response<ListLoadsResponse>, Status> {
-        let loads = self.service.list_loads().map_err(status)?;
+        let contents = request.into_inner().contents.into_iter().collect();
+        let loads = self.service.list_loads(&contents).map_err(status)?;
         let loads = loads.into_iter().map(load).collect();
         Ok(Response::new(ListLoadsResponse { loads }))
     }
@@ -305,6 +327,8 @@ fn load(load: service::Load) -> Load {
         file_bytes: load.bytes,
         settled_log_index: load.settled.0,
         undone_log_index: load.undone.0,
+        content: load.content,
+        mapping: load.mapping,
     }
 }
 

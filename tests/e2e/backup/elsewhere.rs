@@ -117,7 +117,7 @@ fn live(client: &Client, folder: &Path) -> Result<()> {
 fn load_row(client: &Client, folder: &Path, name: &str, row: &str) -> Result<Value> {
     let path = folder.join(format!("{name}.csv"));
     fs::write(&path, format!("email,phone,paid_at,amount,city\n{row}\n"))?;
-    client.ask(&["load", &path.to_string_lossy(), "--table", "orders"])
+    client.load_even_if_rejected(&["load", &path.to_string_lossy(), "--table", "orders"])
 }
 
 /// A cluster of three coordinators and three workers, of the backup at `index`.

@@ -12,7 +12,7 @@ fn letters_are_there_for_as_long_as_they_are_kept() -> Result<()> {
     apply(&server, NARROW)?;
     let client = server.client();
     let file = write(&server, "a.csv", "phone,amount\np1,1\np2,2.5\n")?;
-    let loaded = client.ask(&["load", &file, "--table", "orders"])?;
+    let loaded = client.load_even_if_rejected(&["load", &file, "--table", "orders"])?;
     let index = loaded["loads"][0]["index"].to_string();
     ensure!(letters(client, &["--at", &index])?.len() == 1);
     wait_until("the letter has expired", || {

@@ -15,7 +15,7 @@ fn rows_that_could_not_be_read_are_mended_as_they_came() -> Result<()> {
     let long = "7".repeat(9 << 20);
     let rows = format!("phone,amount\np1,10\np2,a lot\np3,1,2\np4,{long}\np5");
     let file = write(&server, "a.csv", &rows)?;
-    client.ask(&["load", &file, "--table", "orders"])?;
+    client.load_even_if_rejected(&["load", &file, "--table", "orders"])?;
     ensure!(client.count("TRUE")? == 1);
 
     let out = server.folder().join("rest.csv");

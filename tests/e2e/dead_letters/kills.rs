@@ -32,7 +32,9 @@ fn each_letter_is_a_row_once_whenever_the_server_is_killed() -> Result<()> {
         // Where no row fits, a file is refused: one that does.
         let text = format!("phone,amount\nq{number},1\n{}", rows.collect::<String>());
         let file = write(&server, &format!("{number}.csv"), &text)?;
-        server.client().ask(&["load", &file, "--table", "orders"])?;
+        server
+            .client()
+            .load_even_if_rejected(&["load", &file, "--table", "orders"])?;
         files.push(file);
     }
     apply(&server, WIDE)?;

@@ -28,7 +28,7 @@ fn letters_go_to_their_table_once_it_takes_them() -> Result<()> {
     let client = server.client().clone();
     let rows = "phone,amount\np1,10\np2,2.50\np3,a lot\n,5\np4,1,2\np5,\n";
     let file = write(&server, "a.csv", rows)?;
-    client.ask(&["load", &file, "--table", "orders"])?;
+    client.load_even_if_rejected(&["load", &file, "--table", "orders"])?;
     let before = reasons(&client)?;
     ensure!(before.len() == 4, "{before:?}");
     ensure!(replay(&client, &[])? == (0.into(), 4.into()));
@@ -78,7 +78,7 @@ fn a_chinese_row_of_another_encoding_is_replayed_and_no_other_is_guessed_at() ->
     fs::write(&file, rows)?;
     let table = "table: cities\nkind: events\nidentifiers: {phone: phone}\ncolumns: {city: text}";
     apply(&server, &format!("identifier: phone\n---\n{table}\n"))?;
-    client.ask(&["load", &file.to_string_lossy(), "--table", "cities"])?;
+    client.load_even_if_rejected(&["load", &file.to_string_lossy(), "--table", "cities"])?;
     ensure!(client.count("TRUE")? == 5);
     ensure!(replay(client, &[])? == (1.into(), 1.into()));
     ensure!(client.count("EXISTS (SELECT 1 FROM cities WHERE city = '上海')")? == 1);
@@ -116,7 +116,7 @@ fn a_row_keeps_its_place_in_the_order_of_arrival() -> Result<()> {
         ("second.csv", "phone,level\np1,2\n"),
     ] {
         let file = write(&server, name, rows)?;
-        client.ask(&["load", &file, "--table", "members"])?;
+        client.load_even_if_rejected(&["load", &file, "--table", "members"])?;
     }
     apply(&server, WIDE)?;
     ensure!(replay(client, &[])? == (2.into(), 0.into()));

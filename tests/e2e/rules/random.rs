@@ -77,7 +77,7 @@ fn live(shards: u16, seed: u64) -> Result<()> {
 fn load(client: &Client, folder: &Path, number: usize, file: &File) -> Result<()> {
     let path = folder.join(format!("{number}.csv"));
     fs::write(&path, &file.text)?;
-    client.ask(&["load", &path.to_string_lossy(), "--table", file.table])?;
+    client.load_even_if_rejected(&["load", &path.to_string_lossy(), "--table", file.table])?;
     Ok(())
 }
 

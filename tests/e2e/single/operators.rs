@@ -36,7 +36,8 @@ impl World {
     fn load(&mut self, rows: &[&str]) -> Result<Value> {
         let text = format!("phone,card,amount\n{}\n", rows.join("\n"));
         let path = self.file("csv", &text)?;
-        self.client().ask(&["load", &path, "--table", "orders"])
+        self.client()
+            .load_even_if_rejected(&["load", &path, "--table", "orders"])
     }
 
     fn file(&mut self, extension: &str, text: &str) -> Result<String> {

@@ -215,6 +215,8 @@ impl Site<'_> {
             table.name,
             "--null-value",
             csv::NULL,
+            // Spaces around the generated texts are part of them.
+            "--no-detect",
         ];
         let answer = self.client.ask(&arguments)?;
         let report = &answer["loads"][0];

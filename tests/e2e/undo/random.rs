@@ -84,7 +84,7 @@ fn load(client: &Client, folder: &Path, number: usize, file: &File) -> Result<u6
     let path = folder.join(format!("{number}.csv"));
     fs::write(&path, &file.text)?;
     let path = path.to_string_lossy();
-    let loaded = client.ask(&["load", &path, "--table", file.table])?;
+    let loaded = client.load_even_if_rejected(&["load", &path, "--table", file.table])?;
     ensure!(loaded["loads"][0]["already_loaded"] == false, "{loaded}");
     let listed = client.ask(&["load", "list"])?;
     listed["loads"][0]["id"].as_u64().context("no ID")

@@ -62,6 +62,22 @@ impl Client {
         answer(arguments, &output)
     }
 
+    /// As [`Client::ask`], for a load in which every row of a file may be rejected.
+    ///
+    /// # Errors
+    /// No report, or an exit code other than 1 for such a file and 0 otherwise.
+    pub fn load_even_if_rejected(&self, arguments: &[&str]) -> Result<Value> {
+        let output = self.spawn(arguments)?.wait_with_output()?;
+        let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
+        let mut loads = report["loads"].as_array().into_iter().flatten();
+        if !loads.any(|load| load["rows"] == 0 && load["rejected"] != 0) {
+            return answer(arguments, &output);
+        }
+        let status = output.status;
+        ensure!(status.code() == Some(1), "tagma {arguments:?}: {status}");
+        Ok(report)
+    }
+
     /// What a command says that has to fail.
     ///
     /// # Errors

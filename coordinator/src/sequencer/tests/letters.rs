@@ -83,7 +83,7 @@ async fn a_letter_is_read_as_the_table_says_now() {
         ("old", r#"{"phone":"4","shop":"x"}"#),
         ("old", r#"{"phone":"5","amount":[1]}"#),
         ("old", r#"{"amount":1}"#),
-        ("old", r#"{"phone":"6","$note":{"a": [1]}}"#),
+        ("old", r#"{"phone":"6","NOTE":{"a": [1]}}"#),
     ];
     let write = prepare(&desk, open(&desk).await, &letters);
     assert_eq!(write.source_rows, [0, 1, 6]);

@@ -78,6 +78,7 @@ impl ChangePeople {
     fn level(&self) -> u32 {
         match self.operation {
             Some(PeopleOperation::Unbind { .. }) => UNBIND_LEVEL,
+            Some(PeopleOperation::DeleteTable(_) | PeopleOperation::DropTable(_)) => 2,
             _ => 0,
         }
     }
@@ -92,6 +93,22 @@ impl ApplyDocuments {
             .iter()
             .any(|table| !table.sensitivity.is_empty())
         {
+            return 2;
+        }
+        if self.identifiers.iter().any(|declared| declared.level() > 1) {
+            return 2;
+        }
+        let rules = self.tags.iter().flat_map(|tag| &tag.rules);
+        let mut exprs = rules
+            .map(|rule| &rule.expr)
+            .chain(self.segments.iter().map(|segment| &segment.expr))
+            .chain(self.templates.iter().map(|template| &template.expr));
+        // Older versions cannot decode these functions.
+        if exprs.any(|expr| expr.uses_calendar_fields()) {
+            return 2;
+        }
+        let mut tables = self.tables.iter();
+        if tables.any(|table| table.add_columns || !table.display_names.is_empty()) {
             return 2;
         }
         let has_patterns = self.tables.iter().any(|table| !table.patterns.is_empty());
