@@ -19,6 +19,8 @@ pub(crate) struct Totals {
     pub(crate) ignored_names: Vec<String>,
     /// The `skipped: …` lines that tests printed.
     pub(crate) skipped_lines: Vec<String>,
+    /// What failing tests printed. Repeated at the end, where a truncated CI log still shows it.
+    pub(crate) failure_lines: Vec<String>,
 }
 
 impl Totals {
@@ -29,6 +31,7 @@ impl Totals {
         self.ignored += other.ignored;
         self.ignored_names.extend(other.ignored_names);
         self.skipped_lines.extend(other.skipped_lines);
+        self.failure_lines.extend(other.failure_lines);
     }
 }
 
@@ -82,6 +85,9 @@ impl Watcher {
             "successes:" => self.section = Section::Successes,
             "failures:" => self.section = Section::Failures,
             _ => self.take_count(line),
+        }
+        if self.section == Section::Failures {
+            self.totals.failure_lines.push(line.to_owned());
         }
         self.section != Section::Successes
     }
@@ -206,5 +212,6 @@ test result: FAILED. 4 passed; 1 failed; 0 ignored; 0 measured; 0 filtered out; 
             .filter(|line| watcher.take(line))
             .collect();
         assert_eq!(shown, ["failures:", "---- x stdout ----", "left: 1"]);
+        assert_eq!(watcher.totals().failure_lines, shown);
     }
 }

@@ -68,6 +68,7 @@ pub(crate) fn run(workspace: &Workspace, suites: &[Suite], filters: &[String]) -
     if outcome.failures.is_empty() {
         return Ok(outcome.totals);
     }
+    println!("{}", outcome.totals.failure_lines.join("\n"));
     println!("{}", outcome.totals);
     let failures: Vec<String> = outcome.failures.iter().map(ToString::to_string).collect();
     bail!("{}", failures.join("\n"))
