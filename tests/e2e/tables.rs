@@ -130,9 +130,9 @@ fn a_deletion_finishes_after_a_crash() -> Result<()> {
 }
 
 /// Streams one good row and one without an identifier to `visits`.
-async fn stream_visits(endpoint: String) -> Result<ingest::WriteResponse> {
+async fn stream_visits(endpoint: String, name: &str) -> Result<ingest::WriteResponse> {
     let mut client = IngestServiceClient::connect(endpoint).await?;
-    let name = "backend".to_owned();
+    let name = name.to_owned();
     let opened = client.open_producer(ingest::OpenProducerRequest { name });
     let opened = opened.await?.into_inner();
     let row = |column: &str| {
@@ -162,17 +162,52 @@ fn streamed_rows_are_deleted_with_their_table() -> Result<()> {
     run(&server, "apply -f @visits.yaml")?;
     let runtime = tokio::runtime::Runtime::new()?;
     let endpoint = server.client().endpoint();
-    let written = runtime.block_on(stream_visits(endpoint.to_owned()))?;
+    let written = runtime.block_on(stream_visits(endpoint.to_owned(), "backend"))?;
     assert_eq!((written.rows, written.rejected), (1, 1));
     let deleted = run(&server, "table delete visits")?;
     assert_eq!(deleted["people_removed"], 1, "{deleted}");
     assert_eq!(deleted["identifier_types"], json!([]));
-    let late = runtime.block_on(stream_visits(endpoint.to_owned()));
+    let late = runtime.block_on(stream_visits(endpoint.to_owned(), "backend"));
     assert!(late.is_err(), "{late:?}");
     run(&server, "apply -f @visits.yaml")?;
     assert_eq!(people(&server, "visits")?, 0);
     assert_eq!(server.client().count("TRUE")?, 0);
     assert_eq!(run(&server, "dead-letter list")?["letters"], json!([]));
+    // A Kafka stream's offsets belong to the deleted table.
+    let stale = runtime.block_on(stream_visits(endpoint.to_owned(), "kafka/k/t/0/visits"));
+    let stale = format!("{:#}", stale.err().context("a stale stream wrote rows")?);
+    assert!(stale.contains("created again"), "{stale}");
+    runtime.block_on(stream_visits(endpoint.to_owned(), "backend"))?;
+    assert_eq!(people(&server, "visits")?, 1);
+    Ok(())
+}
+
+#[test]
+fn an_added_column_changes_no_tag_and_loads_no_file_twice() -> Result<()> {
+    let server = Server::start()?;
+    write(&server, "e.csv", "who,amount\na,9\n")?;
+    write(&server, "p.csv", "who,page,extra\na,home,\n")?;
+    run(&server, "load @e.csv --table e --id who --create")?;
+    run(
+        &server,
+        "load @p.csv --table p --id who --create --add-columns",
+    )?;
+    let tag = "tag: n\nkind: int\nsql: SELECT oneid, count(*) AS value FROM e WHERE EXISTS \
+               (SELECT 1 FROM p WHERE p.oneid = e.oneid AND amount > 5) GROUP BY oneid\n";
+    write(&server, "tag.yaml", tag)?;
+    run(&server, "apply -f @tag.yaml")?;
+    write(&server, "amount.csv", "who,amount\nb,1\n")?;
+    let message = rejected(&server, "load @amount.csv --table p")?;
+    assert!(message.contains("`amount` in tag `n`"), "{message}");
+
+    write(&server, "extra.csv", "who,extra\nb,1\n")?;
+    run(&server, "load @extra.csv --table p")?;
+    let fixed = "table: p\nkind: events\nidentifiers: {who: who}\n\
+                 columns: {page: text, extra: int}\n";
+    write(&server, "p.yaml", fixed)?;
+    run(&server, "apply -f @p.yaml")?;
+    let again = run(&server, "load @p.csv --table p")?;
+    assert_eq!(again["loads"][0]["already_loaded"], true, "{again}");
     Ok(())
 }
 

@@ -59,6 +59,7 @@ impl<'a> Preparer<'a> {
     pub(crate) fn prepare(&self, raw: impl Into<Arc<RawWrite>>) -> Result<PreparedWrite> {
         let raw = raw.into();
         let table = self.table(&raw.table)?;
+        self.check_generation(&raw, &table)?;
         let bytes = raw.bytes();
         refuse_long_position(&raw)?;
         let SingleRows {
@@ -173,6 +174,26 @@ impl<'a> Preparer<'a> {
                 format!("table `{name}` does not exist: declare it, or load with --create");
             Error::new(ErrorKind::NotFound, message)
         })
+    }
+
+    /// Rejects a Kafka stream that started before its table was deleted and created again. Its
+    /// offsets belong to the deleted table, so it would send these rows again after a restart.
+    fn check_generation(&self, raw: &RawWrite, table: &TableSchema) -> Result<()> {
+        let catalog = &self.catalog;
+        let generation = catalog.table_generation(&table.name, catalog.applied).0;
+        let producer = catalog.producers.get(&raw.producer);
+        let stream = producer.and_then(|producer| producer.stream_name());
+        // The name is `kafka/CLUSTER/TOPIC[@GENERATION]/PARTITION/TABLE`.
+        let is_stale =
+            |name: &str| name.starts_with("kafka/") && !name.contains(&format!("@{generation}/"));
+        if generation == 0 || !stream.is_some_and(is_stale) {
+            return Ok(());
+        }
+        let message = format!(
+            "table `{}` was deleted and created again after this stream started: restart it",
+            table.name
+        );
+        Err(Error::new(ErrorKind::Invalid, message))
     }
 
     /// How often the rows of a request of so many `bytes` are stored.

@@ -3,10 +3,14 @@
 use tagma_core::{
     ErrorKind, LogIndex,
     catalog::{ApplyDocuments, Catalog, RequestId},
-    schema::{Name, NewColumn, TableSchema},
+    schema::{Name, NewColumn, TableSchema, TagDefinition},
 };
 
-use super::definitions::{CatalogService, DeclaredTable};
+use super::{
+    definitions::{CatalogService, DeclaredTable},
+    sql_dependencies::sql_reads,
+    staged::StagedCatalog,
+};
 use crate::error::{Error, Result};
 
 /// Attempts per call while other clients change definitions.
@@ -55,7 +59,11 @@ impl CatalogService {
             ..ApplyDocuments::default()
         };
         // A new column can make a name in a tag's SQL ambiguous.
-        if let Err(error) = self.check_against(catalog, &documents).await {
+        let checked = async {
+            self.check_against(catalog, &documents).await?;
+            self.check_no_capture(catalog, &documents).await
+        };
+        if let Err(error) = checked.await {
             let message = if self.context.view().await.hides_anything() {
                 "the new columns would break a tag: ask an admin to add them".to_owned()
             } else {
@@ -66,6 +74,31 @@ impl CatalogService {
         let request = RequestId(format!("add-columns-{}", tagma_store::Nonce::random()));
         let defined = self.context.sequencer.define(documents, request).await;
         defined.map(drop)
+    }
+
+    /// Rejects a new column that would replace an outer query's column in a tag's subquery.
+    async fn check_no_capture(&self, catalog: &Catalog, documents: &ApplyDocuments) -> Result<()> {
+        let (sql, zone) = (self.context.sql.sql(), self.context.cluster()?.zone);
+        let nothing = ApplyDocuments::default();
+        let before = StagedCatalog::new(catalog, &nothing, &zone);
+        let after = StagedCatalog::new(catalog, documents, &zone);
+        let tags = catalog.tags.values();
+        let tags: Vec<&TagDefinition> = tags.filter_map(|tag| tag.definitions.current()).collect();
+        let before = sql_reads(sql, &before, &tags).await;
+        let after = sql_reads(sql, &after, &tags).await;
+        for ((tag, old), new) in before.iter().zip(after.values()) {
+            let was_read =
+                |name| old.tags.contains(name) || old.columns.iter().any(|(_, c)| c == name);
+            let mut added = new.columns.difference(&old.columns);
+            if let Some((table, column)) = added.find(|(_, column)| was_read(column)) {
+                let message = format!(
+                    "`{column}` in tag `{tag}` would refer to the new column of table `{table}`: \
+                     qualify it with its table in the tag's SQL"
+                );
+                return Err(Error::new(ErrorKind::Invalid, message));
+            }
+        }
+        Ok(())
     }
 }
 

@@ -7,7 +7,7 @@
 use std::path::Path;
 
 use tagma_client::{Connection, Failure, thousands};
-use tagma_core::schema::{ColumnType, Name, TableSchema};
+use tagma_core::schema::{CLEAR_COLUMN, ColumnType, Name, TableSchema};
 use tagma_proto::pb::ingest::v1::{ListLoadsRequest, Load};
 
 use crate::{
@@ -62,6 +62,8 @@ impl EarlierLoads {
 /// Whether detection has no say in how a file is read. Only then does another mapping show that
 /// the user wants another load, and not that a flag or a version has changed.
 pub(super) fn is_plain(scan: &Scan, table: &TableSchema, earlier: Option<&Load>) -> bool {
+    // An empty column is how a file clears an attribute.
+    let null_clears = table.column(CLEAR_COLUMN).is_some();
     let types = plan::column_types(table);
     let flags = scan.spelling;
     let has_nulls = scan
@@ -72,6 +74,8 @@ pub(super) fn is_plain(scan: &Scan, table: &TableSchema, earlier: Option<&Load>)
         .iter()
         .any(|null| !null.is_empty());
     let depends_on_notation = |column: &ScannedColumn| match types.get(&column.name) {
+        // A table that added columns left it out of the earlier load.
+        _ if column.guess.is_none() && earlier.is_some() && !null_clears => true,
         None | Some(ColumnType::Text) => false,
         Some(_) if has_nulls || column.has_null_markers => true,
         Some(ColumnType::Date | ColumnType::Timestamp) => flags.date_order.is_some(),
