@@ -4,13 +4,14 @@ use std::{env, error::Error, fs, path::PathBuf};
 
 use prost::Message;
 
-const FILES: [&str; 20] = [
+const FILES: [&str; 21] = [
     "tagma/access/v1/access_service.proto",
     "tagma/access/v1/audit_service.proto",
     "tagma/catalog/v1/catalog_service.proto",
     "tagma/cluster/v1/backup_service.proto",
     "tagma/cluster/v1/cluster_service.proto",
     "tagma/common/v1/error.proto",
+    "tagma/common/v1/text_rows.proto",
     "tagma/identity/v1/identity_service.proto",
     "tagma/ingest/v1/dead_letter_service.proto",
     "tagma/ingest/v1/ingest_service.proto",
