@@ -4,7 +4,7 @@ use std::{env, error::Error, fs, path::PathBuf};
 
 use prost::Message;
 
-const FILES: [&str; 21] = [
+const FILES: [&str; 23] = [
     "tagma/access/v1/access_service.proto",
     "tagma/access/v1/audit_service.proto",
     "tagma/catalog/v1/catalog_service.proto",
@@ -12,10 +12,12 @@ const FILES: [&str; 21] = [
     "tagma/cluster/v1/cluster_service.proto",
     "tagma/common/v1/error.proto",
     "tagma/common/v1/text_rows.proto",
+    "tagma/export/v1/export_service.proto",
     "tagma/identity/v1/identity_service.proto",
     "tagma/ingest/v1/dead_letter_service.proto",
     "tagma/ingest/v1/ingest_service.proto",
     "tagma/ingest/v1/quality_service.proto",
+    "tagma/ingest/v1/upload_service.proto",
     "tagma/insight/v1/insight_service.proto",
     "tagma/journal/v1/journal_service.proto",
     "tagma/profile/v1/profile_service.proto",

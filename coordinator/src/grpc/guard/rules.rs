@@ -101,6 +101,16 @@ const RULES: &[Rule] = rules! {
         ListDeadLetters => Needs(&[Load, Reveal]), Some(Category::Reveal);
         ReplayDeadLetters => Needs(&[Load, Reveal]), Some(Category::Change);
     }
+    "tagma.ingest.v1.UploadService" {
+        CreateUpload => Needs(&[]), Some(Category::Change);
+        PutUploadPart PreviewUpload GetUpload DeleteUpload => Needs(&[]), None;
+        LoadUpload CancelUpload => Needs(&[Load]), Some(Category::Change);
+        WriteListFromUpload => Needs(&[DefineSegments]), Some(Category::Change);
+    }
+    "tagma.export.v1.ExportService" {
+        ExportMembers => Needs(&[ListMembers, Export]), Some(Category::Export);
+        ExportQuery => Needs(&[Sql]), Some(Category::Export);
+    }
     "tagma.ingest.v1.QualityService" {
         ListQuality => Needs(&[Browse]), None;
     }
