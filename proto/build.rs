@@ -4,10 +4,11 @@ use std::{env, error::Error, fs, path::PathBuf};
 
 use prost::Message;
 
-const FILES: [&str; 23] = [
+const FILES: &[&str] = &[
     "tagma/access/v1/access_service.proto",
     "tagma/access/v1/audit_service.proto",
     "tagma/catalog/v1/catalog_service.proto",
+    "tagma/catalog/v1/document_service.proto",
     "tagma/cluster/v1/backup_service.proto",
     "tagma/cluster/v1/cluster_service.proto",
     "tagma/common/v1/error.proto",
