@@ -8,6 +8,7 @@ use tagma_core::{
     time::zone,
 };
 use tagma_identity::HashKey;
+use tagma_load::upload::Uploads;
 use tagma_proto::channel::Routes;
 use tagma_sql::{SqlRuntime, SqlRuntimeOptions, SqlThreads};
 use tagma_store::{Store, free_space};
@@ -108,6 +109,8 @@ impl Coordinator {
             access,
             caller: Arc::default(),
             lineage: Arc::default(),
+            uploads: uploads(&settings, raft.settings().node_id)?,
+            results: Arc::default(),
             raft,
             store,
             directory,
@@ -186,6 +189,7 @@ impl Coordinator {
     /// is passed on to the next leader.
     pub async fn hand_over(&self) {
         self.context.leaving.cancel();
+        self.context.uploads.cancel_all().await;
         if self.context.raft.successor().is_some() {
             hand_over(&self.context).await;
             tokio::time::sleep(NEWS_TIME).await;
@@ -269,6 +273,8 @@ impl Coordinator {
         ));
         self.spawn_identity_tasks();
         self.tasks
+            .spawn(tasks::expire_uploads(context.uploads.clone(), stop.clone()));
+        self.tasks
             .spawn(tasks::run_due_tags(context.clone(), stop.clone()));
         self.tasks.spawn(tasks::expire_letters(
             context.clone(),
@@ -313,6 +319,13 @@ fn room(settings: &Settings, store: &Store) -> Room {
     let folders = [Some(settings.data.as_path()), store.folder()];
     let folders = folders.into_iter().flatten().map(Path::to_owned);
     Room::new(folders.collect(), settings.keep_free_bytes, free_space)
+}
+
+fn uploads(settings: &Settings, node: u64) -> Result<Arc<Uploads>> {
+    let uploads = Uploads::new(settings.data.join("uploads"), settings.upload_bytes, node);
+    let cleared = uploads.clear();
+    cleared.map_err(|error| Error::wrap(error.kind(), &error))?;
+    Ok(Arc::new(uploads))
 }
 
 /// Processors, as the runtime has counted them.

@@ -28,6 +28,7 @@ mod people;
 mod plan;
 mod python;
 mod random_journeys;
+mod reads;
 mod rules;
 mod scaling;
 mod segment_tree;

@@ -14,6 +14,7 @@ use tagma_proto::{
     pb::catalog::v1::{
         AddColumnsRequest, AddColumnsResponse, ApplyRequest, ApplyResponse, Change, Column,
         DeleteSegmentRequest, DeleteSegmentResponse, DeleteTableRequest, DeleteTableResponse,
+        DescribeTableRequest, DescribeTableResponse,
         IdentifierColumn, IdentifierType, KeyChange, ListIdentifierTypesRequest,
         ListIdentifierTypesResponse, ListSegmentsRequest, ListSegmentsResponse, ListTablesRequest,
         ListTablesResponse, MergedPerson, PeopleEffect, PlanRequest, PlanResponse, PlannedChange,
@@ -25,11 +26,12 @@ use tagma_proto::{
 use tonic::{Request, Response, Status};
 
 use super::{
-    convert::{invalid, request_id, status},
+    convert::{invalid, read_request, request_id, status},
     expression::written,
     forward::Forwarder,
     guard::PerCaller,
     insight::value_tgi,
+    table_description::description_to_wire,
 };
 use crate::service::{
     self, DeclaredTable, DeletionProgress, DistinctiveValues, Drafts, PlanExtent, Planned,
@@ -172,6 +174,19 @@ impl CatalogService for Catalog {
             tables: tables.iter().map(table).collect(),
             deleted_tables: deleted.iter().map(table).collect(),
         }))
+    }
+
+    async fn describe_table(
+        &self,
+        request: Request<DescribeTableRequest>,
+    ) -> Result<Response<DescribeTableResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let request = request.into_inner();
+        let read = read_request(request.at);
+        let description = service.describe_table(&request.table, &read).await;
+        let description = description.map_err(status)?;
+        let definition = table(&description.table);
+        Ok(Response::new(description_to_wire(&description, definition)))
     }
 
     async fn add_columns(

@@ -8,7 +8,7 @@ use tagma_proto::{
         insight::v1::{audience, funnel_request},
         segment::v1::{
             Expression, contains_request, count_request, explain_request, freeze_segment_request,
-            members_request, segment_at,
+            members_request, segment_at, segment_input,
         },
     },
 };
@@ -66,5 +66,6 @@ given!(
     funnel_request,
     members_request,
     segment_at,
+    segment_input,
     segment_document
 );

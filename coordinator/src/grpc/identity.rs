@@ -15,7 +15,9 @@ use super::{
     forward::Forwarder,
     guard::PerCaller,
 };
-use crate::service::{self, AppliedChange, Operation, PersonName, ReresolveProgress};
+use crate::service::{
+    self, AppliedChange, LookupOutcome, Operation, PersonName, ReresolveProgress,
+};
 
 pub(super) struct Identity {
     service: PerCaller<service::IdentityService>,
@@ -179,6 +181,74 @@ impl IdentityService for Identity {
             log_index: found.index.0,
         }))
     }
+
+    async fn find_people(
+        &self,
+        request: Request<pb::FindPeopleRequest>,
+    ) -> Result<Response<pb::FindPeopleResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let segments = self.segments.of(&request)?;
+        let request = request.into_inner();
+        let at = request.log_index.map(LogIndex);
+        let index = segments.read_index(at).await.map_err(status)?;
+        let found = service.find_people(&request.value, index).await;
+        let found = found.map_err(status)?;
+        let people = found.people.into_iter().map(|person| {
+            let identifiers = person.identifiers.into_iter();
+            let identifiers = identifiers.map(|(r#type, value)| Identifier { r#type, value });
+            pb::FoundPerson {
+                oneid: person.oneid.get(),
+                matched_types: person.matched_types,
+                identifiers: identifiers.collect(),
+            }
+        });
+        let tried = found.tried.into_iter().map(|(r#type, outcome)| {
+            let outcome = match outcome {
+                LookupOutcome::Found(_) => "found",
+                LookupOutcome::NotFound => "not_found",
+                LookupOutcome::Unusable => "unusable",
+            };
+            let outcome = outcome.to_owned();
+            pb::TriedType { r#type, outcome }
+        });
+        Ok(Response::new(pb::FindPeopleResponse {
+            people: people.collect(),
+            tried: tried.collect(),
+            log_index: index.0,
+        }))
+    }
+
+    async fn list_quarantined(
+        &self,
+        request: Request<pb::ListQuarantinedRequest>,
+    ) -> Result<Response<pb::ListQuarantinedResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let segments = self.segments.of(&request)?;
+        let request = request.into_inner();
+        let index = segments.read_index(None).await.map_err(status)?;
+        let limit = (request.limit > 0).then_some(request.limit);
+        let page = service.quarantined(request.offset, limit, index).await;
+        let page = page.map_err(status)?;
+        let identifiers = page.identifiers.into_iter().map(|one| {
+            let rule = match one.stronger_type {
+                Some(_) => "sharing_limit",
+                None => "merge_threshold",
+            };
+            pb::QuarantinedIdentifier {
+                r#type: one.identifier_type.unwrap_or_default(),
+                value: one.value,
+                rule: rule.to_owned(),
+                stronger_type: one.stronger_type.unwrap_or_default(),
+                oneid: number(one.owner),
+            }
+        });
+        Ok(Response::new(pb::ListQuarantinedResponse {
+            identifiers: identifiers.collect(),
+            total: page.total,
+            log_index: index.0,
+        }))
+    }
+
     async fn explain(
         &self,
         request: Request<ExplainRequest>,

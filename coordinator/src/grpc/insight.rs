@@ -10,7 +10,8 @@ use tagma_core::{
 use tagma_proto::pb::insight::v1::{
     self as pb, CompareRequest, CompareResponse, DistributionRequest, DistributionResponse,
     FunnelRequest, FunnelResponse, RetentionRequest, RetentionResponse, TgiRequest, TgiResponse,
-    insight_service_server::InsightService, tag_groups, tgi_request,
+    insight_service_server::InsightService, suggest_values_request::Source, tag_groups,
+    tgi_request,
 };
 use tagma_proto::pb::segment::v1::DateUnit as WireUnit;
 use tonic::{Request, Response, Status};
@@ -20,7 +21,9 @@ use super::{
     expression::written,
     guard::PerCaller,
 };
-use crate::service::{self, Baseline, CountedTag, ExpressionInput, RetentionQuery, TagGroups};
+use crate::service::{
+    self, Baseline, CountedTag, ExpressionInput, RetentionQuery, TagGroups, ValueQuery, ValueSource,
+};
 
 pub(super) struct Insights {
     service: PerCaller<service::InsightService>,
@@ -54,6 +57,43 @@ impl InsightService for Insights {
             as_of_unix_us: spread.as_of.0,
             elapsed_us: micros_since(started),
             warnings: spread.warnings,
+        }))
+    }
+
+    async fn suggest_values(
+        &self,
+        request: Request<pb::SuggestValuesRequest>,
+    ) -> Result<Response<pb::SuggestValuesResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let request = request.into_inner();
+        let source = match request.source {
+            Some(Source::Column(column)) => ValueSource::Column {
+                table: column.table,
+                name: column.name,
+                events: request.events,
+            },
+            _ if !request.events.is_empty() => return Err(invalid("`events` requires `column`")),
+            Some(Source::Tag(name)) => ValueSource::Tag(name),
+            None => ValueSource::AllTags,
+        };
+        let query = ValueQuery {
+            source,
+            search: request.search,
+            limit: (request.limit > 0).then_some(request.limit),
+            read: read_request(request.at),
+        };
+        let found = service.suggest_values(query).await.map_err(status)?;
+        let values = found.values.into_iter().map(|one| pb::SuggestedValue {
+            tag: one.tag.map(String::from).unwrap_or_default(),
+            value: one.value,
+            people: one.people,
+            rows: one.rows,
+        });
+        Ok(Response::new(pb::SuggestValuesResponse {
+            values: values.collect(),
+            has_more: found.has_more,
+            log_index: found.index.0,
+            as_of_unix_us: found.as_of.0,
         }))
     }
 

@@ -20,9 +20,10 @@ use super::{
     guard::PerCaller,
     identity::{identifier, merge},
 };
+use crate::query::RecentRow;
 use crate::service::{
     CatalogService,
-    person::{self, Profile, ProfileQuery},
+    person::{self, Profile, ProfileQuery, TimelineQuery},
 };
 
 pub(super) struct Profiles {
@@ -75,10 +76,39 @@ impl ProfileService for Profiles {
             person: request.person,
             read: read_request(request.at),
             template: (!request.template.is_empty()).then_some(request.template),
+            without_template: request.without_template,
             rows: request.rows,
         };
         let profile = service.profile(query).await.map_err(status)?;
         Ok(Response::new(profile_to_wire(profile)))
+    }
+
+    async fn timeline(
+        &self,
+        request: Request<pb::TimelineRequest>,
+    ) -> Result<Response<pb::TimelineResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let request = request.into_inner();
+        let query = TimelineQuery {
+            person: request.person,
+            tables: request.tables,
+            page_size: (request.page_size > 0).then_some(request.page_size),
+            after: (!request.after.is_empty()).then_some(request.after),
+            read: read_request(request.at),
+        };
+        let page = service.timeline(query).await.map_err(status)?;
+        let entries = page.entries.into_iter().map(|entry| pb::TimelineEntry {
+            table: entry.table.to_string(),
+            event: entry.event.unwrap_or_default(),
+            row: Some(person_row(entry.row)),
+        });
+        Ok(Response::new(pb::TimelineResponse {
+            oneid: page.oneid.get(),
+            entries: entries.collect(),
+            next: page.next.unwrap_or_default(),
+            log_index: page.index.0,
+            as_of_unix_us: page.as_of.0,
+        }))
     }
 
     async fn list_templates(
@@ -106,6 +136,15 @@ impl ProfileService for Profiles {
     }
 }
 
+fn person_row(row: RecentRow) -> pb::PersonRow {
+    let values = row.values.into_iter();
+    let values = values.map(|(column, value)| pb::RowValue { column, value });
+    pb::PersonRow {
+        at_unix_us: row.at,
+        values: values.collect(),
+    }
+}
+
 fn profile_to_wire(profile: Profile) -> ProfileResponse {
     let tags = profile.tags.into_iter().map(|tag| pb::PersonTag {
         name: tag.name.to_string(),
@@ -116,14 +155,7 @@ fn profile_to_wire(profile: Profile) -> ProfileResponse {
         as_of_unix_us: tag.version.map_or(0, |(_, as_of)| as_of.0),
     });
     let tables = profile.tables.into_iter().map(|(name, rows)| {
-        let rows = rows.into_iter().map(|row| {
-            let values = row.values.into_iter();
-            let values = values.map(|(column, value)| pb::RowValue { column, value });
-            pb::PersonRow {
-                at_unix_us: row.at,
-                values: values.collect(),
-            }
-        });
+        let rows = rows.into_iter().map(person_row);
         pb::PersonTable {
             name: name.to_string(),
             rows: rows.collect(),

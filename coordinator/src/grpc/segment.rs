@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use futures::{StreamExt, stream::BoxStream};
 use tagma_core::{
-    AsOf, LogIndex, OneId,
+    AsOf, ErrorKind, LogIndex, OneId,
     segment::{ParseError, print},
 };
 use tagma_proto::{
@@ -24,9 +24,12 @@ use super::{
     convert::{invalid, read_request, status},
     expression::{tree_from, written},
     guard::PerCaller,
+    text_rows::{text_columns, text_pages},
 };
+use crate::error::Error;
 use crate::service::{
-    self, ExpressionInput, MembersQuery, Moment, Moved, SegmentAt, person::Membership, read_text,
+    self, COUNTED_SEGMENTS_MAX, ExpressionInput, MembersQuery, Moment, Moved, SegmentAt,
+    person::Membership, read_text,
 };
 
 /// People of one message about a watched segment.
@@ -71,6 +74,49 @@ impl SegmentService for Segments {
         }))
     }
 
+    async fn count_many(
+        &self,
+        request: Request<pb::CountManyRequest>,
+    ) -> Result<Response<pb::CountManyResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let started = Instant::now();
+        let request = request.into_inner();
+        let count = request.segments.len();
+        if count > COUNTED_SEGMENTS_MAX {
+            let message =
+                format!("too many segments: {count}, the limit is {COUNTED_SEGMENTS_MAX}");
+            return Err(invalid(message));
+        }
+        let (mut segments, mut malformed) = (Vec::new(), Vec::new());
+        for (position, segment) in request.segments.into_iter().enumerate() {
+            match written(segment.expression) {
+                Ok(segment) => segments.push(segment),
+                Err(error) => malformed.push((position, uncounted(&error))),
+            }
+        }
+        let read = read_request(request.at);
+        let counts = service.count_many(segments, &read).await.map_err(status)?;
+        let results = counts.results.into_iter().map(|result| match result {
+            Ok(counted) => pb::SegmentCount {
+                count: Some(counted.count),
+                warnings: counted.warnings,
+                ..pb::SegmentCount::default()
+            },
+            Err(error) => uncounted(&status(error)),
+        });
+        let mut results: Vec<pb::SegmentCount> = results.collect();
+        for (position, result) in malformed {
+            results.insert(position, result);
+        }
+        Ok(Response::new(pb::CountManyResponse {
+            results,
+            population: counts.population,
+            log_index: counts.index.0,
+            as_of_unix_us: counts.as_of.0,
+            elapsed_us: u64::try_from(started.elapsed().as_micros()).unwrap_or(u64::MAX),
+        }))
+    }
+
     type MembersStream = BoxStream<'static, Result<MembersResponse, Status>>;
 
     async fn members(
@@ -89,22 +135,25 @@ impl SegmentService for Segments {
             with: request.with,
             identifiers: request.identifiers,
             after,
+            limit: (request.limit > 0).then_some(request.limit),
             earlier: request.earlier.map(earlier).transpose()?,
         };
         let found = service.members(query).await.map_err(status)?;
         let head = MembersResponse {
-            members_ipc: bytes::Bytes::new(),
             log_index: found.index.0,
             as_of_unix_us: found.as_of.0,
             count: found.count,
             remaining: found.remaining,
+            ..MembersResponse::default()
         };
         let first = futures::stream::iter([Ok(head.clone())]);
-        let parts = found.parts.map(move |part| {
-            Ok(MembersResponse {
-                members_ipc: part.map_err(status)?,
-                ..head.clone()
-            })
+        let as_text = request.as_text;
+        let parts = found.parts.flat_map(move |part| {
+            let messages = match part.and_then(|part| member_messages(&head, part, as_text)) {
+                Ok(messages) => messages.into_iter().map(Ok).collect(),
+                Err(error) => vec![Err(status(error))],
+            };
+            futures::stream::iter(messages)
         });
         Ok(Response::new(first.chain(parts).boxed()))
     }
@@ -264,6 +313,39 @@ impl SegmentService for Segments {
         let expr = print(&expr);
         Ok(Response::new(PrintResponse { expr }))
     }
+}
+
+/// The result of a segment for which `Count` would fail with this status.
+fn uncounted(error: &Status) -> pb::SegmentCount {
+    pb::SegmentCount {
+        problem: error.message().to_owned(),
+        problem_detail: tagma_proto::detail_of(error),
+        ..pb::SegmentCount::default()
+    }
+}
+
+/// The messages for one Arrow batch of members.
+fn member_messages(
+    head: &MembersResponse,
+    members_ipc: bytes::Bytes,
+    as_text: bool,
+) -> Result<Vec<MembersResponse>, Error> {
+    if !as_text {
+        let head = head.clone();
+        return Ok(vec![MembersResponse {
+            members_ipc,
+            ..head
+        }]);
+    }
+    let internal = |error: arrow::error::ArrowError| Error::wrap(ErrorKind::Internal, &error);
+    let batch = service::from_ipc(members_ipc).map_err(internal)?;
+    let pages = text_pages(&batch).map_err(internal)?.into_iter();
+    let messages = pages.map(|rows| MembersResponse {
+        columns: text_columns(batch.schema_ref()),
+        rows,
+        ..head.clone()
+    });
+    Ok(messages.collect())
 }
 
 fn person_segments(found: Membership) -> PersonSegments {

@@ -189,11 +189,16 @@ impl ShardCalls for ShardClients {
             oneid: recent.person.get(),
             tables: codec::encode(&recent.tables).into(),
             limit: recent.limit,
+            before: recent.before.map(|before| pb::RowPosition {
+                at_unix_us: before.at,
+                sequence: before.sequence,
+            }),
         };
         let answer = self.client(address)?.recent_rows(request).await;
         let tables = answer.map_err(|s| error(&s))?.into_inner().tables;
         let row = |row: pb::RecentRow| RecentRow {
             at: row.at_unix_us,
+            sequence: row.sequence,
             values: row
                 .values
                 .into_iter()

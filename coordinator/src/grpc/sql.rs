@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use arrow::array::RecordBatch;
+use arrow::{array::RecordBatch, error::ArrowError};
 use futures::{
     StreamExt,
     stream::{self, BoxStream},
@@ -14,6 +14,7 @@ use tonic::{Request, Response, Status};
 use super::{
     convert::{read_request, status},
     guard::PerCaller,
+    text_rows::{text_columns, text_pages},
 };
 use crate::{
     error::Error,
@@ -50,27 +51,61 @@ impl SqlService for Sql {
         request: Request<QueryRequest>,
     ) -> Result<Response<Self::QueryStream>, Status> {
         let service = self.service.of(&request)?;
-        let query = query(request.into_inner());
-        let answer = service.query(query).await.map_err(status)?;
-        let (index, as_of) = (answer.index, answer.as_of);
-        let mut warnings = answer.warnings;
-        let head = SqlRows {
-            rows: RecordBatch::new_empty(answer.schema),
-            cut: false,
+        let request = request.into_inner();
+        let as_text = request.as_text;
+        let answer = service.query(query(request)).await.map_err(status)?;
+        let common = QueryResponse {
+            log_index: answer.index.0,
+            as_of_unix_us: answer.as_of.0,
+            ..QueryResponse::default()
         };
-        let parts = stream::iter([Ok(head)]).chain(answer.rows);
-        let parts = parts.map(move |part| {
-            let part = part.map_err(status)?;
-            let rows_ipc = to_ipc(&part.rows);
-            Ok(QueryResponse {
-                log_index: index.0,
-                as_of_unix_us: as_of.0,
-                rows_ipc: rows_ipc
-                    .map_err(|error| status(Error::wrap(ErrorKind::Internal, &error)))?,
-                cut: part.cut,
-                warnings: std::mem::take(&mut warnings),
+        let mut head = QueryResponse {
+            warnings: answer.warnings,
+            ..common.clone()
+        };
+        if as_text {
+            head.columns = text_columns(&answer.schema);
+        } else {
+            let no_rows = to_ipc(&RecordBatch::new_empty(answer.schema));
+            head.rows_ipc = no_rows.map_err(|error| status(internal(error)))?;
+        }
+        let parts = answer.rows.flat_map(move |part| {
+            let encoded = part.and_then(|part| messages(&common, &part, as_text).map_err(internal));
+            stream::iter(match encoded {
+                Ok(messages) => messages.into_iter().map(Ok).collect(),
+                Err(error) => vec![Err(status(error))],
             })
         });
+        let parts = stream::iter([Ok(head)]).chain(parts);
         Ok(Response::new(parts.boxed()))
     }
+}
+
+/// The messages for one batch of rows.
+fn messages(
+    common: &QueryResponse,
+    part: &SqlRows,
+    as_text: bool,
+) -> Result<Vec<QueryResponse>, ArrowError> {
+    let mut messages: Vec<QueryResponse> = if as_text {
+        let pages = text_pages(&part.rows)?.into_iter();
+        let messages = pages.map(|rows| QueryResponse {
+            rows,
+            ..common.clone()
+        });
+        messages.collect()
+    } else {
+        vec![QueryResponse {
+            rows_ipc: to_ipc(&part.rows)?,
+            ..common.clone()
+        }]
+    };
+    if let Some(last) = messages.last_mut() {
+        last.cut = part.cut;
+    }
+    Ok(messages)
+}
+
+fn internal(error: ArrowError) -> Error {
+    Error::wrap(ErrorKind::Internal, &error)
 }

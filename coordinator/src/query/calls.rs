@@ -95,6 +95,8 @@ pub(crate) struct Recent {
     pub(crate) tables: Vec<TableSchema>,
     /// Of each at most.
     pub(crate) limit: u32,
+    /// Only rows that are older than this.
+    pub(crate) before: Option<tagma_sql::person_rows::RowPosition>,
 }
 
 /// A row of somebody.
@@ -102,6 +104,8 @@ pub(crate) struct Recent {
 pub(crate) struct RecentRow {
     /// Its declared time, UTC microseconds.
     pub(crate) at: Option<i64>,
+    /// Its arrival number; `None` from a worker of an older version.
+    pub(crate) sequence: Option<i64>,
     /// (column, value as text); columns without a value are left out.
     pub(crate) values: Vec<(String, String)>,
 }

@@ -3,8 +3,12 @@
 use std::io::Cursor;
 
 use arrow::{array::AsArray, datatypes::Int64Type, error::ArrowError, ipc::reader::StreamReader};
+use bytes::Bytes;
+use futures::{StreamExt, TryStreamExt, stream};
 use tagma_core::{ErrorKind, OneId};
+use tagma_sql::{from_ipc, to_ipc};
 
+use super::MemberParts;
 use crate::error::{Error, Result};
 
 /// The OneIDs of a part of members.
@@ -23,4 +27,30 @@ fn read(part: &[u8]) -> std::result::Result<Vec<OneId>, ArrowError> {
         people.extend(oneids.filter_map(|raw| OneId::from_i64(*raw)));
     }
     Ok(people)
+}
+
+/// The first `limit` members. No part is requested after the last of them.
+pub(crate) fn first_members(parts: MemberParts, limit: u64) -> MemberParts {
+    let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+    let first = stream::try_unfold((parts, limit), |(mut parts, left)| async move {
+        if left == 0 {
+            return Ok(None);
+        }
+        let Some(part) = parts.try_next().await? else {
+            return Ok(None);
+        };
+        let truncated = truncated(part, left);
+        let (part, rows) = truncated.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
+        Ok::<_, Error>(Some((part, (parts, left - rows))))
+    });
+    first.boxed()
+}
+
+/// A part with at most `limit` rows, and its number of rows.
+fn truncated(part: Bytes, limit: usize) -> std::result::Result<(Bytes, usize), ArrowError> {
+    let batch = from_ipc(part.clone())?;
+    if batch.num_rows() <= limit {
+        return Ok((part, batch.num_rows()));
+    }
+    Ok((to_ipc(&batch.slice(0, limit))?, limit))
 }

@@ -14,7 +14,7 @@ pub(crate) use self::calls::{
     TallyAnswer, UndoneLoad, Unsettled, named,
 };
 pub(crate) use self::gather::ShardRows;
-pub(crate) use self::member_parts::people_of;
+pub(crate) use self::member_parts::{first_members, people_of};
 pub(crate) use self::question::Question;
 pub(crate) use self::router::Router;
 pub(crate) use self::scope::CatalogScope;

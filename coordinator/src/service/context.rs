@@ -9,6 +9,7 @@ use tagma_core::{
     ErrorKind, LogIndex,
     catalog::{Catalog, ClusterInfo},
 };
+use tagma_load::upload::Uploads;
 use tagma_sql::SqlThreads;
 use tagma_store::Store;
 use tokio::{
@@ -46,6 +47,13 @@ const ASK_AGAIN: Duration = Duration::from_millis(50);
 /// Time that an index asked for is waited for: a follower may be a little behind.
 pub(super) const INDEX_PATIENCE: Duration = Duration::from_secs(1);
 
+/// The caches of read results, shared by all requests.
+#[derive(Default)]
+pub(crate) struct ResultCaches {
+    pub(super) table_contents: super::catalog::table_contents::TableContentsCache,
+    pub(super) tag_values: super::insight::value_search::TagValuesCache,
+}
+
 /// Parts of a running coordinator; cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Context {
@@ -78,6 +86,8 @@ pub(crate) struct Context {
     /// The people of all shared values that were quarantined up to this index have been split;
     /// advances on the leader.
     pub(crate) split_through: Arc<watch::Sender<LogIndex>>,
+    /// Files that clients have staged here.
+    pub(crate) uploads: Arc<Uploads>,
     /// Plans SQL, and runs what takes everybody.
     pub(crate) sql: Arc<SqlThreads>,
     /// This node's number.
@@ -90,6 +100,8 @@ pub(crate) struct Context {
     pub(crate) caller: Arc<Caller>,
     /// What definitions read, and what each clearance sees.
     pub(crate) lineage: Arc<LineageCache>,
+    /// Recent results of expensive reads.
+    pub(crate) results: Arc<ResultCaches>,
 }
 
 impl Context {

@@ -31,6 +31,7 @@ pub(crate) use self::catalog::definitions::{CatalogService, DeclaredTable};
 pub(crate) use self::catalog::drafts::Drafts;
 pub(crate) use self::catalog::plan::{PlanExtent, Planned};
 pub(crate) use self::catalog::segment_draft::SegmentDraft;
+pub(crate) use self::catalog::table_contents::{RowSummary, TableDescription};
 pub(crate) use self::catalog::table_deletion::DeletionProgress;
 pub(crate) use self::cluster::auto_join::relay_targets;
 pub(crate) use self::cluster::backup::BackupService;
@@ -49,6 +50,7 @@ pub(crate) use self::identity::lookup::{IdentityService, PersonName};
 pub(crate) use self::identity::merge_waiters::MergeWaiters;
 pub(crate) use self::identity::operations::{AppliedChange, Operation};
 pub(crate) use self::identity::reresolve::{ReresolvePreview, ReresolveProgress, population};
+pub(crate) use self::identity::search::LookupOutcome;
 pub(crate) use self::ingest::dead_letters::{DeadLetter, DeadLetterFilter, DeadLetterService};
 pub(crate) use self::ingest::loads::{
     IngestService, Load, MergeProgress, MergeWait, OpenedProducer,
@@ -60,10 +62,12 @@ pub(crate) use self::insight::distributions::{
     Baseline, CountedTag, Insight, InsightService, TagGroups,
 };
 pub(crate) use self::insight::retention::RetentionQuery;
+pub(crate) use self::insight::value_search::{ValueQuery, ValueSource};
 pub(crate) use self::read::expression_input::{ExpressionInput, read_text};
 pub(crate) use self::read::point::ReadRequest;
-pub(crate) use self::read::sql::{CATALOG, SCHEMA, SqlQuery, SqlRows, SqlService, to_ipc};
+pub(crate) use self::read::sql::{CATALOG, SCHEMA, SqlQuery, SqlRows, SqlService, from_ipc, to_ipc};
 pub(crate) use self::segment::changes::{Moment, Moved, SegmentAt, SegmentPolls};
+pub(crate) use self::segment::count_many::COUNTED_SEGMENTS_MAX;
 pub(crate) use self::segment::list_draft::ListDraft;
 pub(crate) use self::segment::lists::{ListChange, ListService, NamedList};
 pub(crate) use self::segment::person;

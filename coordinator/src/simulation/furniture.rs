@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use tagma_identity::HashKey;
+use tagma_load::upload::Uploads;
 use tagma_sql::{SqlRuntime, SqlRuntimeOptions, SqlThreads};
 use tagma_store::Store;
 use tempfile::TempDir;
@@ -86,6 +87,8 @@ impl Furniture {
             access: None,
             caller: Arc::default(),
             lineage: Arc::default(),
+            uploads: Arc::new(Uploads::new(Default::default(), 0, 0)),
+            results: Arc::default(),
             raft,
             store,
             directory,

@@ -369,6 +369,13 @@ impl catalog::catalog_service_server::CatalogService for Fake {
         }))
     }
 
+    async fn describe_table(
+        &self,
+        _: Request<catalog::DescribeTableRequest>,
+    ) -> Result<Response<catalog::DescribeTableResponse>, Status> {
+        Err(Status::unimplemented("not scripted"))
+    }
+
     async fn list_tables(
         &self,
         _: Request<catalog::ListTablesRequest>,

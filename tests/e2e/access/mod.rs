@@ -2,6 +2,7 @@
 
 mod changes;
 mod matrix;
+mod reads;
 mod row_scope;
 mod rpcs;
 mod store;

@@ -52,5 +52,5 @@ pub use self::tally::{Tallied, tally};
 pub(crate) use self::trace::shard_span;
 pub use self::units::{Target, spread};
 pub use self::unsettled::{UndoneLoad, Unsettled, unsettled};
-pub use tagma_sql::person_rows::RecentRow;
+pub use tagma_sql::person_rows::{RecentRow, RowPosition};
 pub use tagma_sql::{BrokenOff, SqlThreads};

@@ -6,7 +6,7 @@ use tagma_core::OneId;
 use tagma_core::schema::TableSchema;
 use tagma_core::time::Zone;
 use tagma_sql::SqlThreads;
-use tagma_sql::person_rows::{self, RecentRow};
+use tagma_sql::person_rows::{self, RecentRow, RowPosition};
 
 use super::error::Result;
 use super::snapshot::Snapshot;
@@ -20,6 +20,8 @@ pub struct Recent {
     pub tables: Vec<TableSchema>,
     /// Of each at most.
     pub limit: usize,
+    /// Only rows that are older than this.
+    pub before: Option<RowPosition>,
 }
 
 /// The newest rows at the snapshot's index, per table.
@@ -35,14 +37,15 @@ pub async fn recent_rows(
         person,
         tables,
         limit,
+        before,
     } = recent;
     let mut found = Vec::with_capacity(tables.len());
     for schema in tables {
         let table = snapshot.table(Arc::new(schema), Zone::UTC)?;
         let sql = threads.sql().clone();
         let rows =
-            threads.run(async move { person_rows::recent_rows(&sql, &table, person, limit).await });
-        found.push(rows.await??);
+            async move { person_rows::recent_rows(&sql, &table, person, limit, before).await };
+        found.push(threads.run(rows).await??);
     }
     Ok(found)
 }

@@ -116,6 +116,7 @@ pub(super) fn recent_rows(rows: Vec<RecentRow>) -> pb::RecentRows {
             });
         pb::RecentRow {
             at_unix_us: row.at,
+            sequence: Some(row.sequence),
             values: values.collect(),
         }
     });

@@ -163,6 +163,10 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
             person: one_id(request.oneid)?,
             tables: tables.map_err(|error| invalid(error.to_string()))?,
             limit: request.limit as usize,
+            before: request.before.map(|before| crate::exec::RowPosition {
+                at: before.at_unix_us,
+                sequence: before.sequence,
+            }),
         };
         let found = self.service.recent_rows(address, shard, recent).await;
         let found = answer("recent_rows", start, found)?;

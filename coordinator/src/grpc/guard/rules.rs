@@ -58,7 +58,7 @@ macro_rules! rules {
 
 const RULES: &[Rule] = rules! {
     "tagma.segment.v1.SegmentService" {
-        Count Diff => Needs(&[Count]), None;
+        Count CountMany Diff => Needs(&[Count]), None;
         Members => Needs(&[ListMembers]), Some(Category::Export);
         Watch => Needs(&[Export]), Some(Category::Export);
         Contains ContainsMany => Needs(&[Lookup]), Some(Category::View);
@@ -72,6 +72,7 @@ const RULES: &[Rule] = rules! {
     }
     "tagma.insight.v1.InsightService" {
         Distribution Tgi Compare Funnel Retention => Needs(&[Count]), Some(Category::View);
+        SuggestValues => Needs(&[Count]), Some(Category::View);
     }
     "tagma.sql.v1.SqlService" {
         Query => Needs(&[Sql]), Some(Category::Export);
@@ -83,12 +84,13 @@ const RULES: &[Rule] = rules! {
             => Needs(&[Sql]), None;
     }
     "tagma.identity.v1.IdentityService" {
-        Resolve Explain => Needs(&[Lookup]), Some(Category::View);
+        Resolve FindPeople Explain => Needs(&[Lookup]), Some(Category::View);
+        ListQuarantined => Needs(&[EditIdentity]), Some(Category::View);
         Merge Unmerge Lift Unbind Release Reresolve => Needs(&[EditIdentity]),
             Some(Category::Change);
     }
     "tagma.profile.v1.ProfileService" {
-        Profile => Needs(&[Lookup]), Some(Category::View);
+        Profile Timeline => Needs(&[Lookup]), Some(Category::View);
         ListTemplates => Needs(&[Browse]), None;
         DeleteTemplate => Needs(&[Define]), Some(Category::Change);
     }
@@ -108,7 +110,7 @@ const RULES: &[Rule] = rules! {
         WriteListFromUpload => Needs(&[DefineSegments]), Some(Category::Change);
     }
     "tagma.export.v1.ExportService" {
-        ExportMembers => Needs(&[ListMembers, Export]), Some(Category::Export);
+        ExportMembers => Needs(&[ListMembers]), Some(Category::Export);
         ExportQuery => Needs(&[Sql]), Some(Category::Export);
     }
     "tagma.ingest.v1.QualityService" {
@@ -116,6 +118,7 @@ const RULES: &[Rule] = rules! {
     }
     "tagma.catalog.v1.CatalogService" {
         ListTables ListIdentifierTypes ListSegments => Needs(&[Browse]), None;
+        DescribeTable => Needs(&[Browse, Count]), Some(Category::View);
         Plan => Needs(&[Browse, Count]), Some(Category::View);
         Apply => Needs(&[Browse]), Some(Category::Change);
         AddColumns => Needs(&[Load]), Some(Category::Change);

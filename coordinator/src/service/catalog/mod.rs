@@ -7,4 +7,5 @@ pub(super) mod plan;
 pub(super) mod segment_draft;
 pub(super) mod sql_dependencies;
 pub(super) mod staged;
+pub(super) mod table_contents;
 pub(super) mod table_deletion;

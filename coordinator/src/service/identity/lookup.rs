@@ -85,7 +85,22 @@ impl IdentityService {
         Ok(oneid)
     }
 
-    async fn is_in_scope(&self, person: OneId, index: LogIndex) -> Result<bool> {
+    /// As [`IdentityService::person`], but also checks that a OneID belongs to a person.
+    pub(in crate::service) async fn existing_person(
+        &self,
+        name: &PersonName,
+        index: LogIndex,
+    ) -> Result<OneId> {
+        let oneid = self.any_person(name, index).await?;
+        if !self.is_in_scope(oneid, index).await? {
+            return Err(not_found(name, index));
+        }
+        self.context.caller.note("oneid", oneid);
+        Ok(oneid)
+    }
+
+    /// Whether a person exists and is in the caller's row scope, if there is one.
+    pub(super) async fn is_in_scope(&self, person: OneId, index: LogIndex) -> Result<bool> {
         let read = ReadRequest {
             index: Some(index),
             ..ReadRequest::default()

@@ -6,5 +6,7 @@ pub(super) mod history_scan;
 pub(super) mod lookup;
 pub(super) mod merge_waiters;
 pub(super) mod operations;
+mod quarantine;
 pub(super) mod reresolve;
+pub(super) mod search;
 mod shared_values;

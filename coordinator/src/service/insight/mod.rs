@@ -4,3 +4,4 @@ pub(super) mod distinctive_values;
 pub(super) mod distributions;
 mod funnel;
 pub(super) mod retention;
+pub(super) mod value_search;

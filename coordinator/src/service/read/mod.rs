@@ -2,6 +2,8 @@
 
 pub(super) mod expression_input;
 pub(super) mod global_sql;
+pub(super) mod internal_sql;
 pub(super) mod point;
+pub(super) mod result_cache;
 pub(super) mod selections;
 pub(super) mod sql;

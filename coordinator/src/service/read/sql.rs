@@ -9,6 +9,7 @@ use futures::{
 };
 use tagma_core::{AsOf, LogIndex};
 pub(crate) use tagma_sql::{
+    from_ipc,
     session::{CATALOG, SCHEMA},
     to_ipc,
 };

@@ -1,5 +1,7 @@
 //! Audience questions: how many, who, why.
 
+use std::ops::Range;
+
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, OneId,
     access::Permission,
@@ -11,14 +13,14 @@ use crate::{
     error::{Error, Result},
     gates::holding,
     lists::HeldPeople,
-    query::MemberParts,
+    query::{MemberParts, first_members},
     service::{
         Context, ExpressionInput, IdentityService, PersonName, ReadRequest, SegmentAt,
         read::{point::ReadPoint, selections},
     },
 };
 
-/// Size up to which an audience can be listed without the `export` permission.
+/// How many members of an audience can be listed without the `export` permission.
 const LISTED_PEOPLE_MAX: u64 = 1_000;
 
 /// Answers how many, who, and why.
@@ -53,6 +55,8 @@ pub(crate) struct MembersQuery {
     pub(crate) with: Vec<String>,
     pub(crate) identifiers: Vec<String>,
     pub(crate) after: Option<OneId>,
+    /// Maximum number of members.
+    pub(crate) limit: Option<u64>,
     /// Only those who were in another segment, or with `true` those who were not.
     pub(crate) earlier: Option<(SegmentAt, bool)>,
 }
@@ -109,6 +113,16 @@ impl SegmentService {
         waterfall: bool,
     ) -> Result<Counted> {
         let point = ReadPoint::resolve(&self.context, read).await?;
+        self.count_at(&point, written, waterfall).await
+    }
+
+    /// As [`SegmentService::count`], at a snapshot that is already chosen.
+    pub(super) async fn count_at(
+        &self,
+        point: &ReadPoint,
+        written: ExpressionInput,
+        waterfall: bool,
+    ) -> Result<Counted> {
         let expr = written.read()?;
         let parts = if waterfall {
             conjuncts(&expr)
@@ -121,7 +135,7 @@ impl SegmentService {
         }
         let bound = point.bind(&parts)?;
         let _place = self.context.gates.count(&bound).await?;
-        let answer = selections::count(&self.context, &point, &bound).await?;
+        let answer = selections::count(&self.context, point, &bound).await?;
         let count = answer.counts.last().copied().unwrap_or(answer.population);
         let mut steps = Vec::new();
         if waterfall {
@@ -188,10 +202,15 @@ impl SegmentService {
             }
             Some(after) => self.count_after((&point, &bound, &held), after).await?,
         };
-        self.authorize_members(count, &query.with, &query.identifiers)?;
+        let skipped = count.saturating_sub(remaining);
+        let listed = query.limit.map_or(remaining, |limit| limit.min(remaining));
+        self.authorize_members(skipped..skipped + listed, &query.with, &query.identifiers)?;
         let identifiers = query.identifiers.iter().map(|name| name.to_lowercase());
         let router = &self.context.router;
         let mut parts = router.members(question, with_slots, identifiers.collect(), query.after);
+        if listed < remaining {
+            parts = first_members(parts, listed);
+        }
         if !query.identifiers.is_empty() {
             parts = self
                 .context
@@ -207,16 +226,21 @@ impl SegmentService {
         })
     }
 
-    /// Checks that the caller may list so many people, and notes what is exported.
-    fn authorize_members(&self, count: u64, tags: &[String], identifiers: &[String]) -> Result<()> {
+    /// Checks that the caller may list the members at these positions, and notes what is exported.
+    fn authorize_members(
+        &self,
+        positions: Range<u64>,
+        tags: &[String],
+        identifiers: &[String],
+    ) -> Result<()> {
         let caller = &self.context.caller;
-        caller.note("people", count);
+        caller.note("people", positions.end - positions.start);
         for (key, names) in [("tags", tags), ("identifier_types", identifiers)] {
             if !names.is_empty() {
                 caller.note(key, names.join(","));
             }
         }
-        if count <= LISTED_PEOPLE_MAX {
+        if positions.end <= LISTED_PEOPLE_MAX {
             return Ok(());
         }
         caller.require(Permission::Export).map_err(|denied| {

@@ -78,6 +78,7 @@ pub(crate) async fn run(
         time_max_ms: args.time.map_or(0, |time| {
             u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
         }),
+        as_text: false,
     };
     let answer = connection.sql(request).await?;
     let told = match format {

@@ -7,6 +7,20 @@ use crate::Fake;
 
 #[tonic::async_trait]
 impl identity::identity_service_server::IdentityService for Fake {
+    async fn find_people(
+        &self,
+        _: Request<identity::FindPeopleRequest>,
+    ) -> Result<Response<identity::FindPeopleResponse>, Status> {
+        Err(Status::unimplemented("not scripted"))
+    }
+
+    async fn list_quarantined(
+        &self,
+        _: Request<identity::ListQuarantinedRequest>,
+    ) -> Result<Response<identity::ListQuarantinedResponse>, Status> {
+        Err(Status::unimplemented("not scripted"))
+    }
+
     async fn resolve(
         &self,
         _: Request<identity::ResolveRequest>,

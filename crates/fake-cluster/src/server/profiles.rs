@@ -75,6 +75,13 @@ fn person() -> profile::ProfileResponse {
 
 #[tonic::async_trait]
 impl profile::profile_service_server::ProfileService for Fake {
+    async fn timeline(
+        &self,
+        _: Request<profile::TimelineRequest>,
+    ) -> Result<Response<profile::TimelineResponse>, Status> {
+        Err(Status::unimplemented("not scripted"))
+    }
+
     async fn profile(
         &self,
         request: Request<profile::ProfileRequest>,

@@ -238,6 +238,13 @@ type Members = Pin<Box<dyn Stream<Item = Result<segment::MembersResponse, Status
 impl segment::segment_service_server::SegmentService for Fake {
     type MembersStream = Members;
 
+    async fn count_many(
+        &self,
+        _: Request<segment::CountManyRequest>,
+    ) -> Result<Response<segment::CountManyResponse>, Status> {
+        Err(Status::unimplemented("not scripted"))
+    }
+
     async fn count(
         &self,
         request: Request<segment::CountRequest>,

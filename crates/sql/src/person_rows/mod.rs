@@ -38,4 +38,4 @@ mod uniform;
 
 pub use self::ask::{ShardRows, ask_person, find_people};
 pub use self::error::Error;
-pub use self::recent::{RecentRow, recent_rows};
+pub use self::recent::{RecentRow, RowPosition, recent_rows};

@@ -23,15 +23,25 @@ pub struct RecentRow {
     /// Its declared time in UTC microseconds, where the table declares one and the row has it. A
     /// date is its local midnight.
     pub at: Option<i64>,
+    /// Its arrival number (`_seq`).
+    pub sequence: i64,
     /// (column, value as text) in the order of the table; columns without a value are left out.
     pub values: Vec<(Name, String)>,
 }
 
-/// A row by what orders it: time, rows without one last, then arrival.
-type Ordered = ((Option<i64>, i64), RecentRow);
+/// A position in the order of a person's rows: by time, where no time is oldest, then by arrival.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RowPosition {
+    /// See [`RecentRow::at`].
+    pub at: Option<i64>,
+    /// See [`RecentRow::sequence`].
+    pub sequence: i64,
+}
+
+type Ordered = (RowPosition, RecentRow);
 
 /// The last `limit` of the person's rows that count, the newest first. Only that person's rows are
-/// read, and only as many are kept.
+/// read, and only as many are kept. With `before`, only rows older than that position count.
 ///
 /// # Errors
 /// See [`Error`].
@@ -40,6 +50,7 @@ pub async fn recent_rows(
     table: &TableAt,
     person: OneId,
     limit: usize,
+    before: Option<RowPosition>,
 ) -> Result<Vec<RecentRow>, Error> {
     let own = table.of_person(person)?;
     let schema = TableSchema::clone(&own.schema);
@@ -51,7 +62,7 @@ pub async fn recent_rows(
     for stream in streams {
         let mut feed = Feed::new(stream);
         while let Some(rows) = feed.next(person.get(), person.get() + 1).await? {
-            newest.extend(newest_of(&schema, &rows, zone, limit)?);
+            newest.extend(newest_of(&schema, &rows, zone, limit, before)?);
             newest.sort_unstable_by(|(a, _), (b, _)| b.cmp(a));
             newest.truncate(limit);
         }
@@ -65,6 +76,7 @@ fn newest_of(
     rows: &RecordBatch,
     zone: Zone,
     limit: usize,
+    before: Option<RowPosition>,
 ) -> Result<Vec<Ordered>, Error> {
     let seqs = numbers(rows, SEQ)?;
     let columns = schema.columns.iter().map(|column| {
@@ -76,9 +88,14 @@ fn newest_of(
         .iter()
         .find(|(column, _)| Some(&column.name) == schema.time.as_ref());
     let at = |row| time.and_then(|(_, values)| instant(values, row, zone));
+    let position = |row| RowPosition {
+        at: at(row),
+        sequence: seqs.value(row),
+    };
     let places = 0..rows.num_rows();
     let mut places: Vec<_> = places
-        .map(|row| ((at(row), seqs.value(row)), row))
+        .map(|row| (position(row), row))
+        .filter(|(position, _)| before.is_none_or(|before| *position < before))
         .collect();
     places.sort_unstable_by(|a, b| b.cmp(a));
     places.truncate(limit);
@@ -87,9 +104,12 @@ fn newest_of(
             let text = text_of(column.column_type, values, row)?;
             Some((column.name.clone(), text))
         });
-        let values = values.collect();
-        let at = order.0;
-        (order, RecentRow { at, values })
+        let row = RecentRow {
+            at: order.at,
+            sequence: order.sequence,
+            values: values.collect(),
+        };
+        (order, row)
     });
     Ok(newest.collect())
 }
@@ -150,7 +170,7 @@ mod tests {
     /// What the newest rows of somebody are about.
     fn newest(world: &World, ordinal: u32, limit: usize) -> Vec<String> {
         let person = OneId::new(shard(), ordinal);
-        let rows = recent_rows(&world.runtime, &world.tables[0], person, limit);
+        let rows = recent_rows(&world.runtime, &world.tables[0], person, limit, None);
         let rows = block_on(rows).expect("rows").into_iter();
         let kind = |row: RecentRow| {
             let mut values = row.values.into_iter();

@@ -154,6 +154,13 @@ impl CatalogService for Fake {
         }))
     }
 
+    async fn describe_table(
+        &self,
+        _: Request<catalog::DescribeTableRequest>,
+    ) -> Answer<catalog::DescribeTableResponse> {
+        Err(refused(ErrorKind::Invalid))
+    }
+
     async fn add_columns(
         &self,
         _: Request<catalog::AddColumnsRequest>,

@@ -4,6 +4,8 @@ mod memberships;
 mod person_sets;
 mod profile;
 mod templates;
+mod timeline;
 
 pub(crate) use self::memberships::Membership;
 pub(crate) use self::profile::{Profile, ProfileQuery, ProfileService};
+pub(crate) use self::timeline::TimelineQuery;

@@ -11,7 +11,7 @@ use tagma_core::{
 
 use super::{
     person_sets::{PersonResults, PersonSetQuery},
-    templates::fitting,
+    templates::{Fitting, fitting},
 };
 use crate::{
     error::{Error, Result},
@@ -31,7 +31,7 @@ const ROWS_MAX: u32 = 100;
 /// Shows people.
 #[derive(Clone)]
 pub(crate) struct ProfileService {
-    context: Context,
+    pub(super) context: Context,
 }
 
 /// Who is wanted, and what of that person.
@@ -41,6 +41,8 @@ pub(crate) struct ProfileQuery {
     pub(crate) read: ReadRequest,
     /// The template; `None`: the first that fits the person.
     pub(crate) template: Option<String>,
+    /// Whether to show everything, even if a template fits.
+    pub(crate) without_template: bool,
     /// Rows of each table.
     pub(crate) rows: Option<u32>,
 }
@@ -110,13 +112,21 @@ impl ProfileService {
             let message = format!("{rows} rows per table requested, the limit is {ROWS_MAX}");
             return Err(Error::new(ErrorKind::Invalid, message));
         }
+        if query.without_template && query.template.is_some() {
+            let message = "set either `template` or `without_template`, not both";
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
         let name = PersonName::parse(&query.person)?;
         let point = ReadPoint::resolve(&self.context, &query.read).await?;
         let _place = self.context.gates.counts.enter().await?;
         let identity = IdentityService::new(self.context.clone());
         let person = identity.person(&name, point.index).await?;
         let template = query.template.as_deref();
-        let fitting = fitting(&self.context, &point, person, template).await?;
+        let fitting = if query.without_template {
+            Fitting::default()
+        } else {
+            fitting(&self.context, &point, person, template).await?
+        };
         let shown = Shown::new(&point, fitting.template.as_ref());
         let name = PersonName::OneId(person);
         let (explained, answers, rows) = try_join3(
@@ -173,6 +183,7 @@ impl ProfileService {
             person,
             tables: shown.tables.clone(),
             limit,
+            before: None,
         };
         let (router, catalog) = (&self.context.router, &point.catalog);
         router.recent_rows(catalog, point.index, &recent).await

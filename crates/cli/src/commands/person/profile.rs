@@ -47,6 +47,7 @@ pub(crate) async fn run(
         at: Some(args.at.resolve(connection).await?),
         template: args.template.clone().unwrap_or_default(),
         rows: args.rows,
+        without_template: false,
     };
     let answer = ProfileAnswer::from(connection.profile(request).await?);
     if console.json(&answer)? {

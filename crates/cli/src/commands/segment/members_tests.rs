@@ -34,6 +34,7 @@ fn message(oneids: &[i64], count: u64) -> MembersResponse {
         as_of_unix_us: 0,
         count,
         remaining: count,
+        ..MembersResponse::default()
     }
 }
 

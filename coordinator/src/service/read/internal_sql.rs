@@ -1,0 +1,118 @@
+//! SQL that a use case writes for itself. It sees what the caller sees, but needs no `sql`
+//! permission, so the text must never come from the caller unquoted.
+
+use std::time::Duration;
+
+use arrow::{
+    array::{Array, AsArray, RecordBatch},
+    datatypes::{DataType, Date32Type, Float64Type, Int64Type, TimeUnit, TimestampMicrosecondType},
+    util::display::array_value_to_string,
+};
+use futures::TryStreamExt;
+use tagma_core::{
+    ErrorKind, Value,
+    schema::{Name, TableSchema},
+    segment::nearest,
+};
+
+use super::{
+    global_sql::{SqlSnapshot, failed},
+    point::ReadPoint,
+    selections::sql_row_scope,
+};
+use crate::{
+    error::{Error, Result},
+    service::Context,
+};
+
+/// A result row. Decimals and floats are [`Value::Text`].
+pub(in crate::service) type Row = Vec<Value>;
+
+/// Runs a query with a small result, within the caller's row scope.
+///
+/// # Errors
+/// Those of the SQL and of the workers; Exhausted if too many queries are running.
+pub(in crate::service) async fn select(
+    context: &Context,
+    point: &ReadPoint,
+    sql: &str,
+) -> Result<Vec<Row>> {
+    let _permit = context.gates.insights.enter().await?;
+    let at = (point.index, point.as_of);
+    let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+    snapshot.within = sql_row_scope(context, point).await?;
+    let query = (sql, point.zone.as_str(), None);
+    let answer = snapshot.ask(context, query, Duration::MAX).await?;
+    let batches: Vec<RecordBatch> = answer.rows.map_err(failed).try_collect().await?;
+    let mut rows = Vec::new();
+    for batch in &batches {
+        for row in 0..batch.num_rows() {
+            let values = batch.columns().iter().map(|column| value(column, row));
+            rows.push(values.collect::<Result<Row>>()?);
+        }
+    }
+    Ok(rows)
+}
+
+fn value(column: &dyn Array, row: usize) -> Result<Value> {
+    if column.is_null(row) {
+        return Ok(Value::Null);
+    }
+    Ok(match column.data_type() {
+        DataType::Int64 => Value::Int(column.as_primitive::<Int64Type>().value(row).into()),
+        DataType::Float64 => {
+            Value::Text(column.as_primitive::<Float64Type>().value(row).to_string())
+        }
+        DataType::Date32 => Value::Date(column.as_primitive::<Date32Type>().value(row)),
+        DataType::Timestamp(TimeUnit::Microsecond, _) => {
+            Value::Timestamp(column.as_primitive::<TimestampMicrosecondType>().value(row))
+        }
+        _ => {
+            let text = array_value_to_string(column, row);
+            Value::Text(text.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?)
+        }
+    })
+}
+
+/// The result of a `count()` in a row.
+pub(in crate::service) fn count_in(row: &[Value], column: usize) -> u64 {
+    match row.get(column) {
+        Some(Value::Int(count)) => u64::try_from(*count).unwrap_or(0),
+        _ => 0,
+    }
+}
+
+/// A name as a quoted SQL identifier. Names contain no quotes.
+pub(in crate::service) fn quoted(name: &Name) -> String {
+    format!("\"{name}\"")
+}
+
+/// A string as an SQL literal.
+pub(in crate::service) fn literal(text: &str) -> String {
+    format!("'{}'", text.replace('\'', "''"))
+}
+
+/// The aggregate that counts the people who have rows in a table.
+pub(in crate::service) fn people_count(table: &TableSchema) -> &'static str {
+    if table.kind.is_of_people() {
+        "count(DISTINCT oneid)"
+    } else {
+        "0"
+    }
+}
+
+impl ReadPoint {
+    /// A table that the caller has named.
+    ///
+    /// # Errors
+    /// NotFound, with the nearest name.
+    pub(in crate::service) fn named_table(&self, name: &str) -> Result<TableSchema> {
+        self.table(&name.to_lowercase()).ok_or_else(|| {
+            let known = self.catalog.table_names_at(self.index).into_iter();
+            let near = nearest(name, known.map(Name::as_str));
+            let hint = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
+            let message = format!("table `{name}` does not exist{hint}");
+            Error::new(ErrorKind::NotFound, message)
+        })
+    }
+}

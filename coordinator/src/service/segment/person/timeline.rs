@@ -1,0 +1,179 @@
+//! One person's rows from several tables, merged by time and read in pages.
+
+use std::cmp::Reverse;
+
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex, OneId,
+    schema::{Name, TableKind, TableSchema},
+};
+use tagma_sql::person_rows::RowPosition;
+
+use super::ProfileService;
+use crate::{
+    error::{Error, Result},
+    query::{Recent, RecentRow},
+    service::{IdentityService, PersonName, ReadRequest, read::point::ReadPoint},
+};
+
+const PAGE_SIZE_DEFAULT: u32 = 50;
+const PAGE_SIZE_MAX: u32 = 1_000;
+
+/// A request for one page.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct TimelineQuery {
+    pub(crate) person: String,
+    /// Empty: all event tables, and keyed tables with a time column.
+    pub(crate) tables: Vec<String>,
+    pub(crate) page_size: Option<u32>,
+    /// The cursor of the previous page.
+    pub(crate) after: Option<String>,
+    pub(crate) read: ReadRequest,
+}
+
+/// One row of a timeline.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct TimelineEntry {
+    pub(crate) table: Name,
+    pub(crate) event: Option<String>,
+    pub(crate) row: RecentRow,
+}
+
+/// A page of a timeline, newest row first.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct TimelinePage {
+    pub(crate) oneid: OneId,
+    pub(crate) entries: Vec<TimelineEntry>,
+    /// The cursor for the next page; `None` on the last page.
+    pub(crate) next: Option<String>,
+    pub(crate) index: LogIndex,
+    pub(crate) as_of: AsOf,
+}
+
+impl ProfileService {
+    /// A page of a person's rows.
+    ///
+    /// # Errors
+    /// NotFound for an unknown person or table; Invalid for a bad page size or cursor, and for a
+    /// reference table; those of reading at an index.
+    pub(crate) async fn timeline(&self, query: TimelineQuery) -> Result<TimelinePage> {
+        let page_size = query.page_size.unwrap_or(PAGE_SIZE_DEFAULT);
+        if page_size > PAGE_SIZE_MAX {
+            let message = format!("`page_size` must be at most {PAGE_SIZE_MAX}, not {page_size}");
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        let before = query.after.as_deref().map(parse_cursor).transpose()?;
+        let name = PersonName::parse(&query.person)?;
+        let context = &self.context;
+        let point = ReadPoint::resolve(context, &query.read).await?;
+        let tables = timeline_tables(&point, &query.tables)?;
+        let _permit = context.gates.counts.enter().await?;
+        let identity = IdentityService::new(context.clone());
+        let person = identity.existing_person(&name, point.index).await?;
+        if tables.iter().any(has_identifier_column) {
+            context.caller.note_reveal();
+        }
+        let recent = Recent {
+            person,
+            tables,
+            // One more row shows whether there is another page.
+            limit: page_size + 1,
+            before,
+        };
+        let (router, catalog) = (&context.router, &point.catalog);
+        let rows = router.recent_rows(catalog, point.index, &recent).await?;
+        let mut entries = merged(&recent.tables, rows)?;
+        let has_more = entries.len() > page_size as usize;
+        entries.truncate(page_size as usize);
+        let last = entries.last().filter(|_| has_more);
+        Ok(TimelinePage {
+            oneid: person,
+            next: last.map(|(position, _)| cursor(*position)),
+            entries: entries.into_iter().map(|(_, entry)| entry).collect(),
+            index: point.index,
+            as_of: point.as_of,
+        })
+    }
+}
+
+fn timeline_tables(point: &ReadPoint, names: &[String]) -> Result<Vec<TableSchema>> {
+    if names.is_empty() {
+        let names = point.catalog.table_names_at(point.index).into_iter();
+        let tables = names.filter_map(|name| point.table(name.as_str()));
+        let tables = tables.filter(|table| match table.kind {
+            TableKind::Events => true,
+            TableKind::Keyed => table.time.is_some(),
+            TableKind::Attributes | TableKind::Reference => false,
+        });
+        return Ok(tables.collect());
+    }
+    let mut tables: Vec<TableSchema> = Vec::new();
+    for name in names {
+        let table = point.named_table(name)?;
+        if !table.kind.is_of_people() {
+            let message = format!("`{name}` is a reference table: its rows belong to no person");
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        if tables.iter().all(|known| known.name != table.name) {
+            tables.push(table);
+        }
+    }
+    Ok(tables)
+}
+
+/// Whether the visible columns include raw identifiers.
+fn has_identifier_column(table: &TableSchema) -> bool {
+    let mut sources = table.identifiers.iter();
+    sources.any(|(_, source)| table.column(source.as_str()).is_some())
+}
+
+/// The rows of all tables, newest first.
+fn merged(
+    tables: &[TableSchema],
+    rows: Vec<Vec<RecentRow>>,
+) -> Result<Vec<(RowPosition, TimelineEntry)>> {
+    let mut entries = Vec::new();
+    for (table, rows) in tables.iter().zip(rows) {
+        let event_column = table.event.as_ref().map(Name::as_str);
+        for row in rows {
+            let Some(sequence) = row.sequence else {
+                let message = "a worker is too old to serve timelines: finish the upgrade";
+                return Err(Error::new(ErrorKind::Incompatible, message));
+            };
+            let position = RowPosition {
+                at: row.at,
+                sequence,
+            };
+            let mut values = row.values.iter();
+            let event = values.find(|(column, _)| Some(column.as_str()) == event_column);
+            let entry = TimelineEntry {
+                table: table.name.clone(),
+                event: event.map(|(_, value)| value.clone()),
+                row,
+            };
+            entries.push((position, entry));
+        }
+    }
+    entries.sort_by_key(|(position, _)| Reverse(*position));
+    Ok(entries)
+}
+
+/// `TIME:SEQUENCE`, with an empty time for a row that has none.
+fn cursor(position: RowPosition) -> String {
+    let at = position.at.map(|at| at.to_string()).unwrap_or_default();
+    format!("{at}:{}", position.sequence)
+}
+
+fn parse_cursor(text: &str) -> Result<RowPosition> {
+    let position = text.split_once(':').and_then(|(at, sequence)| {
+        let at = match at {
+            "" => None,
+            at => Some(at.parse().ok()?),
+        };
+        let sequence = sequence.parse().ok()?;
+        Some(RowPosition { at, sequence })
+    });
+    position.ok_or_else(|| {
+        let message = "`after` is not a valid cursor: pass `next` of the previous response";
+        Error::new(ErrorKind::Invalid, message)
+    })
+}
