@@ -1,0 +1,14 @@
+# Generates the API client: `npm run generate`. Internal services are left out.
+version: v2
+clean: true
+inputs:
+  - directory: ../proto
+    exclude_paths:
+      - ../proto/tagma/journal
+      - ../proto/tagma/raft
+      - ../proto/tagma/shard
+      - ../proto/tagma/cluster/v1/backup_service.proto
+plugins:
+  - local: protoc-gen-es
+    out: src/api/gen
+    opt: target=ts

@@ -1,0 +1,74 @@
+// Who is signed in, what they may do, and the cluster's time zone.
+import { createContext, useContext } from "react";
+import { AuthService, type WhoAmIResponse } from "./gen/tagma/access/v1/access_service_pb";
+import { ClusterService } from "./gen/tagma/cluster/v1/cluster_service_pb";
+import { problemOf } from "./problem";
+import { setMayCount } from "./readPoint";
+import { call, request } from "./transport";
+
+/** The permissions of `docs/security.md`. */
+export type Permission =
+  | "browse"
+  | "count"
+  | "lookup"
+  | "list_members"
+  | "export"
+  | "reveal"
+  | "sql"
+  | "define_segments"
+  | "define_tags"
+  | "define"
+  | "load"
+  | "edit_identity"
+  | "operate"
+  | "backup"
+  | "manage_access"
+  | "audit";
+
+export interface Session {
+  /** False on a server without `--auth`, where everything is permitted. */
+  authenticated: boolean;
+  actor: string;
+  /** The row scope as an expression; empty for all people. */
+  scope: string;
+  timezone: string;
+  whoAmI?: WhoAmIResponse;
+  can(permission: Permission): boolean;
+}
+
+async function fetchCaller(): Promise<WhoAmIResponse | undefined> {
+  const server: { authentication: boolean } = await (await request("/auth/session")).json();
+  return server.authentication ? await call(AuthService.method.whoAmI, {}) : undefined;
+}
+
+async function fetchTimezone(): Promise<string> {
+  try {
+    return (await call(ClusterService.method.status, {})).timezone || "UTC";
+  } catch (error) {
+    if (problemOf(error).kind === "permission_denied") return "UTC";
+    throw error;
+  }
+}
+
+export async function fetchSession(): Promise<Session> {
+  const [whoAmI, timezone] = await Promise.all([fetchCaller(), fetchTimezone()]);
+  const can = (permission: Permission) => whoAmI?.permissions.includes(permission) ?? true;
+  setMayCount(can("count"));
+  const scope = whoAmI?.grant?.scope ?? "";
+  return {
+    authenticated: Boolean(whoAmI),
+    actor: whoAmI?.actor ?? "",
+    scope,
+    timezone,
+    whoAmI,
+    can,
+  };
+}
+
+export const SessionContext = createContext<Session | undefined>(undefined);
+
+export function useSession(): Session {
+  const session = useContext(SessionContext);
+  if (!session) throw new Error("useSession needs a SessionContext");
+  return session;
+}

@@ -1,0 +1,57 @@
+// The entries of the sidebar, which Ctrl+K offers too.
+import {
+  ContactRound,
+  Database,
+  Filter,
+  LayoutDashboard,
+  type LucideIcon,
+  Repeat,
+  Server,
+  Settings,
+  SquareTerminal,
+  Tags,
+  UsersRound,
+} from "lucide-react";
+import { type Permission, useSession } from "@/api/session";
+import { paths } from "./paths";
+
+export interface Destination {
+  id:
+    | "overview"
+    | "audiences"
+    | "tags"
+    | "people"
+    | "funnel"
+    | "retention"
+    | "sources"
+    | "sql"
+    | "cluster"
+    | "settings";
+  group?: "analysis" | "data" | "system";
+  icon: LucideIcon;
+  permission?: Permission;
+  /** Matches the paths of the screens below this entry. */
+  covers?: RegExp;
+}
+
+const destinations: Destination[] = [
+  { id: "overview", icon: LayoutDashboard },
+  { id: "audiences", icon: UsersRound, permission: "count", covers: /^\/(audience|lists)/ },
+  { id: "tags", icon: Tags, permission: "browse", covers: /^\/tag/ },
+  { id: "people", icon: ContactRound, permission: "lookup", covers: /^\/people/ },
+  { id: "funnel", group: "analysis", icon: Filter, permission: "count" },
+  { id: "retention", group: "analysis", icon: Repeat, permission: "count" },
+  { id: "sources", group: "data", icon: Database, permission: "load", covers: /^\/sources/ },
+  { id: "sql", group: "data", icon: SquareTerminal, permission: "sql" },
+  { id: "cluster", group: "system", icon: Server, permission: "operate" },
+  { id: "settings", group: "system", icon: Settings },
+];
+
+export function useDestinations(): Destination[] {
+  const { can } = useSession();
+  return destinations.filter(({ permission }) => !permission || can(permission));
+}
+
+export function isCurrent({ id, covers }: Destination, pathname: string): boolean {
+  return covers ? covers.test(pathname) : pathname === paths[id]();
+}

@@ -1,0 +1,38 @@
+// The URL of every screen.
+import type { People } from "@/api/people";
+import { peopleFragment, withFragment } from "./fragment";
+
+export { withFragment };
+
+const part = encodeURIComponent;
+
+export const paths = {
+  overview: () => "/",
+  tags: () => "/tags",
+  tag: (name: string) => `/tags/${part(name)}`,
+  tagBuilder: (start: { edit?: string; sql?: string } = {}) => withFragment("/tag-builder", start),
+  audiences: () => "/audiences",
+  audienceBuilder: (people?: People) => withFragment("/audience-builder", peopleFragment(people)),
+  editAudience: (edit: string) => withFragment("/audience-builder", { edit }),
+  audience: (name: string) => `/audiences/${part(name)}`,
+  list: (name: string) => `/lists/${part(name)}`,
+  draftAudience: (people: People) => withFragment("/audience", peopleFragment(people)),
+  funnel: () => "/funnel",
+  retention: () => "/retention",
+  people: () => "/people",
+  person: (oneid: bigint | string) => `/people/${part(String(oneid))}`,
+  sources: () => "/sources",
+  table: (table: string) => withFragment("/sources", { table }),
+  upload: () => withFragment("/sources", { upload: "table" }),
+  sql: (sql?: string) => withFragment("/sql", { sql }),
+  cluster: () => "/cluster",
+  settings: () => "/settings",
+};
+
+/** The screen of a definition, by the API's name for its kind. */
+export function definitionPath(document: string, name: string): string | undefined {
+  if (document === "segment") return paths.audience(name);
+  return document === "tag" || document === "table" || document === "list"
+    ? paths[document](name)
+    : undefined;
+}

@@ -1,0 +1,57 @@
+// Asks before an action, and stays open with the error if the action fails.
+import { Button, Group, Modal, Stack } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { useCommon } from "@/i18n";
+import { ErrorNotice } from "./ErrorNotice";
+
+interface Props {
+  opened: boolean;
+  onClose(): void;
+  title: ReactNode;
+  confirmLabel?: string;
+  danger?: boolean;
+  disabled?: boolean;
+  /** The dialog closes when this resolves. */
+  onConfirm(): unknown;
+  children?: ReactNode;
+}
+
+export function ConfirmDialog({
+  opened,
+  onClose,
+  title,
+  confirmLabel,
+  danger,
+  disabled,
+  onConfirm,
+  children,
+}: Props) {
+  const common = useCommon();
+  const action = useMutation({ mutationFn: async () => await onConfirm() });
+  function close() {
+    action.reset();
+    onClose();
+  }
+  return (
+    <Modal opened={opened} onClose={close} title={title}>
+      <Stack>
+        {children && <div>{children}</div>}
+        <ErrorNotice error={action.error} />
+        <Group gap="xs" justify="flex-end">
+          <Button variant="default" onClick={close}>
+            {common("cancel")}
+          </Button>
+          <Button
+            color={danger ? "red" : undefined}
+            disabled={disabled}
+            loading={action.isPending}
+            onClick={() => action.mutate(undefined, { onSuccess: close })}
+          >
+            {confirmLabel ?? common("confirm")}
+          </Button>
+        </Group>
+      </Stack>
+    </Modal>
+  );
+}

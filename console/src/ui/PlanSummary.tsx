@@ -1,0 +1,167 @@
+// A plan in words: what changes, who enters and leaves, and what else reads it.
+import { Badge, Box, Group, Stack, Text } from "@mantine/core";
+import { useSegments, useTags } from "@/api/catalog";
+import type {
+  PlannedChange,
+  PlanResponse,
+  SegmentEffect,
+} from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { Link } from "@/app/navigation";
+import { definitionPath, paths } from "@/app/paths";
+import { useFormat } from "@/i18n/format";
+import { CodeBlock } from "./CodeBlock";
+import { DataTable } from "./DataTable";
+import { Section } from "./Section";
+import { useT } from "./texts";
+import { Warnings } from "./Warnings";
+
+function useDisplayName(): (document: string, name: string) => string {
+  const [f, tags, segments] = [useFormat(), useTags().data?.tags, useSegments().data?.segments];
+  return (document, name) => {
+    const known = document === "tag" ? tags : document === "segment" ? segments : [];
+    return f.name(known?.find((item) => item.name === name) ?? { name });
+  };
+}
+
+function Change({ change }: { change: PlannedChange }) {
+  const [t, displayName] = [useT(), useDisplayName()];
+  const kind = change.change === "added" || change.change === "removed" ? change.change : "changed";
+  return (
+    <Stack gap="xs">
+      <Group gap="xs">
+        <Badge color={{ added: "green", changed: "yellow", removed: "red" }[kind]}>
+          {t(`plan.${kind}`)}
+        </Badge>
+        <Text fw={600}>{displayName(change.document, change.name)}</Text>
+      </Group>
+      {change.keys.map(({ key, before, after }) => (
+        <Box key={key} display="grid" style={{ gridTemplateColumns: "1fr 1fr", gap: "2px 8px" }}>
+          <Text size="xs" c="dimmed">
+            {t("plan.keyBefore", { key })}
+          </Text>
+          <Text size="xs" c="dimmed">
+            {t("plan.keyAfter", { key })}
+          </Text>
+          <CodeBlock>{before ?? "—"}</CodeBlock>
+          <CodeBlock>{after ?? "—"}</CodeBlock>
+        </Box>
+      ))}
+      {change.readers.length > 0 && (
+        <Group gap="0 12px">
+          <Text c="dimmed">{t("plan.readers")}</Text>
+          {change.readers.map(({ document, name }) => {
+            const to = definitionPath(document, name);
+            const key = `${document} ${name}`;
+            return to ? (
+              <Link key={key} to={to} target="_blank">
+                {displayName(document, name)}
+              </Link>
+            ) : (
+              <span key={key}>{name}</span>
+            );
+          })}
+        </Group>
+      )}
+    </Stack>
+  );
+}
+
+function Movement({ sign, count, sample }: { sign: string; count: bigint; sample: bigint[] }) {
+  const [t, f] = [useT(), useFormat()];
+  if (count === 0n) return "0";
+  return (
+    <>
+      {sign}
+      {f.number(count)}
+      <Group gap="xs" justify="flex-end" wrap="nowrap" fz="xs" lh="24px">
+        {sample.map((oneid, index) => (
+          <Link key={oneid} to={paths.person(oneid)} target="_blank" title={`OneID ${oneid}`}>
+            {t("plan.example", { number: index + 1 })}
+          </Link>
+        ))}
+      </Group>
+    </>
+  );
+}
+
+function Effects({ effects }: { effects: SegmentEffect[] }) {
+  const [t, f, displayName] = [useT(), useFormat(), useDisplayName()];
+  const name = ({ name, problem, unknownTags }: SegmentEffect) => (
+    <>
+      {displayName("segment", name)}
+      {problem && (
+        <Text size="xs" c="var(--danger)">
+          {t("plan.problem", { problem })}
+        </Text>
+      )}
+      {unknownTags.length > 0 && (
+        <Text size="xs" c="dimmed">
+          {t("plan.unknownTags", {
+            tags: f.list(unknownTags.map((tag) => displayName("tag", tag))),
+          })}
+        </Text>
+      )}
+    </>
+  );
+  return (
+    <Section flush>
+      <DataTable
+        label={t("plan.effects")}
+        rows={effects}
+        rowKey={(effect) => effect.name}
+        maxHeight={280}
+        columns={[
+          { key: "name", header: t("plan.audience"), cell: name },
+          {
+            key: "before",
+            header: t("plan.before"),
+            align: "right",
+            cell: (e) => f.number(e.before),
+          },
+          {
+            key: "entered",
+            header: t("plan.entered"),
+            align: "right",
+            cell: (e) => <Movement sign="+" count={e.entered} sample={e.enteredSample} />,
+          },
+          {
+            key: "left",
+            header: t("plan.left"),
+            align: "right",
+            cell: (e) => <Movement sign="−" count={e.left} sample={e.leftSample} />,
+          },
+          {
+            key: "after",
+            header: t("plan.after"),
+            align: "right",
+            cell: (e) => <b>{f.number(e.problem ? undefined : e.after)}</b>,
+          },
+        ]}
+      />
+    </Section>
+  );
+}
+
+export function PlanSummary({ plan }: { plan: PlanResponse }) {
+  const t = useT();
+  const changes = plan.changes.filter(({ change }) => change !== "unchanged");
+  if (changes.length === 0) return <Text c="dimmed">{t("plan.unchanged")}</Text>;
+  return (
+    <Stack>
+      {changes.map((change) => (
+        <Change key={`${change.document} ${change.name}`} change={change} />
+      ))}
+      {plan.segments.length > 0 ? (
+        <Effects effects={plan.segments} />
+      ) : (
+        <Text c="dimmed">{t("plan.noEffects")}</Text>
+      )}
+      {plan.people && (
+        <Text>
+          {t("plan.identities", { merged: plan.people.merged, split: plan.people.split })}
+        </Text>
+      )}
+      <Warnings of={plan} />
+    </Stack>
+  );
+}

@@ -1,0 +1,47 @@
+// Builds the console into `dist`, and serves it in development beside a running `tagma up`.
+import { fileURLToPath } from "node:url";
+import react from "@vitejs/plugin-react";
+import { defineConfig } from "vitest/config";
+
+// The server rejects a foreign `Origin`, so the proxy must keep the `Host` header.
+const server = { target: process.env.TAGMA_HTTP ?? "http://127.0.0.1:7780", changeOrigin: false };
+
+export default defineConfig({
+  base: "./",
+  plugins: [react()],
+  resolve: { alias: { "@": fileURLToPath(new URL("src", import.meta.url)) } },
+  server: { host: "127.0.0.1", proxy: { "/api/": server, "/auth/": server, "/download/": server } },
+  build: {
+    target: "es2023",
+    assetsInlineLimit: 0,
+    chunkSizeWarningLimit: 1000,
+    modulePreload: { polyfill: false },
+    reportCompressedSize: false,
+    rolldownOptions: {
+      // The server puts one digest in front of all names. Without hashes, a rebuild changes only
+      // the files whose sources changed.
+      output: {
+        entryFileNames: "[name].js",
+        chunkFileNames: "[name].js",
+        assetFileNames: "[name][extname]",
+      },
+    },
+  },
+  test: {
+    projects: [
+      { extends: true, test: { name: "unit", include: ["src/**/*.test.ts"], testTimeout: 60_000 } },
+      {
+        extends: true,
+        test: {
+          name: "browser",
+          include: ["browser/*.test.ts"],
+          globalSetup: "browser/harness/setup.ts",
+          fileParallelism: false,
+          testTimeout: 180_000,
+          hookTimeout: 180_000,
+          expect: { poll: { timeout: 30_000, interval: 100 } },
+        },
+      },
+    ],
+  },
+});
