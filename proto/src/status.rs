@@ -107,6 +107,7 @@ pub fn to_status(error: &RemoteError) -> Status {
         retry_after_ms: error.retry_after_ms.unwrap_or_default(),
         reason: error.reason.map_or("", ErrorReason::name).to_owned(),
         expected_sequence: error.reason.map_or(0, ErrorReason::expected_sequence),
+        diagnostic: None,
     };
     let code = code_of(error.kind);
     Status::with_details(code, error.message.clone(), detail.encode_to_vec().into())
