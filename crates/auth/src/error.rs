@@ -40,6 +40,9 @@ pub enum AuthError {
     /// The OIDC provider's keys cannot be fetched.
     #[error("cannot fetch the OIDC provider's keys: see the coordinator's log")]
     ProviderUnavailable,
+    /// The OIDC provider does not respond properly during a sign-in.
+    #[error("cannot reach the OIDC provider: see the coordinator's log")]
+    SignInUnavailable,
     /// A setting or a new password breaks a rule.
     #[error("{0}")]
     BadInput(String),
@@ -57,7 +60,7 @@ impl AuthError {
             }
             Self::NoRole { .. } => ErrorKind::PermissionDenied,
             Self::Throttled(_) | Self::Busy => ErrorKind::Exhausted,
-            Self::ProviderUnavailable => ErrorKind::Unavailable,
+            Self::ProviderUnavailable | Self::SignInUnavailable => ErrorKind::Unavailable,
             Self::BadInput(_) => ErrorKind::Invalid,
             Self::Internal(_) => ErrorKind::Internal,
         }

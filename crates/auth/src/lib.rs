@@ -23,6 +23,9 @@ mod token_file;
 pub use self::api_token::ApiToken;
 pub use self::error::AuthError;
 pub use self::header::{basic_credentials, bearer_token};
-pub use self::oidc::{OidcIdentity, OidcSettings, OidcVerifier};
+pub use self::oidc::{
+    OidcAttempt, OidcClient, OidcClientSettings, OidcIdentity, OidcSettings, OidcTokens,
+    OidcVerifier,
+};
 pub use self::password::{LoginAttempt, Password, Passwords};
 pub use self::token_file::TokenFile;

@@ -172,7 +172,12 @@ impl Server {
     /// processes one may die: after a while it is started again.
     pub(crate) fn serve(&mut self, interrupt: &Interrupt) -> Result<()> {
         let may_die = self.processes.len() > 1;
+        let mut has_printed_console = false;
         while !interrupt.is_set() {
+            if !has_printed_console && let Some(url) = self.console() {
+                println!("Open the web console at {url}");
+                has_printed_console = true;
+            }
             for process in &mut self.processes {
                 match may_die {
                     true => process.bring_back(interrupt)?,
@@ -182,6 +187,13 @@ impl Server {
             std::thread::park_timeout(Duration::from_millis(100));
         }
         self.stop()
+    }
+
+    /// The address of the first process's web console, once the process has printed it.
+    fn console(&self) -> Option<String> {
+        let log = fs::read_to_string(&self.processes[0].program.log).ok()?;
+        let (_, rest) = log.rsplit_once("\nconsole: ")?;
+        rest.split_once('\n').map(|(url, _)| url.to_owned())
     }
 
     /// Asks all processes to end and waits for them.

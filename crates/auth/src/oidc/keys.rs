@@ -1,22 +1,17 @@
-//! The provider's public keys: discovery, caching and rate-limited refresh.
+//! The provider's public keys: caching and rate-limited refresh.
 
 use std::{
-    net::IpAddr,
     sync::Arc,
     time::{Duration, Instant},
 };
 
 use jsonwebtoken::DecodingKey;
 use parking_lot::Mutex;
-use reqwest::{Client, Url, redirect::Policy};
 use serde_json::Value;
-use tagma_core::error::chain;
 use tracing::warn;
 
+use super::provider::Provider;
 use crate::error::AuthError;
-
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
-const DOCUMENT_BYTES_MAX: usize = 1 << 20;
 
 /// Minimum time between two fetches, so that junk tokens cannot flood the provider.
 pub(super) const FETCH_INTERVAL: Duration = Duration::from_secs(10);
@@ -29,8 +24,7 @@ pub(super) const USABLE_AGE: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Fetches and caches the keys of one issuer.
 pub(super) struct KeyCache {
-    issuer: String,
-    client: Client,
+    provider: Provider,
     pub(super) cached: Mutex<Option<KeySet>>,
     /// The time of the last fetch, and whether it succeeded. Locked during a fetch.
     last_fetch: Arc<tokio::sync::Mutex<Option<(Instant, bool)>>>,
@@ -69,20 +63,8 @@ impl KeySet {
 
 impl KeyCache {
     pub(super) fn new(issuer: &str) -> Result<Self, AuthError> {
-        let url = secure_url(issuer)
-            .map_err(|problem| AuthError::BadInput(format!("invalid OIDC issuer: {problem}")))?;
-        let mut builder = Client::builder()
-            .timeout(REQUEST_TIMEOUT)
-            .redirect(Policy::none());
-        if is_loopback(&url) {
-            builder = builder.no_proxy();
-        }
-        let client = builder.build().map_err(|error| {
-            AuthError::Internal(format!("cannot create the OIDC client: {}", chain(&error)))
-        })?;
         Ok(Self {
-            issuer: issuer.to_owned(),
-            client,
+            provider: Provider::new(issuer)?,
             cached: Mutex::default(),
             last_fetch: Arc::default(),
         })
@@ -131,9 +113,10 @@ impl KeyCache {
         let task = tokio::spawn(async move {
             let fetched = cache.fetch(now).await;
             let succeeded = fetched.is_ok();
+            let issuer = cache.provider.issuer.as_str();
             match fetched {
                 Ok(set) => *cache.cached.lock() = Some(set),
-                Err(error) => warn!(issuer = cache.issuer, error, "cannot fetch the OIDC keys"),
+                Err(error) => warn!(issuer, error, "cannot fetch the OIDC keys"),
             }
             *last_fetch = Some((now, succeeded));
             succeeded
@@ -142,36 +125,10 @@ impl KeyCache {
     }
 
     async fn fetch(&self, now: Instant) -> Result<KeySet, String> {
-        let base = self.issuer.trim_end_matches('/');
-        let url = format!("{base}/.well-known/openid-configuration");
-        let discovery = self.get(&url).await?;
-        if discovery["issuer"] != self.issuer.as_str() {
-            let found = &discovery["issuer"];
-            return Err(format!(
-                "the provider's issuer is {found}: set --oidc-issuer to it"
-            ));
-        }
+        let discovery = self.provider.discover().await?;
         let url = discovery["jwks_uri"].as_str();
         let url = url.ok_or("the discovery document has no `jwks_uri`")?;
-        Ok(KeySet::parse(&self.get(url).await?, now))
-    }
-
-    async fn get(&self, url: &str) -> Result<Value, String> {
-        let sent = self.client.get(secure_url(url)?).send().await;
-        let mut response = sent.map_err(|error| chain(&error))?;
-        if !response.status().is_success() {
-            return Err(format!("{url} returned {}", response.status()));
-        }
-        let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(|error| chain(&error))? {
-            body.extend_from_slice(&chunk);
-            if body.len() > DOCUMENT_BYTES_MAX {
-                return Err(format!(
-                    "{url} returned more than {DOCUMENT_BYTES_MAX} bytes"
-                ));
-            }
-        }
-        serde_json::from_slice(&body).map_err(|error| format!("{url} is not JSON: {error}"))
+        Ok(KeySet::parse(&self.provider.get(url).await?, now))
     }
 }
 
@@ -186,23 +143,4 @@ fn signing_key(key: &Value) -> Option<DecodingKey> {
         "OKP" => DecodingKey::from_ed_components(field("x")?).ok(),
         _ => None,
     }
-}
-
-/// Keys that are fetched without TLS could be replaced in transit.
-fn secure_url(text: &str) -> Result<Url, String> {
-    let url = Url::parse(text).map_err(|error| format!("`{text}` is not a URL: {error}"))?;
-    if url.scheme() == "https" || (url.scheme() == "http" && is_loopback(&url)) {
-        return Ok(url);
-    }
-    Err(format!(
-        "`{text}` must use https://, unless its host is a loopback address"
-    ))
-}
-
-fn is_loopback(url: &Url) -> bool {
-    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
-    host == "localhost"
-        || host
-            .parse()
-            .is_ok_and(|address: IpAddr| address.is_loopback())
 }

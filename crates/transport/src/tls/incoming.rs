@@ -4,6 +4,7 @@
 use std::{
     io::{self, IoSlice},
     pin::Pin,
+    sync::Arc,
     task::{Context, Poll, ready},
     time::{Duration, Instant},
 };
@@ -20,6 +21,8 @@ use tonic::transport::server::{Connected, TcpConnectInfo, TcpIncoming};
 
 use super::{ServerTls, plaintext};
 
+const ALPN_HTTP1: &[u8] = b"http/1.1";
+
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Minimum time between two log lines about failed handshakes; the metric counts all of them.
@@ -29,6 +32,7 @@ const LOG_INTERVAL: Duration = Duration::from_secs(10);
 pub struct TlsIncoming {
     sockets: TcpIncoming,
     tls: ServerTls,
+    is_http1: bool,
     handshakes: JoinSet<(TcpConnectInfo, io::Result<Option<TlsConnection>>)>,
     last_logged: Option<Instant>,
 }
@@ -42,16 +46,28 @@ impl TlsIncoming {
         Self {
             sockets,
             tls,
+            is_http1: false,
             handshakes: JoinSet::new(),
             last_logged: None,
         }
     }
 
+    /// Negotiates HTTP/1.1 instead of HTTP/2.
+    #[must_use]
+    pub fn for_http1(mut self) -> Self {
+        self.is_http1 = true;
+        self
+    }
+
     fn start_handshake(&mut self, socket: TcpStream) {
-        let acceptor = TlsAcceptor::from(self.tls.server_config());
+        let (mut config, is_http1) = (self.tls.server_config(), self.is_http1);
+        if is_http1 {
+            Arc::make_mut(&mut config).alpn_protocols = vec![ALPN_HTTP1.to_vec()];
+        }
+        let acceptor = TlsAcceptor::from(config);
         let info = socket.connect_info();
         self.handshakes.spawn(async move {
-            let accepted = timeout(HANDSHAKE_TIMEOUT, accept(acceptor, socket)).await;
+            let accepted = timeout(HANDSHAKE_TIMEOUT, accept(acceptor, socket, is_http1)).await;
             let timed_out = |_| Err(io::ErrorKind::TimedOut.into());
             (info, accepted.unwrap_or_else(timed_out))
         });
@@ -71,10 +87,18 @@ impl TlsIncoming {
 }
 
 /// `None` if the peer closed the connection without sending anything, as TCP health checks do.
-async fn accept(acceptor: TlsAcceptor, socket: TcpStream) -> io::Result<Option<TlsConnection>> {
+async fn accept(
+    acceptor: TlsAcceptor,
+    socket: TcpStream,
+    is_http1: bool,
+) -> io::Result<Option<TlsConnection>> {
     let mut first = [0];
     if !matches!(socket.peek(&mut first).await, Ok(1)) {
         return Ok(None);
+    }
+    if is_http1 && first[0].is_ascii_uppercase() {
+        plaintext::reject_http1(socket).await?;
+        return Err(io::Error::other("the peer does not use TLS"));
     }
     if first == [plaintext::PREFACE_START] {
         plaintext::reject(socket).await;

@@ -1,13 +1,13 @@
-//! The response to a client that speaks plain HTTP/2 to a TLS port.
+//! The response to a client that speaks plain HTTP to a TLS port.
 //!
 //! A TLS alert would reach such a client as a garbled frame. Instead, a separate server that has no
 //! services rejects each of its calls with an explanation.
 
-use std::{convert::Infallible, future::ready, time::Duration};
+use std::{convert::Infallible, future::ready, io, time::Duration};
 
 use tagma_core::ErrorKind;
 use tagma_proto::{RemoteError, to_status};
-use tokio::net::TcpStream;
+use tokio::{io::AsyncWriteExt, net::TcpStream};
 use tonic::{body::Body, transport::Server};
 
 use crate::call::{ErrorDetailsForm, ErrorFormat};
@@ -17,6 +17,16 @@ pub(super) const PREFACE_START: u8 = b'P';
 
 /// How long such a connection may stay open.
 const LIFETIME: Duration = Duration::from_secs(2);
+
+/// Rejects the request of an HTTP/1.1 client, and waits until the client closes the connection.
+pub(super) async fn reject_http1(mut socket: TcpStream) -> io::Result<()> {
+    let response = "HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\
+                    \r\nthis port requires TLS: use an https:// URL\n";
+    socket.write_all(response.as_bytes()).await?;
+    socket.shutdown().await?;
+    tokio::io::copy(&mut socket, &mut tokio::io::sink()).await?;
+    Ok(())
+}
 
 /// Rejects every call on the connection, in the background.
 pub(super) async fn reject(socket: TcpStream) {

@@ -25,6 +25,10 @@ const ARROWS: &[(&str, &[&str])] = &[
         "tagma-client",
         &["tagma-transport", "tagma-proto", "tagma-core"],
     ),
+    (
+        "tagma-web",
+        &["tagma-auth", "tagma-transport", "tagma-proto", "tagma-core"],
+    ),
     (FAKE_CLUSTER, &["tagma-proto", "tagma-core"]),
     // Nothing here reaches DataFusion or a server, so that a server can depend on it.
     (
@@ -37,7 +41,10 @@ const ARROWS: &[(&str, &[&str])] = &[
             "tagma-core",
         ],
     ),
-    ("tagma-demo", &["tagma-client", "tagma-load", "tagma-core"]),
+    (
+        "tagma-demo",
+        &["tagma-client", "tagma-load", "tagma-proto", "tagma-core"],
+    ),
     ("tagma-sql", &["tagma-engine", "tagma-core"]),
     (
         "tagma-worker",
@@ -60,6 +67,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "tagma-auth",
             "tagma-audit",
             "tagma-cells",
+            "tagma-client",
             "tagma-load",
         ],
     ),
@@ -72,6 +80,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "tagma-client",
             "tagma-demo",
             "tagma-transport",
+            "tagma-web",
             "tagma-load",
             "tagma-proto",
             "tagma-sql",

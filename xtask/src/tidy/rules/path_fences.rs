@@ -53,6 +53,7 @@ const FENCES: &[Fence] = &[
         holds: Holds::Outside(&[
             "crates/store/",
             "proto/build.rs",
+            "crates/web/build.rs",
             "coordinator/src/raft/log_store/",
             "crates/identity/src/file/",
             "crates/cli/src/commands/access/saved_tokens.rs",
@@ -60,6 +61,7 @@ const FENCES: &[Fence] = &[
             "crates/demo/src/data_files.rs",
             "crates/load/src/export/",
             "crates/load/src/read/source/local_copies.rs",
+            "crates/load/src/upload/staged_file.rs",
             "tests/",
             "xtask/",
         ]),

@@ -1,11 +1,15 @@
 //! The flags that turn on authentication and the audit log.
 
-use std::{path::PathBuf, time::Duration};
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use clap::builder::NonEmptyStringValueParser;
 use tagma_client::Failure;
 use tagma_coordinator::{AuthSettings, OidcSettings, Settings};
 use tagma_core::access::Role;
+use tagma_web::{OidcClient, OidcClientSettings};
 
 use crate::args::parse_duration;
 
@@ -44,6 +48,23 @@ pub(super) struct AuthArgs {
     /// Claim that names the caller in the audit log
     #[arg(long, value_name = "CLAIM", default_value = "sub")]
     oidc_username_claim: String,
+    /// Client ID with which the web console signs users in at --oidc-issuer
+    ///
+    /// Register the redirect URL /auth/oidc/callback below the console's address. The ID tokens
+    /// must be valid for --oidc-audience, which is usually the same value.
+    #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
+    oidc_client_id: Option<String>,
+    /// File with the secret of --oidc-client-id [default: a public client, without a secret]
+    #[arg(long, value_name = "FILE")]
+    oidc_client_secret_file: Option<PathBuf>,
+    /// Scopes that the web console requests in addition to openid
+    #[arg(
+        long,
+        value_name = "SCOPE,…",
+        value_delimiter = ',',
+        default_value = "profile,email"
+    )]
+    oidc_scopes: Vec<String>,
 }
 
 impl AuthArgs {
@@ -59,6 +80,30 @@ impl AuthArgs {
     pub(super) fn set(&self, settings: &mut Settings) -> Result<(), Failure> {
         settings.auth = self.settings()?;
         Ok(())
+    }
+
+    /// The client with which the web console signs users in; `None` without `--oidc-client-id`.
+    ///
+    /// # Errors
+    /// An incomplete combination of flags, or a secret that cannot be read.
+    pub(super) fn oidc_client(&self) -> Result<Option<OidcClient>, Failure> {
+        let secret_file = self.oidc_client_secret_file.as_deref();
+        let (issuer, client_id) = match (&self.oidc_issuer, &self.oidc_client_id) {
+            (Some(issuer), Some(client_id)) => (issuer.clone(), client_id.clone()),
+            (_, None) if secret_file.is_none() => return Ok(None),
+            _ => {
+                let rule = "the console's OIDC sign-in requires --oidc-issuer and --oidc-client-id";
+                return Err(Failure::Usage(rule.to_owned()));
+            }
+        };
+        let client = OidcClient::new(OidcClientSettings {
+            issuer,
+            client_id,
+            client_secret: secret_file.map(read_secret).transpose()?,
+            scopes: self.oidc_scopes.clone(),
+        });
+        let client = client.map_err(|error| Failure::local(error.kind(), error.to_string()))?;
+        Ok(Some(client))
     }
 
     fn settings(&self) -> Result<Option<AuthSettings>, Failure> {
@@ -97,6 +142,18 @@ impl AuthArgs {
             }
         }
     }
+}
+
+fn read_secret(path: &Path) -> Result<String, Failure> {
+    let problem = match std::fs::read_to_string(path) {
+        Ok(text) if !text.trim().is_empty() => return Ok(text.trim().to_owned()),
+        Ok(_) => "the file is empty".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    let path = path.display();
+    Err(Failure::invalid(format!(
+        "cannot read --oidc-client-secret-file {path}: {problem}"
+    )))
 }
 
 fn parse_lifetime(text: &str) -> Result<Duration, String> {

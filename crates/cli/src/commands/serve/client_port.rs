@@ -7,6 +7,7 @@ use tagma_client::Failure;
 use super::{
     auth::AuthArgs,
     grpc::{ErrorDetailsArgs, Listener},
+    http_port::{HttpPort, HttpPortArgs},
     process::parse_duration_or_zero,
     tls::ClientTlsArgs,
 };
@@ -24,6 +25,8 @@ pub(super) struct ClientPortArgs {
     tls: ClientTlsArgs,
     #[command(flatten)]
     auth: AuthArgs,
+    #[command(flatten)]
+    http: HttpPortArgs,
 }
 
 impl ClientPortArgs {
@@ -50,6 +53,15 @@ impl ClientPortArgs {
         Ok(listener.with_error_details(&self.error_details))
     }
 
+    /// Binds the HTTP port, with the same TLS and authentication as `grpc`. Call it after the other
+    /// ports are bound, so that its default address cannot take one of theirs.
+    ///
+    /// # Errors
+    /// The flags are inconsistent, or the address in `--http` cannot be listened on.
+    pub(super) async fn bind_http(&self, grpc: &Listener) -> Result<Option<HttpPort>, Failure> {
+        self.http.bind(&self.auth, grpc.tls()).await
+    }
+
     /// Applies the flags to the coordinator.
     ///
     /// # Errors
@@ -61,7 +73,7 @@ impl ClientPortArgs {
 }
 
 /// What is unprotected on a client port with this address.
-fn exposure(address: IpAddr, has_auth: bool, has_tls: bool) -> Option<&'static str> {
+pub(super) fn exposure(address: IpAddr, has_auth: bool, has_tls: bool) -> Option<&'static str> {
     if address.to_canonical().is_loopback() {
         None
     } else if !has_auth {

@@ -10,6 +10,7 @@ use tagma_proto::channel::Connector;
 use super::{
     client_port::ClientPortArgs,
     grpc::Listener,
+    http_port::with_console_line,
     internal_port::{self, trimmed},
     keep::KeepArgs,
     key,
@@ -139,13 +140,15 @@ pub(crate) async fn run(args: &CoordinatorArgs, console: &mut Console) -> Result
         let listener = Listener::bind(address).await?;
         internal = Some(internal_port::configure(listener, tls));
     }
+    let http = args.clients.bind_http(&listener).await?;
     let Some(started) = process.unless_stopped(starting).await else {
         return Ok(());
     };
     let coordinator = started?;
     let number = coordinator.number();
     let line = format!("ready: {} as coordinator {number}", listener.url());
-    let running = match internal {
+    let line = with_console_line(line, http.as_ref());
+    let mut running = match internal {
         None => vec![process.serve(listener, coordinator.routes())],
         Some(internal) => {
             let listener = listener.without_leader_address();
@@ -155,6 +158,7 @@ pub(crate) async fn run(args: &CoordinatorArgs, console: &mut Console) -> Result
             ]
         }
     };
+    running.extend(process.serve_http(http, coordinator.public_routes()));
     let ready = async {
         let ready = coordinator.ready().await;
         ready.map_err(|error| failed("the cluster did not become ready", error.kind(), &error))

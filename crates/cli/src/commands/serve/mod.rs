@@ -3,7 +3,9 @@
 mod auth;
 mod client_port;
 pub(crate) mod coordinator;
+mod demo;
 mod grpc;
+mod http_port;
 mod internal_port;
 mod keep;
 pub(crate) mod key;

@@ -13,6 +13,7 @@ use tokio::time::sleep;
 
 use super::{
     grpc::{Health, Listener, RunningListener},
+    http_port::HttpPort,
     log::LogArgs,
     memory::{MemoryBudget, parse_memory, restart_with_compact_allocator},
     metrics,
@@ -125,6 +126,15 @@ impl Process {
     ) -> RunningListener {
         let listener = listener.with_telemetry(&self.telemetry);
         listener.serve(routes, &self.grpc_health)
+    }
+
+    /// Serves the console and the HTTP API on `port`, if there is one.
+    pub(super) fn serve_http(
+        &self,
+        port: Option<HttpPort>,
+        routes: tagma_proto::channel::Routes,
+    ) -> Option<RunningListener> {
+        Some(port?.serve(routes, &self.telemetry))
     }
 
     /// Reports the health of `roles` until SIGTERM or Ctrl-C. Prints `ready_line` once `ready` has

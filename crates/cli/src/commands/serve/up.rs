@@ -14,7 +14,9 @@ use tagma_worker::{GrpcHome, Worker, WorkerHandle, shard_service};
 
 use super::{
     client_port::ClientPortArgs,
+    demo::DemoArgs,
     grpc::Listener,
+    http_port::with_console_line,
     keep::{KeepArgs, ShardKeepArgs},
     key,
     load_limits::LoadLimitArgs,
@@ -34,6 +36,7 @@ use crate::{
 /// Run a coordinator and a worker in one process
 ///
 ///     tagma up
+///     tagma up --demo
 ///     tagma up --data /var/lib/tagma --timezone Asia/Shanghai
 ///     tagma up --store s3://my-bucket/tagma --s3-region eu-west-1
 ///
@@ -42,7 +45,12 @@ use crate::{
 #[command(verbatim_doc_comment)]
 pub(crate) struct UpArgs {
     /// Data directory
-    #[arg(long, value_name = "DIR", default_value = "./tagma-data")]
+    #[arg(
+        long,
+        value_name = "DIR",
+        default_value = "./tagma-data",
+        default_value_if("demo", "true", "./tagma-demo")
+    )]
     data: PathBuf,
     /// Object store to use instead of objects/ in --data: another directory, or s3://BUCKET/PREFIX,
     /// oss://…, cos://…
@@ -56,10 +64,12 @@ pub(crate) struct UpArgs {
     metrics: SocketAddr,
     /// Number of shards of a new cluster; cannot be changed later
     #[arg(long, value_name = "N", default_value_t = SHARDS_DEFAULT,
+        default_value_if("demo", "true", "4"),
         value_parser = clap::value_parser!(u16).range(1..=32_767))]
     shards: u16,
     /// Time zone of a new cluster
-    #[arg(long, value_name = "ZONE", default_value = "UTC", value_parser = parse_zone)]
+    #[arg(long, value_name = "ZONE", default_value = "UTC", value_parser = parse_zone,
+        default_value_if("demo", "true", tagma_demo::ZONE))]
     timezone: String,
     /// File with the secret key used to hash identifiers [default: identity.key in --data, created
     /// at first start]
@@ -70,6 +80,8 @@ pub(crate) struct UpArgs {
     key: Option<PathBuf>,
     #[command(flatten)]
     process: ProcessArgs,
+    #[command(flatten)]
+    demo_args: DemoArgs,
     #[command(flatten)]
     clients: ClientPortArgs,
     #[command(flatten)]
@@ -98,12 +110,14 @@ pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Fail
     let instance = listener.address().to_string();
     let mut process = Process::start(&args.process, "up", &instance, Some(args.metrics)).await?;
     let listener = args.clients.configure(listener)?;
+    let http = args.clients.bind_http(&listener).await?;
     let line = format!(
         "ready: {} (metrics: {}/metrics), data in {}",
         listener.url(),
         process.metrics_url.as_deref().unwrap_or_default(),
         data.path().display()
     );
+    let line = with_console_line(line, http.as_ref());
     let starting = start_up(args, &data, listener.url(), process.memory.shared_pools());
     let Some(started) = process.unless_stopped(starting).await else {
         return Ok(());
@@ -114,14 +128,16 @@ pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Fail
     } else {
         coordinator.routes()
     };
-    let running = process.serve(listener, routes);
+    let mut running = vec![process.serve(listener, routes)];
+    running.extend(process.serve_http(http, coordinator.public_routes()));
     let ready = async {
         let ready = coordinator.ready().await;
-        ready.map_err(|error| failed("the cluster did not become ready", error.kind(), &error))
+        ready.map_err(|error| failed("the cluster did not become ready", error.kind(), &error))?;
+        Box::pin(args.demo_args.install(&coordinator, data.path())).await
     };
     let roles = Roles::Both(coordinator.health(), worker.health());
     let outcome = process.run(roles, ready, &line, console).await;
-    process.drain(coordinator.hand_over(), [running]).await;
+    process.drain(coordinator.hand_over(), running).await;
     worker.shutdown().await;
     let closed = coordinator.shutdown().await;
     process.finish().await;

@@ -1,13 +1,18 @@
 //! A listening socket with all services of a role behind it, health included.
 
-use std::{net::SocketAddr, time::Duration};
+use std::{io, net::SocketAddr, time::Duration};
 
+use futures::{FutureExt, StreamExt};
 use tagma_client::Failure;
 use tagma_proto::channel::Routes;
 use tagma_transport::{CallSettings, ObservedRoutes, ServerTls, TlsIncoming};
+use tagma_web::Site;
 use tokio::{net::TcpListener, task::JoinHandle, time::timeout};
 use tokio_util::sync::CancellationToken;
-use tonic::transport::{Error, Server, server::TcpIncoming};
+use tonic::transport::{
+    Error, Server,
+    server::{Connected, TcpConnectInfo, TcpIncoming},
+};
 
 use super::{super::telemetry::Telemetry, ErrorDetailsArgs, Health};
 
@@ -61,6 +66,11 @@ impl Listener {
     /// Serves TLS, if `tls` is set.
     pub(in super::super) fn with_tls(self, tls: Option<ServerTls>) -> Self {
         Self { tls, ..self }
+    }
+
+    /// Its TLS configuration, for another port to share.
+    pub(in super::super) fn tls(&self) -> Option<ServerTls> {
+        self.tls.clone()
     }
 
     /// Limits the concurrent calls of each connection. Not for internal ports, where one connection
@@ -125,6 +135,36 @@ impl Listener {
         };
         RunningListener { stop, task }
     }
+
+    /// Starts serving the console, and `routes` as the HTTP API.
+    pub(in super::super) fn serve_http(
+        self,
+        routes: Routes,
+        settings: tagma_web::Settings,
+    ) -> RunningListener {
+        let site = Site::new(ObservedRoutes::new(routes, self.calls), settings);
+        let stop = CancellationToken::new();
+        let stopped = stop.clone().cancelled_owned();
+        let sockets = TcpIncoming::from(self.socket).with_nodelay(Some(true));
+        let serving = match self.tls {
+            Some(tls) => {
+                let incoming = TlsIncoming::new(sockets, tls).for_http1();
+                tagma_web::serve(site, incoming.map(with_peer), stopped).boxed()
+            }
+            None => tagma_web::serve(site, sockets.map(with_peer), stopped).boxed(),
+        };
+        let task = tokio::spawn(serving.map(Ok));
+        RunningListener { stop, task }
+    }
+}
+
+fn with_peer<S>(accepted: io::Result<S>) -> io::Result<(S, Option<SocketAddr>)>
+where
+    S: Connected<ConnectInfo = TcpConnectInfo>,
+{
+    let socket = accepted?;
+    let peer = socket.connect_info().remote_addr;
+    Ok((socket, peer))
 }
 
 impl RunningListener {

@@ -1,0 +1,38 @@
+//! The descriptors of the public services.
+
+use std::sync::LazyLock;
+
+use prost_reflect::{DescriptorPool, MethodDescriptor, ServiceDescriptor};
+use tagma_core::ErrorKind;
+
+use crate::grpc::{Error, Result};
+
+/// The services between nodes. The routes of the HTTP port do not contain them either.
+const INTERNAL_SERVICES: [&str; 4] = [
+    "tagma.cluster.v1.RegistryService",
+    "tagma.journal.v1.JournalService",
+    "tagma.raft.v1.RaftService",
+    "tagma.shard.v1.ShardService",
+];
+
+pub(super) static DESCRIPTORS: LazyLock<DescriptorPool> = LazyLock::new(|| {
+    let decoded = DescriptorPool::decode(tagma_proto::DESCRIPTORS);
+    decoded.expect("the descriptor set was made by the build")
+});
+
+pub(super) fn public_services() -> impl Iterator<Item = ServiceDescriptor> {
+    let services = DESCRIPTORS.services();
+    services.filter(|service| !INTERNAL_SERVICES.contains(&service.full_name()))
+}
+
+/// The public method named `PACKAGE.SERVICE/METHOD`.
+pub(super) fn find_method(path: &str) -> Result<MethodDescriptor> {
+    let (service_name, name) = path.split_once('/').unwrap_or_default();
+    let service = public_services().find(|service| service.full_name() == service_name);
+    let mut methods = service.iter().flat_map(ServiceDescriptor::methods);
+    let found = methods.find(|method| method.name() == name);
+    found.ok_or_else(|| {
+        let message = format!("this server has no method `{path}`: see /api/openapi.json");
+        Error::new(ErrorKind::Incompatible, message).with_status(http::StatusCode::NOT_FOUND)
+    })
+}

@@ -1,0 +1,92 @@
+//! Routes each request to the API, the sign-in or the console's files.
+
+use std::net::SocketAddr;
+
+use axum::body::Body;
+use http::{Method, Request, StatusCode, header::ALLOW, request::Parts};
+use tagma_core::ErrorKind;
+use tagma_transport::ObservedRoutes;
+
+use crate::{
+    api, assets,
+    grpc::{Backend, Error, Result},
+    origin::{check_host, check_origin},
+    response::{self, Response},
+    settings::Settings,
+    sign_in::{Browser, Cookies},
+};
+
+/// Everything that the HTTP port serves.
+pub struct Site {
+    routes: ObservedRoutes,
+    settings: Settings,
+}
+
+impl Site {
+    /// `routes` must be the services for clients, without those for other nodes.
+    pub fn new(routes: ObservedRoutes, settings: Settings) -> Self {
+        Self { routes, settings }
+    }
+
+    pub(crate) async fn respond(
+        &self,
+        request: Request<Body>,
+        peer: Option<SocketAddr>,
+    ) -> Response {
+        let (head, body) = request.into_parts();
+        let routed = self.route(&head, body, peer).await;
+        response::with_defaults(routed.unwrap_or_else(|error| error.response()))
+    }
+
+    async fn route(&self, head: &Parts, body: Body, peer: Option<SocketAddr>) -> Result<Response> {
+        let host = check_host(&head.headers, &self.settings)?;
+        let is_get = head.method == Method::GET || head.method == Method::HEAD;
+        if head.method == Method::POST {
+            check_origin(&head.headers, &host, &self.settings)?;
+        } else if !is_get {
+            return Ok(wrong_method("GET, HEAD, POST"));
+        }
+        let cookies = Cookies::new(&head.headers, &host, self.settings.is_secure());
+        let mut backend = Backend::new(self.routes.clone(), &head.headers, peer)?;
+        if let Some(token) = cookies.session() {
+            backend.set_default_token(&token);
+        }
+        let browser = Browser {
+            settings: &self.settings,
+            head,
+            host: &host,
+            cookies: &cookies,
+            backend: &backend,
+        };
+        let path = head.uri.path().strip_prefix('/').unwrap_or_default();
+        let (area, rest) = path.split_once('/').unwrap_or((path, ""));
+        match (is_get, area, rest) {
+            (true, "api", "openapi.json") => Ok(api::openapi(&head.headers).await),
+            (false, "api", _) => api::call(&backend, rest, &head.headers, body).await,
+            (false, "download", _) => Ok(api::download(&backend, rest, &head.headers, body).await),
+            (true, "auth", "session") => Ok(browser.session().await),
+            (false, "auth", "sign-in") => browser.sign_in(body).await,
+            (false, "auth", "sign-out") => browser.sign_out().await,
+            (false, "auth", "refresh") => browser.refresh().await,
+            (true, "auth", "oidc/start") => Ok(browser.start_oidc().await),
+            (true, "auth", "oidc/callback") => Ok(browser.finish_oidc().await),
+            (true, "api" | "download", _) | (true, "auth", "sign-in" | "sign-out" | "refresh") => {
+                Ok(wrong_method("POST"))
+            }
+            (true, "assets", _) => assets::file(rest, &head.headers).await,
+            (false, _, _) | (true, "auth", _) => {
+                let message = "no such path: call POST /api/PACKAGE.SERVICE/METHOD, as listed in \
+                               /api/openapi.json";
+                Err(Error::new(ErrorKind::NotFound, message))
+            }
+            (true, _, _) => assets::page(&head.headers).await,
+        }
+    }
+}
+
+fn wrong_method(allowed: &str) -> Response {
+    let error = Error::invalid(format!("this HTTP method is not allowed: use {allowed}"));
+    let mut response = error.with_status(StatusCode::METHOD_NOT_ALLOWED).response();
+    response::set(&mut response, ALLOW, allowed);
+    response
+}

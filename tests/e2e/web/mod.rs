@@ -1,0 +1,8 @@
+//! The HTTP port: the Connect API, downloads, the console's files and browser sign-in.
+
+mod api;
+mod client;
+mod console;
+mod oidc;
+mod ports;
+mod sign_in;
