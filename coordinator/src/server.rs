@@ -152,6 +152,15 @@ impl Coordinator {
         grpc::public_routes(&self.context, self.slow_query)
     }
 
+    /// The services for clients, without authentication: only for callers in this process.
+    pub fn own_routes(&self) -> Routes {
+        let open = Context {
+            access: None,
+            ..self.context.clone()
+        };
+        grpc::public_routes(&open, None)
+    }
+
     /// The services for other nodes, Raft's included. With authentication, only nodes may reach
     /// them.
     pub fn internal_routes(&self) -> Routes {

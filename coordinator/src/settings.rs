@@ -48,6 +48,8 @@ pub struct Settings {
     pub list_cache_bytes: usize,
     /// Bytes that are to stay free on the disks that it writes to: with less it only answers.
     pub keep_free_bytes: u64,
+    /// Maximum size of an uploaded file, in bytes.
+    pub upload_bytes: u64,
     /// How much is answered at once.
     pub at_once: AtOnce,
     /// Entries of the log after which it is replaced by a snapshot, at least 1; a fifth of them
@@ -165,6 +167,7 @@ impl Settings {
             journal_cache_bytes: 256 << 20,
             list_cache_bytes: 512 << 20,
             keep_free_bytes: 256 << 20,
+            upload_bytes: 256 << 20,
             at_once: AtOnce::default(),
             snapshot_entries: 5_000,
             connector: Connector::default(),

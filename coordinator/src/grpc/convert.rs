@@ -1,9 +1,13 @@
 //! Conversions that several services need.
 
+use tagma_client::Failure;
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, ShardId, TagVersion, Value, catalog::RequestId, schema::Name,
+    AsOf, ErrorKind, LogIndex, ShardId, TagVersion, Value,
+    catalog::{RequestId, codec},
+    schema::Name,
+    segment::Warning,
 };
-use tagma_proto::{RemoteError, pb, to_status};
+use tagma_proto::{RemoteError, diagnostic_to_wire, pb, to_status, to_status_with};
 use tonic::Status;
 
 use crate::{
@@ -16,13 +20,39 @@ pub(super) fn status(error: Error) -> Status {
     if matches!(error.kind(), ErrorKind::Internal | ErrorKind::Corrupt) {
         tracing::error!(%error, kind = error.kind().name(), "request failed");
     }
-    to_status(&RemoteError {
+    let remote = RemoteError {
         kind: error.kind(),
         message: error.to_string(),
         leader_address: error.leader().map(str::to_owned),
         retry_after_ms: error.retry_after(),
         reason: error.reason(),
-    })
+    };
+    to_status_with(&remote, error.diagnostic())
+}
+
+/// The `warnings` of a response.
+pub(super) fn warning_texts(warnings: &[Warning]) -> Vec<String> {
+    warnings.iter().map(ToString::to_string).collect()
+}
+
+/// The `warning_details` of a response.
+pub(super) fn warning_details(warnings: &[Warning]) -> Vec<pb::common::v1::Diagnostic> {
+    let detail = |warning: &Warning| diagnostic_to_wire(&warning.diagnostic());
+    warnings.iter().map(detail).collect()
+}
+
+/// A worker's warnings. Only their texts are known if the worker is of another version.
+pub(super) fn worker_warnings(texts: Vec<String>, details: &[u8]) -> Vec<Warning> {
+    let decoded = codec::decode(details, "warnings");
+    decoded.unwrap_or_else(|_| texts.into_iter().map(Warning::Text).collect())
+}
+
+/// The gRPC status of an error of the loader or of an export writer.
+pub(super) fn failure_status(failure: Failure) -> Status {
+    match failure {
+        Failure::Remote(error) => to_status(&error),
+        other => status(Error::new(other.kind(), other.to_string())),
+    }
 }
 
 /// A use-case's error from a gRPC status.

@@ -64,6 +64,22 @@ impl Forwarder {
         }
     }
 
+    /// Where to forward a request that belongs to the coordinator `node`; `None`: handle it here.
+    ///
+    /// # Errors
+    /// Invalid if it comes from a node of another cluster.
+    #[allow(clippy::result_large_err, reason = "tonic's own error type")]
+    pub(super) fn node<T>(
+        &self,
+        request: &Request<T>,
+        node: u64,
+    ) -> Result<Option<GrpcChannel>, Status> {
+        self.check_cluster(request.metadata())?;
+        let address = self.leader.address_of_other(node);
+        let address = address.filter(|_| request.metadata().get(FORWARDED).is_none());
+        address.map(|address| self.channel(&address)).transpose()
+    }
+
     /// Lets the leader take a request: this node by `here`, another one by `there`. Whoever leads
     /// no longer has done nothing, and the next leader is asked, so that a change of leaders fails
     /// no request.

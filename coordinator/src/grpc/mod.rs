@@ -8,6 +8,7 @@ mod catalog;
 mod cluster;
 mod convert;
 mod dead_letter;
+mod document;
 mod export;
 mod expression;
 mod flight;

@@ -36,6 +36,8 @@ use super::{
     catalog::Catalog,
     cluster::Cluster,
     dead_letter::DeadLetters,
+    document,
+    export,
     flight::FlightSql,
     forward::Forwarder,
     guard::{PerCaller, Port, guarded},
@@ -51,6 +53,7 @@ use super::{
     segment::Segments,
     sql::Sql,
     tag::Tags,
+    upload,
 };
 use crate::service::{self, Context};
 
@@ -84,6 +87,8 @@ fn forwarder(context: &Context) -> Forwarder {
 fn client_services(context: &Context, port: Port, slow_query: Option<Duration>) -> Routes {
     let routes = add_management(add_queries(Routes::default(), context), context);
     let routes = audit::add_services(access::add_services(routes, context), context);
+    let routes = export::add_service(upload::add_service(routes, context), context);
+    let routes = document::add_service(routes, context);
     let routes = guarded(with_reflection(routes), context, port, slow_query);
     // Outside the guard: a removed coordinator cannot authenticate, so the relay's target does.
     with_relay(routes, context)

@@ -171,6 +171,20 @@ impl Context {
         let _gave_up = tokio::time::timeout(LEADS_PATIENCE, risen).await;
     }
 
+    /// Waits until the catalog here includes an index, whether or not the shards serve it.
+    ///
+    /// # Errors
+    /// Unavailable after `timeout`.
+    pub(super) async fn applied_at(&self, index: LogIndex, timeout: Duration) -> Result<()> {
+        let mut applied = self.raft.applied();
+        let reached = applied.wait_for(|_| self.catalog().applied >= index);
+        if matches!(tokio::time::timeout(timeout, reached).await, Ok(Ok(_))) {
+            return Ok(());
+        }
+        let message = format!("this coordinator has not applied index {index} yet: try again");
+        Err(Error::new(ErrorKind::Unavailable, message))
+    }
+
     /// Waits until everything that was committed before this node started is served, so that a
     /// restart never takes an answer back.
     ///

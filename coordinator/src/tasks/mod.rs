@@ -17,6 +17,7 @@ mod schedule;
 mod shared_values;
 mod sql;
 mod undo;
+mod uploads;
 mod watchdog;
 
 pub(crate) use self::checkpoint::make_checkpoints;
@@ -36,4 +37,5 @@ pub(crate) use self::schedule::run_due_tags;
 pub(crate) use self::shared_values::split_shared;
 pub(crate) use self::sql::report_sql;
 pub(crate) use self::undo::settle_undone;
+pub(crate) use self::uploads::expire_uploads;
 pub(crate) use self::watchdog::end_with_consensus;

@@ -23,7 +23,7 @@ use std::{
 use tagma_core::ErrorKind;
 use tagma_proto::{
     MESSAGE_BYTES_MAX, RemoteError,
-    channel::was_refused,
+    channel::{GrpcChannel, was_refused},
     from_status,
     pb::{
         segment::v1::{
@@ -35,9 +35,7 @@ use tagma_proto::{
     },
 };
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
-use tonic::{
-    Request, Response, Status, Streaming, metadata::AsciiMetadataValue, transport::Channel,
-};
+use tonic::{Request, Response, Status, Streaming, metadata::AsciiMetadataValue};
 
 use self::{
     endpoints::Endpoints,
@@ -225,7 +223,7 @@ impl Connection {
         &self,
         request: Q,
         repeat: Repeat,
-        rpc: impl Fn(Channel, Request<Q>) -> F,
+        rpc: impl Fn(GrpcChannel, Request<Q>) -> F,
     ) -> Result<R, RemoteError>
     where
         Q: Clone,

@@ -11,6 +11,7 @@
 //! | `table` | infers column types, creates the table, and maps a file's columns to it |
 //! | `send` | runs the load: sends chunks in order, several at a time |
 //! | [`stream`] | reads a partitioned log (Kafka) exactly once |
+//! | [`upload`] | stages files on a server, previews them, and loads them in the background |
 //! | [`export`] | writes members and rows as CSV, NDJSON, Parquet or Excel |
 //!
 //! Start at [`load_files`].
@@ -24,15 +25,16 @@ mod report;
 mod send;
 pub mod stream;
 mod table;
+pub mod upload;
 
 pub use self::error::LoadError;
 pub use self::options::{
-    IdColumn, LoadOptions, RenamedColumn, TextOptions, TypedColumn, parse_column,
+    IdColumn, LoadOptions, RenamedColumn, TextOptions, TypedColumn, parse_column, parse_encoding,
 };
 pub use self::progress::{LoadProgress, LoadStep, NoProgress};
 pub use self::read::chunk::ROWS_PER_CHUNK;
 pub(crate) use self::read::chunk::stream as encode_stream;
-pub use self::read::list_file::{FoundIdentifiers, IdentifierFile, Identifiers};
+pub use self::read::list_file::{FoundIdentifiers, IdentifierFile, Identifiers, list_messages};
 pub use self::read::source::Format;
 pub use self::read::text::Delimiter;
 pub(crate) use self::read::text::LETTER_BYTES_MAX;
@@ -41,6 +43,7 @@ pub use self::report::{FailedFile, FlaggedDrift, LoadDrift, LoadEvent, LoadOutco
 pub use self::send::load_files::{Session, draft_table, load_files};
 pub use self::send::merges::merges_landed;
 pub use self::send::quarantined::{Quarantined, QuarantinedValue};
+pub use self::send::staged::{NamedFile, load_named};
 pub use self::table::declare::declared_table;
 pub use self::table::normalization::Normalization;
 pub use self::table::target::zone as table_zone;

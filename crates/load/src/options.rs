@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use encoding_rs::Encoding;
+use encoding_rs::{Encoding, REPLACEMENT, X_USER_DEFINED};
 use tagma_cells::{Spelling, column_name};
 use tagma_core::schema::{ColumnType, Name, TableKind};
 use tagma_store::BucketOptions;
@@ -47,6 +47,21 @@ impl FromStr for IdColumn {
 /// A text without letters or digits.
 pub fn parse_column(text: &str) -> Result<Name, String> {
     column_name(text).ok_or_else(|| format!("`{text}` is not a column name or header"))
+}
+
+/// An encoding by one of its names.
+///
+/// # Errors
+/// An unknown name.
+pub fn parse_encoding(name: &str) -> Result<&'static Encoding, String> {
+    let found = Encoding::for_label(name.as_bytes());
+    found
+        .filter(|encoding| *encoding != REPLACEMENT && *encoding != X_USER_DEFINED)
+        .ok_or_else(|| {
+            "unknown encoding: use for example utf-8, gb18030, big5, utf-16le, shift_jis or \
+             windows-1252"
+                .to_owned()
+        })
 }
 
 /// A header and the name of its column: `--rename HEADER=NAME`.

@@ -30,6 +30,9 @@ pub trait LoadProgress: Send + Sync {
         Progress::hidden()
     }
 
+    /// Rows are about to be sent as the load with this producer number.
+    fn opened(&self, _load: u64) {}
+
     /// Runs `report`, which may write to the place where progress is drawn.
     fn suspended(&self, report: &mut dyn FnMut()) {
         report();

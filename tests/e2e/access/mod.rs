@@ -1,6 +1,7 @@
 //! Authorization: permissions, sensitivity, masking and row scopes.
 
 mod changes;
+mod files;
 mod matrix;
 mod reads;
 mod row_scope;

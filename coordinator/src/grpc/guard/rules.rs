@@ -4,7 +4,7 @@ use std::{collections::HashMap, sync::LazyLock};
 
 use tagma_audit::Category;
 use tagma_core::access::Permission::{
-    self, Audit, Backup, Browse, Count, Define, DefineSegments, EditIdentity, Export, ListMembers,
+    self, Audit, Backup, Browse, Count, Define, DefineSegments, DefineTags, EditIdentity, Export, ListMembers,
     Load, Lookup, ManageAccess, Operate, Reveal, Sql,
 };
 
@@ -104,8 +104,8 @@ const RULES: &[Rule] = rules! {
         ReplayDeadLetters => Needs(&[Load, Reveal]), Some(Category::Change);
     }
     "tagma.ingest.v1.UploadService" {
-        CreateUpload => Needs(&[]), Some(Category::Change);
-        PutUploadPart PreviewUpload GetUpload DeleteUpload => Needs(&[]), None;
+        CreateUpload => Needs(&[Browse]), Some(Category::Change);
+        PutUploadPart PreviewUpload GetUpload DeleteUpload => Needs(&[Browse]), None;
         LoadUpload CancelUpload => Needs(&[Load]), Some(Category::Change);
         WriteListFromUpload => Needs(&[DefineSegments]), Some(Category::Change);
     }
@@ -125,9 +125,14 @@ const RULES: &[Rule] = rules! {
         DeleteTable => Needs(&[Define, Load]), Some(Category::Change);
         DeleteSegment => Needs(&[DefineSegments]), Some(Category::Change);
     }
+    "tagma.catalog.v1.DocumentService" {
+        GetDocuments => Needs(&[Browse]), None;
+        PreviewTag => Needs(&[Browse, Count]), Some(Category::View);
+        DeleteView => Needs(&[DefineSegments]), Some(Category::Change);
+    }
     "tagma.tag.v1.TagService" {
         List Show ListRuns => Needs(&[Browse]), None;
-        Run CancelRun Rollback Delete => Needs(&[Define]), Some(Category::Change);
+        Run CancelRun Rollback Delete => Needs(&[DefineTags]), Some(Category::Change);
     }
     "tagma.cluster.v1.ClusterService" {
         Status => Needs(&[]), None;

@@ -30,6 +30,7 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
         catalog::DeleteSegmentRequest => name;
         catalog::DeleteTableRequest => name;
         catalog::DeleteTableResponse => log_index;
+        catalog::DeleteViewRequest => name;
         cluster::AddCoordinatorRequest => address learner replaces;
         cluster::BeginBackupResponse => backup;
         cluster::DrainWorkerRequest => worker undo;
@@ -45,6 +46,7 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
         identity::UnbindResponse => oneid log_index;
         identity::UnmergeResponse => oneid holder_oneid log_index;
         ingest::CloseLoadRequest => producer;
+        ingest::CreateUploadRequest => file size_bytes;
         ingest::OpenLoadRequest => table file;
         ingest::OpenProducerRequest => name;
         ingest::OpenProducerResponse => producer;

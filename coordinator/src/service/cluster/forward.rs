@@ -45,6 +45,14 @@ impl LeaderService {
         leads(self.raft.leadership()).await;
     }
 
+    /// Where the coordinator `node` is reached; `None` if it is this one, or not a member.
+    pub(crate) fn address_of_other(&self, node: u64) -> Option<String> {
+        let is_other = node != self.raft.settings().node_id;
+        let mut members = self.raft.members().into_iter();
+        let member = members.find(|member| is_other && member.node == node);
+        member.map(|member| member.address)
+    }
+
     /// Name of the cluster.
     pub(crate) fn cluster(&self) -> &str {
         &self.raft.settings().cluster_id

@@ -1,6 +1,6 @@
 //! Encodings, and characters with a meaning in text files.
 
-use encoding_rs::{Encoding, REPLACEMENT, X_USER_DEFINED};
+pub(crate) use tagma_load::parse_encoding;
 
 /// An ASCII character, or none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -15,20 +15,10 @@ pub(crate) fn parse_mark(text: &str) -> Result<Mark, String> {
     }
 }
 
-/// An encoding by one of its names.
-pub(crate) fn parse_encoding(name: &str) -> Result<&'static Encoding, String> {
-    let found = Encoding::for_label(name.as_bytes());
-    found
-        .filter(|encoding| *encoding != REPLACEMENT && *encoding != X_USER_DEFINED)
-        .ok_or_else(|| {
-            "unknown encoding: use for example utf-8, gb18030, big5, utf-16le, shift_jis or \
-             windows-1252"
-                .to_owned()
-        })
-}
-
 #[cfg(test)]
 mod tests {
+    use encoding_rs::Encoding;
+
     use super::*;
 
     #[test]

@@ -8,9 +8,12 @@ use std::{
 };
 
 use tagma_core::ErrorKind;
-use tagma_proto::RemoteError;
+use tagma_proto::{
+    RemoteError,
+    channel::{GrpcChannel, boxed},
+};
 use tagma_transport::Dialer;
-use tonic::transport::{Channel, Endpoint, Uri};
+use tonic::transport::{Endpoint, Uri};
 
 use super::transport_errors::plain_error;
 use crate::{Failure, with_scheme};
@@ -25,13 +28,14 @@ const HTTPS: &str = "https://";
 pub(super) struct Endpoints {
     /// The URLs that the user gave; at least one.
     listed: Vec<String>,
-    dialer: Dialer,
+    /// `None`: the one endpoint is in this process, and no other is dialled.
+    dialer: Option<Dialer>,
     state: Mutex<State>,
 }
 
 #[derive(Clone)]
 struct State {
-    channels: BTreeMap<String, Channel>,
+    channels: BTreeMap<String, GrpcChannel>,
     current: String,
 }
 
@@ -55,9 +59,19 @@ impl Endpoints {
         let channels = BTreeMap::new();
         Ok(Self {
             listed,
-            dialer,
+            dialer: Some(dialer),
             state: Mutex::new(State { channels, current }),
         })
+    }
+
+    pub(super) fn in_process(channel: GrpcChannel) -> Self {
+        let current = "this coordinator".to_owned();
+        let channels = BTreeMap::from([(current.clone(), channel)]);
+        Self {
+            listed: vec![current.clone()],
+            dialer: None,
+            state: Mutex::new(State { channels, current }),
+        }
     }
 
     pub(super) fn listed(&self) -> &[String] {
@@ -71,13 +85,15 @@ impl Endpoints {
     }
 
     /// The URL and channel for the next call.
-    pub(super) fn current(&self) -> Result<(String, Channel), RemoteError> {
+    pub(super) fn current(&self) -> Result<(String, GrpcChannel), RemoteError> {
         let mut state = self.state();
         let url = state.current.clone();
         if let Some(channel) = state.channels.get(&url) {
             return Ok((url, channel.clone()));
         }
-        let channel = self.dialer.channel(endpoint_of(&url)?);
+        let dialer = self.dialer.as_ref();
+        let dialer = dialer.expect("an endpoint in this process has its channel");
+        let channel = boxed(dialer.channel(endpoint_of(&url)?));
         state.channels.insert(url.clone(), channel.clone());
         Ok((url, channel))
     }
@@ -94,7 +110,8 @@ impl Endpoints {
     pub(super) fn follow(&self, from: &str, leader: &str, has_token: bool) {
         let leader = with_scheme(leader);
         let needs_tls = has_token || from.starts_with(HTTPS);
-        if needs_tls && !leader.starts_with(HTTPS) && !self.listed.contains(&leader) {
+        let is_exposed = needs_tls && !leader.starts_with(HTTPS) && !self.listed.contains(&leader);
+        if is_exposed || self.dialer.is_none() {
             return self.turn_to_next(from);
         }
         self.state().current = leader;

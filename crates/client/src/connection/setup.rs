@@ -2,6 +2,7 @@
 
 use std::{path::Path, sync::atomic::AtomicBool, time::Duration};
 
+use tagma_proto::channel::GrpcChannel;
 use tagma_transport::{ClientTls, Dialer};
 use tonic::metadata::AsciiMetadataValue;
 
@@ -39,6 +40,16 @@ impl Connection {
             request_timeout,
             answered: AtomicBool::new(false),
         })
+    }
+
+    /// A connection to the coordinator in this process, which sends `authorization` as that header.
+    pub fn in_process(channel: GrpcChannel, authorization: Option<AsciiMetadataValue>) -> Self {
+        Self {
+            endpoints: Endpoints::in_process(channel),
+            authorization,
+            request_timeout: None,
+            answered: AtomicBool::new(true),
+        }
     }
 
     /// A connection to the same endpoints that sends `token` with every call.

@@ -2,6 +2,7 @@
 //! atomically.
 
 mod csv;
+mod download;
 mod excel;
 mod formula;
 mod json_lines;
@@ -11,6 +12,7 @@ mod new_file;
 mod parquet;
 
 pub use self::csv::{CsvMembers, CsvOptions, text_of};
+pub use self::download::{Download, DownloadFormat, members_schema};
 pub(crate) use self::excel::ExcelMembers;
 pub(crate) use self::json_lines::JsonLines;
 pub use self::json_rows::JsonRows;

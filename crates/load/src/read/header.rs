@@ -22,6 +22,18 @@ pub(crate) struct NameRules {
     pub(crate) rename: Vec<RenamedColumn>,
 }
 
+impl NameRules {
+    /// Reads the reserved header `oneid`, which exported members have, as the column `one_id`.
+    pub(crate) fn accepting_oneid() -> Self {
+        let to = Name::new("one_id").expect("it is a name");
+        let from = "oneid".to_owned();
+        Self {
+            exclude: Vec::new(),
+            rename: vec![RenamedColumn { from, to }],
+        }
+    }
+}
+
 /// A column's name, and its header if that differs by more than case.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Header {

@@ -1,24 +1,29 @@
 //! The identifiers of a file, for lists: there is no table, and nothing of the rest is kept.
 
-use std::{fs::File, path::PathBuf};
+use std::path::{Path, PathBuf};
 
 use arrow::array::AsArray;
 use tagma_cells::{CellRules, Spelling};
 use tagma_client::Progress;
 use tagma_core::schema::ColumnType;
+use tagma_proto::pb::segment::v1::{
+    ListEnd, ListEntries, ListHeader, WriteListRequest, write_list_request::Message,
+};
 
 use super::{
     detect::scan_file,
+    header::NameRules,
+    open::OpenFile,
     scan::{Scan, ScanRules},
-    sheet::write_sheet,
-    source::Source,
 };
 use crate::{
     Format, IdColumn, LoadError, TextOptions,
-    read::source::Copies,
     send::one_file::open_chunks,
     table::plan::{FilePlan, PlannedColumn, require},
 };
+
+/// Values of one message.
+const VALUES_PER_MESSAGE: usize = 16_384;
 
 /// A file, and which of its columns hold identifiers.
 #[derive(Debug, Clone)]
@@ -59,14 +64,31 @@ impl IdentifierFile {
     /// # Errors
     /// What makes the file unfit; rows that cannot be read.
     pub fn read(&self, progress: &Progress) -> Result<FoundIdentifiers, LoadError> {
-        self.text.check()?;
-        // Gone with what is in it once everything is read.
-        let mut copies = Copies::default();
-        let (source, note) = self.open(&mut copies)?;
-        let scanned = scan_file(&source, &self.text, &ScanRules::default(), progress)?;
-        let plan = self.plan(&scanned)?;
-        let mut chunks = open_chunks(&source, &scanned, &plan)?;
-        let mut identifiers = Vec::new();
+        self.read_copy(&self.path, usize::MAX, progress)
+    }
+
+    /// As [`Self::read`], with the file's bytes in `content`, using about `memory_max` bytes at
+    /// most.
+    pub(crate) fn read_copy(
+        &self,
+        content: &Path,
+        memory_max: usize,
+        progress: &Progress,
+    ) -> Result<FoundIdentifiers, LoadError> {
+        let sheet = self.sheet.as_deref();
+        let file = OpenFile::open(&self.path, content, self.format, sheet, &self.text)?;
+        let rules = ScanRules {
+            names: NameRules::accepting_oneid(),
+            ..ScanRules::default()
+        };
+        let scanned = scan_file(&file.source, &self.text, &rules, progress)?;
+        for id in &self.ids {
+            let role = format!("is required by --id {}", id.identifier);
+            require(&scanned.file, &scanned.headings(), &id.column, &role)?;
+        }
+        let plan = text_plan(&scanned, &self.ids);
+        let mut chunks = open_chunks(&file.source, &scanned, &plan)?;
+        let (mut identifiers, mut memory) = (Vec::new(), 0);
         while let Some(read) = chunks.next()? {
             if let Some(wrong) = read.rejected.first() {
                 return Err(LoadError::WrongRow {
@@ -81,69 +103,68 @@ impl IdentifierFile {
                     .take_while(|column| column.name != id.column)
                     .count();
                 let texts = read.columns[place].as_string::<i32>();
+                memory += texts.value_data().len() + read.rows * size_of::<String>();
                 let values = texts.iter().flatten().map(str::to_owned).collect();
                 identifiers.push(Identifiers {
                     kind: id.identifier.to_string(),
                     values,
                 });
             }
+            if memory > memory_max {
+                return Err(LoadError::Options(format!(
+                    "`{}` has too many identifiers for an upload: use `tagma list create`",
+                    self.path.display()
+                )));
+            }
         }
+        let note = file.sheet.as_ref().and_then(|sheet| sheet.note(&self.path));
         let file = self.path.display();
         let decisions = scanned.decisions.iter().map(|d| format!("`{file}`: {d}"));
         let notes: Vec<String> = note.into_iter().chain(decisions).collect();
         let note = Some(notes.join("\n")).filter(|note| !note.is_empty());
         Ok(FoundIdentifiers { identifiers, note })
     }
+}
 
-    /// Looks at the file; a workbook becomes text first, which is one of `copies`.
-    fn open(&self, copies: &mut Copies) -> Result<(Source, Option<String>), LoadError> {
-        if !Source::is_workbook(&self.path, self.format) {
-            return Ok((Source::look_at(&self.path, self.format)?, None));
+/// Reads every column as text, except Parquet columns other than `ids`, which keep their types.
+pub(crate) fn text_plan(scanned: &Scan, ids: &[IdColumn]) -> FilePlan {
+    let columns = scanned.columns.iter().map(|column| {
+        let is_wanted = ids.iter().any(|id| id.column == column.name);
+        let known = column.guess;
+        let known = known.filter(|_| !is_wanted && scanned.format == Format::Parquet);
+        PlannedColumn {
+            name: column.name.clone(),
+            path: column.path.clone(),
+            rules: CellRules {
+                column_type: known.map_or(ColumnType::Text, |guess| guess.column_type),
+                zone: tagma_core::time::Zone::UTC,
+                has_compact_dates: false,
+                is_identifier: is_wanted,
+                spelling: Spelling::default(),
+            },
         }
-        let file = || self.path.clone();
-        let unreadable = |reason| LoadError::Read {
-            file: file(),
-            reason,
-        };
-        let book = File::open(&self.path).map_err(unreadable)?;
-        let unwritable = |reason| LoadError::Copy {
-            file: file(),
-            reason,
-        };
-        let (copy, output) = copies.create().map_err(unwritable)?;
-        let sheet = self.sheet.as_deref();
-        let chosen = write_sheet(&self.path, book, sheet, &self.text, output)?;
-        let source = chosen.source(&self.path, &copy)?;
-        Ok((source, chosen.note(&self.path)))
+    });
+    FilePlan {
+        columns: columns.collect(),
+        excluded: scanned.excluded.clone(),
     }
+}
 
-    /// Identifiers are text; the rest is read as whatever it is.
-    fn plan(&self, scanned: &Scan) -> Result<FilePlan, LoadError> {
-        for id in &self.ids {
-            let role = format!("is required by --id {}", id.identifier);
-            require(&scanned.file, &scanned.headings(), &id.column, &role)?;
-        }
-        let columns = scanned.columns.iter().map(|column| {
-            let is_wanted = self.ids.iter().any(|id| id.column == column.name);
-            let known = column.guess;
-            let known = known.filter(|_| !is_wanted && scanned.format == Format::Parquet);
-            PlannedColumn {
-                name: column.name.clone(),
-                path: column.path.clone(),
-                rules: CellRules {
-                    column_type: known.map_or(ColumnType::Text, |guess| guess.column_type),
-                    zone: tagma_core::time::Zone::UTC,
-                    has_compact_dates: false,
-                    is_identifier: is_wanted,
-                    spelling: Spelling::default(),
-                },
-            }
+/// The messages of a `WriteList` call that writes `entries`.
+pub fn list_messages(header: ListHeader, entries: Vec<Identifiers>) -> Vec<WriteListRequest> {
+    let message = |message| WriteListRequest {
+        message: Some(message),
+    };
+    let mut messages = vec![message(Message::Header(header))];
+    for Identifiers { kind, values } in entries {
+        let parts = values.chunks(VALUES_PER_MESSAGE).map(|values| ListEntries {
+            r#type: kind.clone(),
+            values: values.to_vec(),
         });
-        Ok(FilePlan {
-            columns: columns.collect(),
-            excluded: scanned.excluded.clone(),
-        })
+        messages.extend(parts.map(Message::Entries).map(message));
     }
+    messages.push(message(Message::End(ListEnd {})));
+    messages
 }
 
 #[cfg(test)]

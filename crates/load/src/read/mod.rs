@@ -13,6 +13,7 @@ pub(super) mod header;
 pub(super) mod json;
 mod layout;
 pub(super) mod list_file;
+pub(super) mod open;
 pub(super) mod parquet;
 pub(super) mod partition;
 pub(super) mod profile;

@@ -166,7 +166,11 @@ impl Run<'_> {
 
     /// Looks at the file `path`, whose bytes are in `content`. A workbook becomes text first.
     /// `None` for an empty part of a data set.
-    async fn open(&mut self, path: &Path, content: &Path) -> Result<Option<Source>, Failure> {
+    pub(super) async fn open(
+        &mut self,
+        path: &Path,
+        content: &Path,
+    ) -> Result<Option<Source>, Failure> {
         let format = self.options.format;
         if !Source::is_workbook(content, format) {
             return match Source::look_at_copy(path, content, format) {

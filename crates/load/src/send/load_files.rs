@@ -71,20 +71,7 @@ pub async fn load_files(
     }
     let mut run = Run::new(session, options, tell);
     let sources = run.find(files).await?;
-    let known = declare::find(session.connection, options).await?;
-    let table = known.as_ref().map(|known| &known.table);
-    let scanned = run.scan(sources, table).await?;
-    let scanned = run.check(scanned, table)?;
-    if scanned.is_empty() {
-        return Ok(run.done);
-    }
-    let target = match known {
-        Some(target) if target.table.add_columns => run.extend(&scanned, target).await?,
-        Some(target) => target,
-        None => run.make(&scanned).await?,
-    };
-    run.load(&scanned, &target).await?;
-    Ok(run.done)
+    run.load_sources(sources).await
 }
 
 /// The documents of the table that loading `files` would make. Nothing is made, nothing is loaded.
@@ -114,9 +101,9 @@ pub async fn draft_table(
 }
 
 /// A file and what the first pass found.
-struct Scanned {
-    source: Source,
-    scan: Scan,
+pub(super) struct Scanned {
+    pub(super) source: Source,
+    pub(super) scan: Scan,
     reading: Duration,
 }
 
@@ -171,7 +158,7 @@ pub(super) struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
-    fn new(
+    pub(super) fn new(
         session: &'a Session<'a>,
         options: &'a LoadOptions,
         tell: &'a mut (dyn FnMut(LoadEvent<'_>) + Send),
@@ -185,6 +172,35 @@ impl<'a> Run<'a> {
             copies: Copies::default(),
             noted: BTreeSet::new(),
         }
+    }
+
+    /// Reads every file once for the table, which is also returned if it exists.
+    pub(super) async fn scan_for_table(
+        &mut self,
+        sources: Vec<Source>,
+    ) -> Result<(Vec<Scanned>, Option<Target>), Failure> {
+        let known = declare::find(self.session.connection, self.options).await?;
+        let table = known.as_ref().map(|known| &known.table);
+        let scanned = self.scan(sources, table).await?;
+        Ok((self.check(scanned, table)?, known))
+    }
+
+    /// Loads the files, after creating or extending the table if necessary.
+    pub(super) async fn load_sources(
+        mut self,
+        sources: Vec<Source>,
+    ) -> Result<LoadOutcome, Failure> {
+        let (scanned, known) = self.scan_for_table(sources).await?;
+        if scanned.is_empty() {
+            return Ok(self.done);
+        }
+        let target = match known {
+            Some(target) if target.table.add_columns => self.extend(&scanned, target).await?,
+            Some(target) => target,
+            None => self.make(&scanned).await?,
+        };
+        self.load(&scanned, &target).await?;
+        Ok(self.done)
     }
 
     /// Reads every file once, several at a time; what is said of them comes in their order.

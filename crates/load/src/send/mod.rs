@@ -8,4 +8,5 @@ pub(super) mod load_files;
 pub(super) mod merges;
 pub(super) mod one_file;
 pub(crate) mod quarantined;
+pub(super) mod staged;
 mod window;

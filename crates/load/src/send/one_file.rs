@@ -78,6 +78,7 @@ impl OneFile<'_> {
         if source.answer.is_some() {
             self.refuse_beside_broken(&load).await?;
         }
+        self.session.progress.opened(load.producer);
         let sending = chunks::SendRequest {
             session: self.session,
             source,

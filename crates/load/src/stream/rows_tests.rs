@@ -42,6 +42,7 @@ fn builder(ignores_unknown: bool) -> RowsBuilder {
             patterns: Vec::new(),
             sensitivity: Vec::new(),
             display_names: Default::default(),
+            labels: Default::default(),
             add_columns: false,
             key: Vec::new(),
             version: None,

@@ -144,6 +144,7 @@ fn options() -> StreamOptions {
             patterns: Vec::new(),
             sensitivity: Vec::new(),
             display_names: Default::default(),
+            labels: Default::default(),
             add_columns: false,
             key: Vec::new(),
             version: None,

@@ -69,6 +69,7 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
         key: options.key.clone(),
         version: options.version.clone(),
         display_names: display_names(scans),
+        labels: Default::default(),
         add_columns: options.add_columns,
     })
 }

@@ -75,6 +75,7 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
         patterns,
         sensitivity,
         display_names,
+        labels: Default::default(),
         add_columns: table.add_columns,
         columns,
         time: optional(&table.time)?,

@@ -5,11 +5,8 @@ use std::{collections::BTreeMap, path::PathBuf};
 use serde::Serialize;
 use tagma_client::{Connection, Failure, Progress, request_id, thousands};
 use tagma_core::schema::Name;
-use tagma_load::{IdColumn, IdentifierFile, Identifiers};
-use tagma_proto::pb::segment::v1::{
-    ListChange, ListEnd, ListEntries, ListHeader, WriteListRequest, WriteListResponse,
-    write_list_request::Message,
-};
+use tagma_load::{IdColumn, IdentifierFile, Identifiers, list_messages};
+use tagma_proto::pb::segment::v1::{ListChange, ListHeader, WriteListRequest, WriteListResponse};
 
 use super::{ListAnswer, answer::people};
 use crate::{
@@ -18,9 +15,6 @@ use crate::{
     console::Console,
     output::Bars,
 };
-
-/// Values of one message.
-const VALUES_PER_MESSAGE: usize = 16_384;
 
 /// Create a list of identifiers
 ///
@@ -180,24 +174,12 @@ fn messages(
     change: ListChange,
     entries: Vec<Identifiers>,
 ) -> Vec<WriteListRequest> {
-    let message = |message| WriteListRequest {
-        message: Some(message),
-    };
     let header = ListHeader {
         name: args.name.to_string(),
         change: change.into(),
         request_id: request_id(),
     };
-    let mut messages = vec![message(Message::Header(header))];
-    for Identifiers { kind, values } in entries {
-        let parts = values.chunks(VALUES_PER_MESSAGE).map(|values| ListEntries {
-            r#type: kind.clone(),
-            values: values.to_vec(),
-        });
-        messages.extend(parts.map(Message::Entries).map(message));
-    }
-    messages.push(message(Message::End(ListEnd {})));
-    messages
+    list_messages(header, entries)
 }
 
 impl EntriesArgs {

@@ -1,16 +1,18 @@
 //! `tagma members`: who is in an expression, to a file.
 
-use std::{io::Write, sync::Arc};
+use std::io::Write;
 
 use arrow::{
     array::{Array, AsArray, RecordBatch},
-    datatypes::{DataType, Field, Int64Type, Schema, SchemaRef},
+    datatypes::{DataType, Int64Type, SchemaRef},
     ipc::reader::StreamReader,
 };
 use serde::Serialize;
 use tagma_client::{Connection, Failure, thousands};
 use tagma_core::{OneId, time::print_timestamp};
-use tagma_load::export::{CsvMembers, CsvOptions, Existing, MemberTarget, MemberWriter, open_file};
+use tagma_load::export::{
+    CsvMembers, CsvOptions, Existing, MemberTarget, MemberWriter, members_schema, open_file,
+};
 use tagma_proto::{
     RemoteError,
     pb::segment::v1::{MembersRequest, MembersResponse},
@@ -170,7 +172,7 @@ async fn receive<'a>(
     open: Box<Open<'a>>,
     (shows_progress, received): (bool, &mut Received),
 ) -> Result<(), Failure> {
-    let empty = schema_of(&request);
+    let empty = members_schema(&request);
     let mut open = Some(open);
     let mut writer: Option<Box<dyn MemberWriter + 'a>> = None;
     let mut progress = Bar::hidden();
@@ -288,14 +290,6 @@ fn batches(message: &MembersResponse) -> Result<Vec<RecordBatch>, Failure> {
         read.push(RecordBatch::new_empty(schema));
     }
     Ok(read)
-}
-
-/// The columns of nobody, where no message tells them.
-fn schema_of(request: &MembersRequest) -> SchemaRef {
-    let names = request.with.iter().chain(&request.identifiers);
-    let texts = names.map(|name| Field::new(name, DataType::Utf8, true));
-    let oneid = std::iter::once(Field::new("oneid", DataType::Int64, false));
-    Arc::new(Schema::new(oneid.chain(texts).collect::<Vec<_>>()))
 }
 
 #[cfg(test)]

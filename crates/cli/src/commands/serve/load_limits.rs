@@ -28,6 +28,9 @@ pub(super) struct LoadLimitArgs {
     /// Minimum free disk space for --data and --store. Below it, the coordinator is read-only
     #[arg(long, value_name = "SIZE", value_parser = parse_size, default_value = "256MiB")]
     keep_free: u64,
+    /// Maximum size of an uploaded file. All uploads together can take 16 times as much
+    #[arg(long, value_name = "SIZE", value_parser = parse_size, default_value = "256MiB")]
+    max_upload_size: u64,
 }
 
 impl LoadLimitArgs {
@@ -41,5 +44,6 @@ impl LoadLimitArgs {
             loads: self.loads_at_once,
         };
         settings.keep_free_bytes = self.keep_free;
+        settings.upload_bytes = self.max_upload_size;
     }
 }

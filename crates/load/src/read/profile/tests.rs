@@ -82,6 +82,7 @@ fn profiler_with(patterns: Vec<(Name, String)>) -> FileProfiler {
         patterns,
         sensitivity: Vec::new(),
         display_names: Default::default(),
+        labels: Default::default(),
         add_columns: false,
         key: Vec::new(),
         version: None,

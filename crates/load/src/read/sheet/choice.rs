@@ -18,6 +18,8 @@ const SAMPLE_BYTES_MAX: usize = 8 << 20;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Chosen {
     pub(crate) name: String,
+    /// The names of all sheets.
+    pub(crate) sheets: Vec<String>,
     /// The others, where nobody said which one to take.
     pub(crate) left_out: Vec<String>,
     /// What was detected, as sentences.
@@ -68,6 +70,7 @@ pub(super) fn choose(
         }
         return Ok(Chosen {
             name: wanted.to_owned(),
+            sheets: names,
             ..Chosen::default()
         });
     }
@@ -84,9 +87,11 @@ pub(super) fn choose(
         }
     }
     let name = best.1.ok_or("has no sheet with cells")?.clone();
+    let all = names.clone();
     names.retain(|other| *other != name);
     Ok(Chosen {
         name,
+        sheets: all,
         left_out: names,
         ..Chosen::default()
     })

@@ -19,4 +19,5 @@ mod tests;
 mod value;
 mod workbook;
 
+pub(crate) use self::choice::Chosen;
 pub(crate) use self::workbook::write_sheet;

@@ -1,0 +1,176 @@
+//! ExportService: the streams of `Members` and `Query`, written as files.
+//!
+//! It calls their handlers for its own caller, so that scope, masking and audit details are theirs.
+
+use std::sync::Arc;
+
+use arrow::{array::RecordBatch, datatypes::Schema, ipc::reader::StreamReader};
+use bytes::Bytes;
+use futures::{
+    StreamExt, TryStreamExt,
+    stream::{self, BoxStream},
+};
+use tagma_client::Failure;
+use tagma_load::export::{Download, DownloadFormat, members_schema};
+use tagma_proto::{
+    channel::Routes,
+    from_status,
+    pb::{
+        export::v1::{
+            ExportFile, ExportMembersRequest, ExportMembersResponse, ExportQueryRequest,
+            ExportQueryResponse, FileFormat,
+            export_service_server::{ExportService, ExportServiceServer},
+        },
+        segment::v1::segment_service_server::SegmentService,
+        sql::v1::sql_service_server::SqlService,
+    },
+};
+use tonic::{Request, Response, Status};
+
+use super::{
+    convert::{failure_status, invalid},
+    guard::{PerCaller, caller},
+    segment::Segments,
+    sql::Sql,
+};
+use crate::service::{self, Context};
+
+const NAME_CHARS_MAX: usize = 100;
+
+pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
+    routes.add_service(ExportServiceServer::new(Exports {
+        segments: Segments::new(PerCaller::new(context, service::SegmentService::new)),
+        sql: Sql::new(PerCaller::new(context, service::SqlService::new)),
+    }))
+}
+
+struct Exports {
+    segments: Segments,
+    sql: Sql,
+}
+
+#[tonic::async_trait]
+impl ExportService for Exports {
+    type ExportMembersStream = BoxStream<'static, Result<ExportMembersResponse, Status>>;
+    type ExportQueryStream = BoxStream<'static, Result<ExportQueryResponse, Status>>;
+
+    async fn export_members(
+        &self,
+        request: Request<ExportMembersRequest>,
+    ) -> Result<Response<Self::ExportMembersStream>, Status> {
+        let caller = caller(&request)?;
+        let (metadata, extensions, request) = request.into_parts();
+        let (mut download, mut name) = file(request.file, "people")?;
+        caller.note("format", download.format.extension());
+        let members = request.members;
+        let mut members = members.ok_or_else(|| invalid("`members` is required"))?;
+        members.as_text = false;
+        download.empty_schema = members_schema(&members);
+        let request = Request::from_parts(metadata, extensions, members);
+        let mut messages = self.segments.members(request).await?.into_inner();
+        let head = messages.try_next().await?.unwrap_or_default();
+        download.rows = Some(head.remaining);
+        let log_index = head.log_index;
+        let rows = messages.map_ok(|message| message.members_ipc);
+        let parts = write(download, rows.boxed()).map_ok(move |data| {
+            let FileName { name, content_type } = std::mem::take(&mut name);
+            ExportMembersResponse {
+                file_name: name,
+                content_type,
+                data,
+                log_index,
+            }
+        });
+        Ok(Response::new(parts.boxed()))
+    }
+
+    async fn export_query(
+        &self,
+        request: Request<ExportQueryRequest>,
+    ) -> Result<Response<Self::ExportQueryStream>, Status> {
+        let caller = caller(&request)?;
+        let (metadata, extensions, request) = request.into_parts();
+        let (download, mut name) = file(request.file, "result")?;
+        caller.note("format", download.format.extension());
+        let query = request.query;
+        let mut query = query.ok_or_else(|| invalid("`query` is required"))?;
+        query.as_text = false;
+        let request = Request::from_parts(metadata, extensions, query);
+        let mut messages = self.sql.query(request).await?.into_inner();
+        let head = messages.try_next().await?.unwrap_or_default();
+        let log_index = head.log_index;
+        let rows = stream::iter([Ok(head)]).chain(messages);
+        let rows = rows.map_ok(|message| message.rows_ipc);
+        let parts = write(download, rows.boxed()).map_ok(move |data| {
+            let FileName { name, content_type } = std::mem::take(&mut name);
+            ExportQueryResponse {
+                file_name: name,
+                content_type,
+                data,
+                log_index,
+            }
+        });
+        Ok(Response::new(parts.boxed()))
+    }
+}
+
+/// What the first message says about the file.
+#[derive(Default)]
+struct FileName {
+    name: String,
+    content_type: String,
+}
+
+#[allow(clippy::result_large_err, reason = "tonic's own error type")]
+fn file(file: Option<ExportFile>, default_name: &str) -> Result<(Download, FileName), Status> {
+    let file = file.unwrap_or_default();
+    let format = match file.format() {
+        FileFormat::Csv => DownloadFormat::Csv,
+        FileFormat::Xlsx => DownloadFormat::Excel,
+        FileFormat::Unspecified => return Err(invalid("`file.format` is required")),
+    };
+    let is_forbidden = |c: char| c.is_control() || r#"/\:*?"<>|"#.contains(c);
+    let stem: String = file.name.trim().chars().take(NAME_CHARS_MAX).collect();
+    let stem = stem.replace(is_forbidden, "_");
+    let stem = if stem.is_empty() { default_name } else { &stem };
+    let name = FileName {
+        name: format!("{stem}.{}", format.extension()),
+        content_type: format.content_type().to_owned(),
+    };
+    let download = Download {
+        format,
+        headers: file.headers,
+        empty_schema: Arc::new(Schema::empty()),
+        rows: None,
+    };
+    Ok((download, name))
+}
+
+/// The bytes of the file whose rows are these Arrow IPC streams.
+fn write(
+    download: Download,
+    rows: BoxStream<'static, Result<Bytes, Status>>,
+) -> BoxStream<'static, Result<Bytes, Status>> {
+    let batches = rows.flat_map(|ipc| {
+        let ipc = ipc.map_err(|status| Failure::from(from_status(&status)));
+        let batches = match ipc.and_then(|ipc| decode(&ipc)) {
+            Ok(batches) => batches.into_iter().map(Ok).collect(),
+            Err(failure) => vec![Err(failure)],
+        };
+        stream::iter(batches)
+    });
+    let bytes = download.bytes(batches.boxed());
+    bytes.map_err(failure_status).boxed()
+}
+
+/// The batches of a stream, preceded by an empty one so that its columns are known without rows.
+fn decode(ipc: &[u8]) -> Result<Vec<RecordBatch>, Failure> {
+    if ipc.is_empty() {
+        return Ok(Vec::new());
+    }
+    let corrupt = |error| Failure::internal("cannot decode the rows", error);
+    let reader = StreamReader::try_new(ipc, None).map_err(corrupt)?;
+    let columns = RecordBatch::new_empty(reader.schema());
+    let batches: Result<Vec<_>, _> = [Ok(columns)].into_iter().chain(reader).collect();
+    batches.map_err(corrupt)
+}

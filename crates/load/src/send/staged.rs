@@ -1,0 +1,90 @@
+//! Loading and checking files whose names are not the paths of their bytes, such as uploads.
+
+use std::path::PathBuf;
+
+use tagma_client::Failure;
+use tagma_core::schema::Column;
+
+use super::{load_files::Run, one_file::open_chunks};
+use crate::{
+    LoadEvent, LoadOptions, LoadOutcome, Session,
+    table::{declare, plan, schema, target},
+    upload::{InvalidRows, StagedFile},
+};
+
+/// A local file that messages and load records call by another name than its path.
+#[derive(Debug, Clone)]
+pub struct NamedFile {
+    /// The name, whose extension suggests the format.
+    pub name: PathBuf,
+    /// The path of its bytes.
+    pub content: PathBuf,
+}
+
+/// As [`load_files`](crate::load_files), but stops at the first file that cannot be loaded.
+///
+/// # Errors
+/// Likewise.
+pub async fn load_named(
+    session: &Session<'_>,
+    files: &[NamedFile],
+    options: &LoadOptions,
+    tell: &mut (dyn FnMut(LoadEvent<'_>) + Send),
+) -> Result<LoadOutcome, Failure> {
+    options.text.check()?;
+    let mut run = Run::new(session, options, tell);
+    run.is_one = true;
+    let mut sources = Vec::new();
+    for file in files {
+        sources.extend(run.open(&file.name, &file.content).await?);
+    }
+    run.load_sources(sources).await
+}
+
+/// The rows that a load could not parse. Changes nothing, and blocks its thread.
+///
+/// # Errors
+/// Whatever would make that load fail before its first row.
+pub(crate) async fn check_staged(
+    session: &Session<'_>,
+    file: &StagedFile,
+    options: &LoadOptions,
+) -> Result<InvalidRows, Failure> {
+    options.text.check()?;
+    let mut ignore = |_: LoadEvent<'_>| {};
+    let mut run = Run::new(session, options, &mut ignore);
+    run.is_one = true;
+    let source = run.open(file.name(), file.content()).await?;
+    let (scanned, known) = run.scan_for_table(Vec::from_iter(source)).await?;
+    let mut invalid = InvalidRows::default();
+    let Some(scanned) = scanned.first() else {
+        return Ok(invalid);
+    };
+    let scans = std::slice::from_ref(&scanned.scan);
+    let mut table = match known {
+        Some(target) => target.table,
+        None => {
+            declare::draft(session.connection, options, scans)
+                .await?
+                .table
+        }
+    };
+    if table.add_columns {
+        let added = schema::new_columns(options, scans, &table)?;
+        table.columns.extend(added.into_iter().map(|added| Column {
+            name: added.name,
+            column_type: added.column_type,
+        }));
+    }
+    let zone = target::zone(session.connection, &table).await?;
+    let plan = plan::plan(&scanned.scan, options, &table, zone)?;
+    let mut chunks = open_chunks(&scanned.source, &scanned.scan, &plan)?;
+    while let Some(read) = chunks.next()? {
+        if session.stop.is_cancelled() {
+            let message = "interrupted before anything was sent".to_owned();
+            return Err(Failure::Interrupted(message));
+        }
+        invalid.add(&read.rejected);
+    }
+    Ok(invalid)
+}

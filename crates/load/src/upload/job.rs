@@ -1,0 +1,225 @@
+//! The load of an upload. It either completes, or its rows are undone.
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering},
+};
+
+use tagma_client::{Connection, Failure, Progress, ProgressSink, thousands};
+use tagma_core::ErrorReason;
+use tagma_proto::pb::{
+    common::v1::ErrorDetail,
+    ingest::v1::{
+        LoadUploadRequest, UndoLoadRequest, Upload, UploadFailure, UploadProgress, UploadReport,
+        UploadStep,
+    },
+};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::{StagedFile, options::ReadOptions};
+use crate::{
+    LoadEvent, LoadOptions, LoadProgress, LoadReport, LoadStep, Session,
+    send::staged::{NamedFile, check_staged, load_named},
+};
+
+/// How a load ended.
+pub(super) enum JobOutcome {
+    Loaded(UploadReport),
+    Failed(UploadFailure),
+    Cancelled,
+}
+
+/// One attempt to load a staged file.
+pub(super) struct LoadJob {
+    pub(super) request: LoadUploadRequest,
+    pub(super) target: LoadOptions,
+    pub(super) connection: Connection,
+    pub(super) stop: CancellationToken,
+    pub(super) progress: JobProgress,
+}
+
+impl LoadJob {
+    /// Runs the load, and blocks its thread while it reads.
+    pub(super) async fn run(&self, file: &StagedFile) -> JobOutcome {
+        let mut complete = None;
+        let loaded = self.load(file, &mut complete).await;
+        let opened = self.progress.load.load(Ordering::Relaxed);
+        let failure = match (loaded, complete) {
+            (Ok(quarantined), complete) => {
+                return JobOutcome::Loaded(self.report(complete.unwrap_or_default(), quarantined));
+            }
+            // Only the wait for merges failed, and they continue in the background.
+            (Err(_), Some(complete)) if !self.stop.is_cancelled() => {
+                return JobOutcome::Loaded(self.report(complete, 0));
+            }
+            (Err(failure), _) => failure,
+        };
+        // Another client is sending the same file, and the load is now its own.
+        let is_fenced = reason(&failure) == Some(ErrorReason::Fenced);
+        if opened > 0
+            && !is_fenced
+            && let Err(undoing) = self.undo(opened).await
+        {
+            let cause = if self.stop.is_cancelled() {
+                &undoing
+            } else {
+                &failure
+            };
+            return JobOutcome::Failed(UploadFailure {
+                incomplete_load: opened,
+                ..failure_message(cause)
+            });
+        }
+        if self.stop.is_cancelled() {
+            JobOutcome::Cancelled
+        } else {
+            JobOutcome::Failed(failure_message(&failure))
+        }
+    }
+
+    /// Returns the number of quarantined identifiers. `complete` is set once all rows are written.
+    async fn load(
+        &self,
+        file: &StagedFile,
+        complete: &mut Option<LoadReport>,
+    ) -> Result<u64, Failure> {
+        let given = self.request.options.clone().unwrap_or_default();
+        let options = ReadOptions::resolve(file, &given)?.for_load(self.target.clone());
+        let session = Session {
+            connection: &self.connection,
+            progress: &self.progress,
+            stop: self.stop.clone(),
+        };
+        if self.request.strict {
+            let invalid = check_staged(&session, file, &options).await?;
+            if let Some(first) = invalid.first.first() {
+                return Err(Failure::invalid(format!(
+                    "`{}`: nothing was loaded, because {} of its rows cannot be parsed; row {}: {}",
+                    file.name().display(),
+                    thousands(invalid.count),
+                    first.row,
+                    first.reason
+                )));
+            }
+        }
+        let mut tell = |event: LoadEvent<'_>| {
+            if let LoadEvent::Loaded(report) = event {
+                *complete = Some(report.clone());
+            }
+        };
+        let files = [NamedFile {
+            name: file.name().to_owned(),
+            content: file.content().to_owned(),
+        }];
+        let outcome = load_named(&session, &files, &options, &mut tell).await?;
+        Ok(outcome.quarantined.map_or(0, |report| report.count))
+    }
+
+    async fn undo(&self, producer: u64) -> Result<(), Failure> {
+        self.progress.step(UploadStep::Undoing, 0);
+        loop {
+            let undone = self
+                .connection
+                .undo_load(UndoLoadRequest { producer })
+                .await?;
+            if undone.settled_log_index > 0 {
+                return Ok(self
+                    .connection
+                    .wait_served(undone.settled_log_index)
+                    .await?);
+            }
+        }
+    }
+
+    fn report(&self, report: LoadReport, quarantined: u64) -> UploadReport {
+        UploadReport {
+            table: self.target.table.to_string(),
+            load: report.producer,
+            rows: report.rows,
+            rejected: report.rejected,
+            created: report.created,
+            log_index: report.index,
+            already_loaded: report.already_loaded,
+            quarantined,
+        }
+    }
+}
+
+fn reason(failure: &Failure) -> Option<ErrorReason> {
+    match failure {
+        Failure::Remote(error) => error.reason,
+        _ => None,
+    }
+}
+
+pub(super) fn failure_message(failure: &Failure) -> UploadFailure {
+    UploadFailure {
+        message: failure.to_string(),
+        detail: Some(ErrorDetail {
+            kind: failure.kind().name().to_owned(),
+            reason: reason(failure).map_or("", ErrorReason::name).to_owned(),
+            ..ErrorDetail::default()
+        }),
+        incomplete_load: 0,
+    }
+}
+
+/// Writes the progress of a load into the state of its upload.
+pub(super) struct JobProgress {
+    state: Arc<watch::Sender<Upload>>,
+    /// The producer number of the load; 0: none was opened.
+    load: AtomicU64,
+}
+
+impl JobProgress {
+    pub(super) fn new(state: Arc<watch::Sender<Upload>>) -> Self {
+        let load = AtomicU64::new(0);
+        Self { state, load }
+    }
+
+    fn step(&self, step: UploadStep, total: u64) {
+        let (step, done) = (step.into(), 0);
+        let progress = Some(UploadProgress { step, done, total });
+        self.state.send_modify(|upload| upload.progress = progress);
+    }
+}
+
+impl LoadProgress for JobProgress {
+    fn start(&self, step: LoadStep, _label: String) -> Progress {
+        let (step, total) = match step {
+            LoadStep::Bytes(bytes) => (UploadStep::Reading, bytes),
+            LoadStep::Download => (UploadStep::Reading, 0),
+            LoadStep::Rows { rows, .. } => (UploadStep::Writing, rows),
+            LoadStep::Merges(merges) => (UploadStep::Merging, merges),
+        };
+        self.step(step, total);
+        let state = Arc::clone(&self.state);
+        Progress::new(StepProgress { state, step })
+    }
+
+    fn opened(&self, load: u64) {
+        self.load.store(load, Ordering::Relaxed);
+    }
+}
+
+struct StepProgress {
+    state: Arc<watch::Sender<Upload>>,
+    step: UploadStep,
+}
+
+impl ProgressSink for StepProgress {
+    fn begin(&self) {}
+
+    fn advance(&self, by: u64) {
+        self.state.send_modify(|upload| {
+            // A reader can outlive its step.
+            let current = upload.progress.as_mut();
+            if let Some(progress) = current.filter(|progress| progress.step() == self.step) {
+                progress.done = (progress.done + by).min(progress.total);
+            }
+        });
+    }
+
+    fn done(&self) {}
+}

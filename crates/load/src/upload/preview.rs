@@ -1,0 +1,201 @@
+//! What a load would see in a staged file: its layout, columns, first rows and invalid rows.
+
+use std::io::Read as _;
+
+use encoding_rs::{Encoding, UTF_8};
+use tagma_client::{Connection, Failure, Progress};
+use tagma_core::{ErrorKind, schema::ColumnType};
+use tagma_proto::pb::ingest::v1::{
+    DeadLetter, EarlierLoad, InvalidRow, ListLoadsRequest, ListQualityRequest,
+    PreviewUploadRequest, PreviewUploadResponse, UploadColumn, UploadRow,
+};
+use tokio_util::sync::CancellationToken;
+
+use super::{
+    StagedFile,
+    job::failure_message,
+    options::{ReadOptions, format_name, target_options},
+};
+use crate::{
+    Format, NoProgress, Session,
+    export::text_of,
+    read::{
+        chunk::Read,
+        detect::{detect_conventions, scan_file},
+        header::NameRules,
+        list_file::text_plan,
+        scan::{Scan, ScanRules, ScannedColumn},
+    },
+    send::{one_file::open_chunks, staged::check_staged},
+    table::column_type,
+};
+
+/// Rows, and invalid rows, in a preview.
+const ROWS_MAX: usize = 100;
+/// Values in a preview, which has fewer rows if the file is very wide.
+const VALUES_MAX: usize = 20_000;
+const VALUE_CHARS_MAX: usize = 200;
+
+/// The rows of a file that cannot be parsed.
+#[derive(Debug, Default)]
+pub(crate) struct InvalidRows {
+    pub(super) count: u64,
+    pub(super) first: Vec<InvalidRow>,
+}
+
+impl InvalidRows {
+    pub(crate) fn add(&mut self, rejected: &[DeadLetter]) {
+        self.count += rejected.len() as u64;
+        for letter in rejected.iter().take(ROWS_MAX - self.first.len()) {
+            let named = letter.reason.strip_prefix("column `");
+            let column = named.and_then(|rest| rest.split_once("`: "));
+            self.first.push(InvalidRow {
+                row: letter.source_row,
+                column: column.map_or("", |(name, _)| name).to_owned(),
+                reason: letter.reason.clone(),
+            });
+        }
+    }
+}
+
+/// Reads the file, and blocks its thread while it does. Without a connection, earlier loads and
+/// the target are ignored.
+pub(super) async fn preview(
+    file: &StagedFile,
+    request: PreviewUploadRequest,
+    connection: Option<&Connection>,
+) -> Result<PreviewUploadResponse, Failure> {
+    let options = ReadOptions::resolve(file, &request.options.unwrap_or_default())?;
+    let (mut response, scan) = read(file, &options)?;
+    let Some(connection) = connection else {
+        return Ok(response);
+    };
+    response.earlier_loads = earlier_loads(connection, scan).await?;
+    let Some(target) = &request.target else {
+        return Ok(response);
+    };
+    let session = Session {
+        connection,
+        progress: &NoProgress,
+        stop: CancellationToken::new(),
+    };
+    let checked = match target_options(target) {
+        Ok(target) => check_staged(&session, file, &options.for_load(target)).await,
+        Err(failure) => Err(failure),
+    };
+    match checked {
+        Ok(invalid) => (response.invalid_count, response.invalid) = (invalid.count, invalid.first),
+        Err(failure) if matches!(failure.kind(), ErrorKind::Invalid | ErrorKind::NotFound) => {
+            response.target_problem = Some(failure_message(&failure));
+        }
+        Err(failure) => return Err(failure),
+    }
+    Ok(response)
+}
+
+fn read(
+    file: &StagedFile,
+    options: &ReadOptions,
+) -> Result<(PreviewUploadResponse, Scan), Failure> {
+    let opened = options.open(file.name(), file.content())?;
+    let rules = ScanRules {
+        names: NameRules::accepting_oneid(),
+        infers: true,
+        ..ScanRules::default()
+    };
+    let mut scan = scan_file(&opened.source, &options.text, &rules, &Progress::hidden())?;
+    detect_conventions(&mut [&mut scan]);
+    let mut chunks = open_chunks(&opened.source, &scan, &text_plan(&scan, &[]))?;
+    let (mut rows, mut invalid) = (Vec::new(), InvalidRows::default());
+    let rows_max = (VALUES_MAX / scan.columns.len().max(1)).clamp(1, ROWS_MAX);
+    while let Some(read) = chunks.next()? {
+        invalid.add(&read.rejected);
+        for position in 0..read.rows.min(rows_max - rows.len()) {
+            rows.push(row(&read, position)?);
+        }
+    }
+    let (text, sheet) = (&scan.rules.text, opened.sheet.clone().unwrap_or_default());
+    let mut response = PreviewUploadResponse {
+        format: format_name(scan.format).to_owned(),
+        sheet: sheet.name,
+        sheets: sheet.sheets,
+        notes: notes(&scan),
+        row_count: scan.rows,
+        columns: scan.columns.iter().map(column).collect(),
+        rows,
+        invalid_count: invalid.count,
+        invalid: invalid.first,
+        ..PreviewUploadResponse::default()
+    };
+    if matches!(scan.format, Format::Text | Format::Json) {
+        let mut start = [0; 3];
+        // A file that is shorter has no byte order mark.
+        let _short = opened.source.open()?.read_exact(&mut start);
+        let marked = Encoding::for_bom(&start).map(|(encoding, _)| encoding);
+        let encoding = marked.or(text.encoding).unwrap_or(UTF_8);
+        response.encoding = encoding.name().to_lowercase();
+    }
+    if scan.format == Format::Text {
+        response.delimiter = text.dialect.delimiter.to_string();
+    }
+    Ok((response, scan))
+}
+
+fn row(read: &Read, position: usize) -> Result<UploadRow, Failure> {
+    let values = read.columns.iter().map(|column| {
+        let text = text_of(column.as_ref(), position);
+        text.map(|text| text.chars().take(VALUE_CHARS_MAX).collect::<String>())
+    });
+    Ok(UploadRow {
+        row: read.first_row + position as u64,
+        values: values.collect::<Result<_, _>>()?,
+    })
+}
+
+fn column(column: &ScannedColumn) -> UploadColumn {
+    let name = column.name.to_string();
+    let inferred = column.guess.map(|guess| guess.column_type);
+    UploadColumn {
+        header: column.display_name.clone().unwrap_or_else(|| name.clone()),
+        name,
+        r#type: column_type::print(inferred.unwrap_or(ColumnType::Text)),
+    }
+}
+
+fn notes(scan: &Scan) -> Vec<String> {
+    let mut notes = [scan.decisions.clone(), scan.notes.clone()].concat();
+    for column in &scan.columns {
+        let name = &column.name;
+        let decision = column.decision.iter();
+        notes.extend(decision.map(|decision| format!("column `{name}` {decision}")));
+        match (&column.hint, &column.doubt) {
+            (Some(hint), _) => notes.push(format!("column `{name}` is inferred as text: {hint}")),
+            (None, Some(doubt)) => notes.push(format!("column `{name}` {doubt}")),
+            (None, None) => {}
+        }
+    }
+    notes
+}
+
+async fn earlier_loads(connection: &Connection, scan: Scan) -> Result<Vec<EarlierLoad>, Failure> {
+    let contents = [scan.content].into_iter().chain(scan.released).collect();
+    let listed = connection.list_loads(ListLoadsRequest { contents }).await?;
+    let mut earlier = Vec::new();
+    for load in listed.loads {
+        if load.undone_log_index > 0 || load.rows + load.rejected == 0 {
+            continue;
+        }
+        let table = load.table.clone();
+        let reports = match connection.list_quality(ListQualityRequest { table }).await {
+            Ok(listed) => listed.loads,
+            Err(error) if error.kind == ErrorKind::NotFound => Vec::new(),
+            Err(error) => return Err(error.into()),
+        };
+        let report = reports.iter().find(|one| one.producer == load.producer);
+        earlier.push(EarlierLoad {
+            finished_unix_us: report.map(|report| report.finished_unix_us),
+            load: Some(load),
+        });
+    }
+    Ok(earlier)
+}

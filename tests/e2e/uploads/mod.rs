@@ -1,0 +1,6 @@
+//! Files through the API: uploads into tables and lists, and exports as downloads.
+
+pub(crate) mod api;
+mod cluster;
+mod downloads;
+mod files;
