@@ -296,7 +296,9 @@ fn connect(cli: &Cli, console: &mut Console) -> Result<Connection, Failure> {
     let (endpoint, timeout) = (&cli.global.endpoint, cli.global.request_timeout);
     let is_local = matches!(
         cli.command,
-        Command::Validate(_) | Command::Demo(_) | Command::Completion(_)
+        Command::Validate(_)
+            | Command::Demo(DemoVerb::Generate(_) | DemoVerb::Score(_))
+            | Command::Completion(_)
     );
     if is_local || cli.command.is_server() {
         return Connection::new(endpoint, timeout);
@@ -366,6 +368,7 @@ async fn execute(
         Command::Backup(verb) => backup::run(verb, &line, console).await,
         Command::Demo(verb) => match verb {
             DemoVerb::Generate(args) => demo::generate::run(args, console).await,
+            DemoVerb::Load(args) => demo::load::run(args, &line, console).await,
             DemoVerb::Score(args) => demo::score::run(args, console),
         },
         Command::Bench(verb) => bench::run(verb, &line, console).await,

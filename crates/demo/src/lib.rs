@@ -13,6 +13,7 @@
 //! | `truth` | whose each record is; who is decidable |
 //! | `block` | people by the thousand, ready to be written |
 //! | `generate` | all blocks, written in order |
+//! | `install` | the example in a cluster: definitions, rows and tags |
 //! | `score` | precision and recall of an assignment against the truth |
 
 mod block;
@@ -21,6 +22,7 @@ mod data_files;
 mod generate;
 mod history;
 mod identifiers;
+mod install;
 mod lifecycle;
 mod names;
 mod noise;
@@ -40,6 +42,7 @@ mod truth;
 mod world_tests;
 
 pub use self::generate::{PeopleCounts, Summary, World, generate};
+pub use self::install::{ZONE, install, require_empty};
 pub use self::noise::{NoiseCounts, Share};
 pub use self::plan::Settings;
 pub use self::score::{Pairs, Score, score};

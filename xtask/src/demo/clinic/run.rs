@@ -20,6 +20,8 @@ use crate::demo::text::{thousands, took};
 pub(super) const AS_OF: &str = "2026-07-01";
 /// Where the chain's calendar is.
 const ZONE: &str = "Asia/Shanghai";
+/// People in the copy that is served, which should be ready within seconds.
+const SERVED_PEOPLE_MAX: u32 = 20_000;
 
 /// What is run, and where.
 pub(crate) struct Settings<'a> {
@@ -73,11 +75,7 @@ struct TagRun {
 pub(crate) fn run(workspace: &Workspace, settings: &Settings) -> Result<()> {
     let started = Instant::now();
     let example = workspace.root().join("docs/examples/clinic");
-    let (program, zone) = (&settings.program, ["--timezone", ZONE]);
-    let mut server = match settings.processes {
-        Processes::One => Server::start_with(program, settings.folder, &zone)?,
-        Processes::Cluster => cluster::start(program, settings.folder, &zone)?,
-    };
+    let mut server = start(settings)?;
     let client = Client::new(&settings.program, server.endpoint(), settings.folder);
     let stand = Stand {
         client: client.until(settings.interrupt),
@@ -85,10 +83,7 @@ pub(crate) fn run(workspace: &Workspace, settings: &Settings) -> Result<()> {
         folder: settings.folder,
     };
     let generated = generate(&stand, settings)?;
-    server.wait_until(|_| {
-        let status = ["cluster", "status", "--request-timeout", "2s"];
-        stand.client.ask_quietly(&status).is_ok()
-    })?;
+    wait_ready(&mut server, &stand.client)?;
     define(&stand, &example)?;
     let loaded = load::sources(&stand, &generated.tables)?;
     let resolution = people::judge(&stand)?;
@@ -109,16 +104,43 @@ pub(crate) fn run(workspace: &Workspace, settings: &Settings) -> Result<()> {
         count_latencies_ms,
         compared_people: world.people.len() as u64,
         compared_examples,
-        example_oneid: known.example,
         total_time: started.elapsed(),
     };
-    if settings.serves {
-        println!("\n{}", summary.serving(program, server.endpoint()));
-        return server.serve(settings.interrupt);
-    }
     server.stop()?;
+    if settings.serves {
+        return serve(settings, &summary);
+    }
     println!("\n{}", summary.stopped(settings.processes));
     Ok(())
+}
+
+/// Starts an empty cluster, and empties the demo's directory for it.
+fn start(settings: &Settings) -> Result<Server> {
+    let (program, zone) = (&settings.program, ["--timezone", ZONE]);
+    match settings.processes {
+        Processes::One => Server::start_with(program, settings.folder, &zone),
+        Processes::Cluster => cluster::start(program, settings.folder, &zone),
+    }
+}
+
+fn wait_ready(server: &mut Server, client: &Client) -> Result<()> {
+    let status = ["cluster", "status", "--request-timeout", "2s"];
+    server.wait_until(|_| client.ask_quietly(&status).is_ok())
+}
+
+/// Serves a second copy of the example. The checked one has fixed dates, so that queries about the
+/// last days would find nothing.
+fn serve(settings: &Settings, summary: &Summary) -> Result<()> {
+    let people = settings.people.min(SERVED_PEOPLE_MAX);
+    println!("\n==> start again for your own queries, with data that ends yesterday");
+    let mut server = start(settings)?;
+    let client = Client::new(&settings.program, server.endpoint(), settings.folder);
+    let client = client.until(settings.interrupt);
+    wait_ready(&mut server, &client)?;
+    client.ask(&["demo", "load", "--people", &people.to_string()])?;
+    let text = summary.serving(&settings.program, server.endpoint(), people);
+    println!("\n{text}");
+    server.serve(settings.interrupt)
 }
 
 /// Writes the files of all sources.

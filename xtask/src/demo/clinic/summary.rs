@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::load::Loaded;
 use super::people::Resolution;
-use super::run::{AS_OF, Processes};
+use super::run::Processes;
 use crate::demo::next_steps;
 use crate::demo::text::{latency_range, thousands, took};
 
@@ -29,32 +29,25 @@ pub(super) struct Summary {
     pub(super) compared_people: u64,
     /// Number of segment language examples compared with the reference implementation.
     pub(super) compared_examples: usize,
-    /// A person whose profile is worth a look.
-    pub(super) example_oneid: i64,
     /// From the start of the server to the last check.
     pub(super) total_time: Duration,
 }
 
 impl Summary {
-    /// The summary while the server at `endpoint` is still running.
-    pub(super) fn serving(&self, program: &Path, endpoint: &str) -> String {
-        let count = format!(
-            "tagma count \"lifecycle = '活跃' AND city = '上海'\" --waterfall --as-of {AS_OF}"
-        );
-        let profile = format!("tagma profile oneid:{} --as-of {AS_OF}", self.example_oneid);
-        let members = format!(
-            "tagma members \"segment('wake_valuable')\" --out audience.csv --with city \
-             --as-of {AS_OF}"
-        );
-        let commands: [&str; 5] = [
+    /// The summary while the server at `endpoint` is running with that many `people`.
+    pub(super) fn serving(&self, program: &Path, endpoint: &str, people: u32) -> String {
+        let commands = [
             "tagma tag list",
-            &count,
+            "tagma count \"lifecycle = '活跃' AND city = '上海'\" --waterfall",
             "tagma count \"sequence('(?1)(?t<=86400)(?2)', events, event = 'view', \
              event = 'pay')\"",
-            &profile,
-            &members,
+            "tagma members \"segment('wake_valuable')\" --out audience.csv --with city",
         ];
         let mut lines = self.figures();
+        lines.push(format!(
+            "The server now has {} generated people, with data that ends yesterday.",
+            thousands(people.into())
+        ));
         lines.extend(next_steps::serving(program, endpoint, &commands));
         lines.join("\n")
     }
@@ -139,7 +132,6 @@ mod tests {
             count_latencies_ms: vec![12_345.6, 100.0],
             compared_people: 13_840_700,
             compared_examples: 45,
-            example_oneid: i64::MAX,
             total_time: Duration::from_secs(60_059),
         }
     }
@@ -147,7 +139,8 @@ mod tests {
     #[test]
     fn the_summary_of_the_largest_run_fits_on_one_screen() {
         let endpoint = "http://127.0.0.1:12000,http://127.0.0.1:12001,http://127.0.0.1:12002";
-        let serving = largest().serving(Path::new("/src/tagma/target/debug/tagma"), endpoint);
+        let program = Path::new("/src/tagma/target/debug/tagma");
+        let serving = largest().serving(program, endpoint, 20_000);
         assert!(serving.contains(endpoint), "{serving}");
         assert!(serving.contains("(149,070 rows/s)"), "{serving}");
         for text in [serving, largest().stopped(Processes::Cluster)] {

@@ -1,0 +1,147 @@
+//! Puts the clinic example into a cluster: definitions, generated rows and computed tags.
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use tagma_client::{Connection, Failure, Progress, request_id, thousands};
+use tagma_core::{ErrorKind, schema::Name};
+use tagma_load::{LoadEvent, LoadOptions, NamedFile, NoProgress, Session, load_named};
+use tagma_proto::pb::{
+    catalog::v1::{ApplyRequest, ListIdentifierTypesRequest, ListTablesRequest, SourceFile},
+    tag::v1::RunRequest,
+};
+
+use crate::{FileFormat, Settings, generate, source::Source};
+
+/// The time zone of the clinics.
+pub const ZONE: &str = "Asia/Shanghai";
+
+const REFERENCE_TABLES: [&str; 2] = ["stores", "projects"];
+
+macro_rules! example_files {
+    ($($name:literal),+ $(,)?) => {
+        &[$(($name, include_str!(concat!("../../../docs/examples/clinic/", $name)))),+]
+    };
+}
+
+/// The example's definitions, by file name.
+const DEFINITIONS: &[(&str, &str)] = example_files![
+    "identifiers.yaml",
+    "segments.yaml",
+    "tables.yaml",
+    "tags/base.yaml",
+    "tags/business.yaml",
+    "tags/online.yaml",
+    "tags/service.yaml",
+    "tags/visits.yaml",
+    "templates.yaml",
+];
+
+/// Checks that the demo would not be mixed with other data.
+///
+/// # Errors
+/// `Conflict` if the cluster has a table or an identifier type, which all data needs.
+pub async fn require_empty(connection: &Connection) -> Result<(), Failure> {
+    let tables = connection.list_tables(ListTablesRequest { for_writing: true });
+    let types = connection.list_identifier_types(ListIdentifierTypesRequest {});
+    if tables.await?.tables.is_empty() && types.await?.types.is_empty() {
+        return Ok(());
+    }
+    let message = "the demo needs an empty cluster, and this one has tables or identifier types: \
+                   run `tagma up --demo` with a new --data directory";
+    Err(Failure::local(ErrorKind::Conflict, message))
+}
+
+/// Installs the example, and returns once its tags can be queried. `report` gets a line for each
+/// step. Repeating it with the same settings completes an interrupted installation.
+///
+/// # Errors
+/// Those of the cluster, and of the temporary directory for the generated files.
+pub async fn install(
+    connection: &Connection,
+    settings: Settings,
+    report: &mut dyn FnMut(&str),
+) -> Result<(), Failure> {
+    let unusable = |error| Failure::file("cannot use", &std::env::temp_dir(), &error);
+    let directory = tempfile::tempdir().map_err(unusable)?;
+    let (root, people) = (directory.path(), thousands(settings.people.into()));
+    report(&format!("generating demo data for {people} people"));
+    generate(settings, FileFormat::Csv, root, false, &Progress::hidden()).await?;
+    let files = DEFINITIONS.iter().map(|(name, text)| SourceFile {
+        name: format!("clinic/{name}"),
+        text: (*text).to_owned(),
+    });
+    let request = ApplyRequest {
+        files: files.collect(),
+        request_id: request_id(),
+        ..ApplyRequest::default()
+    };
+    let log_index = connection.apply(request).await?.log_index;
+    connection.wait_served(log_index).await?;
+    for table in REFERENCE_TABLES {
+        let name = PathBuf::from(format!("reference/{table}.csv"));
+        load(connection, table, root, vec![name]).await?;
+    }
+    for source in Source::ALL {
+        let table = source.table();
+        report(&format!("loading the demo table {table}"));
+        let names = files_in(root, table).map_err(unusable)?;
+        load(connection, table, root, names).await?;
+    }
+    report("computing the demo tags");
+    let run = connection.run_tags(RunRequest::default()).await?;
+    if let Some(failure) = run.failures.first() {
+        let what = format!("cannot compute the demo tag `{}`", failure.tag);
+        return Err(Failure::internal(&what, &failure.error));
+    }
+    Ok(connection.wait_served(run.log_index).await?)
+}
+
+/// The files of a source, relative to `root`, in the order in which to load them.
+fn files_in(root: &Path, source: &str) -> io::Result<Vec<PathBuf>> {
+    let mut names = Vec::new();
+    for entry in fs::read_dir(root.join(source))? {
+        names.push(Path::new(source).join(entry?.file_name()));
+    }
+    names.sort();
+    Ok(names)
+}
+
+async fn load(
+    connection: &Connection,
+    table: &str,
+    root: &Path,
+    names: Vec<PathBuf>,
+) -> Result<(), Failure> {
+    let session = Session {
+        connection,
+        progress: &NoProgress,
+        stop: Default::default(),
+    };
+    let file = |name: PathBuf| NamedFile {
+        content: root.join(&name),
+        name,
+    };
+    let files: Vec<NamedFile> = names.into_iter().map(file).collect();
+    let options = LoadOptions::new(Name::new(table).expect("the demo's tables have valid names"));
+    let loaded = load_named(&session, &files, &options, &mut |_: LoadEvent<'_>| {}).await;
+    loaded.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_definition_file_of_the_example_is_embedded() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/examples/clinic");
+        let mut found = files_in(&root, "").expect("listed");
+        found.extend(files_in(&root, "tags").expect("listed"));
+        found.retain(|name| name.extension().is_some_and(|ending| ending == "yaml"));
+        found.sort();
+        let embedded = DEFINITIONS.iter().map(|(name, _)| PathBuf::from(name));
+        assert_eq!(embedded.collect::<Vec<_>>(), found);
+    }
+}
