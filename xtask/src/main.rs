@@ -11,6 +11,7 @@ mod bench;
 mod cargo;
 mod commands;
 mod demo;
+mod npm;
 mod program;
 mod random;
 mod scratch;
@@ -23,8 +24,8 @@ use std::process::ExitCode;
 use clap::{Parser, Subcommand};
 
 use crate::commands::{
-    bench as bench_command, chaos, ci, cluster, demo as demo_command, proto, simulate, test,
-    tidy as tidy_command,
+    bench as bench_command, chaos, ci, cluster, console, demo as demo_command, proto, simulate,
+    test, tidy as tidy_command,
 };
 
 /// Develop, test and check Tagma.
@@ -55,6 +56,8 @@ enum Verb {
     Tidy,
     /// Lint the .proto files and check them for breaking changes
     Proto(proto::Arguments),
+    /// Rebuild the web console's API client and assets (needs Node.js)
+    Console,
     /// Run the tests: the default tier, every suite (--all), or suites by name
     Test(test::Arguments),
     /// Run what continuous integration runs: tidy, format, lints, the default test tier
@@ -70,6 +73,7 @@ fn main() -> ExitCode {
         Verb::Bench(arguments) => bench_command::run(&arguments),
         Verb::Tidy => tidy_command::run(),
         Verb::Proto(arguments) => proto::run(&arguments),
+        Verb::Console => console::run(),
         Verb::Test(arguments) => test::run(&arguments),
         Verb::Ci => ci::run(),
     };

@@ -4,6 +4,7 @@ pub(crate) mod bench;
 pub(crate) mod chaos;
 pub(crate) mod ci;
 pub(crate) mod cluster;
+pub(crate) mod console;
 pub(crate) mod demo;
 pub(crate) mod proto;
 pub(crate) mod simulate;

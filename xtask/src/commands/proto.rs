@@ -1,11 +1,10 @@
 //! `cargo xtask proto`: the protos as a contract. Our own checks need nothing but Rust; buf, the
 //! tool that other teams know, runs in addition where there is node.
 
-use std::process::{Command, Stdio};
-
 use anyhow::Result;
 
 use crate::cargo::{TEST_BUILD, Workspace};
+use crate::npm;
 use crate::stage::Stage;
 
 /// The version of buf that the rules were compared with.
@@ -31,7 +30,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         contract = contract.env(UPDATE, "1");
     }
     contract.run()?;
-    if !has_npx() {
+    if !npm::succeeds("npx", &["--version"]) {
         println!("skipped the buf checks: they need Node.js with npx");
         return Ok(());
     }
@@ -44,11 +43,4 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         "buf breaking",
         &["breaking", "proto", "--against", "proto/released.binpb"],
     )
-}
-
-fn has_npx() -> bool {
-    let mut command = Command::new("npx");
-    command.arg("--version").stdin(Stdio::null());
-    command.stdout(Stdio::null()).stderr(Stdio::null());
-    command.status().is_ok_and(|status| status.success())
 }

@@ -9,7 +9,7 @@ use crate::testing::{self, Suite, Totals};
 /// What `cargo xtask test` takes.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// Suites to run [default: unit e2e compatibility demo chaos-smoke chart]
+    /// Suites to run [default: unit e2e compatibility demo chaos-smoke chart console]
     #[arg(value_name = "SUITE")]
     suites: Vec<Suite>,
     /// Run every suite

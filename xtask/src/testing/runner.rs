@@ -11,6 +11,7 @@ use super::Suite;
 use super::output::{Totals, Watcher};
 use super::programs::{self, TestProgram};
 use crate::cargo::{TEST_BUILD, Workspace};
+use crate::npm;
 use crate::stage::Stage;
 
 /// The tests of one suite in one program.
@@ -57,6 +58,11 @@ pub(crate) fn run(workspace: &Workspace, suites: &[Suite], filters: &[String]) -
     for suite in [Suite::Chart, Suite::Kubernetes] {
         if suites.contains(&suite) && filters.is_empty() {
             outcome.add(deployment(workspace, suite));
+        }
+    }
+    for suite in [Suite::Console, Suite::Browser] {
+        if suites.contains(&suite) && filters.is_empty() {
+            outcome.add(console(workspace, suite));
         }
     }
     if suites.contains(&Suite::Lints) {
@@ -147,6 +153,42 @@ fn deployment(workspace: &Workspace, suite: Suite) -> Outcome {
     command.current_dir(workspace.root());
     let rerun = format!("cargo xtask test {name}");
     Outcome::of(Stage::new(name, command, rerun))
+}
+
+/// Runs a suite of `console/`, whose Vitest reporter prints totals as Rust's test harness does.
+fn console(workspace: &Workspace, suite: Suite) -> Outcome {
+    let name = suite.name();
+    let mut outcome = Outcome::default();
+    if !npm::is_installed() {
+        let line = format!("skipped: the {name} suite needs {}", npm::REQUIREMENT);
+        outcome.totals.skipped_lines.push(line);
+        return outcome;
+    }
+    if let Err(error) = npm::install(workspace) {
+        outcome.failures.push(error);
+        return outcome;
+    }
+    let script = |script| npm::stage(workspace, script, &["run", script]).env("NO_COLOR", "1");
+    let mut in_browser = "test:browser";
+    if suite == Suite::Console {
+        for check in ["lint", "types", "test"] {
+            outcome.add(Outcome::of(script(check)));
+        }
+        in_browser = "test:smoke";
+    }
+    if has_chromium() {
+        let tagma = workspace.target().join("debug/tagma");
+        outcome.add(Outcome::of(script(in_browser).env("TAGMA_BIN", tagma)));
+    } else {
+        let line = format!("skipped: the {name} suite needs `chromium`, or TAGMA_CHROMIUM");
+        outcome.totals.skipped_lines.push(line);
+    }
+    outcome
+}
+
+fn has_chromium() -> bool {
+    let program = std::env::var("TAGMA_CHROMIUM").unwrap_or_else(|_| "chromium".to_owned());
+    npm::succeeds(&program, &["--version"])
 }
 
 /// CI lints with failpoints and without librdkafka; this is the opposite.

@@ -17,6 +17,10 @@ pub(crate) enum Suite {
     ChaosSmoke,
     /// Static checks of the Helm chart, the alert rules and the release workflow
     Chart,
+    /// The web console: lints, types, unit tests, current assets, and a short run in Chromium
+    Console,
+    /// With --all: every journey and screen of the web console in Chromium
+    Browser,
     /// With --all: the CDNOW demo, the demo on a cluster, an interrupted demo, `bench world`
     MoreDemos,
     /// With --all: streaming from librdkafka's mock cluster
@@ -64,6 +68,7 @@ impl Suite {
         Self::Demo,
         Self::ChaosSmoke,
         Self::Chart,
+        Self::Console,
     ];
 
     /// The suite of a test of a program.

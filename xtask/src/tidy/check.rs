@@ -64,6 +64,7 @@ pub(crate) fn check_tree(tree: &Tree) -> Vec<Finding> {
             .map(rules::one_copy::check)
             .unwrap_or_default(),
     );
+    findings.extend(rules::console_assets::check(tree));
     let exceptions = tree.text(EXCEPTIONS_PATH).unwrap_or_default();
     let mut findings = excuse(findings, exceptions, &rule_names());
     findings.sort();
@@ -104,7 +105,7 @@ fn rule_names() -> Vec<&'static str> {
     let manifests = MANIFEST_RULES.iter().map(|(name, _)| *name);
     sources
         .chain(manifests)
-        .chain([rules::one_copy::RULE])
+        .chain([rules::one_copy::RULE, rules::console_assets::RULE])
         .collect()
 }
 

@@ -6,6 +6,7 @@ use std::process::Command;
 use anyhow::{Context, Result, bail};
 
 use super::exceptions::EXCEPTIONS_PATH;
+use super::rules::console_assets;
 
 /// Paths (from the root, with `/`, sorted) and texts of all files that a rule can look at.
 pub(crate) struct Tree {
@@ -69,5 +70,6 @@ pub(crate) fn read_tree(root: &Path) -> Result<Tree> {
 
 fn is_of_interest(path: &str) -> bool {
     let is_manifest = path == "Cargo.toml" || path.ends_with("/Cargo.toml");
-    path.ends_with(".rs") || is_manifest || path == "Cargo.lock" || path == EXCEPTIONS_PATH
+    let is_named = ["Cargo.lock", EXCEPTIONS_PATH, console_assets::DIGEST_PATH].contains(&path);
+    path.ends_with(".rs") || is_manifest || is_named || console_assets::is_source(path)
 }

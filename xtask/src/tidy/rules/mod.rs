@@ -3,6 +3,7 @@
 //! A rule looks at one prepared file and returns what breaks it. Unless it says otherwise, a
 //! fence holds for production code; budgets hold for tests too.
 
+pub(crate) mod console_assets;
 pub(crate) mod crate_arrows;
 pub(crate) mod dependency_fences;
 pub(crate) mod error_display;
