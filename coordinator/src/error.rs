@@ -1,7 +1,7 @@
 //! The error of every use-case: what to do, in whose words, and whom to ask instead.
 
 use tagma_core::error::chain;
-use tagma_core::{ErrorKind, ErrorReason, catalog::Refusal};
+use tagma_core::{Diagnostic, ErrorKind, ErrorReason, catalog::Refusal};
 use tagma_proto::gate::Full;
 
 /// Wait before what found no room on a disk is tried again, ms.
@@ -19,6 +19,7 @@ pub struct Error {
     leader: Option<String>,
     retry_after_ms: Option<u64>,
     reason: Option<ErrorReason>,
+    diagnostic: Option<Box<Diagnostic>>,
 }
 
 impl Error {
@@ -30,6 +31,7 @@ impl Error {
             leader: None,
             retry_after_ms: None,
             reason: None,
+            diagnostic: None,
         }
     }
 
@@ -64,6 +66,26 @@ impl Error {
         self
     }
 
+    /// A name that does not exist, with the most similar one that does.
+    pub(crate) fn unknown(kind: &str, name: &str, nearest: Option<&str>) -> Self {
+        let hint = nearest.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
+        let message = format!("{kind} `{name}` does not exist{hint}");
+        let diagnostic = Diagnostic::unknown(kind, name, nearest);
+        Self::new(ErrorKind::NotFound, message).with_diagnostic(diagnostic)
+    }
+
+    /// Adds the message for translation, unless it has no ID.
+    #[must_use]
+    pub fn with_diagnostic(mut self, diagnostic: Diagnostic) -> Self {
+        self.diagnostic = (!diagnostic.id.is_empty()).then(|| Box::new(diagnostic));
+        self
+    }
+
+    /// The message for translation.
+    pub fn diagnostic(&self) -> Option<&Diagnostic> {
+        self.diagnostic.as_deref()
+    }
+
     /// What the caller should do.
     pub fn kind(&self) -> ErrorKind {
         self.kind
@@ -87,7 +109,10 @@ impl Error {
 
 impl From<Refusal> for Error {
     fn from(refusal: Refusal) -> Self {
-        Self::new(refusal.kind, refusal.message)
+        Self {
+            diagnostic: refusal.diagnostic,
+            ..Self::new(refusal.kind, refusal.message)
+        }
     }
 }
 

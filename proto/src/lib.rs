@@ -11,8 +11,8 @@ pub mod pb;
 mod status;
 
 pub use self::status::{
-    RemoteError, code_of, detail_of, from_status, http_status_of, kind_of, standard_details,
-    to_status,
+    RemoteError, code_of, detail_of, diagnostic_to_wire, from_status, http_status_of, kind_of,
+    standard_details, to_status, to_status_with,
 };
 
 /// Serialized `FileDescriptorSet` of every proto, for reflection.

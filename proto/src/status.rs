@@ -6,10 +6,10 @@
 
 use prost::Message;
 use prost_types::Any;
-use tagma_core::{ErrorKind, ErrorReason};
+use tagma_core::{Diagnostic, ErrorKind, ErrorReason};
 use tonic::{Code, Status};
 
-use crate::pb::common::v1::ErrorDetail;
+use crate::pb::common::v1::{self as common, ErrorDetail};
 
 /// Type URL of `ErrorDetail` inside a `google.rpc.Status`.
 const DETAIL_TYPE_URL: &str = "type.googleapis.com/tagma.common.v1.ErrorDetail";
@@ -99,15 +99,32 @@ pub fn http_status_of(kind: ErrorKind) -> u16 {
     }
 }
 
+/// A diagnostic on the wire.
+pub fn diagnostic_to_wire(diagnostic: &Diagnostic) -> common::Diagnostic {
+    let arguments = diagnostic.arguments.iter();
+    let arguments = arguments.map(|(name, value)| ((*name).to_owned(), value.clone()));
+    let offset = diagnostic.offset_bytes;
+    common::Diagnostic {
+        id: diagnostic.id.to_owned(),
+        arguments: arguments.collect(),
+        offset_bytes: offset.and_then(|offset| u32::try_from(offset).ok()),
+    }
+}
+
 /// The gRPC status of an error.
 pub fn to_status(error: &RemoteError) -> Status {
+    to_status_with(error, None)
+}
+
+/// The gRPC status of an error that clients can translate.
+pub fn to_status_with(error: &RemoteError, diagnostic: Option<&Diagnostic>) -> Status {
     let detail = ErrorDetail {
         kind: error.kind.name().to_owned(),
         leader_address: error.leader_address.clone().unwrap_or_default(),
         retry_after_ms: error.retry_after_ms.unwrap_or_default(),
         reason: error.reason.map_or("", ErrorReason::name).to_owned(),
         expected_sequence: error.reason.map_or(0, ErrorReason::expected_sequence),
-        diagnostic: None,
+        diagnostic: diagnostic.map(diagnostic_to_wire),
     };
     let code = code_of(error.kind);
     Status::with_details(code, error.message.clone(), detail.encode_to_vec().into())

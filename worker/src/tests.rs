@@ -317,7 +317,7 @@ async fn counts_are_cumulative_and_name_unknown_values() {
         .expect("counts");
     assert_eq!((counts.population, counts.counts), (5, vec![5, 3, 2, 0]));
     assert_eq!(
-        counts.warnings,
+        Vec::from_iter(counts.warnings.iter().map(ToString::to_string)),
         ["no person has the value 'bye' for tag `last`"]
     );
     let one = vec![Predicate::And(vec![at_least(4), last_is("pay")])];

@@ -17,7 +17,7 @@ use tagma_proto::pb::segment::v1::DateUnit as WireUnit;
 use tonic::{Request, Response, Status};
 
 use super::{
-    convert::{invalid, read_request, status},
+    convert::{invalid, read_request, status, warning_details, warning_texts},
     expression::written,
     guard::PerCaller,
 };
@@ -56,7 +56,8 @@ impl InsightService for Insights {
             log_index: spread.index.0,
             as_of_unix_us: spread.as_of.0,
             elapsed_us: micros_since(started),
-            warnings: spread.warnings,
+            warnings: warning_texts(&spread.warnings),
+            warning_details: warning_details(&spread.warnings),
         }))
     }
 
@@ -127,7 +128,8 @@ impl InsightService for Insights {
             log_index: found.index.0,
             as_of_unix_us: found.as_of.0,
             elapsed_us: micros_since(started),
-            warnings: found.warnings,
+            warnings: warning_texts(&found.warnings),
+            warning_details: warning_details(&found.warnings),
         }))
     }
 
@@ -159,7 +161,8 @@ impl InsightService for Insights {
             log_index: compared.index.0,
             as_of_unix_us: compared.as_of.0,
             elapsed_us: micros_since(started),
-            warnings: compared.warnings,
+            warnings: warning_texts(&compared.warnings),
+            warning_details: warning_details(&compared.warnings),
         }))
     }
 
@@ -189,7 +192,8 @@ impl InsightService for Insights {
             log_index: came.index.0,
             as_of_unix_us: came.as_of.0,
             elapsed_us: micros_since(started),
-            warnings: came.warnings,
+            warnings: warning_texts(&came.warnings),
+            warning_details: warning_details(&came.warnings),
         }))
     }
 
@@ -217,7 +221,8 @@ impl InsightService for Insights {
             log_index: came.index.0,
             as_of_unix_us: came.as_of.0,
             elapsed_us: micros_since(started),
-            warnings: came.warnings,
+            warnings: warning_texts(&came.warnings),
+            warning_details: warning_details(&came.warnings),
         }))
     }
 }
@@ -267,7 +272,7 @@ fn tag_info(tag: &CountedTag) -> pb::TagInfo {
     }
 }
 
-fn group(group: &Group) -> pb::Group {
+pub(super) fn group(group: &Group) -> pb::Group {
     let values = match group {
         Group::Value(value) => pb::group::Values::Value(value.to_text()),
         Group::Bin { low, high, closed } => pb::group::Values::Bin(pb::Bin {

@@ -21,7 +21,7 @@ use tagma_proto::{
 use tonic::{Request, Response, Status};
 
 use super::{
-    convert::{invalid, read_request, status},
+    convert::{invalid, read_request, status, warning_details, warning_texts},
     expression::{tree_from, written},
     guard::PerCaller,
     text_rows::{text_columns, text_pages},
@@ -70,7 +70,8 @@ impl SegmentService for Segments {
             as_of_unix_us: counted.as_of.0,
             elapsed_us: u64::try_from(started.elapsed().as_micros()).unwrap_or(u64::MAX),
             steps: steps.collect(),
-            warnings: counted.warnings,
+            warnings: warning_texts(&counted.warnings),
+            warning_details: warning_details(&counted.warnings),
         }))
     }
 
@@ -99,7 +100,8 @@ impl SegmentService for Segments {
         let results = counts.results.into_iter().map(|result| match result {
             Ok(counted) => pb::SegmentCount {
                 count: Some(counted.count),
-                warnings: counted.warnings,
+                warnings: warning_texts(&counted.warnings),
+                warning_details: warning_details(&counted.warnings),
                 ..pb::SegmentCount::default()
             },
             Err(error) => uncounted(&status(error)),

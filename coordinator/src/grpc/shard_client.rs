@@ -93,7 +93,7 @@ impl ShardCalls for ShardClients {
         Ok(CountAnswer {
             population: answer.population,
             counts: answer.counts,
-            warnings: answer.warnings,
+            warnings: convert::worker_warnings(answer.warnings, &answer.warning_details),
         })
     }
 
@@ -111,7 +111,7 @@ impl ShardCalls for ShardClients {
         let tally = codec::decode(&answer.tally, "tally");
         Ok(TallyAnswer {
             tally: tally.map_err(|error| Error::wrap(error.kind(), &error))?,
-            warnings: answer.warnings,
+            warnings: convert::worker_warnings(answer.warnings, &answer.warning_details),
         })
     }
 

@@ -8,6 +8,7 @@ use tagma_core::{
     catalog::ProducerId,
     insight::{Tally, TallySpec},
     schema::{Name, TableSchema},
+    segment::Warning,
 };
 use tagma_sql::everybody::PartRef;
 
@@ -39,7 +40,7 @@ pub(crate) struct CountAnswer {
     /// Per predicate, cumulative.
     pub(crate) counts: Vec<u64>,
     /// Values that no shard of the worker knows.
-    pub(crate) warnings: Vec<String>,
+    pub(crate) warnings: Vec<Warning>,
 }
 
 /// A worker's counts by value over its shards.
@@ -48,7 +49,7 @@ pub(crate) struct TallyAnswer {
     /// The counts.
     pub(crate) tally: Tally,
     /// Values that no shard of the worker knows.
-    pub(crate) warnings: Vec<String>,
+    pub(crate) warnings: Vec<Warning>,
 }
 
 /// A question for members of one shard.

@@ -5,6 +5,7 @@
 
 pub mod access;
 pub mod catalog;
+pub mod diagnostic;
 pub mod document;
 pub mod error;
 pub mod error_reason;
@@ -26,6 +27,7 @@ pub mod segment;
 pub mod time;
 pub mod value;
 
+pub use diagnostic::Diagnostic;
 pub use error::ErrorKind;
 pub use error_reason::ErrorReason;
 pub use id::{

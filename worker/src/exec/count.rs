@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use tagma_core::segment::Warning;
+
 use super::error::Result;
 use super::pool::Pool;
 use super::units::{Target, spread};
@@ -15,7 +17,7 @@ pub struct Counts {
     /// Per predicate of the plan: people in it and in all before it.
     pub counts: Vec<u64>,
     /// Values that the plan names and no shard knows, as warnings.
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Warning>,
 }
 
 /// Counts over all targets, which share one plan.

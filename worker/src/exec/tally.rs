@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use tagma_core::insight::{Tally, TallySpec};
+use tagma_core::segment::Warning;
 use tagma_engine::aggregate::Tallier;
 use tagma_engine::eval;
 
@@ -17,7 +18,7 @@ pub struct Tallied {
     /// The counts.
     pub tally: Tally,
     /// Values that the plan names and no shard knows, as warnings.
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Warning>,
 }
 
 /// Counts over all targets, which share one plan. Its predicates are sets of their own, of which

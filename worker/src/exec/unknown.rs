@@ -16,7 +16,7 @@ use super::units::Target;
 type Named = BTreeSet<(usize, String)>;
 
 /// The warnings, sorted.
-pub(super) fn unknown_values(targets: &[Arc<Target>]) -> Result<Vec<String>> {
+pub(super) fn unknown_values(targets: &[Arc<Target>]) -> Result<Vec<Warning>> {
     let Some(first) = targets.first() else {
         return Ok(Vec::new());
     };
@@ -48,9 +48,9 @@ pub(super) fn unknown_values(targets: &[Arc<Target>]) -> Result<Vec<String>> {
     }
     let warning = |(slot, value): (usize, String)| {
         let tag = plan.tags.get(slot)?.name.clone();
-        Some(Warning::UnknownValue { tag, value }.to_string())
+        Some(Warning::UnknownValue { tag, value })
     };
-    let warnings: BTreeSet<String> = unknown.into_iter().filter_map(warning).collect();
+    let warnings: BTreeSet<Warning> = unknown.into_iter().filter_map(warning).collect();
     Ok(warnings.into_iter().collect())
 }
 

@@ -67,7 +67,8 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
         Ok(Response::new(pb::CountResponse {
             population: counts.population,
             counts: counts.counts,
-            warnings: counts.warnings,
+            warnings: counts.warnings.iter().map(ToString::to_string).collect(),
+            warning_details: codec::encode(&counts.warnings).into(),
         }))
     }
 
@@ -83,7 +84,8 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
         let tallied = answer("tally", start, tallied)?;
         Ok(Response::new(pb::TallyResponse {
             tally: codec::encode(&tallied.tally).into(),
-            warnings: tallied.warnings,
+            warnings: tallied.warnings.iter().map(ToString::to_string).collect(),
+            warning_details: codec::encode(&tallied.warnings).into(),
         }))
     }
 

@@ -12,7 +12,7 @@ use std::{
 use parking_lot::Mutex;
 use tagma_audit::{AuditEvent, Category};
 use tagma_core::{
-    ErrorKind,
+    Diagnostic, ErrorKind,
     access::{Label, Permission, redact_literals},
 };
 
@@ -114,7 +114,8 @@ impl Caller {
         };
         let actor = self.actor();
         let message = format!("`{actor}` lacks the `{permission}` permission: {advice}");
-        Err(Error::new(ErrorKind::PermissionDenied, message))
+        let diagnostic = Diagnostic::new("missing_permission").with("permission", permission);
+        Err(Error::new(ErrorKind::PermissionDenied, message).with_diagnostic(diagnostic))
     }
 
     /// The highest label of the data that the caller may see.

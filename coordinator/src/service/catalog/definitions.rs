@@ -6,14 +6,14 @@ use std::{
 };
 
 use tagma_core::{
-    ErrorKind, LogIndex,
+    Diagnostic, ErrorKind, LogIndex,
     access::Permission,
     catalog::{ApplyDocuments, Catalog, Change, Command, DataObject, DefinitionRef, RequestId},
     schema::{ColumnType, IdentifierType, Name, TableSchema},
     segment::{Expr, SegmentDefinition, bind},
 };
 
-use super::{add_columns::keep_added_columns, staged::StagedCatalog};
+use super::{add_columns::keep_added_columns, origins::takeover_warnings, staged::StagedCatalog};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -81,6 +81,7 @@ impl CatalogService {
         let view = self.context.view().await;
         self.context
             .authorize_documents(&view, &documents, prunes)?;
+        self.context.protect_hidden_parts(&view, &documents).await?;
         if prunes {
             view.whole().prune(&mut documents);
         }
@@ -191,7 +192,9 @@ impl CatalogService {
         view: &View,
         documents: &ApplyDocuments,
     ) -> Result<Vec<String>> {
-        let warnings = self.check_against(view.visible(), documents).await?;
+        let mut warnings = self.check_against(view.visible(), documents).await?;
+        self.check_spared_readers(view.whole(), documents).await?;
+        warnings.extend(takeover_warnings(view.visible(), documents));
         if view.hides_anything() && self.check_against(view.whole(), documents).await.is_err() {
             let message =
                 "these documents conflict with other definitions: ask an admin to apply them";
@@ -209,13 +212,14 @@ impl CatalogService {
         let zone = self.context.cluster()?.zone;
         let staged = StagedCatalog::new(&catalog, documents, &zone);
         let as_of = tagma_core::AsOf(now_micros());
-        let mut wrong = Vec::new();
+        let (mut wrong, mut diagnostic) = (Vec::new(), Diagnostic::default());
         for segment in &documents.segments {
             let own = segment.timezone.as_deref().unwrap_or(&zone);
             let named = Expr::Segment(segment.name.clone());
             if let Err(error) = bind(&named, &staged, as_of, own) {
                 let told = Error::wrap(error.kind(), &error);
                 wrong.push(format!("segment `{}`: {told}", segment.name));
+                diagnostic = error.diagnostic();
             }
         }
         let mut warnings = Vec::new();
@@ -230,14 +234,21 @@ impl CatalogService {
                 wrong.push(format!("template `{}`: {error}", template.name));
             }
         }
+        for view in &documents.views {
+            if let Err(error) = staged.check_view(&self.context.sql, view, as_of).await {
+                wrong.push(format!("view `{}`: {error}", view.name));
+            }
+        }
         if wrong.is_empty() {
             wrong = self.broken_tags(&catalog, &staged, documents).await?;
         }
         let missed = missed(&documents.removed, &wrong);
         wrong.extend(missed);
-        match wrong.is_empty() {
-            true => Ok(warnings),
-            false => Err(Error::new(ErrorKind::Invalid, wrong.join("\n"))),
+        let error = Error::new(ErrorKind::Invalid, wrong.join("\n"));
+        match wrong.len() {
+            0 => Ok(warnings),
+            1 => Err(error.with_diagnostic(diagnostic)),
+            _ => Err(error),
         }
     }
 

@@ -1,6 +1,6 @@
 //! Who is who: names of people, and what they are known as.
 
-use tagma_core::{ErrorKind, LogIndex, OneId, catalog::Catalog, segment::Expr};
+use tagma_core::{Diagnostic, ErrorKind, LogIndex, OneId, catalog::Catalog, segment::Expr};
 use tagma_identity::{Normalized, TypeRule};
 
 use crate::{
@@ -199,7 +199,7 @@ fn not_found(name: &PersonName, index: LogIndex) -> Error {
             format!("no person has the identifier {type_name}:{raw} at index {index}")
         }
     };
-    Error::new(ErrorKind::NotFound, message)
+    Error::new(ErrorKind::NotFound, message).with_diagnostic(Diagnostic::new("unknown_person"))
 }
 
 /// How values of a type are normalised.

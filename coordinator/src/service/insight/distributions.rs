@@ -6,12 +6,12 @@
 use std::collections::BTreeMap;
 
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, ValueType,
+    AsOf, Diagnostic, ErrorKind, LogIndex, ValueType,
     insight::{
         Against, COMBINED_SETS_MAX, Counted, Group, GroupBy, Inquiry, TagAsked, TagCounts, Tgi, tgi,
     },
     schema::TagKind,
-    segment::{Bound, Expr, Predicate, TagSlot},
+    segment::{Bound, Expr, Predicate, TagSlot, Warning},
     time::zone,
 };
 
@@ -65,7 +65,7 @@ pub(crate) struct Insight<T> {
     pub(crate) tags: Vec<CountedTag>,
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
-    pub(crate) warnings: Vec<String>,
+    pub(crate) warnings: Vec<Warning>,
 }
 
 /// Audiences over the values of tags.
@@ -258,12 +258,13 @@ impl InsightService {
         let asked: Vec<TagAsked> = asked.collect();
         let zone = zone(&point.zone).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
         let inquiry = Inquiry::new(&asked, overlaps, zone);
-        let mut inquiry = inquiry.map_err(|error| Error::wrap(error.kind(), &error))?;
+        let mut inquiry = inquiry.map_err(|error| {
+            Error::wrap(error.kind(), &error).with_diagnostic(error.diagnostic())
+        })?;
         bound.predicates.push(Predicate::All);
         let _place = self.context.gates.insights.enter().await?;
         let to_shards = selections::question(&self.context, point, &bound).await?;
-        let mut warnings: Vec<String> = bound.warnings.iter().map(ToString::to_string).collect();
-        warnings.extend(point.missing_rows());
+        let mut warnings = point.warnings(&bound);
         let mut is_first = true;
         while let Some(spec) = inquiry.ask() {
             let answer = self.context.router.tally(&to_shards, &spec).await?;
@@ -342,12 +343,13 @@ pub(super) fn refuse_nobody(
         return Ok(());
     }
     let message = format!("{what} is empty at index {}", point.index);
-    Err(Error::new(ErrorKind::NotFound, message))
+    Err(Error::new(ErrorKind::NotFound, message).with_diagnostic(Diagnostic::new("empty_audience")))
 }
 
 fn too_many_values(tag: &str) -> Error {
     let message = format!("tag `{tag}` has too many distinct values to compute a distribution");
-    Error::new(ErrorKind::Invalid, message)
+    let diagnostic = Diagnostic::new("too_many_values").with("tag", tag);
+    Error::new(ErrorKind::Invalid, message).with_diagnostic(diagnostic)
 }
 
 /// Groups of tags that were asked for by name, in the order in which people read them.

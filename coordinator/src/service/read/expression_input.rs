@@ -35,9 +35,9 @@ pub(crate) fn read_text(text: &str) -> Result<Expr, ParseError> {
 }
 
 fn told(error: &ParseError) -> Error {
-    Error::new(error.kind(), error.to_string())
+    Error::new(error.kind(), error.to_string()).with_diagnostic(error.diagnostic())
 }
 
 fn refused(error: &TreeError) -> Error {
-    Error::new(error.kind(), error.to_string())
+    Error::new(error.kind(), error.to_string()).with_diagnostic(error.diagnostic())
 }

@@ -110,9 +110,7 @@ impl ReadPoint {
         self.table(&name.to_lowercase()).ok_or_else(|| {
             let known = self.catalog.table_names_at(self.index).into_iter();
             let near = nearest(name, known.map(Name::as_str));
-            let hint = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-            let message = format!("table `{name}` does not exist{hint}");
-            Error::new(ErrorKind::NotFound, message)
+            Error::unknown("table", name, near)
         })
     }
 }

@@ -7,7 +7,9 @@ use tagma_core::{
     catalog::{Catalog, DataObject},
     job::ShardPlan,
     schema::TableSchema,
-    segment::{BindError, Bound, Expr, RowScope, Scope, bind_within, nearest, parse, print},
+    segment::{
+        BindError, Bound, Expr, RowScope, Scope, Warning, bind_within, nearest, parse, print,
+    },
 };
 
 use crate::{
@@ -168,14 +170,11 @@ impl ReadPoint {
         }
     }
 
-    /// Warnings of rows that are lost.
-    pub(in crate::service) fn missing_rows(&self) -> impl Iterator<Item = String> + '_ {
-        self.catalog.missing_at(self.index).map(|(entry, shards)| {
-            format!(
-                "rows of log entry {entry} are missing in {shards} shards because its object was \
-                 corrupt: see `tagma cluster skip --help`"
-            )
-        })
+    /// The warnings of binding, and those about rows that are lost.
+    pub(in crate::service) fn warnings(&self, bound: &Bound) -> Vec<Warning> {
+        let missing = self.catalog.missing_at(self.index);
+        let missing = missing.map(|(entry, shards)| Warning::MissingRows { entry, shards });
+        bound.warnings.iter().cloned().chain(missing).collect()
     }
 
     /// A table as it is at the index.
@@ -203,9 +202,7 @@ impl ReadPoint {
             let Some(slot) = scope.tag(&name.to_lowercase()) else {
                 let known = scope.tag_names();
                 let near = nearest(name, known.iter().map(String::as_str));
-                let hint = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-                let message = format!("tag `{name}` does not exist{hint}");
-                return Err(Error::new(ErrorKind::NotFound, message));
+                return Err(Error::unknown("tag", name, near));
             };
             let known = bound.tags.iter().position(|tag| *tag == slot);
             let position = known.unwrap_or_else(|| {
@@ -245,7 +242,7 @@ async fn wait_for(context: &Context, index: LogIndex) -> Result<()> {
 }
 
 fn refused(error: &BindError) -> Error {
-    Error::wrap(error.kind(), error)
+    Error::wrap(error.kind(), error).with_diagnostic(error.diagnostic())
 }
 
 #[cfg(test)]

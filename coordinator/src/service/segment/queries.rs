@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, OneId,
+    AsOf, Diagnostic, ErrorKind, LogIndex, OneId,
     access::Permission,
     schema::Name,
-    segment::{Bound, Expr, Order, Predicate, TagSlot, conjuncts, leaves, print},
+    segment::{Bound, Expr, Order, Predicate, TagSlot, Warning, conjuncts, leaves, print},
 };
 
 use crate::{
@@ -37,7 +37,7 @@ pub(crate) struct Counted {
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
     pub(crate) steps: Vec<Step>,
-    pub(crate) warnings: Vec<String>,
+    pub(crate) warnings: Vec<Warning>,
 }
 
 /// Size after a conjunct; no text for the population.
@@ -149,8 +149,7 @@ impl SegmentService {
                 count: *n,
             }));
         }
-        let mut warnings: Vec<String> = bound.warnings.iter().map(ToString::to_string).collect();
-        warnings.extend(point.missing_rows());
+        let mut warnings = point.warnings(&bound);
         warnings.extend(answer.warnings);
         Ok(Counted {
             count,
@@ -246,7 +245,8 @@ impl SegmentService {
         caller.require(Permission::Export).map_err(|denied| {
             let message =
                 format!("the audience has more than {LISTED_PEOPLE_MAX} people: {denied}");
-            Error::new(denied.kind(), message)
+            let diagnostic = Diagnostic::new("too_many_to_list").with("limit", LISTED_PEOPLE_MAX);
+            Error::new(denied.kind(), message).with_diagnostic(diagnostic)
         })
     }
 
@@ -362,6 +362,7 @@ impl SegmentService {
         let nobody = || {
             let message = format!("no person has OneID {oneid} at index {}", point.index);
             Error::new(ErrorKind::NotFound, message)
+                .with_diagnostic(Diagnostic::new("unknown_person"))
         };
         if !point.catalog.shards.contains_key(&oneid.shard()) {
             return Err(nobody());

@@ -4,7 +4,7 @@
 //! only if the definitions are still those that were searched.
 
 use tagma_core::{
-    ErrorKind, LogIndex,
+    Diagnostic, ErrorKind, LogIndex,
     catalog::{ApplyDocuments, Catalog, Command, DataObject, RequestId},
     schema::{Name, TagDefinition},
 };
@@ -73,7 +73,8 @@ impl TagService {
             return Ok(());
         }
         let message = format!("tag `{name}` is used by {}", users.join(", "));
-        Err(Error::new(ErrorKind::Conflict, message))
+        let diagnostic = Diagnostic::in_use("tag", name, &users);
+        Err(Error::new(ErrorKind::Conflict, message).with_diagnostic(diagnostic))
     }
 }
 

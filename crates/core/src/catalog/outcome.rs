@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::state::{JobId, ProducerId, Recorded};
 use crate::{
+    diagnostic::Diagnostic,
     error::ErrorKind,
     id::{LogIndex, NodeId, OneId, TagVersion},
     schema::Name,
@@ -69,6 +70,27 @@ pub struct Refusal {
     pub kind: ErrorKind,
     /// What and why, for people.
     pub message: String,
+    /// The message for translation. Only the proposing process needs it, so it is never encoded.
+    #[serde(skip)]
+    pub diagnostic: Option<Box<Diagnostic>>,
+}
+
+impl Refusal {
+    /// A rejection that has only an English message.
+    pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
+        Self {
+            kind,
+            message: message.into(),
+            diagnostic: None,
+        }
+    }
+
+    /// Adds the message for translation.
+    #[must_use]
+    pub fn with_diagnostic(mut self, diagnostic: Diagnostic) -> Self {
+        self.diagnostic = Some(Box::new(diagnostic));
+        self
+    }
 }
 
 /// Where a load stands.
@@ -125,11 +147,15 @@ impl Outcome {
         matches!(self, Self::Refused(_))
     }
 
+    /// The rejection of deleting a definition that `readers` read.
+    pub(crate) fn in_use(kind: &str, name: &Name, readers: &[String]) -> Self {
+        let message = format!("{kind} `{name}` is used by {}", readers.join(", "));
+        let refusal = Refusal::new(ErrorKind::Conflict, message);
+        Self::Refused(refusal.with_diagnostic(Diagnostic::in_use(kind, name, readers)))
+    }
+
     /// A refusal.
     pub(crate) fn refused(kind: ErrorKind, message: impl Into<String>) -> Self {
-        Self::Refused(Refusal {
-            kind,
-            message: message.into(),
-        })
+        Self::Refused(Refusal::new(kind, message))
     }
 }

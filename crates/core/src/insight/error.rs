@@ -1,6 +1,7 @@
 //! Why values cannot be grouped as asked.
 
 use crate::{
+    diagnostic::Diagnostic,
     error::ErrorKind,
     schema::{Name, TagKind},
 };
@@ -58,6 +59,18 @@ pub enum InsightError {
 }
 
 impl InsightError {
+    /// The error for translation.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::NoBins { tag, .. } => Diagnostic::new("no_bins").with("tag", tag),
+            Self::Edge { text, .. } => Diagnostic::new("invalid_bin_edge").with("edge", text),
+            Self::Order { edge, next, .. } => Diagnostic::new("bin_edges_unordered")
+                .with("edge", edge)
+                .with("next", next),
+            Self::Bins { limit, .. } => Diagnostic::new("too_many_bins").with("limit", limit),
+        }
+    }
+
     /// Always the question's fault.
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid

@@ -5,6 +5,7 @@ use super::{
     tree::{Expr, Literal, Scalar},
 };
 use crate::{
+    diagnostic::Diagnostic,
     error::ErrorKind,
     limits::{SEGMENT_DEPTH_MAX, SEGMENT_NODES_MAX, SEGMENT_TEXT_BYTES_MAX},
     number::Decimal,
@@ -53,6 +54,18 @@ pub enum TreeError {
 }
 
 impl TreeError {
+    /// The error for translation.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::Nodes { .. } => {
+                Diagnostic::new("too_many_nodes").with("limit", SEGMENT_NODES_MAX)
+            }
+            Self::Depth { .. } => Diagnostic::new("too_deep").with("limit", SEGMENT_DEPTH_MAX),
+            Self::Bytes { .. } => Diagnostic::new("too_long").with("limit", SEGMENT_TEXT_BYTES_MAX),
+            Self::Malformed(_) => Diagnostic::default(),
+        }
+    }
+
     /// Always the tree's fault.
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid

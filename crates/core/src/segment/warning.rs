@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::schema::Name;
+use crate::{diagnostic::Diagnostic, id::LogIndex, schema::Name};
 
 /// A hint beside an answer.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -24,6 +24,36 @@ pub enum Warning {
         /// The steps, numbered from 1, that can share a row with the following step.
         steps: Vec<usize>,
     },
+    /// Shards continued without the rows of a corrupt log entry.
+    MissingRows {
+        /// The entry.
+        entry: LogIndex,
+        /// Number of shards that lack its rows.
+        shards: usize,
+    },
+    /// The warning of a worker that is too old to send more than its text.
+    Text(String),
+}
+
+impl Warning {
+    /// The warning for translation.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::UnknownValue { tag, value } => Diagnostic::new("unknown_value")
+                .with("tag", tag)
+                .with("value", value),
+            Self::OverlappingSteps { table, steps } => {
+                let steps: Vec<String> = steps.iter().map(ToString::to_string).collect();
+                Diagnostic::new("overlapping_steps")
+                    .with("table", table)
+                    .with("steps", steps.join(", "))
+            }
+            Self::MissingRows { entry, shards } => Diagnostic::new("missing_rows")
+                .with("entry", entry)
+                .with("shards", shards),
+            Self::Text(_) => Diagnostic::default(),
+        }
+    }
 }
 
 impl fmt::Display for Warning {
@@ -43,6 +73,12 @@ impl fmt::Display for Warning {
                     pairs.join(", or ")
                 )
             }
+            Self::MissingRows { entry, shards } => write!(
+                f,
+                "rows of log entry {entry} are missing in {shards} shards because its object was \
+                 corrupt: see `tagma cluster skip --help`"
+            ),
+            Self::Text(text) => f.write_str(text),
         }
     }
 }

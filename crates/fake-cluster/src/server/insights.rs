@@ -72,6 +72,7 @@ impl InsightService for Fake {
             as_of_unix_us: AS_OF,
             elapsed_us: 412,
             warnings: Vec::new(),
+            warning_details: Vec::new(),
         }))
     }
 
@@ -113,6 +114,7 @@ impl InsightService for Fake {
             as_of_unix_us: AS_OF,
             elapsed_us: 412,
             warnings: Vec::new(),
+            warning_details: Vec::new(),
         }))
     }
 
@@ -136,6 +138,7 @@ impl InsightService for Fake {
             as_of_unix_us: AS_OF,
             elapsed_us: 412,
             warnings: Vec::new(),
+            warning_details: Vec::new(),
         }))
     }
 
@@ -155,6 +158,7 @@ impl InsightService for Fake {
             as_of_unix_us: AS_OF,
             elapsed_us: 412,
             warnings: Vec::new(),
+            warning_details: Vec::new(),
         }))
     }
 
@@ -180,6 +184,7 @@ impl InsightService for Fake {
             as_of_unix_us: AS_OF,
             elapsed_us: 412,
             warnings: Vec::new(),
+            warning_details: Vec::new(),
         }))
     }
 }

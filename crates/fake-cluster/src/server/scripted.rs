@@ -273,6 +273,7 @@ impl segment::segment_service_server::SegmentService for Fake {
             elapsed_us: 412,
             steps: if request.waterfall { steps } else { Vec::new() },
             warnings: Vec::new(),
+            warning_details: Vec::new(),
         }))
     }
 

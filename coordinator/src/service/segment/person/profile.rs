@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use futures::future::try_join3;
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, OneId, TagVersion,
+    AsOf, Diagnostic, ErrorKind, LogIndex, OneId, TagVersion,
     schema::{Name, TableKind, TableSchema, TemplateDefinition},
     segment::Expr,
 };
@@ -165,6 +165,7 @@ impl ProfileService {
         found.remove(&person).ok_or_else(|| {
             let message = format!("no person has OneID {person} at index {}", point.index);
             Error::new(ErrorKind::NotFound, message)
+                .with_diagnostic(Diagnostic::new("unknown_person"))
         })
     }
 

@@ -106,7 +106,5 @@ fn named(templates: &[&TemplateDefinition], name: &str) -> Result<Fitting> {
         });
     }
     let near = nearest(&name, templates.iter().map(|known| known.name.as_str()));
-    let hint = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-    let message = format!("template `{name}` does not exist{hint}");
-    Err(Error::new(ErrorKind::NotFound, message))
+    Err(Error::unknown("template", &name, near))
 }

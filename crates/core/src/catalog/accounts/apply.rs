@@ -195,8 +195,5 @@ fn no_user(name: &str) -> Refusal {
 }
 
 fn refusal(kind: ErrorKind, message: impl Into<String>) -> Refusal {
-    Refusal {
-        kind,
-        message: message.into(),
-    }
+    Refusal::new(kind, message)
 }

@@ -140,11 +140,11 @@ pub fn check_account_name(name: &str) -> Result<(), Refusal> {
     if is_valid {
         return Ok(());
     }
-    Err(Refusal {
-        kind: ErrorKind::Invalid,
-        message: format!(
+    Err(Refusal::new(
+        ErrorKind::Invalid,
+        format!(
             "invalid name: use 1 to {NAME_BYTES_MAX} lower-case letters, digits and `._@-`, \
              starting with a letter or digit"
         ),
-    })
+    ))
 }

@@ -77,10 +77,7 @@ impl Catalog {
             "chain number {chain} is out of order: expected {}",
             self.chain + 1
         );
-        Err(Refusal {
-            kind: ErrorKind::Conflict,
-            message,
-        })
+        Err(Refusal::new(ErrorKind::Conflict, message))
     }
 
     /// The producers after the batch, and the end of its rows.
@@ -125,12 +122,7 @@ impl Catalog {
 
 impl Producer {
     fn take(&mut self, index: LogIndex, request: &BatchRequest) -> Result<(), Refusal> {
-        let refuse = |message| {
-            Err(Refusal {
-                kind: ErrorKind::Conflict,
-                message,
-            })
-        };
+        let refuse = |message| Err(Refusal::new(ErrorKind::Conflict, message));
         if request.epoch != self.epoch {
             return refuse(format!(
                 "the request's epoch is stale: producer {} has a newer epoch",
@@ -180,10 +172,7 @@ impl PeopleCounters {
                          of shard {}",
                         people.first, people.count, people.shard
                     );
-                    return Err(Refusal {
-                        kind: ErrorKind::Conflict,
-                        message,
-                    });
+                    return Err(Refusal::new(ErrorKind::Conflict, message));
                 }
             }
             next.created += u64::from(people.count);
@@ -193,10 +182,10 @@ impl PeopleCounters {
 }
 
 fn unknown(producer: ProducerId) -> Refusal {
-    Refusal {
-        kind: ErrorKind::NotFound,
-        message: format!("producer {} does not exist", producer.0),
-    }
+    Refusal::new(
+        ErrorKind::NotFound,
+        format!("producer {} does not exist", producer.0),
+    )
 }
 
 fn recorded(index: LogIndex, request: &BatchRequest) -> Recorded {

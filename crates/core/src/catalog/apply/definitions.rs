@@ -1,9 +1,10 @@
-//! Definitions: identifier types, tables, tags, segments, templates, all or none.
+//! Definitions: identifier types, tables, tags, segments, templates and views, all or none.
 
 use super::super::{
     command::ApplyDocuments,
     history::History,
     outcome::{Change, ChangeKind, Outcome, Refusal},
+    readers::DefinitionKind,
     state::{Catalog, Due},
 };
 use crate::{
@@ -52,12 +53,12 @@ impl Catalog {
             }
         }
         if !users.is_empty() {
-            let message = format!("segment `{name}` is used by {}", users.join(", "));
-            return Outcome::refused(ErrorKind::Conflict, message);
+            return Outcome::in_use("segment", name, &users);
         }
         if let Some(history) = self.segments.get_mut(name) {
             history.set(index, None);
         }
+        self.drop_last_change(DefinitionKind::Segment, name);
         self.defined = index;
         Outcome::Done
     }
@@ -69,6 +70,7 @@ impl Catalog {
             return Outcome::refused(ErrorKind::NotFound, message);
         };
         history.set(index, None);
+        self.drop_last_change(DefinitionKind::Template, name);
         self.defined = index;
         Outcome::Done
     }
@@ -100,11 +102,9 @@ impl Catalog {
                  based on index {planned}): run the plan again",
                 self.defined
             );
-            return Err(Refusal {
-                kind: ErrorKind::Conflict,
-                message,
-            });
+            return Err(Refusal::new(ErrorKind::Conflict, message));
         }
+        self.check_revisions(documents)?;
         self.refuse_deleted_since(documents)?;
         self.refuse_table_deleted_since(documents)?;
         let mut changes = Vec::new();
@@ -123,6 +123,11 @@ impl Catalog {
         for template in &documents.templates {
             changes.push(self.define_template(index, template));
         }
+        for view in &documents.views {
+            let known = self.views.insert(view.name.clone(), view.clone());
+            changes.push(changed("view", &view.name, change_of(known.as_ref(), view)));
+        }
+        self.record_author(index, documents.author.as_ref(), &mut changes);
         changes.extend(self.remove(index, &documents.removed));
         self.refuse_cycles(documents)?;
         self.refuse_unknown_lists(documents)?;
@@ -162,10 +167,7 @@ impl Catalog {
                  type and reload the rows that use this one",
                 new.name
             );
-            return Err(Refusal {
-                kind: ErrorKind::Conflict,
-                message,
-            });
+            return Err(Refusal::new(ErrorKind::Conflict, message));
         }
         let change = change_of(known, &numbered);
         if change == ChangeKind::Changed {
@@ -182,10 +184,7 @@ impl Catalog {
                 "`{}` is the name of a built-in table: use another name",
                 new.name
             );
-            return Err(Refusal {
-                kind: ErrorKind::Invalid,
-                message,
-            });
+            return Err(Refusal::new(ErrorKind::Invalid, message));
         }
         self.check_name_is_free(&new.name)?;
         for (identifier, column) in &new.identifiers {
@@ -196,10 +195,7 @@ impl Catalog {
                      is not declared: add an `identifier:` document",
                     new.name
                 );
-                return Err(Refusal {
-                    kind: ErrorKind::Invalid,
-                    message,
-                });
+                return Err(Refusal::new(ErrorKind::Invalid, message));
             }
         }
         let known = self.tables.get(&new.name).and_then(History::current);
@@ -209,10 +205,7 @@ impl Catalog {
         }
         let new = &complete;
         if let Some(Err(unfit)) = known.map(|known| known.check_successor(new)) {
-            return Err(Refusal {
-                kind: ErrorKind::Conflict,
-                message: unfit.to_string(),
-            });
+            return Err(Refusal::new(ErrorKind::Conflict, unfit.to_string()));
         }
         let change = change_of(known, new);
         set(&mut self.tables, index, &new.name, new, change);
@@ -229,10 +222,7 @@ impl Catalog {
                 "the kind of tag `{}` cannot be changed from {} to {}: use a new tag name",
                 new.name, known.kind, new.kind
             );
-            return Err(Refusal {
-                kind: ErrorKind::Conflict,
-                message,
-            });
+            return Err(Refusal::new(ErrorKind::Conflict, message));
         }
         let change = change_of(known, new);
         let calendar = |tag: &TagDefinition| (tag.schedule.clone(), tag.timezone.clone());
@@ -280,10 +270,7 @@ impl Catalog {
             if self.finds_cycle(&segment.expr, &mut path) {
                 let names: Vec<&str> = path.iter().map(|n| n.as_str()).collect();
                 let message = format!("segments form a cycle: {}", names.join(" → "));
-                return Err(Refusal {
-                    kind: ErrorKind::Invalid,
-                    message,
-                });
+                return Err(Refusal::new(ErrorKind::Invalid, message));
             }
         }
         Ok(())
@@ -299,10 +286,10 @@ impl Catalog {
         let mut named = exprs.chain(templates).flat_map(lists);
         match named.find(is_unknown) {
             None => Ok(()),
-            Some(name) => Err(Refusal {
-                kind: ErrorKind::Invalid,
-                message: format!("list `{name}` does not exist"),
-            }),
+            Some(name) => Err(Refusal::new(
+                ErrorKind::Invalid,
+                format!("list `{name}` does not exist"),
+            )),
         }
     }
 

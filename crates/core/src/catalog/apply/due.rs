@@ -58,10 +58,7 @@ impl Catalog {
 
     /// The definition of a tag that may run for an instant.
     fn check_due(&self, name: &Name, as_of: i64) -> Result<TagDefinition, Refusal> {
-        let conflict = |message: String| Refusal {
-            kind: ErrorKind::Conflict,
-            message,
-        };
+        let conflict = |message: String| Refusal::new(ErrorKind::Conflict, message);
         let definition = self.current_tag(name)?.clone();
         let due = self.tags.get(name).and_then(|tag| tag.due.as_ref());
         let due = due.ok_or_else(|| conflict(format!("tag `{name}` has no schedule")))?;

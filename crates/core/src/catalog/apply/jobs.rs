@@ -204,9 +204,8 @@ impl Catalog {
             .tags
             .get(name)
             .and_then(|tag| tag.definitions.current());
-        found.ok_or_else(|| Refusal {
-            kind: ErrorKind::NotFound,
-            message: format!("tag `{name}` does not exist"),
+        found.ok_or_else(|| {
+            Refusal::new(ErrorKind::NotFound, format!("tag `{name}` does not exist"))
         })
     }
 

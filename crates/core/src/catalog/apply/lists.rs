@@ -3,10 +3,10 @@
 use super::super::{
     history::History,
     kept_list::{KeepList, KeptList},
-    outcome::Outcome,
+    outcome::{Outcome, Refusal},
     state::Catalog,
 };
-use crate::{error::ErrorKind, id::LogIndex, schema::Name, segment::lists};
+use crate::{diagnostic::Diagnostic, error::ErrorKind, id::LogIndex, schema::Name, segment::lists};
 
 impl Catalog {
     pub(super) fn keep_list(&mut self, index: LogIndex, keep: &KeepList) -> Outcome {
@@ -20,7 +20,9 @@ impl Catalog {
             (None, None) => {}
             (None, Some(_)) => {
                 let message = format!("list `{name}` already exists");
-                return Outcome::refused(ErrorKind::AlreadyExists, message);
+                let refusal = Refusal::new(ErrorKind::AlreadyExists, message);
+                let diagnostic = Diagnostic::about("name_in_use", "list", name);
+                return Outcome::Refused(refusal.with_diagnostic(diagnostic));
             }
             (Some(_), None) => {
                 let message = format!("list `{name}` does not exist");
@@ -51,8 +53,7 @@ impl Catalog {
         }
         let users = self.users(|expr| lists(expr).contains(&name));
         if !users.is_empty() {
-            let message = format!("list `{name}` is used by {}", users.join(", "));
-            return Outcome::refused(ErrorKind::Conflict, message);
+            return Outcome::in_use("list", name, &users);
         }
         if let Some(history) = self.lists.get_mut(name) {
             history.set(index, None);

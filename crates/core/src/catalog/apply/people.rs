@@ -206,8 +206,5 @@ fn told(index: LogIndex, operation: &PeopleOperation) -> Outcome {
 }
 
 fn refusal(message: String) -> Refusal {
-    Refusal {
-        kind: ErrorKind::Conflict,
-        message,
-    }
+    Refusal::new(ErrorKind::Conflict, message)
 }

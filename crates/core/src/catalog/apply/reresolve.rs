@@ -70,14 +70,14 @@ impl Catalog {
         let Some(running) = self.running_reresolution() else {
             return Ok(());
         };
-        Err(Refusal {
-            kind: ErrorKind::Unavailable,
-            message: format!(
+        Err(Refusal::new(
+            ErrorKind::Unavailable,
+            format!(
                 "identifier type `{name}` cannot be changed during a re-resolution (started at \
                  index {}): try again when it has finished; see `tagma identity re-resolve`",
                 running.begun
             ),
-        })
+        ))
     }
 
     fn check_running(&self, begun: LogIndex) -> Result<(), Refusal> {
@@ -85,9 +85,9 @@ impl Catalog {
         if running.is_some_and(|reresolution| reresolution.begun == begun) {
             return Ok(());
         }
-        Err(Refusal {
-            kind: ErrorKind::Conflict,
-            message: format!("no running re-resolution was started at index {begun}"),
-        })
+        Err(Refusal::new(
+            ErrorKind::Conflict,
+            format!("no running re-resolution was started at index {begun}"),
+        ))
     }
 }

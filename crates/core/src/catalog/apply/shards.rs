@@ -27,10 +27,7 @@ impl Catalog {
             "worker {name} was permanently removed from the cluster: start it with a different \
              --name"
         );
-        Err(Refusal {
-            kind: ErrorKind::Invalid,
-            message,
-        })
+        Err(Refusal::new(ErrorKind::Invalid, message))
     }
 
     /// Rejects a new worker whose ordinal is outside the declared size. A surplus worker that is
@@ -47,10 +44,7 @@ impl Catalog {
              with `tagma cluster scale`",
             self.size.workers.unwrap_or_default()
         );
-        Err(Refusal {
-            kind: ErrorKind::Invalid,
-            message,
-        })
+        Err(Refusal::new(ErrorKind::Invalid, message))
     }
 
     pub(super) fn register_worker(

@@ -4,6 +4,7 @@ use super::super::{
     command::ApplyDocuments,
     history::History,
     outcome::{ChangeKind, Refusal},
+    readers::DefinitionKind,
     state::{Catalog, LoadInfo, ProducerId, Undone},
     table_deletion::{DeleteTable, DropTable, TableDeletion},
 };
@@ -21,10 +22,10 @@ impl Catalog {
     pub fn check_deletable(&self, delete: &DeleteTable) -> Result<(), Refusal> {
         let table = &delete.table;
         if self.tables.get(table).and_then(History::current).is_none() {
-            return Err(Refusal {
-                kind: ErrorKind::NotFound,
-                message: format!("table `{table}` does not exist"),
-            });
+            return Err(Refusal::new(
+                ErrorKind::NotFound,
+                format!("table `{table}` does not exist"),
+            ));
         }
         if delete.checked != self.defined {
             return Err(conflict(format!(
@@ -78,6 +79,7 @@ impl Catalog {
         let mut history = History::default();
         history.set(index, None);
         self.tables.insert(table.clone(), history);
+        self.drop_last_change(DefinitionKind::Table, table);
         self.table_rows.remove(table);
         self.load_quality.remove(table);
         let loads: Vec<ProducerId> = self.loads_of(table).map(|(id, _)| id).collect();
@@ -157,8 +159,5 @@ impl Catalog {
 }
 
 fn conflict(message: String) -> Refusal {
-    Refusal {
-        kind: ErrorKind::Conflict,
-        message,
-    }
+    Refusal::new(ErrorKind::Conflict, message)
 }

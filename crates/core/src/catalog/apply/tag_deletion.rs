@@ -3,6 +3,7 @@
 use super::super::{
     command::ApplyDocuments,
     outcome::{Outcome, Refusal},
+    readers::DefinitionKind,
     state::Catalog,
 };
 use crate::{error::ErrorKind, id::LogIndex, schema::Name};
@@ -26,8 +27,7 @@ impl Catalog {
         }
         let users = self.tag_users(name);
         if !users.is_empty() {
-            let message = format!("tag `{name}` is used by {}", users.join(", "));
-            return Outcome::refused(ErrorKind::Conflict, message);
+            return Outcome::in_use("tag", name, &users);
         }
         self.end_tag(index, name);
         self.defined = index;
@@ -43,6 +43,7 @@ impl Catalog {
         tag.definitions.set(index, None);
         // Whoever has the name next owes no run of this one.
         tag.due = None;
+        self.drop_last_change(DefinitionKind::Tag, name);
         true
     }
 
@@ -72,13 +73,13 @@ impl Catalog {
         let mut tags = self.tags.iter();
         match tags.find(|(_, tag)| tag.was_deleted_after(checked)) {
             None => Ok(()),
-            Some((name, _)) => Err(Refusal {
-                kind: ErrorKind::Conflict,
-                message: format!(
+            Some((name, _)) => Err(Refusal::new(
+                ErrorKind::Conflict,
+                format!(
                     "tag `{name}` was deleted while these documents were being validated: apply \
                      them again"
                 ),
-            }),
+            )),
         }
     }
 }

@@ -77,7 +77,7 @@ impl Catalog {
     /// NotFound for an unknown one; Invalid for a stream; Conflict where it is undone, or was begun
     /// before it was kept where rows lie.
     pub fn undoable(&self, id: ProducerId) -> Result<&LoadInfo, Refusal> {
-        let refuse = |kind, message| Err(Refusal { kind, message });
+        let refuse = |kind, message| Err(Refusal::new(kind, message));
         let number = id.0;
         let Some(producer) = self.producers.get(&id) else {
             let message = format!("load {number} does not exist: see `tagma load list`");
@@ -144,10 +144,10 @@ impl Catalog {
         if self.pending_undos.contains_key(&load) {
             return Ok(());
         }
-        Err(Refusal {
-            kind: ErrorKind::Conflict,
-            message: format!("no undo of load {} is pending", load.0),
-        })
+        Err(Refusal::new(
+            ErrorKind::Conflict,
+            format!("no undo of load {} is pending", load.0),
+        ))
     }
 
     /// Carries out what [`Catalog::check_undo`] lets pass.

@@ -2,6 +2,7 @@
 
 use super::place;
 use crate::{
+    diagnostic::Diagnostic,
     error::ErrorKind,
     limits::{SEGMENT_DEPTH_MAX, SEGMENT_NODES_MAX, SEGMENT_SELECTIONS_MAX},
     schema::Name,
@@ -140,6 +141,52 @@ impl BindError {
     /// Always the expression's fault.
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid
+    }
+
+    /// The error for translation.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::Tree(error) => error.diagnostic(),
+            Self::Zone(_) | Self::AsOf(_) => Diagnostic::default(),
+            Self::RowScope => Diagnostic::new("invalid_row_scope"),
+            Self::UnknownTag { name, nearest } => {
+                Diagnostic::unknown("tag", name, nearest.as_ref())
+            }
+            Self::UnknownSegment { name, nearest } => {
+                Diagnostic::unknown("segment", name, nearest.as_ref())
+            }
+            Self::UnknownList { name, nearest } => {
+                Diagnostic::unknown("list", name, nearest.as_ref())
+            }
+            Self::UnknownTable { name, nearest } => {
+                Diagnostic::unknown("table", name, nearest.as_ref())
+            }
+            Self::UnknownColumn {
+                name, is_tag: true, ..
+            } => Diagnostic::new("tag_in_subquery").with("name", name),
+            Self::UnknownColumn { name, nearest, .. } => {
+                Diagnostic::unknown("column", name, nearest.as_ref())
+            }
+            Self::Cycle { names } => Diagnostic::new("segment_cycle").with("path", arrows(names)),
+            Self::Nodes { .. } => {
+                Diagnostic::new("too_many_nodes").with("limit", SEGMENT_NODES_MAX)
+            }
+            Self::Depth { .. } => Diagnostic::new("too_deep").with("limit", SEGMENT_DEPTH_MAX),
+            Self::Selections => {
+                Diagnostic::new("too_many_selections").with("limit", SEGMENT_SELECTIONS_MAX)
+            }
+            Self::Type {
+                fragment,
+                problem,
+                hint,
+            } => Diagnostic::new("type_mismatch")
+                .with("fragment", shown(fragment))
+                .with("problem", problem)
+                .with_optional("hint", hint.as_ref()),
+            Self::Literal { fragment, .. } => {
+                Diagnostic::new("invalid_time").with("fragment", shown(fragment))
+            }
+        }
     }
 
     /// Where in the text that was parsed the error lies, as far as it can be found again.

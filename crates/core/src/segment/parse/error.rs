@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::{error::ErrorKind, segment::Position};
+use crate::{diagnostic::Diagnostic, error::ErrorKind, segment::Position};
 
 /// Characters of the text that an error quotes.
 const NEAR: usize = 24;
@@ -31,6 +31,20 @@ impl ParseError {
             near: line.chars().take(NEAR).collect(),
             hint: problem.hint,
         }
+    }
+
+    /// The error for translation.
+    pub fn diagnostic(&self) -> Diagnostic {
+        let diagnostic = Diagnostic {
+            offset_bytes: Some(self.position.offset),
+            ..Diagnostic::new("syntax_error")
+        };
+        diagnostic
+            .with("line", self.position.line)
+            .with("column", self.position.column)
+            .with("near", &self.near)
+            .with("problem", &self.problem)
+            .with_optional("hint", self.hint.as_ref())
     }
 
     /// Always the text's fault.
