@@ -156,6 +156,7 @@ pub(crate) fn documents(yaml: &str) -> ApplyDocuments {
             Document::Tag(tag) => documents.tags.push(tag),
             Document::Segment(segment) => documents.segments.push(segment),
             Document::Template(template) => documents.templates.push(template),
+            Document::View(view) => documents.views.push(*view),
         }
     }
     documents

@@ -51,6 +51,7 @@ pub(crate) fn schema(world: &World, name: &Name) -> Option<TableSchema> {
         patterns: Vec::new(),
         sensitivity: Vec::new(),
         display_names: Default::default(),
+        labels: Default::default(),
         add_columns: false,
         key: table.key.clone(),
         version: table.version.clone(),

@@ -58,6 +58,7 @@ pub(crate) fn orders() -> TableSchema {
         patterns: Vec::new(),
         sensitivity: Vec::new(),
         display_names: Default::default(),
+        labels: Default::default(),
         add_columns: false,
         key: Vec::new(),
         version: None,

@@ -14,11 +14,11 @@ use tagma_proto::{
     pb::catalog::v1::{
         AddColumnsRequest, AddColumnsResponse, ApplyRequest, ApplyResponse, Change, Column,
         DeleteSegmentRequest, DeleteSegmentResponse, DeleteTableRequest, DeleteTableResponse,
-        DescribeTableRequest, DescribeTableResponse,
-        IdentifierColumn, IdentifierType, KeyChange, ListIdentifierTypesRequest,
-        ListIdentifierTypesResponse, ListSegmentsRequest, ListSegmentsResponse, ListTablesRequest,
-        ListTablesResponse, MergedPerson, PeopleEffect, PlanRequest, PlanResponse, PlannedChange,
-        Reader, Segment, SegmentDocument, SegmentEffect, SourceFile, SplitPerson, Table,
+        DescribeTableRequest, DescribeTableResponse, DocumentEdit, EventDisplay, IdentifierColumn,
+        IdentifierType, KeyChange, ListIdentifierTypesRequest, ListIdentifierTypesResponse,
+        ListSegmentsRequest, ListSegmentsResponse, ListTablesRequest, ListTablesResponse,
+        MergedPerson, PeopleEffect, PlanRequest, PlanResponse, PlannedChange, Reader, Segment,
+        SegmentDocument, SegmentEffect, SourceFile, SplitPerson, Table,
         catalog_service_client::CatalogServiceClient, catalog_service_server::CatalogService,
     },
     pb::insight::v1::ValueTgi,
@@ -40,7 +40,7 @@ use crate::service::{
 
 /// People that a plan names of those who enter a segment, and of those who leave it, and values
 /// that set them apart.
-const SAMPLE_MAX: u32 = 100;
+pub(super) const SAMPLE_MAX: u32 = 100;
 
 pub(super) struct Catalog {
     service: PerCaller<service::CatalogService>,
@@ -68,7 +68,7 @@ impl Catalog {
             keep_identifiers: request.keep_identifier_types,
             planned: request.planned_definitions_index.map(LogIndex),
             prunes: request.prune,
-            ..drafts(request.files, request.segments)?
+            ..drafts(request.files, request.segments, request.edits)?
         };
         let (index, changes, warnings) = service.apply(drafts, id).await.map_err(status)?;
         let changes = changes.into_iter().map(|change| Change {
@@ -129,7 +129,7 @@ impl CatalogService for Catalog {
         let drafts = Drafts {
             keep_identifiers: request.keep_identifier_types,
             prunes: request.prune,
-            ..drafts(request.files, request.segments)?
+            ..drafts(request.files, request.segments, request.edits)?
         };
         let numbers = [("sample", request.sample), ("values", request.values)];
         if let Some((field, number)) = numbers.into_iter().find(|(_, n)| *n > SAMPLE_MAX) {
@@ -271,11 +271,19 @@ impl CatalogService for Catalog {
 }
 
 #[allow(clippy::result_large_err, reason = "tonic's own error type")]
-fn drafts(files: Vec<SourceFile>, segments: Vec<SegmentDocument>) -> Result<Drafts, Status> {
+fn drafts(
+    files: Vec<SourceFile>,
+    segments: Vec<SegmentDocument>,
+    edits: Vec<DocumentEdit>,
+) -> Result<Drafts, Status> {
+    let edits = edits
+        .into_iter()
+        .map(|edit| (edit.json, LogIndex(edit.revision)));
     let files = files.into_iter().map(|file| (file.name, file.text));
     let segments = segments.into_iter().map(draft);
     Ok(Drafts {
         files: files.collect(),
+        edits: edits.collect(),
         segments: segments.collect::<Result<_, Status>>()?,
         ..Drafts::default()
     })
@@ -387,7 +395,7 @@ fn change_name(change: ChangeKind) -> &'static str {
 }
 
 #[allow(clippy::result_large_err, reason = "tonic's own error type")]
-fn parse_name(text: &str) -> Result<Name, Status> {
+pub(super) fn parse_name(text: &str) -> Result<Name, Status> {
     Name::new(text).map_err(|error| invalid(error.to_string()))
 }
 
@@ -430,6 +438,7 @@ fn table(declared: &DeclaredTable) -> Table {
     let columns = table.columns.iter().map(|column| {
         let first = declared.first_types.get(&column.name);
         let first = first.filter(|first| **first != column.column_type);
+        let display = table.labels.columns.get(&column.name);
         Column {
             name: column.name.to_string(),
             r#type: column.column_type.to_string(),
@@ -443,6 +452,7 @@ fn table(declared: &DeclaredTable) -> Table {
                 .map_or("", Sensitivity::name)
                 .to_owned(),
             display_name: display_name(&column.name),
+            display: display.cloned().into_iter().flatten().collect(),
         }
     });
     let identifiers = table
@@ -454,6 +464,11 @@ fn table(declared: &DeclaredTable) -> Table {
             display_name: display_name(column),
         });
     let text = |name: &Option<Name>| name.as_ref().map(ToString::to_string).unwrap_or_default();
+    let events = table.labels.events.iter();
+    let events = events.map(|(event, display)| EventDisplay {
+        event: event.clone(),
+        display: display.clone().into_iter().collect(),
+    });
     Table {
         name: table.name.to_string(),
         kind: table.kind.name().to_owned(),
@@ -467,5 +482,7 @@ fn table(declared: &DeclaredTable) -> Table {
         rows: declared.rows,
         add_columns: table.add_columns,
         generation: declared.generation.0,
+        display: table.labels.display.clone().into_iter().collect(),
+        event_display: events.collect(),
     }
 }

@@ -104,6 +104,7 @@ pub(crate) fn table(table_name: &str, kind: TableKind) -> TableSchema {
         patterns: Vec::new(),
         sensitivity: Vec::new(),
         display_names: Default::default(),
+        labels: Default::default(),
         add_columns: false,
         key: Vec::new(),
         version: None,

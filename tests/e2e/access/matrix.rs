@@ -15,19 +15,19 @@ const LEVELS: [&str; 4] = ["public", "internal", "sensitive", "restricted"];
 const ROLES: [(&str, &str, usize); 6] = [
     (
         "admin",
-        "browse count lookup list_members export reveal sql define_segments define load \
-               edit_identity operate manage_access audit",
+        "browse count lookup list_members export reveal sql define_segments define_tags define \
+               load edit_identity operate manage_access audit",
         3,
     ),
     (
         "engineer",
-        "browse count lookup list_members export reveal sql define_segments define load \
-                  edit_identity",
+        "browse count lookup list_members export reveal sql define_segments define_tags define \
+                  load edit_identity",
         2,
     ),
     (
         "marketer",
-        "browse count lookup list_members export define_segments",
+        "browse count lookup list_members export define_segments define_tags",
         1,
     ),
     ("staff", "browse lookup", 1),

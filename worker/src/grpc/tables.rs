@@ -29,6 +29,7 @@ pub(super) fn schema(table: pb::Table) -> Result<TableSchema, String> {
         patterns: Vec::new(),
         sensitivity: Vec::new(),
         display_names: Default::default(),
+        labels: Default::default(),
         add_columns: false,
         key: table
             .key

@@ -102,6 +102,7 @@ pub fn built_in(table: &Name, rows: &Schema) -> Result<TableSchema> {
         patterns: Vec::new(),
         sensitivity: Vec::new(),
         display_names: Default::default(),
+        labels: Default::default(),
         add_columns: false,
         key: Vec::new(),
         version: None,

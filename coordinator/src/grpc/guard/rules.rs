@@ -4,8 +4,8 @@ use std::{collections::HashMap, sync::LazyLock};
 
 use tagma_audit::Category;
 use tagma_core::access::Permission::{
-    self, Audit, Backup, Browse, Count, Define, DefineSegments, DefineTags, EditIdentity, Export, ListMembers,
-    Load, Lookup, ManageAccess, Operate, Reveal, Sql,
+    self, Audit, Backup, Browse, Count, Define, DefineSegments, DefineTags, EditIdentity, Export,
+    ListMembers, Load, Lookup, ManageAccess, Operate, Reveal, Sql,
 };
 
 use self::Requirement::{Anyone, Needs, Nodes};

@@ -24,6 +24,7 @@ pub(in crate::sequencer) fn write(producer: u64, sequence: u64, bytes: usize) ->
         patterns: Vec::new(),
         sensitivity: Vec::new(),
         display_names: Default::default(),
+        labels: Default::default(),
         add_columns: false,
         key: Vec::new(),
         version: None,

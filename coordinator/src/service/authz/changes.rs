@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use tagma_core::{
-    AsOf, ErrorKind,
+    AsOf, ErrorKind, LogIndex,
     access::Permission,
     catalog::{ApplyDocuments, Catalog, DataObject, DefinitionKind},
     segment::{bind, parse, print},
@@ -38,13 +38,17 @@ impl Context {
     /// Checks that the caller may change or delete a definition, and returns the caller's view.
     ///
     /// # Errors
-    /// NotFound if it is hidden; PermissionDenied if a row scope depends on it.
+    /// NotFound if it is hidden; PermissionDenied if a row scope depends on it, or if it is a tag
+    /// that requires `define`.
     pub(in crate::service) async fn authorize_change(
         &self,
         object: DataObject,
     ) -> Result<Arc<View>> {
         let view = self.view().await;
         view.require_visible(&object)?;
+        if let DataObject::Tag(name) = &object {
+            self.authorize_tags(view.visible(), [name])?;
+        }
         self.protect_scopes(&view, &[object]).await?;
         Ok(view)
     }
@@ -59,16 +63,7 @@ impl Context {
         documents: &ApplyDocuments,
         prunes: bool,
     ) -> Result<()> {
-        let has_only_segments = documents.identifiers.is_empty()
-            && documents.tables.is_empty()
-            && documents.tags.is_empty()
-            && documents.templates.is_empty();
-        if prunes || !has_only_segments {
-            self.caller.require(Permission::Define)?;
-        }
-        if prunes || !documents.segments.is_empty() {
-            self.caller.require(Permission::DefineSegments)?;
-        }
+        self.require_permissions(view, documents, prunes)?;
         if prunes && view.hides_anything() {
             return Err(denied(
                 "pruning requires the clearance to see every definition".into(),
@@ -99,6 +94,38 @@ impl Context {
             ))),
             None => Ok(()),
         }
+    }
+
+    fn require_permissions(
+        &self,
+        view: &View,
+        documents: &ApplyDocuments,
+        prunes: bool,
+    ) -> Result<()> {
+        let is_edit = !documents.revisions.is_empty();
+        let mut tags = documents.tags.iter();
+        let needs_define = !documents.identifiers.is_empty()
+            || !documents.tables.is_empty()
+            || !documents.templates.is_empty()
+            || tags.any(|tag| !is_edit || tag.is_written_in_sql());
+        if prunes || needs_define {
+            self.caller.require(Permission::Define)?;
+        }
+        if !documents.tags.is_empty() {
+            // A new tag never replaces one: the catalog rejects it if its name is in use.
+            let edits = documents.revisions.iter();
+            let replaced = edits.filter(|(edited, revision)| {
+                edited.kind == DefinitionKind::Tag && *revision != LogIndex::ZERO
+            });
+            self.authorize_tags(view.visible(), replaced.map(|(edited, _)| &edited.name))?;
+        }
+        if prunes || !documents.segments.is_empty() || !documents.views.is_empty() {
+            self.caller.require(Permission::DefineSegments)?;
+        }
+        if documents.views.iter().any(|saved| saved.sql().is_some()) {
+            self.caller.require(Permission::Sql)?;
+        }
+        Ok(())
     }
 
     /// Rejects documents that change what a row scope depends on, unless the caller is an admin.
@@ -143,7 +170,7 @@ fn changed(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<DataObject> {
     let removed = documents.removed.iter().filter_map(|gone| match gone.kind {
         DefinitionKind::Tag => Some(DataObject::Tag(gone.name.clone())),
         DefinitionKind::Segment => Some(DataObject::Segment(gone.name.clone())),
-        DefinitionKind::Table | DefinitionKind::Template => None,
+        DefinitionKind::Table | DefinitionKind::Template | DefinitionKind::View => None,
     });
     tags.map(|tag| DataObject::Tag(tag.name.clone()))
         .chain(segments.map(|segment| DataObject::Segment(segment.name.clone())))

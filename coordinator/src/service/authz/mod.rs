@@ -6,6 +6,7 @@
 
 mod caller;
 mod changes;
+mod console;
 mod lineage_cache;
 mod masking;
 mod view;

@@ -57,6 +57,17 @@ impl View {
         self.hidden.contains(object)
     }
 
+    /// Whether a hidden tag, table or column has one of these names.
+    pub(super) fn hides_any_of(&self, names: &BTreeSet<&str>) -> bool {
+        self.hidden.iter().any(|object| match object {
+            DataObject::Tag(name) | DataObject::Table(name) => names.contains(name.as_str()),
+            DataObject::Column(table, name) => {
+                names.contains(table.as_str()) && names.contains(name.as_str())
+            }
+            _ => false,
+        })
+    }
+
     /// The tables that are hidden or have a hidden column.
     pub(in crate::service) fn partly_hidden_tables(&self) -> BTreeSet<&Name> {
         let tables = self.hidden.iter().filter_map(|object| match object {

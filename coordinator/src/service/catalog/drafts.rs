@@ -1,12 +1,15 @@
-//! Definitions as a client sends them: files of YAML documents, and segments that are none.
+//! Definitions as a client sends them: files of YAML documents, segments, or edits in JSON.
 
 use std::collections::BTreeSet;
 
+use serde_json::{Map, Value as Json};
 use tagma_core::{
     ErrorKind, LogIndex,
-    catalog::{ApplyDocuments, Catalog},
-    document::{Document, parse_documents},
-    schema::{IdentifierType, Name},
+    catalog::{
+        AUTHORSHIP_LEVEL, ApplyDocuments, Author, Catalog, DefinitionKind, DefinitionRef, Origin,
+    },
+    document::{Document, declared_tables, parse_documents_with, parse_json_document},
+    schema::{IdentifierType, Name, TableSchema},
 };
 use tagma_identity::NORMALIZE_VERSION;
 
@@ -21,6 +24,8 @@ pub(crate) struct Drafts {
     /// (name, text) of each file.
     pub(crate) files: Vec<(String, String)>,
     pub(crate) segments: Vec<SegmentDraft>,
+    /// (JSON, the revision that it is based on) of each document from an editor.
+    pub(crate) edits: Vec<(String, LogIndex)>,
     /// Identifier types that exist stay as they are.
     pub(crate) keep_identifiers: bool,
     /// The definitions that the change was planned upon; `None`: whatever they are.
@@ -36,7 +41,7 @@ impl Drafts {
     /// Invalid with everything that is wrong.
     pub(in crate::service) async fn read(self, context: &Context) -> Result<ApplyDocuments> {
         context.leads().await;
-        let catalog = context.catalog();
+        let catalog = context.view().await.visible().clone();
         if catalog.level < IdentifierType::VERSION_2_LEVEL {
             // A cluster that has just started is about to raise its level, and a new type keeps the
             // version that it gets now.
@@ -46,7 +51,18 @@ impl Drafts {
                 context.reaches(IdentifierType::VERSION_2_LEVEL).await;
             }
         }
-        self.parse(&context.catalog())
+        let view = context.view().await;
+        let origin = if self.edits.is_empty() {
+            Origin::Repository
+        } else {
+            Origin::Console
+        };
+        let mut documents = self.parse(view.visible())?;
+        if origin == Origin::Console || view.whole().level >= AUTHORSHIP_LEVEL {
+            let name = context.caller.principal().map(|known| known.actor.clone());
+            documents.author = Some(Author { origin, name });
+        }
+        Ok(documents)
     }
 
     /// Documents of all files, then segments; the catalog gives identifier types their numbers.
@@ -59,9 +75,29 @@ impl Drafts {
             planned: self.planned,
             ..ApplyDocuments::default()
         };
+        let has_others = self.prunes || !self.files.is_empty() || !self.segments.is_empty();
+        if has_others && !self.edits.is_empty() {
+            let message = "`edits` cannot be combined with `files`, `segments` or `prune`";
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        let declared = self
+            .files
+            .iter()
+            .flat_map(|(_, text)| declared_tables(text));
+        let current = catalog.tables.values().filter_map(|table| table.current());
+        let tables: Vec<TableSchema> = declared.chain(current.cloned()).collect();
         let mut wrong = Vec::new();
+        for (json, revision) in &self.edits {
+            match read_edit(json, &tables) {
+                Err(error) => wrong.push(error.to_string()),
+                Ok((definition, document)) => {
+                    documents.revisions.push((definition, *revision));
+                    add(&mut documents, document, catalog);
+                }
+            }
+        }
         for (name, text) in &self.files {
-            match parse_documents(text, name) {
+            match parse_documents_with(text, name, &tables) {
                 Err(error) => wrong.push(error.to_string()),
                 Ok(found) => found
                     .into_iter()
@@ -82,6 +118,29 @@ impl Drafts {
             refuse_nothing(&documents)?;
         }
         Ok(documents)
+    }
+}
+
+/// The keys of a document in JSON.
+///
+/// # Errors
+/// Invalid if the text is not a JSON object.
+pub(super) fn read_json(json: &str) -> Result<Map<String, Json>> {
+    serde_json::from_str(json).map_err(|error| {
+        let message = format!("`json` must be a JSON object: {error}");
+        Error::new(ErrorKind::Invalid, message)
+    })
+}
+
+fn read_edit(json: &str, tables: &[TableSchema]) -> Result<(DefinitionRef, Document)> {
+    let document = parse_json_document(Json::Object(read_json(json)?), tables);
+    let document = document.map_err(|problems| Error::new(ErrorKind::Invalid, problems))?;
+    match DefinitionRef::of_document(document.kind_name(), document.name()) {
+        Some(edited) if edited.kind != DefinitionKind::Table => Ok((edited, document)),
+        _ => {
+            let message = "an edit must be a tag, a segment, a template or a view";
+            Err(Error::new(ErrorKind::Invalid, message))
+        }
     }
 }
 
@@ -110,6 +169,7 @@ fn add(documents: &mut ApplyDocuments, document: Document, catalog: &Catalog) {
         Document::Tag(tag) => documents.tags.push(tag),
         Document::Segment(segment) => documents.segments.push(segment),
         Document::Template(template) => documents.templates.push(template),
+        Document::View(view) => documents.views.push(*view),
     }
 }
 
@@ -134,6 +194,7 @@ fn refuse_doubles(documents: &ApplyDocuments) -> Result<()> {
             "template",
             documents.templates.iter().map(|d| &d.name).collect(),
         ),
+        names("view", documents.views.iter().map(|d| &d.name).collect()),
     ];
     match doubles.into_iter().flatten().next() {
         Some(message) => Err(Error::new(ErrorKind::Invalid, message)),
@@ -145,9 +206,7 @@ fn refuse_doubles(documents: &ApplyDocuments) -> Result<()> {
 fn refuse_nothing(documents: &ApplyDocuments) -> Result<()> {
     let is_nothing = documents.identifiers.is_empty()
         && documents.tables.is_empty()
-        && documents.tags.is_empty()
-        && documents.segments.is_empty()
-        && documents.templates.is_empty();
+        && documents.definitions().next().is_none();
     if !is_nothing {
         return Ok(());
     }

@@ -15,7 +15,7 @@ use super::{sql_dependencies::sql_reads, staged::StagedCatalog};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
-    query::{CatalogScope, people_of},
+    query::CatalogScope,
     service::{
         CatalogService, Context, DistinctiveValues, Drafts, InsightService, ReresolvePreview,
         identity::reresolve::foretell,
@@ -99,6 +99,7 @@ impl CatalogService {
         let view = self.context.view().await;
         self.context
             .authorize_documents(&view, &documents, prunes)?;
+        self.context.protect_hidden_parts(&view, &documents).await?;
         if !self.context.caller.allows(Permission::ListMembers) {
             extent.people = 0;
         }
@@ -273,20 +274,10 @@ impl Comparison<'_> {
 
     /// The first of the `size` people in a set.
     async fn some(&self, bound: &Bound, set: Predicate, size: u64) -> Result<Vec<OneId>> {
-        let mut found = Vec::new();
         if self.extent.people == 0 || size == 0 {
-            return Ok(found);
+            return Ok(Vec::new());
         }
-        let router = &self.context.router;
-        let question =
-            selections::question(self.context, &self.point, &bound.asking(vec![set])).await?;
-        let mut parts = router.members(question, Vec::new(), Vec::new(), None);
-        while found.len() < self.extent.people
-            && let Some(part) = parts.next().await
-        {
-            let people = people_of(&part?)?;
-            found.extend(people.into_iter().take(self.extent.people - found.len()));
-        }
-        Ok(found)
+        let set = bound.asking(vec![set]);
+        selections::first_people(self.context, &self.point, &set, self.extent.people).await
     }
 }

@@ -3,11 +3,14 @@
 use tagma_core::{
     AsOf, ErrorKind,
     catalog::{ApplyDocuments, Catalog},
-    schema::{Name, TableKind, TableSchema, TagDefinition, TagSource, TemplateDefinition},
-    segment::{SavedSegment, Scope, TagSlot, bind, nearest},
+    schema::{
+        Name, TableKind, TableSchema, TagDefinition, TagForm, TagSource, TemplateDefinition,
+        ViewDefinition,
+    },
+    segment::{Expr, SavedSegment, Scalar, Scope, TagSlot, bind, nearest},
     time::zone,
 };
-use tagma_sql::{SqlRuntime, TagPart, TagSpec, analyse::TagQuery};
+use tagma_sql::{SqlRuntime, SqlThreads, TagPart, TagSpec, analyse::TagQuery, guard::check_text};
 
 use crate::{
     clock::now_micros,
@@ -55,6 +58,9 @@ impl<'a> StagedCatalog<'a> {
         }
         if let Some(source) = &tag.source {
             self.check_source(source)?;
+        }
+        if let Some(form) = &tag.form {
+            self.check_form(form, tag.timezone.as_deref().unwrap_or(self.zone))?;
         }
         let warnings = self.query(sql, tag).await?.warnings.into_iter();
         let named = warnings.map(|warning| format!("tag `{}`: {warning}", tag.name));
@@ -104,6 +110,44 @@ impl<'a> StagedCatalog<'a> {
         known(template.tags(), "tag", &self.tag_names())?;
         known(template.tables(), "non-reference table", &tables)?;
         known(template.segments(), "segment", &self.segment_names())
+    }
+
+    /// Checks the expressions of a saved view, or that its SQL is one allowed query.
+    ///
+    /// # Errors
+    /// Invalid with what is wrong and what to do.
+    pub(super) async fn check_view(
+        &self,
+        threads: &SqlThreads,
+        view: &ViewDefinition,
+        as_of: AsOf,
+    ) -> Result<()> {
+        for (key, expr) in view.expressions() {
+            if let Err(error) = bind(&expr, self, as_of, self.zone) {
+                let problem = Error::wrap(error.kind(), &error);
+                return Err(Error::new(error.kind(), format!("`{key}`: {problem}")));
+            }
+        }
+        let Some(sql) = view.sql().map(str::to_owned) else {
+            return Ok(());
+        };
+        // The parser needs the stack of these threads.
+        let checked = threads.run(async move { check_text(&sql) }).await;
+        let checked = checked.map_err(|broken| Error::wrap(ErrorKind::Internal, &broken))?;
+        checked.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))
+    }
+
+    /// Checks a form in its own terms, so that errors do not point into the derived SQL.
+    fn check_form(&self, form: &TagForm, zone: &str) -> Result<()> {
+        let invalid = |problem: String| Error::new(ErrorKind::Invalid, problem);
+        let rows = form.rows.filtered().map_err(invalid)?;
+        let exists = Expr::Leaf(Scalar::Exists(Box::new(rows)));
+        let bound = bind(&exists, self, AsOf(now_micros()), zone);
+        bound.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        match self.table(form.rows.table.as_str()) {
+            Some(table) => form.check_table(&table).map_err(invalid),
+            None => Ok(()),
+        }
     }
 
     /// Names of the staged tags, and of deleted tags that old snapshots still have.

@@ -104,7 +104,7 @@ impl SqlSnapshot {
     ///
     /// # Errors
     /// Those of the SQL.
-    pub(super) async fn answer_columns(
+    pub(in crate::service) async fn answer_columns(
         &self,
         context: &Context,
         (sql, own_zone): (&str, &str),

@@ -3,8 +3,9 @@
 //! Owns the rounds of counting. What to count, and who is chosen, is
 //! `tagma_core::segment::Decision`; whom a list means, [`crate::lists`] knows.
 
+use futures::StreamExt;
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, OneId,
     insight::TallySpec,
     job::SqlRowScope,
     segment::{Bound, Decision, Expr, Next, NodeKind, Order, Predicate, Selection},
@@ -14,7 +15,7 @@ use super::point::{ReadPoint, shard_plan};
 use crate::{
     error::{Error, Result},
     lists::{HeldPeople, ListPeople},
-    query::{CountAnswer, Question, Router},
+    query::{CountAnswer, Question, Router, people_of},
     service::Context,
 };
 
@@ -72,11 +73,35 @@ pub(in crate::service) async fn count(
     Ok(answer)
 }
 
+/// Up to `limit` people of a set, in ascending order.
+///
+/// # Errors
+/// As [`question`].
+pub(in crate::service) async fn first_people(
+    context: &Context,
+    point: &ReadPoint,
+    set: &Bound,
+    limit: usize,
+) -> Result<Vec<OneId>> {
+    let question = question(context, point, set).await?;
+    let mut parts = context
+        .router
+        .members(question, Vec::new(), Vec::new(), None);
+    let mut found = Vec::new();
+    while found.len() < limit
+        && let Some(part) = parts.next().await
+    {
+        let people = people_of(&part?)?;
+        found.extend(people.into_iter().take(limit - found.len()));
+    }
+    Ok(found)
+}
+
 /// The caller's row scope as shards apply it to SQL; `None` if the caller has none.
 ///
 /// # Errors
 /// As [`question`].
-pub(super) async fn sql_row_scope(
+pub(in crate::service) async fn sql_row_scope(
     context: &Context,
     point: &ReadPoint,
 ) -> Result<Option<SqlRowScope>> {

@@ -74,10 +74,14 @@ impl TagRunService {
     pub(crate) async fn cancel(&self, job: JobId) -> Result<LogIndex> {
         self.context.leads().await;
         let progress = self.context.runs.progress(job);
-        if !self.context.view().await.visible().jobs.contains_key(&job) {
+        let view = self.context.view().await;
+        if !view.visible().jobs.contains_key(&job) {
             let message = format!("run {} is not in progress: see `tagma tag runs`", job.0);
             return Err(Error::new(ErrorKind::NotFound, message));
         }
+        let tags = view.whole().jobs.get(&job).into_iter();
+        let tags = tags.flat_map(|run| &run.tags).map(|tag| &tag.name);
+        self.context.authorize_tags(view.whole(), tags)?;
         let command = Command::FailJob {
             job,
             reason: "cancelled".to_owned(),

@@ -79,7 +79,9 @@ impl TagService {
         request: String,
     ) -> Result<OpenRun> {
         self.context.leads().await;
-        let tags = wanted(self.context.view().await.visible(), names)?;
+        let view = self.context.view().await;
+        let tags = wanted(view.visible(), names)?;
+        self.context.authorize_tags(view.visible(), &tags)?;
         let as_of = as_of.unwrap_or_else(|| AsOf(now_micros()));
         let command = Command::OpenJob {
             tags,

@@ -40,6 +40,9 @@ impl Grant {
 
     /// Whether the permission is in effect.
     pub fn allows(&self, permission: Permission) -> bool {
+        if permission == Permission::DefineTags && self.allows(Permission::Define) {
+            return true;
+        }
         let is_granted =
             self.role.permissions().contains(&permission) || self.permit.contains(&permission);
         is_granted

@@ -24,6 +24,8 @@ pub enum Permission {
     Sql,
     /// Create, change and delete segments and static lists.
     DefineSegments,
+    /// Create, change, run and delete the console's tags that are not written in SQL.
+    DefineTags,
     /// Change every other kind of definition, and run tags.
     Define,
     /// Load rows, undo loads and replay dead letters.
@@ -42,7 +44,7 @@ pub enum Permission {
 
 impl Permission {
     /// All permissions, in declaration order.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::Browse,
         Self::Count,
         Self::Lookup,
@@ -51,6 +53,7 @@ impl Permission {
         Self::Reveal,
         Self::Sql,
         Self::DefineSegments,
+        Self::DefineTags,
         Self::Define,
         Self::Load,
         Self::EditIdentity,
@@ -71,6 +74,7 @@ impl Permission {
             Self::Reveal => "reveal",
             Self::Sql => "sql",
             Self::DefineSegments => "define_segments",
+            Self::DefineTags => "define_tags",
             Self::Define => "define",
             Self::Load => "load",
             Self::EditIdentity => "edit_identity",

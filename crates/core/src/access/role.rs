@@ -15,7 +15,7 @@ pub enum Role {
     Admin,
     /// Loads data, writes SQL and defines tags.
     Engineer,
-    /// Builds, analyzes and exports audiences.
+    /// Builds, analyzes and exports audiences, and defines tags without SQL.
     Marketer,
     /// Looks up single customers.
     Staff,
@@ -56,8 +56,8 @@ impl Role {
     /// The permissions that come with the role.
     pub fn permissions(self) -> &'static [Permission] {
         use Permission::{
-            Audit, Browse, Count, Define, DefineSegments, EditIdentity, Export, ListMembers, Load,
-            Lookup, Reveal, Sql,
+            Audit, Browse, Count, Define, DefineSegments, DefineTags, EditIdentity, Export,
+            ListMembers, Load, Lookup, Reveal, Sql,
         };
         match self {
             Self::Admin => &Permission::ALL,
@@ -70,11 +70,20 @@ impl Role {
                 Reveal,
                 Sql,
                 DefineSegments,
+                DefineTags,
                 Define,
                 Load,
                 EditIdentity,
             ],
-            Self::Marketer => &[Browse, Count, Lookup, ListMembers, Export, DefineSegments],
+            Self::Marketer => &[
+                Browse,
+                Count,
+                Lookup,
+                ListMembers,
+                Export,
+                DefineSegments,
+                DefineTags,
+            ],
             Self::Staff => &[Browse, Lookup],
             Self::Service => &[Browse, Count, Lookup, ListMembers, Export, Load],
             Self::Auditor => &[Browse, Audit],

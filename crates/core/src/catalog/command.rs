@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     accounts::AccountChange,
+    authorship::Author,
     change_people::ChangePeople,
     coordinator::AddCoordinator,
     kept_list::KeepList,
@@ -21,7 +22,9 @@ use super::{
 use crate::{
     id::{LogIndex, NodeId, Ordinal, PeopleList, ShardEpoch, ShardId, TagVersion},
     quality::{FileProfile, LoadCounts},
-    schema::{IdentifierType, Name, TableSchema, TagDefinition, TemplateDefinition},
+    schema::{
+        IdentifierType, Name, TableSchema, TagDefinition, TemplateDefinition, ViewDefinition,
+    },
     segment::SegmentDefinition,
 };
 
@@ -472,6 +475,15 @@ pub struct ApplyDocuments {
     /// [`Catalog::prune`]: super::Catalog::prune
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub removed: Vec<DefinitionRef>,
+    /// Saved views.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub views: Vec<ViewDefinition>,
+    /// Who submits them; `None`: Tagma itself, or the feature level is too low to record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub author: Option<Author>,
+    /// The revision that each edit is based on; zero for a definition that must not exist yet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub revisions: Vec<(DefinitionRef, LogIndex)>,
 }
 
 /// A file by content.

@@ -4,8 +4,10 @@
 //! kind of a newer one is proposed only once every coordinator has told that it knows it.
 
 use super::{
+    authorship::AUTHORSHIP_LEVEL,
     change_people::{ChangePeople, PeopleOperation},
     command::{ApplyDocuments, Command},
+    readers::DefinitionKind,
 };
 
 /// The newest level that this version knows.
@@ -88,6 +90,18 @@ impl ApplyDocuments {
     /// The level from which on they may be proposed: older versions overlook templates, patterns of
     /// columns, which segments are standing, what goes, and the sensitivity of columns.
     pub fn level(&self) -> u32 {
+        if self.author.is_some() || !self.revisions.is_empty() {
+            return AUTHORSHIP_LEVEL;
+        }
+        let has_views = !self.views.is_empty()
+            || self
+                .removed
+                .iter()
+                .any(|gone| gone.kind == DefinitionKind::View);
+        let has_forms = self.tags.iter().any(|tag| tag.form.is_some());
+        if has_views || has_forms || self.tables.iter().any(|table| !table.labels.is_empty()) {
+            return 2;
+        }
         if self
             .tables
             .iter()

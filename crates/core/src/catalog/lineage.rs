@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    readers::SqlReads,
+    readers::{DefinitionRef, Readers, SqlReads},
     state::{Catalog, TagState},
 };
 use crate::{
@@ -41,6 +41,8 @@ pub struct Lineage {
     labels: BTreeMap<DataObject, Label>,
     /// The tags that have or had a display name, by its lower-case form.
     displayed: BTreeMap<String, BTreeSet<Name>>,
+    /// The dependencies of the current definitions only.
+    current: Readers,
 }
 
 impl TagState {
@@ -114,7 +116,21 @@ impl Lineage {
             lineage.add(DataObject::List(name.clone()), label, inputs);
         }
         lineage.inherit();
+        let tags = catalog.tags.values();
+        let tags = tags.filter_map(|tag| tag.definitions.current());
+        let reads = tags.filter_map(|tag| Some((tag.name.clone(), sql.get(&tag.sql)?.clone())));
+        lineage.current = catalog.readers(&reads.collect());
         lineage
+    }
+
+    /// The current definitions that read this one directly.
+    pub fn readers(&self, of: &DefinitionRef) -> impl Iterator<Item = &DefinitionRef> {
+        self.current.direct.get(of).into_iter().flatten()
+    }
+
+    /// What a current definition reads directly, lists excepted.
+    pub fn direct_inputs(&self, of: &DefinitionRef) -> impl Iterator<Item = &DefinitionRef> {
+        self.current.inputs.get(of).into_iter().flatten()
     }
 
     /// The effective label of an object; the lowest one if there is no such object.

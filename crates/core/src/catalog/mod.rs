@@ -6,6 +6,7 @@
 
 pub mod accounts;
 mod apply;
+mod authorship;
 mod backed_up;
 mod change_people;
 pub mod codec;
@@ -33,6 +34,7 @@ mod tag_lives;
 mod visible;
 mod worker;
 
+pub use self::authorship::{AUTHORSHIP_LEVEL, Author, LastChange, Origin};
 pub use self::backed_up::{NamedObject, Names};
 pub use self::change_people::{ChangePeople, PeopleOperation};
 pub use self::command::{

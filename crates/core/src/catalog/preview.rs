@@ -108,14 +108,19 @@ impl Catalog {
                 .get(name)
                 .and_then(|tag| tag.definitions.current())
         };
-        match change.document.as_str() {
+        let said = match change.document.as_str() {
             "identifier" => self.identifiers.get(name).map(Definition::said),
             "table" => current(self.tables.get(name)).map(Definition::said),
             "tag" => tag().map(Definition::said),
             "template" => current(self.templates.get(name)).map(Definition::said),
+            "view" => self.views.get(name).map(Definition::said),
             _ => current(self.segments.get(name)).map(Definition::said),
-        }
-        .unwrap_or_default()
+        };
+        let mut said = said.unwrap_or_default();
+        let definition = DefinitionRef::of_document(&change.document, name);
+        let origin = definition.and_then(|definition| self.origin(&definition));
+        said.extend(origin.map(|origin| ("origin", origin.name().to_owned())));
+        said
     }
 
     /// Tags whose next run gives other values by what `after` says: they are computed otherwise, or

@@ -36,10 +36,24 @@ pub enum DefinitionKind {
     Segment,
     /// A template of profiles.
     Template,
+    /// A saved view.
+    View,
 }
 
 impl DefinitionKind {
-    const ALL: [Self; 4] = [Self::Table, Self::Tag, Self::Segment, Self::Template];
+    const ALL: [Self; 5] = [
+        Self::Table,
+        Self::Tag,
+        Self::Segment,
+        Self::Template,
+        Self::View,
+    ];
+
+    /// The kind whose documents begin with this key.
+    pub fn of_document(document: &str) -> Option<Self> {
+        let mut kinds = Self::ALL.into_iter();
+        kinds.find(|kind| kind.document() == document)
+    }
 
     /// The key that its documents begin with.
     pub fn document(self) -> &'static str {
@@ -48,6 +62,7 @@ impl DefinitionKind {
             Self::Tag => "tag",
             Self::Segment => "segment",
             Self::Template => "template",
+            Self::View => "view",
         }
     }
 }
@@ -62,7 +77,8 @@ pub struct DefinitionRef {
 }
 
 impl DefinitionRef {
-    pub(super) fn new(kind: DefinitionKind, name: &Name) -> Self {
+    /// The definition of this kind and name.
+    pub fn new(kind: DefinitionKind, name: &Name) -> Self {
         let name = name.clone();
         Self { kind, name }
     }
@@ -72,11 +88,9 @@ impl DefinitionRef {
         Self { kind, name }
     }
 
-    /// `None` for documents that nothing reads.
-    pub(super) fn of_document(document: &str, name: &Name) -> Option<Self> {
-        let mut kinds = DefinitionKind::ALL.into_iter();
-        let kind = kinds.find(|kind| kind.document() == document)?;
-        Some(Self::new(kind, name))
+    /// `None` for identifier types.
+    pub fn of_document(document: &str, name: &Name) -> Option<Self> {
+        Some(Self::new(DefinitionKind::of_document(document)?, name))
     }
 }
 
@@ -84,7 +98,9 @@ impl DefinitionRef {
 #[derive(Debug, Clone, Default)]
 pub(super) struct Readers {
     /// By what is read: who reads it itself.
-    direct: BTreeMap<DefinitionRef, BTreeSet<DefinitionRef>>,
+    pub(super) direct: BTreeMap<DefinitionRef, BTreeSet<DefinitionRef>>,
+    /// By reader: what it reads itself.
+    pub(super) inputs: BTreeMap<DefinitionRef, BTreeSet<DefinitionRef>>,
 }
 
 impl Readers {
@@ -108,6 +124,8 @@ impl Readers {
 
     fn add(&mut self, reader: &DefinitionRef, reads: impl IntoIterator<Item = DefinitionRef>) {
         for read in reads.into_iter().filter(|read| read != reader) {
+            let inputs = self.inputs.entry(reader.clone()).or_default();
+            inputs.insert(read.clone());
             self.direct.entry(read).or_default().insert(reader.clone());
         }
     }

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     accounts::Accounts,
+    authorship::LastChange,
     command::{RequestId, RuleCounts},
     coordinator::Coordinator,
     history::History,
@@ -19,7 +20,9 @@ use super::{
 use crate::{
     id::{AsOf, LogIndex, NodeId, OneId, Ordinal, PeopleList, ShardId, TagVersion, Term},
     quality::{LoadCounts, LoadQuality},
-    schema::{IdentifierType, Name, TableSchema, TagDefinition, TemplateDefinition},
+    schema::{
+        IdentifierType, Name, TableSchema, TagDefinition, TemplateDefinition, ViewDefinition,
+    },
     segment::SegmentDefinition,
 };
 
@@ -177,6 +180,12 @@ pub struct Catalog {
     /// numbers, but are not listed.
     #[serde(default, skip_serializing_if = "OrdSet::is_empty")]
     pub deleted_identifiers: OrdSet<Name>,
+    /// Saved views by name.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub views: OrdMap<Name, ViewDefinition>,
+    /// The last change of each definition, by kind and name, such as `tag city`.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub last_changes: OrdMap<String, LastChange>,
 }
 
 /// Dead letters that are there no longer.

@@ -136,6 +136,7 @@ fn without_column(table: &TableSchema, column: &Name) -> TableSchema {
     table.patterns.retain(|(name, _)| name != column);
     table.sensitivity.retain(|(name, _)| name != column);
     table.display_names.remove(column);
+    table.labels.columns.remove(column);
     table
 }
 

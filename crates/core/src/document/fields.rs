@@ -99,6 +99,32 @@ impl<'a> Fields<'a> {
         found
     }
 
+    /// A map that `read` reads as a document of its own; a missing key is no fault.
+    pub(super) fn record<T>(
+        &mut self,
+        key: &'static str,
+        hint: &str,
+        read: impl FnOnce(&mut Fields<'_>) -> Option<T>,
+    ) -> Option<T> {
+        let entry = self.take(key)?;
+        let Content::Map(entries) = entry.value.content else {
+            self.fault(entry.line, format!("`{key}` must be a map"), hint);
+            return None;
+        };
+        let mut fields = Fields::new(self.number, entry.line, entries, self.faults);
+        fields.part = format!("{}`{key}`: ", self.part);
+        let found = read(&mut fields);
+        fields.finish();
+        found
+    }
+
+    /// Notes a fault if a key that was not read yet is missing.
+    pub(super) fn require(&mut self, key: &str) {
+        if !self.has(key) {
+            self.absent(key);
+        }
+    }
+
     /// One text, or a list of them, with their lines.
     pub(super) fn one_or_more(&mut self, key: &'static str) -> Vec<(String, u32)> {
         let is_list = |entry: &Entry| matches!(entry.value.content, Content::List(_));
@@ -279,6 +305,15 @@ impl<'a> Fields<'a> {
         hint: &str,
     ) -> Option<Vec<(String, String, u32)>> {
         let entry = self.take(key)?;
+        self.pairs(key, &entry, hint)
+    }
+
+    fn pairs(
+        &mut self,
+        key: &str,
+        entry: &Entry,
+        hint: &str,
+    ) -> Option<Vec<(String, String, u32)>> {
         let Content::Map(entries) = &entry.value.content else {
             let problem = format!("`{key}` must be a map");
             self.fault(entry.line, problem, hint);
@@ -296,14 +331,48 @@ impl<'a> Fields<'a> {
 
     /// Display names by language code.
     pub(super) fn display(&mut self) -> BTreeMap<String, String> {
+        let given = self.map("display").unwrap_or_default();
+        self.by_language("display", given)
+    }
+
+    /// A map from keys to display names by language code, with the line of each key.
+    pub(super) fn displays(
+        &mut self,
+        key: &'static str,
+    ) -> Vec<(String, BTreeMap<String, String>, u32)> {
+        const HINT: &str = "for example {amount: {zh: 金额, en: Amount}}";
+        let Some(entry) = self.take(key) else {
+            return Vec::new();
+        };
+        let Content::Map(entries) = entry.value.content else {
+            self.fault(entry.line, format!("`{key}` must be a map"), HINT);
+            return Vec::new();
+        };
+        let mut found = Vec::with_capacity(entries.len());
+        for inner in entries {
+            let path = format!("{key}.{}", inner.key);
+            let given = self.pairs(&path, &inner, HINT).unwrap_or_default();
+            let names = self.by_language(&path, given);
+            if !names.is_empty() {
+                found.push((inner.key, names, inner.line));
+            }
+        }
+        found
+    }
+
+    fn by_language(
+        &mut self,
+        path: &str,
+        given: Vec<(String, String, u32)>,
+    ) -> BTreeMap<String, String> {
         let mut names = BTreeMap::new();
-        for (language, text, line) in self.map("display").unwrap_or_default() {
+        for (language, text, line) in given {
             if is_language(&language) && !text.is_empty() {
                 names.insert(language, text);
                 continue;
             }
             let problem = format!(
-                "`display.{language}` must be a language code with a non-empty display name"
+                "`{path}.{language}` must be a language code with a non-empty display name"
             );
             self.fault(line, problem, "for example {zh: …, en: …}");
         }

@@ -1,12 +1,15 @@
-//! Documents: identifier types, tables, tags, segments and templates as YAML, several to a file.
+//! Documents: identifier types, tables, tags, segments, templates and views, as YAML or JSON.
 //!
 //! Owns the words of the documents and their errors: file, document, line, and what to write
 //! instead. Needs no catalog: whether the names in them exist is decided where they are applied.
 
 mod error;
 mod fields;
+mod form;
 mod identifier;
+mod json;
 mod limit;
+mod node;
 mod origin;
 mod read;
 mod said;
@@ -17,13 +20,18 @@ mod template;
 mod tests_key;
 mod types;
 mod value;
+mod view;
+mod write;
 mod yaml;
 
 pub use self::error::{DocumentError, Fault};
 pub use self::fields::is_language;
 pub use self::identifier::{IdentifierSpec, SharingLimit};
-pub use self::read::{Document, parse_documents};
+pub use self::json::parse_json_document;
+pub use self::node::Node;
+pub use self::read::{Document, declared_tables, parse_documents, parse_documents_with};
 pub use self::said::{Definition, KeyChange, Said, key_changes};
+pub use self::write::ToDocument;
 
 #[cfg(test)]
 mod tests;

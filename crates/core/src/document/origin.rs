@@ -1,14 +1,17 @@
-//! Where the values of a tag come from: `sql`, `rules` or `source` of a `tag:` document.
+//! Where the values of a tag come from, and their kind: `sql`, `rules`, `source` or a form.
 
-use super::{fields::Fields, value::value_of};
+use super::{fields::Fields, form::FORM_KEYS, value::value_of};
 use crate::{
     limits::TAG_RULES_MAX,
-    schema::{Name, TagKind, TagRule, TagSource},
+    schema::{ColumnType, Name, TableSchema, TagForm, TagKind, TagRule, TagSource},
     segment::parse,
     value::Value,
 };
 
 const KEYS: [&str; 3] = ["sql", "rules", "source"];
+
+const ALL_KEYS: &str = "`sql`, `rules`, `source`, `aggregate`, `first`, `last`, `preference` and \
+                        `rfm`";
 
 const RULES_HINT: &str = "each rule has the form {when: condition, value: value}";
 
@@ -18,39 +21,105 @@ pub(super) struct Origin {
     pub(super) sql: String,
     pub(super) source: Option<TagSource>,
     pub(super) rules: Vec<TagRule>,
+    pub(super) form: Option<Box<TagForm>>,
+}
+
+fn type_of(tables: &[TableSchema], table: &Name, column: &Name) -> Option<ColumnType> {
+    let mut named = tables.iter().filter(|known| known.name == *table);
+    named.find_map(|known| known.queried_type(column))
 }
 
 impl Fields<'_> {
-    /// Reads the one key that is there; `None` where something is wrong, which is noted.
-    pub(super) fn origin(&mut self, kind: Option<TagKind>) -> Option<Origin> {
-        let given: Vec<&str> = KEYS.into_iter().filter(|key| self.has(key)).collect();
+    /// Reads or infers the kind, and reads the one key that defines the values. Each is `None`
+    /// where something is wrong, which is noted.
+    pub(super) fn origin(&mut self, tables: &[TableSchema]) -> (Option<TagKind>, Option<Origin>) {
+        let keys = KEYS.into_iter().chain(FORM_KEYS);
+        let given: Vec<&str> = keys.filter(|key| self.has(key)).collect();
+        let is_inferred =
+            !self.has("kind") && !matches!(given.first(), None | Some(&("sql" | "rules")));
+        let mut kind = if is_inferred { None } else { self.tag_kind() };
         if let [first, second, ..] = given.as_slice() {
             let problem = format!("`{second}` cannot be combined with `{first}`");
-            let hint = "keep only one of `sql`, `rules` and `source`";
-            self.fault(self.line_of(second), problem, hint);
+            let hint = format!("keep only one of {ALL_KEYS}");
+            self.fault(self.line_of(second), problem, &hint);
         }
         if given.is_empty() {
-            let hint = "define the tag's values with `sql`, `rules` or `source`";
-            self.fault(self.first_line(), "the key `sql` is missing", hint);
+            let hint = format!("define the tag's values with one of {ALL_KEYS}");
+            self.fault(self.first_line(), "the key `sql` is missing", &hint);
         }
-        let sql = self.sql();
-        let source = self.source();
-        let rules = self.rules(kind);
-        match given.as_slice() {
-            ["sql"] => Some(Origin {
-                sql: sql?,
+        let line = self.line_of(given.first().copied().unwrap_or_default());
+        let (sql, source) = (self.sql(), self.source());
+        let (rules, form) = (self.rules(kind), self.form());
+        if is_inferred {
+            kind = self.inferred_kind(source.as_ref(), form.as_ref(), tables, line);
+        }
+        let origin = match given.as_slice() {
+            ["sql"] => sql.map(|sql| Origin {
+                sql,
                 ..Origin::default()
             }),
             ["source"] => source.map(|source| Origin {
                 sql: source.sql(),
                 source: Some(source),
-                rules: Vec::new(),
+                ..Origin::default()
             }),
-            ["rules"] if !rules.is_empty() => Some(Origin {
+            ["rules"] => (!rules.is_empty()).then(|| Origin {
                 rules,
                 ..Origin::default()
             }),
+            [_] => form
+                .zip(kind)
+                .and_then(|(form, kind)| self.derived(form, kind, line)),
             _ => None,
+        };
+        (kind, origin)
+    }
+
+    fn inferred_kind(
+        &mut self,
+        source: Option<&TagSource>,
+        form: Option<&TagForm>,
+        tables: &[TableSchema],
+        line: u32,
+    ) -> Option<TagKind> {
+        let (table, inferred) = match source {
+            Some(TagSource { table, column }) => {
+                let kind = type_of(tables, table, column).map(ColumnType::tag_kind);
+                (table, kind.ok_or_else(|| column.clone()))
+            }
+            None => {
+                let form = form?;
+                let table = &form.rows.table;
+                let kind = form.inferred_kind(|column| type_of(tables, table, column));
+                (table, kind)
+            }
+        };
+        if let Err(column) = &inferred {
+            let problem =
+                format!("cannot infer the tag's kind: no column `{table}.{column}` is declared");
+            self.fault(line, problem, "correct the name, or set `kind`");
+        }
+        inferred.ok()
+    }
+
+    /// A form with its SQL.
+    fn derived(&mut self, form: TagForm, kind: TagKind, line: u32) -> Option<Origin> {
+        let key = form.computation.key();
+        if let Err(expected) = form.check_kind(kind) {
+            let problem = format!("this `{key}` does not give values of kind {kind}");
+            self.fault(line, problem, &format!("expected the kind {expected}"));
+            return None;
+        }
+        match form.sql(kind) {
+            Ok(sql) => Some(Origin {
+                sql,
+                form: Some(Box::new(form)),
+                ..Origin::default()
+            }),
+            Err(problem) => {
+                self.fault(line, format!("`{key}`: `where`: {problem}"), "");
+                None
+            }
         }
     }
 

@@ -8,15 +8,16 @@ use super::{
     table::table,
     tag::tag,
     template::template,
+    view::view,
     yaml::{Content, Entry, Root, documents},
 };
 use crate::{
-    schema::{Name, TableSchema, TagDefinition, TemplateDefinition},
+    schema::{Name, TableSchema, TagDefinition, TemplateDefinition, ViewDefinition},
     segment::{SegmentDefinition, nearest},
 };
 
 /// The key that a document is known by; exactly one of them is there.
-const KINDS: [&str; 5] = ["identifier", "table", "tag", "segment", "template"];
+const KINDS: [&str; 6] = ["identifier", "table", "tag", "segment", "template", "view"];
 
 /// One declaration.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,10 +32,12 @@ pub enum Document {
     Segment(SegmentDefinition),
     /// What is shown of whom.
     Template(TemplateDefinition),
+    /// A saved analysis.
+    View(Box<ViewDefinition>),
 }
 
 impl Document {
-    /// The key that it is known by: `identifier`, `table`, `tag`, `segment`, `template`.
+    /// The key that it is known by: `identifier`, `table`, `tag`, `segment`, `template`, `view`.
     pub fn kind_name(&self) -> &'static str {
         match self {
             Self::Identifier(_) => KINDS[0],
@@ -42,6 +45,7 @@ impl Document {
             Self::Tag(_) => KINDS[2],
             Self::Segment(_) => KINDS[3],
             Self::Template(_) => KINDS[4],
+            Self::View(_) => KINDS[5],
         }
     }
 
@@ -53,6 +57,7 @@ impl Document {
             Self::Tag(definition) => &definition.name,
             Self::Segment(definition) => &definition.name,
             Self::Template(definition) => &definition.name,
+            Self::View(definition) => &definition.name,
         }
     }
 }
@@ -62,11 +67,37 @@ impl Document {
 /// # Errors
 /// [`DocumentError`] with everything that is wrong.
 pub fn parse_documents(text: &str, file_name: &str) -> Result<Vec<Document>, DocumentError> {
+    parse_documents_with(text, file_name, &declared_tables(text))
+}
+
+/// The tables that a file declares. What is wrong with the file is ignored.
+pub fn declared_tables(text: &str) -> Vec<TableSchema> {
+    let mut faults = Vec::new();
+    let roots = documents(text, &mut faults).into_iter();
+    let tables = roots.filter_map(|root| match root.tree.content {
+        Content::Map(entries) if has(&entries, "table") => {
+            table(&mut Fields::new(root.number, 0, entries, &mut faults))
+        }
+        _ => None,
+    });
+    tables.collect()
+}
+
+/// As [`parse_documents`], inferring the kinds of tags from the columns of `tables`. Where several
+/// tables have the same name, the first one that has the column counts.
+///
+/// # Errors
+/// [`DocumentError`] with everything that is wrong.
+pub fn parse_documents_with(
+    text: &str,
+    file_name: &str,
+    tables: &[TableSchema],
+) -> Result<Vec<Document>, DocumentError> {
     let mut faults = Vec::new();
     let mut found: Vec<Document> = Vec::new();
     for root in documents(text, &mut faults) {
         let (number, line) = (root.number, root.tree.line);
-        let Some(document) = document(root, &mut faults) else {
+        let Some(document) = document(root, tables, &mut faults) else {
             continue;
         };
         let same = |known: &Document| {
@@ -96,7 +127,11 @@ pub fn parse_documents(text: &str, file_name: &str) -> Result<Vec<Document>, Doc
     })
 }
 
-fn document(root: Root, faults: &mut Vec<Fault>) -> Option<Document> {
+pub(super) fn document(
+    root: Root,
+    tables: &[TableSchema],
+    faults: &mut Vec<Fault>,
+) -> Option<Document> {
     let line = root.tree.line;
     let mut refuse = |problem: String, hint: String| {
         faults.push(Fault {
@@ -139,25 +174,23 @@ fn document(root: Root, faults: &mut Vec<Fault>) -> Option<Document> {
             return None;
         }
     };
-    read(kind, root.number, line, entries, faults)
+    read(
+        kind,
+        Fields::new(root.number, line, entries, faults),
+        tables,
+    )
 }
 
 fn has(entries: &[Entry], key: &str) -> bool {
     entries.iter().any(|entry| entry.key == key)
 }
 
-fn read(
-    kind: &str,
-    number: u32,
-    line: u32,
-    entries: Vec<Entry>,
-    faults: &mut Vec<Fault>,
-) -> Option<Document> {
-    let mut fields = Fields::new(number, line, entries, faults);
+fn read(kind: &str, mut fields: Fields<'_>, tables: &[TableSchema]) -> Option<Document> {
     let document = match kind {
         "identifier" => identifier(&mut fields).map(Document::Identifier),
         "table" => table(&mut fields).map(Document::Table),
-        "tag" => tag(&mut fields).map(Document::Tag),
+        "tag" => tag(&mut fields, tables).map(Document::Tag),
+        "view" => view(&mut fields).map(|view| Document::View(Box::new(view))),
         "template" => template(&mut fields).map(Document::Template),
         _ => segment(&mut fields).map(Document::Segment),
     };

@@ -4,9 +4,14 @@
 
 use std::collections::BTreeMap;
 
+use super::{
+    node::Node,
+    write::{ToDocument, displays},
+};
 use crate::{
     schema::{
         IdentifierType, Name, TableSchema, TagDefinition, TemplateDefinition, TemplateSection,
+        ViewDefinition,
     },
     segment::SegmentDefinition,
 };
@@ -97,6 +102,7 @@ impl Definition for TableSchema {
             patterns,
             sensitivity,
             display_names,
+            labels,
             add_columns,
         } = self;
         let columns = columns
@@ -126,6 +132,9 @@ impl Definition for TableSchema {
             .iter()
             .map(|(column, text)| format!("{column}: {text}"));
         said.extend(lines("display_names", &displayed.collect::<Vec<_>>()));
+        said.extend(names(&labels.display));
+        said.extend(entries("column_display", &displays(&labels.columns)));
+        said.extend(entries("event_display", &displays(&labels.events)));
         said.extend(add_columns.then(|| ("add_columns", "true".to_owned())));
         said
     }
@@ -148,6 +157,7 @@ impl Definition for TagDefinition {
             sensitivity,
             source,
             rules,
+            form,
             tests,
             live,
             schedule,
@@ -166,7 +176,9 @@ impl Definition for TagDefinition {
             .map(|rule| format!("{} when {}", rule.value.to_text(), rule.when));
         let rules = lines("rules", &rules.collect::<Vec<_>>());
         let source = optional("source", source.as_ref().map(ToString::to_string));
-        let origin = source.or(rules);
+        let form = form.as_ref();
+        let form = form.and_then(|form| entries(form.computation.key(), &form.to_document()));
+        let origin = source.or(rules).or(form);
         said.push(origin.unwrap_or_else(|| ("sql", sql.clone())));
         said.extend(live.then(|| ("live", "true".to_owned())));
         said.extend(optional("timezone", timezone.clone()));
@@ -237,6 +249,44 @@ impl Definition for TemplateDefinition {
     }
 }
 
+impl Definition for ViewDefinition {
+    fn said(&self) -> Said {
+        const KEYS: [&str; 9] = [
+            "display",
+            "owner",
+            "description",
+            "funnel",
+            "retention",
+            "sql",
+            "audience",
+            "breakdown",
+            "options",
+        ];
+        let Node::Map(written) = self.to_document() else {
+            return Said::new();
+        };
+        let said = written.into_iter().filter_map(|(key, node)| {
+            let key = KEYS.into_iter().find(|known| *known == key)?;
+            match node {
+                Node::Text(text) => Some((key, text)),
+                Node::Map(_) => entries(key, &node),
+                _ => Some((key, node.inline())),
+            }
+        });
+        said.collect()
+    }
+}
+
+/// The keys of a map, a line each.
+fn entries(key: &'static str, map: &Node) -> Option<(&'static str, String)> {
+    let Node::Map(entries) = map else {
+        return None;
+    };
+    let entries = entries.iter();
+    let entries = entries.map(|(key, node)| format!("{key}: {}", node.inline()));
+    lines(key, &entries.collect::<Vec<_>>())
+}
+
 fn optional(key: &'static str, value: Option<String>) -> Option<(&'static str, String)> {
     value.map(|value| (key, value))
 }
@@ -271,6 +321,7 @@ mod tests {
             Document::Tag(tag) => tag.said(),
             Document::Segment(segment) => segment.said(),
             Document::Template(template) => template.said(),
+            Document::View(view) => view.said(),
         }
     }
 

@@ -6,7 +6,7 @@ use super::fields::Fields;
 use crate::{
     schema::{
         CLEAR_COLUMN, Column, ColumnType, HIDDEN_COLUMNS, Name, Sensitivity, TableKind,
-        TableSchema, ValuePattern,
+        TableLabels, TableSchema, ValuePattern,
     },
     segment::nearest,
 };
@@ -41,6 +41,7 @@ pub(super) fn table(fields: &mut Fields<'_>) -> Option<TableSchema> {
     let patterns = patterns(fields, &columns);
     let sensitivity = sensitivity(fields, &columns);
     let display_names = display_names(fields, &columns, &identifiers);
+    let labels = labels(fields, &columns, event.is_some());
     let add_columns = fields.flag("add_columns").is_some_and(|(add, _)| add);
     let timely = [ColumnType::Timestamp, ColumnType::Date];
     check_role(fields, &columns, time.as_ref(), TIME_ALIAS, &timely);
@@ -68,6 +69,7 @@ pub(super) fn table(fields: &mut Fields<'_>) -> Option<TableSchema> {
         patterns,
         sensitivity,
         display_names,
+        labels,
         add_columns,
     })
 }
@@ -338,6 +340,28 @@ fn display_names(
         }
     }
     names
+}
+
+/// Display names by language: of the table, its stored columns and its events.
+fn labels(fields: &mut Fields<'_>, columns: &[(Column, u32)], has_event: bool) -> TableLabels {
+    let mut labels = TableLabels {
+        display: fields.display(),
+        ..TableLabels::default()
+    };
+    for (column, names, line) in fields.displays("column_display") {
+        if let Some(name) = fields.name(&column, line) {
+            check_column(fields, columns, (&name, line), "", |_| true);
+            labels.columns.insert(name, names);
+        }
+    }
+    if !has_event && fields.has("event_display") {
+        let line = fields.line_of("event_display");
+        fields.fault(line, "`event_display` requires `event`", "");
+    }
+    for (event, names, _) in fields.displays("event_display") {
+        labels.events.insert(event, names);
+    }
+    labels
 }
 
 /// A column that the key, the version or a pattern names: it is stored, and of a type that fits.

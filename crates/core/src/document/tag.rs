@@ -4,7 +4,7 @@ use super::fields::Fields;
 use crate::{
     limits::TAG_HISTORY_DEFAULT,
     schedule::Schedule,
-    schema::{OnMissing, Sensitivity, TagDefinition, TagLevel},
+    schema::{OnMissing, Sensitivity, TableSchema, TagDefinition, TagLevel},
     time::Zone,
 };
 
@@ -23,11 +23,10 @@ const MISSING: [OnMissing; 2] = [OnMissing::Empty, OnMissing::KeepLast];
 const HISTORY_MAX: u32 = 10_000;
 
 /// Reads the document; `None` where something is wrong, which is noted.
-pub(super) fn tag(fields: &mut Fields<'_>) -> Option<TagDefinition> {
+pub(super) fn tag(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<TagDefinition> {
     let name = fields.required_name("tag");
-    let kind = fields.tag_kind();
     let live = live(fields);
-    let origin = fields.origin(kind);
+    let (kind, origin) = fields.origin(tables);
     let level = fields.choice("level", &LEVELS.map(|level| (level.name(), level)));
     let level = level.unwrap_or(TagLevel::Derived);
     let category = fields.words("category");
@@ -60,6 +59,7 @@ pub(super) fn tag(fields: &mut Fields<'_>) -> Option<TagDefinition> {
         history,
         source: origin.source,
         rules: origin.rules,
+        form: origin.form,
         sensitivity: sensitivity.unwrap_or_default(),
         schedule,
         tests,
@@ -67,12 +67,12 @@ pub(super) fn tag(fields: &mut Fields<'_>) -> Option<TagDefinition> {
     })
 }
 
-/// Whether the tag follows its rows; only SQL says how.
+/// Whether the tag follows its rows, which only SQL and `aggregate` can.
 fn live(fields: &mut Fields<'_>) -> bool {
     let Some((true, line)) = fields.flag("live") else {
         return false;
     };
-    for key in ["source", "rules"] {
+    for key in ["source", "rules", "first", "last", "preference", "rfm"] {
         if fields.has(key) {
             let problem =
                 format!("`live: true` requires `sql` and cannot be combined with `{key}`");

@@ -1,7 +1,9 @@
 //! Documents, good and bad.
 
+mod forms;
 mod tables;
 mod tags;
+mod written;
 
 use super::*;
 use crate::{

@@ -271,6 +271,7 @@ fn values_of_identifiers_and_what_is_too_much_are_not_admitted() {
         patterns: vec![(name("c1"), "x".to_owned())],
         sensitivity: Vec::new(),
         display_names: Default::default(),
+        labels: Default::default(),
         add_columns: false,
         key: Vec::new(),
         version: None,

@@ -105,6 +105,9 @@ impl TableSchema {
             if let Some(display) = current.display_names.get(name) {
                 self.display_names.insert(name.clone(), display.clone());
             }
+            if let Some(display) = current.labels.columns.get(name) {
+                self.labels.columns.insert(name.clone(), display.clone());
+            }
             if let Some(pattern) = current.pattern(name.as_str()) {
                 self.patterns.push((name.clone(), pattern.to_owned()));
             }

@@ -231,6 +231,7 @@ mod tests {
             patterns: Vec::new(),
             sensitivity: Vec::new(),
             display_names: Default::default(),
+            labels: Default::default(),
             add_columns: false,
             key: vec![name("a")],
             version: None,

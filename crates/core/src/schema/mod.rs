@@ -3,6 +3,7 @@
 mod added_columns;
 mod blocked;
 mod evolution;
+mod form;
 mod identifier;
 mod name;
 mod pattern;
@@ -10,16 +11,23 @@ mod table;
 mod tag;
 mod tag_test;
 mod template;
+mod view;
 
 pub use self::added_columns::{AddColumnError, NewColumn};
 pub use self::blocked::{BlockedPatterns, InvalidPattern};
 pub use self::evolution::NoSuccessor;
+pub use self::form::{
+    AggregateForm, AggregateFunction, Bin, Computation, EventValue, PreferenceForm, RFM_CLASSES,
+    RfmForm, RowSelection, TagForm, Threshold,
+};
 pub use self::identifier::{IdentifierType, LimitWindow, Normalizer, PersonLimit};
 pub use self::name::{InvalidName, Name};
 pub use self::pattern::ValuePattern;
 pub use self::table::{
-    CLEAR_COLUMN, Column, ColumnType, HIDDEN_COLUMNS, TableKind, TableSchema, cleared_names,
+    CLEAR_COLUMN, Column, ColumnType, HIDDEN_COLUMNS, TableKind, TableLabels, TableSchema,
+    cleared_names,
 };
 pub use self::tag::{OnMissing, Sensitivity, TagDefinition, TagKind, TagLevel, TagRule, TagSource};
 pub use self::tag_test::{Millionths, TagTest};
 pub use self::template::{TemplateDefinition, TemplateSection};
+pub use self::view::{ViewDefinition, ViewQuery, WrittenExpr};

@@ -185,9 +185,30 @@ pub struct TableSchema {
     /// Display names of stored columns and identifier columns, such as their original headers.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub display_names: BTreeMap<Name, String>,
+    /// Display names by language.
+    #[serde(default, skip_serializing_if = "TableLabels::is_empty")]
+    pub labels: TableLabels,
     /// Whether loads and streams may add columns.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub add_columns: bool,
+}
+
+/// The display names of a table, its columns and its events, each by language code.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TableLabels {
+    /// Of the table.
+    pub display: BTreeMap<String, String>,
+    /// Of stored columns.
+    pub columns: BTreeMap<Name, BTreeMap<String, String>>,
+    /// Of values of the event column.
+    pub events: BTreeMap<String, BTreeMap<String, String>>,
+}
+
+impl TableLabels {
+    /// Whether there are none.
+    pub fn is_empty(&self) -> bool {
+        self.display.is_empty() && self.columns.is_empty() && self.events.is_empty()
+    }
 }
 
 impl TableSchema {

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Name, TagTest};
+use super::{Name, TagForm, TagTest};
 use crate::{
     limits::TAG_HISTORY_DEFAULT,
     segment::Expr,
@@ -199,6 +199,9 @@ pub struct TagDefinition {
     /// Instead of SQL: conditions in order, of which the first that holds gives the value.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rules: Vec<TagRule>,
+    /// The structure that `sql` was derived from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub form: Option<Box<TagForm>>,
     /// When it runs by itself, as cron in its time zone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule: Option<String>,
@@ -228,10 +231,26 @@ impl TagDefinition {
             sensitivity: Sensitivity::default(),
             source: None,
             rules: Vec::new(),
+            form: None,
             schedule: None,
             tests: Vec::new(),
             live: false,
         }
+    }
+
+    /// The document key that defines its values.
+    pub fn method(&self) -> &'static str {
+        match (&self.form, &self.source) {
+            (Some(form), _) => form.computation.key(),
+            (None, Some(_)) => "source",
+            (None, None) if self.rules.is_empty() => "sql",
+            (None, None) => "rules",
+        }
+    }
+
+    /// Whether its author wrote SQL.
+    pub fn is_written_in_sql(&self) -> bool {
+        self.method() == "sql"
     }
 }
 

@@ -9,6 +9,7 @@ mod error;
 mod given;
 mod job;
 mod plan;
+mod preview;
 mod rows;
 #[cfg(test)]
 mod tests;
@@ -18,3 +19,4 @@ pub use self::check::check_tag;
 pub use self::error::Error;
 pub use self::given::{GivenRows, take_tag};
 pub use self::job::{RunReport, ShardAt, Sink, TagPart, TagSpec, run_tag};
+pub use self::preview::{PersonValues, inferred_tag_kind};

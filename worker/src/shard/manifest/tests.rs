@@ -49,6 +49,7 @@ fn checkpoint() -> Checkpoint {
         patterns: Vec::new(),
         sensitivity: Vec::new(),
         display_names: Default::default(),
+        labels: Default::default(),
         add_columns: false,
         key: Vec::new(),
         version: None,

@@ -28,8 +28,8 @@ pub(crate) struct ApplyArgs {
     /// Plan file from `tagma plan --out`; rejected if definitions have changed since it was saved
     #[arg(long, value_name = "FILE", conflicts_with = "files")]
     plan: Option<PathBuf>,
-    /// Delete tags, segments and templates that no document defines; preview this with
-    /// `tagma plan --prune`
+    /// Delete the tags, segments, templates and views that no document defines, unless they were
+    /// made in the console; preview this with `tagma plan --prune`
     #[arg(long, conflicts_with = "plan")]
     prune: bool,
 }
@@ -68,6 +68,7 @@ pub(crate) async fn run(
         request_id: request_id(),
         keep_identifier_types: false,
         segments: Vec::new(),
+        edits: Vec::new(),
         planned_definitions_index: planned,
         prune,
     };

@@ -80,7 +80,7 @@ fn expressions(document: &Document) -> Vec<(String, &Expr, Option<&str>)> {
             rules.collect()
         }
         Document::Template(template) => vec![("`when`".to_owned(), &template.expr, None)],
-        Document::Identifier(_) | Document::Table(_) => Vec::new(),
+        Document::Identifier(_) | Document::Table(_) | Document::View(_) => Vec::new(),
     }
 }
 
@@ -121,7 +121,7 @@ impl<'d> Defined<'d> {
                 Document::Table(table) => {
                     defined.tables.insert(name, table);
                 }
-                Document::Identifier(_) | Document::Template(_) => {}
+                Document::Identifier(_) | Document::Template(_) | Document::View(_) => {}
             }
         }
         defined

@@ -36,8 +36,9 @@ pub(crate) struct PlanArgs {
     /// YAML files and directories
     #[arg(short, long = "file", value_name = "DIR|FILE", required = true, num_args = 1..)]
     files: Vec<PathBuf>,
-    /// Treat the documents as the complete set: plan to delete tags, segments and templates that
-    /// they do not define. Rejected if a remaining definition depends on one of these
+    /// Treat the documents as the complete set: plan to delete the tags, segments, templates and
+    /// views that they do not define, unless they were made in the console. Rejected if a remaining
+    /// definition depends on one of these
     #[arg(long)]
     prune: bool,
     /// Save the plan to a file for `tagma apply --plan`
@@ -65,6 +66,7 @@ pub(crate) async fn run(
         files: files.clone(),
         keep_identifier_types: false,
         segments: Vec::new(),
+        edits: Vec::new(),
         sample: args.sample,
         values: args.values,
         prune: args.prune,

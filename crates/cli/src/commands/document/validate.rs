@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 
 use serde::Serialize;
 use tagma_client::Failure;
-use tagma_core::document::{Document, parse_documents};
+use tagma_core::document::{Document, declared_tables, parse_documents_with};
 use tagma_proto::pb::catalog::v1::SourceFile;
 use tokio::task::spawn_blocking;
 
@@ -77,8 +77,10 @@ fn check(files: &[SourceFile]) -> Result<Answer, Failure> {
     let mut wrong: Vec<String> = Vec::new();
     let mut found: Vec<(String, Document)> = Vec::new();
     let mut places: BTreeMap<(&'static str, String), String> = BTreeMap::new();
+    let tables = files.iter().flat_map(|file| declared_tables(&file.text));
+    let tables: Vec<_> = tables.collect();
     for file in files {
-        let documents = match parse_documents(&file.text, &file.name) {
+        let documents = match parse_documents_with(&file.text, &file.name, &tables) {
             Ok(documents) => documents,
             Err(error) => {
                 wrong.push(error.to_string());

@@ -1,11 +1,12 @@
 //! Definitions that go because a whole set of documents does not name them.
 //!
-//! Owns which these are: tags, segments and templates. Tables and identifier types stay, since rows
-//! and people are made of them.
+//! Owns which these are: tags, segments, templates and views that were not made in the console.
+//! Tables and identifier types stay, since rows and people are made of them.
 
 use std::collections::BTreeSet;
 
 use super::super::{
+    authorship::Origin,
     command::ApplyDocuments,
     history::History,
     outcome::{Change, ChangeKind},
@@ -39,9 +40,11 @@ impl Catalog {
                 DefinitionKind::Tag => self.end_tag(index, name),
                 DefinitionKind::Segment => end(&mut self.segments, index, name),
                 DefinitionKind::Template => end(&mut self.templates, index, name),
+                DefinitionKind::View => self.views.remove(name).is_some(),
                 DefinitionKind::Table => false,
             };
             if was_there {
+                self.drop_last_change(*kind, name);
                 changes.push(Change {
                     document: kind.document().to_owned(),
                     name: name.clone(),
@@ -53,24 +56,43 @@ impl Catalog {
     }
 
     fn unnamed(&self, documents: &ApplyDocuments) -> Vec<DefinitionRef> {
-        use DefinitionKind::{Segment, Tag, Template};
-        let tags = documents.tags.iter().map(|tag| (Tag, &tag.name));
-        let segments = documents.segments.iter().map(|one| (Segment, &one.name));
-        let templates = documents.templates.iter().map(|one| (Template, &one.name));
-        let named: BTreeSet<(DefinitionKind, &Name)> =
-            tags.chain(segments).chain(templates).collect();
-
-        let tags = self.tags.values().filter_map(|t| t.definitions.current());
-        let tags = tags.map(|tag| (Tag, &tag.name));
-        let segments = self.segments.values().filter_map(History::current);
-        let segments = segments.map(|segment| (Segment, &segment.name));
-        let templates = self.templates.values().filter_map(History::current);
-        let templates = templates.map(|template| (Template, &template.name));
-        let there = tags.chain(segments).chain(templates);
-        let unnamed = there.filter(|definition| !named.contains(definition));
+        let named: BTreeSet<DefinitionRef> = documents.definitions().collect();
+        let mut unnamed = self.definitions();
+        unnamed.retain(|definition| {
+            definition.kind != DefinitionKind::Table
+                && !named.contains(definition)
+                && self.origin(definition) != Some(Origin::Console)
+        });
         unnamed
+    }
+
+    /// The current tables, tags, segments, templates and views, by kind and name.
+    pub fn definitions(&self) -> Vec<DefinitionRef> {
+        use DefinitionKind::{Segment, Table, Tag, Template, View};
+        let tables = self.tables.values().filter_map(History::current);
+        let tags = self.tags.values().filter_map(|t| t.definitions.current());
+        let segments = self.segments.values().filter_map(History::current);
+        let templates = self.templates.values().filter_map(History::current);
+        tables
+            .map(|table| (Table, &table.name))
+            .chain(tags.map(|tag| (Tag, &tag.name)))
+            .chain(segments.map(|segment| (Segment, &segment.name)))
+            .chain(templates.map(|template| (Template, &template.name)))
+            .chain(self.views.keys().map(|name| (View, name)))
             .map(|(kind, name)| DefinitionRef::new(kind, name))
             .collect()
+    }
+}
+
+impl ApplyDocuments {
+    /// The tags, segments, templates and views that they define.
+    pub fn definitions(&self) -> impl Iterator<Item = DefinitionRef> + '_ {
+        use DefinitionKind::{Segment, Tag, Template, View};
+        let tags = self.tags.iter().map(|tag| (Tag, &tag.name));
+        tags.chain(self.segments.iter().map(|one| (Segment, &one.name)))
+            .chain(self.templates.iter().map(|one| (Template, &one.name)))
+            .chain(self.views.iter().map(|one| (View, &one.name)))
+            .map(|(kind, name)| DefinitionRef::new(kind, name))
     }
 }
 

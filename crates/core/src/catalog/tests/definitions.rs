@@ -191,6 +191,7 @@ fn tables_of_tagmas_own_cannot_be_declared() {
             patterns: Vec::new(),
             sensitivity: Vec::new(),
             display_names: Default::default(),
+            labels: Default::default(),
             add_columns: false,
             key: Vec::new(),
             version: None,

@@ -166,6 +166,7 @@ impl Scope for World {
             patterns: Vec::new(),
             sensitivity: Vec::new(),
             display_names: Default::default(),
+            labels: Default::default(),
             add_columns: false,
             key,
             version: None,

@@ -1,0 +1,198 @@
+//! DocumentService.
+
+use tagma_core::{
+    LogIndex, Value,
+    catalog::{DefinitionKind, DefinitionRef},
+    document::Node,
+    schema::Name,
+};
+use tagma_proto::{
+    MESSAGE_BYTES_MAX,
+    pb::{
+        catalog::v1::{
+            DeleteViewRequest, DeleteViewResponse, Document, DocumentRef, GetDocumentsRequest,
+            GetDocumentsResponse, PersonValue, PreviewTagRequest, PreviewTagResponse, RfmMeasure,
+            RfmPreview, RuleMatches, RulesPreview,
+            document_service_client::DocumentServiceClient,
+            document_service_server::{DocumentService, DocumentServiceServer},
+        },
+        insight::v1::GroupCounts,
+    },
+};
+use tonic::{Request, Response, Status, service::Routes};
+
+use super::{
+    catalog::{SAMPLE_MAX, parse_name},
+    convert::{invalid, read_request, request_id, status},
+    forward::Forwarder,
+    guard::PerCaller,
+    insight::group,
+};
+use crate::service::{
+    CatalogService, Context, DocumentQuery, LeaderService, StoredDocument,
+    tag_preview::{Counts, RfmSummary, RuleSummary, TagPreview},
+};
+
+/// Adds the service to a coordinator's routes.
+pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
+    let documents = Documents {
+        service: PerCaller::new(context, CatalogService::new),
+        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+    };
+    let server = DocumentServiceServer::new(documents);
+    routes.add_service(server.max_encoding_message_size(MESSAGE_BYTES_MAX))
+}
+
+struct Documents {
+    service: PerCaller<CatalogService>,
+    forwarder: Forwarder,
+}
+
+async fn delete_view_here(
+    service: &CatalogService,
+    request: DeleteViewRequest,
+) -> Result<DeleteViewResponse, Status> {
+    let name = parse_name(&request.name)?;
+    let deleted = service.delete_view(&name, request_id(request.request_id));
+    Ok(DeleteViewResponse {
+        log_index: deleted.await.map_err(status)?.0,
+    })
+}
+
+#[tonic::async_trait]
+impl DocumentService for Documents {
+    async fn get_documents(
+        &self,
+        request: Request<GetDocumentsRequest>,
+    ) -> Result<Response<GetDocumentsResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let request = request.into_inner();
+        let kind = DefinitionKind::of_document(&request.kind);
+        if kind.is_none() && !(request.kind.is_empty() && request.names.is_empty()) {
+            let message = "`kind` must be tag, segment, template, view or table; it may be empty \
+                           only if `names` is empty";
+            return Err(invalid(message.to_owned()));
+        }
+        let names = request.names.iter().map(String::as_str).map(parse_name);
+        let query = DocumentQuery {
+            kind,
+            names: names.collect::<Result<_, Status>>()?,
+            metadata_only: request.metadata_only,
+            at_least: request.at_least.map(LogIndex),
+        };
+        let (documents, index) = service.documents(&query).await.map_err(status)?;
+        Ok(Response::new(GetDocumentsResponse {
+            documents: documents.into_iter().map(document).collect(),
+            log_index: index.0,
+        }))
+    }
+
+    async fn preview_tag(
+        &self,
+        request: Request<PreviewTagRequest>,
+    ) -> Result<Response<PreviewTagResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let PreviewTagRequest { json, sample, at } = request.into_inner();
+        if sample > SAMPLE_MAX {
+            let message = format!("`sample` must be at most {SAMPLE_MAX}, not {sample}");
+            return Err(invalid(message));
+        }
+        let read = read_request(at);
+        let preview = service.preview_tag(&json, sample as usize, &read).await;
+        Ok(Response::new(preview_to_wire(preview.map_err(status)?)))
+    }
+
+    async fn delete_view(
+        &self,
+        request: Request<DeleteViewRequest>,
+    ) -> Result<Response<DeleteViewResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let here = |request| delete_view_here(&service, request);
+        let there = |leader, request: Request<DeleteViewRequest>| async move {
+            DocumentServiceClient::new(leader)
+                .delete_view(request)
+                .await
+        };
+        self.forwarder.led(request, here, there).await
+    }
+}
+
+fn document(stored: StoredDocument) -> Document {
+    let named = |kind: &str, name: &Name| DocumentRef {
+        kind: kind.to_owned(),
+        name: name.to_string(),
+    };
+    let reference = |one: &DefinitionRef| named(one.kind.document(), &one.name);
+    let lists = stored.lists.iter().map(|name| named("list", name));
+    let (content, last) = (stored.content.as_ref(), stored.last_change);
+    Document {
+        kind: stored.definition.kind.document().to_owned(),
+        name: stored.definition.name.to_string(),
+        json: content.map(Node::to_json).unwrap_or_default(),
+        yaml: content.map(Node::to_yaml).unwrap_or_default(),
+        origin: last.author.origin.name().to_owned(),
+        revision: last.index.0,
+        author: last.author.name.unwrap_or_default(),
+        changed_unix_us: last.stamp,
+        readers: stored.readers.iter().map(reference).collect(),
+        inputs: stored.inputs.iter().map(reference).chain(lists).collect(),
+    }
+}
+
+fn preview_to_wire(preview: TagPreview) -> PreviewTagResponse {
+    let people = preview.values.people.into_iter();
+    let people = people.map(|(person, value)| PersonValue {
+        oneid: person.get(),
+        values: match value {
+            Value::Set(elements) => elements,
+            value => vec![value.to_text()],
+        },
+    });
+    PreviewTagResponse {
+        kind: preview.tag.kind.to_string(),
+        sql: preview.tag.sql,
+        population: preview.population,
+        with_value: preview.values.with_value,
+        groups: groups(&preview.values.groups),
+        has_more_groups: preview.values.has_more_groups,
+        people: people.collect(),
+        rules: preview.rules.map(rules),
+        rfm: preview.rfm.map(rfm),
+        log_index: preview.index.0,
+        as_of_unix_us: preview.as_of.0,
+        warnings: preview.warnings,
+    }
+}
+
+fn groups(counts: &Counts) -> Vec<GroupCounts> {
+    let groups = counts.iter().map(|(values, people)| GroupCounts {
+        group: Some(group(values)),
+        counts: vec![*people],
+    });
+    groups.collect()
+}
+
+fn rules(summary: RuleSummary) -> RulesPreview {
+    let rules = summary.matched.into_iter().zip(summary.assigned);
+    let rules = rules.map(|(matched, assigned)| RuleMatches { matched, assigned });
+    RulesPreview {
+        rules: rules.collect(),
+        unmatched: summary.unmatched,
+        overlapping: summary.overlapping,
+    }
+}
+
+fn rfm(summary: RfmSummary) -> RfmPreview {
+    let [recency, frequency, monetary] = [0, 1, 2].map(|one| {
+        Some(RfmMeasure {
+            threshold: summary.thresholds[one].clone(),
+            histogram: groups(&summary.histograms[one]),
+        })
+    });
+    RfmPreview {
+        buyers: summary.buyers,
+        recency,
+        frequency,
+        monetary,
+    }
+}

@@ -1,0 +1,95 @@
+//! Authorization of what the console defines: tags under `define_tags`, and saved views.
+
+use std::collections::BTreeSet;
+
+use tagma_core::{
+    ErrorKind,
+    access::Permission,
+    catalog::{ApplyDocuments, Catalog, DefinitionKind, DefinitionRef, Lineage, Origin},
+    schema::{Name, TagDefinition},
+};
+
+use super::view::View;
+use crate::{
+    error::{Error, Result},
+    service::Context,
+};
+
+impl Context {
+    /// Checks that the caller may change, run or delete these tags. `define_tags` suffices for
+    /// those that were made in the console without SQL, and for names that do not exist.
+    ///
+    /// # Errors
+    /// PermissionDenied.
+    pub(in crate::service) fn authorize_tags<'n>(
+        &self,
+        catalog: &Catalog,
+        names: impl IntoIterator<Item = &'n Name>,
+    ) -> Result<()> {
+        let needs_define = |name: &Name| {
+            let origin = catalog.origin(&DefinitionRef::new(DefinitionKind::Tag, name));
+            let tag = catalog.tag_at(name.as_str(), catalog.applied);
+            origin == Some(Origin::Repository) || tag.is_some_and(TagDefinition::is_written_in_sql)
+        };
+        if names.into_iter().any(needs_define) {
+            self.caller.require(Permission::Define)?;
+        }
+        self.caller.require(Permission::DefineTags)
+    }
+
+    /// Whether a definition is a saved view that names something which the caller may not see, or
+    /// has SQL that the caller may not run.
+    pub(in crate::service) fn hides_saved_view(
+        &self,
+        view: &View,
+        lineage: &Lineage,
+        definition: &DefinitionRef,
+    ) -> bool {
+        let saved = view.whole().views.get(&definition.name);
+        let Some(saved) = saved.filter(|_| definition.kind == DefinitionKind::View) else {
+            return false;
+        };
+        if let Some(sql) = saved.sql() {
+            let sql = sql.to_lowercase();
+            let words = sql.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+            let words: BTreeSet<&str> = words.collect();
+            return !self.caller.allows(Permission::Sql) || view.hides_any_of(&words);
+        }
+        let limit = self.caller.label_limit();
+        let mut exprs = saved.expressions().into_iter();
+        exprs.any(|(_, expr)| !lineage.label_of(&expr).is_within(limit))
+    }
+
+    /// Rejects documents that would overwrite something which the caller cannot see: a saved view,
+    /// or the hidden sections of an edited template.
+    ///
+    /// # Errors
+    /// PermissionDenied.
+    pub(in crate::service) async fn protect_hidden_parts(
+        &self,
+        view: &View,
+        documents: &ApplyDocuments,
+    ) -> Result<()> {
+        let denied = |message: String| Err(Error::new(ErrorKind::PermissionDenied, message));
+        for (DefinitionRef { kind, name }, _) in &documents.revisions {
+            let [whole, visible] = [view.whole(), view.visible()].map(|c| c.templates.get(name));
+            let [whole, visible] = [whole, visible].map(|known| known?.current());
+            if *kind == DefinitionKind::Template && whole != visible {
+                return denied(format!(
+                    "you may not change template `{name}`: ask an admin to change it"
+                ));
+            }
+        }
+        for saved in &documents.views {
+            let definition = DefinitionRef::new(DefinitionKind::View, &saved.name);
+            let lineage = self.lineage_of(view.whole()).await;
+            if self.hides_saved_view(view, &lineage, &definition) {
+                let name = &saved.name;
+                return denied(format!(
+                    "you may not define view `{name}`: use another name"
+                ));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,157 @@
+//! Definitions as documents for editors, and the deletion of saved views.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use tagma_core::{
+    ErrorKind, LogIndex,
+    catalog::{
+        ApplyDocuments, Catalog, DefinitionKind, DefinitionRef, LastChange, Lineage, RequestId,
+    },
+    document::{Node, ToDocument},
+    schema::Name,
+    segment::{Expr, lists},
+};
+
+use crate::{
+    error::{Error, Result},
+    service::{CatalogService, authz::View},
+};
+
+/// How long `at_least` waits.
+const AT_LEAST_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Which documents to return.
+#[derive(Debug, Clone)]
+pub(crate) struct DocumentQuery {
+    /// `None`: all kinds.
+    pub(crate) kind: Option<DefinitionKind>,
+    /// Of `kind`; empty: all names.
+    pub(crate) names: Vec<Name>,
+    pub(crate) metadata_only: bool,
+    pub(crate) at_least: Option<LogIndex>,
+}
+
+/// A definition as the caller may see it.
+#[derive(Debug, Clone)]
+pub(crate) struct StoredDocument {
+    pub(crate) definition: DefinitionRef,
+    /// `None` if only metadata was requested.
+    pub(crate) content: Option<Node>,
+    pub(crate) last_change: LastChange,
+    pub(crate) readers: Vec<DefinitionRef>,
+    pub(crate) inputs: Vec<DefinitionRef>,
+    /// The static lists that it reads.
+    pub(crate) lists: Vec<Name>,
+}
+
+impl CatalogService {
+    /// The current documents by kind and name, and the index at which they were read.
+    ///
+    /// # Errors
+    /// NotFound for a requested name; Unavailable without a leader, or if `at_least` is not reached.
+    pub(crate) async fn documents(
+        &self,
+        query: &DocumentQuery,
+    ) -> Result<(Vec<StoredDocument>, LogIndex)> {
+        let context = &self.context;
+        if let Some(index) = query.at_least {
+            context.applied_at(index, AT_LEAST_TIMEOUT).await?;
+        }
+        context.in_touch()?;
+        let view = context.view().await;
+        let lineage = context.lineage_of(view.whole()).await;
+        let mut wanted = view.visible().definitions();
+        wanted.retain(|one| {
+            query.kind.is_none_or(|kind| kind == one.kind)
+                && (query.names.is_empty() || query.names.contains(&one.name))
+                && !context.hides_saved_view(&view, &lineage, one)
+        });
+        let mut names = query.names.iter();
+        if let Some(name) = names.find(|name| !wanted.iter().any(|one| one.name == **name)) {
+            let kind = query.kind.map_or("document", DefinitionKind::document);
+            let message = format!("{kind} `{name}` does not exist");
+            return Err(Error::new(ErrorKind::NotFound, message));
+        }
+        let documents = wanted.into_iter();
+        let documents = documents.filter_map(|one| stored(&view, &lineage, one, query));
+        Ok((documents.collect(), view.visible().applied))
+    }
+
+    /// Deletes a saved view.
+    ///
+    /// # Errors
+    /// NotFound, and those of the sequencer.
+    pub(crate) async fn delete_view(
+        &self,
+        name: &Name,
+        request: Option<RequestId>,
+    ) -> Result<LogIndex> {
+        let context = &self.context;
+        context.leads().await;
+        let missing = || Error::new(ErrorKind::NotFound, format!("view `{name}` does not exist"));
+        let definition = DefinitionRef::new(DefinitionKind::View, name);
+        let view = context.view().await;
+        let lineage = context.lineage_of(view.whole()).await;
+        if context.hides_saved_view(&view, &lineage, &definition) {
+            return Err(missing());
+        }
+        let documents = ApplyDocuments {
+            removed: vec![definition],
+            ..ApplyDocuments::default()
+        };
+        context.reaches(documents.level()).await;
+        let random = || RequestId(format!("delete-view-{}", tagma_store::Nonce::random()));
+        let request = request.unwrap_or_else(random);
+        let (index, changes) = context.sequencer.define(documents, request).await?;
+        if changes.is_empty() {
+            return Err(missing());
+        }
+        Ok(index)
+    }
+}
+
+fn stored(
+    view: &View,
+    lineage: &Lineage,
+    definition: DefinitionRef,
+    query: &DocumentQuery,
+) -> Option<StoredDocument> {
+    let catalog = view.visible();
+    let (source, exprs) = content(catalog, &definition)?;
+    let is_visible = |other: &&DefinitionRef| catalog.last_change(other).is_some();
+    let readers = lineage.readers(&definition).filter(is_visible);
+    let inputs = lineage.direct_inputs(&definition).filter(is_visible);
+    let lists: BTreeSet<&Name> = exprs.into_iter().flat_map(lists).collect();
+    Some(StoredDocument {
+        content: (!query.metadata_only).then(|| source.to_document()),
+        last_change: catalog.last_change(&definition)?,
+        readers: readers.cloned().collect(),
+        inputs: inputs.cloned().collect(),
+        lists: lists.into_iter().cloned().collect(),
+        definition,
+    })
+}
+
+/// A current definition, with the expressions that count as its inputs.
+fn content<'c>(
+    catalog: &'c Catalog,
+    definition: &DefinitionRef,
+) -> Option<(&'c dyn ToDocument, Vec<&'c Expr>)> {
+    let name = &definition.name;
+    Some(match definition.kind {
+        DefinitionKind::Table => (catalog.tables.get(name)?.current()?, Vec::new()),
+        DefinitionKind::View => (catalog.views.get(name)?, Vec::new()),
+        DefinitionKind::Tag => {
+            let tag = catalog.tags.get(name)?.definitions.current()?;
+            (tag, tag.rules.iter().map(|rule| &rule.expr).collect())
+        }
+        DefinitionKind::Segment => {
+            let segment = catalog.segments.get(name)?.current()?;
+            (segment, vec![&segment.expr])
+        }
+        DefinitionKind::Template => {
+            let template = catalog.templates.get(name)?.current()?;
+            (template, vec![&template.expr])
+        }
+    })
+}

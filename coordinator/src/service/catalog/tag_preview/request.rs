@@ -1,0 +1,207 @@
+//! Reads and checks the document of a preview, and runs its SQL within the caller's row scope.
+
+use std::time::Duration;
+
+use futures::TryStreamExt;
+use serde_json::Value as Json;
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex,
+    access::Permission,
+    catalog::{ApplyDocuments, DataObject},
+    document::{Document, parse_json_document},
+    schema::{Computation, TagDefinition, TagKind},
+    segment::Expr,
+};
+use tagma_sql::{
+    everybody::Answer,
+    tag_run::{PersonValues, inferred_tag_kind},
+};
+
+use super::{
+    groups::{ValueCounter, ValueSummary},
+    rfm::RfmSummary,
+    rules::RuleSummary,
+};
+use crate::{
+    error::{Error, Result},
+    service::{
+        CatalogService, Context, ReadRequest,
+        catalog::{drafts::read_json, sql_dependencies::planned_reads, staged::StagedCatalog},
+        read::{
+            global_sql::{SqlSnapshot, failed},
+            point::ReadPoint,
+            selections,
+        },
+    },
+};
+
+/// What a tag would be.
+#[derive(Debug)]
+pub(crate) struct TagPreview {
+    pub(crate) tag: TagDefinition,
+    pub(crate) population: u64,
+    pub(crate) values: ValueSummary,
+    pub(crate) rules: Option<RuleSummary>,
+    pub(crate) rfm: Option<RfmSummary>,
+    pub(crate) index: LogIndex,
+    pub(crate) as_of: AsOf,
+    pub(crate) warnings: Vec<String>,
+}
+
+/// The snapshot of one preview.
+pub(super) struct Previewer<'a> {
+    pub(super) context: &'a Context,
+    /// In the tag's time zone.
+    pub(super) point: ReadPoint,
+    /// The maximum number of example people.
+    pub(super) sample: usize,
+}
+
+impl CatalogService {
+    /// Computes the tag of a JSON document for the people whom the caller may see.
+    ///
+    /// # Errors
+    /// Invalid for what applying or running the tag would reject; those of reading at an index.
+    pub(crate) async fn preview_tag(
+        &self,
+        json: &str,
+        sample: usize,
+        read: &ReadRequest,
+    ) -> Result<TagPreview> {
+        let context = &self.context;
+        let point = ReadPoint::resolve(context, read).await?;
+        let tag = Box::pin(read_tag(context, &point, json)).await?;
+        let warnings = Box::pin(check(context, &point, &tag)).await?;
+        let zone = tag.timezone.as_ref().unwrap_or(&point.cluster_zone).clone();
+        let may_list = context.caller.allows(Permission::ListMembers);
+        let previewer = Previewer {
+            context,
+            point: point.in_zone(zone),
+            sample: if may_list { sample } else { 0 },
+        };
+        let (values, rules) = if tag.rules.is_empty() {
+            (Box::pin(previewer.sql_values(&tag)).await?, None)
+        } else {
+            let (values, rules) = Box::pin(previewer.rules(&tag)).await?;
+            (values, Some(rules))
+        };
+        let mut rfm = None;
+        if let Some(form) = &tag.form
+            && let Computation::Rfm(measures) = &form.computation
+        {
+            rfm = Some(Box::pin(previewer.rfm(measures, &form.rows)).await?);
+        }
+        let point = &previewer.point;
+        let all = point.bind_saved(&[&Expr::All])?;
+        context.caller.note("people", values.people.len());
+        Ok(TagPreview {
+            population: selections::count(context, point, &all).await?.population,
+            tag,
+            values,
+            rules,
+            rfm,
+            index: point.index,
+            as_of: point.as_of,
+            warnings,
+        })
+    }
+}
+
+/// The document as a definition, with a name and a kind where it has none.
+async fn read_tag(context: &Context, point: &ReadPoint, json: &str) -> Result<TagDefinition> {
+    let mut keys = read_json(json)?;
+    keys.retain(|_, value| !value.is_null());
+    if keys.get("tag").is_none_or(|name| name == "") {
+        keys.insert("tag".to_owned(), "preview".into());
+    }
+    if keys.contains_key("sql") {
+        context.caller.require(Permission::Sql)?;
+    }
+    let snapshot = snapshot(point);
+    if let Some(sql) = keys.get("sql").and_then(Json::as_str)
+        && !keys.contains_key("kind")
+    {
+        let columns = snapshot.answer_columns(context, (sql, &point.cluster_zone));
+        let columns = columns.await?;
+        let value = columns.field_with_name("value").ok();
+        let kind = value.and_then(|value| inferred_tag_kind(value.data_type()));
+        // With any kind, the check of the tag says what is wrong with its columns.
+        let kind = kind.unwrap_or(TagKind::Category);
+        keys.insert("kind".to_owned(), kind.to_string().into());
+    }
+    match parse_json_document(Json::Object(keys), &snapshot.tables) {
+        Ok(Document::Tag(tag)) => Ok(tag),
+        Ok(_) => Err(Error::new(ErrorKind::Invalid, "the document is not a tag")),
+        Err(problems) => Err(Error::new(ErrorKind::Invalid, problems)),
+    }
+}
+
+/// Checks the tag as `apply` does, and notes for the audit log what it reads. Returns warnings.
+async fn check(context: &Context, point: &ReadPoint, tag: &TagDefinition) -> Result<Vec<String>> {
+    let (nothing, sql) = (ApplyDocuments::default(), context.sql.sql());
+    let staged = StagedCatalog::new(&point.catalog, &nothing, &point.cluster_zone);
+    let warnings = staged.check_tag(sql, tag).await?;
+    if !tag.rules.is_empty() {
+        return Ok(warnings);
+    }
+    context.caller.note_query(|| tag.sql.clone());
+    if context.access.is_some() && context.caller.allows(Permission::Reveal) {
+        let reads = planned_reads(sql, &staged, tag).await.unwrap_or_default();
+        let lineage = context.lineage_of(context.view().await.whole()).await;
+        let columns = reads.columns.into_iter();
+        let columns = columns.map(|(table, column)| DataObject::Column(table, column));
+        let mut inputs = columns.chain(reads.tags.into_iter().map(DataObject::Tag));
+        if inputs.any(|input| lineage.label(&input).identifying) {
+            context.caller.note_reveal();
+        }
+    }
+    Ok(warnings)
+}
+
+fn snapshot(point: &ReadPoint) -> SqlSnapshot {
+    let at = (point.index, point.as_of);
+    SqlSnapshot::at(&point.catalog, at, &point.cluster_zone)
+}
+
+impl Previewer<'_> {
+    /// Runs SQL; with a `kind`, as that of a tag.
+    pub(super) async fn ask(&self, sql: &str, kind: Option<TagKind>) -> Result<Answer> {
+        let mut snapshot = snapshot(&self.point);
+        snapshot.within = selections::sql_row_scope(self.context, &self.point).await?;
+        let query = (sql, self.point.zone.as_str(), kind);
+        snapshot.ask(self.context, query, Duration::MAX).await
+    }
+
+    async fn sql_values(&self, tag: &TagDefinition) -> Result<ValueSummary> {
+        let _permit = self.context.gates.sql.enter().await?;
+        let mut answer = self.ask(&tag.sql, Some(tag.kind)).await?;
+        let mut reader = PersonValues::new(tag.kind);
+        let mut counter = ValueCounter::new(tag.kind);
+        let mut people = Vec::new();
+        let mut count = |person, value: tagma_core::Value| {
+            if people.len() < self.sample {
+                people.push((person, value.clone()));
+            }
+            counter.add(value, 1);
+        };
+        while let Some(batch) = answer.rows.try_next().await.map_err(failed)? {
+            let values = reader.read(&batch);
+            let values = values.map_err(|problem| Error::new(ErrorKind::Invalid, problem))?;
+            for (person, value) in values {
+                count(person, value);
+            }
+        }
+        if let Some((person, value)) = reader.finish() {
+            count(person, value);
+        }
+        blocking(move || counter.finish(people)).await
+    }
+}
+
+/// Runs work that sorts a value per person.
+pub(super) async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(|error| Error::wrap(ErrorKind::Internal, &error))
+}

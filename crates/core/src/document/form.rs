@@ -1,0 +1,216 @@
+//! The keys `aggregate`, `first`, `last`, `preference` and `rfm` of a `tag:` document.
+
+use super::{fields::Fields, value::value_of};
+use crate::{
+    number::Decimal,
+    schema::{
+        AggregateForm, AggregateFunction, Bin, Computation, EventValue, PreferenceForm,
+        RFM_CLASSES, RfmForm, RowSelection, TagForm, TagKind, Threshold,
+    },
+};
+
+/// The keys that hold a form.
+pub(super) const FORM_KEYS: [&str; 5] = ["aggregate", "first", "last", "preference", "rfm"];
+
+/// The longest window: a century.
+const DAYS_MAX: u32 = 36_600;
+
+const TOP_MAX: u32 = 100;
+
+const BINS_MAX: usize = 100;
+
+const BINS_HINT: &str = "for example [{below: 100, value: low}, {value: high}]";
+
+impl Fields<'_> {
+    /// Reads every form key, and returns the first valid form.
+    pub(super) fn form(&mut self) -> Option<TagForm> {
+        let forms = FORM_KEYS.map(|key| {
+            self.record(key, "for example {table: orders, …}", |fields| {
+                let rows = fields.row_selection();
+                let computation = match key {
+                    "aggregate" => fields.aggregate().map(Computation::Aggregate),
+                    "first" => fields.event_value().map(Computation::First),
+                    "last" => fields.event_value().map(Computation::Last),
+                    "preference" => fields.preference().map(Computation::Preference),
+                    _ => fields.rfm().map(Computation::Rfm),
+                };
+                Some(TagForm {
+                    rows: rows?,
+                    computation: computation?,
+                })
+            })
+        });
+        forms.into_iter().flatten().next()
+    }
+
+    fn row_selection(&mut self) -> Option<RowSelection> {
+        let table = self.required_name("table");
+        let events = self.one_or_more("event").into_iter();
+        let events = events.map(|(event, _)| event).collect();
+        let filter = self.words("where");
+        let days = self.count("days", 1, DAYS_MAX);
+        Some(RowSelection {
+            table: table?,
+            events,
+            filter,
+            days,
+        })
+    }
+
+    fn aggregate(&mut self) -> Option<AggregateForm> {
+        use AggregateFunction::{Count, CountDays, Sum};
+        let line = self.first_line();
+        self.require("function");
+        let function = self.choice("function", &AggregateFunction::ALL.map(|f| (f.name(), f)));
+        let has_column = self.has("column");
+        let column = self.optional_name("column").map(|(name, _)| name);
+        let include_zero = self.flag("include_zero").is_some_and(|(flag, _)| flag);
+        let bins = self.bins();
+        let function = function?;
+        let name = function.name();
+        let takes_column = !matches!(function, Count | CountDays);
+        if takes_column && !has_column {
+            self.fault(line, format!("the function `{name}` requires `column`"), "");
+        } else if has_column && !takes_column {
+            let problem = format!("the function `{name}` takes no `column`");
+            self.fault(line, problem, "remove it, or use `count_distinct`");
+        }
+        if include_zero && !function.is_count() && function != Sum {
+            let problem = format!("`include_zero` does not apply to the function `{name}`");
+            self.fault(line, problem, "remove it");
+        }
+        Some(AggregateForm {
+            function,
+            column,
+            include_zero,
+            bins,
+        })
+    }
+
+    fn bins(&mut self) -> Vec<Bin> {
+        let (is_there, line) = (self.has("bins"), self.line_of("bins"));
+        let bins = self.records("bins", ("bin", BINS_HINT), |fields| {
+            let below = fields.text("below");
+            let below = below.map(|(text, line)| fields.decimal_number("below", &text, line));
+            let value = fields.required_text("value");
+            let value = fields.category("value", value?)?;
+            match below {
+                Some(below) => Some((Some(below?), value)),
+                None => Some((None, value)),
+            }
+        });
+        let bounds: Vec<Decimal> = bins.iter().map_while(|(below, _)| *below).collect();
+        if is_there && !(2..=BINS_MAX).contains(&bins.len()) {
+            let problem = format!("`bins` must have 2 to {BINS_MAX} valid bins");
+            self.fault(line, problem, BINS_HINT);
+        } else if is_there && bounds.len() + 1 != bins.len() {
+            let problem = "every bin except the last must have `below`, and the last must not";
+            self.fault(line, problem, BINS_HINT);
+        } else if !bounds.is_sorted_by(|low, high| low < high) {
+            self.fault(line, "the boundaries of `bins` must ascend", BINS_HINT);
+        }
+        let bins = bins.into_iter().map(|(below, value)| Bin {
+            below: below.map(|below| below.to_string()),
+            value,
+        });
+        bins.collect()
+    }
+
+    fn event_value(&mut self) -> Option<EventValue> {
+        if self.has("value") && self.has("column") {
+            let problem = "`column` cannot be combined with `value`";
+            self.fault(self.line_of("column"), problem, "keep only one of them");
+        }
+        let choices = [
+            ("time", &EventValue::Time),
+            ("date", &EventValue::Date),
+            ("days_since", &EventValue::DaysSince),
+        ];
+        let value = self.choice("value", &choices).cloned();
+        let column = self.optional_name("column");
+        let column = column.map(|(name, _)| EventValue::Column(name));
+        column.or(value).or(Some(EventValue::Time))
+    }
+
+    fn preference(&mut self) -> Option<PreferenceForm> {
+        let column = self.required_name("column");
+        let top = self.count("top", 1, TOP_MAX).unwrap_or(1);
+        let amount = self.optional_name("amount").map(|(name, _)| name);
+        Some(PreferenceForm {
+            column: column?,
+            top,
+            amount,
+        })
+    }
+
+    fn rfm(&mut self) -> Option<RfmForm> {
+        let amount = self.required_name("amount");
+        let thresholds = ["recency", "frequency", "monetary"].map(|key| self.threshold(key));
+        let counts_days = self.choice("count", &[("rows", false), ("days", true)]);
+        let classes = self.classes();
+        let non_buyers = self.text("non_buyers");
+        let non_buyers = non_buyers.and_then(|given| self.category("non_buyers", given));
+        Some(RfmForm {
+            amount: amount?,
+            counts_days: counts_days.unwrap_or(false),
+            thresholds,
+            classes: classes?,
+            non_buyers,
+        })
+    }
+
+    /// The mean if the key is absent or wrong.
+    fn threshold(&mut self, key: &'static str) -> Threshold {
+        let Some((text, line)) = self.text(key) else {
+            return Threshold::Mean;
+        };
+        let percent = text.strip_prefix('p').and_then(|rest| rest.parse().ok());
+        match (text.as_str(), percent, text.parse::<Decimal>()) {
+            ("mean", ..) => Threshold::Mean,
+            ("median", ..) => Threshold::Percentile(50),
+            (_, Some(percent @ 1..=99), _) => Threshold::Percentile(percent),
+            (.., Ok(number)) => Threshold::Given(number.to_string()),
+            _ => {
+                let hint = "expected a number, mean, median, or a percentile from p1 to p99";
+                self.fault(line, format!("invalid value `{text}` for `{key}`"), hint);
+                Threshold::Mean
+            }
+        }
+    }
+
+    fn classes(&mut self) -> Option<[String; 8]> {
+        let (is_there, line) = (self.has("classes"), self.line_of("classes"));
+        let given = self.lines("classes").into_iter();
+        let given: Vec<String> = given
+            .filter_map(|name| self.category("classes", name))
+            .collect();
+        if !is_there {
+            return Some(RFM_CLASSES.map(str::to_owned));
+        }
+        let classes = given.try_into().ok();
+        if classes.is_none() {
+            self.fault(line, "`classes` must list exactly eight values", "");
+        }
+        classes
+    }
+
+    fn decimal_number(&mut self, key: &str, text: &str, line: u32) -> Option<Decimal> {
+        let number = text.parse().ok();
+        if number.is_none() {
+            let problem = format!("invalid value `{text}` for `{key}`");
+            self.fault(line, problem, "expected a number");
+        }
+        number
+    }
+
+    /// A non-empty value of a category tag.
+    fn category(&mut self, key: &str, (text, line): (String, u32)) -> Option<String> {
+        let hint = match value_of(TagKind::Category, &text) {
+            Ok(_) if !text.is_empty() => return Some(text),
+            Ok(_) => "it must not be empty".to_owned(),
+            Err(hint) => hint,
+        };
+        self.fault(line, format!("invalid value for `{key}`"), &hint);
+        None
+    }
+}

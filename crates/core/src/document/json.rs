@@ -1,0 +1,47 @@
+//! One document as a JSON object, as editors send it.
+
+use serde_json::Value;
+
+use super::{
+    read::{Document, document},
+    yaml::{Content, Entry, Root, Yaml},
+};
+use crate::schema::TableSchema;
+
+/// Reads one document. A key whose value is `null` counts as absent. The kind of a tag may be
+/// inferred from the columns of `tables`.
+///
+/// # Errors
+/// Everything that is wrong, one problem per line.
+pub fn parse_json_document(json: Value, tables: &[TableSchema]) -> Result<Document, String> {
+    let (mut faults, tree) = (Vec::new(), tree(json));
+    match document(Root { number: 1, tree }, tables, &mut faults) {
+        Some(document) if faults.is_empty() => Ok(document),
+        _ => {
+            let lines = faults.into_iter().map(|fault| match fault.hint {
+                Some(hint) => format!("{}; {hint}", fault.problem),
+                None => fault.problem,
+            });
+            Err(lines.collect::<Vec<_>>().join("\n"))
+        }
+    }
+}
+
+/// JSON has no lines to report, so all are 0.
+fn tree(json: Value) -> Yaml {
+    let content = match json {
+        Value::String(text) => Content::Scalar(text, false),
+        Value::Array(items) => Content::List(items.into_iter().map(tree).collect()),
+        Value::Object(members) => {
+            let members = members.into_iter().filter(|(_, value)| !value.is_null());
+            let entries = members.map(|(key, value)| Entry {
+                key,
+                line: 0,
+                value: tree(value),
+            });
+            Content::Map(entries.collect())
+        }
+        other => Content::Scalar(other.to_string(), true),
+    };
+    Yaml { line: 0, content }
+}

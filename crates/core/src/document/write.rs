@@ -1,0 +1,390 @@
+//! Definitions as documents again: reading the result gives the same definition.
+//!
+//! Each definition is destructured in full, so that a key that is added later cannot be forgotten.
+
+use std::collections::BTreeMap;
+
+use super::{node::Node, view::PERIODS};
+use crate::{
+    limits::TAG_HISTORY_DEFAULT,
+    schema::{
+        Computation, EventValue, Millionths, OnMissing, RFM_CLASSES, RfmForm, RowSelection,
+        Sensitivity, TableLabels, TableSchema, TagDefinition, TagForm, TagLevel, TagRule, TagTest,
+        TemplateDefinition, TemplateSection, ViewDefinition, ViewQuery,
+    },
+    segment::SegmentDefinition,
+    value::Value,
+};
+
+/// A definition that can be written as a document.
+pub trait ToDocument {
+    /// Its document, without the top-level keys that have their default value.
+    fn to_document(&self) -> Node;
+}
+
+/// Builds a map. Absent values, false flags and empty collections are omitted.
+#[derive(Default)]
+struct Keys(Vec<(String, Node)>);
+
+impl Keys {
+    fn with(mut self, key: &str, node: Node) -> Self {
+        let is_empty = match &node {
+            Node::List(items) => items.is_empty(),
+            Node::Map(entries) => entries.is_empty(),
+            Node::Flag(flag) => !flag,
+            Node::Text(_) | Node::Number(_) => false,
+        };
+        if !is_empty {
+            self.0.push((key.to_owned(), node));
+        }
+        self
+    }
+
+    fn maybe(self, key: &str, node: Option<Node>) -> Self {
+        match node {
+            Some(node) => self.with(key, node),
+            None => self,
+        }
+    }
+
+    fn text(self, key: &str, value: impl ToString) -> Self {
+        self.with(key, text(value))
+    }
+
+    fn optional(self, key: &str, value: Option<impl ToString>) -> Self {
+        self.maybe(key, value.map(text))
+    }
+
+    fn described(
+        self,
+        display: &BTreeMap<String, String>,
+        owner: Option<&String>,
+        description: Option<&String>,
+    ) -> Self {
+        self.with("display", map(display))
+            .optional("owner", owner)
+            .optional("description", description)
+    }
+
+    fn done(self) -> Node {
+        Node::Map(self.0)
+    }
+}
+
+fn text(value: impl ToString) -> Node {
+    Node::Text(value.to_string())
+}
+
+fn list(items: impl IntoIterator<Item = impl ToString>) -> Node {
+    Node::List(items.into_iter().map(text).collect())
+}
+
+fn map(entries: impl IntoIterator<Item = (impl ToString, impl ToString)>) -> Node {
+    let entries = entries.into_iter();
+    Node::Map(
+        entries
+            .map(|(key, one)| (key.to_string(), text(one)))
+            .collect(),
+    )
+}
+
+/// Display names by key and language.
+pub(super) fn displays(names: &BTreeMap<impl ToString, BTreeMap<String, String>>) -> Node {
+    let names = names.iter();
+    Node::Map(
+        names
+            .map(|(key, one)| (key.to_string(), map(one)))
+            .collect(),
+    )
+}
+
+fn unless_default<T: PartialEq + Copy>(value: T, default: T) -> Option<T> {
+    (value != default).then_some(value)
+}
+
+impl ToDocument for TagDefinition {
+    fn to_document(&self) -> Node {
+        let Self {
+            name,
+            kind,
+            sql,
+            level,
+            category,
+            owner,
+            display,
+            description,
+            timezone,
+            on_missing,
+            history,
+            sensitivity,
+            source,
+            rules,
+            form,
+            schedule,
+            tests,
+            live,
+        } = self;
+        let values = match (form, source) {
+            (Some(form), _) => form.to_document(),
+            (None, Some(source)) => text(source),
+            (None, None) if rules.is_empty() => text(sql),
+            (None, None) => Node::List(rules.iter().map(rule).collect()),
+        };
+        let level = unless_default(*level, TagLevel::Derived);
+        let sensitivity = unless_default(*sensitivity, Sensitivity::default());
+        let on_missing = unless_default(*on_missing, OnMissing::Empty);
+        let history = unless_default(*history, TAG_HISTORY_DEFAULT);
+        Keys::default()
+            .text("tag", name)
+            .text("kind", kind)
+            .described(display, owner.as_ref(), description.as_ref())
+            .optional("category", category.as_ref())
+            .optional("level", level.map(TagLevel::name))
+            .optional("sensitivity", sensitivity.map(Sensitivity::name))
+            .with(self.method(), values)
+            .with("live", Node::Flag(*live))
+            .optional("timezone", timezone.as_ref())
+            .optional("schedule", schedule.as_ref())
+            .optional("on_missing", on_missing.map(OnMissing::name))
+            .maybe("history", history.map(Node::Number))
+            .with("tests", Node::List(tests.iter().map(test).collect()))
+            .done()
+    }
+}
+
+fn rule(rule: &TagRule) -> Node {
+    let value = match &rule.value {
+        Value::Set(elements) => list(elements),
+        value => text(value.to_text()),
+    };
+    let keys = Keys::default().text("when", &rule.when);
+    keys.with("value", value).done()
+}
+
+fn test(test: &TagTest) -> Node {
+    let ends = |min: Option<String>, max: Option<String>| {
+        let keys = Keys::default().optional("min", min);
+        keys.optional("max", max).done()
+    };
+    let (key, node) = match test {
+        TagTest::Range { min, max } => {
+            let [min, max] = [min, max].map(|end| end.as_ref().map(Value::to_text));
+            ("range", ends(min, max))
+        }
+        TagTest::Coverage { min, max } => {
+            let max = unless_default(*max, Millionths::ALL).map(|max| max.to_string());
+            ("coverage", ends(Some(min.to_string()), max))
+        }
+        TagTest::Rows { min, max } => {
+            let max = max.map(|max| max.to_string());
+            ("rows", ends(Some(min.to_string()), max))
+        }
+        TagTest::Drift { psi_max } => ("drift", map([("psi_max", psi_max)])),
+        TagTest::Accepted(values) => ("accepted", list(values.iter().map(Value::to_text))),
+    };
+    Keys::default().with(key, node).done()
+}
+
+impl ToDocument for TagForm {
+    fn to_document(&self) -> Node {
+        let RowSelection {
+            table,
+            events,
+            filter,
+            days,
+        } = &self.rows;
+        let keys = Keys::default()
+            .text("table", table)
+            .with("event", list(events))
+            .optional("where", filter.as_ref())
+            .maybe("days", days.map(Node::Number));
+        let keys = match &self.computation {
+            Computation::Aggregate(form) => {
+                let bins = form.bins.iter().map(|bin| {
+                    let keys = Keys::default().optional("below", bin.below.as_ref());
+                    keys.text("value", &bin.value).done()
+                });
+                keys.text("function", form.function.name())
+                    .optional("column", form.column.as_ref())
+                    .with("include_zero", Node::Flag(form.include_zero))
+                    .with("bins", Node::List(bins.collect()))
+            }
+            Computation::First(value) | Computation::Last(value) => match value {
+                EventValue::Time => keys.text("value", "time"),
+                EventValue::Date => keys.text("value", "date"),
+                EventValue::DaysSince => keys.text("value", "days_since"),
+                EventValue::Column(column) => keys.text("column", column),
+            },
+            Computation::Preference(form) => keys
+                .text("column", &form.column)
+                .with("top", Node::Number(form.top))
+                .optional("amount", form.amount.as_ref()),
+            Computation::Rfm(form) => rfm(keys, form),
+        };
+        keys.done()
+    }
+}
+
+fn rfm(keys: Keys, form: &RfmForm) -> Keys {
+    let RfmForm {
+        amount,
+        counts_days,
+        thresholds: [recency, frequency, monetary],
+        classes,
+        non_buyers,
+    } = form;
+    keys.text("amount", amount)
+        .text("recency", recency)
+        .text("frequency", frequency)
+        .text("monetary", monetary)
+        .optional("count", counts_days.then_some("days"))
+        .maybe("classes", (*classes != RFM_CLASSES).then(|| list(classes)))
+        .optional("non_buyers", non_buyers.as_ref())
+}
+
+impl ToDocument for SegmentDefinition {
+    fn to_document(&self) -> Node {
+        let Self {
+            name,
+            text,
+            expr: _,
+            display,
+            owner,
+            description,
+            timezone,
+            standing,
+        } = self;
+        Keys::default()
+            .text("segment", name)
+            .described(display, owner.as_ref(), description.as_ref())
+            .optional("timezone", timezone.as_ref())
+            .with("standing", Node::Flag(*standing))
+            .text("expr", text)
+            .done()
+    }
+}
+
+impl ToDocument for TemplateDefinition {
+    fn to_document(&self) -> Node {
+        let Self {
+            name,
+            priority,
+            when,
+            expr: _,
+            display,
+            owner,
+            description,
+            sections,
+        } = self;
+        let sections = sections.iter().map(|section| {
+            let TemplateSection {
+                heading,
+                tags,
+                tables,
+                segments,
+            } = section;
+            Keys::default()
+                .text("heading", heading)
+                .with("tags", list(tags))
+                .with("tables", list(tables))
+                .with("segments", list(segments))
+                .done()
+        });
+        Keys::default()
+            .text("template", name)
+            .described(display, owner.as_ref(), description.as_ref())
+            .with("priority", Node::Number(*priority))
+            .optional("when", when.as_ref())
+            .with("sections", Node::List(sections.collect()))
+            .done()
+    }
+}
+
+impl ToDocument for ViewDefinition {
+    fn to_document(&self) -> Node {
+        let Self {
+            name,
+            display,
+            owner,
+            description,
+            query,
+            audience,
+            breakdown,
+            options,
+        } = self;
+        let keys = Keys::default().text("view", name);
+        let keys = keys.described(display, owner.as_ref(), description.as_ref());
+        let keys = match query {
+            ViewQuery::Funnel(funnel) => keys.text("funnel", &funnel.text),
+            ViewQuery::Sql(sql) => keys.text("sql", sql),
+            ViewQuery::Retention {
+                first,
+                again,
+                period,
+                periods,
+            } => {
+                let period = PERIODS.iter().find(|(_, unit)| unit == period);
+                let retention = Keys::default()
+                    .text("first", &first.text)
+                    .optional("again", again.as_ref().map(|again| &again.text))
+                    .optional("period", period.map(|(name, _)| name))
+                    .with("periods", Node::Number(*periods));
+                keys.with("retention", retention.done())
+            }
+        };
+        keys.optional("audience", audience.as_ref().map(|one| &one.text))
+            .with("breakdown", list(breakdown))
+            .with("options", map(options))
+            .done()
+    }
+}
+
+impl ToDocument for TableSchema {
+    fn to_document(&self) -> Node {
+        let Self {
+            name,
+            kind,
+            columns,
+            time,
+            event,
+            timezone,
+            identifiers,
+            keep_ids,
+            key,
+            version,
+            patterns,
+            sensitivity,
+            display_names,
+            labels,
+            add_columns,
+        } = self;
+        let TableLabels {
+            display,
+            columns: column_display,
+            events,
+        } = labels;
+        let identifiers = identifiers.iter().map(|(name, column)| (name, column));
+        let columns = columns.iter().map(|one| (&one.name, one.column_type));
+        let patterns = patterns.iter().map(|(column, pattern)| (column, pattern));
+        let levels = sensitivity.iter().map(|(name, level)| (name, level.name()));
+        Keys::default()
+            .text("table", name)
+            .text("kind", kind.name())
+            .with("display", map(display))
+            .with("key", list(key))
+            .optional("version", version.as_ref())
+            .optional("time", time.as_ref())
+            .optional("event", event.as_ref())
+            .optional("timezone", timezone.as_ref())
+            .with("identifiers", map(identifiers))
+            .with("keep_ids", Node::Flag(*keep_ids))
+            .with("add_columns", Node::Flag(*add_columns))
+            .with("columns", map(columns))
+            .with("patterns", map(patterns))
+            .with("sensitivity", map(levels))
+            .with("display_names", map(display_names))
+            .with("column_display", displays(column_display))
+            .with("event_display", displays(events))
+            .done()
+    }
+}

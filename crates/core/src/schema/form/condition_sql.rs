@@ -1,0 +1,182 @@
+//! A row condition of the segment language as SQL.
+//!
+//! The SQL is printed from the syntax tree, so no text of a document reaches it unquoted.
+
+use crate::{
+    schema::Name,
+    segment::{ArithmeticOp, CompareOp, DatePart, DateUnit, Literal, Scalar, print_scalar},
+};
+
+type Sql = Result<String, String>;
+
+/// A name as a quoted identifier. Names contain no quotes.
+pub(super) fn quoted(name: &Name) -> String {
+    format!("\"{name}\"")
+}
+
+/// A string literal.
+pub(super) fn string(text: &str) -> String {
+    format!("'{}'", text.replace('\'', "''"))
+}
+
+/// The value as an operand: in parentheses if it has an operator.
+///
+/// # Errors
+/// Names the part that SQL cannot express.
+pub(super) fn operand(scalar: &Scalar) -> Sql {
+    Ok(match operation(scalar)? {
+        Some(sql) => format!("({sql})"),
+        None => primary(scalar)?,
+    })
+}
+
+fn joined(items: &[Scalar], separator: &str) -> Sql {
+    let items: Result<Vec<String>, String> = items.iter().map(operand).collect();
+    Ok(items?.join(separator))
+}
+
+fn literal(literal: &Literal) -> String {
+    print_scalar(&Scalar::Literal(literal.clone()))
+}
+
+/// `None` if the value has no operator.
+fn operation(scalar: &Scalar) -> Result<Option<String>, String> {
+    let not = |negated: &bool| if *negated { "NOT " } else { "" };
+    Ok(Some(match scalar {
+        Scalar::Compare { op, left, right } => {
+            let (left, right) = (operand(left)?, operand(right)?);
+            format!("{left} {} {right}", comparison(*op))
+        }
+        Scalar::Arithmetic { op, left, right } => {
+            let (left, right) = (operand(left)?, operand(right)?);
+            format!("{left} {} {right}", arithmetic(*op))
+        }
+        Scalar::In {
+            value,
+            list,
+            negated,
+        } => {
+            let list: Vec<String> = list.iter().map(literal).collect();
+            let (value, list) = (operand(value)?, list.join(", "));
+            format!("{value} {}IN ({list})", not(negated))
+        }
+        Scalar::Between {
+            value,
+            low,
+            high,
+            negated,
+        } => {
+            let (value, low, high) = (operand(value)?, operand(low)?, operand(high)?);
+            format!("{value} {}BETWEEN {low} AND {high}", not(negated))
+        }
+        Scalar::Like {
+            value,
+            pattern,
+            negated,
+        } => {
+            let (value, pattern) = (operand(value)?, string(pattern));
+            format!("{value} {}LIKE {pattern}", not(negated))
+        }
+        Scalar::IsNull { value, negated } => format!("{} IS {}NULL", operand(value)?, not(negated)),
+        Scalar::And(items) => joined(items, " AND ")?,
+        Scalar::Or(items) => joined(items, " OR ")?,
+        Scalar::Not(inner) => format!("NOT {}", operand(inner)?),
+        Scalar::Shift { value, by } => {
+            // Both languages spell intervals alike.
+            let shifted = print_scalar(&Scalar::Shift {
+                value: Box::new(Scalar::Now),
+                by: *by,
+            });
+            shifted.replacen("now()", &operand(value)?, 1)
+        }
+        _ => return Ok(None),
+    }))
+}
+
+fn primary(scalar: &Scalar) -> Sql {
+    Ok(match scalar {
+        Scalar::Column(column) => quoted(&column.name),
+        Scalar::Literal(value) => literal(value),
+        Scalar::Now => "now()".to_owned(),
+        Scalar::Today => "today()".to_owned(),
+        Scalar::Lower(value) => format!("lower({})", operand(value)?),
+        Scalar::Coalesce(items) => format!("coalesce({})", joined(items, ", ")?),
+        Scalar::Prefix { value, start } => {
+            format!("starts_with({}, {})", operand(value)?, string(start))
+        }
+        Scalar::Contains { value, part } => {
+            format!("contains({}, {})", operand(value)?, string(part))
+        }
+        Scalar::DaysBetween { from, to } => {
+            format!("days_between({}, {})", operand(from)?, operand(to)?)
+        }
+        Scalar::DateTrunc { unit, value } => {
+            format!("date_trunc('{}', {})", unit_name(*unit), operand(value)?)
+        }
+        Scalar::DatePart { part, value } => date_part(*part, &operand(value)?),
+        Scalar::Case {
+            branches,
+            otherwise,
+        } => {
+            let mut sql = "CASE".to_owned();
+            for (condition, value) in branches {
+                sql += &format!(" WHEN {} THEN {}", operand(condition)?, operand(value)?);
+            }
+            if let Some(value) = otherwise {
+                sql += &format!(" ELSE {}", operand(value)?);
+            }
+            sql + " END"
+        }
+        other => {
+            let text = print_scalar(other);
+            return Err(format!(
+                "`{text}` is not supported in the row filter of a tag"
+            ));
+        }
+    })
+}
+
+fn date_part(part: DatePart, value: &str) -> String {
+    let function = match part {
+        DatePart::Year => "year",
+        DatePart::Quarter => "quarter",
+        DatePart::Month => "month",
+        DatePart::Day => "day",
+        DatePart::DayOfWeek => "isodow",
+        DatePart::Hour => "hour",
+        DatePart::Dow => return format!("(dayofweek({value}) - 1)"),
+    };
+    format!("{function}({value})")
+}
+
+fn unit_name(unit: DateUnit) -> &'static str {
+    match unit {
+        DateUnit::Year => "year",
+        DateUnit::Quarter => "quarter",
+        DateUnit::Month => "month",
+        DateUnit::Week => "week",
+        DateUnit::Day => "day",
+        DateUnit::Hour => "hour",
+        DateUnit::Minute => "minute",
+    }
+}
+
+fn comparison(op: CompareOp) -> &'static str {
+    match op {
+        CompareOp::Eq => "=",
+        CompareOp::NotEq => "<>",
+        CompareOp::Lt => "<",
+        CompareOp::LtEq => "<=",
+        CompareOp::Gt => ">",
+        CompareOp::GtEq => ">=",
+    }
+}
+
+fn arithmetic(op: ArithmeticOp) -> &'static str {
+    match op {
+        ArithmeticOp::Add => "+",
+        ArithmeticOp::Sub => "-",
+        ArithmeticOp::Mul => "*",
+        ArithmeticOp::Div => "/",
+    }
+}

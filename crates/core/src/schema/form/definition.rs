@@ -1,0 +1,236 @@
+//! The structure of `aggregate`, `first`, `last`, `preference` and `rfm` tags.
+//!
+//! Numbers are stored as decimal text, which the document reader has validated.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    schema::Name,
+    segment::{Expr, Rows, Scalar, parse},
+};
+
+/// The default names of the RFM classes, from good R, F and M to none of them.
+pub const RFM_CLASSES: [&str; 8] = [
+    "重要价值客户",
+    "重要发展客户",
+    "重要保持客户",
+    "重要挽留客户",
+    "一般价值客户",
+    "一般发展客户",
+    "一般保持客户",
+    "一般挽留客户",
+];
+
+/// A tag's computation, from which its SQL is derived.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TagForm {
+    /// The rows that count.
+    pub rows: RowSelection,
+    /// How a person's rows become a value.
+    pub computation: Computation,
+}
+
+/// Some rows of one table.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RowSelection {
+    /// The table.
+    pub table: Name,
+    /// Values of the event column; empty: any.
+    pub events: Vec<String>,
+    /// A condition on the row in the segment language, as written.
+    pub filter: Option<String>,
+    /// The window: so many days up to `now()`.
+    pub days: Option<u32>,
+}
+
+/// How a person's rows become a value.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Computation {
+    /// A number, or its bin.
+    Aggregate(AggregateForm),
+    /// A fact about the earliest row.
+    First(EventValue),
+    /// A fact about the latest row.
+    Last(EventValue),
+    /// The top values of a column.
+    Preference(PreferenceForm),
+    /// A class by recency, frequency and monetary value.
+    Rfm(RfmForm),
+}
+
+/// The keys of `aggregate`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AggregateForm {
+    /// The function.
+    pub function: AggregateFunction,
+    /// Its argument; `None` exactly if it takes none.
+    pub column: Option<Name>,
+    /// Whether people without rows count as 0.
+    pub include_zero: bool,
+    /// In ascending order; empty: the value is the number itself.
+    pub bins: Vec<Bin>,
+}
+
+/// A function over a person's rows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum AggregateFunction {
+    /// Rows.
+    Count,
+    /// Calendar days with a row.
+    CountDays,
+    /// Distinct values of a column.
+    CountDistinct,
+    /// The sum.
+    Sum,
+    /// The mean.
+    Avg,
+    /// The minimum.
+    Min,
+    /// The maximum.
+    Max,
+}
+
+/// A range of numbers that begins where the previous bin ends.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Bin {
+    /// The exclusive upper boundary; `None` exactly in the last bin.
+    pub below: Option<String>,
+    /// The tag's value.
+    pub value: String,
+}
+
+/// What a `first` or `last` tag takes from the row.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum EventValue {
+    /// Its timestamp.
+    Time,
+    /// Its local date.
+    Date,
+    /// Calendar days until `now()`.
+    DaysSince,
+    /// A column. Rows in which it is NULL do not count.
+    Column(Name),
+}
+
+/// The keys of `preference`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PreferenceForm {
+    /// The column whose values are ranked.
+    pub column: Name,
+    /// How many values are kept, at least 1.
+    pub top: u32,
+    /// The column whose sum ranks them; `None`: their number of rows does.
+    pub amount: Option<Name>,
+}
+
+/// The keys of `rfm`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RfmForm {
+    /// The column that M adds up.
+    pub amount: Name,
+    /// Whether F counts calendar days instead of rows.
+    pub counts_days: bool,
+    /// Of R, F and M.
+    pub thresholds: [Threshold; 3],
+    /// Names in the order of [`RFM_CLASSES`].
+    pub classes: [String; 8],
+    /// The value of people without rows.
+    pub non_buyers: Option<String>,
+}
+
+/// Where an RFM measure becomes good.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Threshold {
+    /// A number.
+    Given(String),
+    /// The mean of the buyers.
+    Mean,
+    /// A percentile of the buyers, 1 to 99.
+    Percentile(u8),
+}
+
+impl Computation {
+    /// Its key in a document.
+    pub fn key(&self) -> &'static str {
+        match self {
+            Self::Aggregate(_) => "aggregate",
+            Self::First(_) => "first",
+            Self::Last(_) => "last",
+            Self::Preference(_) => "preference",
+            Self::Rfm(_) => "rfm",
+        }
+    }
+}
+
+impl AggregateFunction {
+    /// All functions.
+    pub const ALL: [Self; 7] = [
+        Self::Count,
+        Self::CountDays,
+        Self::CountDistinct,
+        Self::Sum,
+        Self::Avg,
+        Self::Min,
+        Self::Max,
+    ];
+
+    /// As it is written in a document.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Count => "count",
+            Self::CountDays => "count_days",
+            Self::CountDistinct => "count_distinct",
+            Self::Sum => "sum",
+            Self::Avg => "avg",
+            Self::Min => "min",
+            Self::Max => "max",
+        }
+    }
+
+    /// Whether it counts, so that its result is an integer.
+    pub fn is_count(self) -> bool {
+        matches!(self, Self::Count | Self::CountDays | Self::CountDistinct)
+    }
+}
+
+/// As in a document.
+impl fmt::Display for Threshold {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Given(number) => f.write_str(number),
+            Self::Mean => f.write_str("mean"),
+            Self::Percentile(50) => f.write_str("median"),
+            Self::Percentile(percent) => write!(f, "p{percent}"),
+        }
+    }
+}
+
+impl RowSelection {
+    /// The table with the parsed filter. Names are not resolved.
+    ///
+    /// # Errors
+    /// Why the filter is not a condition.
+    pub fn filtered(&self) -> Result<Rows, String> {
+        let Some(text) = &self.filter else {
+            return Ok(Rows {
+                table: self.table.clone(),
+                join: None,
+                filter: None,
+            });
+        };
+        // The line break ends a trailing comment.
+        let subquery = format!("EXISTS (SELECT 1 FROM \"{}\" WHERE {text}\n)", self.table);
+        match parse(&subquery) {
+            Ok(Expr::Leaf(Scalar::Exists(rows))) => Ok(*rows),
+            Ok(_) => Err("expected a single condition on the row's columns".to_owned()),
+            // Parsed alone, a syntax error has its position in the filter itself.
+            Err(error) => Err(parse(text).err().unwrap_or(error).to_string()),
+        }
+    }
+}

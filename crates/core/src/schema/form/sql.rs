@@ -1,0 +1,277 @@
+//! The SQL that computes a [`TagForm`].
+//!
+//! The SQL is stored with the tag, so a change here shows as a change of every such tag in the next
+//! plan.
+
+use super::{
+    condition_sql::{operand, quoted, string},
+    definition::{
+        AggregateForm, AggregateFunction, Computation, EventValue, PreferenceForm, RfmForm,
+        RowSelection, TagForm, Threshold,
+    },
+};
+use crate::schema::{Name, TagKind};
+
+const COUNT_DAYS: &str = "count(DISTINCT CAST(ts AS DATE))";
+
+/// The columns of R, F and M.
+const MEASURES: [&str; 3] = ["r", "f", "m"];
+
+/// The conditions of all RFM classes but the last, in their order. The first match applies.
+const CLASS_CONDITIONS: [&str; 7] = [
+    "m AND r AND f",
+    "m AND r",
+    "m AND f",
+    "m",
+    "r AND f",
+    "r",
+    "f",
+];
+
+impl TagForm {
+    /// The SQL of a tag of this kind.
+    ///
+    /// # Errors
+    /// What is wrong with the row filter.
+    pub fn sql(&self, kind: TagKind) -> Result<String, String> {
+        let rows = &self.rows;
+        match &self.computation {
+            Computation::Aggregate(form) => form.sql(rows, kind),
+            Computation::First(value) => event_sql(rows, value, ("min", "ASC"), kind),
+            Computation::Last(value) => event_sql(rows, value, ("max", "DESC"), kind),
+            Computation::Preference(form) => form.sql(rows),
+            Computation::Rfm(form) => form.sql(rows),
+        }
+    }
+}
+
+impl RowSelection {
+    /// `FROM … WHERE …`. With `until_now`, later rows are excluded even without a window.
+    fn source(&self, until_now: bool, not_null: Option<&Name>) -> Result<String, String> {
+        let mut conditions = Vec::new();
+        if !self.events.is_empty() {
+            let events: Vec<String> = self.events.iter().map(|event| string(event)).collect();
+            conditions.push(format!("event IN ({})", events.join(", ")));
+        }
+        if let Some(days) = self.days {
+            conditions.push(format!("ts >= now() - INTERVAL '{days} days'"));
+        }
+        if until_now || self.days.is_some() {
+            conditions.push("ts <= now()".to_owned());
+        }
+        conditions.extend(not_null.map(|column| format!("{} IS NOT NULL", quoted(column))));
+        if let Some(filter) = self.filtered()?.filter {
+            conditions.push(operand(&filter)?);
+        }
+        let mut sql = format!("FROM {}", quoted(&self.table));
+        if !conditions.is_empty() {
+            sql += &format!("\nWHERE {}", conditions.join(" AND "));
+        }
+        Ok(sql)
+    }
+}
+
+impl AggregateForm {
+    fn sql(&self, rows: &RowSelection, kind: TagKind) -> Result<String, String> {
+        let column = self.column.as_ref().map(quoted).unwrap_or_default();
+        let number = match self.function {
+            AggregateFunction::Count => "count(*)".to_owned(),
+            AggregateFunction::CountDays => COUNT_DAYS.to_owned(),
+            AggregateFunction::CountDistinct => format!("count(DISTINCT {column})"),
+            other => format!("{}({column})", other.name()),
+        };
+        let source = rows.source(false, None)?;
+        let grouped = |select: &str| format!("SELECT oneid, {select}\n{source}\nGROUP BY oneid");
+        if !self.include_zero && self.bins.is_empty() {
+            return Ok(grouped(&format!("{} AS value", self.value(&number, kind))));
+        }
+        let totals = nested(&grouped(&format!("{number} AS total")));
+        if !self.include_zero {
+            let value = self.value("total", kind);
+            return Ok(format!(
+                "SELECT oneid, {value} AS value\nFROM {totals}\nWHERE total IS NOT NULL"
+            ));
+        }
+        let value = self.value("coalesce(totals.total, 0)", kind);
+        Ok(format!(
+            "SELECT people.oneid, {value} AS value\n\
+             FROM people LEFT JOIN {totals} totals ON totals.oneid = people.oneid"
+        ))
+    }
+
+    fn value(&self, number: &str, kind: TagKind) -> String {
+        if self.bins.is_empty() {
+            return match kind {
+                TagKind::Int if self.function.is_count() => number.to_owned(),
+                // Unlike a cast to BIGINT, this one rounds.
+                TagKind::Int => format!("CAST({number} AS DECIMAL(18, 0))"),
+                _ => converted(number, kind),
+            };
+        }
+        let branches = self.bins.iter().map(|bin| match &bin.below {
+            Some(below) => format!("  WHEN {number} < {below} THEN {}\n", string(&bin.value)),
+            None => format!("  ELSE {}\n", string(&bin.value)),
+        });
+        format!("CASE\n{}END", branches.collect::<String>())
+    }
+}
+
+fn event_sql(
+    rows: &RowSelection,
+    value: &EventValue,
+    (extreme, order): (&str, &str),
+    kind: TagKind,
+) -> Result<String, String> {
+    let (select, column) = match value {
+        EventValue::Time => (format!("{extreme}(ts)"), None),
+        EventValue::Date => (format!("CAST({extreme}(ts) AS DATE)"), None),
+        EventValue::DaysSince => (format!("days_between({extreme}(ts), now())"), None),
+        EventValue::Column(column) => {
+            // Among equal times, `first_value` returns the smallest value.
+            let first = format!("first_value({} ORDER BY ts {order})", quoted(column));
+            (converted(&first, kind), Some(column))
+        }
+    };
+    let source = rows.source(true, column)?;
+    Ok(format!(
+        "SELECT oneid, {select} AS value\n{source}\nGROUP BY oneid"
+    ))
+}
+
+impl PreferenceForm {
+    fn sql(&self, rows: &RowSelection) -> Result<String, String> {
+        let column = quoted(&self.column);
+        let score = match &self.amount {
+            Some(amount) => format!("coalesce(sum({}), 0)", quoted(amount)),
+            None => "count(*)".to_owned(),
+        };
+        let source = rows.source(false, Some(&self.column))?;
+        let scored = nested(&format!(
+            "SELECT oneid, CAST({column} AS TEXT) AS choice, {score} AS score\n{source}\n\
+             GROUP BY oneid, {column}"
+        ));
+        let ranked = nested(&format!(
+            "SELECT oneid, choice,\n  \
+             row_number() OVER (PARTITION BY oneid ORDER BY score DESC, choice) AS place\n\
+             FROM {scored}"
+        ));
+        let top = self.top;
+        Ok(format!(
+            "SELECT oneid, choice AS value\nFROM {ranked}\nWHERE place <= {top}"
+        ))
+    }
+}
+
+impl RfmForm {
+    /// SQL for R, F and M of every buyer as 64-bit integers, M in hundredths.
+    ///
+    /// # Errors
+    /// What is wrong with the row filter.
+    pub fn measures_sql(&self, rows: &RowSelection) -> Result<String, String> {
+        Ok(format!(
+            "{}\nSELECT CAST(r AS BIGINT) AS r, CAST(f AS BIGINT) AS f, \
+             CAST(round(m * 100) AS BIGINT) AS m FROM buyers",
+            self.buyers(rows)?
+        ))
+    }
+
+    /// SQL for one row: the thresholds of R, F and M as text, then the number of buyers.
+    ///
+    /// # Errors
+    /// What is wrong with the row filter.
+    pub fn thresholds_sql(&self, rows: &RowSelection) -> Result<String, String> {
+        let thresholds = MEASURES.iter().zip(&self.thresholds);
+        let thresholds = thresholds.map(|(measure, threshold)| {
+            format!("CAST({} AS TEXT) AS of_{measure}, ", threshold.sql(measure))
+        });
+        Ok(format!(
+            "{}\nSELECT {}count(*) AS n FROM buyers",
+            self.buyers(rows)?,
+            thresholds.collect::<String>()
+        ))
+    }
+
+    fn buyers(&self, rows: &RowSelection) -> Result<String, String> {
+        let frequency = if self.counts_days {
+            COUNT_DAYS
+        } else {
+            "count(*)"
+        };
+        let (amount, source) = (quoted(&self.amount), rows.source(true, None)?);
+        let buyers = nested(&format!(
+            "SELECT oneid, days_between(max(ts), now()) AS r, {frequency} AS f,\n  \
+             coalesce(sum({amount}), 0) AS m\n{source}\nGROUP BY oneid"
+        ));
+        Ok(format!("WITH buyers AS {buyers}"))
+    }
+
+    fn sql(&self, rows: &RowSelection) -> Result<String, String> {
+        let tests = MEASURES.iter().zip(["<=", ">=", ">="]);
+        let tests = tests
+            .zip(&self.thresholds)
+            .map(|((measure, op), threshold)| {
+                let mut bound = threshold.sql(measure);
+                if !matches!(threshold, Threshold::Given(_)) {
+                    bound = format!("(SELECT {bound} FROM buyers)");
+                }
+                format!(",\n  {measure} {op} {bound} AS {measure}")
+            });
+        let tests: String = tests.collect();
+        let scores = nested(&format!("SELECT oneid{tests}\nFROM buyers"));
+        let branches = CLASS_CONDITIONS.iter().zip(&self.classes);
+        let branches =
+            branches.map(|(when, name)| format!("  WHEN {when} THEN {}\n", string(name)));
+        let branches: String = branches.collect();
+        let [.., worst] = &self.classes;
+        let classes = format!(
+            "SELECT oneid, CASE\n{branches}  ELSE {}\nEND AS value\nFROM {scores}",
+            string(worst)
+        );
+        let buyers = self.buyers(rows)?;
+        Ok(match &self.non_buyers {
+            None => format!("{buyers}\n{classes}"),
+            Some(value) => format!(
+                "{buyers}\nSELECT people.oneid, coalesce(classes.value, {}) AS value\n\
+                 FROM people LEFT JOIN {} classes ON classes.oneid = people.oneid",
+                string(value),
+                nested(&classes)
+            ),
+        })
+    }
+}
+
+impl Threshold {
+    /// A constant, or an aggregate over the buyers.
+    fn sql(&self, measure: &str) -> String {
+        match self {
+            Self::Given(number) => number.clone(),
+            Self::Mean => format!("avg({measure})"),
+            Self::Percentile(percent) => format!("quantile({measure}, 0.{percent:02})"),
+        }
+    }
+}
+
+/// A value in the type of the tag, where a cast is needed and cannot surprise.
+fn converted(value: &str, kind: TagKind) -> String {
+    match kind {
+        TagKind::Category | TagKind::Text | TagKind::Set => format!("CAST({value} AS TEXT)"),
+        TagKind::Decimal { precision, scale } => {
+            format!("CAST({value} AS DECIMAL({precision}, {scale}))")
+        }
+        TagKind::Bool | TagKind::Int | TagKind::Date | TagKind::Timestamp => value.to_owned(),
+    }
+}
+
+/// A query in parentheses, indented. Line breaks inside string literals stay as they are.
+fn nested(query: &str) -> String {
+    let mut sql = "(\n  ".to_owned();
+    let mut is_in_string = false;
+    for letter in query.chars() {
+        sql.push(letter);
+        is_in_string ^= letter == '\'';
+        if letter == '\n' && !is_in_string {
+            sql.push_str("  ");
+        }
+    }
+    sql + "\n)"
+}

@@ -1,0 +1,99 @@
+//! Saved views: funnels, retention analyses and SQL queries that users can open again.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::Name;
+use crate::segment::{DateUnit, Expr, Scalar};
+
+/// A saved analysis. Nothing reads it, and it does not prevent the deletion of what it reads.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ViewDefinition {
+    /// Its name.
+    pub name: Name,
+    /// Display names by language code.
+    pub display: BTreeMap<String, String>,
+    /// The responsible person or team.
+    pub owner: Option<String>,
+    /// Free text.
+    pub description: Option<String>,
+    /// The analysis.
+    pub query: ViewQuery,
+    /// The people to analyze; `None`: all people.
+    pub audience: Option<WrittenExpr>,
+    /// Tags by whose values the result is broken down.
+    pub breakdown: Vec<Name>,
+    /// Settings of the editor, which the server does not interpret.
+    pub options: BTreeMap<String, String>,
+}
+
+/// The analysis of a view.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ViewQuery {
+    /// A single `funnel_step(…)`.
+    Funnel(WrittenExpr),
+    /// A retention table.
+    Retention {
+        /// The initial action, a single `EXISTS (…)`.
+        first: WrittenExpr,
+        /// The action that counts as returning; `None`: the same.
+        again: Option<Box<WrittenExpr>>,
+        /// A day, week or month.
+        period: DateUnit,
+        /// The number of periods.
+        periods: u32,
+    },
+    /// One `SELECT`.
+    Sql(String),
+}
+
+/// An expression of the segment language with its text.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WrittenExpr {
+    /// As it was written.
+    pub text: String,
+    /// Its tree.
+    pub expr: Expr,
+}
+
+impl ViewDefinition {
+    /// The SQL of a saved query.
+    pub fn sql(&self) -> Option<&str> {
+        match &self.query {
+            ViewQuery::Sql(sql) => Some(sql),
+            ViewQuery::Funnel(_) | ViewQuery::Retention { .. } => None,
+        }
+    }
+
+    /// Its expressions, each with its document key and in a form that selects people.
+    pub fn expressions(&self) -> Vec<(&'static str, Expr)> {
+        let has_value = |value: Scalar| {
+            let (value, negated) = (Box::new(value), true);
+            Expr::Leaf(Scalar::IsNull { value, negated })
+        };
+        let mut found = Vec::new();
+        match &self.query {
+            ViewQuery::Funnel(funnel) => {
+                if let Expr::Leaf(steps) = &funnel.expr {
+                    found.push(("funnel", has_value(steps.clone())));
+                }
+            }
+            ViewQuery::Retention { first, again, .. } => {
+                found.push(("first", first.expr.clone()));
+                found.extend(again.iter().map(|again| ("again", again.expr.clone())));
+            }
+            ViewQuery::Sql(_) => {}
+        }
+        found.extend(
+            self.audience
+                .iter()
+                .map(|one| ("audience", one.expr.clone())),
+        );
+        for tag in &self.breakdown {
+            found.push(("breakdown", has_value(Scalar::Tag(tag.clone()))));
+        }
+        found
+    }
+}
