@@ -1,0 +1,65 @@
+// Looks up one person by any identifier, and explains why they are or are not in the audience.
+import { Button, Group, Text, TextInput } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
+import { useState } from "react";
+import { call, readAt } from "@/api";
+import { IdentityService } from "@/api/gen/tagma/identity/v1/identity_service_pb";
+import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
+import { WhyDialog } from "@/features/people-panel/WhyDialog";
+import { useErrorText } from "@/i18n/errors";
+import { useT } from "./texts";
+
+export function PersonCheck({ tree }: { tree: Expression }) {
+  const t = useT();
+  const errorText = useErrorText();
+  // An identifier never goes into the URL.
+  const [typed, setTyped] = useState("");
+  const [explained, setExplained] = useState<bigint>();
+  const search = useMutation({
+    async mutationFn(value: string) {
+      const { logIndex } = await readAt();
+      return (await call(IdentityService.method.findPeople, { value, logIndex })).people;
+    },
+    onSuccess: (people) => setExplained(people.length === 1 ? people[0]?.oneid : undefined),
+  });
+  const found = search.data;
+  return (
+    <>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (typed.trim()) search.mutate(typed.trim());
+        }}
+      >
+        <Group gap="xs">
+          <TextInput
+            w={264}
+            aria-label={t("check.label")}
+            placeholder={t("check.label")}
+            value={typed}
+            onChange={(event) => {
+              setTyped(event.currentTarget.value);
+              search.reset();
+            }}
+          />
+          <Button type="submit" variant="default" loading={search.isPending}>
+            {t("check.submit")}
+          </Button>
+          <Text c={search.error ? "red" : "dimmed"} role="status">
+            {search.error && errorText(search.error)}
+            {found?.length === 0 && t("check.nobody")}
+            {found && found.length > 1 && t("check.several")}
+          </Text>
+          {found &&
+            found.length > 1 &&
+            found.map(({ oneid }) => (
+              <Button key={oneid} variant="subtle" onClick={() => setExplained(oneid)}>
+                {String(oneid)}
+              </Button>
+            ))}
+        </Group>
+      </form>
+      {explained !== undefined && <WhyDialog tree={tree} oneid={explained} onClose={() => setExplained(undefined)} />}
+    </>
+  );
+}
