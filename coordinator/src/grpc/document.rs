@@ -29,7 +29,8 @@ use super::{
     insight::group,
 };
 use crate::service::{
-    CatalogService, Context, DocumentQuery, LeaderService, StoredDocument,
+    CatalogService, Context, LeaderService,
+    documents::{DocumentQuery, StoredDocument},
     tag_preview::{Counts, RfmSummary, RuleSummary, TagPreview},
 };
 

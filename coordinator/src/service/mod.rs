@@ -28,13 +28,12 @@ mod tag;
 pub use self::access::AuthSettings;
 pub(crate) use self::authz::{AuditTrail, Caller, Identity, LineageCache};
 pub(crate) use self::catalog::definitions::{CatalogService, DeclaredTable};
-pub(crate) use self::catalog::documents::{DocumentQuery, StoredDocument};
 pub(crate) use self::catalog::drafts::Drafts;
 pub(crate) use self::catalog::plan::{PlanExtent, Planned};
 pub(crate) use self::catalog::segment_draft::SegmentDraft;
 pub(crate) use self::catalog::table_contents::{RowSummary, TableDescription};
 pub(crate) use self::catalog::table_deletion::DeletionProgress;
-pub(crate) use self::catalog::tag_preview;
+pub(crate) use self::catalog::{documents, tag_preview};
 pub(crate) use self::cluster::auto_join::relay_targets;
 pub(crate) use self::cluster::backup::BackupService;
 pub(crate) use self::cluster::coordinators::{
@@ -67,9 +66,8 @@ pub(crate) use self::insight::retention::RetentionQuery;
 pub(crate) use self::insight::value_search::{ValueQuery, ValueSource};
 pub(crate) use self::read::expression_input::{ExpressionInput, read_text};
 pub(crate) use self::read::point::ReadRequest;
-pub(crate) use self::read::sql::{
-    CATALOG, SCHEMA, SqlQuery, SqlRows, SqlService, from_ipc, to_ipc,
-};
+pub(crate) use self::read::sql::{CATALOG, SCHEMA, SqlQuery, SqlRows, SqlService};
+pub(crate) use self::read::sql::{from_ipc, to_ipc};
 pub(crate) use self::segment::changes::{Moment, Moved, SegmentAt, SegmentPolls};
 pub(crate) use self::segment::count_many::COUNTED_SEGMENTS_MAX;
 pub(crate) use self::segment::list_draft::ListDraft;

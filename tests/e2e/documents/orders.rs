@@ -75,10 +75,10 @@ pub(super) struct Orders {
 fn generate(random: &mut StdRng) -> Vec<Order> {
     let count = random.random_range(0..12_u32).saturating_sub(2);
     let orders = (0..count).map(|_| Order {
-        at: now() - TimeDelta::hours(12 * random.random_range(-2..30)),
+        at: now() - TimeDelta::hours(12 * random.random_range(-2..30_i64)),
         action: ["pay", "pay", "view", "refund"][random.random_range(0..4)],
-        item: ITEMS.get(random.random_range(0..6)).copied(),
-        cents: Some(random.random_range(0..9) * 2_525).filter(|cents| *cents > 0),
+        item: ITEMS.get(random.random_range(0..6_usize)).copied(),
+        cents: Some(random.random_range(0..9_i64) * 2_525).filter(|cents| *cents > 0),
         quantity: random.random_range(1..5),
     });
     orders.collect()

@@ -226,7 +226,10 @@ impl CatalogService {
         for tag in &documents.tags {
             match staged.check_tag(self.context.sql.sql(), tag).await {
                 Ok(found) => warnings.extend(found),
-                Err(error) => wrong.push(format!("tag `{}`: {error}", tag.name)),
+                Err(error) => {
+                    wrong.push(format!("tag `{}`: {error}", tag.name));
+                    diagnostic = error.diagnostic().cloned().unwrap_or_default();
+                }
             }
         }
         for template in &documents.templates {

@@ -48,7 +48,7 @@ impl CatalogService {
     /// The current documents by kind and name, and the index at which they were read.
     ///
     /// # Errors
-    /// NotFound for a requested name; Unavailable without a leader, or if `at_least` is not reached.
+    /// NotFound for a requested name; Unavailable without a leader, or if `at_least` times out.
     pub(crate) async fn documents(
         &self,
         query: &DocumentQuery,

@@ -2,7 +2,7 @@
 
 mod add_columns;
 pub(super) mod definitions;
-pub(super) mod documents;
+pub(crate) mod documents;
 pub(super) mod drafts;
 mod origins;
 pub(super) mod plan;

@@ -143,7 +143,9 @@ impl<'a> StagedCatalog<'a> {
         let rows = form.rows.filtered().map_err(invalid)?;
         let exists = Expr::Leaf(Scalar::Exists(Box::new(rows)));
         let bound = bind(&exists, self, AsOf(now_micros()), zone);
-        bound.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        bound.map_err(|error| {
+            Error::wrap(ErrorKind::Invalid, &error).with_diagnostic(error.diagnostic())
+        })?;
         match self.table(form.rows.table.as_str()) {
             Some(table) => form.check_table(&table).map_err(invalid),
             None => Ok(()),

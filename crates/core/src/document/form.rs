@@ -164,7 +164,7 @@ impl Fields<'_> {
         let Some((text, line)) = self.text(key) else {
             return Threshold::Mean;
         };
-        let percent = text.strip_prefix('p').and_then(|rest| rest.parse().ok());
+        let percent: Option<u8> = text.strip_prefix('p').and_then(|rest| rest.parse().ok());
         match (text.as_str(), percent, text.parse::<Decimal>()) {
             ("mean", ..) => Threshold::Mean,
             ("median", ..) => Threshold::Percentile(50),

@@ -5,7 +5,7 @@ mod request;
 mod rfm;
 mod rules;
 
-pub(crate) use self::groups::{Counts, ValueSummary};
+pub(crate) use self::groups::Counts;
 pub(crate) use self::request::TagPreview;
 pub(crate) use self::rfm::RfmSummary;
 pub(crate) use self::rules::RuleSummary;

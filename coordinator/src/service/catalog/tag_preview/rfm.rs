@@ -16,7 +16,7 @@ use crate::{
     service::read::{global_sql::failed, internal_sql::select},
 };
 
-const BINS_MAX: i64 = 40;
+const BINS_MAX: i128 = 40;
 
 /// The kinds of R, F and M as `RfmForm::measures_sql` returns them.
 const KINDS: [TagKind; 3] = [
@@ -82,7 +82,7 @@ fn histogram(values: &mut [i64], kind: TagKind) -> Counts {
     let end = i128::from(values[values.len() * 99 / 100]);
     let widths = (0..20).flat_map(|power| [1, 2, 5].map(|digit| digit * 10_i128.pow(power)));
     let mut widths =
-        widths.filter(|width| end.div_euclid(*width) - min.div_euclid(*width) < BINS_MAX.into());
+        widths.filter(|width| end.div_euclid(*width) - min.div_euclid(*width) < BINS_MAX);
     let width = widths.next().unwrap_or(1);
     let lows = (min.div_euclid(width)..=end.div_euclid(width)).map(|bin| bin * width);
     let lows = lows.map(|low| i64::try_from(low).unwrap_or(i64::MIN));
