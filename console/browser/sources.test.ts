@@ -1,0 +1,146 @@
+// Sources: an engineer loads an Excel file, reads why rows were rejected, and undoes the load.
+import { expect, onTestFinished, test } from "vitest";
+import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { ExportService, FileFormat } from "@/api/gen/tagma/export/v1/export_service_pb";
+import { ListService } from "@/api/gen/tagma/segment/v1/list_service_pb";
+import { useT as useAppT } from "@/app/texts";
+import { useT } from "@/features/sources/texts";
+import { api, cli, count, HOSTILE, languages, open, type Tab, unique } from "./harness";
+
+/** Orders as a workbook. Two rows have no usable phone number, and one amount is a word. */
+async function workbook(note: string): Promise<Buffer> {
+  const rows = [
+    ["19900000001", "10", HOSTILE],
+    ["19900000002", "20", note],
+    ["12345", "30", HOSTILE],
+    ["", "40", note],
+    ["19900000003", "many", note],
+  ];
+  const values = rows.map((row) => `(${row.map((cell) => `'${cell.replaceAll("'", "''")}'`)})`);
+  const sql = `SELECT phone AS "手机号", DATE '2026-03-01' AS "日期", amount AS "金额", note AS "备注"
+    FROM (VALUES ${values}) AS t (phone, amount, note)`;
+  const parts: Uint8Array[] = [];
+  const file = { format: FileFormat.XLSX };
+  for await (const { data } of api(ExportService).exportQuery({ query: { sql }, file })) {
+    parts.push(data);
+  }
+  return Buffer.concat(parts);
+}
+
+async function choose({ page }: Tab, button: string, name: string, buffer: Buffer) {
+  const chooser = page.waitForEvent("filechooser");
+  await page.getByRole("button", { name: button }).click();
+  await (await chooser).setFiles({ name, mimeType: "application/octet-stream", buffer });
+}
+
+function deleteTableAfterwards(name: string) {
+  onTestFinished(async () => {
+    const { tables } = await api(CatalogService).listTables({});
+    if (tables.some((table) => table.name === name)) await cli("table", "delete", name, "--yes");
+  });
+}
+
+const fact = ({ page }: Tab, label: string) =>
+  page.locator("dt", { hasText: label }).locator("+ dd").textContent();
+
+test.each(languages)("an Excel file is loaded and explained in 6 clicks (%s)", async (language) => {
+  const [t, name] = [useT.in(language), unique("orders")];
+  deleteTableAfterwards(name);
+  const buffer = await workbook(name);
+  const tab = await open({ language, user: "engineer" });
+  const { page } = tab;
+  await page.getByRole("link", { name: useAppT.in(language)("upload") }).click();
+  await choose(tab, t("drop.choose"), `${name}.xlsx`, buffer);
+  await page.getByRole("cell", { name: HOSTILE }).first().waitFor();
+  expect(await tab.axe()).toEqual([]);
+  await page.getByRole("button", { name: t("load.start"), exact: true }).click();
+
+  await page.getByText(t("report.done", { file: `${name}.xlsx` })).waitFor();
+  const letters = page.getByRole("table", { name: t("tab.rejected") });
+  await letters.getByText(language === "zh" ? "不是有效的电话号码" : "phone number").waitFor();
+  await letters.getByText("<script>alert(2)</script>").waitFor();
+  await page.getByText(`${t("why.no_identifier")} 1`).waitFor();
+  expect(await tab.clicks()).toBeLessThanOrEqual(6);
+  const { loads } = await cli<{ loads: Record<string, number>[] }>("load", "list", "--table", name);
+  expect(loads).toMatchObject([{ rows: 3, rejected: 2 }]);
+  expect([await fact(tab, t("rowsWritten")), await fact(tab, t("rejected"))]).toEqual(["3", "2"]);
+  expect(await tab.axe()).toEqual([]);
+
+  await page.getByRole("button", { name: t("report.another") }).click();
+  await choose(tab, t("drop.choose"), "again.xlsx", buffer);
+  await page
+    .getByRole("status")
+    .filter({ hasText: `${name}.xlsx` })
+    .waitFor();
+
+  await tab.visit(`/sources#table=${name}`);
+  const people = await count(`EXISTS (SELECT 1 FROM ${name})`);
+  expect(await page.locator("[data-count]").getAttribute("data-count")).toBe(String(people));
+  await tab.visit(`/sources#tab=loads&search=${name}`);
+  await page.getByRole("button", { name: t("undo.of", { file: `${name}.xlsx` }) }).click();
+  await page.getByRole("button", { name: t("undo.confirm"), exact: true }).click();
+  await page.getByRole("cell", { name: t("loads.undone") }).waitFor();
+  expect(await count(`EXISTS (SELECT 1 FROM ${name})`)).toBe(0);
+});
+
+test("a bad value is named by row and column, and the form survives a reload", async () => {
+  const [t, name] = [useT.in("zh"), unique("typed")];
+  deleteTableAfterwards(name);
+  const tab = await open({ user: "engineer", path: "/sources#upload=table" });
+  const { page } = tab;
+  await choose(tab, t("drop.choose"), "empty.csv", Buffer.from(""));
+  await page.getByRole("alert").getByText("文件中没有数据").waitFor();
+  await choose(tab, t("drop.choose"), `${name}.xlsx`, await workbook(name));
+  await page
+    .getByLabel(t("map.type", { column: "金额" }))
+    .first()
+    .click();
+  await page.getByRole("option", { name: t("type.int") }).click();
+  await page.getByLabel(t("target.strict")).click();
+  await page.reload();
+  await page.getByRole("row", { name: "5 字段“金额”的值“many”不是整数" }).waitFor();
+  const load = page.getByRole("button", { name: t("load.start"), exact: true });
+  expect(await load.isDisabled()).toBe(true);
+  await page.getByLabel(t("target.strict")).click();
+  await load.click();
+  await page.getByText(t("report.why")).waitFor();
+
+  await tab.visit(`/sources#tab=rejected&of=${name}`);
+  await page.getByText(`${t("why.value")} 1`).click();
+  const rows = page.getByRole("table", { name: t("tab.rejected") }).locator("tbody tr");
+  await expect.poll(() => rows.count()).toBe(1);
+  expect(await tab.axe()).toEqual([]);
+  await page.getByRole("button", { name: t("replay") }).click();
+  await page
+    .getByRole("dialog")
+    .getByRole("button", { name: t("replay"), exact: true })
+    .click();
+  await page.getByText(t("replay.done", { rows: "0", staying: "1" })).waitFor();
+});
+
+test("a marketer uploads a bare column of phone numbers as a list", async () => {
+  const [t, name] = [useT.in("zh"), unique("phones")];
+  onTestFinished(async () => void (await api(ListService).deleteList({ name })));
+  const members = { expression: { case: "expr", value: "city = '上海'" } as const };
+  const parts: Uint8Array[] = [];
+  const request = {
+    members: { ...members, identifiers: ["phone"], limit: 20n },
+    file: { format: FileFormat.CSV },
+  };
+  for await (const { data } of api(ExportService).exportMembers(request)) parts.push(data);
+  const phones = [...new Set(String(Buffer.concat(parts)).match(/(?<=\+86)\d{11}/g))];
+  expect(phones.length).toBeGreaterThan(5);
+
+  const tab = await open({ user: "marketer", path: "/audiences" });
+  const { page } = tab;
+  await page.getByRole("button", { name: "上传名单" }).first().click();
+  await choose(tab, t("drop.choose"), `${name}.csv`, Buffer.from([...phones, "无"].join("\n")));
+  await page.getByText(phones[0] ?? "").waitFor();
+  expect(await tab.axe()).toEqual([]);
+  await page.getByRole("button", { name: t("list.create") }).click();
+  await page.getByText(t("list.created", { name })).waitFor();
+  expect(await fact(tab, t("list.entries"))).toBe(String(phones.length));
+  expect(await fact(tab, t("list.skipped"))).toBe("1");
+  const matched = String(await count(`list('${name}')`));
+  await expect.poll(() => fact(tab, t("list.matched"))).toBe(matched);
+});

@@ -1,0 +1,32 @@
+// How a load differs from the one before it.
+import { Badge } from "@mantine/core";
+import type { Drift, LoadQuality } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
+import { Warnings } from "@/ui/Warnings";
+import { type T, useT } from "./texts";
+
+const MEASURES = ["rows", "rejected", "nulls", "distinct", "range", "coverage"] as const;
+
+function driftText(t: T, { rule, subject: name, before, now, message }: Drift): string {
+  if (rule === "appeared" || rule === "vanished") return t(`drift.${rule}`, { name });
+  const measure = MEASURES.find((known) => known === rule);
+  if (!measure) return message;
+  return t("drift.change", { what: t(`drift.${measure}`, { name }), before, now });
+}
+
+export function DriftWarnings({ of }: { of: LoadQuality | undefined }) {
+  const t = useT();
+  if (!of?.drift.length) return null;
+  const lines = of.drift.map((drift) => driftText(t, drift));
+  return <Warnings of={{ warnings: [t("drift.title", { file: of.previousFile }), ...lines] }} />;
+}
+
+export function DriftBadge({ of }: { of: LoadQuality | undefined }) {
+  const t = useT();
+  if (!of) return "—";
+  const count = of.drift.length;
+  return (
+    <Badge color={count ? "yellow" : "green"}>
+      {count ? t("quality.drift", { count }) : t("quality.stable")}
+    </Badge>
+  );
+}

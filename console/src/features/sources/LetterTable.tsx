@@ -1,0 +1,109 @@
+// Rejected rows (dead letters) with their reasons and content.
+import { Button, Group, Text } from "@mantine/core";
+import { useState } from "react";
+import { call, useLoad } from "@/api";
+import {
+  DeadLetterService,
+  type StoredDeadLetter,
+} from "@/api/gen/tagma/ingest/v1/dead_letter_service_pb";
+import { Link } from "@/app/navigation";
+import { paths } from "@/app/paths";
+import { useFormat } from "@/i18n/format";
+import { type Column, DataTable } from "@/ui/DataTable";
+import { useSentence } from "./reasons";
+import classes from "./sources.module.css";
+import { useT } from "./texts";
+
+const PAGE_ROWS = 100;
+
+export interface LetterFilter {
+  table?: string;
+  source?: string;
+  reason?: string;
+  load?: bigint;
+}
+
+export interface LetterPage {
+  letters: StoredDeadLetter[];
+  hasMore: boolean;
+}
+
+/** The first letters that match; `more` adds as many again. */
+export function useLetters(filter: LetterFilter, first = PAGE_ROWS) {
+  const [limit, setLimit] = useState(first);
+  const query = useLoad(["letters", filter, limit], async ({ at, signal }): Promise<LetterPage> => {
+    const letters: StoredDeadLetter[] = [];
+    let after = 0n;
+    do {
+      const request = { ...filter, after, pageSize: limit - letters.length, logIndex: at.logIndex };
+      const page = await call(DeadLetterService.method.listDeadLetters, request, { signal });
+      letters.push(...page.letters);
+      after = page.next;
+    } while (after !== 0n && letters.length < limit);
+    return { letters, hasMore: after !== 0n };
+  });
+  return { query, more: () => setLimit(limit + first) };
+}
+
+/** A row that was split into columns is stored as a JSON object. Its text is not parsed, because
+ * that would round long numbers. */
+const content = (original: string) => original.replace(/^\{(".*)\}$/s, "$1").slice(0, 1000);
+
+interface Props {
+  page: LetterPage;
+  onMore(): void;
+  ofOneLoad?: boolean;
+}
+
+export function LetterTable({ page, onMore, ofOneLoad }: Props) {
+  const [t, f, sentence] = [useT(), useFormat(), useSentence()];
+  const origin: Column<StoredDeadLetter>[] = [
+    {
+      key: "table",
+      header: t("table"),
+      cell: ({ table }) => <Link to={paths.table(table)}>{table}</Link>,
+    },
+    {
+      key: "source",
+      header: t("letters.source"),
+      cell: ({ source }) => (
+        <span className={classes.cell} title={source}>
+          {source}
+        </span>
+      ),
+    },
+  ];
+  const details: Column<StoredDeadLetter>[] = [
+    { key: "row", header: t("row"), width: 72, cell: (letter) => f.number(letter.sourceRow) },
+    { key: "reason", header: t("reason"), width: "28%", cell: (letter) => sentence(letter.reason) },
+    {
+      key: "original",
+      header: t("letters.original"),
+      cell: ({ original }) => (
+        <span className={classes.original} title={content(original)}>
+          {content(original)}
+        </span>
+      ),
+    },
+  ];
+  return (
+    <>
+      <DataTable
+        label={t("tab.rejected")}
+        rows={page.letters}
+        rowKey={(letter) => letter.letter}
+        columns={ofOneLoad ? details : [...origin, ...details]}
+      />
+      {page.hasMore && (
+        <Group p="sm" gap="sm">
+          <Text size="xs" c="dimmed">
+            {t("letters.shown", { count: page.letters.length })}
+          </Text>
+          <Button variant="default" onClick={onMore}>
+            {t("letters.more")}
+          </Button>
+        </Group>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,156 @@
+// The files that were loaded, newest first, and their undo.
+import { Badge, Box, Button, Stack } from "@mantine/core";
+import { FileClock } from "lucide-react";
+import { useState } from "react";
+import { call, refresh, useRpc } from "@/api";
+import { IngestService, type Load } from "@/api/gen/tagma/ingest/v1/ingest_service_pb";
+import { Link, useFragment } from "@/app/navigation";
+import { paths } from "@/app/paths";
+import { useCommon } from "@/i18n";
+import { useFormat } from "@/i18n/format";
+import { ConfirmDialog } from "@/ui/ConfirmDialog";
+import { type Column, DataTable } from "@/ui/DataTable";
+import { Empty } from "@/ui/Empty";
+import { Loaded } from "@/ui/Loaded";
+import { notify } from "@/ui/notify";
+import { matches } from "@/ui/pinyin";
+import { SearchInput } from "@/ui/SearchInput";
+import { Section } from "@/ui/Section";
+import { RejectedLink } from "./RejectedLink";
+import { useT } from "./texts";
+
+/** Each call waits a few seconds for the people to be repaired. */
+async function undoLoad(producer: bigint) {
+  for (;;) {
+    const undone = await call(IngestService.method.undoLoad, { producer });
+    if (undone.settledLogIndex) return undone;
+  }
+}
+
+function LoadState({ load }: { load: Load }) {
+  const t = useT();
+  if (load.undoneLogIndex) return <Badge color="gray">{t("loads.undone")}</Badge>;
+  if (load.finished) return <Badge color="green">{t("loads.complete")}</Badge>;
+  return <Badge color="yellow">{t("loads.incomplete")}</Badge>;
+}
+
+export function LoadsTab() {
+  const [t, common, f] = [useT(), useCommon(), useFormat()];
+  const query = useRpc(IngestService.method.listLoads, {});
+  const [search, setSearch] = useFragment("search");
+  const [undoing, setUndoing] = useState<Load>();
+
+  async function undo() {
+    if (!undoing) return;
+    const { settledLogIndex, peopleGone, peopleParted } = await undoLoad(undoing.producer);
+    refresh(settledLogIndex);
+    notify(t("undo.done", { gone: f.number(peopleGone), split: f.number(peopleParted) }));
+  }
+  const figure = (key: "rowsWritten" | "created", of: (load: Load) => bigint): Column<Load> => {
+    return {
+      key,
+      header: t(key),
+      align: "right",
+      width: 112,
+      sortBy: of,
+      cell: (load) => f.number(of(load)),
+    };
+  };
+  const columns: Column<Load>[] = [
+    { key: "id", header: t("loads.id"), width: 72, cell: (load) => String(load.producer) },
+    {
+      key: "file",
+      header: t("file"),
+      sortBy: (load) => load.file,
+      cell: (load) => <span title={load.file}>{load.file}</span>,
+    },
+    {
+      key: "table",
+      header: t("table"),
+      width: "16%",
+      sortBy: (load) => load.table,
+      cell: ({ table }) => <Link to={paths.table(table)}>{table}</Link>,
+    },
+    {
+      key: "size",
+      header: t("loads.size"),
+      align: "right",
+      width: 96,
+      cell: (load) => f.bytes(load.fileBytes),
+    },
+    figure("rowsWritten", (load) => load.rows),
+    {
+      key: "rejected",
+      header: t("rejected"),
+      align: "right",
+      width: 112,
+      sortBy: (load) => load.rejected,
+      cell: (load) =>
+        load.undoneLogIndex ? (
+          f.number(load.rejected)
+        ) : (
+          <RejectedLink count={load.rejected} of={{ load: load.producer }} />
+        ),
+    },
+    figure("created", (load) => load.created),
+    { key: "state", header: t("state"), width: 112, cell: (load) => <LoadState load={load} /> },
+    {
+      key: "undo",
+      header: "",
+      align: "right",
+      width: 96,
+      cell: (load) =>
+        load.undoneLogIndex === 0n && (
+          <Button
+            variant="subtle"
+            size="compact-sm"
+            aria-label={t("undo.of", { file: load.file })}
+            onClick={() => setUndoing(load)}
+          >
+            {common("undo")}
+          </Button>
+        ),
+    },
+  ];
+  return (
+    <Stack>
+      <Box w={280}>
+        <SearchInput value={search} onChange={setSearch} label={t("loads.search")} />
+      </Box>
+      <Section flush>
+        <Loaded query={query}>
+          {({ loads }) => (
+            <DataTable
+              label={t("tab.loads")}
+              rows={loads.filter((load) => matches(search, load.file, load.table))}
+              rowKey={(load) => load.producer}
+              columns={columns}
+              maxHeight="calc(100dvh - 200px)"
+              empty={
+                <Empty
+                  icon={FileClock}
+                  title={search ? t("loads.noMatch", { search }) : t("loads.empty")}
+                />
+              }
+            />
+          )}
+        </Loaded>
+      </Section>
+      <ConfirmDialog
+        opened={Boolean(undoing)}
+        onClose={() => setUndoing(undefined)}
+        title={t("undo.title")}
+        confirmLabel={t("undo.confirm")}
+        danger
+        onConfirm={undo}
+      >
+        {undoing &&
+          t("undo.help", {
+            file: undoing.file,
+            table: undoing.table,
+            rows: f.number(undoing.rows),
+          })}
+      </ConfirmDialog>
+    </Stack>
+  );
+}

@@ -1,0 +1,85 @@
+// The tables, with the freshness and quality of their last load.
+import { Text } from "@mantine/core";
+import { Database } from "lucide-react";
+import { useRpc } from "@/api";
+import { useTables } from "@/api/catalog";
+import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { QualityService } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
+import { go, Link } from "@/app/navigation";
+import { paths } from "@/app/paths";
+import { useFormat } from "@/i18n/format";
+import { type Column, DataTable } from "@/ui/DataTable";
+import { Empty } from "@/ui/Empty";
+import { Loaded } from "@/ui/Loaded";
+import { Section } from "@/ui/Section";
+import { DriftBadge } from "./DriftWarnings";
+import { kindName, useT } from "./texts";
+
+export function TablesTab() {
+  const [t, f] = [useT(), useFormat()];
+  const query = useTables();
+  const reports = useRpc(QualityService.method.listQuality, {}).data?.loads;
+  const lastLoad = (table: Table) => reports?.find((report) => report.table === table.name);
+  const columns: Column<Table>[] = [
+    {
+      key: "name",
+      header: t("table"),
+      sortBy: f.name,
+      cell: (table) => (
+        <>
+          <Link to={paths.table(table.name)}>{f.name(table)}</Link>
+          {f.name(table) !== table.name && (
+            <Text span size="xs" c="dimmed" ml="xs">
+              {table.name}
+            </Text>
+          )}
+        </>
+      ),
+    },
+    { key: "kind", header: t("kind"), cell: (table) => kindName(t, table.kind) },
+    {
+      key: "ids",
+      header: t("identifiers"),
+      cell: (table) => f.list(table.identifiers.map((id) => id.type)) || "—",
+    },
+    {
+      key: "rows",
+      header: t("rowsWritten"),
+      align: "right",
+      sortBy: (table) => table.rows,
+      cell: (table) => f.number(table.rows),
+    },
+    {
+      key: "loaded",
+      header: t("tables.lastLoad"),
+      sortBy: (table) => lastLoad(table)?.finishedUnixUs,
+      cell: (table) => {
+        const at = lastLoad(table)?.finishedUnixUs;
+        return <span title={at ? f.time(at) : undefined}>{f.ago(at)}</span>;
+      },
+    },
+    { key: "quality", header: t("quality"), cell: (table) => <DriftBadge of={lastLoad(table)} /> },
+  ];
+  return (
+    <Section flush>
+      <Loaded query={query}>
+        {({ tables }) => (
+          <DataTable
+            label={t("tab.tables")}
+            rows={tables}
+            rowKey={(table) => table.name}
+            columns={columns}
+            onRowClick={(table) => go(paths.table(table.name))}
+            empty={
+              <Empty
+                icon={Database}
+                title={t("tables.empty")}
+                description={t("tables.emptyHelp")}
+              />
+            }
+          />
+        )}
+      </Loaded>
+    </Section>
+  );
+}

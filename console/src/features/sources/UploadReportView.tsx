@@ -1,0 +1,76 @@
+// What a load did, and why it rejected rows.
+import { Button } from "@mantine/core";
+import { useRpc } from "@/api";
+import { QualityService } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
+import type { UploadReport } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
+import { useSession } from "@/api/session";
+import { Link } from "@/app/navigation";
+import { paths } from "@/app/paths";
+import { useFormat } from "@/i18n/format";
+import { Facts } from "@/ui/Facts";
+import { Loaded } from "@/ui/Loaded";
+import { Section } from "@/ui/Section";
+import { DriftWarnings } from "./DriftWarnings";
+import { LetterTable, useLetters } from "./LetterTable";
+import { reasonName } from "./reasons";
+import { useT } from "./texts";
+import { UploadFrame } from "./UploadFrame";
+
+function RejectedByLoad({ load }: { load: bigint }) {
+  const letters = useLetters({ load });
+  return (
+    <Loaded query={letters.query}>
+      {(page) => <LetterTable page={page} onMore={letters.more} ofOneLoad />}
+    </Loaded>
+  );
+}
+
+interface Props {
+  file: string;
+  report: UploadReport;
+  onNext(): void;
+}
+
+export function UploadReportView({ file, report, onNext }: Props) {
+  const [t, f, { can }] = [useT(), useFormat(), useSession()];
+  const { table, load, rows, rejected, created, quarantined, alreadyLoaded } = report;
+  const reports = useRpc(QualityService.method.listQuality, { table }).data?.loads;
+  const quality = reports?.find((one) => one.producer === load);
+  const reasons = quality?.refused.map(
+    (one) => `${reasonName(t, one.reason)} ${f.number(one.rows)}`,
+  );
+  const outcome = rows === 0n && rejected > 0n ? "report.none" : "report.done";
+  const actions = (
+    <>
+      <Button variant="default" onClick={onNext}>
+        {t("report.another")}
+      </Button>
+      <Button component={Link} to={paths.table(table)}>
+        {t("report.open")}
+      </Button>
+    </>
+  );
+  return (
+    <UploadFrame actions={actions}>
+      <Section
+        title={<span role="status">{t(alreadyLoaded ? "report.known" : outcome, { file })}</span>}
+      >
+        <Facts
+          items={[
+            { label: t("table"), value: <Link to={paths.table(table)}>{table}</Link> },
+            { label: t("rowsWritten"), value: f.number(rows) },
+            { label: t("rejected"), value: f.number(rejected) },
+            { label: t("created"), value: f.number(created) },
+            quarantined > 0n && { label: t("report.quarantined"), value: f.number(quarantined) },
+          ]}
+        />
+      </Section>
+      {!alreadyLoaded && <DriftWarnings of={quality} />}
+      {rejected > 0n && (
+        <Section title={t("report.why")} description={reasons?.join(" · ")} flush>
+          {can("reveal") && <RejectedByLoad load={load} />}
+        </Section>
+      )}
+    </UploadFrame>
+  );
+}

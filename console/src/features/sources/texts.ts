@@ -1,0 +1,23 @@
+// The texts of the sources screens, and the names of table kinds and column types.
+import { defineTexts } from "@/i18n";
+import { en } from "./en";
+import { zh } from "./zh";
+
+export const useT = defineTexts("sources", en, zh);
+export type T = ReturnType<typeof useT>;
+
+export const KINDS = ["events", "attributes", "keyed", "reference"] as const;
+export type Kind = (typeof KINDS)[number];
+
+const TYPES = ["text", "int", "decimal", "float", "bool", "date", "timestamp"] as const;
+
+export function kindName(t: T, kind: string): string {
+  const known = KINDS.find((one) => one === kind);
+  return known ? t(`kind.${known}`) : kind;
+}
+
+/** A decimal keeps its precision and scale. */
+export function typeName(t: T, type: string): string {
+  const known = TYPES.find((one) => type.startsWith(one));
+  return known ? `${t(`type.${known}`)} ${type.slice(known.length)}`.trim() : type;
+}
