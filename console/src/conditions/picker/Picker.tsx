@@ -1,0 +1,140 @@
+// The one picker: searches tags, their values, events, audiences and the other kinds of card.
+import { useDraggable } from "@dnd-kit/core";
+import { SegmentedControl } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
+import { memo, useMemo, useState } from "react";
+import { useRead } from "@/api";
+import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
+import { TYPING_PAUSE_MS, useActions } from "../context";
+import type { Dragged } from "../DragScope";
+import { OptionList, type RowProps } from "../inputs/OptionList";
+import { searchOptions } from "../inputs/SearchableList";
+import { useDescriptions, useVocabulary } from "../vocabulary";
+import {
+  type Entry,
+  eventEntries,
+  kindEntries,
+  referenceEntries,
+  tagEntries,
+  valueEntries,
+} from "./entries";
+
+const TABS = ["tags", "events", "audiences", "more"] as const;
+const VALUES_SHOWN = 8;
+
+interface Props {
+  /** The group to add to. Default: the outermost. */
+  group?: string;
+  onPicked?(): void;
+  /** As a palette, the picker takes the focus and its entries can be dragged. */
+  palette?: boolean;
+}
+
+export const Picker = memo(function Picker({ group, onPicked, palette }: Props) {
+  const [v, actions] = [useVocabulary(), useActions()];
+  const [tab, setTab] = useState<(typeof TABS)[number]>("tags");
+  const [search, setSearch] = useState("");
+  const typed = search.trim();
+  const [settled] = useDebouncedValue(typed, TYPING_PAUSE_MS);
+  const values = useRead(
+    InsightService.method.suggestValues,
+    settled ? { search: settled, limit: VALUES_SHOWN } : undefined,
+  );
+  const eventTables = [...v.tables.values()]
+    .filter((table) => table.event)
+    .map((table) => table.name);
+  // Describing a table scans it, so that waits until events can be seen.
+  const [wantsEvents, setWantsEvents] = useState(false);
+  const described = useDescriptions(eventTables, wantsEvents);
+
+  const entries = useMemo(
+    () => ({
+      tags: tagEntries(v),
+      events: eventEntries(v, described.data),
+      audiences: referenceEntries(v),
+      more: kindEntries(v, actions.ranking),
+    }),
+    [v, described.data, actions.ranking],
+  );
+
+  function found(): Entry[] {
+    const lower = typed.toLowerCase();
+    const under = (section: string, list: Entry[]) =>
+      searchOptions(list, typed).map((entry) => ({ ...entry, section }));
+    const suggested = (values.data?.values ?? []).filter(({ value }) =>
+      value.toLowerCase().includes(lower),
+    );
+    const isExact = (entry: Entry) =>
+      [entry.label, ...(entry.aliases ?? [])].some((name) => name.toLowerCase() === lower);
+    const tags = under(v.t("picker.tags"), entries.tags).sort(
+      (a, b) => Number(isExact(b)) - Number(isExact(a)),
+    );
+    const events = searchOptions(entries.events, typed);
+    const sections = [
+      { exact: tags.some(isExact), list: tags },
+      { exact: suggested[0]?.value.toLowerCase() === lower, list: valueEntries(v, suggested) },
+      { exact: events.some(isExact), list: events },
+      { exact: false, list: searchOptions(entries.audiences, typed) },
+      { exact: false, list: under(v.t("picker.more"), entries.more) },
+    ];
+    // Enter takes the first entry, so a section with an exact match comes first.
+    return sections.sort((a, b) => Number(b.exact) - Number(a.exact)).flatMap(({ list }) => list);
+  }
+
+  return (
+    <OptionList<Entry>
+      label={v.t("picker.results")}
+      placeholder={v.t("picker.search")}
+      autoFocus={palette}
+      search={search}
+      onSearch={(text) => {
+        setSearch(text);
+        setWantsEvents(true);
+      }}
+      options={typed ? found() : entries[tab]}
+      loading={v.loading || values.isFetching || settled !== typed}
+      error={v.error ?? values.error}
+      onPick={(entry) => {
+        setSearch("");
+        onPicked?.();
+        actions.add(entry.create(), group);
+      }}
+      renderRow={
+        palette
+          ? (entry, props) => <DraggableRow key={entry.key} entry={entry} {...props} />
+          : undefined
+      }
+      header={
+        !typed && (
+          <SegmentedControl
+            aria-label={v.t("picker.kinds")}
+            size="xs"
+            mx="xs"
+            mb={4}
+            flex="none"
+            withItemsBorders={false}
+            value={tab}
+            data={TABS.map((value) => ({ value, label: v.t(`picker.${value}`) }))}
+            onChange={(value) => {
+              setTab(value);
+              setWantsEvents(wantsEvents || value === "events");
+            }}
+          />
+        )
+      }
+    />
+  );
+});
+
+function DraggableRow({ entry, ...row }: RowProps & { entry: Entry }) {
+  const data: Dragged = { create: entry.create, label: entry.label };
+  const { setNodeRef, listeners } = useDraggable({ id: `palette ${entry.key}`, data });
+  // With a keyboard, Enter adds the entry and its card can then be moved. A finger scrolls the list.
+  return (
+    <div
+      {...row}
+      ref={setNodeRef}
+      onPointerDown={(event) => event.pointerType !== "touch" && listeners?.onPointerDown?.(event)}
+    />
+  );
+}

@@ -1,0 +1,254 @@
+// What the picker offers, and the card that each entry creates.
+import {
+  Cake,
+  Calendar,
+  ClipboardList,
+  Clock,
+  Dices,
+  Hash,
+  Layers,
+  ListOrdered,
+  type LucideIcon,
+  Sigma,
+  Table2,
+  Tag as TagIcon,
+  ToggleLeft,
+  TrendingUp,
+  Trophy,
+  Type,
+  Users,
+  Zap,
+} from "lucide-react";
+import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import type { SuggestedValue } from "@/api/gen/tagma/insight/v1/insight_service_pb";
+import { FunnelMode } from "@/api/gen/tagma/segment/v1/expression_pb";
+import type { Searchable } from "../inputs/SearchableList";
+import { emptyGroup } from "../model/fromTree";
+import { nodeId } from "../model/ids";
+import { type FieldKind, fieldKind, isTime, valueType } from "../model/operators";
+import { emptyRows } from "../model/rows";
+import type { Card, Test } from "../model/types";
+import { defaultTest } from "../model/valueTest";
+import { lastDays } from "../model/window";
+import { type Descriptions, eventName, tagKind, tagName, type Vocabulary } from "../vocabulary";
+
+export interface Entry extends Searchable {
+  create(): Card;
+}
+
+export const KIND_ICONS: Record<FieldKind, LucideIcon> = {
+  category: TagIcon,
+  set: Layers,
+  text: Type,
+  number: Hash,
+  bool: ToggleLeft,
+  date: Calendar,
+  timestamp: Clock,
+};
+
+const BIRTHDAY = /birth|生日|出生/i;
+
+const tagCard = (tag: string, test: Test): Card => ({ id: nodeId(), kind: "tag", tag, test });
+
+/** Tags by top-level folder. */
+export function tagEntries({
+  t,
+  f,
+  language,
+  tags,
+}: Vocabulary): (Entry & { tag: string; kind: FieldKind })[] {
+  const order = new Intl.Collator(language).compare;
+  return [...tags.values()]
+    .sort((a, b) => Number(!a.category) - Number(!b.category) || order(a.category, b.category))
+    .map((tag) => {
+      const kind = fieldKind(tag.kind);
+      const type = valueType(kind);
+      const isBirthday = isTime(type) && BIRTHDAY.test(tag.name + f.name(tag));
+      return {
+        key: `tag ${tag.name}`,
+        label: f.name(tag),
+        aliases: [tag.name, ...Object.values(tag.display)],
+        section: tag.category.split("/")[0] || t("picker.uncategorized"),
+        icon: KIND_ICONS[kind],
+        note: tag.newest ? undefined : t("picker.unpublished"),
+        title: [`${f.name(tag)} (${tag.name})`, tag.description].filter(Boolean).join("\n"),
+        tag: tag.name,
+        kind,
+        create: () =>
+          tagCard(
+            tag.name,
+            isBirthday ? { op: "anniversaryThisMonth", type, values: [] } : defaultTest(kind),
+          ),
+      };
+    });
+}
+
+export function valueEntries(v: Vocabulary, values: SuggestedValue[]): Entry[] {
+  return values.map(({ tag, value, people }) => {
+    const isSet = tagKind(v, tag) === "set";
+    return {
+      key: `value ${tag} ${value}`,
+      label: `${tagName(v, tag)} = ${value}`,
+      section: v.t("picker.values"),
+      icon: isSet ? Layers : TagIcon,
+      note: v.f.compact(people),
+      create: () => tagCard(tag, { op: isSet ? "hasAny" : "in", type: "text", values: [value] }),
+    };
+  });
+}
+
+export interface EventOption extends Searchable {
+  table: string;
+  /** Absent: any row. */
+  event?: string;
+}
+
+/** Each table's events, commonest first. Until a table is described, those that have display names. */
+export function eventOptions(
+  v: Vocabulary,
+  tables: Table[],
+  described: Descriptions | undefined,
+): EventOption[] {
+  const eventsFirst = tables.toSorted((a, b) => Number(!a.event) - Number(!b.event));
+  return eventsFirst.flatMap((definition) => {
+    const table = definition.name;
+    const section = v.f.name(definition);
+    const aliases = [section, table, ...Object.values(definition.display)];
+    const description = described?.get(table);
+    const events =
+      description?.events ??
+      definition.eventDisplay.map(({ event, display }) => ({
+        name: event,
+        display,
+        summary: undefined,
+      }));
+    const anyRow = description?.summary && v.f.compact(description.summary.people);
+    return [
+      {
+        key: `table ${table}`,
+        label: v.t("anyRow"),
+        section,
+        aliases,
+        icon: Table2,
+        note: anyRow,
+        table,
+      },
+      ...events.map(({ name: event, display, summary }) => ({
+        key: `event ${table} ${event}`,
+        label: eventName(v, table, event),
+        section,
+        aliases: [event, ...Object.values(display), ...aliases],
+        icon: Zap,
+        note: summary && v.f.compact(summary.people),
+        table,
+        event,
+      })),
+    ];
+  });
+}
+
+export function eventEntries(v: Vocabulary, described: Descriptions | undefined): Entry[] {
+  return eventOptions(v, [...v.tables.values()], described).map((option) => {
+    const table = v.tables.get(option.table);
+    const window =
+      table?.time && table.kind !== "attributes" ? lastDays(30) : { kind: "all" as const };
+    const create = (): Card => ({
+      id: nodeId(),
+      kind: "event",
+      did: true,
+      rows: emptyRows(option.table, option.event),
+      window,
+    });
+    return { ...option, create };
+  });
+}
+
+export function referenceEntries({
+  t,
+  f,
+  segments,
+  lists,
+}: Vocabulary): (Entry & { kind: "segment" | "list"; name: string })[] {
+  const entry = (kind: "segment" | "list", name: string) => ({
+    key: `${kind} ${name}`,
+    kind,
+    name,
+    section: t(kind === "list" ? "picker.lists" : "picker.audiences"),
+    icon: kind === "list" ? ClipboardList : Users,
+    create: (): Card => ({ id: nodeId(), kind, name }),
+  });
+  return [
+    ...[...segments.values()].map((segment) => ({
+      ...entry("segment", segment.name),
+      label: f.name(segment),
+      aliases: [segment.name, ...Object.values(segment.display)],
+      title: [f.name(segment), segment.description].filter(Boolean).join("\n"),
+    })),
+    ...[...lists.keys()].map((name) => ({ ...entry("list", name), label: name })),
+  ];
+}
+
+function birthdayCard(v: Vocabulary): Card {
+  const tag = [...v.tags.values()].find(
+    (each) => isTime(valueType(fieldKind(each.kind))) && BIRTHDAY.test(each.name + v.f.name(each)),
+  );
+  return tagCard(tag?.name ?? "", { op: "anniversaryWithin", type: "date", values: ["7"] });
+}
+
+/** The kinds of card that do not start from a tag, event or audience. */
+export function kindEntries(v: Vocabulary, ranking: boolean): Entry[] {
+  const step = () => ({ id: nodeId(), rows: emptyRows() });
+  const entry = (
+    kind: "sequence" | "growth" | "birthday" | "top" | "sample" | "formula",
+    icon: LucideIcon,
+    create: () => Card,
+  ) => ({
+    key: kind,
+    label: v.t(`kind.${kind}`),
+    hint: v.t(`kind.${kind}.hint`),
+    aliases: [kind],
+    icon,
+    create,
+  });
+  const rankings = [
+    entry("top", Trophy, () => ({
+      id: nodeId(),
+      kind: "top",
+      tag: "",
+      portion: { amount: "1000", unit: "people" },
+      within: emptyGroup(),
+    })),
+    entry("sample", Dices, () => ({
+      id: nodeId(),
+      kind: "sample",
+      // Different samples are independent unless the user gives them one seed.
+      seed: String(Math.floor(Math.random() * 10_000)),
+      portion: { amount: "10", unit: "percent" },
+      within: emptyGroup(),
+    })),
+  ];
+  return [
+    entry("birthday", Cake, () => birthdayCard(v)),
+    entry("sequence", ListOrdered, () => ({
+      id: nodeId(),
+      kind: "sequence",
+      steps: [step(), step()],
+      window: lastDays(90),
+      within: { amount: "7", unit: "day" },
+      modes: [FunnelMode.ONCE],
+    })),
+    entry("growth", TrendingUp, () => ({
+      id: nodeId(),
+      kind: "growth",
+      rows: emptyRows(),
+      measure: { aggregate: "count", column: "" },
+      period: { amount: "30", unit: "day" },
+      against: "previous",
+      change: "upAtLeast",
+      percent: "20",
+      fromZero: false,
+    })),
+    ...(ranking ? rankings : []),
+    entry("formula", Sigma, () => ({ id: nodeId(), kind: "formula", text: "" })),
+  ];
+}
