@@ -13,12 +13,15 @@ interface Props {
   children?: ReactNode;
 }
 
+/** Every open dialog receives Escape, but only the one on top should close. */
+const isCovered = () => document.querySelector(".mantine-Modal-content") !== null;
+
 export function SidePanel({ opened, onClose, title, width = 560, footer, children }: Props) {
   useFocusRestore(opened);
   return (
     <Drawer
       opened={opened}
-      onClose={onClose}
+      onClose={() => isCovered() || onClose()}
       title={title}
       position="right"
       size={width}

@@ -19,7 +19,11 @@ export function useChoices(): Choice[] {
   const f = useFormat();
   const [segments = [], lists = []] = [useSegments().data?.segments, useLists().data?.lists];
   return [
-    ...segments.map((each) => ({ key: `segment:${each.name}`, title: f.name(each), tree: inSegment(each.name) })),
+    ...segments.map((each) => ({
+      key: `segment:${each.name}`,
+      title: f.name(each),
+      tree: inSegment(each.name),
+    })),
     ...lists.map(({ name }) => ({ key: `list:${name}`, title: name, tree: inList(name) })),
   ];
 }
@@ -28,7 +32,9 @@ function useOptionGroups(except: string | undefined) {
   const t = useT();
   const choices = useChoices().filter(({ key }) => key !== except);
   const items = (prefix: string) =>
-    choices.filter(({ key }) => key.startsWith(prefix)).map(({ key, title }) => ({ value: key, label: title }));
+    choices
+      .filter(({ key }) => key.startsWith(prefix))
+      .map(({ key, title }) => ({ value: key, label: title }));
   return [
     { group: t("group.segments"), items: items("segment:") },
     { group: t("group.lists"), items: items("list:") },
@@ -43,7 +49,8 @@ export function useBaseline(urlKey: string, initial: "everybody" | "rest", audie
   const saved = useChoices().find(({ key }) => key === asked);
   const builtIn = asked === "everybody" || asked === "rest" ? asked : initial;
   const people: Baseline = saved?.tree ?? builtIn;
-  const builtInTitle = builtIn === "rest" ? t("restOf", { audience: audience.title }) : common("everybody");
+  const builtInTitle =
+    builtIn === "rest" ? t("restOf", { audience: audience.title }) : common("everybody");
   return { key: saved?.key ?? builtIn, set, people, title: saved?.title ?? builtInTitle };
 }
 

@@ -41,7 +41,10 @@ export function Comparison({ audience, ownKey }: { audience: Audience; ownKey?: 
   const other = useBaseline("with", "rest", audience);
   const filter = useTraitFilter();
   const traits = useTraits(audience.tree, other.people);
-  const sizes = useCompare([audience, { tree: baselineTree(other.people, audience.tree), title: other.title }]);
+  const sizes = useCompare([
+    audience,
+    { tree: baselineTree(other.people, audience.tree), title: other.title },
+  ]);
   return (
     <Stack gap="sm">
       <Group gap="xs">
@@ -104,7 +107,11 @@ function Sizes({ compared: { sides, response } }: { compared: Compared }) {
       ))}
       {both > 0n && only(0, t("compare.onlyA"), a)}
       <Size label={t("compare.both")}>
-        <PeopleCount count={both} people={{ tree: allOf(...trees) }} title={t("overlap.pair", { a, b })} />
+        <PeopleCount
+          count={both}
+          people={{ tree: allOf(...trees) }}
+          title={t("overlap.pair", { a, b })}
+        />
       </Size>
       {both > 0n && only(1, t("compare.onlyB"), b)}
     </Group>
@@ -130,7 +137,12 @@ interface BarsProps {
 function PairedBars({ traits, a, b, onTag }: BarsProps) {
   const [t, panel, f] = [useT(), usePanelT(), useFormat()];
   function points({ value }: Trait) {
-    if (!isComparable(value)) return <Text span c="dimmed">{t("compare.few")}</Text>;
+    if (!isComparable(value))
+      return (
+        <Text span c="dimmed">
+          {t("compare.few")}
+        </Text>
+      );
     const size = (Math.abs(difference(value)) * 100).toFixed(1);
     const sign = size === "0.0" ? "" : difference(value) > 0 ? "+" : "−";
     return t("compare.points", { points: sign + size });
@@ -152,7 +164,11 @@ function PairedBars({ traits, a, b, onTag }: BarsProps) {
       rowKey={(trait) => trait.key}
       rowHeight={48}
       columns={[
-        { key: "tag", header: panel("tgi.tag"), cell: (trait) => <TraitTag trait={trait} onTag={onTag} /> },
+        {
+          key: "tag",
+          header: panel("tgi.tag"),
+          cell: (trait) => <TraitTag trait={trait} onTag={onTag} />,
+        },
         { key: "value", header: panel("tgi.value"), cell: (trait) => <TraitValue trait={trait} /> },
         { key: "bars", header: t("compare.share"), width: "40%", cell: bars },
         { key: "difference", header: t("compare.difference"), align: "right", cell: points },

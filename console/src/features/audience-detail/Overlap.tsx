@@ -31,9 +31,18 @@ export function Overlap({ audience, ownKey }: { audience: Audience; ownKey?: str
   const query = useCompare([audience, ...others]);
   return (
     <Stack gap="md">
-      <AudiencesSelect value={others.map(({ key }) => key)} onChange={setKeys} max={AUDIENCES_MAX - 1} except={ownKey} />
+      <AudiencesSelect
+        value={others.map(({ key }) => key)}
+        onChange={setKeys}
+        max={AUDIENCES_MAX - 1}
+        except={ownKey}
+      />
       {others.length === 0 ? (
-        <Empty icon={Blend} title={t("overlap.empty.title")} description={t("overlap.empty.description")} />
+        <Empty
+          icon={Blend}
+          title={t("overlap.empty.title")}
+          description={t("overlap.empty.description")}
+        />
       ) : (
         <Loaded query={query} height={400}>
           {(compared) => (
@@ -55,7 +64,8 @@ function UpSet({ compared: { sides, response } }: { compared: Compared }) {
   const union = rows.reduce((sum, { count }) => sum + count, 0n);
   const largest = Number(rows[0]?.count ?? 1n);
   const trees = sides.map(({ tree }) => tree);
-  const namesOf = (positions: number[]) => f.list(positions.map((position) => sides[position]?.title ?? ""));
+  const namesOf = (positions: number[]) =>
+    f.list(positions.map((position) => sides[position]?.title ?? ""));
   const people = ({ audiences, count }: Combination, content?: ReactNode) => (
     <PeopleCount
       count={count}
@@ -112,8 +122,20 @@ function UpSet({ compared: { sides, response } }: { compared: Compared }) {
               </div>
             ),
           },
-          { key: "people", header: t("overlap.people"), align: "right", width: 96, cell: (row) => people(row) },
-          { key: "share", header: t("overlap.share"), align: "right", width: 80, cell: ({ count }) => f.share(count, union) },
+          {
+            key: "people",
+            header: t("overlap.people"),
+            align: "right",
+            width: 96,
+            cell: (row) => people(row),
+          },
+          {
+            key: "share",
+            header: t("overlap.share"),
+            align: "right",
+            width: 80,
+            cell: ({ count }) => f.share(count, union),
+          },
         ]}
       />
     </Section>
@@ -140,7 +162,8 @@ function Dot({ audiences, position }: { audiences: number[]; position: number })
 function Matrix({ compared: { sides, response } }: { compared: Compared }) {
   const t = useT();
   const f = useFormat();
-  const note = sides.length > COMBINED_MAX ? ` ${t("overlap.tooMany", { count: COMBINED_MAX })}` : "";
+  const note =
+    sides.length > COMBINED_MAX ? ` ${t("overlap.tooMany", { count: COMBINED_MAX })}` : "";
   return (
     <Section flush title={t("overlap.matrix")} description={t("overlap.matrixNote") + note}>
       <HeatTable label={t("overlap.matrix")}>

@@ -59,7 +59,9 @@ export function PersonCheck({ tree }: { tree: Expression }) {
             ))}
         </Group>
       </form>
-      {explained !== undefined && <WhyDialog tree={tree} oneid={explained} onClose={() => setExplained(undefined)} />}
+      {explained !== undefined && (
+        <WhyDialog tree={tree} oneid={explained} onClose={() => setExplained(undefined)} />
+      )}
     </>
   );
 }

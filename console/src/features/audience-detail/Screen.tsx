@@ -78,7 +78,11 @@ function SubjectPage({ subject }: { subject: Subject }) {
           <Stack gap="md">
             <Summary subject={subject} counted={counted} />
             <Warnings of={counted} />
-            {audience.count || tab === "members" ? <Tab tab={tab} subject={subject} audience={audience} /> : <Nobody />}
+            {audience.count || tab === "members" ? (
+              <Tab tab={tab} subject={subject} audience={audience} />
+            ) : (
+              <Nobody />
+            )}
           </Stack>
         )}
       </Loaded>
@@ -86,7 +90,15 @@ function SubjectPage({ subject }: { subject: Subject }) {
   );
 }
 
-function Tab({ tab, subject, audience }: { tab: (typeof TABS)[number]; subject: Subject; audience: Audience }) {
+function Tab({
+  tab,
+  subject,
+  audience,
+}: {
+  tab: (typeof TABS)[number];
+  subject: Subject;
+  audience: Audience;
+}) {
   const t = useT();
   const { can } = useSession();
   const baseline = useBaseline("against", "everybody", audience);
@@ -97,7 +109,9 @@ function Tab({ tab, subject, audience }: { tab: (typeof TABS)[number]; subject: 
           audience={audience}
           baseline={baseline.people}
           baselineTitle={baseline.title}
-          baselineInput={<BaselineSelect label={t("baseline")} choice={baseline} except={subject.key} />}
+          baselineInput={
+            <BaselineSelect label={t("baseline")} choice={baseline} except={subject.key} />
+          }
         />
       );
     case "compare":
@@ -148,7 +162,11 @@ function Actions({ subject, audience }: { subject: Subject; audience?: Audience 
         <SaveAudienceDialog
           opened
           onClose={() => setSaving(false)}
-          people={subject.kind === "segment" && subject.definition && !subject.timezone ? subject.definition : subject.people}
+          people={
+            subject.kind === "segment" && subject.definition && !subject.timezone
+              ? subject.definition
+              : subject.people
+          }
           suggestedName={isDraft ? subject.name : undefined}
         />
       )}

@@ -1,8 +1,8 @@
 // The size of the audience, its conditions in words, and who maintains and uses it.
 import { Group, Text } from "@mantine/core";
 import type { ReactNode } from "react";
-import type { CountResponse } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { useSegments, useTags } from "@/api/catalog";
+import type { CountResponse } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { Link } from "@/app/navigation";
 import { definitionPath } from "@/app/paths";
 import { ExpressionWords } from "@/conditions";
@@ -24,7 +24,10 @@ export function Summary({ subject, counted }: { subject: Subject; counted: Count
     [t("frozenAt"), list?.frozen && f.time(list.frozen.asOfUnixUs)],
     [t("entries"), list && !list.frozen && f.number(list.identifiers + list.oneids)],
     [t("changed"), changed !== undefined && `${f.time(changed)} ${document?.author ?? ""}`],
-    [t("readers"), document?.readers.length ? <Readers key="readers" readers={document.readers} /> : undefined],
+    [
+      t("readers"),
+      document?.readers.length ? <Readers key="readers" readers={document.readers} /> : undefined,
+    ],
   ];
   return (
     <div className={classes.summary}>
@@ -32,7 +35,11 @@ export function Summary({ subject, counted }: { subject: Subject; counted: Count
       <div className={classes.definition}>
         {definition && (
           <div>
-            {"tree" in definition ? <ExpressionWords tree={definition.tree} /> : <ExpressionWords text={definition.expr} />}
+            {"tree" in definition ? (
+              <ExpressionWords tree={definition.tree} />
+            ) : (
+              <ExpressionWords text={definition.expr} />
+            )}
           </div>
         )}
         <Group gap="4px 16px" c="dimmed">

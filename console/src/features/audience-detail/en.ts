@@ -49,9 +49,11 @@ export const en = {
   "overlap.with": "Audiences to overlap with",
   "overlap.add": "Add up to {{count}} audiences",
   "overlap.empty.title": "Choose audiences to overlap with",
-  "overlap.empty.description": "See how many people they share, for example before sending several campaigns.",
+  "overlap.empty.description":
+    "See how many people they share, for example before sending several campaigns.",
   "overlap.combinations": "Combinations",
-  "overlap.combinationsNote": "Each person is in exactly one row: in the marked audiences and in no other.",
+  "overlap.combinationsNote":
+    "Each person is in exactly one row: in the marked audiences and in no other.",
   "overlap.tooMany": "Combinations are shown for up to {{count}} audiences.",
   "overlap.matrix": "Pairs",
   "overlap.matrixNote": "People in both audiences, and their share of the row's audience.",

@@ -69,7 +69,13 @@ export function useSubject(): { name?: string; subject?: Subject; query: UseQuer
       };
     }
     if (!draft || segmentName || listName) return undefined;
-    return { kind: "draft", name: draftTitle, title: draftTitle || t("unsaved"), people: draft, definition: draft };
+    return {
+      kind: "draft",
+      name: draftTitle,
+      title: draftTitle || t("unsaved"),
+      people: draft,
+      definition: draft,
+    };
   }
   return { name: segmentName ?? listName, subject: subject(), query: listName ? lists : segments };
 }

@@ -11,7 +11,10 @@ export function useCompare(given: Titled[]) {
     ["compare", sides],
     async ({ at, signal }) => {
       const audiences = sides.map(({ tree }) => ({ expression: expressionOf({ tree }) }));
-      return { sides, response: await call(InsightService.method.compare, { audiences, at }, { signal }) };
+      return {
+        sides,
+        response: await call(InsightService.method.compare, { audiences, at }, { signal }),
+      };
     },
     { enabled: sides.length > 1 },
   );

@@ -12,6 +12,7 @@ import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { notify } from "@/ui/notify";
+import { useFocusRestore } from "@/ui/useFocusRestore";
 import { ColumnPicker, useColumnChoice } from "./ColumnPicker";
 import { headersOf } from "./columns";
 import type { Audience } from "./queries";
@@ -49,18 +50,34 @@ function ExportDialog({ audience, onClose }: { audience: Audience; onClose(): vo
   const fitsExcel = audience.count <= EXCEL_ROWS_MAX;
   const [format, setFormat] = useState(fitsExcel ? "xlsx" : "csv");
 
+  const [cancellation] = useState(() => new AbortController());
+  useFocusRestore(true);
+
+  function cancel() {
+    cancellation.abort();
+    onClose();
+  }
   const exporting = useMutation({
     async mutationFn() {
       const at = await readAt();
       const { tags, identifiers } = choice.columns;
-      await download(ExportService.method.exportMembers, {
-        members: { expression: expressionOf({ tree: audience.tree }), at, with: tags, identifiers },
-        file: {
-          format: format === "xlsx" ? FileFormat.XLSX : FileFormat.CSV,
-          name: `${audience.title} ${f.date(at.asOfUnixUs)}`,
-          headers: headersOf(choice.tags, f.name),
+      await download(
+        ExportService.method.exportMembers,
+        {
+          members: {
+            expression: expressionOf({ tree: audience.tree }),
+            at,
+            with: tags,
+            identifiers,
+          },
+          file: {
+            format: format === "xlsx" ? FileFormat.XLSX : FileFormat.CSV,
+            name: `${audience.title} ${f.date(at.asOfUnixUs)}`,
+            headers: headersOf(choice.tags, f.name),
+          },
         },
-      });
+        { signal: cancellation.signal },
+      );
     },
     onSuccess() {
       notify(t("export.started"));
@@ -69,7 +86,7 @@ function ExportDialog({ audience, onClose }: { audience: Audience; onClose(): vo
   });
 
   return (
-    <Modal opened onClose={onClose} size={520} title={t("export.title", { title: audience.title })}>
+    <Modal opened onClose={cancel} size={520} title={t("export.title", { title: audience.title })}>
       <Stack gap="sm">
         <Input.Wrapper label={t("export.format")} labelElement="div">
           {fitsExcel ? (
@@ -99,10 +116,14 @@ function ExportDialog({ audience, onClose }: { audience: Audience; onClose(): vo
           <Text c="dimmed" mr="auto" role="status">
             {exporting.isPending && t("export.preparing")}
           </Text>
-          <Button variant="default" onClick={onClose}>
+          <Button variant="default" onClick={cancel}>
             {common("cancel")}
           </Button>
-          <Button data-autofocus loading={exporting.isPending || !choice.ready} onClick={() => exporting.mutate()}>
+          <Button
+            data-autofocus
+            loading={exporting.isPending || !choice.ready}
+            onClick={() => exporting.mutate()}
+          >
             {t("export.confirm", { count: audience.count })}
           </Button>
         </Group>

@@ -50,13 +50,21 @@ function usePage({ tree }: Audience, choice: ColumnChoice, afterOneid: bigint, s
         asText: true,
       };
       const messages = await collect(stream(SegmentService.method.members, request, { signal }));
-      const rows = messages.flatMap((message) => message.rows).map(({ cells }) => ({
-        oneid: BigInt(cells[0]?.text ?? 0),
-        tags: cells.slice(1, 1 + columns.tags.length),
-        identifiers: cells.slice(1 + columns.tags.length),
-      }));
+      const rows = messages
+        .flatMap((message) => message.rows)
+        .map(({ cells }) => ({
+          oneid: BigInt(cells[0]?.text ?? 0),
+          tags: cells.slice(1, 1 + columns.tags.length),
+          identifiers: cells.slice(1 + columns.tags.length),
+        }));
       const { count = 0n, remaining = 0n } = messages[0] ?? {};
-      return { rows, count, before: Number(count - remaining), tags, identifiers: columns.identifiers };
+      return {
+        rows,
+        count,
+        before: Number(count - remaining),
+        tags,
+        identifiers: columns.identifiers,
+      };
     },
     { enabled: choice.ready },
   );
@@ -101,7 +109,11 @@ function MemberPages({ audience, pageSize, children }: Props) {
         <Text c="dimmed" size="xs" ml="auto" role="status">
           {page &&
             page.rows.length > 0 &&
-            t("members.range", { from: f.number(page.before + 1), to: f.number(end), count: page.count })}
+            t("members.range", {
+              from: f.number(page.before + 1),
+              to: f.number(end),
+              count: page.count,
+            })}
         </Text>
         <ActionIcon
           variant="default"
@@ -111,7 +123,12 @@ function MemberPages({ audience, pageSize, children }: Props) {
         >
           <ChevronLeft size={16} />
         </ActionIcon>
-        <ActionIcon variant="default" aria-label={t("members.next")} disabled={!hasMore || atLimit} onClick={nextPage}>
+        <ActionIcon
+          variant="default"
+          aria-label={t("members.next")}
+          disabled={!hasMore || atLimit}
+          onClick={nextPage}
+        >
           <ChevronRight size={16} />
         </ActionIcon>
       </Group>
@@ -132,7 +149,8 @@ function MemberTable({ page, onExplain }: { page: Page; onExplain(oneid: bigint)
   const mayLookUp = useSession().can("lookup");
 
   function show(kind: string, cell: TextCell | undefined) {
-    const text = kind === "set" ? f.list(cell?.items ?? []) || f.value(kind, null) : f.value(kind, cell?.text);
+    const text =
+      kind === "set" ? f.list(cell?.items ?? []) || f.value(kind, null) : f.value(kind, cell?.text);
     return (
       <span className={classes.value} title={text}>
         {text}
@@ -164,7 +182,8 @@ function MemberTable({ page, onExplain }: { page: Page; onExplain(oneid: bigint)
         {
           key: "oneid",
           header: "OneID",
-          cell: ({ oneid }) => (mayLookUp ? <Link to={paths.person(oneid)}>{String(oneid)}</Link> : String(oneid)),
+          cell: ({ oneid }) =>
+            mayLookUp ? <Link to={paths.person(oneid)}>{String(oneid)}</Link> : String(oneid),
         },
         ...page.identifiers.map((name, index) => ({
           key: `identifier ${name}`,

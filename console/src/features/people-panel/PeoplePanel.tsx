@@ -69,13 +69,26 @@ function Contents({ audience }: { audience: Audience }) {
   );
 }
 
-function Actions({ people, title, audience }: { people: People; title: string; audience?: Audience }) {
+function Actions({
+  people,
+  title,
+  audience,
+}: {
+  people: People;
+  title: string;
+  audience?: Audience;
+}) {
   const t = useT();
   const { can } = useSession();
   const [saving, setSaving] = useState(false);
   return (
     <Group gap="xs" w="100%">
-      <Button variant="subtle" component={Link} to={withFragment(paths.draftAudience(people), { title })} mr="auto">
+      <Button
+        variant="subtle"
+        component={Link}
+        to={withFragment(paths.draftAudience(people), { title })}
+        mr="auto"
+      >
         {t("analyze")}
       </Button>
       <Button variant="default" component={Link} to={paths.audienceBuilder(people)}>
@@ -84,7 +97,12 @@ function Actions({ people, title, audience }: { people: People; title: string; a
       <ExportButton audience={audience} variant="default" />
       {can("define_segments") && <Button onClick={() => setSaving(true)}>{t("save")}</Button>}
       {saving && (
-        <SaveAudienceDialog opened onClose={() => setSaving(false)} people={people} suggestedName={title} />
+        <SaveAudienceDialog
+          opened
+          onClose={() => setSaving(false)}
+          people={people}
+          suggestedName={title}
+        />
       )}
     </Group>
   );

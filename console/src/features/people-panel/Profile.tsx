@@ -3,7 +3,6 @@ import { Checkbox, Group, SegmentedControl, Stack, Text } from "@mantine/core";
 import type { ReactNode } from "react";
 import { useCommon } from "@/i18n";
 import { Loaded } from "@/ui/Loaded";
-import { Nobody } from "./AudienceSize";
 import { type Audience, type Baseline, useTraits } from "./queries";
 import { TgiTable } from "./TgiTable";
 import { TraitFilters, TraitList, useSetting, useTraitFilter } from "./TraitList";
@@ -30,7 +29,8 @@ export function Profile({ audience, baseline, baselineTitle, baselineInput, comp
   const sharesOnly = audience.count < PEOPLE_MIN;
 
   function rank(traits: Trait[]): Trait[] {
-    const kept = own === "hide" ? traits.filter(({ tag }) => !audience.tags.includes(tag.name)) : traits;
+    const kept =
+      own === "hide" ? traits.filter(({ tag }) => !audience.tags.includes(tag.name)) : traits;
     return sharesOnly ? byPeople(kept) : byIndex(kept, direction === "below" ? "below" : "above");
   }
 
@@ -62,7 +62,7 @@ export function Profile({ audience, baseline, baselineTitle, baselineInput, comp
       <Text size="xs" c="dimmed">
         {sharesOnly ? t("tgi.tooFew", { count: PEOPLE_MIN }) : t("tgi.note")}
       </Text>
-      <Loaded query={query} height={400} empty={<Nobody />}>
+      <Loaded query={query} height={400}>
         {(result) => (
           <TraitList result={result} filter={filter} rank={rank}>
             {(traits) => (

@@ -28,13 +28,25 @@ export function TgiTable({ traits, target, baseline, columns, onTag }: Props) {
   const available = {
     tag: { header: t("tgi.tag"), cell: (trait) => <TraitTag trait={trait} onTag={onTag} /> },
     value: { header: t("tgi.value"), cell: (trait) => <TraitValue trait={trait} /> },
-    bar: { header: <Scale />, width: columns === "all" ? "32%" : 144, cell: (trait) => <IndexBar trait={trait} /> },
-    shareBar: { header: t("tgi.share"), width: "32%", cell: ({ value }) => <Bar share={targetShare(value)} /> },
+    bar: {
+      header: <Scale />,
+      width: columns === "all" ? "32%" : 144,
+      cell: (trait) => <IndexBar trait={trait} />,
+    },
+    shareBar: {
+      header: t("tgi.share"),
+      width: "32%",
+      cell: ({ value }) => <Bar share={targetShare(value)} />,
+    },
     index: {
       header: t("tgi.index"),
       align: "right",
       cell: ({ value }) => (
-        <Text span fw={isSignificant(value) ? 600 : undefined} c={isSignificant(value) ? undefined : "dimmed"}>
+        <Text
+          span
+          fw={isSignificant(value) ? 600 : undefined}
+          c={isSignificant(value) ? undefined : "dimmed"}
+        >
           {f.number(value.tgi === undefined ? undefined : Math.round(value.tgi))}
         </Text>
       ),
@@ -95,7 +107,11 @@ function IndexBar({ trait }: { trait: Trait }) {
   });
   return (
     <Tooltip label={tooltip} multiline maw={360}>
-      <div className={classes.axis} data-side={length < 0 ? "below" : "above"} data-testid="tgi-bar">
+      <div
+        className={classes.axis}
+        data-side={length < 0 ? "below" : "above"}
+        data-testid="tgi-bar"
+      >
         <span
           className={classes.bar}
           data-significant={isSignificant(value) || undefined}

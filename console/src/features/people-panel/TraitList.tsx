@@ -22,7 +22,11 @@ import { type Trait, valuesOfTag } from "./traits";
 const PAGE = 30;
 
 /** A setting in the URL. A `local` one is not, so that the panel leaves the page below unchanged. */
-export function useSetting(key: string, initial: string, local = false): [string, (value: string) => void] {
+export function useSetting(
+  key: string,
+  initial: string,
+  local = false,
+): [string, (value: string) => void] {
   const [inUrl, own] = [useFragment(key, initial), useState(initial)];
   return local ? own : inUrl;
 }
@@ -76,7 +80,14 @@ export function TraitList({ result: { response, traits }, filter, rank, children
         {t("tgi.noTags.action")}
       </Button>
     );
-    return <Empty icon={Tags} title={t("tgi.noTags.title")} description={t("tgi.noTags.description")} action={action} />;
+    return (
+      <Empty
+        icon={Tags}
+        title={t("tgi.noTags.title")}
+        description={t("tgi.noTags.description")}
+        action={action}
+      />
+    );
   }
   const chosen = response.tags.some(({ name }) => name === filter.tag);
   const ranked = chosen ? valuesOfTag(traits, filter.tag) : rank(traits);
@@ -116,7 +127,8 @@ export interface Titled {
 export function useTraitName(): (trait: Trait) => string {
   const t = useT();
   const f = useFormat();
-  return ({ tag, value }) => t("trait", { tag: f.name(tag), value: groupLabel(f, tag.kind, value.group) });
+  return ({ tag, value }) =>
+    t("trait", { tag: f.name(tag), value: groupLabel(f, tag.kind, value.group) });
 }
 
 /** The number of people of one side who have the trait. */
@@ -124,7 +136,13 @@ export function TraitCount({ trait, side, count }: { trait: Trait; side: Titled;
   const t = useT();
   const part = useTraitName()(trait);
   const tree = allOf(side.tree, groupExpression(trait.tag, trait.value.group));
-  return <PeopleCount count={count} people={{ tree }} title={t("within", { audience: side.title, part })} />;
+  return (
+    <PeopleCount
+      count={count}
+      people={{ tree }}
+      title={t("within", { audience: side.title, part })}
+    />
+  );
 }
 
 /** The tag's name, which shows all values of the tag when it is clicked. */

@@ -14,6 +14,7 @@ import { ExpressionWords } from "@/conditions";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { Loaded } from "@/ui/Loaded";
+import { useFocusRestore } from "@/ui/useFocusRestore";
 import { useT } from "./texts";
 import { type Verdict, verdictOf } from "./verdicts";
 import classes from "./Why.module.css";
@@ -22,10 +23,13 @@ import classes from "./Why.module.css";
 function useVerdict(tree: Expression, oneid: bigint) {
   return useLoad(["verdict", tree, oneid], async ({ at, signal }) => {
     const name = tree.kind.case === "segment" ? tree.kind.value : undefined;
-    const listed = name ? await call(CatalogService.method.listSegments, { logIndex: at.logIndex }, { signal }) : undefined;
+    const listed = name
+      ? await call(CatalogService.method.listSegments, { logIndex: at.logIndex }, { signal })
+      : undefined;
     const saved = listed?.segments.find((segment) => segment.name === name);
     // The results are matched to the conditions by position, which needs the normal form.
-    const normal = saved?.tree ?? (await treeOf({ expr: await textOf({ tree }, { signal }) }, { signal }));
+    const normal =
+      saved?.tree ?? (await treeOf({ expr: await textOf({ tree }, { signal }) }, { signal }));
     const { leaves } = await call(
       SegmentService.method.explain,
       {
@@ -39,16 +43,27 @@ function useVerdict(tree: Expression, oneid: bigint) {
   });
 }
 
-export function WhyDialog({ tree, oneid, onClose }: { tree: Expression; oneid: bigint; onClose(): void }) {
+export function WhyDialog({
+  tree,
+  oneid,
+  onClose,
+}: {
+  tree: Expression;
+  oneid: bigint;
+  onClose(): void;
+}) {
   const t = useT();
   const query = useVerdict(tree, oneid);
+  useFocusRestore(true);
   return (
     <Modal opened onClose={onClose} size={640} title={t("why.title", { oneid })}>
       <Loaded query={query}>
         {(verdict) => (
           <Stack gap="sm">
             <Group justify="space-between">
-              <Badge color={verdict.holds ? "green" : "gray"}>{t(verdict.holds ? "why.in" : "why.out")}</Badge>
+              <Badge color={verdict.holds ? "green" : "gray"}>
+                {t(verdict.holds ? "why.in" : "why.out")}
+              </Badge>
               <Link to={paths.person(oneid)}>{t("why.profile")}</Link>
             </Group>
             <ul className={classes.list}>
@@ -69,7 +84,8 @@ interface ItemProps {
 function VerdictItem({ verdict, oneid }: ItemProps) {
   const t = useT();
   const Icon = verdict.holds ? Check : X;
-  const excluded = verdict.kind === "not" && verdict.parts[0]?.kind === "condition" ? verdict.parts[0] : undefined;
+  const excluded =
+    verdict.kind === "not" && verdict.parts[0]?.kind === "condition" ? verdict.parts[0] : undefined;
   const condition = verdict.kind === "condition" ? verdict : excluded;
   const [expanded, setExpanded] = useState(false);
   return (
@@ -83,7 +99,13 @@ function VerdictItem({ verdict, oneid }: ItemProps) {
           )}
           {condition && <ExpressionWords tree={condition.tree} />}
           {condition?.tree.kind.case === "segment" && (
-            <Button variant="subtle" size="compact-xs" ml={4} aria-expanded={expanded} onClick={() => setExpanded(!expanded)}>
+            <Button
+              variant="subtle"
+              size="compact-xs"
+              ml={4}
+              aria-expanded={expanded}
+              onClick={() => setExpanded(!expanded)}
+            >
               {t(expanded ? "why.collapse" : "why.expand")}
             </Button>
           )}
@@ -98,7 +120,6 @@ function VerdictItem({ verdict, oneid }: ItemProps) {
       {verdict.kind !== "condition" && !excluded && (
         <ul className={classes.nested}>
           {verdict.parts.map((part, index) => (
-            // biome-ignore lint/suspicious/noArrayIndexKey: a condition's position is its identity
             <VerdictItem key={index} verdict={part} oneid={oneid} />
           ))}
         </ul>
@@ -124,7 +145,8 @@ function Values({ truth }: { truth: LeafTruth }) {
   const common = useCommon();
   const f = useFormat();
   const tags = useTags().data?.tags;
-  const show = (kind: string, value: string) => (value === "null" ? common("noValue") : f.value(kind, value));
+  const show = (kind: string, value: string) =>
+    value === "null" ? common("noValue") : f.value(kind, value);
   const ofTags = truth.values.map(({ tag: name, value }) => {
     const tag = tags?.find((each) => each.name === name);
     return t("trait", { tag: f.name(tag ?? { name }), value: show(tag?.kind ?? "text", value) });

@@ -21,12 +21,18 @@ export function defaultColumns(types: IdentifierType[], tags: Tag[], own: string
 }
 
 /** A stored choice without what has been deleted or hidden since; undefined if it is malformed. */
-export function readColumns(stored: unknown, types: IdentifierType[], tags: Tag[]): Columns | undefined {
+export function readColumns(
+  stored: unknown,
+  types: IdentifierType[],
+  tags: Tag[],
+): Columns | undefined {
   if (typeof stored !== "object" || stored === null) return undefined;
   const existing = (key: keyof Columns, all: { name: string }[]) => {
     const names: unknown = Reflect.get(stored, key);
     const known = new Set(all.map(({ name }) => name));
-    return Array.isArray(names) ? [...new Set<string>(names)].filter((name) => known.has(name)) : [];
+    return Array.isArray(names)
+      ? [...new Set<string>(names)].filter((name) => known.has(name))
+      : [];
   };
   return { identifiers: existing("identifiers", types), tags: existing("tags", tags) };
 }
@@ -34,6 +40,8 @@ export function readColumns(stored: unknown, types: IdentifierType[], tags: Tag[
 /** Header texts by tag name. Tags that share a display name keep their own names. */
 export function headersOf(tags: Tag[], nameOf: (tag: Tag) => string): Record<string, string> {
   const names = tags.map(nameOf);
-  const unique = tags.filter((tag) => names.indexOf(nameOf(tag)) === names.lastIndexOf(nameOf(tag)));
+  const unique = tags.filter(
+    (tag) => names.indexOf(nameOf(tag)) === names.lastIndexOf(nameOf(tag)),
+  );
   return Object.fromEntries(unique.map((tag) => [tag.name, nameOf(tag)]));
 }

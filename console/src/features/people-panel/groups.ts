@@ -13,7 +13,8 @@ interface TagOfKind {
 export const isNumeric = (kind: string) => /^(int|float|decimal)/.test(kind);
 
 /** Whether the values of this kind have a natural order. */
-export const isOrdered = (kind: string) => isNumeric(kind) || kind === "date" || kind === "timestamp";
+export const isOrdered = (kind: string) =>
+  isNumeric(kind) || kind === "date" || kind === "timestamp";
 
 export function groupExpression(tag: TagOfKind, group: Group | undefined): Expression {
   if (group?.values.case !== "bin") return tagIs(tag, group?.values.value ?? "");

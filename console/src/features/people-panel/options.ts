@@ -3,8 +3,11 @@ import type { ComboboxItem, OptionsFilter } from "@mantine/core";
 import { matches } from "@/ui/pinyin";
 
 export const filterOptions: OptionsFilter = ({ options, search }) => {
-  const found = (item: ComboboxItem) => matches(search, item.label, item.value.replace(/^\w+:/, ""));
+  const found = (item: ComboboxItem) =>
+    matches(search, item.label, item.value.replace(/^\w+:/, ""));
   return options
-    .map((option) => ("group" in option ? { ...option, items: option.items.filter(found) } : option))
+    .map((option) =>
+      "group" in option ? { ...option, items: option.items.filter(found) } : option,
+    )
     .filter((option) => ("group" in option ? option.items.length > 0 : found(option)));
 };

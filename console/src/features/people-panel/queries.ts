@@ -51,7 +51,12 @@ export function useTraits(target: Expression, baseline: Baseline) {
       { target: { expression: expressionOf({ tree: target }) }, against: against(baseline), at },
       { signal },
     );
-    return { response, traits: traitsOf(response), target, baseline: baselineTree(baseline, target) };
+    return {
+      response,
+      traits: traitsOf(response),
+      target,
+      baseline: baselineTree(baseline, target),
+    };
   });
 }
 

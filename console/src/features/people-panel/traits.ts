@@ -78,6 +78,7 @@ export function valuesOfTag(traits: Trait[], name: string): Trait[] {
   const own = traits.filter(({ tag }) => tag.name === name);
   const kind = own[0]?.tag.kind ?? "";
   if (!isOrdered(kind)) return descending(own, targetShare, baselineShare);
-  const position = (value: ValueTgi) => (isNumeric(kind) ? Number : Date.parse)(groupStart(value.group));
+  const position = (value: ValueTgi) =>
+    (isNumeric(kind) ? Number : Date.parse)(groupStart(value.group));
   return descending(own, (value) => -position(value));
 }

@@ -1,0 +1,225 @@
+// The funnel page: its numbers, reordering steps, breakdowns and saved views.
+import { expect, onTestFinished, test } from "vitest";
+import { CatalogService } from "../src/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { DocumentService } from "../src/api/gen/tagma/catalog/v1/document_service_pb";
+import { paths, withFragment } from "../src/app/paths";
+import { useT as useConditionsT } from "../src/conditions/texts";
+import { useT as useAnalysisT } from "../src/features/event-analysis/texts";
+import { useT } from "../src/features/funnel/texts";
+import { useCommon } from "../src/i18n";
+import { api, cli, count, HOSTILE, languages, open, type Tab, unique } from "./harness";
+import { countsIn, expectExact, hostileTag } from "./harness/people";
+
+const TABLE = "miniapp_events";
+
+/** The people of each step, as the CLI counts them with the page's defaults. */
+async function expected(events: string[], ...flags: string[]): Promise<number[]> {
+  const steps = events.map((event) => `event = '${event}'`);
+  const options = ["--table", TABLE, "--window", "7d", "--mode", "once", ...flags];
+  const answer = await cli<{ steps: { count: number }[] }>("funnel", ...steps, ...options);
+  return answer.steps.map((step) => step.count);
+}
+
+const shown = ({ page }: Tab) => countsIn(page.locator("dd:first-of-type"));
+
+async function saveView(keys: Record<string, unknown>, revision = 0n) {
+  await api(CatalogService).apply({ edits: [{ json: JSON.stringify(keys), revision }] });
+}
+
+/** Saves a view until the test ends, and returns it with its URL. */
+async function view(events: string[], keys: Record<string, unknown> = {}) {
+  const name = unique("funnel");
+  const steps = events.map((event) => `event = '${event}'`).join(", ");
+  const document = {
+    view: name,
+    funnel: `funnel_step(INTERVAL '7 days', ${TABLE}, ${steps}, mode => 'once')`,
+    ...keys,
+  };
+  await saveView(document);
+  onTestFinished(async () => void (await api(DocumentService).deleteView({ name })));
+  return { name, document, path: withFragment(paths.funnel(), { view: name }) };
+}
+
+async function documentOf(name: string) {
+  const { documents } = await api(DocumentService).getDocuments({ kind: "view" });
+  return documents.find((each) => each.name === name);
+}
+
+test.each(languages)(
+  "a marketer builds a funnel, opens its bars and saves it (%s)",
+  async (language) => {
+    const [t, shared, conditions, common] = [
+      useT.in(language),
+      useAnalysisT.in(language),
+      useConditionsT.in(language),
+      useCommon.in(language),
+    ];
+    const tab = await open({ language, user: "marketer", path: paths.funnel() });
+    const { page } = tab;
+    await page.getByText(t("start")).waitFor();
+    expect(await tab.axe()).toEqual([]);
+    for (const event of ["view", "view"]) {
+      await page
+        .getByRole("button", { name: conditions("choose.event") })
+        .first()
+        .click();
+      await page.getByRole("dialog").getByRole("combobox").fill(event);
+      await page.getByRole("option").first().click();
+    }
+    await page.getByRole("button", { name: conditions("field.window") }).click();
+    await page.getByRole("menuitem", { name: conditions("window.all") }).click();
+
+    // One row fills one step, so a single view is not a repeated one.
+    const [viewers = 0, repeaters = 0] = await expected(["view", "view"]);
+    expect(repeaters).toBeLessThan(viewers);
+    await expect.poll(() => shown(tab)).toEqual([viewers, repeaters]);
+    expect(await countsIn(page.locator("[data-bar]"))).toEqual([
+      viewers,
+      viewers - repeaters,
+      repeaters,
+    ]);
+    await expectExact(tab, ...(await page.locator("[data-bar] button").all()));
+    expect(await tab.axe()).toEqual([]);
+    await page.getByLabel(t("mode.once")).uncheck();
+    await expect.poll(() => shown(tab)).toEqual([viewers, viewers]);
+    await page.getByLabel(t("mode.once")).check();
+
+    // An invalid window keeps what was typed, also through a reload.
+    const window = page.getByRole("textbox", { name: t("window") });
+    await window.fill("7.5");
+    await page.getByText(t("invalidTime"), { exact: true }).waitFor();
+    await page.reload();
+    expect(await window.inputValue()).toBe("7.5");
+    await window.fill("7");
+
+    const name = unique("repeat");
+    await page.getByRole("button", { name: shared("save") }).click();
+    await page.getByRole("dialog").getByLabel(common("name")).fill(name);
+    await page.keyboard.press("Enter");
+    await page.getByRole("heading", { name }).waitFor();
+    await tab.visit(paths.funnel());
+    await page.getByRole("button", { name: shared("views") }).click();
+    await page.getByRole("menuitem", { name }).click();
+    await expect.poll(() => shown(tab)).toEqual([viewers, repeaters]);
+    await page.getByRole("button", { name: common("more"), exact: true }).click();
+    await page.getByRole("menuitem", { name: common("delete") }).click();
+    await page
+      .getByRole("dialog")
+      .getByRole("button", { name: common("delete") })
+      .click();
+    await page.getByText(t("start")).waitFor();
+    expect(await documentOf(name)).toBeUndefined();
+  },
+);
+
+test("steps move with the mouse, the keyboard and the menu", async () => {
+  const t = useT.in("en");
+  const tab = await open({
+    language: "en",
+    user: "marketer",
+    path: (await view(["view", "consult", "book"])).path,
+  });
+  const { page } = tab;
+  const handle = (step: number) => page.getByRole("button", { name: t("drag.handle", { step }) });
+  const expectOrder = async (...events: string[]) => {
+    const counts = await expected(events);
+    await expect.poll(() => shown(tab)).toEqual(counts);
+  };
+  await expectOrder("view", "consult", "book");
+
+  await handle(1).hover();
+  await page.mouse.down();
+  const target = await handle(3).boundingBox();
+  await page.mouse.move((target?.x ?? 0) + 10, (target?.y ?? 0) + 14, { steps: 8 });
+  await page.getByText(t("drag.over", { step: 3 })).waitFor({ state: "attached" });
+  await page.mouse.up();
+  await expectOrder("consult", "book", "view");
+
+  await handle(2).press("Space");
+  await page.getByText(t("drag.over", { step: 2 })).waitFor({ state: "attached" });
+  await tab.settled();
+  await page.keyboard.press("ArrowUp");
+  await page.getByText(t("drag.over", { step: 1 })).waitFor({ state: "attached" });
+  await page.keyboard.press("Space");
+  await expectOrder("book", "consult", "view");
+
+  await page.getByRole("button", { name: t("step.menu", { step: 1 }) }).click();
+  await page.getByRole("menuitem", { name: t("step.down") }).click();
+  await expectOrder("consult", "book", "view");
+});
+
+test.each(languages)(
+  "a breakdown within an audience opens its people, and hostile values stay text (%s)",
+  async (language) => {
+    const t = useT.in(language);
+    const tag = await hostileTag();
+    const audience = "segment('reachable')";
+    const { path } = await view(["view", "consult"], {
+      audience,
+      breakdown: [tag, "member_level"],
+      display: { zh: HOSTILE, en: HOSTILE },
+    });
+    const tab = await open({ language, user: "marketer", path });
+    const { page } = tab;
+    await expect
+      .poll(() => shown(tab))
+      .toEqual(await expected(["view", "consult"], "--in", audience));
+    expect(await page.getByRole("heading", { level: 1 }).textContent()).toBe(HOSTILE);
+    const row = page
+      .getByRole("table", { name: t("by", { tag: HOSTILE }) })
+      .locator("tbody tr")
+      .filter({ hasText: HOSTILE });
+    expect(await countsIn(row)).toEqual(
+      await expected(["view", "consult"], "--in", `${audience} AND gender = 'female'`),
+    );
+    const without = page
+      .getByRole("table")
+      .last()
+      .getByRole("row", { name: useCommon.in(language)("noValue") });
+    expect((await countsIn(without))[0]).toBe(
+      await count(
+        `${audience} AND member_level IS NULL AND EXISTS (SELECT 1 FROM ${TABLE} WHERE event = 'view')`,
+      ),
+    );
+    await expectExact(
+      tab,
+      row.getByRole("button").last(),
+      without.getByRole("button").first(),
+      page.locator("[data-bar=lost] button"),
+    );
+    expect(await tab.axe()).toEqual([]);
+    expect(await page.locator('img[src="x"]').count()).toBe(0);
+  },
+);
+
+test("another user's change to a view is shown before it is replaced", async () => {
+  const [t, shared, common] = [useT.in("en"), useAnalysisT.in("en"), useCommon.in("en")];
+  const { name, document, path } = await view(["view", "book"], { owner: "growth" });
+  const { page } = await open({ language: "en", user: "marketer", path });
+  await page.getByRole("textbox", { name: t("window") }).fill("3");
+  await saveView({ ...document, audience: "gender = 'male'" }, (await documentOf(name))?.revision);
+
+  await page.getByRole("button", { name: shared("save") }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByRole("button", { name: common("save"), exact: true }).click();
+  await dialog.getByText("gender = 'male'").waitFor();
+  await dialog.getByRole("button", { name: shared("overwrite") }).click();
+  await dialog.waitFor({ state: "detached" });
+  const saved = JSON.parse((await documentOf(name))?.json ?? "");
+  expect([saved.owner, saved.audience]).toEqual(["growth", undefined]);
+  expect(saved.funnel).toContain("3 days");
+});
+
+test("the most common events start a funnel, and an audience of nobody is not an error", async () => {
+  const shared = useAnalysisT.in("zh");
+  const tab = await open({ user: "marketer", path: paths.funnel() });
+  const { page } = tab;
+  await page.getByRole("button", { name: "→" }).first().click();
+  await expect.poll(async () => (await shown(tab)).filter((people) => people > 0).length).toBe(3);
+  await tab.visit(
+    (await view(["view", "book"], { audience: "gender = 'female' AND gender = 'male'" })).path,
+  );
+  await page.getByText(shared("audience.empty")).waitFor();
+  await tab.visit(withFragment(paths.funnel(), { view: "no_such_view" }));
+  await page.getByText(shared("missing", { name: "no_such_view" })).waitFor();
+});

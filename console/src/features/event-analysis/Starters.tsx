@@ -1,0 +1,93 @@
+// The empty state of an analysis: the most common events, as a start.
+import { Button, Stack, Text, UnstyledButton } from "@mantine/core";
+import type { LucideIcon } from "lucide-react";
+import { useTables } from "@/api/catalog";
+import type { DescribeTableResponse } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { useSession } from "@/api/session";
+import { Link } from "@/app/navigation";
+import { paths } from "@/app/paths";
+import { emptyRows } from "@/conditions";
+import { useDescriptions } from "@/conditions/vocabulary";
+import { useFormat } from "@/i18n/format";
+import { Empty } from "@/ui/Empty";
+import { Loaded } from "@/ui/Loaded";
+import classes from "./Analysis.module.css";
+import { useRowsName } from "./RowsInput";
+import type { EventRows } from "./rows";
+import { useT } from "./texts";
+
+const STARTERS_MAX = 4;
+
+interface Props {
+  icon: LucideIcon;
+  title: string;
+  /** Chooses from a table's events, which are ordered by their number of people. */
+  choose(events: EventRows[]): EventRows[];
+  /** `lastUnixUs` is the time of the table's latest row. */
+  onStart(events: EventRows[], lastUnixUs?: bigint): void;
+}
+
+function eventsOf({ table, events }: DescribeTableResponse): EventRows[] {
+  const ranked = events.toSorted((a, b) =>
+    Number((b.summary?.people ?? 0n) - (a.summary?.people ?? 0n)),
+  );
+  return ranked.length
+    ? ranked.map(({ name }) => emptyRows(table?.name, name))
+    : [emptyRows(table?.name)];
+}
+
+export function Starters({ icon, title, choose, onStart }: Props) {
+  const [t, f, nameOf, { can }] = [useT(), useFormat(), useRowsName(), useSession()];
+  const tables = useTables();
+  const timed = (tables.data?.tables ?? [])
+    .filter(({ kind, time, event }) => time && (kind === "events" || (kind === "keyed" && event)))
+    .toSorted((a, b) => Number(b.rows - a.rows))
+    .slice(0, STARTERS_MAX);
+  const described = useDescriptions(
+    timed.map(({ name }) => name),
+    timed.length > 0,
+  );
+  if (timed.length === 0) {
+    const upload = can("load") && (
+      <Button variant="default" component={Link} to={paths.upload()}>
+        {t("noEvents.action")}
+      </Button>
+    );
+    return (
+      <Loaded query={tables}>
+        {() => (
+          <Empty
+            icon={icon}
+            title={t("noEvents.title")}
+            description={t("noEvents.description")}
+            action={upload}
+          />
+        )}
+      </Loaded>
+    );
+  }
+  const starters = (
+    <Loaded query={described} height={160}>
+      {(descriptions) => (
+        <Stack gap="xs" w={400} maw="100%">
+          {[...descriptions].map(([name, description]) => {
+            const events = choose(eventsOf(description));
+            return (
+              <UnstyledButton
+                key={name}
+                className={classes.starter}
+                onClick={() => onStart(events, description.summary?.lastUnixUs)}
+              >
+                <Text span size="xs" c="dimmed">
+                  {f.name(description.table ?? { name })}
+                </Text>{" "}
+                <span>{events.map(nameOf).join(" → ")}</span>
+              </UnstyledButton>
+            );
+          })}
+        </Stack>
+      )}
+    </Loaded>
+  );
+  return <Empty icon={icon} title={title} description={t("starters")} action={starters} />;
+}

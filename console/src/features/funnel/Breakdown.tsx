@@ -1,0 +1,118 @@
+// A funnel by the values of one tag: people and conversion at every step.
+import { Text } from "@mantine/core";
+import type { TagDistribution } from "@/api/gen/tagma/insight/v1/insight_service_pb";
+import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
+import { allOf, hasValue, not } from "@/api/people";
+import { Bar } from "@/charts/Bar";
+import { useRowsName } from "@/features/event-analysis/RowsInput";
+import { groupExpression, groupLabel, isOrdered } from "@/features/people-panel/groups";
+import { useCommon } from "@/i18n";
+import { useFormat } from "@/i18n/format";
+import { type Column, DataTable } from "@/ui/DataTable";
+import { PeopleCount } from "@/ui/PeopleCount";
+import { Section } from "@/ui/Section";
+import classes from "./Funnel.module.css";
+import { useT } from "./texts";
+import type { Counted, CountedStep } from "./useFunnel";
+
+interface Row {
+  label: string;
+  people: Expression;
+  /** One count per step. */
+  counts: bigint[];
+}
+
+export function useStepTitle(): (step: CountedStep) => string {
+  const [t, nameOf] = [useT(), useRowsName()];
+  return ({ number, rows }) => t("title.reached", { step: number, name: nameOf(rows) });
+}
+
+const conversion = ({ counts }: Row) => Number(counts.at(-1)) / Number(counts[0]);
+
+export function Breakdown({
+  counted: { steps },
+  distribution,
+}: {
+  counted: Counted;
+  distribution: TagDistribution;
+}) {
+  const [t, common, f, nameOf, titleOf] = [
+    useT(),
+    useCommon(),
+    useFormat(),
+    useRowsName(),
+    useStepTitle(),
+  ];
+  const { tag, groups, withValue } = distribution;
+  if (!tag) return null;
+  // The first count of a distribution is that of the whole audience.
+  const values = groups.map(({ group, counts }) => ({
+    label: groupLabel(f, tag.kind, group),
+    people: groupExpression(tag, group),
+    counts: counts.slice(1),
+  }));
+  if (!isOrdered(tag.kind)) values.sort((a, b) => Number(b.counts[0]) - Number(a.counts[0]));
+  const without = {
+    label: common("noValue"),
+    people: not(hasValue(tag.name)),
+    counts: steps.map(({ count }, index) => count - (withValue[index + 1] ?? 0n)),
+  };
+  const stepColumn = (step: CountedStep, index: number): Column<Row> => ({
+    key: String(step.number),
+    align: "right",
+    header: (
+      <span className={classes.label} title={nameOf(step.rows)}>
+        {step.number} {nameOf(step.rows)}
+      </span>
+    ),
+    sortBy: ({ counts }) => counts[index],
+    cell: ({ label, people, counts }) => (
+      <>
+        <PeopleCount
+          count={counts[index]}
+          people={{ tree: allOf(step.reached, people) }}
+          title={t("title.value", { step: titleOf(step), tag: f.name(tag), value: label })}
+        />
+        {index > 0 && (
+          <span className={classes.rate}>{f.share(counts[index], counts[index - 1])}</span>
+        )}
+      </>
+    ),
+  });
+  const title = t("by", { tag: f.name(tag) });
+  return (
+    <Section flush title={title} description={t(tag.severalValues ? "by.several" : "by.note")}>
+      <DataTable<Row>
+        label={title}
+        maxHeight={480}
+        rows={[...values, without].filter(({ counts }) => counts[0])}
+        rowKey={(_, index) => index}
+        columns={[
+          {
+            key: "value",
+            header: f.name(tag),
+            cell: ({ label }) => (
+              <span className={classes.label} title={label}>
+                {label}
+              </span>
+            ),
+          },
+          ...steps.map(stepColumn),
+          {
+            key: "conversion",
+            header: t("ofFirst"),
+            align: "right",
+            width: 160,
+            sortBy: conversion,
+            cell: (row) => (
+              <div className={classes.conversion}>
+                <Bar share={conversion(row)} />
+                <Text span>{f.percent(conversion(row))}</Text>
+              </div>
+            ),
+          },
+        ]}
+      />
+    </Section>
+  );
+}

@@ -1,0 +1,142 @@
+// The funnel's settings: steps, times, order, audience and breakdown.
+import { Checkbox, MultiSelect, Stack } from "@mantine/core";
+import type { ReactNode } from "react";
+import { useTags } from "@/api/catalog";
+import { FunnelMode } from "@/api/gen/tagma/segment/v1/expression_pb";
+import { emptyRows, TimeWindowInput } from "@/conditions";
+import { LengthInput } from "@/conditions/inputs/LengthInput";
+import { toggleMode } from "@/conditions/model/sequence";
+import { FormPart, type FormProps } from "@/features/event-analysis/AnalysisPage";
+import { AudiencePart } from "@/features/event-analysis/AudiencePart";
+import { RowsInput } from "@/features/event-analysis/RowsInput";
+import { filterOptions } from "@/features/people-panel/options";
+import { useFormat } from "@/i18n/format";
+import classes from "./Funnel.module.css";
+import { type FunnelForm, tableOf } from "./form";
+import { Steps } from "./Steps";
+import { useT } from "./texts";
+
+const SPAN_UNITS = ["second", "minute", "hour", "day"] as const;
+const BREAKDOWNS_MAX = 3;
+const MODES = [
+  [FunnelMode.ONCE, "mode.once"],
+  [FunnelMode.STRICT_INCREASE, "mode.increase"],
+  [FunnelMode.STRICT_ORDER, "mode.order"],
+  [FunnelMode.REENTRY, "mode.reentry"],
+] as const;
+
+export function Editor({ form, onChange }: FormProps<FunnelForm>) {
+  const t = useT();
+  const f = useFormat();
+  const tags = (useTags().data?.tags ?? []).filter((tag) => tag.newest && tag.kind !== "text");
+  const set = (changes: Partial<FunnelForm>) => onChange({ ...form, ...changes });
+  return (
+    <>
+      <FormPart title={t("steps")}>
+        <Steps form={form} onChange={onChange} />
+      </FormPart>
+      <FormPart title={t("time")} hint={t("time.hint")}>
+        <div className={classes.times}>
+          <span>{t("period")}</span>
+          <div>
+            <TimeWindowInput value={form.period} onChange={(period) => set({ period })} />
+          </div>
+          <span>{t("window")}</span>
+          <LengthInput
+            label={t("window")}
+            value={form.window}
+            units={SPAN_UNITS}
+            onChange={(window) => set({ window })}
+          />
+        </div>
+      </FormPart>
+      <AudiencePart value={form.audience} onChange={(audience) => set({ audience })} />
+      <FormPart title={t("breakdown")}>
+        <MultiSelect
+          aria-label={t("breakdown")}
+          placeholder={form.breakdown.length < BREAKDOWNS_MAX ? t("breakdown.choose") : undefined}
+          searchable
+          filter={filterOptions}
+          nothingFoundMessage={t("breakdown.noMatch")}
+          maxValues={BREAKDOWNS_MAX}
+          data={tags.map((tag) => ({ value: tag.name, label: f.name(tag) }))}
+          value={form.breakdown}
+          onChange={(breakdown) => set({ breakdown })}
+        />
+      </FormPart>
+      <FormPart title={t("order")}>
+        <Order form={form} onChange={onChange} />
+      </FormPart>
+    </>
+  );
+}
+
+function Order({ form, onChange }: FormProps<FunnelForm>) {
+  const t = useT();
+  const set = (changes: Partial<FunnelForm>) => onChange({ ...form, ...changes });
+  const { modes, gap } = form;
+  return (
+    <Stack gap="xs">
+      {MODES.filter(
+        ([mode]) => mode !== FunnelMode.REENTRY || modes.includes(FunnelMode.STRICT_ORDER),
+      ).map(([mode, key]) => (
+        <Checkbox
+          key={key}
+          ml={mode === FunnelMode.REENTRY ? 28 : undefined}
+          label={t(key)}
+          checked={modes.includes(mode)}
+          onChange={() => onChange(toggleMode(form, mode))}
+        />
+      ))}
+      <Option
+        label={t("gap")}
+        onToggle={() => set({ gap: gap ? undefined : { amount: "1", unit: "day" } })}
+      >
+        {gap && (
+          <LengthInput
+            label={t("gap")}
+            value={gap}
+            units={SPAN_UNITS}
+            onChange={(next) => set({ gap: next })}
+          />
+        )}
+      </Option>
+      {(["exclude", "only"] as const).map((key) => {
+        const rows = form[key];
+        return (
+          <Option
+            key={key}
+            label={t(key)}
+            onToggle={() => set({ [key]: rows ? undefined : emptyRows() })}
+          >
+            {rows && (
+              <RowsInput
+                value={rows}
+                table={tableOf(form)}
+                onChange={(next) => set({ [key]: next })}
+              />
+            )}
+          </Option>
+        );
+      })}
+    </Stack>
+  );
+}
+
+/** A rule that is on while it has an input. */
+function Option({
+  label,
+  onToggle,
+  children,
+}: {
+  label: string;
+  onToggle(): void;
+  children: ReactNode;
+}) {
+  return (
+    <div>
+      <Checkbox label={label} checked={Boolean(children)} onChange={onToggle} />
+      {children && <div className={classes.option}>{children}</div>}
+    </div>
+  );
+}

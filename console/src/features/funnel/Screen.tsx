@@ -1,0 +1,17 @@
+// The funnel page.
+import { AnalysisPage } from "@/features/event-analysis/AnalysisPage";
+import { Editor } from "./Editor";
+import { funnel } from "./form";
+import { Result } from "./Result";
+import { useT } from "./texts";
+
+export default function Screen() {
+  return (
+    <AnalysisPage
+      analysis={funnel}
+      title={useT()("title")}
+      editor={(props) => <Editor {...props} />}
+      result={(props) => <Result {...props} />}
+    />
+  );
+}

@@ -1,0 +1,185 @@
+// The funnel form, to and from `funnel_step(…)`. It is plain JSON, so that it fits in the URL.
+import {
+  CompareOperator,
+  type Expression,
+  FunnelMode,
+  type Scalar,
+} from "@/api/gen/tagma/segment/v1/expression_pb";
+import { allOf, textOf, treeOf } from "@/api/people";
+import { emptyGroup, spanOf } from "@/conditions/model/fromTree";
+import { isComplete } from "@/conditions/model/gaps";
+import { nodeId } from "@/conditions/model/ids";
+import { readGroup, readWindow } from "@/conditions/model/read";
+import { emptyRows, rowsComplete } from "@/conditions/model/rows";
+import { SPAN_SECONDS } from "@/conditions/model/toTree";
+import { compare, conjuncts, leaf, number, scalar, scalarAnd } from "@/conditions/model/tree";
+import type { Group, Span, TimeWindow } from "@/conditions/model/types";
+import { readWhole } from "@/conditions/model/values";
+import { lastDays, splitWindow, windowBounds, windowComplete } from "@/conditions/model/window";
+import { type Analysis, audienceOfText, audienceText } from "@/features/event-analysis/analysis";
+import {
+  conditionOf,
+  type EventRows,
+  filterOf,
+  isEventRows,
+  rowsWhere,
+} from "@/features/event-analysis/rows";
+
+export interface Step {
+  id: string;
+  rows: EventRows;
+}
+
+export interface FunnelForm {
+  steps: Step[];
+  /** The maximum time from the first step to the last. */
+  window: Span;
+  /** The period that all steps must be in. */
+  period: TimeWindow;
+  modes: FunnelMode[];
+  /** The maximum time between two steps. */
+  gap?: Span;
+  /** Rows that break the chain. */
+  exclude?: EventRows;
+  /** The only rows that are considered. */
+  only?: EventRows;
+  audience: Group;
+  breakdown: string[];
+}
+
+export const newStep = (rows: EventRows = emptyRows()): Step => ({ id: nodeId(), rows });
+
+export const copyOf = ({ rows }: Step): Step =>
+  newStep({ ...rows, filters: rows.filters.map((filter) => ({ ...filter, id: nodeId() })) });
+
+const initial: FunnelForm = {
+  steps: [newStep(), newStep()],
+  window: { amount: "7", unit: "day" },
+  period: lastDays(30),
+  // Otherwise a single purchase would count as a purchase and a repeat purchase.
+  modes: [FunnelMode.ONCE],
+  audience: emptyGroup(),
+  breakdown: [],
+};
+
+export const chosenSteps = (form: FunnelForm) => form.steps.filter(({ rows }) => rows.table);
+export const tableOf = (form: FunnelForm) => chosenSteps(form)[0]?.rows.table;
+
+/** All rows are from one table, so those of another table are cleared. */
+export function withStep(form: FunnelForm, id: string, rows: EventRows): FunnelForm {
+  const follow = (other: EventRows) => (other.table === rows.table ? other : emptyRows());
+  return {
+    ...form,
+    steps: form.steps.map((step) => ({ ...step, rows: step.id === id ? rows : follow(step.rows) })),
+    exclude: form.exclude && follow(form.exclude),
+    only: form.only && follow(form.only),
+  };
+}
+
+function seconds({ amount, unit }: Span): bigint | undefined {
+  const whole = readWhole(amount, 0, Number.MAX_SAFE_INTEGER / SPAN_SECONDS.day);
+  return whole === undefined ? undefined : BigInt(whole * SPAN_SECONDS[unit]);
+}
+
+/** The `funnel_step(…)` of the chosen steps; undefined without a step, or with an invalid time. */
+export function funnelCall(form: FunnelForm): Scalar | undefined {
+  const [table, windowS, gapS] = [
+    tableOf(form),
+    seconds(form.window),
+    form.gap && seconds(form.gap),
+  ];
+  if (!table || windowS === undefined || (form.gap && gapS === undefined)) return undefined;
+  if (!windowComplete(form.period)) return undefined;
+  const exclude = form.exclude?.table ? conditionOf(form.exclude) : undefined;
+  const only = form.only?.table ? filterOf(form.only) : undefined;
+  const where = scalarAnd([...conjuncts(only), ...windowBounds(form.period)]);
+  const value = {
+    table,
+    windowS,
+    gapS,
+    modes: form.modes,
+    hasExclude: !!exclude,
+    hasWhere: !!where,
+  };
+  const options = [exclude, where].filter((operand) => operand !== undefined);
+  return scalar(
+    { case: "funnelStep", value },
+    ...chosenSteps(form).map(({ rows }) => conditionOf(rows)),
+    ...options,
+  );
+}
+
+/** The inverse of `funnelCall`. */
+export function formOfCall(tree: Expression): FunnelForm {
+  const call = tree.kind.case === "leaf" ? tree.kind.value : undefined;
+  if (call?.kind.case !== "funnelStep") return initial;
+  const { table, windowS, gapS, modes, hasExclude, hasWhere } = call.kind.value;
+  const operands = [...call.operands];
+  const { rest, window: period } = splitWindow(conjuncts(hasWhere ? operands.pop() : undefined));
+  const exclude = hasExclude ? rowsWhere(table, operands.pop()) : undefined;
+  return {
+    ...initial,
+    steps: operands.map((step) => newStep(rowsWhere(table, step))),
+    window: spanOf(windowS),
+    period,
+    modes,
+    gap: gapS === undefined ? undefined : spanOf(gapS),
+    exclude,
+    only: rest.length ? rowsWhere(table, scalarAnd(rest)) : undefined,
+  };
+}
+
+/** The people of the audience who completed at least, or exactly, this many steps. */
+export function peopleAt(
+  call: Scalar,
+  audience: Expression | undefined,
+  steps: number,
+  exactly = false,
+): Expression {
+  const operator = exactly ? CompareOperator.EQ : CompareOperator.GT_EQ;
+  const reached = leaf(compare(operator, call, number(String(steps))));
+  return audience ? allOf(audience, reached) : reached;
+}
+
+function isForm(value: unknown): boolean {
+  const { steps, window, period, modes, gap, exclude, only, audience, breakdown } = Object(
+    value,
+  ) as FunnelForm;
+  const isSpan = (span?: Span) =>
+    typeof span?.amount === "string" && Object.hasOwn(SPAN_SECONDS, span.unit);
+  return (
+    [steps, modes, breakdown].every(Array.isArray) &&
+    steps.every((step) => typeof step?.id === "string" && isEventRows(step.rows)) &&
+    modes.every(Number.isInteger) &&
+    breakdown.every((tag) => typeof tag === "string") &&
+    isSpan(window) &&
+    (gap === undefined || isSpan(gap)) &&
+    [exclude, only].every((rows) => rows === undefined || isEventRows(rows)) &&
+    Boolean(readWindow(period) && readGroup(audience))
+  );
+}
+
+export const funnel: Analysis<FunnelForm> = {
+  kind: "funnel",
+  initial,
+  isForm,
+  isComplete: (form) =>
+    funnelCall(form) !== undefined &&
+    [...form.steps.map(({ rows }) => rows), form.exclude, form.only].every(
+      (rows) => !rows || rowsComplete(rows),
+    ) &&
+    isComplete(form.audience),
+  fromView: async (keys) => ({
+    ...formOfCall(await treeOf({ expr: keys.funnel ?? "" })),
+    audience: await audienceOfText(keys.audience),
+    breakdown: keys.breakdown ?? [],
+  }),
+  async toView(form) {
+    const call = funnelCall(form);
+    return {
+      funnel: call && (await textOf({ tree: leaf(call) })),
+      audience: await audienceText(form.audience),
+      breakdown: form.breakdown.length ? form.breakdown : undefined,
+    };
+  },
+};
