@@ -27,7 +27,8 @@ export function setReauthenticator(signIn: (() => Promise<void>) | undefined): v
   reauthenticate = signIn;
 }
 
-async function signedIn<T>(send: () => Promise<T>): Promise<T> {
+/** Runs `send`, and runs it again after a new sign-in if the session has expired. */
+export async function signedIn<T>(send: () => Promise<T>): Promise<T> {
   try {
     return await send();
   } catch (error) {
@@ -80,15 +81,18 @@ export async function collect<T>(messages: AsyncIterable<T>): Promise<T[]> {
 }
 
 /** `fetch` for the server's plain HTTP endpoints. It throws what `call` throws. */
-export function request(url: string, init?: RequestInit): Promise<Response> {
-  return signedIn(async () => {
-    const response = await fetch(url, init).catch((error: unknown) => {
-      throw ConnectError.from(error);
-    });
-    if (response.ok) return response;
-    const fallback = new ConnectError(`HTTP ${response.status}`, Code.Unknown);
-    throw errorFromJson(await response.json().catch(() => null), response.headers, fallback);
+export async function plainRequest(url: string, init?: RequestInit): Promise<Response> {
+  const response = await fetch(url, init).catch((error: unknown) => {
+    throw ConnectError.from(error);
   });
+  if (response.ok) return response;
+  const fallback = new ConnectError(`HTTP ${response.status}`, Code.Unknown);
+  throw errorFromJson(await response.json().catch(() => null), response.headers, fallback);
+}
+
+/** As `plainRequest`, and repeated after a new sign-in. */
+export function request(url: string, init?: RequestInit): Promise<Response> {
+  return signedIn(() => plainRequest(url, init));
 }
 
 /** A random ID. `crypto.randomUUID` does not exist on plain HTTP. */

@@ -1,0 +1,90 @@
+// Roles and permissions, and a grant as the role with its adjustments.
+import type { Permission } from "@/api/session";
+
+/** A row scope leaves only these permissions in effect. */
+const WITH_SCOPE = [
+  "browse",
+  "count",
+  "lookup",
+  "list_members",
+  "export",
+  "reveal",
+  "sql",
+  "define_segments",
+] as const;
+const ENGINEER = [...WITH_SCOPE, "define_tags", "define", "load", "edit_identity"] as const;
+const READER = ["browse", "count", "lookup", "list_members", "export"] as const;
+
+export const PERMISSIONS = [...ENGINEER, "operate", "backup", "manage_access", "audit"] as const;
+export const LEVELS = ["public", "internal", "sensitive", "restricted"] as const;
+export const ROLES = ["marketer", "staff", "engineer", "service", "auditor", "admin"] as const;
+
+export type Role = (typeof ROLES)[number];
+
+interface Defaults {
+  permissions: readonly Permission[];
+  clearance: (typeof LEVELS)[number];
+}
+
+/** What the server gives each role. A test compares this with `docs/security.md`. */
+export const DEFAULTS: Record<Role, Defaults> = {
+  admin: { permissions: PERMISSIONS, clearance: "restricted" },
+  engineer: { permissions: ENGINEER, clearance: "sensitive" },
+  marketer: { permissions: [...READER, "define_segments", "define_tags"], clearance: "internal" },
+  staff: { permissions: ["browse", "lookup"], clearance: "internal" },
+  service: { permissions: [...READER, "load"], clearance: "internal" },
+  auditor: { permissions: ["browse", "audit"], clearance: "internal" },
+};
+
+export interface Rights {
+  role: string;
+  permit: string[];
+  deny: string[];
+  /** Empty: the role's. */
+  clearance: string;
+}
+
+export function ofRole(role: string): Rights {
+  return { role, permit: [], deny: [], clearance: "" };
+}
+
+export function defaultsOf(role: string): Defaults | undefined {
+  const known = ROLES.find((name) => name === role);
+  return known && DEFAULTS[known];
+}
+
+export function isAdjusted({ permit, deny, clearance }: Rights): boolean {
+  return permit.length > 0 || deny.length > 0 || clearance !== "";
+}
+
+export function worksWithScope(permission: Permission): boolean {
+  return WITH_SCOPE.some((name) => name === permission);
+}
+
+/** Whether another permission includes this one, so that it cannot be withheld. */
+export function isImplied(rights: Rights, permission: Permission): boolean {
+  return permission === "define_tags" && allows(rights, "define");
+}
+
+export function allows(rights: Rights, permission: Permission): boolean {
+  const byRole = defaultsOf(rights.role)?.permissions.includes(permission);
+  const granted = byRole || rights.permit.includes(permission);
+  return (granted && !rights.deny.includes(permission)) || isImplied(rights, permission);
+}
+
+/** Records only what differs from the role. */
+export function withPermission(rights: Rights, permission: Permission, on: boolean): Rights {
+  const byRole = defaultsOf(rights.role)?.permissions.includes(permission) ?? false;
+  const listed = (names: string[], wanted: boolean) => [
+    ...names.filter((name) => name !== permission),
+    ...(wanted ? [permission] : []),
+  ];
+  return {
+    ...rights,
+    permit: listed(rights.permit, on && !byRole),
+    deny: listed(rights.deny, !on && byRole),
+  };
+}
+
+export const isValidName = (name: string) => /^[\w.@-]{1,64}$/.test(name);
+export const isValidPassword = (password: string) => [...password].length >= 12;
