@@ -39,7 +39,8 @@ COPY --from=binary /out/tagma /usr/local/bin/tagma
 COPY --from=binary --chown=65532:65532 /out/data /var/lib/tagma
 USER 65532:65532
 WORKDIR /var/lib/tagma
-# gRPC for clients, HTTP for metrics and probes, and gRPC between nodes.
-EXPOSE 7700 7701 7710
+# gRPC for clients, HTTP for metrics and probes, gRPC between nodes, and the web console.
+EXPOSE 7700 7701 7710 7780
 ENTRYPOINT ["/usr/local/bin/tagma"]
-CMD ["up", "--data=/var/lib/tagma", "--listen=0.0.0.0:7700", "--metrics=0.0.0.0:7701", "--auth"]
+CMD ["up", "--data=/var/lib/tagma", "--listen=0.0.0.0:7700", "--metrics=0.0.0.0:7701", \
+     "--http=0.0.0.0:7780", "--auth"]

@@ -4,6 +4,8 @@
 #   docker compose -f deploy/docker/compose.yaml logs     # the first start prints admin's password
 #   docker compose -f deploy/docker/compose.yaml exec tagma tagma login admin
 #
+# The web console is at http://127.0.0.1:7780.
+#
 # Set TAGMA_IMAGE to a published image to avoid compiling. The ports are published on loopback only;
 # set TAGMA_TLS_CERT and TAGMA_TLS_KEY to mounted files before you publish them more widely.
 name: tagma
@@ -23,6 +25,7 @@ services:
     ports:
       - 127.0.0.1:7700:7700
       - 127.0.0.1:7701:7701
+      - 127.0.0.1:7780:7780
     volumes:
       - data:/var/lib/tagma
     tmpfs:

@@ -36,6 +36,7 @@ EVERYTHING = (
     "store.url=s3://data/tagma,s3.region=eu-west-1,s3.pathStyle=true,s3.existingSecret=aws,"
     "backup.enabled=true,backup.url=s3://backups/new,restore.url=s3://backups/old,"
     "restore.at=12345678,ingress.enabled=true,ingress.host=tagma.example.com,"
+    "console.ingress.enabled=true,console.ingress.host=console.example.com,"
     "monitoring.serviceMonitor.enabled=true,monitoring.prometheusRule.enabled=true,"
     "monitoring.dashboard.enabled=true,image.pullSecrets={registry},"
     "networkPolicy.clientsFrom[0].podSelector.matchLabels.app=crm,"
@@ -59,6 +60,10 @@ REJECTIONS = {
     RESTORE: "set store.url or store.existingClaim",
     f"{RESTORE},store.url=s3://a,backup.enabled=true,backup.url=s3://backups/old": "its own backup",
     "ingress.enabled=true": "requires ingress.host",
+    "console.ingress.enabled=true": "requires console.enabled and console.ingress.host",
+    f"{EVERYTHING},console.ingress.host=tagma.example.com": "must differ from ingress.host",
+    "console.port=7700": "must differ from service.port",
+    "coordinator.config.http=off": "which the chart sets",
     "coordinator.shutdownDelaySeconds=45": "terminationGracePeriodSeconds must be",
     "worker.config.store=/tmp": "which the chart sets",
     f"fullnameOverride={'a' * 41}": "at most 40",
@@ -172,6 +177,33 @@ def optional_parts_render() -> None:
     expect_equal(workloads, ["StatefulSet/tagma-coordinator"], "workloads in single mode")
 
 
+def the_console_is_exposed_and_can_be_turned_off() -> None:
+    def http_flags(manifests: Manifests) -> list[str]:
+        flags = arguments(manifests, "StatefulSet/tagma-coordinator")
+        return [flag for flag in flags if flag.startswith(("--http", "--insecure"))]
+
+    def client_ports(manifests: Manifests) -> list[list[int]]:
+        rule = manifests["NetworkPolicy/tagma"]["spec"]["ingress"][1]
+        owners = [manifests["Service/tagma"]["spec"], rule]
+        return [[port["port"] for port in owner["ports"]] for owner in owners]
+
+    manifests = render(OWN_SECRETS, EVERYTHING)
+    expected = ["--http=0.0.0.0:7780", "--http-url=https://console.example.com"]
+    expect_equal(http_flags(manifests), expected, "the console's flags")
+    expect_equal(client_ports(manifests), [[7700, 7780]] * 2, "ports for clients")
+    for name, port, protocol in [("tagma", "grpc", "GRPCS"), ("tagma-console", "console", "HTTPS")]:
+        ingress = manifests[f"Ingress/{name}"]
+        backend = next(find(ingress, "service"))["service"]
+        expect_equal(backend, {"name": "tagma", "port": {"name": port}}, f"the backend of {name}")
+        used = ingress["metadata"]["annotations"]["nginx.ingress.kubernetes.io/backend-protocol"]
+        expect_equal(used, protocol, f"the protocol of {name}")
+    hosts = "--http-hosts=tagma,tagma.ns,tagma.ns.svc,tagma.ns.svc.cluster.local"
+    expect_equal(http_flags(render(OPEN))[1:], ["--insecure", hosts], "flags without auth")
+    without = render(OWN_SECRETS, "console.enabled=false")
+    expect_equal(http_flags(without), ["--http=off"], "flags without the console")
+    expect_equal(client_ports(without), [[7700]] * 2, "ports without the console")
+
+
 def bad_values_are_rejected() -> None:
     for values, message in REJECTIONS.items():
         expect_rejection(attempt(*template(OWN_SECRETS, values)), message)
@@ -234,6 +266,7 @@ if __name__ == "__main__":
         pods_are_restricted_and_mount_what_exists,
         only_settings_restart_pods,
         optional_parts_render,
+        the_console_is_exposed_and_can_be_turned_off,
         bad_values_are_rejected,
         alerts_are_tested_and_documented,
         dashboard_queries_parse,

@@ -136,9 +136,25 @@ ingress:
   tlsSecret: ""
   annotations: {}
 
+# The web console and the HTTP API, with the same TLS and authentication as the client port.
+console:
+  enabled: true
+  # Its port on the Service.
+  port: 7780
+  # Further host names that requests may use when auth.enabled is false.
+  extraHosts: []
+  # Needs another host than `ingress`, which carries gRPC.
+  ingress:
+    enabled: false
+    className: ""
+    host: ""
+    # A Secret with the certificate that the Ingress presents. Default: the controller's certificate.
+    tlsSecret: ""
+    annotations: {}
+
 networkPolicy:
   enabled: true
-  # NetworkPolicy peers that may reach the client port and the metrics port. Default: all.
+  # NetworkPolicy peers that may reach the client and console ports, and the metrics port. Default: all.
   clientsFrom: []
   metricsFrom: []
 

@@ -26,6 +26,18 @@
 - --admin-password-file=/etc/tagma/admin/password
 - --admin-token-file=/etc/tagma/admin/token
 {{- end }}
+{{- $console := .Values.console }}
+- --http={{ ternary "0.0.0.0:7780" "off" $console.enabled }}
+{{- if $console.ingress.enabled }}
+- --http-url=https://{{ $console.ingress.host }}
+{{- end }}
+{{- if and $console.enabled (not .Values.auth.enabled) }}
+{{- $service := include "tagma.fullname" . }}
+{{- $qualified := printf "%s.%s" $service .Release.Namespace }}
+{{- $hosts := list $service $qualified (printf "%s.svc" $qualified) (include "tagma.host" .) }}
+- --insecure
+- --http-hosts={{ concat $hosts $console.extraHosts | join "," }}
+{{- end }}
 {{- end }}
 
 {{- define "tagma.workerArgs" -}}

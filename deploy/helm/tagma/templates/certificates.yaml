@@ -55,7 +55,7 @@ data: {{- toYaml $data | nindent 2 }}
 {{- $service := include "tagma.fullname" . }}
 {{- $qualified := printf "%s.%s" $service .Release.Namespace }}
 {{- /* localhost is for `kubectl port-forward`. */}}
-{{- $hosts := list (include "tagma.host" .) (printf "%s.svc" $qualified) $qualified $service "localhost" .Values.ingress.host }}
+{{- $hosts := list (include "tagma.host" .) (printf "%s.svc" $qualified) $qualified $service "localhost" .Values.ingress.host .Values.console.ingress.host }}
 {{- $hosts = concat $hosts .Values.tls.extraHosts | compact | uniq }}
 {{- include "tagma.certificate" (dict "root" . "name" (include "tagma.tlsSecret" .) "hosts" $hosts "addresses" (list "127.0.0.1")) }}
 {{- end }}

@@ -1,13 +1,21 @@
-{{- $ingress := .Values.ingress }}
-{{- if $ingress.enabled }}
-{{- $protocol := dict "nginx.ingress.kubernetes.io/backend-protocol" (ternary "GRPCS" "GRPC" .Values.tls.enabled) "nginx.ingress.kubernetes.io/proxy-body-size" "0" }}
+{{- define "tagma.ingress" }}
+{{- $ingress := .settings }}
+{{- $protocol := printf "%s%s" .protocol (ternary "S" "" .root.Values.tls.enabled) }}
+{{- $annotations := dict "nginx.ingress.kubernetes.io/backend-protocol" $protocol "nginx.ingress.kubernetes.io/proxy-body-size" "0" }}
+{{- if eq .port "console" }}
+{{- /* A query or an export can be silent for as long as SQL may run. */}}
+{{- $_ := set $annotations "nginx.ingress.kubernetes.io/proxy-read-timeout" "3600" }}
+{{- /* The cookies of an OIDC sign-in exceed the default buffer for response headers. */}}
+{{- $_ := set $annotations "nginx.ingress.kubernetes.io/proxy-buffer-size" "16k" }}
+{{- end }}
+---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
-  name: {{ include "tagma.fullname" . }}
-  namespace: {{ .Release.Namespace }}
-  labels: {{- include "tagma.labels" . | nindent 4 }}
-  annotations: {{- mergeOverwrite $protocol $ingress.annotations | toYaml | nindent 4 }}
+  name: {{ .name }}
+  namespace: {{ .root.Release.Namespace }}
+  labels: {{- include "tagma.labels" .root | nindent 4 }}
+  annotations: {{- mergeOverwrite $annotations $ingress.annotations | toYaml | nindent 4 }}
 spec:
   {{- with $ingress.className }}
   ingressClassName: {{ . }}
@@ -25,6 +33,14 @@ spec:
             pathType: Prefix
             backend:
               service:
-                name: {{ include "tagma.fullname" . }}
-                port: {name: grpc}
+                name: {{ include "tagma.fullname" .root }}
+                port: {name: {{ .port }}}
+{{- end }}
+
+{{- $fullname := include "tagma.fullname" . }}
+{{- if .Values.ingress.enabled }}
+{{- include "tagma.ingress" (dict "root" . "name" $fullname "settings" .Values.ingress "port" "grpc" "protocol" "GRPC") }}
+{{- end }}
+{{- if .Values.console.ingress.enabled }}
+{{- include "tagma.ingress" (dict "root" . "name" (printf "%s-console" $fullname) "settings" .Values.console.ingress "port" "console" "protocol" "HTTP") }}
 {{- end }}

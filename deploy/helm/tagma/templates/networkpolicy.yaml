@@ -18,7 +18,11 @@ spec:
     - ports: [{port: 7710, protocol: TCP}]
       from:
         - podSelector: {{- include "tagma.serverSelector" . | nindent 12 }}
-    - ports: [{port: 7700, protocol: TCP}]
+    - ports:
+        - {port: 7700, protocol: TCP}
+        {{- if .Values.console.enabled }}
+        - {port: 7780, protocol: TCP}
+        {{- end }}
       {{- with .Values.networkPolicy.clientsFrom }}
       from:
         - podSelector:

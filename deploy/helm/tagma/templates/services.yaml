@@ -16,6 +16,12 @@ spec:
       port: {{ .Values.service.port }}
       targetPort: grpc
       appProtocol: {{ ternary "https" "kubernetes.io/h2c" .Values.tls.enabled }}
+    {{- if .Values.console.enabled }}
+    - name: console
+      port: {{ .Values.console.port }}
+      targetPort: console
+      appProtocol: {{ ternary "https" "http" .Values.tls.enabled }}
+    {{- end }}
 {{- range $component := splitList " " (include "tagma.servers" .) }}
 ---
 apiVersion: v1

@@ -97,6 +97,9 @@ spec:
             - {name: metrics, containerPort: 7701}
             {{- if $isCoordinator }}
             - {name: grpc, containerPort: 7700}
+            {{- if $.Values.console.enabled }}
+            - {name: console, containerPort: 7780}
+            {{- end }}
             {{- end }}
             {{- if $isCluster }}
             - {name: internal, containerPort: 7710}

@@ -42,12 +42,26 @@
 {{- if and $values.ingress.enabled (not $values.ingress.host) }}
 {{- fail "ingress.enabled requires ingress.host" }}
 {{- end }}
+{{- if $values.console.ingress.enabled }}
+{{- if not (and $values.console.enabled $values.console.ingress.host) }}
+{{- fail "console.ingress.enabled requires console.enabled and console.ingress.host" }}
+{{- end }}
+{{- if and $values.ingress.enabled (eq $values.ingress.host $values.console.ingress.host) }}
+{{- fail "console.ingress.host must differ from ingress.host, which carries gRPC" }}
+{{- end }}
+{{- if hasKey $values.coordinator.config "http-url" }}
+{{- fail "coordinator.config must not contain \"http-url\", which the chart sets from console.ingress.host" }}
+{{- end }}
+{{- end }}
+{{- if and $values.console.enabled (eq (int $values.console.port) (int $values.service.port)) }}
+{{- fail "console.port must differ from service.port" }}
+{{- end }}
 {{- if lt (int $values.coordinator.terminationGracePeriodSeconds) (add $values.coordinator.shutdownDelaySeconds 30) }}
 {{- fail "coordinator.terminationGracePeriodSeconds must be at least coordinator.shutdownDelaySeconds plus 30, for the hand-over" }}
 {{- end }}
 
 {{- /* The chart passes these as flags, which would silently override the file. */}}
-{{- $managed := "^(id|name|cluster|listen|advertise|peers|join|auto-join|coordinators|zone|data|store|key|metrics|config|shards|timezone|log-format|shutdown-delay|auth|admin-(password|token)-file|tls-(cert|key)|internal-.*|s3-(region|endpoint|path-style|allow-http))$" }}
+{{- $managed := "^(id|name|cluster|listen|advertise|peers|join|auto-join|coordinators|zone|data|store|key|metrics|http|http-hosts|insecure|config|shards|timezone|log-format|shutdown-delay|auth|admin-(password|token)-file|tls-(cert|key)|internal-.*|s3-(region|endpoint|path-style|allow-http))$" }}
 {{- range $component := list "coordinator" "worker" }}
 {{- range keys (get $values $component).config }}
 {{- if regexMatch $managed . }}
