@@ -14,7 +14,7 @@ async fn the_console_is_served_to_its_own_origin_only() -> Result<()> {
     let flags = ["--shards=1", "--http=127.0.0.1:0", "--http-hosts=crm.test"];
     let mut server = Server::start_with(&flags)?;
     let browser = &mut Browser::of(server.process())?;
-    let session = json!({"authentication": false, "oidc": false, "signedIn": false});
+    let session = json!({"authentication": false, "oidc": false, "signedIn": false, "actor": ""});
     assert_eq!(browser.get("/auth/session").await?.json()?, session);
     hosts_and_origins(browser).await?;
     files(browser).await

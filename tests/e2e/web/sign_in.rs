@@ -29,7 +29,7 @@ async fn a_cookie_carries_a_session_through_the_same_guard_as_grpc() -> Result<(
     let cookie = reply.header("set-cookie");
     ensure!(cookie.starts_with("__Host-tagma_"), "{cookie}");
     ensure!(cookie.contains("; Path=/; HttpOnly; SameSite=Lax; Secure; Max-Age=43"));
-    assert_eq!(admin.get("/auth/session").await?.json()?["signedIn"], true);
+    assert_eq!(admin.get("/auth/session").await?.json()?["actor"], "admin");
 
     without_credentials(&mut admin.another()).await?;
     permissions_and_audit(admin).await?;
@@ -48,7 +48,7 @@ async fn a_cookie_carries_a_session_through_the_same_guard_as_grpc() -> Result<(
 }
 
 async fn without_credentials(browser: &mut Browser) -> Result<()> {
-    let session = json!({"authentication": true, "oidc": false, "signedIn": false});
+    let session = json!({"authentication": true, "oidc": false, "signedIn": false, "actor": ""});
     assert_eq!(browser.get("/auth/session").await?.json()?, session);
     let reply = browser.post(COUNT, json!({"expr": "TRUE"})).await?;
     reply.fails(401, "credentials_missing")?;

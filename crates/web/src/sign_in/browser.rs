@@ -34,18 +34,20 @@ pub(crate) struct Browser<'a> {
 impl Browser<'_> {
     /// `GET /auth/session`: whether a sign-in is needed, and which kinds there are.
     pub(crate) async fn session(&self) -> Response {
-        let mut is_signed_in = false;
+        let (mut is_signed_in, mut actor) = (false, None);
         if self.settings.has_authentication
             && let Some(token) = self.cookies.session()
         {
             // A cluster that cannot check the token right now has not rejected it.
             let checked = self.check_token(&token).await;
             is_signed_in = !checked.as_ref().is_err_and(is_rejection);
+            actor = checked.ok().map(|caller| caller.actor);
         }
         response::json(&json!({
             "authentication": self.settings.has_authentication,
             "oidc": self.settings.oidc.is_some(),
             "signedIn": is_signed_in,
+            "actor": actor.unwrap_or_default(),
         }))
     }
 
