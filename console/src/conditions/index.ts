@@ -4,7 +4,6 @@ export { ColumnSelect } from "./inputs/ColumnSelect";
 export { EventPicker } from "./inputs/EventPicker";
 export { RowFilters } from "./inputs/RowFilters";
 export { TimeWindowInput } from "./inputs/TimeWindowInput";
-export { parseRowCondition, printRowCondition } from "./language";
 export { emptyGroup, fromExpression } from "./model/fromTree";
 export { hasConditions, isComplete } from "./model/gaps";
 export { readGroup, readRows, readWindow } from "./model/read";

@@ -5,7 +5,8 @@ import { Sigma } from "lucide-react";
 import { useEffect } from "react";
 import { useErrorText } from "@/i18n/errors";
 import { TYPING_PAUSE_MS } from "../context";
-import { useParsed, usePrinted, useSyntaxErrorText } from "../language";
+import { useCounts } from "../counts";
+import { useParsed, usePrinted } from "../language";
 import { packTree } from "../model/tree";
 import type { FormulaCard } from "../model/types";
 import { useT } from "../texts";
@@ -13,7 +14,7 @@ import { Note } from "./CardStatus";
 import type { BodyProps } from "./TagBody";
 
 export function FormulaBody({ card, onChange }: BodyProps<FormulaCard>) {
-  const [t, syntaxErrorText, errorText] = [useT(), useSyntaxErrorText(), useErrorText()];
+  const [t, errorText] = [useT(), useErrorText()];
   const printed = usePrinted(card)?.get(card.tree ?? "");
   const [settled] = useDebouncedValue(card.text ?? "", TYPING_PAUSE_MS);
   const parsed = useParsed(settled);
@@ -24,10 +25,13 @@ export function FormulaBody({ card, onChange }: BodyProps<FormulaCard>) {
       onChange({ ...card, tree: packTree(outcome.value) }, { amend: true });
   }, [outcome, card, onChange]);
 
-  const problem =
-    outcome?.case === "error"
-      ? syntaxErrorText(outcome.value)
-      : parsed.error && errorText(parsed.error);
+  // `Parse` explains an error only in English. Counting the text gives its message ID too.
+  const syntaxError = outcome?.case === "error" ? outcome.value : undefined;
+  const typed = { expr: settled };
+  const detail = useCounts([typed], { enabled: !!syntaxError }).data?.of(typed)?.problemDetail;
+  const problem = syntaxError
+    ? errorText(syntaxError.message, detail)
+    : parsed.error && errorText(parsed.error);
   return (
     <>
       <Textarea

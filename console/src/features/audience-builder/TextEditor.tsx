@@ -1,7 +1,6 @@
 // The audience as text, with completion and underlined errors.
 import { Stack, Text } from "@mantine/core";
 import { useMemo } from "react";
-import { useSyntaxErrorText } from "@/conditions/language";
 import { useVocabulary } from "@/conditions/vocabulary";
 import { useErrorText } from "@/i18n/errors";
 import { CodeEditor, type EditorProblem, offsetOfByte } from "@/ui/CodeEditor";
@@ -19,24 +18,14 @@ interface Props {
 }
 
 export default function TextEditor({ draft, timezone, onChange }: Props) {
-  const [t, v, errorText, syntaxErrorText] = [
-    useT(),
-    useVocabulary(),
-    useErrorText(),
-    useSyntaxErrorText(),
-  ];
+  const [t, v, errorText] = [useT(), useVocabulary(), useErrorText()];
   const language = useMemo(() => segmentLanguage(v), [v]);
   const { text, result, syntaxError } = useTextCheck(draft.text ?? "", timezone);
   const dormant = dormantNodes(draft.cards).length;
 
   function findProblem(): EditorProblem | undefined {
-    if (syntaxError) {
-      const { line, column, offsetBytes } = syntaxError;
-      const message = t("text.position", { line, column, problem: syntaxErrorText(syntaxError) });
-      return { ...rangeAt(text, offsetOfByte(text, offsetBytes)), message };
-    }
     if (!result?.problem) return undefined;
-    const offset = result.problemDetail?.diagnostic?.offsetBytes;
+    const offset = syntaxError?.offsetBytes ?? result.problemDetail?.diagnostic?.offsetBytes;
     const range =
       offset === undefined
         ? rangeOfName(text, result.problem)

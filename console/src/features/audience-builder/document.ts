@@ -38,7 +38,7 @@ const NAME_BYTES_MAX = 128;
 const bytes = (text: string) => new TextEncoder().encode(text).length;
 
 export const isName = (name: string): boolean =>
-  /^[\p{L}_][\p{L}0-9_]*$/u.test(name) && bytes(name) <= NAME_BYTES_MAX;
+  /^[\p{L}_][\p{L}\p{N}_]*$/u.test(name) && bytes(name) <= NAME_BYTES_MAX;
 
 /** The technical name for a display name, or the empty string if it has no letter or digit. */
 export function nameFrom(display: string): string {
@@ -46,8 +46,8 @@ export function nameFrom(display: string): string {
     display
       .normalize("NFKC")
       .toLowerCase()
-      .match(/[\p{L}0-9]+/gu) ?? [];
-  const letters = [...words.join("_").replace(/^(?=\d)/, "_")].slice(0, NAME_BYTES_MAX);
+      .match(/[\p{L}\p{N}]+/gu) ?? [];
+  const letters = [...words.join("_").replace(/^(?=\p{N})/u, "_")].slice(0, NAME_BYTES_MAX);
   while (bytes(letters.join("")) > NAME_BYTES_MAX) letters.pop();
   return letters.join("");
 }

@@ -23,7 +23,6 @@ export const en = {
   "text.placeholder": "city = 'Paris' AND NOT segment('churned')",
   "text.help":
     "Combine conditions with AND, OR and NOT. Ctrl+Space lists tags, values and functions.",
-  "text.position": "Line {{line}}, column {{column}}: {{problem}}",
   "text.fixFirst": "Fix the error to see the text as cards.",
   "text.dormant_one":
     "{{count}} incomplete or disabled condition is not in the text. It is kept in the cards.",

@@ -23,7 +23,6 @@ export const zh: Translation<typeof en> = {
   "text.label": "人群表达式",
   "text.placeholder": "city = '上海' AND NOT segment('churned')",
   "text.help": "用 AND、OR、NOT 组合条件。输入时会提示标签、取值和函数。",
-  "text.position": "第 {{line}} 行第 {{column}} 列：{{problem}}",
   "text.fixFirst": "请先修正错误，再切换到卡片。",
   "text.dormant_other": "有 {{count}} 个未完成或已停用的条件不在表达式中，切回卡片时仍会保留。",
   count: "人数",
