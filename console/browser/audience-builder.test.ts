@@ -294,7 +294,7 @@ test("the keyboard and the menu move cards as the mouse does", async () => {
   await command(card("Gender"), c("action.out"));
   await command(card("Gender"), c("action.up"));
   await command(card("Gender"), c("action.join"));
-  await expect.poll(() => order(cards)).toBe("group City Gender group Recency");
+  await expect.poll(() => order(cards)).toBe("group City Gender Recency");
   await expectTotal(`(${B} OR ${A}) AND ${C}`);
 });
 

@@ -1,21 +1,14 @@
-// Read-only sentences for expressions and row selections.
-import { useMemo } from "react";
+// An expression as a read-only sentence.
+import { Fragment, useMemo } from "react";
 import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { useCommon } from "@/i18n";
 import { useParsed, usePrinted } from "./language";
 import { emptyGroup, fromExpression } from "./model/fromTree";
-import type { RowSelection } from "./model/types";
-import { nodeWords, rowsWords } from "./sentences";
+import { clauses } from "./sentences";
 import { useVocabulary } from "./vocabulary";
 
-/** An expression in words. Text is shown as it is until it is parsed, and if it is invalid. */
-export function useExpressionWords({
-  tree,
-  text = "",
-}: {
-  tree?: Expression;
-  text?: string;
-}): string {
+/** `text` is shown as it is until it is parsed, and if it is invalid. */
+export function ExpressionWords({ tree, text = "" }: { tree?: Expression; text?: string }) {
   const [v, common] = [useVocabulary(), useCommon()];
   const parsed = useParsed(tree ? "" : text).data;
   const source =
@@ -23,16 +16,15 @@ export function useExpressionWords({
     (parsed?.text === text && parsed.outcome.case === "tree" ? parsed.outcome.value : undefined);
   const group = useMemo(() => (source ? fromExpression(source) : emptyGroup()), [source]);
   const printed = usePrinted(group);
-  if (!source) return text;
-  return group.items.length ? nodeWords(v, group, printed) : common("everybody");
-}
-
-export function ExpressionWords(props: { tree?: Expression; text?: string }) {
-  return <span style={{ overflowWrap: "anywhere" }}>{useExpressionWords(props)}</span>;
-}
-
-export function RowsWords({ rows, withTable }: { rows: RowSelection; withTable?: boolean }) {
+  const parts = clauses(v, group, printed).map((clause, index) => (
+    <Fragment key={group.items[index]?.id}>
+      {index > 0 && <b style={{ margin: "0 2px", fontWeight: 600 }}> {v.t(group.op)} </b>}
+      {clause}
+    </Fragment>
+  ));
   return (
-    <span style={{ overflowWrap: "anywhere" }}>{rowsWords(useVocabulary(), rows, withTable)}</span>
+    <span style={{ overflowWrap: "anywhere" }}>
+      {!source ? text : parts.length ? parts : common("everybody")}
+    </span>
   );
 }

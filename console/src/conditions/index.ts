@@ -11,4 +11,4 @@ export { emptyRows, rowsComplete, rowsFromScalar, rowsToScalar } from "./model/r
 export { toExpression } from "./model/toTree";
 export type { Group, RowFilter, RowSelection, TimeWindow } from "./model/types";
 export { lastDays, windowComplete, windowToScalar } from "./model/window";
-export { ExpressionWords, RowsWords, useExpressionWords } from "./Words";
+export { ExpressionWords } from "./Words";

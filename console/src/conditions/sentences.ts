@@ -5,6 +5,7 @@ import type {
   Card,
   ConditionNode,
   EventCard,
+  Group,
   Measure,
   Operator,
   Portion,
@@ -16,6 +17,7 @@ import type {
   TimeWindow,
   ValueType,
 } from "./model/types";
+import { childGroup } from "./model/walk";
 import type { T } from "./texts";
 import {
   columnName,
@@ -237,20 +239,21 @@ function ownWords(v: Vocabulary, card: Card, printed: Printed): string {
 /** The text of formula cards, by packed tree. */
 export type Printed = ReadonlyMap<string, string> | undefined;
 
+/** The sentence of each enabled item of a group, in parentheses where it has items of its own. */
+export function clauses(v: Vocabulary, group: Group, printed?: Printed): string[] {
+  const items = group.items.filter((item) => !item.disabled);
+  return items.map((item) => {
+    const words = nodeWords(v, item, printed);
+    const compound = item.kind === "formula" || !!childGroup(item)?.items.length;
+    return compound && !item.excluded && items.length > 1 ? `(${words})` : words;
+  });
+}
+
 /** A card or group as one sentence. Disabled cards inside it are omitted. */
 export function nodeWords(v: Vocabulary, node: ConditionNode, printed?: Printed): string {
   let words: string;
   if (node.kind === "group") {
-    const items = node.items.filter((item) => !item.disabled);
-    const parts = items.map((item) => {
-      const inner = nodeWords(v, item, printed);
-      const compound =
-        item.kind === "group" ||
-        item.kind === "formula" ||
-        ("within" in item && item.kind !== "sequence" && item.within.items.length > 0);
-      return compound && !item.excluded && items.length > 1 ? `(${inner})` : inner;
-    });
-    words = parts.join(` ${v.t(node.op)} `) || v.t("group");
+    words = clauses(v, node, printed).join(` ${v.t(node.op)} `) || v.t("group");
   } else {
     words = tidy(ownWords(v, node, printed));
     if ((node.kind === "top" || node.kind === "sample") && node.within.items.length > 0) {

@@ -173,7 +173,7 @@ function OptionContent({ option: { icon: Icon, label, hint, note, checked } }: {
       {checked !== undefined && <Checkbox.Indicator checked={checked} size="xs" />}
       {Icon && <Icon size={16} />}
       <span className={classes.label}>
-        {label}
+        <span>{label}</span>
         {hint && <span className={classes.hint}>{hint}</span>}
       </span>
       {note && <span className={classes.note}>{note}</span>}

@@ -43,6 +43,13 @@ test("a card moves to a slot, into a group, or beside another card", () => {
   expect(outline(move(root, "c", { group: "root", index: 0 }))).toBe("and(c a b)");
 });
 
+test("a group that a move leaves with one card is dissolved, unless it excludes that card", () => {
+  const pair = group("g", "or", list("a"), list("b"));
+  const out = (inner: Group) =>
+    outline(move(group("root", "and", inner), "a", { group: "root", index: 0 }));
+  expect([out(pair), out({ ...pair, excluded: true })]).toEqual(["and(a b)", "and(a or(b))"]);
+});
+
 test("a move to the same place, into itself or to nowhere changes nothing", () => {
   expect(move(root, "a", { group: "root", index: 1 })).toBe(root);
   expect(move(root, "g", { beside: "c" })).toBe(root);

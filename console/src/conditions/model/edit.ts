@@ -53,7 +53,7 @@ export function insert(root: Group, target: Target, node: ConditionNode): Group 
   ]);
 }
 
-/** Moves a node. An index counts the node in its old place. A group that the move empties is removed. */
+/** Moves a node. An index counts the node in its old place. A group that is left with nothing to combine is dissolved. */
 export function move(root: Group, id: string, target: Target): Group {
   const from = findPlace(root, id);
   const targetId = "group" in target ? target.group : target.beside;
@@ -67,7 +67,9 @@ export function move(root: Group, id: string, target: Target): Group {
     return root;
   const moved = insert(remove(root, id), adjusted, from.node);
   const source = findPlace(moved, from.parent.id)?.node;
-  return source?.kind === "group" && source.items.length === 0 ? remove(moved, source.id) : moved;
+  if (source?.kind !== "group" || source.items.length > 1) return moved;
+  const needed = source.items.length === 1 && (source.excluded || source.disabled);
+  return needed ? moved : ungroup(moved, source.id);
 }
 
 export type Step = "up" | "down" | "out" | "join";

@@ -38,6 +38,8 @@ const TextEditor = lazy(() => import("./TextEditor"));
 
 /** Browsers limit how often a page may rewrite its URL. */
 const URL_TYPING_PAUSE_MS = 300;
+/** After a click, the count is painted before the router does its work. */
+const URL_CLICK_PAUSE_MS = 100;
 const NO_CARDS = emptyGroup();
 
 interface Props {
@@ -72,7 +74,10 @@ export function Builder({ initial, saved, brokenLink, onChange }: Props) {
   const touched = draft !== initial || history.future.length > 0;
   useEffect(() => {
     if (!touched) return;
-    const timer = setTimeout(() => onChange(draft), typing ? URL_TYPING_PAUSE_MS : 0);
+    const timer = setTimeout(
+      () => onChange(draft),
+      typing ? URL_TYPING_PAUSE_MS : URL_CLICK_PAUSE_MS,
+    );
     return () => clearTimeout(timer);
   }, [draft, typing, touched, onChange]);
 
@@ -113,6 +118,7 @@ export function Builder({ initial, saved, brokenLink, onChange }: Props) {
             variant="subtle"
             color="gray"
             bg={steps.length ? undefined : "none"}
+            opacity={steps.length ? 1 : 0.4}
             aria-label={t(name)}
             disabled={!steps.length}
             onClick={() => setHistory(step)}

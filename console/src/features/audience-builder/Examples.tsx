@@ -34,7 +34,15 @@ export function Examples({ people, group, total, timezone }: Props) {
   const tested = allNodes(group).flatMap((node) =>
     "tag" in node && !node.disabled && v.tags.get(node.tag)?.newest ? [node.tag] : [],
   );
-  const tags = [...new Set(tested)].slice(0, TAGS);
+  // Basic attributes fill the line, so that the examples differ by more than their OneIDs.
+  const basic = [...v.tags.values()].filter(
+    (tag) =>
+      tag.newest &&
+      tag.kind === "category" &&
+      tag.level === "base" &&
+      ["public", "internal"].includes(tag.sensitivity),
+  );
+  const tags = [...new Set([...tested, ...basic.map((tag) => tag.name)])].slice(0, TAGS);
   const [settled] = useDebouncedValue(total.data, PAUSE_MS);
   const count = total.data?.results[0]?.count;
   const ready = settled === total.data && !total.isPlaceholderData && !!count;
@@ -55,6 +63,7 @@ export function Examples({ people, group, total, timezone }: Props) {
   );
   if (!permitted || count === undefined) return null;
 
+  const header = query.data?.tags.map((tag) => tagName(v, tag)).join(" · ");
   const rows = query.data?.rows.map(({ cells: [oneid, ...cells] }) => {
     const values = cells.map((cell, index) => {
       const tag = query.data.tags[index] ?? "";
@@ -74,7 +83,12 @@ export function Examples({ people, group, total, timezone }: Props) {
   });
   return (
     <section>
-      <h2 className={classes.heading}>{t("examples")}</h2>
+      <div className={classes.line}>
+        <h2 className={classes.heading}>{t("examples")}</h2>
+        <Text className={classes.clipped} size="xs" c="dimmed" title={header}>
+          {count > 0n && header}
+        </Text>
+      </div>
       {count === 0n ? (
         <Text c="dimmed">{t("examples.none")}</Text>
       ) : (
@@ -82,7 +96,7 @@ export function Examples({ people, group, total, timezone }: Props) {
           className={classes.list}
           style={{ gap: 2 }}
           aria-label={t("examples")}
-          aria-busy={query.isPlaceholderData}
+          aria-busy={query.isPending || query.isPlaceholderData}
         >
           {rows}
         </ul>

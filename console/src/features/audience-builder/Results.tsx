@@ -167,7 +167,7 @@ function Waterfall({ group, counts }: { group: Group; counts: UseQueryResult<Cou
         {[all, ...rows].map(({ key, label, title, tree, count }) => (
           <li key={key}>
             <div className={classes.line}>
-              <span className={classes.clipped} title={label}>
+              <span className={classes.step} title={label}>
                 {label}
               </span>
               <PeopleCount count={count} people={{ tree }} title={title} />

@@ -16,7 +16,7 @@ export const zh: Translation<typeof en> = {
   redo: "重做",
   clear: "清空条件",
   "empty.title": "想圈选哪些客户？",
-  "empty.description": "搜索标签、取值或行为，点击或拖到这里。每次修改都会立即算出精确人数。",
+  "empty.description": "搜索标签、取值或行为，点击或拖到这里，人数实时更新。",
   brokenLink: "链接不完整，无法读取其中的条件。",
   repository: "此人群由代码仓库管理，修改后可另存为新人群。",
   comments: "表达式中有注释。修改卡片会丢失注释，可通过撤销找回。",
