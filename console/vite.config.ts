@@ -1,7 +1,7 @@
 // Builds the console into `dist`, and serves it in development beside a running `tagma up`.
 import { fileURLToPath } from "node:url";
 import react from "@vitejs/plugin-react";
-import { defineConfig } from "vitest/config";
+import { defineConfig } from "vite";
 
 // The server rejects a foreign `Origin`, so the proxy must keep the `Host` header.
 const server = { target: process.env.TAGMA_HTTP ?? "http://127.0.0.1:7780", changeOrigin: false };
@@ -26,22 +26,5 @@ export default defineConfig({
         assetFileNames: "[name][extname]",
       },
     },
-  },
-  test: {
-    projects: [
-      { extends: true, test: { name: "unit", include: ["src/**/*.test.ts"], testTimeout: 60_000 } },
-      {
-        extends: true,
-        test: {
-          name: "browser",
-          include: ["browser/*.test.ts"],
-          globalSetup: "browser/harness/setup.ts",
-          fileParallelism: false,
-          testTimeout: 180_000,
-          hookTimeout: 180_000,
-          expect: { poll: { timeout: 30_000, interval: 100 } },
-        },
-      },
-    ],
   },
 });
