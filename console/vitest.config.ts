@@ -20,7 +20,15 @@ export default defineConfig({
       { extends: true, test: { name: "unit", include: ["src/**/*.test.ts"], isolate: false } },
       { extends: true, test: { name: "checks", include: ["checks/*.test.ts"] } },
       { extends: true, test: { name: "smoke", include: ["browser/smoke.test.ts"], ...inBrowser } },
-      { extends: true, test: { name: "browser", include: ["browser/*.test.ts"], exclude: ["browser/smoke.test.ts"], ...inBrowser } },
+      {
+        extends: true,
+        test: {
+          name: "browser",
+          include: ["browser/*.test.ts"],
+          exclude: ["browser/smoke.test.ts"],
+          ...inBrowser,
+        },
+      },
     ],
   },
 });

@@ -7,10 +7,16 @@ import { createConnectTransport } from "@connectrpc/connect-web";
 import { program, type Server } from "./server";
 
 /** Runs a `tagma` command, and returns its JSON output. */
-export async function cliOf<T = Record<string, unknown>>(server: Server, ...args: string[]): Promise<T> {
+export async function cliOf<T = Record<string, unknown>>(
+  server: Server,
+  ...args: string[]
+): Promise<T> {
   const token = server.token ? { TAGMA_TOKEN: server.token } : {};
   const env = { ...process.env, TAGMA_ENDPOINT: server.endpoint, ...token };
-  const { stdout } = await promisify(execFile)(program, ["--output", "json", ...args], { env, maxBuffer: 1 << 28 });
+  const { stdout } = await promisify(execFile)(program, ["--output", "json", ...args], {
+    env,
+    maxBuffer: 1 << 28,
+  });
   return JSON.parse(stdout);
 }
 

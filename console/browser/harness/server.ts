@@ -36,10 +36,14 @@ export async function startServer({ auth = false, flags = [] }: Options = {}) {
   await writeFile(join(directory, "password"), PASSWORD);
   const ports = ["--listen", "--metrics", "--http"].flatMap((flag) => [flag, "127.0.0.1:0"]);
   const accounts = ["--auth", "--admin-token-file", "token", "--admin-password-file", "password"];
-  const child = spawn(program, ["up", "--data", "data", ...ports, ...(auth ? accounts : []), ...flags], {
-    cwd: directory,
-    stdio: ["ignore", "ignore", "pipe"],
-  });
+  const child = spawn(
+    program,
+    ["up", "--data", "data", ...ports, ...(auth ? accounts : []), ...flags],
+    {
+      cwd: directory,
+      stdio: ["ignore", "ignore", "pipe"],
+    },
+  );
   const closed = once(child, "close");
   async function stop() {
     child.kill("SIGKILL");

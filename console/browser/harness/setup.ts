@@ -17,7 +17,8 @@ const DEMO_PEOPLE = "2000";
 
 /** The customers of the store with the most visits. */
 async function storeScope(server: Server): Promise<string> {
-  const sql = "SELECT store_id FROM visits GROUP BY store_id ORDER BY count(*) DESC, store_id LIMIT 1";
+  const sql =
+    "SELECT store_id FROM visits GROUP BY store_id ORDER BY count(*) DESC, store_id LIMIT 1";
   for await (const { rows } of clientOf(server, SqlService).query({ sql, asText: true })) {
     const store = rows[0]?.cells[0]?.text;
     if (store) return `EXISTS (SELECT 1 FROM visits WHERE store_id = '${store}')`;
@@ -29,7 +30,8 @@ async function storeScope(server: Server): Promise<string> {
 async function createUsers(server: Server): Promise<string> {
   const access = clientOf(server, AccessService);
   const { users } = await access.listUsers({});
-  const scope = users.find((user) => user.name === "scoped")?.grant?.scope ?? (await storeScope(server));
+  const scope =
+    users.find((user) => user.name === "scoped")?.grant?.scope ?? (await storeScope(server));
   const grants = {
     engineer: { role: "engineer" },
     marketer: { role: "marketer" },
@@ -38,20 +40,26 @@ async function createUsers(server: Server): Promise<string> {
     scoped: { role: "marketer", scope },
   };
   for (const [name, grant] of Object.entries(grants)) {
-    if (!users.some((user) => user.name === name)) await access.createUser({ name, password: PASSWORD, grant });
+    if (!users.some((user) => user.name === name))
+      await access.createUser({ name, password: PASSWORD, grant });
   }
   return scope;
 }
 
 /** A demo that already runs, such as one behind `npm run dev`, saves rebuilding the binary. */
 function runningServer() {
-  const { TAGMA_CONSOLE: url, TAGMA_ENDPOINT: endpoint = "", TAGMA_TOKEN: token = "" } = process.env;
+  const {
+    TAGMA_CONSOLE: url,
+    TAGMA_ENDPOINT: endpoint = "",
+    TAGMA_TOKEN: token = "",
+  } = process.env;
   return url ? { url, endpoint, token, stop: async () => undefined } : undefined;
 }
 
 export default async function setup(project: TestProject) {
   const { stop, ...server } =
-    runningServer() ?? (await startServer({ auth: true, flags: ["--demo", "--demo-people", DEMO_PEOPLE] }));
+    runningServer() ??
+    (await startServer({ auth: true, flags: ["--demo", "--demo-people", DEMO_PEOPLE] }));
   try {
     project.provide("scope", server.token ? await createUsers(server) : "");
   } catch (error) {

@@ -56,8 +56,13 @@ function watchLoading(page: Page): () => Promise<void> {
   const isStill = () =>
     Boolean(document.querySelector("h1")) &&
     !document.querySelector('[aria-busy="true"]') &&
-    document.getAnimations().every((each) => each.playState !== "running" || each.effect?.getTiming().iterations === Infinity);
-  const twoFrames = () => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
+    document
+      .getAnimations()
+      .every(
+        (each) => each.playState !== "running" || each.effect?.getTiming().iterations === Infinity,
+      );
+  const twoFrames = () =>
+    new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
   return async () => {
     for (const deadline = Date.now() + TIMEOUT_MS; Date.now() < deadline; ) {
       await page.waitForFunction(isStill, undefined, { polling: 100 });
@@ -81,7 +86,9 @@ async function accessibility(page: Page): Promise<string[]> {
   );
   return violations
     .filter(({ impact }) => impact === "serious" || impact === "critical")
-    .flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html.slice(0, 200)}: ${node.failureSummary}`));
+    .flatMap(({ id, nodes }) =>
+      nodes.map((node) => `${id}: ${node.html.slice(0, 200)}: ${node.failureSummary}`),
+    );
 }
 
 export async function openTab(browser: Browser, server: Server, options: TabOptions = {}) {
@@ -95,7 +102,9 @@ export async function openTab(browser: Browser, server: Server, options: TabOpti
   });
   context.setDefaultTimeout(TIMEOUT_MS);
   if (user && server.token) {
-    const response = await context.request.post("/auth/sign-in", { data: { user, password: PASSWORD } });
+    const response = await context.request.post("/auth/sign-in", {
+      data: { user, password: PASSWORD },
+    });
     if (!response.ok()) throw new Error(`${user} cannot sign in: ${await response.text()}`);
   }
   const page = await context.newPage();
@@ -103,7 +112,8 @@ export async function openTab(browser: Browser, server: Server, options: TabOpti
   const settled = watchLoading(page);
   // A press of the mouse button is a click, and so is a drag. Typing is free.
   await page.addInitScript(() => {
-    const count = () => sessionStorage.setItem("clicks", String(Number(sessionStorage.getItem("clicks")) + 1));
+    const count = () =>
+      sessionStorage.setItem("clicks", String(Number(sessionStorage.getItem("clicks")) + 1));
     window.addEventListener("pointerdown", count, { capture: true });
   });
   await page.goto(path);

@@ -4,7 +4,9 @@ import type { Reporter, TestModule } from "vitest/node";
 export const totals: Reporter = {
   onTestRunEnd(modules: readonly TestModule[]) {
     const tests = modules.flatMap((module) => [...module.children.allTests()]);
-    const [passed = [], failed = []] = ["passed", "failed"].map((state) => tests.filter((test) => test.result().state === state));
+    const [passed = [], failed = []] = ["passed", "failed"].map((state) =>
+      tests.filter((test) => test.result().state === state),
+    );
     const ignored = tests.length - passed.length - failed.length;
     const lines = [
       `running ${tests.length} tests`,

@@ -6,12 +6,12 @@ import { RouterProvider } from "@tanstack/react-router";
 import { useEffect, useMemo } from "react";
 import { queryClient, setExpiryListener } from "@/api/queries";
 import { fetchSession, SessionContext } from "@/api/session";
+import { SignInGate } from "@/features/sign-in";
 import { localeOf, useCommon, useLanguage } from "@/i18n";
 import { TimezoneContext } from "@/i18n/format";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { notify } from "@/ui/notify";
 import { router } from "./router";
-import { SignInGate } from "./signIn";
 import { useT } from "./texts";
 import { cssVariables, theme } from "./theme";
 

@@ -2,8 +2,7 @@
 import { Burger } from "@mantine/core";
 import { useHotkeys } from "@mantine/hooks";
 import { CatchBoundary, Outlet } from "@tanstack/react-router";
-import { type ComponentType, lazy, Suspense, useEffect, useRef, useState } from "react";
-import type { People } from "@/api/people";
+import { lazy, Suspense, useEffect, useRef, useState } from "react";
 import { Logo } from "@/ui/Logo";
 import classes from "./Frame.module.css";
 import { closePeople, useOpenedPeople, usePathname } from "./navigation";
@@ -11,12 +10,7 @@ import { Sidebar } from "./Sidebar";
 import { useT } from "./texts";
 
 const Search = lazy(() => import("./Search"));
-const [loadPanel] = Object.values(
-  import.meta.glob<{ default: ComponentType<{ people: People; title: string; onClose(): void }> }>(
-    "../features/people-panel/PeoplePanel.tsx",
-  ),
-);
-const PeoplePanel = lazy<ComponentType<{ people: People; title: string; onClose(): void }>>(loadPanel ?? (async () => ({ default: () => null })));
+const PeoplePanel = lazy(() => import("@/features/people-panel/PeoplePanel"));
 
 function OpenedPeople() {
   const opened = useOpenedPeople();

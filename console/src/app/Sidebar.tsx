@@ -2,6 +2,7 @@
 import { Menu, Text, UnstyledButton } from "@mantine/core";
 import { CircleUserRound, LogOut, Search } from "lucide-react";
 import { useSession } from "@/api/session";
+import { signOut } from "@/features/sign-in";
 import { useCommon } from "@/i18n";
 import { Logo } from "@/ui/Logo";
 import { notifyError } from "@/ui/notify";
@@ -10,7 +11,6 @@ import classes from "./Frame.module.css";
 import { Link, usePathname } from "./navigation";
 import { PreferenceButtons } from "./Preferences";
 import { paths } from "./paths";
-import { signOut } from "./signIn";
 import { useT } from "./texts";
 
 function Entries({ group }: { group?: Destination["group"] }) {

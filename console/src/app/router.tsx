@@ -8,25 +8,25 @@ import { history } from "./navigation";
 
 type Load = () => Promise<{ default: ComponentType }>;
 
-const found = import.meta.glob<{ default: ComponentType }>("../features/*/Screen.tsx");
-const feature = (name: string): Load =>
-  found[`../features/${name}/Screen.tsx`] ?? (async () => ({ default: NotFound }));
-
 const screens: [paths: string[], permission: Permission | undefined, load: Load][] = [
-  [["/"], undefined, feature("overview")],
-  [["/tags"], "browse", feature("tags")],
-  [["/tags/$name"], "browse", feature("tag-detail")],
-  [["/tag-builder"], "count", feature("tag-builder")],
-  [["/audiences"], "count", feature("audiences")],
-  [["/audience-builder"], "count", feature("audience-builder")],
-  [["/audiences/$name", "/lists/$list", "/audience"], "count", feature("audience-detail")],
-  [["/funnel"], "count", feature("funnel")],
-  [["/retention"], "count", feature("retention")],
-  [["/people", "/people/$oneid"], "lookup", feature("person")],
-  [["/sources"], "browse", feature("sources")],
-  [["/sql"], "sql", feature("sql")],
-  [["/cluster"], "operate", feature("cluster")],
-  [["/settings"], undefined, feature("settings")],
+  [["/"], undefined, () => import("@/features/overview/Screen")],
+  [["/tags"], "browse", () => import("@/features/tags/Screen")],
+  [["/tags/$name"], "browse", () => import("@/features/tag-detail/Screen")],
+  [["/tag-builder"], "count", () => import("@/features/tag-builder/Screen")],
+  [["/audiences"], "count", () => import("@/features/audiences/Screen")],
+  [["/audience-builder"], "count", () => import("@/features/audience-builder/Screen")],
+  [
+    ["/audiences/$name", "/lists/$list", "/audience"],
+    "count",
+    () => import("@/features/audience-detail/Screen"),
+  ],
+  [["/funnel"], "count", () => import("@/features/funnel/Screen")],
+  [["/retention"], "count", () => import("@/features/retention/Screen")],
+  [["/people", "/people/$oneid"], "lookup", () => import("@/features/person/Screen")],
+  [["/sources"], "browse", () => import("@/features/sources/Screen")],
+  [["/sql"], "sql", () => import("@/features/sql/Screen")],
+  [["/cluster"], "operate", () => import("@/features/cluster/Screen")],
+  [["/settings"], undefined, () => import("@/features/settings/Screen")],
 ];
 
 const root = createRootRoute({ component: Frame, notFoundComponent: NotFound });

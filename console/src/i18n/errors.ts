@@ -2,7 +2,7 @@
 import { useCallback } from "react";
 import type { Diagnostic, ErrorDetail } from "@/api/gen/tagma/common/v1/error_pb";
 import { problemOf } from "@/api/problem";
-import { translateDiagnostic } from "./diagnostics";
+import { reasons, translateDiagnostic } from "./diagnostics";
 import { type Language, useLanguage } from "./language";
 import { defineTexts } from "./texts";
 
@@ -52,7 +52,7 @@ export function errorText(language: Language, error: unknown, given?: Detail): s
   if (problem.kind === "offline") return t("offline");
   if (language === "en") return problem.message || t(problem.kind);
   const diagnostic = detail && "id" in detail ? detail : detail?.diagnostic;
-  const translated = diagnostic && translateDiagnostic(diagnostic);
+  const translated = (diagnostic && translateDiagnostic(diagnostic)) ?? reasons[problem.reason];
   if (translated) return translated;
   // Errors of the console itself are already in the user's language.
   return problem.remote ? `${t(problem.kind)}：${problem.message}` : problem.message;
