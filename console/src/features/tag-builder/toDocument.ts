@@ -1,0 +1,200 @@
+// The document that a complete form describes.
+import { cardGap } from "@/conditions/model/gaps";
+import { rowsToScalar } from "@/conditions/model/rows";
+import { toExpression } from "@/conditions/model/toTree";
+import { printScaled, readNumber, readScaled, readWhole } from "@/conditions/model/values";
+import { folderParts } from "../tags/catalogue";
+import {
+  DEFAULT_RFM_CLASSES,
+  type MethodKeys,
+  type RowKeys,
+  type TagDocument,
+  type TestKeys,
+} from "../tags/document";
+import { cronOf } from "../tags/schedule";
+import {
+  canBeZero,
+  type Events,
+  type Layer,
+  needsColumn,
+  type TagForm,
+  type TestForm,
+  type Threshold,
+} from "./form";
+import { isBlank, methodGaps, PERCENT_DECIMALS } from "./gaps";
+import { nameOf } from "./names";
+import type { Syntax } from "./syntax";
+
+/** `JSON.stringify` omits keys that are undefined. */
+const optional = (typed: string) => typed.trim() || undefined;
+
+export async function rowKeys({ rows, window, formula }: Events, syntax: Syntax): Promise<RowKeys> {
+  const days =
+    window.kind === "last" && window.unit === "day" ? readWhole(window.amount) : undefined;
+  const condition = rowsToScalar({ ...rows, events: [] }, days ? undefined : window);
+  const printed = condition && (await syntax.printRow(condition));
+  // The line break ends a comment at the end of the formula.
+  const where =
+    printed && formula.trim() ? `(${formula}\n) AND (${printed})` : (printed ?? optional(formula));
+  return {
+    table: rows.table,
+    event: rows.events.length > 0 ? rows.events : undefined,
+    where,
+    days,
+  };
+}
+
+function thresholdKey({ mode, fixed, percentile }: Threshold): string | undefined {
+  if (mode === "fixed") return readNumber(fixed);
+  return mode === "percentile" ? `p${readWhole(percentile)}` : mode;
+}
+
+async function ruleKeys(layers: Layer[], otherwise: string, syntax: Syntax): Promise<MethodKeys> {
+  const rules = await Promise.all(
+    layers.map(async ({ condition, value }) => ({
+      when: await syntax.print(toExpression(condition)),
+      value: value.trim(),
+    })),
+  );
+  return {
+    rules: otherwise.trim() ? [...rules, { when: "TRUE", value: otherwise.trim() }] : rules,
+  };
+}
+
+async function methodKeys(form: TagForm, syntax: Syntax): Promise<MethodKeys> {
+  const { method, rules, aggregate, firstLast, preference, rfm, source } = form;
+  if (method === "rules")
+    return ruleKeys(
+      rules.layers.filter((layer) => !isBlank(layer)),
+      rules.otherwise,
+      syntax,
+    );
+  if (method === "source") return { source: `${source.table}.${source.column}` };
+  if (method === "sql") return { sql: form.sql };
+  const rows = await rowKeys(form.events, syntax);
+  if (method === "aggregate") {
+    const bins = aggregate.bins.map(({ below, value }, index) => ({
+      below: index < aggregate.bins.length - 1 ? readNumber(below) : undefined,
+      value: value.trim(),
+    }));
+    return {
+      aggregate: {
+        ...rows,
+        function: aggregate.function,
+        column: needsColumn(aggregate.function) ? aggregate.column : undefined,
+        include_zero: (aggregate.includeZero && canBeZero(aggregate.function)) || undefined,
+        bins: bins.length > 0 ? bins : undefined,
+      },
+    };
+  }
+  if (method === "firstLast") {
+    const { end, value, column } = firstLast;
+    return { [end]: value === "column" ? { ...rows, column } : { ...rows, value } };
+  }
+  if (method === "preference") {
+    const { column, top, byAmount, amount } = preference;
+    return {
+      preference: { ...rows, column, top: readWhole(top), amount: byAmount ? amount : undefined },
+    };
+  }
+  const classes = rfm.classes.map((name) => name.trim());
+  return {
+    rfm: {
+      ...rows,
+      amount: rfm.amount,
+      recency: thresholdKey(rfm.recency),
+      frequency: thresholdKey(rfm.frequency),
+      monetary: thresholdKey(rfm.monetary),
+      count: rfm.countDays ? "days" : undefined,
+      classes: classes.some((name, index) => name !== DEFAULT_RFM_CLASSES[index])
+        ? classes
+        : undefined,
+      non_buyers: optional(rfm.nonBuyers),
+    },
+  };
+}
+
+function testKeys({ type, min, max, values }: TestForm): TestKeys {
+  const bounds = (read: (typed: string) => string | undefined) => ({
+    min: read(min),
+    max: read(max),
+  });
+  const fraction = (percent: string) => {
+    const millionths = readScaled(percent, PERCENT_DECIMALS);
+    return millionths === undefined ? undefined : printScaled(millionths, PERCENT_DECIMALS + 2);
+  };
+  if (type === "coverage") return { coverage: bounds(fraction) };
+  if (type === "rows") return { rows: bounds(readNumber) };
+  if (type === "range") return { range: bounds((typed) => readNumber(typed) ?? optional(typed)) };
+  return type === "drift" ? { drift: { psi_max: readNumber(max) ?? max } } : { accepted: values };
+}
+
+const kindKey = ({ kind, method }: TagForm) =>
+  kind || (method === "rules" ? "category" : undefined);
+
+/** The form must have no gaps. A new SQL tag may still lack its `kind`, which a preview infers. */
+export async function toDocument(
+  form: TagForm,
+  language: string,
+  syntax: Syntax,
+): Promise<TagDocument> {
+  const { settings } = form;
+  const titles = Object.entries(settings.display).flatMap(([code, title]) =>
+    title.trim() ? [[code, title.trim()]] : [],
+  );
+  return {
+    tag: nameOf(settings, language),
+    kind: kindKey(form),
+    display: titles.length > 0 ? Object.fromEntries(titles) : undefined,
+    category: optional(folderParts(settings.category).join("/")),
+    owner: optional(settings.owner),
+    description: optional(settings.description),
+    level: settings.level,
+    sensitivity: settings.sensitivity,
+    timezone: optional(settings.timezone),
+    schedule: optional(cronOf(settings.schedule) ?? ""),
+    history: readWhole(settings.history),
+    on_missing: settings.keepLast ? "keep_last" : undefined,
+    live: settings.live || undefined,
+    tests: settings.tests.length > 0 ? settings.tests.map(testKeys) : undefined,
+    ...(await methodKeys(form, syntax)),
+  };
+}
+
+/** Stands in for the value of a layer that has none yet. It is valid for the kind. */
+function placeholderValue(kind: string): string {
+  if (kind === "bool") return "true";
+  return /^(date|timestamp)/.test(kind) ? "2000-01-01" : "0";
+}
+
+/**
+ * The part of the form that a preview depends on, or undefined while it is incomplete. Layers are
+ * previewed as soon as they have a complete card. The value for all other people is left out, so
+ * that it does not overlap every layer.
+ */
+export function previewForm(form: TagForm): TagForm | undefined {
+  if (form.method !== "rules") return methodGaps(form).length > 0 ? undefined : form;
+  const layers = form.rules.layers
+    .filter(({ condition }) => hasCompleteCard(condition))
+    .map((layer) =>
+      layer.value.trim() ? layer : { ...layer, value: placeholderValue(form.kind) },
+    );
+  return layers.length > 0 ? { ...form, rules: { layers, otherwise: "" } } : undefined;
+}
+
+function hasCompleteCard(group: Layer["condition"]): boolean {
+  return group.items.some(
+    (node) =>
+      !node.disabled &&
+      (node.kind === "group" ? hasCompleteCard(node) : cardGap(node) === undefined),
+  );
+}
+
+/** The keys that decide the values. Renaming a tag does not change them. */
+export async function toPreviewDocument(form: TagForm, syntax: Syntax): Promise<TagDocument> {
+  return {
+    kind: kindKey(form),
+    timezone: optional(form.settings.timezone),
+    ...(await methodKeys(form, syntax)),
+  };
+}

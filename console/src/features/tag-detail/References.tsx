@@ -1,0 +1,36 @@
+// Links to the definitions that read a tag, or that it reads.
+import type { DocumentRef } from "@/api/gen/tagma/catalog/v1/document_service_pb";
+import { Link } from "@/app/navigation";
+import { definitionPath } from "@/app/paths";
+import { segmentName, tableName, tagName, useVocabulary } from "@/conditions/vocabulary";
+import classes from "./Detail.module.css";
+import { useT } from "./texts";
+
+const KINDS = ["tag", "segment", "template", "table", "list", "view"] as const;
+const NAMES = {
+  tag: tagName,
+  segment: segmentName,
+  table: tableName,
+  template: undefined,
+  list: undefined,
+  view: undefined,
+};
+
+export function References({ references }: { references: DocumentRef[] }) {
+  const [t, v] = [useT(), useVocabulary()];
+  return (
+    <ul className={classes.lines}>
+      {references.map(({ kind, name }) => {
+        const known = KINDS.find((each) => each === kind);
+        const label = (known && NAMES[known]?.(v, name)) ?? name;
+        const path = definitionPath(kind, name);
+        return (
+          <li key={`${kind} ${name}`}>
+            {path ? <Link to={path}>{label}</Link> : <span>{label}</span>}
+            <span className={classes.note}>{known ? t(`ref.${known}`) : kind}</span>
+          </li>
+        );
+      })}
+    </ul>
+  );
+}

@@ -1,0 +1,147 @@
+// One tag: its distribution, definition, versions and runs.
+import { SegmentedControl, Stack } from "@mantine/core";
+import { Play, SearchX } from "lucide-react";
+import { problemOf, useRpc } from "@/api";
+import { type ShowResponse, type Tag, TagService } from "@/api/gen/tagma/tag/v1/tag_service_pb";
+import { useSession } from "@/api/session";
+import { useFragment, useParam } from "@/app/navigation";
+import { paths } from "@/app/paths";
+import { useFormat } from "@/i18n/format";
+import { CodeBlock } from "@/ui/CodeBlock";
+import { Empty } from "@/ui/Empty";
+import { Facts } from "@/ui/Facts";
+import { Loaded } from "@/ui/Loaded";
+import { Page } from "@/ui/Page";
+import { Section } from "@/ui/Section";
+import { mayManageTag } from "../tags/access";
+import { parseDocument, useTagDocument } from "../tags/document";
+import { StateBadge } from "../tags/StateBadge";
+import { useT as useTagsT } from "../tags/texts";
+import { Actions, RunButton } from "./Actions";
+import { DefinitionWords } from "./DefinitionWords";
+import classes from "./Detail.module.css";
+import { Distribution } from "./Distribution";
+import { FailureReason, LastRun, Running } from "./RunNotices";
+import { useRuns } from "./runs";
+import { Sidebar } from "./Sidebar";
+import { useT } from "./texts";
+import { Versions } from "./Versions";
+
+function Definition({ tag }: { tag: Tag }) {
+  const [t, query] = [useT(), useTagDocument(tag.name)];
+  const [chosen, setView] = useFragment("definition");
+  const views =
+    tag.method === "sql"
+      ? (["sql", "yaml"] as const)
+      : tag.sql
+        ? (["words", "yaml", "sql"] as const)
+        : (["words", "yaml"] as const);
+  const view = views.find((each) => each === chosen) ?? views[0];
+  const actions = (
+    <SegmentedControl
+      aria-label={t("definition")}
+      data={views.map((value) => ({ value, label: t(`view.${value}`) }))}
+      value={view}
+      onChange={(next) => setView(next)}
+    />
+  );
+  return (
+    <Section title={t("definition")} actions={actions}>
+      <Loaded query={query} height={96}>
+        {({ documents: [saved] }) =>
+          saved &&
+          (view === "words" ? (
+            <DefinitionWords document={parseDocument(saved.json)} />
+          ) : (
+            <CodeBlock>{view === "yaml" ? saved.yaml : tag.sql}</CodeBlock>
+          ))
+        }
+      </Loaded>
+    </Section>
+  );
+}
+
+function Detail({ tag, shown: { versions, failures } }: { tag: Tag; shown: ShowResponse }) {
+  const [t, words, f, session] = [useT(), useTagsT(), useFormat(), useSession()];
+  const saved = useTagDocument(tag.name).data?.documents[0];
+  const document = saved && parseDocument(saved.json);
+  const { running, last } = useRuns(tag);
+  const mayManage = mayManageTag(session, tag.method, saved?.origin);
+  const earlier = failures.filter(({ logIndex }) => logIndex !== tag.failing?.logIndex);
+  return (
+    <Page
+      title={f.name(tag)}
+      description={tag.description}
+      parent={{ label: words("title"), to: paths.tags() }}
+      badges={<StateBadge tag={tag} />}
+      actions={saved && <Actions tag={tag} saved={saved} running={Boolean(running)} />}
+    >
+      <div className={classes.columns}>
+        <Stack>
+          {running ? (
+            <Running run={running} mayCancel={mayManage} />
+          ) : (
+            <LastRun tag={tag} document={document} run={last} />
+          )}
+          {tag.newest && session.can("count") && (
+            <Section title={t("distribution")}>
+              <Distribution tag={tag} />
+            </Section>
+          )}
+          {!tag.newest && !running && (
+            <Section flush>
+              <Empty
+                icon={Play}
+                title={t("neverRun")}
+                description={
+                  tag.nextDueUnixUs !== undefined &&
+                  t("neverRun.next", { time: f.time(tag.nextDueUnixUs) })
+                }
+                action={mayManage && <RunButton tag={tag} primary />}
+              />
+            </Section>
+          )}
+          <Definition tag={tag} />
+          {versions.length > 0 && (
+            <Versions
+              tag={tag}
+              versions={versions}
+              readers={saved?.readers ?? []}
+              mayRollBack={mayManage}
+            />
+          )}
+          {earlier.length > 0 && (
+            <Section title={t("failures")}>
+              <Facts
+                items={earlier.map((failure) => ({
+                  label: `${f.time(failure.asOfUnixUs)} #${failure.run}`,
+                  value: <FailureReason failure={failure} tag={tag} document={document} />,
+                }))}
+              />
+            </Section>
+          )}
+        </Stack>
+        <Sidebar tag={tag} saved={saved} />
+      </div>
+    </Page>
+  );
+}
+
+export default function Screen() {
+  const [t, words] = [useT(), useTagsT()];
+  const name = useParam("name") ?? "";
+  const query = useRpc(TagService.method.show, { name });
+  const gone = query.error && problemOf(query.error).kind === "not_found";
+  if (query.data?.tag && !gone) return <Detail tag={query.data.tag} shown={query.data} />;
+  return (
+    <Page title={name} parent={{ label: words("title"), to: paths.tags() }}>
+      <Loaded
+        query={query}
+        height={320}
+        empty={<Empty icon={SearchX} title={t("notFound")} description={t("notFound.about")} />}
+      >
+        {() => null}
+      </Loaded>
+    </Page>
+  );
+}

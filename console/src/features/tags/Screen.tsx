@@ -1,0 +1,174 @@
+// The tag catalogue.
+import { Button, Select, Text } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
+import { Plus, SearchX } from "lucide-react";
+import { useMemo } from "react";
+import { useRead, useRpc } from "@/api";
+import { useTags } from "@/api/catalog";
+import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
+import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
+import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
+import { useSession } from "@/api/session";
+import { Link, setFragment, useFragment } from "@/app/navigation";
+import { paths } from "@/app/paths";
+import { localeOf, useLanguage } from "@/i18n";
+import { Empty } from "@/ui/Empty";
+import { ErrorNotice } from "@/ui/ErrorNotice";
+import { Loaded } from "@/ui/Loaded";
+import { Page } from "@/ui/Page";
+import { SearchInput } from "@/ui/SearchInput";
+import { mayCreateTags } from "./access";
+import { filterTags, folderTree, inFolder, STATES, UNFILED } from "./catalogue";
+import { LEVELS, SENSITIVITIES } from "./document";
+import { FolderTree } from "./FolderTree";
+import classes from "./Tags.module.css";
+import { TagTable } from "./TagTable";
+import { Templates } from "./Templates";
+import { useT } from "./texts";
+
+const FILTERS = ["level", "owner", "sensitivity", "state"] as const;
+const SEARCH_CHARACTERS_MAX = 200;
+
+/** The values that contain the search text, by tag. */
+function useMatchingValues(search: string) {
+  const [settled] = useDebouncedValue(search, 120);
+  const wanted = useSession().can("count") && settled !== "";
+  const query = useRead(
+    InsightService.method.suggestValues,
+    wanted ? { search: settled, limit: 1000 } : undefined,
+  );
+  const { data, error, isPlaceholderData } = query;
+  const values = useMemo(() => {
+    const byTag = new Map<string, string[]>();
+    for (const { tag, value } of data?.values ?? []) {
+      // The response may still be that of the previous search.
+      if (search && value.toLowerCase().includes(search.toLowerCase()))
+        byTag.set(tag, [...(byTag.get(tag) ?? []), value]);
+    }
+    return byTag;
+  }, [data, search]);
+  return { values, error, searching: settled !== search || isPlaceholderData || query.isLoading };
+}
+
+function useReaderCounts() {
+  const { data } = useRpc(DocumentService.method.getDocuments, { kind: "tag", metadataOnly: true });
+  return useMemo(
+    () => new Map(data?.documents.map(({ name, readers }) => [name, readers.length])),
+    [data],
+  );
+}
+
+function Catalogue({ tags }: { tags: Tag[] }) {
+  const t = useT();
+  const locale = localeOf(useLanguage());
+  const [search, setSearch] = useFragment("search");
+  const [folder, setFolder] = useFragment("folder");
+  const [[level], [owner], [sensitivity], [state]] = [
+    useFragment("level"),
+    useFragment("owner"),
+    useFragment("sensitivity"),
+    useFragment("state"),
+  ];
+  const chosen = { level, owner, sensitivity, state };
+  const { values, error, searching } = useMatchingValues(search.trim());
+  const readers = useReaderCounts();
+  const found = useMemo(
+    () => filterTags(tags, { search, level, owner, sensitivity, state }, values),
+    [tags, search, level, owner, sensitivity, state, values],
+  );
+  const folders = useMemo(() => folderTree(tags, found, locale), [tags, found, locale]);
+  const shown = useMemo(() => found.filter((tag) => inFolder(tag, folder)), [found, folder]);
+  const options = {
+    level: LEVELS.map((value) => ({ value, label: t(`level.${value}`) })),
+    owner: [...new Set(tags.map((tag) => tag.owner).filter(Boolean))]
+      .sort()
+      .map((value) => ({ value, label: value })),
+    sensitivity: SENSITIVITIES.map((value) => ({ value, label: t(`sensitivity.${value}`) })),
+    state: STATES.map((value) => ({ value, label: t(`state.${value}`) })),
+  };
+  const active = [
+    [t("searchFilter"), search],
+    [t("folder"), folder === UNFILED ? t("unfiled") : folder],
+    ...FILTERS.map((key) => [
+      t(key),
+      options[key].find(({ value }) => value === chosen[key])?.label ?? chosen[key],
+    ]),
+  ].flatMap(([name, value]) => (value ? [t("filter", { name, value })] : []));
+  const clear = () =>
+    setFragment(
+      Object.fromEntries(["search", "folder", ...FILTERS].map((key) => [key, undefined])),
+    );
+  const isUnfiled = (tag: Tag) => inFolder(tag, UNFILED);
+
+  return (
+    <div className={classes.catalogue}>
+      <FolderTree
+        folders={folders}
+        total={found.length}
+        unfiled={tags.some(isUnfiled) ? found.filter(isUnfiled).length : undefined}
+        selected={folder}
+        onSelect={setFolder}
+      />
+      <div className={classes.list}>
+        <div className={classes.filters}>
+          <SearchInput
+            flex="1 1 220px"
+            maw={320}
+            label={t("search")}
+            maxLength={SEARCH_CHARACTERS_MAX}
+            value={search}
+            onChange={setSearch}
+          />
+          {FILTERS.map((key) => (
+            <Select
+              key={key}
+              w={120}
+              clearable
+              aria-label={t(key)}
+              placeholder={t(key)}
+              data={options[key]}
+              value={chosen[key] || null}
+              comboboxProps={{ width: "max-content", position: "bottom-start" }}
+              onChange={(value) => setFragment({ [key]: value ?? undefined })}
+            />
+          ))}
+          <Text role="status" c="dimmed" ml="auto" aria-busy={searching}>
+            {t("found", { count: shown.length })}
+          </Text>
+        </div>
+        <ErrorNotice error={error} />
+        <div className={classes.rows}>
+          {shown.length > 0 && <TagTable tags={shown} values={values} readers={readers} />}
+          {shown.length === 0 && !searching && (
+            <Empty
+              icon={SearchX}
+              title={t("noMatch")}
+              description={active.join(" · ")}
+              action={
+                <Button variant="default" onClick={clear}>
+                  {t("clear")}
+                </Button>
+              }
+            />
+          )}
+        </div>
+      </div>
+    </div>
+  );
+}
+
+export default function Screen() {
+  const [t, session, query] = [useT(), useSession(), useTags()];
+  const create = (
+    <Button component={Link} to={paths.tagBuilder()} leftSection={<Plus size={16} />}>
+      {t("new")}
+    </Button>
+  );
+  return (
+    <Page title={t("title")} fill actions={mayCreateTags(session) && create}>
+      <Loaded query={query} height={400}>
+        {({ tags }) => (tags.length > 0 ? <Catalogue tags={tags} /> : <Templates />)}
+      </Loaded>
+    </Page>
+  );
+}

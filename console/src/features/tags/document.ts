@@ -1,0 +1,125 @@
+// A tag's definition as a JSON document, with the keys of docs/tags.md.
+import { useRpc } from "@/api";
+import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
+
+export interface RowKeys {
+  table: string;
+  event?: string[];
+  where?: string;
+  days?: number;
+}
+
+export const AGGREGATE_FUNCTIONS = [
+  "count",
+  "count_days",
+  "count_distinct",
+  "sum",
+  "avg",
+  "min",
+  "max",
+] as const;
+export type AggregateFunction = (typeof AGGREGATE_FUNCTIONS)[number];
+
+export interface AggregateKeys extends RowKeys {
+  function: AggregateFunction;
+  column?: string;
+  include_zero?: boolean;
+  bins?: { below?: string; value: string }[];
+}
+
+export interface FirstLastKeys extends RowKeys {
+  value?: "time" | "date" | "days_since";
+  column?: string;
+}
+
+export interface PreferenceKeys extends RowKeys {
+  column: string;
+  top?: number;
+  amount?: string;
+}
+
+export const RFM_MEASURES = ["recency", "frequency", "monetary"] as const;
+export type RfmMeasureName = (typeof RFM_MEASURES)[number];
+
+export interface RfmKeys extends RowKeys, Partial<Record<RfmMeasureName, string>> {
+  amount: string;
+  count?: "rows" | "days";
+  classes?: string[];
+  non_buyers?: string;
+}
+
+/** The class names of an RFM tag without `classes`. They are values, so they are not translated. */
+export const DEFAULT_RFM_CLASSES = [
+  "重要价值客户",
+  "重要发展客户",
+  "重要保持客户",
+  "重要挽留客户",
+  "一般价值客户",
+  "一般发展客户",
+  "一般保持客户",
+  "一般挽留客户",
+];
+
+type Scalar = string | number | boolean;
+type Bounds = { min?: Scalar; max?: Scalar };
+
+export type TestKeys =
+  | { range: Bounds }
+  | { coverage: Bounds }
+  | { rows: Bounds }
+  | { drift: { psi_max: Scalar } }
+  | { accepted: Scalar[] };
+
+/** The keys that say how the values are computed. A document has exactly one. */
+export interface MethodKeys {
+  sql?: string;
+  source?: string;
+  rules?: { when: string; value: Scalar }[];
+  aggregate?: AggregateKeys;
+  first?: FirstLastKeys;
+  last?: FirstLastKeys;
+  preference?: PreferenceKeys;
+  rfm?: RfmKeys;
+}
+
+export interface TagDocument extends MethodKeys {
+  tag?: string;
+  kind?: string;
+  display?: Record<string, string>;
+  category?: string;
+  owner?: string;
+  description?: string;
+  level?: string;
+  sensitivity?: string;
+  timezone?: string;
+  schedule?: string;
+  history?: number;
+  on_missing?: "empty" | "keep_last";
+  live?: boolean;
+  tests?: TestKeys[];
+}
+
+export const TEMPLATES = [
+  "rfm",
+  "favourites",
+  "recency",
+  "spend",
+  "frequency",
+  "lifecycle",
+] as const;
+export const LEVELS = ["base", "derived", "business"] as const;
+export const SENSITIVITIES = ["public", "internal", "sensitive", "restricted"] as const;
+
+export const parseDocument = (json: string): TagDocument => JSON.parse(json);
+
+export function useTagDocument(name: string | undefined) {
+  const request = name ? { kind: "tag", names: [name] } : undefined;
+  return useRpc(DocumentService.method.getDocuments, request);
+}
+
+/** Whether R, F and M are high, for each class in order. */
+export const RFM_CLASS_SCORES = DEFAULT_RFM_CLASSES.map((_, index) => [
+  index % 4 < 2,
+  index % 2 === 0,
+  index < 4,
+]);

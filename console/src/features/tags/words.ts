@@ -1,0 +1,20 @@
+// Words for the API's names of kinds, levels and sensitivities.
+import { LEVELS, SENSITIVITIES } from "./document";
+import type { T } from "./texts";
+
+const KINDS = ["bool", "category", "set", "int", "decimal", "date", "timestamp", "text"] as const;
+
+export function kindName(t: T, kind: string): string {
+  const known = KINDS.find((each) => kind.startsWith(each));
+  return known ? t(`kind.${known}`) : kind;
+}
+
+export function levelName(t: T, level: string): string {
+  const known = LEVELS.find((each) => each === level);
+  return known ? t(`level.${known}`) : level;
+}
+
+export function sensitivityName(t: T, sensitivity: string): string {
+  const known = SENSITIVITIES.find((each) => each === sensitivity);
+  return known ? t(`sensitivity.${known}`) : sensitivity;
+}
