@@ -37,8 +37,8 @@ impl TagForm {
         let rows = &self.rows;
         match &self.computation {
             Computation::Aggregate(form) => form.sql(rows, kind),
-            Computation::First(value) => event_sql(rows, value, ("min", "ASC"), kind),
-            Computation::Last(value) => event_sql(rows, value, ("max", "DESC"), kind),
+            Computation::First(value) => event_sql(rows, value, "min", kind),
+            Computation::Last(value) => event_sql(rows, value, "max", kind),
             Computation::Preference(form) => form.sql(rows),
             Computation::Rfm(form) => form.sql(rows),
         }
@@ -119,7 +119,7 @@ impl AggregateForm {
 fn event_sql(
     rows: &RowSelection,
     value: &EventValue,
-    (extreme, order): (&str, &str),
+    extreme: &str,
     kind: TagKind,
 ) -> Result<String, String> {
     let (select, column) = match value {
@@ -127,9 +127,9 @@ fn event_sql(
         EventValue::Date => (format!("CAST({extreme}(ts) AS DATE)"), None),
         EventValue::DaysSince => (format!("days_between({extreme}(ts), now())"), None),
         EventValue::Column(column) => {
-            // Among equal times, `first_value` returns the smallest value.
-            let first = format!("first_value({} ORDER BY ts {order})", quoted(column));
-            (converted(&first, kind), Some(column))
+            // Among equal times, `min_by` and `max_by` return the smallest value.
+            let chosen = format!("{extreme}_by({}, ts)", quoted(column));
+            (converted(&chosen, kind), Some(column))
         }
     };
     let source = rows.source(true, column)?;
