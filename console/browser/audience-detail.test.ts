@@ -129,7 +129,7 @@ test.each(languages)(
     expect(points).toEqual(points.toSorted((x, y) => y - x));
     await expectExact(
       tab,
-      rows.first().locator("button[data-count]").first(),
+      rows.first().locator("[data-people]:not([data-people='0'])").first(),
       rows.last().locator("button[data-count]").last(),
     );
 
@@ -147,9 +147,9 @@ test.each(languages)(
       .filter((cell) => cell.audiences.length && cell.count)
       .map((cell) => cell.count);
     const upset = page.getByRole("table", { name: t("overlap.combinations") });
-    const bars = upset.locator("td:nth-child(4)");
-    await expect.poll(() => countsIn(bars)).toEqual(expected.toSorted((x, y) => y - x));
-    await expectExact(tab, bars.first().getByRole("button"), bars.last().getByRole("button"));
+    const bars = upset.locator("[data-people]");
+    await expect.poll(() => countsIn(upset)).toEqual(expected.toSorted((x, y) => y - x));
+    await expectExact(tab, bars.first(), bars.last(), upset.getByRole("button").nth(1));
     const firstRow = page
       .getByRole("table", { name: t("overlap.matrix") })
       .locator("tbody tr")
@@ -211,7 +211,7 @@ test.each(languages)(
     await page.getByRole("button", { name: panel("members.whyOf", { oneid: first[0] }) }).click();
     const dialog = page.getByRole("dialog");
     await dialog.getByText(panel("why.in"), { exact: true }).waitFor();
-    const { leaves } = await cli<{ leaves: { holds: boolean }[] }>(
+    const { leaves } = await cli<{ leaves: { holds: boolean; segment?: string }[] }>(
       "explain",
       expr,
       "--person",
@@ -221,7 +221,7 @@ test.each(languages)(
       dialog
         .locator("[data-holds]")
         .evaluateAll((all) => all.map((each) => each.getAttribute("data-holds") === "true"));
-    const [reachable, female] = leaves.map(({ holds }) => holds);
+    const [reachable, female] = leaves.filter(({ segment }) => !segment).map(({ holds }) => holds);
     expect(await results()).toEqual([true, reachable, !female]);
     await dialog.getByRole("button", { name: panel("why.expand") }).click();
     await expect.poll(results).toEqual([true, reachable, reachable, !female]);
@@ -304,7 +304,7 @@ test.each(languages)(
     expect(await page.getByRole("tooltip").textContent()).toContain(
       panel("trait", { tag: HOSTILE, value: HOSTILE }),
     );
-    await expectExact(tab, row.locator("button[data-count]").first());
+    await expectExact(tab, row.locator("[data-people]"));
 
     await page.getByRole("tab", { name: panel("tab.members") }).click();
     await page.getByRole("cell", { name: HOSTILE, exact: true }).first().waitFor();

@@ -73,12 +73,10 @@ test.each(languages)(
     const [viewers = 0, repeaters = 0] = await expected(["view", "view"]);
     expect(repeaters).toBeLessThan(viewers);
     await expect.poll(() => shown(tab)).toEqual([viewers, repeaters]);
-    expect(await countsIn(page.locator("[data-bar]"))).toEqual([
-      viewers,
-      viewers - repeaters,
-      repeaters,
-    ]);
-    await expectExact(tab, ...(await page.locator("[data-bar] button").all()));
+    const bars = await page.locator("[data-bar]").all();
+    const sizes = await Promise.all(bars.map((bar) => bar.getAttribute("data-people")));
+    expect(sizes.map(Number)).toEqual([viewers, viewers - repeaters, repeaters]);
+    await expectExact(tab, ...bars, page.locator("dd button").last());
     expect(await tab.axe()).toEqual([]);
     await page.getByLabel(t("mode.once")).uncheck();
     await expect.poll(() => shown(tab)).toEqual([viewers, viewers]);
@@ -185,7 +183,7 @@ test.each(languages)(
       tab,
       row.getByRole("button").last(),
       without.getByRole("button").first(),
-      page.locator("[data-bar=lost] button"),
+      page.locator("[data-bar=lost]"),
     );
     expect(await tab.axe()).toEqual([]);
     expect(await page.locator('img[src="x"]').count()).toBe(0);

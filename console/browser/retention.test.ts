@@ -13,6 +13,10 @@ interface Answer {
   cohorts: { count: number; returned: number[] }[];
 }
 
+/** The numbers of each row from period `from` on. A cohort of nobody has no cells. */
+const rowsOf = (cohorts: Answer["cohorts"], from = 0) =>
+  cohorts.map(({ count, returned }) => (count ? [count, ...returned.slice(from)] : [0]));
+
 async function shown({ page }: Tab): Promise<number[][]> {
   return await Promise.all((await page.locator("tbody tr").all()).map(countsIn));
 }
@@ -59,9 +63,7 @@ test.each(languages)(
     });
     const { page } = tab;
     const monthly = await expected("--again", again, "--by", "month", "--periods", "4");
-    await expect
-      .poll(() => shown(tab))
-      .toEqual(monthly.map(({ count, returned }) => [count, ...returned]));
+    await expect.poll(() => shown(tab)).toEqual(rowsOf(monthly));
     const rows = page.locator("tbody tr");
     const hatched = await rows.evaluateAll((all) =>
       all.map((row) =>
@@ -90,17 +92,13 @@ test.each(languages)(
     await page.reload();
     const weekly = ["--by", "week", "--periods", "6"];
     const saved = await expected("--again", again, ...weekly);
-    await expect
-      .poll(() => shown(tab))
-      .toEqual(saved.map(({ count, returned }) => [count, ...returned]));
+    await expect.poll(() => shown(tab)).toEqual(rowsOf(saved));
     expect(page.url()).not.toContain("form=");
 
     // With one event for both, the cohort's own period would always be 100%.
     await page.getByLabel(t("again.same")).check();
     const same = await expected(...weekly);
-    await expect
-      .poll(() => shown(tab))
-      .toEqual(same.map(({ count, returned }) => [count, ...returned.slice(1)]));
+    await expect.poll(() => shown(tab)).toEqual(rowsOf(same, 1));
   },
 );
 

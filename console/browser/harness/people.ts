@@ -24,10 +24,13 @@ export async function openedBy({ page }: Tab, number: Locator): Promise<number> 
   return size;
 }
 
-/** Expects each of these numbers to open exactly that many people. */
+/** Expects each of these numbers or bars to open exactly that many people. */
 export async function expectExact(tab: Tab, ...numbers: Locator[]): Promise<void> {
   for (const number of numbers) {
-    const shown = Number(await number.getAttribute("data-count"));
+    const shown = Number(
+      (await number.getAttribute("data-count")) ?? (await number.getAttribute("data-people")),
+    );
+    expect(shown).toBeGreaterThan(0);
     expect(await openedBy(tab, number), (await number.getAttribute("title")) ?? "").toBe(shown);
   }
 }

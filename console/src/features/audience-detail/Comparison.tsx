@@ -4,6 +4,7 @@ import { UserX } from "lucide-react";
 import type { ReactNode } from "react";
 import { allOf } from "@/api/people";
 import { Bar } from "@/charts/Bar";
+import { PeopleMark } from "@/charts/PeopleMark";
 import { type Audience, baselineTree, useTraits } from "@/features/people-panel/queries";
 import {
   type Titled,
@@ -13,6 +14,7 @@ import {
   TraitTag,
   TraitValue,
   useTraitFilter,
+  useTraitPeople,
 } from "@/features/people-panel/TraitList";
 import { useT as usePanelT } from "@/features/people-panel/texts";
 import {
@@ -147,14 +149,19 @@ function PairedBars({ traits, a, b, onTag }: BarsProps) {
     const sign = size === "0.0" ? "" : difference(value) > 0 ? "+" : "−";
     return t("compare.points", { points: sign + size });
   }
-  const bars = ({ value }: Trait) => (
+  const peopleOf = useTraitPeople();
+  const bars = (trait: Trait) => (
     <div className={classes.pair}>
       <span>A</span>
-      <Bar share={targetShare(value)} color={COLORS[0]} />
-      <span>{f.share(value.target, value.targetWithValue)}</span>
+      <PeopleMark count={trait.value.target} {...peopleOf(trait, a)}>
+        <Bar share={targetShare(trait.value)} color={COLORS[0]} />
+      </PeopleMark>
+      <span>{f.share(trait.value.target, trait.value.targetWithValue)}</span>
       <span>B</span>
-      <Bar share={baselineShare(value)} color={COLORS[1]} />
-      <span>{f.share(value.baseline, value.baselineWithValue)}</span>
+      <PeopleMark count={trait.value.baseline} {...peopleOf(trait, b)}>
+        <Bar share={baselineShare(trait.value)} color={COLORS[1]} />
+      </PeopleMark>
+      <span>{f.share(trait.value.baseline, trait.value.baselineWithValue)}</span>
     </div>
   );
   return (

@@ -1,12 +1,12 @@
 // How an audience overlaps with others: an UpSet plot of all combinations, and a matrix of pairs.
-import { Group, Stack, Text, VisuallyHidden } from "@mantine/core";
+import { Group, Stack, Text } from "@mantine/core";
 import { Blend } from "lucide-react";
-import type { ReactNode } from "react";
 import type { Overlap as Combination } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { allOf, anyOf } from "@/api/people";
 import { useFragmentJson } from "@/app/navigation";
 import { Bar } from "@/charts/Bar";
 import { HeatCell, HeatTable } from "@/charts/HeatTable";
+import { PeopleMark } from "@/charts/PeopleMark";
 import type { Audience } from "@/features/people-panel/queries";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
@@ -66,15 +66,11 @@ function UpSet({ compared: { sides, response } }: { compared: Compared }) {
   const trees = sides.map(({ tree }) => tree);
   const namesOf = (positions: number[]) =>
     f.list(positions.map((position) => sides[position]?.title ?? ""));
-  const people = ({ audiences, count }: Combination, content?: ReactNode) => (
-    <PeopleCount
-      count={count}
-      people={{ tree: exactlyIn(trees, audiences) }}
-      title={t("overlap.only", { audiences: namesOf(audiences) })}
-    >
-      {content}
-    </PeopleCount>
-  );
+  const people = ({ audiences, count }: Combination) => ({
+    count,
+    people: { tree: exactlyIn(trees, audiences) },
+    title: t("overlap.only", { audiences: namesOf(audiences) }),
+  });
   const dots = sides.map(({ title }, position) => ({
     key: letterOf(position),
     width: 112,
@@ -111,15 +107,9 @@ function UpSet({ compared: { sides, response } }: { compared: Compared }) {
             key: "bar",
             header: "",
             cell: (row) => (
-              <div className={classes.wide}>
-                {people(
-                  row,
-                  <>
-                    <VisuallyHidden>{namesOf(row.audiences)}</VisuallyHidden>
-                    <Bar share={Number(row.count) / largest} />
-                  </>,
-                )}
-              </div>
+              <PeopleMark {...people(row)} className={classes.wide}>
+                <Bar share={Number(row.count) / largest} />
+              </PeopleMark>
             ),
           },
           {
@@ -127,7 +117,7 @@ function UpSet({ compared: { sides, response } }: { compared: Compared }) {
             header: t("overlap.people"),
             align: "right",
             width: 96,
-            cell: (row) => people(row),
+            cell: (row) => <PeopleCount {...people(row)} />,
           },
           {
             key: "share",

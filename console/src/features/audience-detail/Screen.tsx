@@ -133,6 +133,9 @@ function Actions({ subject, audience }: { subject: Subject; audience?: Audience 
   const mayDefine = useSession().can("define_segments");
   const [saving, setSaving] = useState(false);
   const isDraft = subject.kind === "draft";
+  // A copy has its own conditions, unless they need the original's time zone.
+  const conditions =
+    subject.kind === "segment" && !subject.timezone ? subject.definition : undefined;
   const editable = mayDefine && subject.document?.origin === "console";
   return (
     <>
@@ -162,11 +165,7 @@ function Actions({ subject, audience }: { subject: Subject; audience?: Audience 
         <SaveAudienceDialog
           opened
           onClose={() => setSaving(false)}
-          people={
-            subject.kind === "segment" && subject.definition && !subject.timezone
-              ? subject.definition
-              : subject.people
-          }
+          people={conditions ?? subject.people}
           suggestedName={isDraft ? subject.name : undefined}
         />
       )}

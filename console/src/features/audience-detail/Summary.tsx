@@ -1,11 +1,9 @@
 // The size of the audience, its conditions in words, and who maintains and uses it.
 import { Group, Text } from "@mantine/core";
 import type { ReactNode } from "react";
-import { useSegments, useTags } from "@/api/catalog";
 import type { CountResponse } from "@/api/gen/tagma/segment/v1/segment_service_pb";
-import { Link } from "@/app/navigation";
-import { definitionPath } from "@/app/paths";
 import { ExpressionWords } from "@/conditions";
+import { ReaderLinks } from "@/features/audiences/RowActions";
 import { AudienceSize } from "@/features/people-panel/AudienceSize";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
@@ -26,7 +24,9 @@ export function Summary({ subject, counted }: { subject: Subject; counted: Count
     [t("changed"), changed !== undefined && `${f.time(changed)} ${document?.author ?? ""}`],
     [
       t("readers"),
-      document?.readers.length ? <Readers key="readers" readers={document.readers} /> : undefined,
+      document?.readers.length ? (
+        <ReaderLinks key="readers" readers={document.readers} />
+      ) : undefined,
     ],
   ];
   return (
@@ -56,18 +56,4 @@ export function Summary({ subject, counted }: { subject: Subject; counted: Count
       </div>
     </div>
   );
-}
-
-function Readers({ readers }: { readers: { kind: string; name: string }[] }) {
-  const f = useFormat();
-  const [segments, tags] = [useSegments().data?.segments, useTags().data?.tags];
-  return readers.map(({ kind, name }) => {
-    const to = definitionPath(kind, name);
-    const known = (kind === "tag" ? tags : segments)?.find((each) => each.name === name);
-    return (
-      <span key={`${kind} ${name}`} className={classes.reader}>
-        {to ? <Link to={to}>{f.name(known ?? { name })}</Link> : name}
-      </span>
-    );
-  });
 }

@@ -6,7 +6,7 @@ export const zh: Translation<typeof en> = {
   audiences: "人群",
   unsaved: "未保存的人群",
   "kind.segment": "动态人群",
-  "kind.frozen": "静态人群",
+  "kind.frozen": "冻结人群",
   "kind.list": "名单",
   "kind.draft": "未保存",
   repository: "由代码仓库管理",

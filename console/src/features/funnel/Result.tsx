@@ -1,8 +1,9 @@
 // The funnel's result: overall conversion, a column for each step, and the breakdowns.
-import { Group, Stack, Text, VisuallyHidden } from "@mantine/core";
+import { Group, Stack, Text, Tooltip } from "@mantine/core";
 import { Funnel, SearchX } from "lucide-react";
 import { problemOf, useReadPoint } from "@/api";
 import { Hatching } from "@/charts/HeatTable";
+import { PeopleMark } from "@/charts/PeopleMark";
 import { type FormProps, IncompleteNote } from "@/features/event-analysis/AnalysisPage";
 import { EmptyAudience } from "@/features/event-analysis/AudiencePart";
 import { useRowsName } from "@/features/event-analysis/RowsInput";
@@ -113,15 +114,14 @@ function StepColumn({ step, first }: { step: CountedStep; first: bigint }) {
   };
   const bar = (part: typeof lost, kind: "lost" | "reached") =>
     Boolean(part.count) && (
-      <div
-        className={classes.bar}
-        data-bar={kind}
-        style={{ height: `${(100 * Number(part.count)) / Number(first)}%` }}
-      >
-        <PeopleCount {...part}>
-          <VisuallyHidden>{part.title}</VisuallyHidden>
-        </PeopleCount>
-      </div>
+      <Tooltip label={t("tooltip", { people: part.title, count: part.count })} multiline maw={360}>
+        <PeopleMark
+          {...part}
+          className={classes.bar}
+          data-bar={kind}
+          style={{ height: `${(100 * Number(part.count)) / Number(first)}%` }}
+        />
+      </Tooltip>
     );
   return (
     <li className={classes.column}>

@@ -45,6 +45,8 @@ export const en = {
   "title.reached": "Reached step {{step}}: {{name}}",
   "title.lost": "Lost before step {{step}}: {{name}}",
   "title.value": "{{step}} · {{tag}}: {{value}}",
+  tooltip_one: "{{people}} · {{count}} person",
+  tooltip_other: "{{people}} · {{count}} people",
   by: "By {{tag}}",
   "by.note": "Percentages beside the counts are conversions from the previous step.",
   "by.several": "A person with several values is in the row of each.",

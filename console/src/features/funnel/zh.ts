@@ -46,6 +46,7 @@ export const zh: Translation<typeof en> = {
   "title.reached": "到达第 {{step}} 步：{{name}}",
   "title.lost": "在第 {{step}} 步前流失：{{name}}",
   "title.value": "{{step}} · {{tag}}：{{value}}",
+  tooltip_other: "{{people}} · {{count}} 人",
   by: "按{{tag}}分组",
   "by.note": "人数旁的百分比是上一步到该步的转化率。",
   "by.several": "有多个标签值的客户会计入每个对应的行。",

@@ -1,9 +1,17 @@
 // TGI bars on a logarithmic scale around 100, with both shares and both numbers of people.
 import { Text, Tooltip } from "@mantine/core";
 import { Bar } from "@/charts/Bar";
+import { PeopleMark } from "@/charts/PeopleMark";
 import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
-import { type Titled, TraitCount, TraitTag, TraitValue, useTraitName } from "./TraitList";
+import {
+  type Titled,
+  TraitCount,
+  TraitTag,
+  TraitValue,
+  useTraitName,
+  useTraitPeople,
+} from "./TraitList";
 import classes from "./Traits.module.css";
 import { useT } from "./texts";
 import { barLength, FULL_SCALE, isSignificant, type Trait, targetShare } from "./traits";
@@ -31,7 +39,7 @@ export function TgiTable({ traits, target, baseline, columns, onTag }: Props) {
     bar: {
       header: <Scale />,
       width: columns === "all" ? "32%" : 144,
-      cell: (trait) => <IndexBar trait={trait} />,
+      cell: (trait) => <IndexBar trait={trait} target={target} />,
     },
     shareBar: {
       header: t("tgi.share"),
@@ -95,10 +103,11 @@ function Scale() {
   );
 }
 
-function IndexBar({ trait }: { trait: Trait }) {
+function IndexBar({ trait, target }: { trait: Trait; target: Titled }) {
   const t = useT();
   const f = useFormat();
   const { value } = trait;
+  const people = useTraitPeople()(trait, target);
   const length = barLength(value.tgi ?? 100);
   const tooltip = t("tgi.tooltip", {
     trait: useTraitName()(trait),
@@ -112,7 +121,9 @@ function IndexBar({ trait }: { trait: Trait }) {
         data-side={length < 0 ? "below" : "above"}
         data-testid="tgi-bar"
       >
-        <span
+        <PeopleMark
+          {...people}
+          count={value.target}
           className={classes.bar}
           data-significant={isSignificant(value) || undefined}
           style={{ width: `${Math.abs(length) * 50}%` }}

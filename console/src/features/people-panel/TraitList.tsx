@@ -131,18 +131,17 @@ export function useTraitName(): (trait: Trait) => string {
     t("trait", { tag: f.name(tag), value: groupLabel(f, tag.kind, value.group) });
 }
 
-/** The number of people of one side who have the trait. */
+/** The people of one side who have a trait. */
+export function useTraitPeople() {
+  const [t, nameOf] = [useT(), useTraitName()];
+  return (trait: Trait, side: Titled) => ({
+    people: { tree: allOf(side.tree, groupExpression(trait.tag, trait.value.group)) },
+    title: t("within", { audience: side.title, part: nameOf(trait) }),
+  });
+}
+
 export function TraitCount({ trait, side, count }: { trait: Trait; side: Titled; count: bigint }) {
-  const t = useT();
-  const part = useTraitName()(trait);
-  const tree = allOf(side.tree, groupExpression(trait.tag, trait.value.group));
-  return (
-    <PeopleCount
-      count={count}
-      people={{ tree }}
-      title={t("within", { audience: side.title, part })}
-    />
-  );
+  return <PeopleCount count={count} {...useTraitPeople()(trait, side)} />;
 }
 
 /** The tag's name, which shows all values of the tag when it is clicked. */

@@ -72,7 +72,7 @@ test("the values of a number tag are in numeric order", () => {
 });
 
 test.each([
-  [false, CompareOperator.LT, "5 – <1,000"],
+  [false, CompareOperator.LT, "5 – 999"],
   [true, CompareOperator.LT_EQ, "5 – 1,000"],
 ])("only a closed bin includes its upper boundary (%s)", (closed, operator, label) => {
   const bin = create(GroupSchema, {
@@ -85,6 +85,15 @@ test.each([
       leaf(compare(operator, tagRef("n"), number("1000"))),
     ),
   );
+});
+
+test.each([
+  ["int", "0", "1", "0"],
+  ["date", "2024-02-01", "2024-03-01", "2024-02-01 – 2024-02-29"],
+  ["decimal(4,1)", "0.5", "2.0", "0.5 – <2.0"],
+])("an open bin of kind %s is named by the values in it", (kind, low, high, label) => {
+  const bin = create(GroupSchema, { values: { case: "bin", value: { low, high } } });
+  expect(groupLabel(formats("en", "UTC"), kind, bin)).toBe(label);
 });
 
 test("member columns start with the audience's own tags, and drop what no longer exists", () => {

@@ -136,12 +136,12 @@ function Cohorts({ counted }: { counted: Counted }) {
                 </td>
                 {columns.map((later) => {
                   const cell = cellOf(cohorts, row, later);
-                  if (!cell) return <td key={later} />;
+                  if (!cell || !cohort.count) return <td key={later} />;
                   const key = cell.unfinished ? "title.unfinished" : "title.cell";
                   return (
                     <HeatCell
                       key={later}
-                      heat={cell.share / scale || 0}
+                      heat={cell.share / scale}
                       count={cell.count}
                       share={f.percent(cell.share)}
                       people={cell.people}
