@@ -1,0 +1,1 @@
+import{t}from"./charts.module.js";import{t as e}from"./jsx-runtime.js";var n=e();function r({share:e,color:r}){let i=e>0?`max(2px, ${Math.min(e,1)*100}%)`:0;return n.jsx(`div`,{className:t.track,"aria-hidden":!0,children:n.jsx(`div`,{className:t.fill,style:{width:i,background:r}})})}export{r as t};

@@ -1,0 +1,1 @@
+import{t}from"./ui.module.js";import{t as e}from"./jsx-runtime.js";var n=e();function r({children:e}){return n.jsx(`pre`,{className:t.code,children:e})}export{r as t};

@@ -1,0 +1,1 @@
+import{r}from"./rolldown-runtime.js";import{Bt as n}from"./icons.js";import{t}from"./ui.module.js";import{t as e}from"./jsx-runtime.js";var i=r(n(),1),a=e();function o({items:r}){return a.jsx(`dl`,{className:t.facts,children:r.map(r=>r&&a.jsxs(i.Fragment,{children:[a.jsx(`dt`,{children:r.label}),a.jsx(`dd`,{children:r.value===``?`—`:r.value??`—`})]},r.label))})}export{o as t};

@@ -1,0 +1,1 @@
+import{t}from"./Badge.js";import{d as e,o}from"./catalogue.js";import{t as r}from"./jsx-runtime.js";var i=r();function a({tag:r}){let a=e(),n=o(r);return n===`published`?r.live?i.jsx(t,{color:`green`,children:a(`live`)}):null:i.jsx(t,{color:n===`failing`?`red`:`gray`,children:a(`state.${n}`)})}export{a as t};

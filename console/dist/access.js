@@ -1,0 +1,1 @@
+var e=({can:e})=>e(`define`)||e(`define_tags`),t=({can:e})=>e(`define`);function n({can:e},t,n){return e(`define`)||e(`define_tags`)&&n===`console`&&t!==`sql`}export{n,t as r,e as t};

@@ -1,0 +1,1 @@
+var e={track:`_track_15def_1`,fill:`_fill_15def_9`,toolbar:`_toolbar_15def_14`,tooltip:`_tooltip_15def_18`};export{e as t};

@@ -1,0 +1,1 @@
+import{n,t}from"./create-storage.js";function e(n){return t(`localStorage`,`use-local-storage`)(n)}n(`localStorage`);export{e as t};
