@@ -14,15 +14,21 @@ export default defineConfig({
   build: {
     target: "es2023",
     assetsInlineLimit: 0,
+    cssCodeSplit: false,
     chunkSizeWarningLimit: 1000,
     modulePreload: { polyfill: false },
     reportCompressedSize: false,
     rolldownOptions: {
+      // "use client" and the like mean nothing in a browser bundle.
+      onLog: (level, log, report) => log.code !== "MODULE_LEVEL_DIRECTIVE" && report(level, log),
       // The server puts one digest in front of all names. Without hashes, a rebuild changes only
       // the files whose sources changed.
       output: {
         entryFileNames: "[name].js",
-        chunkFileNames: "[name].js",
+        chunkFileNames: ({ facadeModuleId }) =>
+          `${/features\/([\w-]+)\/Screen/.exec(facadeModuleId ?? "")?.[1] ?? "[name]"}.js`,
+        // Otherwise every icon is a request of its own.
+        codeSplitting: { groups: [{ name: "icons", test: /node_modules.lucide-react/ }] },
         assetFileNames: "[name][extname]",
       },
     },

@@ -2,6 +2,7 @@
 import type { DescService } from "@bufbuild/protobuf";
 import type { Browser } from "playwright-core";
 import { afterAll, expect, inject, onTestFinished } from "vitest";
+import { SegmentService } from "../../src/api/gen/tagma/segment/v1/segment_service_pb";
 import { clientOf, cliOf } from "./clients";
 import type { Server } from "./server";
 import { launchBrowser, openTab, type Tab, type TabOptions } from "./tab";
@@ -44,3 +45,13 @@ export const api = <S extends DescService>(service: S) => clientOf(server, servi
 
 /** A name that no other test or run uses. */
 export const unique = (stem: string) => `${stem}_${Math.random().toString(36).slice(2, 8)}`;
+
+/** The first member of an audience. */
+export async function oneidIn(expr: string): Promise<string> {
+  const request = { expression: { case: "expr", value: expr }, asText: true, limit: 1n } as const;
+  for await (const { rows } of api(SegmentService).members(request)) {
+    const oneid = rows[0]?.cells[0]?.text;
+    if (oneid) return oneid;
+  }
+  throw new Error(`nobody is in ${expr}`);
+}

@@ -35,7 +35,7 @@ export interface Destination {
 }
 
 const destinations: Destination[] = [
-  { id: "overview", icon: LayoutDashboard },
+  { id: "overview", icon: LayoutDashboard, permission: "count" },
   { id: "audiences", icon: UsersRound, permission: "count", covers: /^\/(audience|lists)/ },
   { id: "tags", icon: Tags, permission: "browse", covers: /^\/tag/ },
   { id: "people", icon: ContactRound, permission: "lookup", covers: /^\/people/ },

@@ -148,7 +148,8 @@ export type PlanResponse = Message<"tagma.catalog.v1.PlanResponse"> & {
   people?: PeopleEffect | undefined;
 
   /**
-   * Warnings about tag SQL that is valid but probably not what was meant. Empty: none.
+   * Warnings about tag SQL that is valid but probably not what was meant, and about console
+   * definitions that the documents replace. Empty: none.
    *
    * @generated from field: repeated string warnings = 8;
    */
@@ -554,9 +555,9 @@ export type ApplyRequest = Message<"tagma.catalog.v1.ApplyRequest"> & {
   plannedDefinitionsIndex?: bigint | undefined;
 
   /**
-   * If true, also removes every tag, segment, template and view of origin `repository` that neither
-   * `files` nor `segments` defines. The request is rejected if a remaining definition depends on one
-   * of them.
+   * If true, also removes every tag, segment, template and view of origin `repository` that
+   * neither `files` nor `segments` defines. The request is rejected if a remaining definition
+   * depends on one of them.
    *
    * @generated from field: bool prune = 6;
    */
@@ -704,7 +705,8 @@ export type ApplyResponse = Message<"tagma.catalog.v1.ApplyResponse"> & {
   changes: Change[];
 
   /**
-   * Warnings about tag SQL that is valid but probably not what was meant. Empty: none.
+   * Warnings about tag SQL that is valid but probably not what was meant, and about console
+   * definitions that the documents replace. Empty: none.
    *
    * @generated from field: repeated string warnings = 3;
    */

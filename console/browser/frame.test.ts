@@ -1,0 +1,93 @@
+// What all screens share: the overview, search, roles, translated errors and lost connections.
+import { expect, onTestFinished, test } from "vitest";
+import { paths } from "../src/app/paths";
+import { useT } from "../src/app/texts";
+import { useT as useOverviewT } from "../src/features/overview/texts";
+import { count, languages, open, startServer } from "./harness";
+import { builderOf } from "./harness/builder";
+
+test.each(languages)(
+  "the overview's numbers equal the CLI's, and open their people (%s)",
+  async (language) => {
+    const tab = await open({ language, user: "marketer" });
+    const { page } = tab;
+    await expect
+      .poll(() => page.locator("[data-count]").first().getAttribute("data-count"))
+      .toBe(String(await count("TRUE")));
+    const dormant = page.getByRole("listitem").filter({ hasText: "沉睡" }).getByRole("button");
+    const expected = String(await count("lifecycle = '沉睡'"));
+    expect(await dormant.getAttribute("data-count")).toBe(expected);
+    await dormant.click();
+    await expect.poll(() => page.getByRole("dialog").innerText()).toContain(expected);
+    await page.goBack();
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+  },
+);
+
+test("Ctrl+K finds a tag by its pinyin initials", async () => {
+  const tab = await open();
+  await tab.settled();
+  await tab.page.keyboard.press("Control+k");
+  await tab.page
+    .getByRole("dialog")
+    .getByPlaceholder(useT.in("zh")("search.placeholder"))
+    .fill("smzq");
+  await tab.page.getByRole("dialog").getByText("生命周期", { exact: true }).waitFor();
+  expect(await tab.axe()).toEqual([]);
+  await tab.page.keyboard.press("Enter");
+  await tab.page.getByRole("heading", { level: 1, name: "生命周期" }).waitFor();
+  expect(await tab.clicks()).toBe(0);
+});
+
+test("store staff start at the search for a person, and are offered nothing else", async () => {
+  const t = useT.in("en");
+  const tab = await open({ language: "en", user: "staff" });
+  await tab.page.waitForURL(paths.people());
+  const links = await tab.page
+    .getByRole("navigation", { name: t("navigation") })
+    .getByRole("link")
+    .allInnerTexts();
+  expect(links).toEqual([t("tags"), t("people"), t("settings")]);
+  await tab.visit(paths.sql());
+  await tab.page.getByText(t("denied.title")).waitFor();
+});
+
+test("the server's errors and warnings are shown in Chinese", async () => {
+  const { page, visit } = await open({ path: paths.draftAudience({ expr: "gendr = 'f'" }) });
+  await page.getByText("标签“gendr”不存在，是否想用“gender”？").first().waitFor();
+  await visit(paths.audienceBuilder({ expr: "city = '亚特兰蒂斯'" }));
+  await page.getByText("没有客户的标签“city”取值为“亚特兰蒂斯”").first().waitFor();
+});
+
+test("a draft survives a lost connection", async () => {
+  const tab = await open({ path: paths.audienceBuilder({ expr: "city = '上海'" }) });
+  const [builder, expected] = [builderOf(tab.page, "zh"), await count("city = '上海'")];
+  await expect.poll(builder.total).toBe(expected);
+  await tab.page.context().setOffline(true);
+  await tab.page.getByRole("button", { name: "数据截至" }).click();
+  await tab.page.getByText("无法连接服务器").first().waitFor();
+  expect(await builder.cards.count()).toBeGreaterThan(0);
+  await tab.page.context().setOffline(false);
+  await expect.poll(builder.total).toBe(expected);
+  expect(
+    tab.errors.splice(0).filter((error) => !error.includes("ERR_INTERNET_DISCONNECTED")),
+  ).toEqual([]);
+});
+
+test("a new server needs no sign-in, and offers the first steps", async () => {
+  const server = await startServer({ flags: ["--shards", "1"] });
+  onTestFinished(server.stop);
+  const tab = await open({ server });
+  await tab.page.getByRole("link", { name: useOverviewT.in("zh")("start.load") }).waitFor();
+  expect(await tab.axe()).toEqual([]);
+  for (const path of [
+    paths.audiences(),
+    paths.audienceBuilder(),
+    paths.tags(),
+    paths.funnel(),
+    paths.sources(),
+  ]) {
+    await tab.visit(path);
+    expect(await tab.page.getByRole("alert").allInnerTexts(), path).toEqual([]);
+  }
+});

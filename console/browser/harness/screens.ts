@@ -1,0 +1,30 @@
+// Every screen of the console, with the demo's data on it.
+import { paths, withFragment } from "../../src/app/paths";
+
+export const AUDIENCE = "lifecycle = '沉睡' AND city IN ('上海', '杭州') AND recency > 90";
+
+/** `oneid` is a person whom the user may see. */
+export function screens(oneid: string): Record<string, string> {
+  return {
+    overview: paths.overview(),
+    "people-panel": withFragment(paths.overview(), { "panel.expr": "TRUE", "panel.title": "TRUE" }),
+    audiences: paths.audiences(),
+    "audience-builder": paths.audienceBuilder({ expr: AUDIENCE }),
+    "audience-detail": paths.audience("reachable"),
+    "audience-members": withFragment(paths.audience("reachable"), { tab: "members" }),
+    tags: paths.tags(),
+    "tag-detail": paths.tag("lifecycle"),
+    "tag-builder": paths.tagBuilder(),
+    funnel: paths.funnel(),
+    retention: paths.retention(),
+    people: paths.people(),
+    person: paths.person(oneid),
+    sources: paths.sources(),
+    table: paths.table("visits"),
+    upload: paths.upload(),
+    sql: paths.sql("SELECT city, count(*) FROM people GROUP BY city"),
+    cluster: paths.cluster(),
+    settings: paths.settings(),
+    "not-found": "/no/such/page",
+  };
+}
