@@ -2,9 +2,13 @@
 import { expect, onTestFinished, test } from "vitest";
 import { CatalogService } from "../src/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { DocumentService } from "../src/api/gen/tagma/catalog/v1/document_service_pb";
+import { allOf, inSegment, not } from "../src/api/people";
 import { paths, withFragment } from "../src/app/paths";
+import { fromExpression } from "../src/conditions/model/fromTree";
+import { emptyRows } from "../src/conditions/model/rows";
 import { useT as useConditionsT } from "../src/conditions/texts";
 import { useT as useAnalysisT } from "../src/features/event-analysis/texts";
+import { type FunnelForm, funnel, newStep } from "../src/features/funnel/form";
 import { useT } from "../src/features/funnel/texts";
 import { useCommon } from "../src/i18n";
 import { api, cli, count, HOSTILE, languages, open, type Tab, unique } from "./harness";
@@ -21,6 +25,13 @@ async function expected(events: string[], ...flags: string[]): Promise<number[]>
 }
 
 const shown = ({ page }: Tab) => countsIn(page.locator("dd:first-of-type"));
+
+/** The URL of an unsaved funnel over all time. */
+function draft(events: string[], changes: Partial<FunnelForm> = {}): string {
+  const steps = events.map((event) => newStep(emptyRows(TABLE, event)));
+  const form = { ...funnel.initial, steps, period: { kind: "all" }, ...changes };
+  return withFragment(paths.funnel(), { form: JSON.stringify(form) });
+}
 
 async function saveView(keys: Record<string, unknown>, revision = 0n) {
   await api(CatalogService).apply({ edits: [{ json: JSON.stringify(keys), revision }] });
@@ -45,77 +56,77 @@ async function documentOf(name: string) {
   return documents.find((each) => each.name === name);
 }
 
-test.each(languages)(
-  "a marketer builds a funnel, opens its bars and saves it (%s)",
-  async (language) => {
-    const [t, shared, conditions, common] = [
-      useT.in(language),
-      useAnalysisT.in(language),
-      useConditionsT.in(language),
-      useCommon.in(language),
-    ];
-    const tab = await open({ language, user: "marketer", path: paths.funnel() });
-    const { page } = tab;
-    await page.getByText(t("start")).waitFor();
-    expect(await tab.axe()).toEqual([]);
-    for (const event of ["view", "view"]) {
-      await page
-        .getByRole("button", { name: conditions("choose.event") })
-        .first()
-        .click();
-      await page.getByRole("dialog").getByRole("combobox").fill(event);
-      await page.getByRole("option").first().click();
-    }
-    await page.getByRole("button", { name: conditions("field.window") }).click();
-    await page.getByRole("menuitem", { name: conditions("window.all") }).click();
-
-    // One row fills one step, so a single view is not a repeated one.
-    const [viewers = 0, repeaters = 0] = await expected(["view", "view"]);
-    expect(repeaters).toBeLessThan(viewers);
-    await expect.poll(() => shown(tab)).toEqual([viewers, repeaters]);
-    const bars = await page.locator("[data-bar]").all();
-    const sizes = await Promise.all(bars.map((bar) => bar.getAttribute("data-people")));
-    expect(sizes.map(Number)).toEqual([viewers, viewers - repeaters, repeaters]);
-    await expectExact(tab, ...bars, page.locator("dd button").last());
-    expect(await tab.axe()).toEqual([]);
-    await page.getByLabel(t("mode.once")).uncheck();
-    await expect.poll(() => shown(tab)).toEqual([viewers, viewers]);
-    await page.getByLabel(t("mode.once")).check();
-
-    // An invalid window keeps what was typed, also through a reload.
-    const window = page.getByRole("textbox", { name: t("window") });
-    await window.fill("7.5");
-    await page.getByText(t("invalidTime"), { exact: true }).waitFor();
-    await page.reload();
-    expect(await window.inputValue()).toBe("7.5");
-    await window.fill("7");
-
-    const name = unique("repeat");
-    await page.getByRole("button", { name: shared("save") }).click();
-    await page.getByRole("dialog").getByLabel(common("name")).fill(name);
-    await page.keyboard.press("Enter");
-    await page.getByRole("heading", { name }).waitFor();
-    await tab.visit(paths.funnel());
-    await page.getByRole("button", { name: shared("views") }).click();
-    await page.getByRole("menuitem", { name }).click();
-    await expect.poll(() => shown(tab)).toEqual([viewers, repeaters]);
-    await page.getByRole("button", { name: common("more"), exact: true }).click();
-    await page.getByRole("menuitem", { name: common("delete") }).click();
+test.each(languages)("a marketer builds a funnel and opens its bars (%s)", async (language) => {
+  const [t, conditions] = [useT.in(language), useConditionsT.in(language)];
+  const tab = await open({ language, user: "marketer", path: paths.funnel() });
+  const { page } = tab;
+  await page.getByText(t("start")).waitFor();
+  expect(await tab.axe()).toEqual([]);
+  for (const event of ["view", "view"]) {
     await page
-      .getByRole("dialog")
-      .getByRole("button", { name: common("delete") })
+      .getByRole("button", { name: conditions("choose.event") })
+      .first()
       .click();
-    await page.getByText(t("start")).waitFor();
-    expect(await documentOf(name)).toBeUndefined();
-  },
-);
+    await page.getByRole("dialog").getByRole("combobox").fill(event);
+    await page.getByRole("option").first().click();
+  }
+  await page.getByRole("button", { name: conditions("field.window") }).click();
+  await page.getByRole("menuitem", { name: conditions("window.all") }).click();
+
+  // One row fills one step, so a single view is not a repeated one.
+  const [viewers = 0, repeaters = 0] = await expected(["view", "view"]);
+  expect(repeaters).toBeLessThan(viewers);
+  await expect.poll(() => shown(tab)).toEqual([viewers, repeaters]);
+  const bars = await page.locator("[data-bar]").all();
+  const sizes = await Promise.all(bars.map((bar) => bar.getAttribute("data-people")));
+  expect(sizes.map(Number)).toEqual([viewers, viewers - repeaters, repeaters]);
+  await expectExact(tab, ...bars, page.locator("dd button").last());
+  expect(await tab.axe()).toEqual([]);
+  await page.getByLabel(t("mode.once")).uncheck();
+  await expect.poll(() => shown(tab)).toEqual([viewers, viewers]);
+  await page.getByLabel(t("mode.once")).check();
+
+  // An invalid window keeps what was typed, also through a reload.
+  const window = page.getByRole("textbox", { name: t("window") });
+  await window.fill("7.5");
+  await page.getByText(t("invalidTime"), { exact: true }).waitFor();
+  await page.reload();
+  expect(await window.inputValue()).toBe("7.5");
+});
+
+test.each(languages)("a funnel is saved, opened again and deleted (%s)", async (language) => {
+  const [t, shared, common] = [
+    useT.in(language),
+    useAnalysisT.in(language),
+    useCommon.in(language),
+  ];
+  const tab = await open({ language, user: "marketer", path: draft(["view", "book"]) });
+  const { page } = tab;
+  const name = unique("repeat");
+  await page.getByRole("button", { name: shared("save") }).click();
+  await page.getByRole("dialog").getByLabel(common("name")).fill(name);
+  await page.keyboard.press("Enter");
+  await page.getByRole("heading", { name }).waitFor();
+  await tab.visit(paths.funnel());
+  await page.getByRole("button", { name: shared("views") }).click();
+  await page.getByRole("menuitem", { name }).click();
+  await expect.poll(() => shown(tab)).toEqual(await expected(["view", "book"]));
+  await page.getByRole("button", { name: common("more"), exact: true }).click();
+  await page.getByRole("menuitem", { name: common("delete") }).click();
+  await page
+    .getByRole("dialog")
+    .getByRole("button", { name: common("delete") })
+    .click();
+  await page.getByText(t("start")).waitFor();
+  expect(await documentOf(name)).toBeUndefined();
+});
 
 test("steps move with the mouse, the keyboard and the menu", async () => {
   const t = useT.in("en");
   const tab = await open({
     language: "en",
     user: "marketer",
-    path: (await view(["view", "consult", "book"])).path,
+    path: draft(["view", "consult", "book"]),
   });
   const { page } = tab;
   const handle = (step: number) => page.getByRole("button", { name: t("drag.handle", { step }) });
@@ -152,17 +163,16 @@ test.each(languages)(
     const t = useT.in(language);
     const tag = await hostileTag();
     const audience = "segment('reachable')";
-    const { path } = await view(["view", "consult"], {
-      audience,
+    const path = draft(["view", "consult"], {
+      audience: fromExpression(inSegment("reachable")),
       breakdown: [tag, "member_level"],
-      display: { zh: HOSTILE, en: HOSTILE },
     });
     const tab = await open({ language, user: "marketer", path });
     const { page } = tab;
     await expect
       .poll(() => shown(tab))
       .toEqual(await expected(["view", "consult"], "--in", audience));
-    expect(await page.getByRole("heading", { level: 1 }).textContent()).toBe(HOSTILE);
+
     const row = page
       .getByRole("table", { name: t("by", { tag: HOSTILE }) })
       .locator("tbody tr")
@@ -192,9 +202,13 @@ test.each(languages)(
 
 test("another user's change to a view is shown before it is replaced", async () => {
   const [t, shared, common] = [useT.in("en"), useAnalysisT.in("en"), useCommon.in("en")];
-  const { name, document, path } = await view(["view", "book"], { owner: "growth" });
+  const { name, document, path } = await view(["view", "book"], {
+    owner: "growth",
+    display: { en: HOSTILE },
+  });
   const { page } = await open({ language: "en", user: "marketer", path });
   await page.getByRole("textbox", { name: t("window") }).fill("3");
+  expect(await page.getByRole("heading", { level: 1 }).textContent()).toBe(HOSTILE);
   await saveView({ ...document, audience: "gender = 'male'" }, (await documentOf(name))?.revision);
 
   await page.getByRole("button", { name: shared("save") }).click();
@@ -215,7 +229,9 @@ test("the most common events start a funnel, and an audience of nobody is not an
   await page.getByRole("button", { name: "→" }).first().click();
   await expect.poll(async () => (await shown(tab)).filter((people) => people > 0).length).toBe(3);
   await tab.visit(
-    (await view(["view", "book"], { audience: "gender = 'female' AND gender = 'male'" })).path,
+    draft(["view", "book"], {
+      audience: fromExpression(allOf(inSegment("reachable"), not(inSegment("reachable")))),
+    }),
   );
   await page.getByText(shared("audience.empty")).waitFor();
   await tab.visit(withFragment(paths.funnel(), { view: "no_such_view" }));

@@ -48,7 +48,7 @@ export async function hostileTag(): Promise<string> {
     display: { zh: HOSTILE, en: HOSTILE },
     rules,
   });
-  await api(CatalogService).apply({ edits: [{ json }] });
+  await api(CatalogService).apply({ files: [{ name: "hostile.yaml", text: json }] });
   onTestFinished(async () => void (await api(TagService).delete({ name: tag })));
   await api(TagService).run({ names: [tag] });
   return tag;
