@@ -1,7 +1,7 @@
 // The console's tests: pure logic, checks of the committed build, and two sets for a browser.
 import { defineConfig } from "vitest/config";
-import { totals } from "./browser/harness/totals";
-import vite from "./vite.config";
+import { totals } from "./browser/harness/totals.ts";
+import vite from "./vite.config.ts";
 
 const inBrowser = {
   globalSetup: "browser/harness/setup.ts",
