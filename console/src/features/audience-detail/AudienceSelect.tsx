@@ -70,7 +70,7 @@ export function BaselineSelect({ label, choice, except }: BaselineProps) {
       </Text>
       <Select
         aria-label={label}
-        w={200}
+        w={184}
         searchable
         filter={filterOptions}
         nothingFoundMessage={t("noMatch")}

@@ -1,6 +1,6 @@
 // English texts of the funnel page.
 export const en = {
-  title: "Funnel",
+  title: "Funnels",
   start: "See where people drop out",
   steps: "Steps",
   "step.add": "Add a step",

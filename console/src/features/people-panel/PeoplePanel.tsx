@@ -33,7 +33,7 @@ export default function PeoplePanel({ people, title: given, onClose }: Props) {
       opened
       onClose={onClose}
       title={title}
-      width={720}
+      width={800}
       footer={<Actions people={people} title={title} audience={current} />}
     >
       <Loaded query={query} height={400}>

@@ -52,7 +52,6 @@ export function Profile({ audience, baseline, baselineTitle, baselineInput, comp
         )}
         {!compact && !filter.tag && audience.tags.length > 0 && (
           <Checkbox
-            ml="xs"
             label={t("tgi.hideOwn")}
             checked={own === "hide"}
             onChange={(event) => setOwn(event.currentTarget.checked ? "hide" : "show")}

@@ -26,7 +26,7 @@ interface Props {
 
 const SHOWN = {
   all: ["tag", "value", "bar", "index", "share", "people", "baselineShare", "baselinePeople"],
-  compact: ["tag", "value", "bar", "index", "share", "baselineShare", "people"],
+  compact: ["trait", "bar", "index", "share", "baselineShare", "people"],
   shares: ["tag", "value", "shareBar", "share", "people"],
 } as const;
 
@@ -36,9 +36,18 @@ export function TgiTable({ traits, target, baseline, columns, onTag }: Props) {
   const available = {
     tag: { header: t("tgi.tag"), cell: (trait) => <TraitTag trait={trait} onTag={onTag} /> },
     value: { header: t("tgi.value"), cell: (trait) => <TraitValue trait={trait} /> },
+    trait: {
+      header: t("tgi.value"),
+      cell: (trait) => (
+        <>
+          <TraitTag trait={trait} onTag={onTag} />
+          <TraitValue trait={trait} />
+        </>
+      ),
+    },
     bar: {
       header: <Scale />,
-      width: columns === "all" ? "32%" : 144,
+      width: columns === "all" ? "32%" : 208,
       cell: (trait) => <IndexBar trait={trait} target={target} />,
     },
     shareBar: {

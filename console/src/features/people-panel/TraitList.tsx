@@ -46,7 +46,7 @@ export function TraitFilters({ filter, tags = [] }: { filter: Filter; tags?: Tag
     <>
       <Select
         aria-label={t("tgi.tag")}
-        w={168}
+        w={160}
         searchable
         filter={filterOptions}
         nothingFoundMessage={t("columns.noMatch")}
@@ -57,7 +57,12 @@ export function TraitFilters({ filter, tags = [] }: { filter: Filter; tags?: Tag
         onChange={(tag) => filter.setTag(tag ?? "")}
         data={tags.map((tag) => ({ value: tag.name, label: f.name(tag) }))}
       />
-      <SearchInput label={t("tgi.search")} value={filter.search} onChange={filter.setSearch} />
+      <SearchInput
+        w={216}
+        label={t("tgi.search")}
+        value={filter.search}
+        onChange={filter.setSearch}
+      />
     </>
   );
 }

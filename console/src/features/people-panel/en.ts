@@ -16,7 +16,7 @@ export const en = {
   "tgi.tag": "Tag",
   "tgi.allTags": "All tags",
   "tgi.search": "Search tags and values",
-  "tgi.hideOwn": "Hide the tags that define the audience",
+  "tgi.hideOwn": "Hide tags in the conditions",
   "tgi.value": "Value",
   "tgi.index": "TGI",
   "tgi.share": "Share",
@@ -66,7 +66,7 @@ export const en = {
   "why.collapse": "Hide conditions",
   "why.result": "Result",
 
-  "export.title": "Export {{title}}",
+  "export.title": "Export “{{title}}”",
   "export.format": "Format",
   "export.xlsx": "Excel",
   "export.csv": "CSV",
