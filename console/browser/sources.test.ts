@@ -36,7 +36,7 @@ async function choose({ page }: Tab, button: string, name: string, buffer: Buffe
 function deleteTableAfterwards(name: string) {
   onTestFinished(async () => {
     const { tables } = await api(CatalogService).listTables({});
-    if (tables.some((table) => table.name === name)) await cli("table", "delete", name, "--yes");
+    if (tables.some((table) => table.name === name)) await cli("table", "delete", name);
   });
 }
 

@@ -1,5 +1,5 @@
 // The table that a file is loaded into: an existing one, or a new one with a name and a kind.
-import { Checkbox, Group, Select, Stack, Text, TextInput } from "@mantine/core";
+import { Checkbox, Group, Select, Stack, TextInput } from "@mantine/core";
 import { useFormat } from "@/i18n/format";
 import { Section } from "@/ui/Section";
 import { type Catalog, type Choices, isName, type Mapping } from "./mapping";
@@ -26,7 +26,7 @@ export function Destination({ mapping, catalog, strict, onChange }: Props) {
   const tables = catalog.tables.map((table) => ({ value: table.name, label: f.name(table) }));
   const problem = nameProblem(mapping, catalog);
   return (
-    <Section title={t("target.title")}>
+    <Section title={t("target.title")} description={t(`kindHelp.${mapping.kind}`)}>
       <Stack gap="sm">
         <Group gap="sm" align="flex-start">
           <Select
@@ -57,9 +57,6 @@ export function Destination({ mapping, catalog, strict, onChange }: Props) {
             </>
           )}
         </Group>
-        <Text size="xs" c="dimmed">
-          {t(`kindHelp.${mapping.kind}`)}
-        </Text>
         <Checkbox
           label={t("target.strict")}
           checked={strict}

@@ -10,7 +10,9 @@ function driftText(t: T, { rule, subject: name, before, now, message }: Drift): 
   if (rule === "appeared" || rule === "vanished") return t(`drift.${rule}`, { name });
   const measure = MEASURES.find((known) => known === rule);
   if (!measure) return message;
-  return t("drift.change", { what: t(`drift.${measure}`, { name }), before, now });
+  const what = t(`drift.${measure}`, { name });
+  const shown = (text: string) => text.replace(" to ", " – ");
+  return t("drift.change", { what, before: shown(before), now: shown(now) });
 }
 
 export function DriftWarnings({ of }: { of: LoadQuality | undefined }) {

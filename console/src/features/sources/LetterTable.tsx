@@ -10,6 +10,7 @@ import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
+import { LetterLine, LetterPanel } from "./LetterContent";
 import { useSentence } from "./reasons";
 import classes from "./sources.module.css";
 import { useT } from "./texts";
@@ -45,10 +46,6 @@ export function useLetters(filter: LetterFilter, first = PAGE_ROWS) {
   return { query, more: () => setLimit(limit + first) };
 }
 
-/** A row that was split into columns is stored as a JSON object. Its text is not parsed, because
- * that would round long numbers. */
-const content = (original: string) => original.replace(/^\{(".*)\}$/s, "$1").slice(0, 1000);
-
 interface Props {
   page: LetterPage;
   onMore(): void;
@@ -57,6 +54,7 @@ interface Props {
 
 export function LetterTable({ page, onMore, ofOneLoad }: Props) {
   const [t, f, sentence] = [useT(), useFormat(), useSentence()];
+  const [opened, setOpened] = useState<StoredDeadLetter>();
   const origin: Column<StoredDeadLetter>[] = [
     {
       key: "table",
@@ -75,15 +73,12 @@ export function LetterTable({ page, onMore, ofOneLoad }: Props) {
   ];
   const details: Column<StoredDeadLetter>[] = [
     { key: "row", header: t("row"), width: 72, cell: (letter) => f.number(letter.sourceRow) },
-    { key: "reason", header: t("reason"), width: "28%", cell: (letter) => sentence(letter.reason) },
+    { key: "reason", header: t("reason"), cell: (letter) => sentence(letter.reason) },
     {
       key: "original",
       header: t("letters.original"),
-      cell: ({ original }) => (
-        <span className={classes.original} title={content(original)}>
-          {content(original)}
-        </span>
-      ),
+      width: "40%",
+      cell: (letter) => <LetterLine letter={letter} onOpen={() => setOpened(letter)} />,
     },
   ];
   return (
@@ -94,6 +89,7 @@ export function LetterTable({ page, onMore, ofOneLoad }: Props) {
         rowKey={(letter) => letter.letter}
         columns={ofOneLoad ? details : [...origin, ...details]}
       />
+      {opened && <LetterPanel letter={opened} onClose={() => setOpened(undefined)} />}
       {page.hasMore && (
         <Group p="sm" gap="sm">
           <Text size="xs" c="dimmed">

@@ -143,7 +143,7 @@ export const en = {
   "read.auto": "Detected",
   "read.dmy": "Day/month/year",
   "read.mdy": "Month/day/year",
-  "read.header": "The first row is a header",
+  "read.header": "Has a header row",
   "read.comma": "Comma",
   "read.semicolon": "Semicolon",
   "read.tab": "Tab",

@@ -1,6 +1,6 @@
 // Grouping and translating the loader's sentences.
 import { expect, test } from "vitest";
-import { countReasons, sentenceIn } from "./reasons";
+import { countReasons, fieldsOf, sentenceIn } from "./reasons";
 
 const VALUE = "column `n`: `$1 %2` is not a 64-bit integer";
 const EMPTY = "no identifier: every identifier column is empty";
@@ -20,4 +20,14 @@ test("values stay as they are, nested reasons are translated, and unknown ones a
   expect(sentenceIn("zh", row)).toBe("第 2 行无法读取：该行有 3 个字段，应为 2 个");
   expect(sentenceIn("zh", "something new")).toBe("something new");
   expect(sentenceIn("en", "read as gb18030 (--encoding)")).toBe("read as gb18030");
+});
+
+test("the column that a reason names comes first, and a raw row has no columns", () => {
+  const original = '{"a":null,"b":true,"n":"x"}';
+  expect(fieldsOf({ original, reason: VALUE })).toEqual([
+    ["n", "x"],
+    ["a", ""],
+    ["b", "true"],
+  ]);
+  expect(fieldsOf({ original: '{"a":', reason: VALUE })).toBeUndefined();
 });

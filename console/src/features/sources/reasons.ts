@@ -35,6 +35,26 @@ export function countReasons(reasons: readonly string[]): [ReasonCode, number][]
     .toSorted((a, b) => b[1] - a[1]);
 }
 
+/** The columns of a rejected row, those that its reason names first. Absent for a raw row. */
+export function fieldsOf({ original, reason }: { original: string; reason: string }) {
+  // A number keeps its digits, which a float would round.
+  const exact = (_: string, value: unknown, context?: { source?: string }) =>
+    typeof value === "number" ? (context?.source ?? value) : value;
+  if (!original.startsWith("{")) return undefined;
+  try {
+    const row: Record<string, unknown> = JSON.parse(original, exact);
+    const rank = (name: string) => Number(!reason.includes(`\`${name}\``));
+    return Object.entries(row)
+      .map(([name, value]): [string, string] => [
+        name,
+        value && typeof value === "object" ? JSON.stringify(value) : String(value ?? ""),
+      ])
+      .toSorted(([a], [b]) => rank(a) - rank(b));
+  } catch {
+    return undefined;
+  }
+}
+
 /** Patterns of whole sentences. In a translation, `$1` is a group and `%1` is a translated group. */
 const CHINESE: [RegExp, string][] = [
   [/^column `([^`]+)`: `(.*)` is (.+)$/s, "字段“$1”的值“$2”%3"],
@@ -82,6 +102,7 @@ const CHINESE: [RegExp, string][] = [
   ],
 
   [/^`[^`]+`:? (?:is empty|has a header row but no data rows)/, "文件中没有数据"],
+  [/^the upload does not exist/, "上传的文件已失效，请更换文件重新上传"],
   [/^`[^`]+`:? is an old Excel workbook/, "不支持旧版 .xls 文件，请另存为 .xlsx 或 CSV"],
   [/^`[^`]+`:? is password-protected/, "文件设有密码，请去掉密码后重新保存"],
   [/^`[^`]+`:? cannot be read as a workbook/, "无法作为 Excel 文件读取，文件可能已损坏"],

@@ -142,7 +142,7 @@ export const zh: Translation<typeof en> = {
   "read.auto": "自动识别",
   "read.dmy": "日/月/年",
   "read.mdy": "月/日/年",
-  "read.header": "首行是表头",
+  "read.header": "包含表头",
   "read.comma": "逗号",
   "read.semicolon": "分号",
   "read.tab": "制表符",
