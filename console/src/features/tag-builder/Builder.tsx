@@ -13,6 +13,7 @@ import { useT as useTagsT } from "../tags/texts";
 import classes from "./Builder.module.css";
 import { Conflict } from "./Conflict";
 import type { FormProps } from "./Field";
+import { canBeLive } from "./form";
 import { allGaps, nameGap } from "./gaps";
 import { MethodSection } from "./MethodSection";
 import { GapList, PreviewPanel } from "./PreviewPanel";
@@ -32,11 +33,11 @@ interface Props extends FormProps {
 export function Builder({ form, onChange, saved, notice, onDiscard }: Props) {
   const [t, words, language, f] = [useT(), useTagsT(), useLanguage(), useFormat()];
   const tags = useTags().data?.tags;
-  const preview = usePreview(form);
   const publish = usePublish(form);
   const [attempted, setAttempted] = useState(false);
   const pane = useRef<HTMLDivElement>(null);
   const busy = publish.submit.isPending || publish.saved;
+  const preview = usePreview(form, busy);
   // While publishing, the list of tags comes to include this one.
   const taken = useMemo(() => new Set(busy ? [] : tags?.map(({ name }) => name)), [tags, busy]);
   const { settings } = form;
@@ -87,7 +88,7 @@ export function Builder({ form, onChange, saved, notice, onDiscard }: Props) {
             <MethodSection form={form} onChange={onChange} preview={preview.query.data} />
             <SettingsSection
               settings={settings}
-              stored={form.revision !== ""}
+              stored={form.revision !== ""} offersLive={canBeLive(form.method)}
               nameGap={attempted || nameProblem !== "title" ? nameProblem : undefined}
               onChange={(next) => onChange({ ...form, settings: next })}
             />

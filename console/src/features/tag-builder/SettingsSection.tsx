@@ -85,11 +85,12 @@ interface Props {
   settings: Settings;
   /** The tag exists, so its identifier is fixed. */
   stored: boolean;
+  offersLive: boolean;
   nameGap: GapId | undefined;
   onChange(settings: Settings): void;
 }
 
-export function SettingsSection({ settings, stored, nameGap, onChange }: Props) {
+export function SettingsSection({ settings, stored, offersLive, nameGap, onChange }: Props) {
   const [t, words, common, language, f] = [
     useT(),
     useTagsT(),
@@ -130,7 +131,7 @@ export function SettingsSection({ settings, stored, nameGap, onChange }: Props) 
             label={t("identifier")}
             description={t("identifier.about")}
             inputWrapperOrder={["label", "input", "error", "description"]}
-            disabled={stored}
+            readOnly={stored} variant={stored ? "filled" : "default"}
             placeholder={nameOf(settings, language)}
             {...typed("name")}
             error={error("name", "nameInUse")}
@@ -187,12 +188,12 @@ export function SettingsSection({ settings, stored, nameGap, onChange }: Props) 
             checked={settings.keepLast}
             onChange={({ target }) => set({ keepLast: target.checked, live: false })}
           />
-          <Checkbox
+          {offersLive && (<Checkbox
             mt="xs"
             label={t("live")}
             checked={settings.live}
             onChange={({ target }) => set({ live: target.checked, keepLast: false })}
-          />
+          />)}
         </details>
       </Stack>
     </Section>

@@ -149,6 +149,8 @@ export const needsColumn = (aggregate: AggregateFunction) =>
 export const canBeZero = (aggregate: AggregateFunction) =>
   aggregate === "sum" || aggregate.startsWith("count");
 
+export const canBeLive = (method: Method) => method === "aggregate" || method === "sql";
+
 /** Columns belong to a table, so choosing another table clears them. */
 export function withRows(form: TagForm, rows: RowSelection): TagForm {
   if (rows.table === form.events.rows.table) return { ...form, events: { ...form.events, rows } };
@@ -164,5 +166,6 @@ export function withRows(form: TagForm, rows: RowSelection): TagForm {
 
 /** The kind of a stored tag cannot change. That of a new tag is inferred again. */
 export function withMethod(form: TagForm, method: Method): TagForm {
-  return { ...form, method, kind: form.revision ? form.kind : "" };
+  const settings = { ...form.settings, live: form.settings.live && canBeLive(method) };
+  return { ...form, method, kind: form.revision ? form.kind : "", settings };
 }

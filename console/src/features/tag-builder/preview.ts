@@ -1,5 +1,6 @@
 // The live preview of a form.
 import { useDebouncedValue } from "@mantine/hooks";
+import { keepPreviousData } from "@tanstack/react-query";
 import { call, useLoad } from "@/api";
 import {
   DocumentService,
@@ -20,7 +21,8 @@ const PAUSE_MS = 120;
 /** Half-typed SQL is an error, so it gets longer to be finished. */
 const SQL_PAUSE_MS = 600;
 
-export function usePreview(current: TagForm) {
+/** `paused` keeps the last preview: saving reloads every query, and this one is expensive. */
+export function usePreview(current: TagForm, paused: boolean) {
   const ready = previewForm(current);
   const settings = { ...emptyForm().settings, timezone: current.settings.timezone };
   const wanted = ready && JSON.stringify({ ...ready, settings });
@@ -39,7 +41,7 @@ export function usePreview(current: TagForm) {
         ),
       };
     },
-    { enabled: settled !== undefined },
+    { enabled: settled !== undefined && !paused, placeholderData: settled ? keepPreviousData : undefined },
   );
   return { query, ready: ready !== undefined, pausing: wanted !== settled };
 }

@@ -30,7 +30,7 @@ export const zh: Translation<typeof en> = {
   "method.rfm": "RFM",
   "method.source": "字段",
   "method.sql": "SQL",
-  "about.rules": "每一层是一个标签值和一组条件，客户取自上而下第一个命中层的值。",
+  "about.rules": "每一层是一个标签值和一组条件，自上而下匹配，客户取第一个命中层的值。",
   "about.aggregate": "对每位客户的事件计数或求和，结果可以再分档。",
   "about.firstLast": "取每位客户首次或末次事件的时间或属性。",
   "about.preference": "取每位客户的事件中出现最多的几个值。",

@@ -17,6 +17,7 @@ import { Section } from "@/ui/Section";
 import { stateOf } from "../tags/catalogue";
 import type { TagDocument } from "../tags/document";
 import { useT as useTagsT } from "../tags/texts";
+import { isNewerThanTag } from "./runs";
 import { useT } from "./texts";
 import { testWords } from "./words";
 
@@ -105,8 +106,7 @@ export function LastRun({ tag, document, run }: Defined & { run?: TagRun }) {
   const t = useT();
   const failure = stateOf(tag) === "failing" ? tag.failing : undefined;
   // A run that fails as a whole is recorded with the run, and not with its tags.
-  const isLatest =
-    run && run.asOfUnixUs > (tag.newest?.asOfUnixUs ?? 0n) && run.run > (failure?.run ?? 0n);
+  const isLatest = run && isNewerThanTag(run, tag);
   const error = isLatest && run.state === RunState.FAILED && run.error;
   if (!error && !failure)
     return isLatest && run.state === RunState.CANCELLED ? (
