@@ -35,6 +35,11 @@ interface Hit {
 
 const HITS_PER_GROUP = 6;
 
+/** Labels that start with the query come first, and short ones before long ones. */
+function distance({ label }: Hit, query: string): number {
+  return label.length + (label.toLowerCase().startsWith(query.toLowerCase()) ? 0 : 1000);
+}
+
 function useGroups(query: string): [string, Hit[]][] {
   const [t, f, { can }] = [useT(), useFormat(), useSession()];
   const named = (items: Named[] | undefined, icon: LucideIcon, path: (name: string) => string) =>
@@ -76,11 +81,10 @@ function useGroups(query: string): [string, Hit[]][] {
     const matching = hits.filter((hit) =>
       matches(query, hit.label, hit.name ?? "", ...(hit.keywords ?? [])),
     );
-    // The shortest label is the closest match.
     return [
       label,
       query
-        ? matching.sort((a, b) => a.label.length - b.label.length).slice(0, HITS_PER_GROUP)
+        ? matching.sort((a, b) => distance(a, query) - distance(b, query)).slice(0, HITS_PER_GROUP)
         : hits,
     ];
   });
@@ -118,6 +122,7 @@ export default function Search({ onClose }: { onClose(): void }) {
       onQueryChange={setQuery}
       onSpotlightClose={onClose}
       scrollable
+      overlayProps={{ backgroundOpacity: 0.35, blur: 0 }}
       maxHeight={440}
       aria-label={common("search")}
     >
