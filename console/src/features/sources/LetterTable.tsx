@@ -77,7 +77,7 @@ export function LetterTable({ page, onMore, ofOneLoad }: Props) {
     {
       key: "original",
       header: t("letters.original"),
-      width: "40%",
+      width: "28%",
       cell: (letter) => <LetterLine letter={letter} onOpen={() => setOpened(letter)} />,
     },
   ];
