@@ -32,7 +32,7 @@ impl Fields<'_> {
                     "first" => fields.event_value().map(Computation::First),
                     "last" => fields.event_value().map(Computation::Last),
                     "preference" => fields.preference().map(Computation::Preference),
-                    _ => fields.rfm().map(Computation::Rfm),
+                    _ => fields.rfm().map(Box::new).map(Computation::Rfm),
                 };
                 Some(TagForm {
                     rows: rows?,

@@ -58,7 +58,7 @@ pub enum Computation {
     /// The top values of a column.
     Preference(PreferenceForm),
     /// A class by recency, frequency and monetary value.
-    Rfm(RfmForm),
+    Rfm(Box<RfmForm>),
 }
 
 /// The keys of `aggregate`.
