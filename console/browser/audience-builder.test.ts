@@ -99,13 +99,10 @@ test.each(languages)(
 test("every kind of card counts what its expression counts", async () => {
   const { tab, page, t, c, add, cards, choose, command, expectTotal } = await start();
   const card = cards.first();
-  const pick = (name: string) =>
-    page
-      .getByRole("dialog")
-      .getByRole("option")
-      .filter({ has: page.getByText(name, { exact: true }) })
-      .first()
-      .click();
+  async function pick(search: string) {
+    await page.getByRole("dialog").getByRole("combobox").fill(search);
+    await page.getByRole("dialog").getByRole("option", { name: search }).first().click();
+  }
   const ago = (days: number) => `now() - INTERVAL '${days} days'`;
   async function finish(expected: string) {
     await expectTotal(expected);
@@ -130,7 +127,7 @@ test("every kind of card counts what its expression counts", async () => {
   await card.getByRole("checkbox", { name: c("missing.include") }).check();
   await finish("NOT city = '上海'");
 
-  await add("treatment", "Treatment");
+  await add("treatment", /^treatment$/i);
   await choose(card, c("field.measure"), c("measure.sum"));
   await pick("Amount");
   await card.getByRole("textbox", { name: c("field.value") }).fill("1,000");
@@ -144,15 +141,15 @@ test("every kind of card counts what its expression counts", async () => {
   );
 
   await add("order", c("kind.sequence"));
-  await pick("View treatment");
+  await pick("view");
   await card.getByRole("button", { name: c("choose.event") }).click();
-  await pick("Book online");
+  await pick("book");
   await finish(
     `funnel_step(INTERVAL '7 days', miniapp_events, event = 'view', event = 'book', mode => 'once', where => ts >= ${ago(90)}) >= 2`,
   );
 
   await add("growth", c("kind.growth"));
-  await pick("Treatment");
+  await pick("treatment");
   await card.getByRole("checkbox", { name: c("growth.fromZero") }).check();
   const treatments = "SELECT count(*) FROM visits WHERE event = 'treatment' AND";
   await finish(

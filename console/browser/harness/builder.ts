@@ -9,7 +9,7 @@ export function builderOf(page: Page, language: Language) {
   const palette = page.getByRole("region", { name: t("palette") });
   const conditions = page.getByRole("group", { name: c("conditions"), exact: true });
   const total = page.locator('[data-total][aria-busy="false"] [data-count]');
-  const option = (name: string) =>
+  const option = (name: string | RegExp) =>
     palette
       .getByRole("option")
       .filter({ has: page.getByText(name, { exact: true }) })
@@ -28,7 +28,7 @@ export function builderOf(page: Page, language: Language) {
         await total.evaluateAll((all) => all.map((each) => Number(each.getAttribute("data-count"))))
       )[0],
     /** Searches the palette and clicks an entry. */
-    async add(search: string, entry: string) {
+    async add(search: string, entry: string | RegExp) {
       await palette.getByRole("combobox").fill(search);
       await option(entry).click();
     },

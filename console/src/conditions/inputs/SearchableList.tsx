@@ -8,10 +8,17 @@ export interface Searchable extends Option {
   aliases?: string[];
 }
 
-export const searchOptions = <O extends Searchable>(options: O[], search: string): O[] =>
-  search.trim()
-    ? options.filter((option) => matches(search, option.label, ...(option.aliases ?? [])))
-    : options;
+const namesOf = (option: Searchable) => [option.label, ...(option.aliases ?? [])];
+
+export const isExact = (option: Searchable, search: string): boolean =>
+  namesOf(option).some((name) => name.toLowerCase() === search.trim().toLowerCase());
+
+/** The options that match. Enter takes the first, so exact matches come first. */
+export function searchOptions<O extends Searchable>(options: O[], search: string): O[] {
+  if (!search.trim()) return options;
+  const found = options.filter((option) => matches(search, ...namesOf(option)));
+  return found.sort((a, b) => Number(isExact(b, search)) - Number(isExact(a, search)));
+}
 
 interface Props<O> {
   label: string;

@@ -8,7 +8,7 @@ import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { TYPING_PAUSE_MS, useActions } from "../context";
 import type { Dragged } from "../DragScope";
 import { OptionList, type RowProps } from "../inputs/OptionList";
-import { searchOptions } from "../inputs/SearchableList";
+import { isExact, searchOptions } from "../inputs/SearchableList";
 import { useDescriptions, useVocabulary } from "../vocabulary";
 import {
   type Entry,
@@ -64,16 +64,13 @@ export const Picker = memo(function Picker({ group, onPicked, palette }: Props) 
     const suggested = (values.data?.values ?? []).filter(({ value }) =>
       value.toLowerCase().includes(lower),
     );
-    const isExact = (entry: Entry) =>
-      [entry.label, ...(entry.aliases ?? [])].some((name) => name.toLowerCase() === lower);
-    const tags = under(v.t("picker.tags"), entries.tags).sort(
-      (a, b) => Number(isExact(b)) - Number(isExact(a)),
-    );
+    const exact = (entry: Entry) => isExact(entry, typed);
+    const tags = under(v.t("picker.tags"), entries.tags);
     const events = searchOptions(entries.events, typed);
     const sections = [
-      { exact: tags.some(isExact), list: tags },
+      { exact: tags.some(exact), list: tags },
       { exact: suggested[0]?.value.toLowerCase() === lower, list: valueEntries(v, suggested) },
-      { exact: events.some(isExact), list: events },
+      { exact: events.some(exact), list: events },
       { exact: false, list: searchOptions(entries.audiences, typed) },
       { exact: false, list: under(v.t("picker.more"), entries.more) },
     ];
