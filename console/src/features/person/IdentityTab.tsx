@@ -128,7 +128,7 @@ export function IdentityTab({ identity }: { identity: ExplainResponse }) {
         }
         flush
       >
-        <Suspense fallback={<Box h={180} />}>
+        <Suspense fallback={<Box h={180} aria-busy />}>
           <IdentityGraph tree={tree} />
         </Suspense>
       </Section>

@@ -46,7 +46,7 @@ function TagValues({ tags }: { tags: PersonTag[] }) {
                   : undefined
               }
             >
-              {tag.version ? f.ago(tag.asOfUnixUs) : t("profile.never")}
+              {tag.version ? t("profile.updated", { ago: f.ago(tag.asOfUnixUs) }) : t("profile.never")}
             </span>
           </dd>
         </div>

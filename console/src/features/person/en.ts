@@ -35,6 +35,7 @@ export const en = {
   "profile.noTagsHint": "Values appear after the next tag run.",
   "profile.noMatch": "No tag matches “{{search}}”",
   "profile.computed": "Computed as of {{time}}, version {{version}}",
+  "profile.updated": "Updated {{ago}}",
   "profile.never": "Never computed",
   "profile.noRows": "No rows",
   "profile.allRows": "All rows",

@@ -36,6 +36,7 @@ export const zh: Translation<typeof en> = {
   "profile.noTagsHint": "标签下次计算后会显示在这里。",
   "profile.noMatch": "没有与“{{search}}”匹配的标签",
   "profile.computed": "计算截至 {{time}}，版本 {{version}}",
+  "profile.updated": "{{ago}}更新",
   "profile.never": "尚未计算",
   "profile.noRows": "暂无记录",
   "profile.allRows": "全部记录",
@@ -78,7 +79,7 @@ export const zh: Translation<typeof en> = {
   "identity.applied": "已合并",
   "identity.pending": "迁移中",
   "identity.undone": "已拆分",
-  "merge.open": "合并客户…",
+  "merge.open": "合并客户",
   "merge.title": "与另一位客户合并",
   "merge.hint":
     "较早创建的客户保留 OneID，并获得双方的全部标识和记录。标签在下次计算时更新。合并后可以再拆分。",
