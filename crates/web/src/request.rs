@@ -81,14 +81,15 @@ impl http_body::Body for DrainedBody {
 
 impl Drop for DrainedBody {
     fn drop(&mut self) {
-        let mut rest = std::mem::take(&mut self.0);
+        let rest = std::mem::take(&mut self.0);
         if !rest.is_end_stream()
             && let Ok(runtime) = Handle::try_current()
         {
-            runtime.spawn(async move {
-                let drain = async { while let Some(Ok(_)) = rest.frame().await {} };
-                timeout(DRAIN_TIMEOUT, drain).await
-            });
+            runtime.spawn(timeout(DRAIN_TIMEOUT, discard(rest)));
         }
     }
+}
+
+async fn discard(mut body: Body) {
+    while let Some(Ok(_)) = body.frame().await {}
 }

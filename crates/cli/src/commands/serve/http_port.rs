@@ -24,7 +24,7 @@ pub(super) struct HttpPortArgs {
     /// a free port if that one is in use]
     #[arg(long, value_name = "ADDR", value_parser = parse_address)]
     http: Option<HttpAddress>,
-    /// URL at which browsers reach the console through a proxy, such as https://tagma.example.com
+    /// URL at which browsers reach the console through a proxy, without a path
     #[arg(long, value_name = "URL")]
     http_url: Option<PublicUrl>,
     /// Host names that requests may use, besides IP addresses, localhost and that of --http-url
