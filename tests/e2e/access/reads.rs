@@ -66,8 +66,8 @@ async fn check_people(scoped: &Api) -> Result<()> {
     assert_eq!((hidden.people, hidden.tried), (vec![], unknown.tried));
 
     let tables = ["orders", "members"];
-    let page = scoped.timeline(&format!("phone:{inside}"), &tables, 0, "");
-    let page = page.await?;
+    let inside = format!("phone:{inside}");
+    let page = scoped.timeline(&inside, &tables, 0, "").await?;
     assert_eq!(page.entries.len(), 2);
     let shown = format!("{page:?}");
     for marker in [RAW_PHONE, "illness", "wealth"] {
