@@ -40,18 +40,16 @@ pub(crate) struct Source {
 }
 
 impl Source {
-    /// Looks at the file; `format` wins over its name.
-    ///
-    /// # Errors
-    /// What is no readable regular file, has no bytes, or holds something foreign.
+    /// As [`Source::look_at_copy`], for a file that is named by its path.
+    #[cfg(test)]
     pub(crate) fn look_at(path: &Path, format: Option<Format>) -> Result<Self, LoadError> {
         Self::look_at_copy(path, path, format)
     }
 
-    /// As [`Source::look_at`], for what is named `path` and whose bytes are in `content`.
+    /// Looks at the file named `path`, whose bytes are in `content`; `format` wins over its name.
     ///
     /// # Errors
-    /// Likewise.
+    /// What is no readable regular file, has no bytes, or holds something foreign.
     pub(crate) fn look_at_copy(
         path: &Path,
         content: &Path,
