@@ -5,8 +5,9 @@ import { useRpc } from "@/api";
 import { useTables } from "@/api/catalog";
 import { type LoadQuality, QualityService } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
 import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
+import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
-import { paths } from "@/app/paths";
+import { paths, withFragment } from "@/app/paths";
 import { useFormat } from "@/i18n/format";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
@@ -18,6 +19,7 @@ const COLORS = { failing: "red", drift: "yellow", rejected: "yellow", neverRun: 
 
 function Issues({ tags, loads }: { tags: Tag[]; loads: LoadQuality[] }) {
   const [t, f, tables] = [useT(), useFormat(), useTables().data?.tables];
+  const { can } = useSession();
   const ofTag = (kind: keyof typeof COLORS, tag: Tag, detail: string) => ({
     kind,
     name: f.name(tag),
@@ -27,7 +29,10 @@ function Issues({ tags, loads }: { tags: Tag[]; loads: LoadQuality[] }) {
   const ofLoad = (kind: "drift" | "rejected", { table }: LoadQuality, count: number | bigint) => ({
     kind,
     name: f.name(tables?.find(({ name }) => name === table) ?? { name: table }),
-    to: paths.table(table),
+    to:
+      kind === "rejected" && can("load") && can("reveal")
+        ? withFragment(paths.sources(), { tab: "rejected", of: table })
+        : paths.table(table),
     detail: t(`${kind}.detail`, { count }),
   });
   const kept = ({ newest }: Tag) =>

@@ -29,7 +29,7 @@ export const zh: Translation<typeof en> = {
   "neverRun.detail": "还没有取值",
   drift: "数据波动",
   "drift.detail_other": "与上一个文件相比有 {{count}} 处异常",
-  rejected: "被拒记录",
+  rejected: "异常数据",
   "rejected.detail_other": "最近一个文件中有 {{count}} 行",
   "attention.more": "另有 {{count}} 项",
   start: "开始使用",
