@@ -1,13 +1,25 @@
 // A tag's page: its numbers, runs, failures, versions and deletion.
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { CancelRunRequestSchema, ListRunsResponseSchema, RunState, TagService } from "../src/api/gen/tagma/tag/v1/tag_service_pb";
+import {
+  CancelRunRequestSchema,
+  ListRunsResponseSchema,
+  RunState,
+  TagService,
+} from "../src/api/gen/tagma/tag/v1/tag_service_pb";
 import { paths } from "../src/app/paths";
 import { useT } from "../src/features/tag-detail/texts";
 import { useCommon } from "../src/i18n";
 import { api, count, HOSTILE, languages, open, scope, type Tab } from "./harness";
 import { expectExact, hostileTag } from "./harness/people";
-import { cliNumbers, pageNumbers, publishTag, saveTag, storedTag, temporaryName } from "./harness/tags";
+import {
+  cliNumbers,
+  pageNumbers,
+  publishTag,
+  saveTag,
+  storedTag,
+  temporaryName,
+} from "./harness/tags";
 
 const button = ({ page }: Tab, name: string) => page.getByRole("button", { name, exact: true });
 const layer = (when: string) => ({ kind: "category", rules: [{ when, value: "yes" }] });
@@ -23,7 +35,9 @@ test.each(languages)("the numbers equal the CLI's and open their people (%s)", a
   }
   // The demo's tags come from files.
   await tab.page.getByText(useT.in(language)("origin.repository")).waitFor();
-  expect(await tab.page.getByRole("link", { name: useCommon.in(language)("edit"), exact: true }).count()).toBe(0);
+  expect(
+    await tab.page.getByRole("link", { name: useCommon.in(language)("edit"), exact: true }).count(),
+  ).toBe(0);
 });
 
 test("a marketer with a row scope sees only that store's people", async () => {
@@ -60,7 +74,10 @@ test.each(languages)("a tag is run, fails its test, and is rolled back (%s)", as
   await button(tab, t("rollback.label", { version: 1 })).click();
   await button(tab, t("rollback")).click();
   await expect.poll(covered).toBe(women);
-  expect((await api(TagService).show({ name })).tag?.newest).toMatchObject({ version: 3n, rolledBackTo: 1n });
+  expect((await api(TagService).show({ name })).tag?.newest).toMatchObject({
+    version: 3n,
+    rolledBackTo: 1n,
+  });
 });
 
 test("a run in progress shows its progress, and can be cancelled", async () => {
@@ -69,14 +86,28 @@ test("a run in progress shows its progress, and can be cancelled", async () => {
   await saveTag(name, layer("TRUE"));
   const tab = await open({ language: "en", user: "engineer" });
   // A real run on the demo ends before it can be cancelled, so the test plays one.
-  const run = { run: 77n, state: RunState.RUNNING, tags: [name], tagCount: 1, asOfUnixUs: 1n, shardsDone: 1, shards: 4 };
+  const run = {
+    run: 77n,
+    state: RunState.RUNNING,
+    tags: [name],
+    tagCount: 1,
+    asOfUnixUs: 1n,
+    shardsDone: 1,
+    shards: 4,
+  };
   const contentType = "application/proto";
   await tab.page.route("**/*.TagService/ListRuns", (route) => {
     const runs = create(ListRunsResponseSchema, { runs: [run] });
-    return route.fulfill({ contentType, body: Buffer.from(toBinary(ListRunsResponseSchema, runs)) });
+    return route.fulfill({
+      contentType,
+      body: Buffer.from(toBinary(ListRunsResponseSchema, runs)),
+    });
   });
   await tab.page.route("**/*.TagService/CancelRun", (route) => {
-    const request = fromBinary(CancelRunRequestSchema, route.request().postDataBuffer() ?? Buffer.of());
+    const request = fromBinary(
+      CancelRunRequestSchema,
+      route.request().postDataBuffer() ?? Buffer.of(),
+    );
     if (request.run === run.run) run.state = RunState.CANCELLED;
     return route.fulfill({ contentType, body: "" });
   });

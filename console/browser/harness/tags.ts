@@ -25,7 +25,9 @@ export function temporaryName(): string {
 /** Creates or replaces a tag, as the console does. */
 export async function saveTag(tag: string, keys: TagDocument): Promise<void> {
   const revision = (await storedTag(tag))?.revision;
-  await api(CatalogService).apply({ edits: [{ json: JSON.stringify({ tag, ...keys }), revision }] });
+  await api(CatalogService).apply({
+    edits: [{ json: JSON.stringify({ tag, ...keys }), revision }],
+  });
 }
 
 export async function publishTag(tag: string, keys: TagDocument): Promise<void> {

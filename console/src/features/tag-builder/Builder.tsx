@@ -88,7 +88,8 @@ export function Builder({ form, onChange, saved, notice, onDiscard }: Props) {
             <MethodSection form={form} onChange={onChange} preview={preview.query.data} />
             <SettingsSection
               settings={settings}
-              stored={form.revision !== ""} offersLive={canBeLive(form.method)}
+              stored={form.revision !== ""}
+              offersLive={canBeLive(form.method)}
               nameGap={attempted || nameProblem !== "title" ? nameProblem : undefined}
               onChange={(next) => onChange({ ...form, settings: next })}
             />

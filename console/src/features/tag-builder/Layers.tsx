@@ -18,16 +18,7 @@ import {
   verticalListSortingStrategy,
 } from "@dnd-kit/sortable";
 import { CSS } from "@dnd-kit/utilities";
-import {
-  ActionIcon,
-  Button,
-  Group,
-  Menu,
-  Select,
-  Text,
-  TextInput,
-  type TextInputProps,
-} from "@mantine/core";
+import { ActionIcon, Button, Group, Menu, Text } from "@mantine/core";
 import { Ellipsis, GripVertical, Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { ConditionEditor, fromExpression, toExpression } from "@/conditions";
@@ -39,6 +30,7 @@ import { type Layer, newLayer } from "./form";
 import { assignedPeople, shadowedPeople } from "./layerPeople";
 import type { Preview } from "./preview";
 import { useT } from "./texts";
+import { ValueInput } from "./ValueInput";
 
 /** Layers differ in height, so the keyboard steps from one's centre to the next one's. */
 const nextLayer: KeyboardCoordinateGetter = (
@@ -62,38 +54,6 @@ const layerAt: CollisionDetection = (positions) => {
 
 const POINTER = { activationConstraint: { distance: 4 } };
 const KEYBOARD = { coordinateGetter: nextLayer, scrollBehavior: "auto" } as const;
-
-interface ValueProps extends Pick<TextInputProps, "aria-label" | "placeholder"> {
-  kind: string;
-  value: string;
-  onChange(value: string): void;
-}
-
-function ValueInput({ kind, value, onChange, ...input }: ValueProps) {
-  const common = useCommon();
-  if (kind !== "bool")
-    return (
-      <TextInput
-        w={180}
-        {...input}
-        value={value}
-        onChange={({ target }) => onChange(target.value)}
-      />
-    );
-  const data = [
-    { value: "true", label: common("yes") },
-    { value: "false", label: common("no") },
-  ];
-  return (
-    <Select
-      w={180}
-      {...input}
-      data={data}
-      value={value || null}
-      onChange={(chosen) => onChange(chosen ?? "")}
-    />
-  );
-}
 
 function LayerCounts({
   id,

@@ -16,6 +16,7 @@ import classes from "./Builder.module.css";
 import type { TagForm } from "./form";
 import { type Gap, methodGaps } from "./gaps";
 import { assignedPeople, overlappingPeople, unmatchedPeople } from "./layerPeople";
+import { valueWords } from "./layerValue";
 import type { Preview, PreviewState } from "./preview";
 import { useT } from "./texts";
 
@@ -60,14 +61,15 @@ function Result({ preview: { form, response }, current }: { preview: Preview; cu
     }
     const rest = {
       key: "",
-      label: otherwise ? f.value(kind, otherwise) : t("preview.unmatched"),
+      label: otherwise ? valueWords(f, kind, otherwise) : t("preview.unmatched"),
       count: rules.unmatched,
       people: { tree: unmatchedPeople(conditions) },
       muted: !otherwise,
     };
     const assigned = layers.map(({ id, value }, index) => ({
       key: id,
-      label: unnamed(id) < 0 ? f.value(kind, value) : t("layer", { position: unnamed(id) + 1 }),
+      label:
+        unnamed(id) < 0 ? valueWords(f, kind, value) : t("layer", { position: unnamed(id) + 1 }),
       count: rules.rules[index]?.assigned ?? 0n,
       people: { tree: assignedPeople(conditions, index) },
     }));

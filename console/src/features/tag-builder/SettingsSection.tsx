@@ -131,7 +131,8 @@ export function SettingsSection({ settings, stored, offersLive, nameGap, onChang
             label={t("identifier")}
             description={t("identifier.about")}
             inputWrapperOrder={["label", "input", "error", "description"]}
-            readOnly={stored} variant={stored ? "filled" : "default"}
+            readOnly={stored}
+            variant={stored ? "filled" : "default"}
             placeholder={nameOf(settings, language)}
             {...typed("name")}
             error={error("name", "nameInUse")}
@@ -188,12 +189,14 @@ export function SettingsSection({ settings, stored, offersLive, nameGap, onChang
             checked={settings.keepLast}
             onChange={({ target }) => set({ keepLast: target.checked, live: false })}
           />
-          {offersLive && (<Checkbox
-            mt="xs"
-            label={t("live")}
-            checked={settings.live}
-            onChange={({ target }) => set({ live: target.checked, keepLast: false })}
-          />)}
+          {offersLive && (
+            <Checkbox
+              mt="xs"
+              label={t("live")}
+              checked={settings.live}
+              onChange={({ target }) => set({ live: target.checked, keepLast: false })}
+            />
+          )}
         </details>
       </Stack>
     </Section>

@@ -124,6 +124,18 @@ describe("a document is saved as it was opened", () => {
     expect(await reopened({ ...base, ...method })).toEqual({ ...base, ...method });
   });
 
+  test("rules whose values are sets", async () => {
+    const rules = [
+      { when: packTree(cityIs("上海")), value: ["a,b", "[1]"] },
+      { when: "TRUE", value: ["c"] },
+    ];
+    expect(await reopened({ ...base, kind: "set", rules })).toEqual({
+      ...base,
+      kind: "set",
+      rules,
+    });
+  });
+
   test("every setting", async () => {
     const document: TagDocument = {
       tag: "t",

@@ -23,6 +23,7 @@ import {
   type Threshold,
 } from "./form";
 import { PERCENT_DECIMALS } from "./gaps";
+import { typedValue } from "./layerValue";
 import type { Syntax } from "./syntax";
 
 export async function readEvents(
@@ -75,11 +76,11 @@ async function readRules(
   syntax: Syntax,
 ): Promise<TagForm["rules"]> {
   const last = rules.at(-1);
-  const otherwise = last?.when.trim().toUpperCase() === "TRUE" ? String(last.value) : "";
+  const otherwise = last?.when.trim().toUpperCase() === "TRUE" ? typedValue(last.value) : "";
   const layers = await Promise.all(
     (otherwise ? rules.slice(0, -1) : rules).map(async ({ when, value }) => ({
       id: nodeId(),
-      value: String(value),
+      value: typedValue(value),
       condition: fromExpression(await syntax.parse(when)),
     })),
   );

@@ -41,7 +41,10 @@ export function usePreview(current: TagForm, paused: boolean) {
         ),
       };
     },
-    { enabled: settled !== undefined && !paused, placeholderData: settled ? keepPreviousData : undefined },
+    {
+      enabled: settled !== undefined && !paused,
+      placeholderData: settled ? keepPreviousData : undefined,
+    },
   );
   return { query, ready: ready !== undefined, pausing: wanted !== settled };
 }

@@ -32,7 +32,9 @@ async function printRow(condition: Scalar): Promise<string> {
 
 async function parseRow(text: string): Promise<Scalar | undefined> {
   const { kind } = await treeOf({ expr: `${WRAPPER}${text}\n)` });
-  return kind.case === "leaf" && kind.value.kind.case === "exists" ? kind.value.operands[0] : undefined;
+  return kind.case === "leaf" && kind.value.kind.case === "exists"
+    ? kind.value.operands[0]
+    : undefined;
 }
 
 export const serverSyntax: Syntax = {

@@ -22,6 +22,7 @@ import {
   type Threshold,
 } from "./form";
 import { isBlank, methodGaps, PERCENT_DECIMALS } from "./gaps";
+import { ruleValue } from "./layerValue";
 import { nameOf } from "./names";
 import type { Syntax } from "./syntax";
 
@@ -49,26 +50,28 @@ function thresholdKey({ mode, fixed, percentile }: Threshold): string | undefine
   return mode === "percentile" ? `p${readWhole(percentile)}` : mode;
 }
 
-async function ruleKeys(layers: Layer[], otherwise: string, syntax: Syntax): Promise<MethodKeys> {
+async function ruleKeys(
+  { rules: { layers, otherwise }, kind }: TagForm,
+  syntax: Syntax,
+): Promise<MethodKeys> {
   const rules = await Promise.all(
-    layers.map(async ({ condition, value }) => ({
-      when: await syntax.print(toExpression(condition)),
-      value: value.trim(),
-    })),
+    layers
+      .filter((layer) => !isBlank(layer))
+      .map(async ({ condition, value }) => ({
+        when: await syntax.print(toExpression(condition)),
+        value: ruleValue(kind, value),
+      })),
   );
   return {
-    rules: otherwise.trim() ? [...rules, { when: "TRUE", value: otherwise.trim() }] : rules,
+    rules: otherwise.trim()
+      ? [...rules, { when: "TRUE", value: ruleValue(kind, otherwise) }]
+      : rules,
   };
 }
 
 async function methodKeys(form: TagForm, syntax: Syntax): Promise<MethodKeys> {
-  const { method, rules, aggregate, firstLast, preference, rfm, source } = form;
-  if (method === "rules")
-    return ruleKeys(
-      rules.layers.filter((layer) => !isBlank(layer)),
-      rules.otherwise,
-      syntax,
-    );
+  const { method, aggregate, firstLast, preference, rfm, source } = form;
+  if (method === "rules") return ruleKeys(form, syntax);
   if (method === "source") return { source: `${source.table}.${source.column}` };
   if (method === "sql") return { sql: form.sql };
   const rows = await rowKeys(form.events, syntax);

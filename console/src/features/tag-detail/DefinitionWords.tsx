@@ -10,6 +10,7 @@ import { useFormat } from "@/i18n/format";
 import { CodeBlock } from "@/ui/CodeBlock";
 import { Facts } from "@/ui/Facts";
 import { readEvents, readThreshold } from "../tag-builder/fromDocument";
+import { typedValue, valueWords } from "../tag-builder/layerValue";
 import { serverSyntax } from "../tag-builder/syntax";
 import {
   DEFAULT_RFM_CLASSES,
@@ -41,7 +42,7 @@ function Cases({ cases }: { cases: { value: string; when: ReactNode }[] }) {
 function Rules({ document: { rules = [], kind = "" } }: { document: TagDocument }) {
   const [t, f] = [useT(), useFormat()];
   const cases = rules.map(({ when, value }) => ({
-    value: f.value(kind, String(value)),
+    value: valueWords(f, kind, typedValue(value)),
     when: when.trim().toUpperCase() === "TRUE" ? t("otherwise") : <ExpressionWords text={when} />,
   }));
   return (

@@ -80,6 +80,11 @@ export function Distribution({ tag }: { tag: Tag }) {
           }
         </Loaded>
       )}
+      {values.data?.tags[0]?.groups[0]?.group?.values.case === "bin" && (
+        <Text size="xs" c="dimmed">
+          {t("binned")}
+        </Text>
+      )}
       {tag.kind === "set" && (
         <Text size="xs" c="dimmed">
           {t("several")}

@@ -25,6 +25,7 @@ export const en = {
   withoutValue: "Without a value: {{people}}",
   withoutValueTitle: "{{tag}} has no value",
   several: "A person can have several values, so shares can add up to more than 100%.",
+  binned: "The ranges are chosen so that each has about as many people.",
   textKind: "Text values are mostly different for each person, so they have no distribution.",
   definition: "Definition",
   "view.words": "In words",

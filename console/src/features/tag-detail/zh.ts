@@ -27,6 +27,7 @@ export const zh: Translation<typeof en> = {
   withoutValue: "无值：{{people}}",
   withoutValueTitle: "{{tag}} 无值",
   several: "一位客户可以有多个值，占比之和可能超过 100%。",
+  binned: "区间按人数大致相等划分。",
   textKind: "文本标签的值因人而异，不统计分布。",
   definition: "定义",
   "view.words": "说明",

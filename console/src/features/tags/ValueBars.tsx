@@ -53,10 +53,7 @@ export function ValueBars({ tag, rows, total, limit = 12 }: Props) {
                 <div title={label}>{label}</div>
               </th>
               <td className={classes.valueBar}>
-                <Bar
-                  share={Number(count) / largest}
-                  color={muted ? "var(--muted)" : undefined}
-                />
+                <Bar share={Number(count) / largest} color={muted ? "var(--muted)" : undefined} />
               </td>
               <td>
                 <PeopleCount

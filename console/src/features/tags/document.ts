@@ -61,6 +61,8 @@ export const DEFAULT_RFM_CLASSES = [
 ];
 
 type Scalar = string | number | boolean;
+/** A list for a tag of kind `set`. */
+export type RuleValue = Scalar | string[];
 type Bounds = { min?: Scalar; max?: Scalar };
 
 export type TestKeys =
@@ -74,7 +76,7 @@ export type TestKeys =
 export interface MethodKeys {
   sql?: string;
   source?: string;
-  rules?: { when: string; value: Scalar }[];
+  rules?: { when: string; value: RuleValue }[];
   aggregate?: AggregateKeys;
   first?: FirstLastKeys;
   last?: FirstLastKeys;
