@@ -68,10 +68,16 @@ test.each(languages)(
       "PK",
     ]);
     expect(await tab.axe()).toEqual([]);
+  },
+);
 
-    await tab.visit(
-      withFragment(paths.audience("reachable"), { tag: "lifecycle", against: "rest" }),
-    );
+test.each(languages)(
+  "the TGI equals the CLI's, and values and bins open their people (%s)",
+  async (language) => {
+    const path = withFragment(paths.audience("reachable"), { tag: "lifecycle", against: "rest" });
+    const tab = await open({ language, user: "marketer", path });
+    const { page } = tab;
+    const table = page.getByRole("table", { name: usePanelT.in(language)("tgi.label") });
     const { values } = await cli<TgiAnswer>(
       "tgi",
       "lifecycle",
@@ -286,7 +292,7 @@ test("empty, tiny, missing and invalid audiences say what they are", async () =>
 });
 
 test.each(languages)(
-  "hostile names and values stay text in the page, tooltips and downloads (%s)",
+  "hostile names and values stay text in the page and its tooltips (%s)",
   async (language) => {
     const panel = usePanelT.in(language);
     const tag = await hostileTag();
@@ -308,10 +314,22 @@ test.each(languages)(
 
     await page.getByRole("tab", { name: panel("tab.members") }).click();
     await page.getByRole("cell", { name: HOSTILE, exact: true }).first().waitFor();
+    expect(await page.locator('img[src="x"]').count()).toBe(0);
+  },
+);
+
+test.each(languages)(
+  "hostile headers and values cannot become formulas in a download (%s)",
+  async (language) => {
+    const path = paths.draftAudience({ expr: `${await hostileTag()} <> 'other'` });
+    const tab = await open({
+      language,
+      user: "marketer",
+      path: withFragment(path, { title: HOSTILE }),
+    });
     const cell = `"'${HOSTILE.replaceAll('"', '""')}"`;
     const lines = (await exported(tab, language, "CSV")).bytes.toString().trimEnd().split("\n");
     expect(lines.length).toBeGreaterThan(1);
     expect(lines.filter((line) => !line.includes(`,${cell},`))).toEqual([]);
-    expect(await page.locator('img[src="x"]').count()).toBe(0);
   },
 );
