@@ -35,7 +35,9 @@ function numberFormats(locale: string) {
   const compact = new Intl.NumberFormat(locale, { notation: "compact", maximumFractionDigits: 1 });
   const percent = new Intl.NumberFormat(locale, { style: "percent", minimumFractionDigits: 1 });
   const unit = (name: string, value: number) =>
-    value.toLocaleString(locale, { style: "unit", unit: name, maximumFractionDigits: 1 }).replace(/(\d)(\p{sc=Han})/u, "$1 $2");
+    value
+      .toLocaleString(locale, { style: "unit", unit: name, maximumFractionDigits: 1 })
+      .replace(/(\d)(\p{sc=Han})/u, "$1 $2");
 
   function number(value: Numeric): string {
     if (typeof value !== "string") return plain.format(value);

@@ -46,7 +46,9 @@ function TagValues({ tags }: { tags: PersonTag[] }) {
                   : undefined
               }
             >
-              {tag.version ? t("profile.updated", { ago: f.ago(tag.asOfUnixUs) }) : t("profile.never")}
+              {tag.version
+                ? t("profile.updated", { ago: f.ago(tag.asOfUnixUs) })
+                : t("profile.never")}
             </span>
           </dd>
         </div>
