@@ -9,7 +9,7 @@ export const en = {
     "Unfinished steps and conditions are not part of this result. Finish or remove them to save it.",
   formula: "Custom condition",
   "formula.replace": "Replace",
-  starters: "Choose events on the left, or start from the most common ones.",
+  starters: "Choose events, or start from the most common ones.",
   "noEvents.title": "No events yet",
   "noEvents.description":
     "This analysis needs a table with a time column, such as orders or visits.",
