@@ -88,7 +88,7 @@ impl CatalogService {
         let after = sql_reads(sql, &after, &tags).await;
         for ((tag, old), new) in before.iter().zip(after.values()) {
             let was_read =
-                |name| old.tags.contains(name) || old.columns.iter().any(|(_, c)| c == name);
+                |name: &Name| old.tags.contains(name) || old.columns.iter().any(|(_, c)| c == name);
             let mut added = new.columns.difference(&old.columns);
             if let Some((table, column)) = added.find(|(_, column)| was_read(column)) {
                 let message = format!(
