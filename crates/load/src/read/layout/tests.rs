@@ -77,7 +77,7 @@ fn two_header_rows_are_joined() {
     let joined = "id,Order amount,Order qty";
     for (text, skip, expected) in [
         ("id,Order,|,amount,qty|a,1,2", 0, joined),
-        ("id,Order,Order|id,amount,qty|a,1,2", 0, joined),
+        ("id,Order,Order|,amount,qty|a,1,2", 0, joined),
         ("Report,,|id,Order,|,amount,qty|a,1,2", 1, joined),
         (
             ",2025,,2026,|id,a,b,a,b|x,1,2,3,4",
@@ -89,6 +89,8 @@ fn two_header_rows_are_joined() {
     }
     let complete = layout("Customer,,Order,|id,city,amount,qty|a,Wuhan,1,2");
     assert_eq!(complete, (1, 1, "id,city,amount,qty".to_owned()));
+    let complete = layout("id,Order,Order|id,amount,qty|a,1,2");
+    assert_eq!(complete, (1, 1, "id,amount,qty".to_owned()));
 }
 
 #[test]
