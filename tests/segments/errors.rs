@@ -140,6 +140,28 @@ fn what_has_no_meaning_is_refused_before_it_is_evaluated() {
     }
 }
 
+#[test]
+fn a_date_without_a_midnight_fails_only_where_it_is_evaluated() {
+    let world = random_world(11, WorldShape::SMALL);
+    let mut question = last_moment(&world);
+    question.zone = chrono_tz::Asia::Shanghai;
+    let cluster = Cluster::new(&world, 3);
+    for test in [
+        "= DATE '0001-01-01'",
+        "IN (DATE '0001-01-01', DATE '2026-01-01')",
+    ] {
+        for (guard, fails) in [("age <> age", false), ("age = age", true)] {
+            let text = format!("CASE WHEN {guard} THEN \"timestamp\" {test} ELSE FALSE END");
+            let expr = parse(&text).expect("parses");
+            let plan = plan(moment(&world, &question), &expr).expect("is valid");
+            let found = cluster.members(&plan, question.index);
+            assert_eq!(found.is_err(), fails, "{text}");
+            let expected = world.evaluate(&expr, question.index, question.as_of, question.zone);
+            assert_eq!(found.ok(), expected.ok(), "{text}");
+        }
+    }
+}
+
 /// Whether a part of the set reads no tag, or may not.
 fn has_constant(expr: &Expr) -> bool {
     match expr {

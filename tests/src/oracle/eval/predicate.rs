@@ -68,10 +68,10 @@ impl Evaluator<'_> {
                 let literal = Scalar::Literal(literal.clone());
                 self.compare_growth(CompareOp::Eq, value, &literal, people)?
             } else {
-                let wanted = self.as_wanted(vec![self.read(literal, met)?], met)?;
-                let column = self.column(value, met, people)?.into_iter();
-                column
-                    .map(|value| compare_values(CompareOp::Eq, &value, &wanted[0]))
+                let wanted = self.as_wanted(vec![self.read(literal, met)?; people.len()], met)?;
+                let pairs = self.column(value, met, people)?.into_iter().zip(wanted);
+                pairs
+                    .map(|(value, wanted)| compare_values(CompareOp::Eq, &value, &wanted))
                     .collect()
             };
             for (so_far, truth) in result.iter_mut().zip(truths) {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
     OneId, Value,
-    segment::{Aggregate, ColumnRef, CompareOp, Rows, Scalar, Subquery},
+    segment::{Aggregate, ColumnRef, CompareOp, Literal, Rows, Scalar, Subquery},
 };
 
 use super::{
@@ -128,7 +128,12 @@ impl Evaluator<'_> {
                     Type::Timestamp => Type::Timestamp,
                     _ => met,
                 });
-                self.lifts(&[value], met)?
+                let has_no_midnight = |item: &Literal| match item {
+                    Literal::Date(day) => self.midnight(*day).is_err(),
+                    _ => false,
+                };
+                let is_instant = self.type_of(value)? == Type::Timestamp;
+                self.lifts(&[value], met)? || (is_instant && list.iter().any(has_no_midnight))
             }
             Scalar::Like { .. }
             | Scalar::IsNull { .. }

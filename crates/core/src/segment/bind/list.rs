@@ -3,17 +3,15 @@
 use super::{
     error::BindError,
     family::{Family, common, family},
-    fold::folded,
-    literal::unreadable,
+    fold::{folded, literal},
     set::Binder,
 };
 use crate::{
     number::Decimal,
     segment::{
         plan::{Node, NodeKind},
-        tree::{Literal, Scalar},
+        tree::{CompareOp, Literal, Scalar},
     },
-    time::local_midnight,
     value::{Value, ValueType},
 };
 
@@ -37,7 +35,19 @@ impl Binder<'_> {
         if wanted == ValueType::Timestamp {
             value = self.lifted(value);
             for item in &mut items {
-                self.lift_constant(item, part)?;
+                let lifted = self.lifted(literal(item.value_type(), item.clone()));
+                if let NodeKind::Literal(instant) = lifted.kind {
+                    *item = instant;
+                    continue;
+                }
+                // The date starts outside years 1 to 9999. As with `=`, that is an error only
+                // where the condition is evaluated.
+                let kind = NodeKind::Compare {
+                    op: CompareOp::Eq,
+                    left: Box::new(value),
+                    right: Box::new(lifted),
+                };
+                return Ok(folded(ValueType::Bool, kind));
             }
         }
         if family(value.value_type) == Family::Number {
@@ -73,14 +83,6 @@ impl Binder<'_> {
             })?;
         }
         Ok(wanted)
-    }
-
-    fn lift_constant(&self, item: &mut Value, part: &Scalar) -> Result<(), BindError> {
-        if let Value::Date(days) = item {
-            let midnight = local_midnight(*days, self.zone);
-            *item = Value::Timestamp(midnight.map_err(|source| unreadable(part, source))?);
-        }
-        Ok(())
     }
 }
 

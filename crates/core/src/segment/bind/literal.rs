@@ -87,7 +87,7 @@ impl Binder<'_> {
     }
 }
 
-pub(super) fn unreadable(part: &Scalar, source: TimeError) -> BindError {
+fn unreadable(part: &Scalar, source: TimeError) -> BindError {
     BindError::Literal {
         fragment: part.to_string(),
         source,
