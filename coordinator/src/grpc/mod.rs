@@ -30,8 +30,8 @@ mod sql;
 mod table_description;
 mod tag;
 mod tag_run;
-mod upload;
 mod text_rows;
+mod upload;
 
 pub(crate) use self::admission::OverNetwork;
 pub(crate) use self::routes::{internal_routes, public_routes};

@@ -19,6 +19,7 @@ mod runs;
 mod scaling;
 mod shards;
 mod skipped;
+mod stored_names;
 mod tag_deletion;
 mod undo;
 
