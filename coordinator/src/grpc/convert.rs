@@ -51,7 +51,10 @@ pub(super) fn worker_warnings(texts: Vec<String>, details: &[u8]) -> Vec<Warning
 pub(super) fn failure_status(failure: Failure) -> Status {
     match failure {
         Failure::Remote(error) => to_status(&error),
-        other => status(Error::new(other.kind(), other.to_string())),
+        other => {
+            let diagnostic = other.diagnostic().cloned().unwrap_or_default();
+            status(Error::new(other.kind(), other.to_string()).with_diagnostic(diagnostic))
+        }
     }
 }
 

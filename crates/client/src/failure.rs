@@ -2,7 +2,7 @@
 
 use std::{fmt, io, path::Path};
 
-use tagma_core::ErrorKind;
+use tagma_core::{Diagnostic, ErrorKind};
 use tagma_proto::RemoteError;
 
 /// A command that was not done.
@@ -21,6 +21,8 @@ pub enum Failure {
         kind: ErrorKind,
         /// What, where, and what to do.
         message: String,
+        /// The message for translation.
+        diagnostic: Option<Box<Diagnostic>>,
     },
     /// Ctrl-C.
     #[error("{0}")]
@@ -39,7 +41,28 @@ impl Failure {
     /// An error of this side.
     pub fn local(kind: ErrorKind, message: impl Into<String>) -> Self {
         let message = message.into();
-        Self::Local { kind, message }
+        Self::Local {
+            kind,
+            message,
+            diagnostic: None,
+        }
+    }
+
+    /// Adds the message for translation to a local error, unless it has no ID.
+    #[must_use]
+    pub fn with_diagnostic(mut self, given: Diagnostic) -> Self {
+        if let Self::Local { diagnostic, .. } = &mut self {
+            *diagnostic = (!given.id.is_empty()).then(|| Box::new(given));
+        }
+        self
+    }
+
+    /// The message for translation.
+    pub fn diagnostic(&self) -> Option<&Diagnostic> {
+        match self {
+            Self::Local { diagnostic, .. } => diagnostic.as_deref(),
+            _ => None,
+        }
     }
 
     /// A file that could not be read or written: `what` is "cannot read" or the like.

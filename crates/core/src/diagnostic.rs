@@ -48,6 +48,13 @@ impl Diagnostic {
         Self::about("in_use", kind, name).with("readers", readers.join(", "))
     }
 
+    /// A value that the key of a document does not accept.
+    pub fn invalid_value(key: impl Display, value: impl Display) -> Self {
+        Self::new("invalid_value")
+            .with("key", key)
+            .with("value", value)
+    }
+
     /// Adds an argument.
     #[must_use]
     pub fn with(mut self, name: &'static str, value: impl Display) -> Self {

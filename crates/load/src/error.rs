@@ -6,9 +6,14 @@ use std::{
 };
 
 use tagma_client::{Failure, thousands};
-use tagma_core::ErrorKind;
+use tagma_core::{Diagnostic, ErrorKind};
 
 use crate::read::{header::COLUMNS_MAX, text::RECORD_BYTES_MAX};
+
+// The reasons of `LoadError::Foreign` that have a message ID of their own.
+pub(crate) const OLD_WORKBOOK: &str = "is an old Excel workbook (.xls): save it as .xlsx or CSV";
+pub(crate) const PROTECTED_WORKBOOK: &str = "is password-protected: save it without a password";
+pub(crate) const ZIP_ARCHIVE: &str = "is a ZIP archive: extract it first";
 
 /// What is wrong with a file or with how it should be read. Wrong rows are no error: they go to
 /// the dead letters.
@@ -343,6 +348,49 @@ impl LoadError {
         name.starts_with("part-") || name.starts_with("0000")
     }
 
+    /// The message for translation, for the errors that an upload commonly has.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::Empty { .. } | Self::NoRows { .. } => Diagnostic::new("empty_file"),
+            Self::Foreign { reason, .. } | Self::Parquet { reason, .. } => match reason.as_str() {
+                OLD_WORKBOOK => Diagnostic::new("old_workbook"),
+                PROTECTED_WORKBOOK => Diagnostic::new("protected_workbook"),
+                ZIP_ARCHIVE => Diagnostic::new("zip_archive"),
+                other => Diagnostic::new("unreadable_file").with("problem", other),
+            },
+            Self::CutShort { rows, .. } | Self::Damaged { rows, .. } => {
+                Diagnostic::new("corrupt_file").with("row", rows)
+            }
+            Self::WrongEncoding { .. } | Self::HeadingNotText { .. } => {
+                Diagnostic::new("wrong_encoding")
+            }
+            Self::NoGoodRow { row, reason, .. } | Self::WrongRow { row, reason, .. } => {
+                let diagnostic = Diagnostic::new("unreadable_row").with("row", row);
+                diagnostic.with("reason", reason)
+            }
+            Self::TooLong { row, .. } | Self::TooLarge { row, .. } => {
+                Diagnostic::new("row_too_long").with("row", row)
+            }
+            Self::DuplicateHeading { name, .. } => {
+                Diagnostic::new("duplicate_column").with("column", name)
+            }
+            Self::ReservedHeading { name, .. } => {
+                Diagnostic::new("reserved_column").with("column", name)
+            }
+            Self::MissingColumn { name, .. } => {
+                Diagnostic::new("missing_column").with("column", name)
+            }
+            Self::UnknownColumn { name, table, .. } => {
+                let diagnostic = Diagnostic::new("extra_column").with("column", name);
+                diagnostic.with("table", table)
+            }
+            Self::NoTime { name, .. } => {
+                Diagnostic::new("invalid_time_column").with("column", name)
+            }
+            _ => Diagnostic::default(),
+        }
+    }
+
     /// What the caller should do.
     pub fn kind(&self) -> ErrorKind {
         match self {
@@ -359,6 +407,6 @@ impl LoadError {
 
 impl From<LoadError> for Failure {
     fn from(error: LoadError) -> Self {
-        Self::local(error.kind(), error.to_string())
+        Self::local(error.kind(), error.to_string()).with_diagnostic(error.diagnostic())
     }
 }

@@ -38,6 +38,7 @@ async fn every_public_rpc_is_served_as_json_and_as_protobuf() -> Result<()> {
 
     unary_calls(browser).await?;
     bad_requests(browser).await?;
+    super::message_ids::check(browser).await?;
     deep_trees(browser).await?;
     streams(browser).await?;
     downloads(browser).await?;

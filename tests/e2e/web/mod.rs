@@ -3,6 +3,7 @@
 mod api;
 mod client;
 mod console;
+mod message_ids;
 mod oidc;
 mod ports;
 mod sign_in;

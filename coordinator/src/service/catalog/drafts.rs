@@ -89,6 +89,8 @@ impl Drafts {
         let mut wrong = Vec::new();
         for (json, revision) in &self.edits {
             match read_edit(json, &tables) {
+                // Returned as it is, the error keeps its diagnostic.
+                Err(error) if self.edits.len() == 1 => return Err(error),
                 Err(error) => wrong.push(error.to_string()),
                 Ok((definition, document)) => {
                     documents.revisions.push((definition, *revision));
@@ -133,8 +135,7 @@ pub(super) fn read_json(json: &str) -> Result<Map<String, Json>> {
 }
 
 fn read_edit(json: &str, tables: &[TableSchema]) -> Result<(DefinitionRef, Document)> {
-    let document = parse_json_document(Json::Object(read_json(json)?), tables);
-    let document = document.map_err(|problems| Error::new(ErrorKind::Invalid, problems))?;
+    let document = parse_json_document(Json::Object(read_json(json)?), tables)?;
     match DefinitionRef::of_document(document.kind_name(), document.name()) {
         Some(edited) if edited.kind != DefinitionKind::Table => Ok((edited, document)),
         _ => {

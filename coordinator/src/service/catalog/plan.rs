@@ -112,9 +112,7 @@ impl CatalogService {
         let zone = self.context.cluster()?.zone;
         let rest = catalog.without(&documents.removed);
         let sql = self.sql_reads(&rest, &documents, &zone).await;
-        let preview = catalog
-            .preview(&documents, &sql)
-            .map_err(|refusal| Error::new(refusal.kind, refusal.message))?;
+        let preview = catalog.preview(&documents, &sql).map_err(Error::from)?;
         let index = catalog.applied;
         self.context.served_at(index, PATIENCE).await?;
         let comparison = Comparison {

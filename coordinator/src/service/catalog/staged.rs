@@ -94,7 +94,8 @@ impl<'a> StagedCatalog<'a> {
             only: None,
         };
         let checked = tagma_sql::check_tag(sql, &spec, &self.tables(), tags).await;
-        checked.map_err(|error| Error::wrap(error.kind(), &error))
+        checked
+            .map_err(|error| Error::wrap(error.kind(), &error).with_diagnostic(error.diagnostic()))
     }
 
     /// Whether the template has a condition that can be asked, and shows what there is.
@@ -134,7 +135,9 @@ impl<'a> StagedCatalog<'a> {
         // The parser needs the stack of these threads.
         let checked = threads.run(async move { check_text(&sql) }).await;
         let checked = checked.map_err(|broken| Error::wrap(ErrorKind::Internal, &broken))?;
-        checked.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))
+        checked.map_err(|error| {
+            Error::wrap(ErrorKind::Invalid, &error).with_diagnostic(error.diagnostic())
+        })
     }
 
     /// Checks a form in its own terms, so that errors do not point into the derived SQL.
@@ -147,7 +150,7 @@ impl<'a> StagedCatalog<'a> {
             Error::wrap(ErrorKind::Invalid, &error).with_diagnostic(error.diagnostic())
         })?;
         match self.table(form.rows.table.as_str()) {
-            Some(table) => form.check_table(&table).map_err(invalid),
+            Some(table) => form.check_table(&table).map_err(Error::from),
             None => Ok(()),
         }
     }

@@ -157,5 +157,5 @@ fn planned_here(question: SqlQuestion) -> Result<Question> {
 
 /// An error of SQL, in its own words and those of its causes.
 pub(in crate::service) fn failed(error: everybody::Error) -> Error {
-    Error::wrap(error.kind(), &error)
+    Error::wrap(error.kind(), &error).with_diagnostic(error.diagnostic())
 }

@@ -1,7 +1,7 @@
 //! The conditions of tags of rules: checked with every definition, bound for every run.
 
 use tagma_core::{
-    AsOf, ErrorKind,
+    AsOf, Diagnostic, ErrorKind,
     job::{RulePlan, ShardPlan},
     schema::TagDefinition,
     segment::{Expr, Scope, bind, bind_many},
@@ -26,13 +26,19 @@ pub(in crate::service) fn check_rules(
     zone: &str,
 ) -> Result<()> {
     let zone = tag.timezone.as_deref().unwrap_or(zone);
-    let mut wrong = Vec::new();
-    for (number, rule) in (1..).zip(&tag.rules) {
-        let told = match bind(&rule.expr, scope, as_of, zone) {
+    let (mut wrong, mut first) = (Vec::new(), Diagnostic::default());
+    for (number, rule) in (1_usize..).zip(&tag.rules) {
+        let (told, diagnostic) = match bind(&rule.expr, scope, as_of, zone) {
             Ok((plan, _)) if plan.root.selection().is_none() => continue,
-            Ok(_) => Error::new(ErrorKind::Invalid, OVER_EVERYBODY),
-            Err(error) => Error::wrap(error.kind(), &error),
+            Ok(_) => (
+                Error::new(ErrorKind::Invalid, OVER_EVERYBODY),
+                Diagnostic::new("selection_in_rule"),
+            ),
+            Err(error) => (Error::wrap(error.kind(), &error), error.diagnostic()),
         };
+        if wrong.is_empty() {
+            first = diagnostic.with("rule", number);
+        }
         let line = match rule.line {
             // A definition that is kept has no file any more.
             0 => String::new(),
@@ -42,7 +48,7 @@ pub(in crate::service) fn check_rules(
     }
     match wrong.is_empty() {
         true => Ok(()),
-        false => Err(Error::new(ErrorKind::Invalid, wrong.join("\n"))),
+        false => Err(Error::new(ErrorKind::Invalid, wrong.join("\n")).with_diagnostic(first)),
     }
 }
 

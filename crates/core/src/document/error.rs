@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::error::ErrorKind;
+use crate::{diagnostic::Diagnostic, error::ErrorKind};
 
 /// One thing that is wrong.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -15,6 +15,8 @@ pub struct Fault {
     pub problem: String,
     /// What to do, where that is not obvious.
     pub hint: Option<String>,
+    /// The problem for translation, if a form of the console can cause it.
+    pub diagnostic: Option<Diagnostic>,
 }
 
 /// All that is wrong with a file, in the order of its lines. At least one fault.

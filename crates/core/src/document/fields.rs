@@ -6,7 +6,9 @@ use super::{
     error::Fault,
     yaml::{Content, Entry, Yaml, is_null},
 };
-use crate::{schema::Name, segment::nearest, time::zone};
+use crate::{
+    diagnostic::Diagnostic, limits::NAME_BYTES_MAX, schema::Name, segment::nearest, time::zone,
+};
 
 /// The keys of one document that have not been read yet.
 pub(super) struct Fields<'a> {
@@ -46,7 +48,15 @@ impl<'a> Fields<'a> {
             line,
             problem: format!("{}{problem}", self.part),
             hint: (!hint.is_empty()).then(|| hint.to_owned()),
+            diagnostic: None,
         });
+    }
+
+    /// Adds the message for translation to the fault that was noted last.
+    pub(super) fn diagnose(&mut self, diagnostic: Diagnostic) {
+        if let Some(fault) = self.faults.last_mut() {
+            fault.diagnostic = Some(diagnostic);
+        }
     }
 
     /// The line on which the document begins.
@@ -200,6 +210,7 @@ impl<'a> Fields<'a> {
             Ok(name) => Some(name),
             Err(error) => {
                 self.fault(line, error.to_string(), "");
+                self.diagnose(Diagnostic::new("invalid_name").with("limit", NAME_BYTES_MAX));
                 None
             }
         }
@@ -217,6 +228,8 @@ impl<'a> Fields<'a> {
                     problem,
                     &format!("expected an integer from {least} to {most}"),
                 );
+                let diagnostic = Diagnostic::new("out_of_range").with("key", key);
+                self.diagnose(diagnostic.with("min", least).with("max", most));
                 None
             }
         }
@@ -265,6 +278,7 @@ impl<'a> Fields<'a> {
             Ok(_) => Some(text),
             Err(error) => {
                 self.fault(line, error.to_string(), "");
+                self.diagnose(Diagnostic::invalid_value(key, &text));
                 None
             }
         }

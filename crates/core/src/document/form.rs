@@ -2,6 +2,8 @@
 
 use super::{fields::Fields, value::value_of};
 use crate::{
+    diagnostic::Diagnostic,
+    limits::CATEGORY_BYTES_MAX,
     number::Decimal,
     schema::{
         AggregateForm, AggregateFunction, Bin, Computation, EventValue, PreferenceForm,
@@ -173,6 +175,7 @@ impl Fields<'_> {
             _ => {
                 let hint = "expected a number, mean, median, or a percentile from p1 to p99";
                 self.fault(line, format!("invalid value `{text}` for `{key}`"), hint);
+                self.diagnose(Diagnostic::invalid_value(key, &text));
                 Threshold::Mean
             }
         }
@@ -199,6 +202,7 @@ impl Fields<'_> {
         if number.is_none() {
             let problem = format!("invalid value `{text}` for `{key}`");
             self.fault(line, problem, "expected a number");
+            self.diagnose(Diagnostic::invalid_value(key, text));
         }
         number
     }
@@ -211,6 +215,7 @@ impl Fields<'_> {
             Err(hint) => hint,
         };
         self.fault(line, format!("invalid value for `{key}`"), &hint);
+        self.diagnose(Diagnostic::new("invalid_category").with("limit", CATEGORY_BYTES_MAX));
         None
     }
 }

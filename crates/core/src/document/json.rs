@@ -6,23 +6,28 @@ use super::{
     read::{Document, document},
     yaml::{Content, Entry, Root, Yaml},
 };
-use crate::schema::TableSchema;
+use crate::{catalog::Refusal, error::ErrorKind, schema::TableSchema};
 
 /// Reads one document. A key whose value is `null` counts as absent. The kind of a tag may be
 /// inferred from the columns of `tables`.
 ///
 /// # Errors
-/// Everything that is wrong, one problem per line.
-pub fn parse_json_document(json: Value, tables: &[TableSchema]) -> Result<Document, String> {
+/// Everything that is wrong, one problem per line, with the first diagnostic among them.
+pub fn parse_json_document(json: Value, tables: &[TableSchema]) -> Result<Document, Refusal> {
     let (mut faults, tree) = (Vec::new(), tree(json));
     match document(Root { number: 1, tree }, tables, &mut faults) {
         Some(document) if faults.is_empty() => Ok(document),
         _ => {
+            let diagnostic = faults.iter().find_map(|fault| fault.diagnostic.clone());
             let lines = faults.into_iter().map(|fault| match fault.hint {
                 Some(hint) => format!("{}; {hint}", fault.problem),
                 None => fault.problem,
             });
-            Err(lines.collect::<Vec<_>>().join("\n"))
+            Err(Refusal {
+                kind: ErrorKind::Invalid,
+                message: lines.collect::<Vec<_>>().join("\n"),
+                diagnostic: diagnostic.map(Box::new),
+            })
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use super::{fields::Fields, form::FORM_KEYS, value::value_of};
 use crate::{
+    diagnostic::Diagnostic,
     limits::TAG_RULES_MAX,
     schema::{ColumnType, Name, TableSchema, TagForm, TagKind, TagRule, TagSource},
     segment::parse,
@@ -98,6 +99,7 @@ impl Fields<'_> {
             let problem =
                 format!("cannot infer the tag's kind: no column `{table}.{column}` is declared");
             self.fault(line, problem, "correct the name, or set `kind`");
+            self.diagnose(Diagnostic::unknown("column", column, None::<&str>));
         }
         inferred.ok()
     }
@@ -173,6 +175,7 @@ impl Fields<'_> {
             }),
             Err(error) => {
                 self.fault(line, format!("`when`: {error}"), "");
+                self.diagnose(error.diagnostic());
                 None
             }
         }
@@ -197,6 +200,7 @@ impl Fields<'_> {
                 Err(hint) => {
                     let problem = format!("`{text}` is not a valid value for a tag of kind {kind}");
                     self.fault(line, problem, &hint);
+                    self.diagnose(Diagnostic::invalid_value("value", &text).with("type", kind));
                     return None;
                 }
             }

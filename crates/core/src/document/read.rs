@@ -113,6 +113,7 @@ pub fn parse_documents_with(
                     document.name()
                 ),
                 hint: Some(String::from("remove one of the documents")),
+                diagnostic: None,
             });
         }
         found.push(document);
@@ -139,6 +140,7 @@ pub(super) fn document(
             line,
             problem,
             hint: Some(hint),
+            diagnostic: None,
         });
     };
     let Content::Map(entries) = root.tree.content else {

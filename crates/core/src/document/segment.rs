@@ -17,6 +17,7 @@ pub(super) fn segment(fields: &mut Fields<'_>) -> Option<SegmentDefinition> {
         Ok(expr) => Some(expr),
         Err(error) => {
             fields.fault(line, format!("`expr`: {error}"), "");
+            fields.diagnose(error.diagnostic());
             None
         }
     };

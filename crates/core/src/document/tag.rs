@@ -2,6 +2,7 @@
 
 use super::fields::Fields;
 use crate::{
+    diagnostic::Diagnostic,
     limits::TAG_HISTORY_DEFAULT,
     schedule::Schedule,
     schema::{OnMissing, Sensitivity, TableSchema, TagDefinition, TagLevel},
@@ -99,6 +100,7 @@ impl Fields<'_> {
                     format!("invalid value `{text}` for `schedule`: {problem}"),
                     hint,
                 );
+                self.diagnose(Diagnostic::invalid_value("schedule", &text));
                 None
             }
         }

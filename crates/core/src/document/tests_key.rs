@@ -2,6 +2,7 @@
 
 use super::{fields::Fields, value::value_of};
 use crate::{
+    diagnostic::Diagnostic,
     number::Decimal,
     schema::{Millionths, TagKind, TagTest},
 };
@@ -28,6 +29,8 @@ impl Fields<'_> {
                     let problem =
                         format!("the `{key}` test does not apply to a tag of kind {kind}");
                     self.fault(line, problem, "");
+                    let diagnostic = Diagnostic::new("test_not_applicable").with("key", key);
+                    self.diagnose(diagnostic.with("type", kind));
                 }
             }
             [] => self.fault(line, "unknown test type", HINT),
@@ -83,7 +86,8 @@ impl Fields<'_> {
             match value_of(kind.unwrap_or(TagKind::Text), &text) {
                 Ok(value) => values.push(value),
                 Err(hint) => {
-                    self.fault(line, format!("invalid value `{text}` in `accepted`"), &hint)
+                    self.fault(line, format!("invalid value `{text}` in `accepted`"), &hint);
+                    self.diagnose(Diagnostic::invalid_value("accepted", &text));
                 }
             }
         }
@@ -121,11 +125,11 @@ impl Fields<'_> {
             };
             match read(&text) {
                 Ok(value) => found[place] = Some(value),
-                Err(hint) => self.fault(
-                    line,
-                    format!("invalid value `{text}` for `{key}.{name}`"),
-                    &hint,
-                ),
+                Err(hint) => {
+                    let path = format!("{key}.{name}");
+                    self.fault(line, format!("invalid value `{text}` for `{path}`"), &hint);
+                    self.diagnose(Diagnostic::invalid_value(path, &text));
+                }
             }
         }
         found.iter().any(Option::is_some).then_some(found)

@@ -90,6 +90,7 @@ impl Problem {
             line: u32::try_from(self.line).unwrap_or(u32::MAX),
             problem: self.what,
             hint: None,
+            diagnostic: None,
         }
     }
 }

@@ -19,7 +19,7 @@ use arrow::{
 };
 use rust_xlsxwriter::{Format, Workbook, Worksheet, XlsxError};
 use tagma_client::Failure;
-use tagma_core::{ErrorKind, time::MICROS_PER_DAY};
+use tagma_core::{Diagnostic, ErrorKind, time::MICROS_PER_DAY};
 
 use super::{MemberWriter, NewFile, text_of};
 
@@ -88,7 +88,7 @@ impl MemberWriter for ExcelMembers {
         if people < u64::from(ROWS_MAX) {
             Ok(())
         } else {
-            Err(Failure::invalid(TOO_MANY))
+            Err(too_many_rows())
         }
     }
 
@@ -96,7 +96,7 @@ impl MemberWriter for ExcelMembers {
         let sheet = self.workbook.worksheet_from_index(0).map_err(failure)?;
         for row in 0..batch.num_rows() {
             if self.rows == ROWS_MAX {
-                return Err(Failure::invalid(TOO_MANY));
+                return Err(too_many_rows());
             }
             let columns = batch.columns().iter().zip(&self.formats);
             for (column, (values, format)) in (0..=u16::MAX).zip(columns) {
@@ -204,12 +204,17 @@ fn guarded(call: impl FnOnce() -> Result<(), XlsxError>) -> Result<(), Failure> 
     result.map_err(failure)
 }
 
+fn too_many_rows() -> Failure {
+    Failure::invalid(TOO_MANY).with_diagnostic(Diagnostic::new("too_many_rows_for_excel"))
+}
+
 fn failure(error: XlsxError) -> Failure {
     match error {
         XlsxError::IoError(error) => Failure::output(&error),
         XlsxError::MaxStringLengthExceeded => Failure::invalid(
             "a string exceeds Excel's limit of 32,767 characters per cell: export to a .csv file",
-        ),
+        )
+        .with_diagnostic(Diagnostic::new("too_long_for_excel")),
         other => Failure::internal("cannot write the workbook", other),
     }
 }
@@ -307,7 +312,7 @@ mod tests {
         assert!(writer.check_room(1_048_576).is_err());
         writer.rows = ROWS_MAX - 1;
         writer.write(&batch).expect("the last row");
-        assert_eq!(writer.write(&batch), Err(Failure::invalid(TOO_MANY)));
+        assert_eq!(writer.write(&batch), Err(too_many_rows()));
         drop(writer);
         let long = StringArray::from(vec!["a".repeat(32_768)]);
         let (mut writer, batch) = start(&path, Arc::new(long));

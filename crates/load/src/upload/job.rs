@@ -6,7 +6,7 @@ use std::sync::{
 };
 
 use tagma_client::{Connection, Failure, Progress, ProgressSink, thousands};
-use tagma_core::ErrorReason;
+use tagma_core::{Diagnostic, ErrorReason};
 use tagma_proto::pb::{
     common::v1::ErrorDetail,
     ingest::v1::{
@@ -94,13 +94,18 @@ impl LoadJob {
         if self.request.strict {
             let invalid = check_staged(&session, file, &options).await?;
             if let Some(first) = invalid.first.first() {
-                return Err(Failure::invalid(format!(
+                let message = format!(
                     "`{}`: nothing was loaded, because {} of its rows cannot be parsed; row {}: {}",
                     file.name().display(),
                     thousands(invalid.count),
                     first.row,
                     first.reason
-                )));
+                );
+                let diagnostic = Diagnostic::new("unreadable_row")
+                    .with("row", first.row)
+                    .with("reason", &first.reason)
+                    .with("count", invalid.count);
+                return Err(Failure::invalid(message).with_diagnostic(diagnostic));
             }
         }
         let mut tell = |event: LoadEvent<'_>| {
@@ -159,6 +164,7 @@ pub(super) fn failure_message(failure: &Failure) -> UploadFailure {
         detail: Some(ErrorDetail {
             kind: failure.kind().name().to_owned(),
             reason: reason(failure).map_or("", ErrorReason::name).to_owned(),
+            diagnostic: failure.diagnostic().map(tagma_proto::diagnostic_to_wire),
             ..ErrorDetail::default()
         }),
         incomplete_load: 0,

@@ -9,7 +9,7 @@ use std::{
 
 use futures::future::join_all;
 use tagma_client::{Failure, thousands};
-use tagma_core::ErrorKind;
+use tagma_core::{Diagnostic, ErrorKind};
 use tokio::sync::Semaphore;
 
 use super::{
@@ -115,7 +115,8 @@ impl Uploads {
         let mut entries = self.entries();
         let Some(entry) = entries.get_mut(id).filter(|entry| entry.owner == owner) else {
             let message = "the upload does not exist or has expired: upload the file again";
-            return Err(Failure::local(ErrorKind::NotFound, message));
+            let failure = Failure::local(ErrorKind::NotFound, message);
+            return Err(failure.with_diagnostic(Diagnostic::new("upload_expired")));
         };
         entry.last_used = Instant::now();
         Ok(Arc::clone(&entry.upload))
@@ -158,20 +159,24 @@ impl Uploads {
     fn check(&self, name: &str, size: u64) -> Result<(), Failure> {
         let is_forbidden = |c: char| c.is_control() || c == '/' || c == '\\';
         if name.is_empty() || name.len() > NAME_BYTES_MAX || name.contains(is_forbidden) {
-            return Err(Failure::invalid(format!(
-                "a file name must have 1 to {NAME_BYTES_MAX} bytes, and no directory"
-            )));
+            let message =
+                format!("a file name must have 1 to {NAME_BYTES_MAX} bytes, and no directory");
+            let diagnostic = Diagnostic::new("invalid_file_name").with("limit", NAME_BYTES_MAX);
+            return Err(Failure::invalid(message).with_diagnostic(diagnostic));
         }
         if size == 0 {
-            return Err(Failure::invalid(format!("`{name}` is empty")));
+            let failure = Failure::invalid(format!("`{name}` is empty"));
+            return Err(failure.with_diagnostic(Diagnostic::new("empty_file")));
         }
         if size > self.file_bytes_max {
-            return Err(Failure::invalid(format!(
+            let message = format!(
                 "`{name}` has {} bytes, more than the {} of --max-upload-size: compress it, or \
                  use `tagma load`",
                 thousands(size),
                 thousands(self.file_bytes_max)
-            )));
+            );
+            let diagnostic = Diagnostic::new("file_too_large").with("limit", self.file_bytes_max);
+            return Err(Failure::invalid(message).with_diagnostic(diagnostic));
         }
         Ok(())
     }
@@ -191,6 +196,7 @@ impl Uploads {
 fn no_space() -> Failure {
     let message = "there is no space for another upload: try again later";
     Failure::local(ErrorKind::Exhausted, message)
+        .with_diagnostic(Diagnostic::new("no_upload_space"))
 }
 
 #[cfg(test)]

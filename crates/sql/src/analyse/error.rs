@@ -1,7 +1,7 @@
 //! Why a query cannot compute a tag shard by shard.
 
-use tagma_core::ErrorKind;
 use tagma_core::schema::TagKind;
+use tagma_core::{Diagnostic, ErrorKind};
 
 /// Why a query cannot compute a tag. All are [`ErrorKind::Invalid`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -62,6 +62,15 @@ impl Error {
     /// What the caller should do: change the query.
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid
+    }
+
+    /// The message for translation; without an ID for the rarer errors.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::Columns { .. } | Self::NoPerson => Diagnostic::new("sql_tag_columns"),
+            Self::NotLive { part } => Diagnostic::new("not_live").with("problem", part),
+            _ => Diagnostic::default(),
+        }
     }
 }
 

@@ -1,9 +1,9 @@
 //! Why a question is not answered.
 
 use datafusion::common::DataFusionError;
-use tagma_core::ErrorKind;
+use tagma_core::{Diagnostic, ErrorKind};
 
-use crate::session::{BrokenOff, Late, kind_of, reason_of, reworded};
+use crate::session::{BrokenOff, Late, kind_of, planning_diagnostic, reason_of, reworded};
 use crate::{analyse, guard};
 
 /// Why a question is not answered; rows that came before are no answer.
@@ -61,6 +61,19 @@ impl Error {
             Self::SeveralRows => ErrorKind::Invalid,
             Self::OtherVersion => ErrorKind::Incompatible,
             Self::BrokenOff(_) => ErrorKind::Internal,
+        }
+    }
+
+    /// The message for translation; without an ID for the rarer errors.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::Refused(source) => source.diagnostic(),
+            Self::Unfit(source) => source.diagnostic(),
+            Self::Plan { reason, .. } => planning_diagnostic(reason),
+            Self::TooBig(_) => Diagnostic::new("sql_too_large"),
+            Self::TimedOut(_) => Diagnostic::new("sql_timeout"),
+            Self::SeveralRows => Diagnostic::new("sql_several_rows"),
+            Self::Execute(_) | Self::OtherVersion | Self::BrokenOff(_) => Diagnostic::default(),
         }
     }
 

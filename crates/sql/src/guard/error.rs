@@ -5,7 +5,7 @@ use std::fmt;
 use sqlparser::ast::{Spanned, Statement};
 use sqlparser::parser::ParserError;
 use sqlparser::tokenizer::{Location, Span};
-use tagma_core::ErrorKind;
+use tagma_core::{Diagnostic, ErrorKind};
 
 /// A place in the text; shown only where it is known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -119,6 +119,21 @@ impl Error {
     /// What the caller should do: change the text.
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid
+    }
+
+    /// The message for translation; without an ID for the rarer errors.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::Syntax { reason } => Diagnostic::new("sql_syntax_error").with("problem", reason),
+            Self::NotOneQuery | Self::NotAQuery { .. } => Diagnostic::new("sql_not_one_select"),
+            Self::UnknownFunction { name, hint, .. } => {
+                let hint = hint.trim_start_matches([';', ':', ' ']);
+                Diagnostic::new("sql_unknown_function")
+                    .with("name", name)
+                    .with("hint", hint)
+            }
+            _ => Diagnostic::default(),
+        }
     }
 }
 

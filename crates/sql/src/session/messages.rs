@@ -5,8 +5,9 @@ use std::sync::LazyLock;
 use arrow::datatypes::DataType;
 use datafusion::common::DataFusionError;
 use regex::Regex;
-use tagma_core::ErrorKind;
+use tagma_core::{Diagnostic, ErrorKind};
 
+use super::build::{CATALOG, SCHEMA};
 use super::classify::kind_of;
 
 /// Applied in order.
@@ -78,6 +79,30 @@ pub(crate) fn type_list(types: &[DataType]) -> String {
 /// What is wrong with a query, for its author.
 pub(crate) fn reason_of(error: &DataFusionError) -> String {
     in_sql_terms(&error.strip_backtrace())
+}
+
+/// The most common results of [`reason_of`] for translation. DataFusion gives them only as text.
+pub(crate) fn planning_diagnostic(reason: &str) -> Diagnostic {
+    let line = reason.lines().next().unwrap_or_default();
+    let between = |start: &str, end: &str| -> Option<String> {
+        let (_, rest) = line.split_once(start)?;
+        rest.split_once(end).map(|(found, _)| found.to_owned())
+    };
+    if let Some(rest) = line.strip_prefix("No field named ") {
+        let name = rest.split_once(". ").map_or(rest, |(name, _)| name);
+        let nearest = between("Did you mean '", "'?");
+        Diagnostic::unknown("column", name.trim_end_matches('.'), nearest)
+    } else if let Some(name) = between("table '", "' not found") {
+        let schema = format!("{CATALOG}.{SCHEMA}.");
+        let name = name.strip_prefix(schema.as_str()).unwrap_or(name.as_str());
+        Diagnostic::unknown("table", name, None::<&str>)
+    } else if let Some(name) = between("column \"", "\" must appear in the GROUP BY") {
+        Diagnostic::new("sql_not_grouped").with("column", name)
+    } else if let Some(name) = line.strip_prefix("Ambiguous reference to unqualified field ") {
+        Diagnostic::new("sql_ambiguous_column").with("column", name)
+    } else {
+        Diagnostic::default()
+    }
 }
 
 /// The error of a running query, reworded if the query itself is at fault.

@@ -45,7 +45,9 @@ pub(crate) use self::build::{SessionSpec, build_session, planning_session, scan_
 pub(crate) use self::classify::kind_of;
 pub use self::functions::{aggregate_names, function_reference, scalar_names, window_names};
 pub(crate) use self::functions::{exact_sum, mean};
-pub(crate) use self::messages::{in_sql_terms, reason_of, reworded, type_list};
+pub(crate) use self::messages::{
+    in_sql_terms, planning_diagnostic, reason_of, reworded, type_list,
+};
 pub(crate) use self::operators::{Family, family};
 pub(crate) use self::planning::{on_deep_stack, written_plan};
 pub use self::runtime::{SqlRuntime, SqlRuntimeOptions};

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use datafusion::common::DataFusionError;
 use tagma_core::schema::Name;
-use tagma_core::{ErrorKind, OneId};
+use tagma_core::{Diagnostic, ErrorKind, OneId};
 
-use crate::session::{Late, kind_of, reworded, spelled};
+use crate::session::{Late, kind_of, planning_diagnostic, reworded, spelled};
 use crate::tables::PeopleError;
 use crate::{analyse, guard};
 
@@ -134,6 +134,16 @@ impl Error {
         Self::TimedOut {
             tag: tag.clone(),
             limit: late.limit,
+        }
+    }
+
+    /// The message for translation, for the errors that checking a tag finds.
+    pub fn diagnostic(&self) -> Diagnostic {
+        match self {
+            Self::Refused { source, .. } => source.diagnostic(),
+            Self::Unfit { source, .. } => source.diagnostic(),
+            Self::Plan { reason, .. } => planning_diagnostic(reason),
+            _ => Diagnostic::default(),
         }
     }
 

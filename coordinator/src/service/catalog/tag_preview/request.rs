@@ -132,7 +132,7 @@ async fn read_tag(context: &Context, point: &ReadPoint, json: &str) -> Result<Ta
     match parse_json_document(Json::Object(keys), &snapshot.tables) {
         Ok(Document::Tag(tag)) => Ok(tag),
         Ok(_) => Err(Error::new(ErrorKind::Invalid, "the document is not a tag")),
-        Err(problems) => Err(Error::new(ErrorKind::Invalid, problems)),
+        Err(problems) => Err(Error::from(problems)),
     }
 }
 

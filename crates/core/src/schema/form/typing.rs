@@ -2,6 +2,9 @@
 
 use super::definition::{AggregateFunction, Computation, EventValue, TagForm};
 use crate::{
+    catalog::Refusal,
+    diagnostic::Diagnostic,
+    error::ErrorKind,
     schema::{ColumnType, Name, TableSchema, TagKind},
     segment::nearest,
 };
@@ -119,7 +122,10 @@ impl TagForm {
     ///
     /// # Errors
     /// What the table lacks.
-    pub fn check_table(&self, table: &TableSchema) -> Result<(), String> {
+    pub fn check_table(&self, table: &TableSchema) -> Result<(), Refusal> {
+        let invalid = |message: String, diagnostic: Diagnostic| {
+            Refusal::new(ErrorKind::Invalid, message).with_diagnostic(diagnostic)
+        };
         let (name, key) = (&table.name, self.computation.key());
         let (needs_time, any, numeric) = match &self.computation {
             Computation::Aggregate(form) => (
@@ -134,25 +140,30 @@ impl TagForm {
             Computation::Rfm(form) => (true, None, Some(&form.amount)),
         };
         if table.time.is_none() && (needs_time || self.rows.days.is_some()) {
-            return Err(format!(
-                "table `{name}` has no time column, which this `{key}` requires"
+            return Err(invalid(
+                format!("table `{name}` has no time column, which this `{key}` requires"),
+                Diagnostic::new("no_time_column").with("table", name),
             ));
         }
         if table.event.is_none() && !self.rows.events.is_empty() {
-            return Err(format!(
-                "table `{name}` has no event column: use `where` instead of `event`"
+            return Err(invalid(
+                format!("table `{name}` has no event column: use `where` instead of `event`"),
+                Diagnostic::new("no_event_column").with("table", name),
             ));
         }
         for column in any.into_iter().chain(numeric) {
             let Some(column_type) = table.queried_type(column) else {
                 let known = table.columns.iter().map(|known| known.name.as_str());
                 let near = nearest(column.as_str(), known);
+                let diagnostic = Diagnostic::unknown("column", column, near.as_ref());
                 let hint = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-                return Err(format!("table `{name}` has no column `{column}`{hint}"));
+                let message = format!("table `{name}` has no column `{column}`{hint}");
+                return Err(invalid(message, diagnostic));
             };
             if numeric == Some(column) && !column_type.is_numeric() {
-                return Err(format!(
-                    "the column `{column}` must be numeric, but is of type {column_type}"
+                return Err(invalid(
+                    format!("the column `{column}` must be numeric, but is of type {column_type}"),
+                    Diagnostic::new("not_numeric").with("column", column),
                 ));
             }
         }

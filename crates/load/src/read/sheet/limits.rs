@@ -12,6 +12,8 @@ use std::{
 
 use zip::ZipArchive;
 
+use crate::error::ZIP_ARCHIVE;
+
 /// Bytes of all parts that are read into memory: texts, styles, names of sheets.
 const PARTS_BYTES_MAX: u64 = 256 * 1024 * 1024;
 
@@ -57,7 +59,7 @@ pub(super) fn check(file: &File) -> Result<(), String> {
         .file_names()
         .any(|name| name == "[Content_Types].xml")
     {
-        return Err("is a ZIP archive: extract it first".to_owned());
+        return Err(ZIP_ARCHIVE.to_owned());
     }
     let mut whole = PARTS_BYTES_MAX;
     let mut others = PARTS_BYTES_MAX.max(bytes * UNPACKED_MAX);

@@ -16,7 +16,10 @@ use super::{
     package::{Package, SharedFile},
     rows::Layout,
 };
-use crate::{LoadError, TextOptions};
+use crate::{
+    LoadError, TextOptions,
+    error::{OLD_WORKBOOK, PROTECTED_WORKBOOK},
+};
 
 /// Writes a sheet of the workbook `path`, whose bytes are in `content`, as text that starts with
 /// one header row: the sheet with this name, or else the one that holds the data.
@@ -84,8 +87,8 @@ fn require_workbook(mut content: &File) -> Result<(), String> {
     if start == COMPOUND {
         // Its sectors may follow each other in a circle, which calamine would hold for ever.
         return Err(match is_locked(content).map_err(unreadable)? {
-            true => "is password-protected: save it without a password".to_owned(),
-            false => "is an old Excel workbook (.xls): save it as .xlsx or CSV".to_owned(),
+            true => PROTECTED_WORKBOOK.to_owned(),
+            false => OLD_WORKBOOK.to_owned(),
         });
     }
     // Before anything of it is in memory.
