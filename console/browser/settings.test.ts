@@ -39,7 +39,7 @@ test.each(languages)("an admin limits a new user to some people (%s)", async (la
   await panel.getByRole("button", { name: conditions("addCondition") }).click();
   await page.getByPlaceholder(conditions("picker.search")).fill("杭州");
   await page
-    .getByRole("option", { name: /^(城市|City) = 杭州/ })
+    .getByRole("option", { name: /^(常驻城市|City) = 杭州/ })
     .first()
     .click();
   expect(await tab.axe()).toEqual([]);
