@@ -249,7 +249,9 @@ fn declarations_that_break_a_rule_are_found() {
     assert_found(SEGMENTS, service, "ends in Service");
     let shared = |file: &mut FileDescriptorProto| {
         let first = file.service[0].method[0].input_type.clone();
-        file.service[0].method[1].input_type = first;
+        let mut methods = file.service[0].method.iter_mut();
+        let members = methods.find(|method| method.name() == "Members");
+        members.expect("a released RPC").input_type = first;
     };
     assert_found(
         SEGMENTS,
