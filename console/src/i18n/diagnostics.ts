@@ -1,5 +1,6 @@
 // Chinese texts for the server's message IDs. English needs none: the server sends it.
 import type { Diagnostic } from "@/api/gen/tagma/common/v1/error_pb";
+import { sentenceIn } from "./sentences";
 
 type Arguments = Record<string, string | undefined>;
 
@@ -13,6 +14,40 @@ const KINDS: Arguments = {
   view: "视图",
 };
 
+/** The keys of a tag's document, as its form names them. */
+const KEYS: Arguments = {
+  value: "标签值",
+  days: "统计天数",
+  top: "保留个数",
+  below: "分档边界",
+  recency: "R 的阈值",
+  frequency: "F 的阈值",
+  monetary: "M 的阈值",
+  history: "保留版本数",
+  schedule: "更新计划",
+  timezone: "时区",
+  range: "取值范围",
+  "range.min": "取值范围的下限",
+  "range.max": "取值范围的上限",
+  accepted: "允许的值",
+  drift: "分布漂移",
+  "drift.psi_max": "分布漂移的上限",
+};
+
+const TYPES: Arguments = {
+  bool: "是否",
+  category: "枚举",
+  set: "多值",
+  int: "整数",
+  decimal: "小数",
+  date: "日期",
+  timestamp: "时间",
+  text: "文本",
+};
+
+const field = ({ key = "" }: Arguments) => KEYS[key] ?? key;
+/** A decimal type keeps its digits, as in `小数(18,2)`. */
+const typeName = ({ type = "" }: Arguments) => type.replace(/^\w+/, (name) => TYPES[name] ?? name);
 const named = (kind = "", name = "") => `${KINDS[kind] ?? kind}“${name}”`;
 const subject = (a: Arguments) => named(a.kind, a.name);
 const grouped = (digits = "") => Number(digits).toLocaleString("zh-CN");
@@ -59,6 +94,52 @@ export const diagnostics: Record<string, (a: Arguments) => string> = {
   overlapping_steps: (a) =>
     `同一条记录可能同时满足第 ${a.steps?.replaceAll(", ", "、")} 步及其下一步，会被重复计入`,
   missing_rows: (a) => `日志条目 ${a.entry} 已损坏，${a.shards} 个分片缺少其数据，结果可能不完整`,
+
+  invalid_name: (a) => `名称只能包含文字、数字和下划线，不能以数字开头，最长 ${a.limit} 字节`,
+  invalid_value: (a) => `${field(a)}“${a.value}”无效${a.type ? `，应为${typeName(a)}类型` : ""}`,
+  invalid_category: (a) => `标签值不能为空，且最长 ${grouped(a.limit)} 字节`,
+  out_of_range: (a) => `${field(a)}须为 ${grouped(a.min)} 到 ${grouped(a.max)} 之间的整数`,
+  test_not_applicable: (a) => `“${field(a)}”校验不适用于${typeName(a)}类型的标签，请删除该校验`,
+  no_time_column: (a) => `数据表“${a.table}”没有时间字段，不能按时间计算`,
+  no_event_column: (a) => `数据表“${a.table}”没有事件名称字段，请改用筛选条件`,
+  not_numeric: (a) => `字段“${a.column}”不是数值类型，请另选一个字段`,
+  selection_in_rule: () =>
+    "分层条件不能使用“前 N 名”或“随机抽样”（含引用的人群），请改为与数值比较",
+  not_live: (a) => `该计算方式不支持实时更新，请改为定时更新（${a.problem}）`,
+
+  sql_syntax_error: (a) => `SQL 有语法错误（${a.problem}）`,
+  sql_not_one_select: () => "每次只能运行一条 SELECT 查询",
+  sql_unknown_function: (a) => `不支持函数“${a.name}”${a.hint ? `（${a.hint}）` : ""}`,
+  sql_not_grouped: (a) => `字段“${a.column}”须出现在 GROUP BY 中，或放在聚合函数内`,
+  sql_ambiguous_column: (a) => `多个表都有字段“${a.column}”，请在前面加上表名`,
+  sql_several_rows: () => "标量子查询返回了多行，请聚合或加上 LIMIT 1",
+  sql_tag_columns: () => "标签的 SQL 须返回 oneid 和 value 两列，且 oneid 直接取自数据表",
+  sql_too_large: () => "查询超出内存或磁盘限额，请减少读取的行或列",
+  sql_timeout: () => "查询超时，请减少读取的行数",
+
+  upload_expired: () => "上传的文件已失效，请更换文件重新上传",
+  no_upload_space: () => "服务器的上传空间已满，请稍后重试",
+  invalid_file_name: (a) => `文件名不能包含路径，且最长 ${a.limit} 字节，请重命名后再上传`,
+  file_too_large: (a) => `文件超过 ${grouped(a.limit)} 字节的上限，请压缩为 .gz 或拆分后再上传`,
+  empty_file: () => "文件中没有数据",
+  old_workbook: () => "不支持旧版 .xls 文件，请另存为 .xlsx 或 CSV",
+  protected_workbook: () => "文件设有密码，请去掉密码后重新保存",
+  zip_archive: () => "不支持 ZIP 压缩包，请解压后上传其中的文件",
+  unreadable_file: (a) => `无法读取该文件，请另存为 .xlsx 或 CSV 后重试（${a.problem}）`,
+  corrupt_file: (a) => `文件在第 ${grouped(a.row)} 行之后不完整或已损坏`,
+  wrong_encoding: () => "无法识别文件中的文字，请确认它是表格文件，或另存为 UTF-8 编码的 CSV",
+  unreadable_row: (a) => {
+    const row = `第 ${a.row} 行无法读取：${sentenceIn("zh", a.reason ?? "")}`;
+    return a.count ? `共 ${grouped(a.count)} 行无法解析，未导入任何数据。${row}` : row;
+  },
+  row_too_long: (a) => `第 ${a.row} 行过长，请检查是否有未闭合的引号`,
+  duplicate_column: (a) => `有两列都叫“${a.column}”（不区分大小写），请重命名或去掉其中一列`,
+  reserved_column: (a) => `“${a.column}”是系统保留的列名，请重命名或去掉该列`,
+  missing_column: (a) => `文件中缺少“${a.column}”列`,
+  extra_column: (a) => `数据表“${a.table}”没有字段“${a.column}”，请去掉该列，或先为数据表添加字段`,
+  invalid_time_column: (a) => `时间列“${a.column}”中的值不是日期或时间`,
+  too_many_rows_for_excel: () => "超过 Excel 单个工作表 1,048,576 行的上限，请导出为 CSV",
+  too_long_for_excel: () => "有文本超过 Excel 单元格 32,767 个字符的上限，请导出为 CSV",
 };
 
 /** Texts for the `reason` of an error that has no message ID. */
@@ -74,5 +155,7 @@ export const reasons: Arguments = {
 
 export function translateDiagnostic(diagnostic: Diagnostic): string | undefined {
   if (!Object.hasOwn(diagnostics, diagnostic.id)) return undefined;
-  return diagnostics[diagnostic.id]?.(diagnostic.arguments);
+  const { rule } = diagnostic.arguments;
+  const text = diagnostics[diagnostic.id]?.(diagnostic.arguments);
+  return rule ? `第 ${rule} 层：${text}` : text;
 }

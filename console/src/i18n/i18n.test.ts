@@ -1,9 +1,11 @@
 // Texts, formats and error messages in both languages.
+import { create } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { expect, test } from "vitest";
-import { ErrorDetailSchema } from "@/api/gen/tagma/common/v1/error_pb";
+import { DiagnosticSchema, ErrorDetailSchema } from "@/api/gen/tagma/common/v1/error_pb";
 import { errorText } from "./errors";
 import { formats } from "./format";
+import { sentenceIn } from "./sentences";
 import { defineTexts } from "./texts";
 
 const [zh, en] = [formats("zh", "Asia/Shanghai"), formats("en", "UTC")];
@@ -58,4 +60,50 @@ test("an error is translated by its ID, or else keeps the server's words", () =>
   expect(errorText("zh", ConnectError.from(new TypeError("Failed to fetch")))).toContain(
     "无法连接",
   );
+});
+
+test.each<[string, Record<string, string>, string]>([
+  ["unknown_name", { kind: "tag", name: "x", rule: "2" }, "第 2 层：标签“x”不存在"],
+  ["out_of_range", { key: "days", min: "1", max: "36600" }, "统计天数须为 1 到 36,600 之间的整数"],
+  [
+    "invalid_value",
+    { key: "value", value: "a", type: "decimal(18,2)" },
+    "标签值“a”无效，应为小数(18,2)类型",
+  ],
+  [
+    "unreadable_row",
+    { row: "2", reason: "the row has 3 fields, expected 2" },
+    "第 2 行无法读取：该行有 3 个字段，应为 2 个",
+  ],
+])("the arguments of %s are translated too", (id, given, expected) => {
+  expect(errorText("zh", "English", create(DiagnosticSchema, { id, arguments: given }))).toBe(
+    expected,
+  );
+});
+
+test.each([
+  ["column `n`: `$1 %2` is not a 64-bit integer", "字段“n”的值“$1 %2”不是整数"],
+  [
+    "no usable identifier: `a` is a masked value; `b` is all zeros",
+    "客户标识无效：“a”是脱敏后的值；“b”是占位值",
+  ],
+  ["the row is not valid UTF-8: byte 3 is 0xff", "该行不是有效的 UTF-8 编码"],
+  ["read as gb18030 (--encoding)", "按 gb18030 编码读取"],
+  [
+    "column `n` is inferred as text: besides int values, it contains `x` in row 7 (and 1 more like it)",
+    "“n”被识别为文本，因为其中有“x”这样的值；改选类型后，这类行将记为异常数据",
+  ],
+  [
+    "2 of 9 people have a value that is not accepted, such as a, b",
+    "9 人中有 2 人的取值不在允许范围内，如 a, b",
+  ],
+  ["2 of 9 people have a value: 22.2%", "9 人中有 2 人有值，覆盖率为 22.2%"],
+  ["2 people have a value", "2 人有值"],
+  ["something new", "something new"],
+])("a stored sentence is translated by its wording: %s", (english, chinese) => {
+  expect(sentenceIn("zh", english)).toBe(chinese);
+});
+
+test("an English sentence loses its command-line flag", () => {
+  expect(sentenceIn("en", "read as gb18030 (--encoding)")).toBe("read as gb18030");
 });

@@ -6,7 +6,7 @@ import { type DragEvent, useEffect, useRef, useState } from "react";
 import type { Upload } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
-import { FileError } from "./FileError";
+import { ErrorNotice } from "@/ui/ErrorNotice";
 import { sendFile } from "./sendFile";
 import classes from "./sources.module.css";
 import { useT } from "./texts";
@@ -55,7 +55,7 @@ export function FileDrop({ help, onSent }: { help?: string; onSent(upload: Uploa
   }
   return (
     <Stack gap="sm">
-      <FileError error={send.error} />
+      <ErrorNotice error={send.error} />
       {/* biome-ignore lint/a11y/noStaticElementInteractions: the button inside does the same */}
       <div
         className={classes.drop}

@@ -1,9 +1,9 @@
 // The rows of a file that cannot be parsed, by row and column.
 import type { PreviewUploadResponse } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { useFormat } from "@/i18n/format";
+import { useSentence } from "@/i18n/sentences";
 import { DataTable } from "@/ui/DataTable";
 import { Section } from "@/ui/Section";
-import { useSentence } from "./reasons";
 import { useT } from "./texts";
 
 interface Props {

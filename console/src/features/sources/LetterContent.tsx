@@ -2,10 +2,11 @@
 import { Stack, Text, UnstyledButton } from "@mantine/core";
 import type { StoredDeadLetter } from "@/api/gen/tagma/ingest/v1/dead_letter_service_pb";
 import { useFormat } from "@/i18n/format";
+import { useSentence } from "@/i18n/sentences";
 import { CodeBlock } from "@/ui/CodeBlock";
 import { Facts } from "@/ui/Facts";
 import { SidePanel } from "@/ui/SidePanel";
-import { fieldsOf, useSentence } from "./reasons";
+import { fieldsOf } from "./reasons";
 import classes from "./sources.module.css";
 import { useT } from "./texts";
 

@@ -5,9 +5,9 @@ import type { WriteListResponse } from "@/api/gen/tagma/segment/v1/list_service_
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { expressionOf, inList } from "@/api/people";
 import { useFormat } from "@/i18n/format";
+import { useSentence } from "@/i18n/sentences";
 import { DataTable } from "@/ui/DataTable";
 import { Facts } from "@/ui/Facts";
-import { useSentence } from "./reasons";
 import { useT } from "./texts";
 
 export function ListOutcome({ outcome, onDone }: { outcome: WriteListResponse; onDone(): void }) {

@@ -14,17 +14,17 @@ import {
 } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { useSession } from "@/api/session";
 import { useFragmentJson } from "@/app/navigation";
+import { useErrorText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
+import { useSentence } from "@/i18n/sentences";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
 import { Destination, nameProblem } from "./Destination";
-import { FileError } from "./FileError";
 import { InvalidRows } from "./InvalidRows";
 import { MappingGrid } from "./MappingGrid";
 import { type Choices, fileColumns, mappingOf, missing, targetOf } from "./mapping";
 import { fileOptions, type Reading, ReadingFields } from "./ReadingFields";
-import { useSentence } from "./reasons";
 import { useT } from "./texts";
 import { UploadFrame } from "./UploadFrame";
 
@@ -96,7 +96,7 @@ interface Props {
 }
 
 export function UploadForm({ upload, onStarted, onDiscard }: Props) {
-  const [t, f, sentence] = [useT(), useFormat(), useSentence()];
+  const [t, f, sentence, errorText] = [useT(), useFormat(), useSentence(), useErrorText()];
   const { reading, setReading, choices, setChoices, preview, plan, check, error, request } =
     useUploadForm(upload);
   const strict = choices.strict ?? false;
@@ -131,12 +131,11 @@ export function UploadForm({ upload, onStarted, onDiscard }: Props) {
       </Button>
     </>
   );
+  const failure = checked?.targetProblem ?? upload.failure;
   return (
     <UploadFrame actions={actions}>
-      <FileError
-        error={start.error ?? checked?.targetProblem?.message ?? upload.failure?.message}
-      />
-      <FileError error={preview.error} onRetry={preview.refetch} />
+      <ErrorNotice error={start.error ?? (failure && errorText(failure.message, failure.detail))} />
+      <ErrorNotice error={preview.error} onRetry={preview.refetch} />
       <ErrorNotice error={error} />
       <Warnings of={{ warnings: notices }} />
       <SimpleGrid cols={{ base: 1, lg: 2 }}>

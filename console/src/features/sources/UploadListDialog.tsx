@@ -17,8 +17,8 @@ import { useIdentifierTypes, useLists, useTables } from "@/api/catalog";
 import { type Upload, UploadService } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { ListChange, type WriteListResponse } from "@/api/gen/tagma/segment/v1/list_service_pb";
 import { useFormat } from "@/i18n/format";
+import { ErrorNotice } from "@/ui/ErrorNotice";
 import { FileDrop } from "./FileDrop";
-import { FileError } from "./FileError";
 import { InvalidRows } from "./InvalidRows";
 import { ListOutcome } from "./ListOutcome";
 import { fileColumns, guessIdentifier, isName, isOneId, looksLikeData, nameFor } from "./mapping";
@@ -100,7 +100,7 @@ function ListForm({ upload, onDiscard, onWritten }: FormProps) {
         detected={preview.data}
         file={upload.file}
       />
-      <FileError error={preview.error ?? create.error} />
+      <ErrorNotice error={preview.error ?? create.error} />
       <InvalidRows of={preview.data} blocking />
       {preview.isPending && (
         <Skeleton height={136} role="status" aria-busy aria-label={t("step.reading")} />

@@ -1,6 +1,6 @@
-// Grouping and translating the loader's sentences.
+// Grouping the loader's sentences.
 import { expect, test } from "vitest";
-import { countReasons, fieldsOf, sentenceIn } from "./reasons";
+import { countReasons, fieldsOf } from "./reasons";
 
 const VALUE = "column `n`: `$1 %2` is not a 64-bit integer";
 const EMPTY = "no identifier: every identifier column is empty";
@@ -12,14 +12,6 @@ test("each sentence counts for one reason", () => {
     ["value", 1],
     ["no_key", 1],
   ]);
-});
-
-test("values stay as they are, nested reasons are translated, and unknown ones are kept", () => {
-  expect(sentenceIn("zh", VALUE)).toBe("字段“n”的值“$1 %2”不是整数");
-  const row = "`a.csv`: row 2 cannot be read: the row has 3 fields, expected 2; nothing was sent";
-  expect(sentenceIn("zh", row)).toBe("第 2 行无法读取：该行有 3 个字段，应为 2 个");
-  expect(sentenceIn("zh", "something new")).toBe("something new");
-  expect(sentenceIn("en", "read as gb18030 (--encoding)")).toBe("read as gb18030");
 });
 
 test("the column that a reason names comes first, and a raw row has no columns", () => {

@@ -12,6 +12,7 @@ import {
 import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { tagName, useVocabulary } from "@/conditions/vocabulary";
+import { useSentence } from "@/i18n/sentences";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { Section } from "@/ui/Section";
 import { stateOf } from "../tags/catalogue";
@@ -62,7 +63,7 @@ interface Defined {
 }
 
 export function FailureReason({ failure, tag, document }: Defined & { failure: Failure }) {
-  const [t, words, v] = [useT(), useTagsT(), useVocabulary()];
+  const [t, words, v, sentence] = [useT(), useTagsT(), useVocabulary(), useSentence()];
   const { heldBy, error, overtakenBy } = failure;
   function nameOf(test: string): string {
     // The document lists its tests in the same order. An earlier definition's test is shown as written.
@@ -74,9 +75,7 @@ export function FailureReason({ failure, tag, document }: Defined & { failure: F
       {failure.tests.map(({ test, found, examples }) => (
         <div key={test}>
           <div>{t("failing.test", { test: nameOf(test) })}</div>
-          <Text size="xs" lang="en">
-            {found}
-          </Text>
+          <Text size="xs">{sentence(found)}</Text>
           {examples.length > 0 && (
             <Group gap="xs">
               {t("failing.examples")}
