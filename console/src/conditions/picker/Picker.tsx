@@ -88,7 +88,8 @@ export const Picker = memo(function Picker({ group, onPicked, palette }: Props) 
         setSearch(text);
         setWantsEvents(true);
       }}
-      options={typed ? found() : entries[tab]}
+      // The card that an entry creates depends on the tags and their kinds.
+      options={v.loading ? [] : typed ? found() : entries[tab]}
       loading={v.loading || values.isFetching || settled !== typed}
       error={v.error ?? values.error}
       onPick={(entry) => {
