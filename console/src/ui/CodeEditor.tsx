@@ -41,6 +41,11 @@ export function offsetOfByte(text: string, bytes: number): number {
   return new TextDecoder().decode(new TextEncoder().encode(text).subarray(0, bytes)).length;
 }
 
+/** A list that scrolls must be focusable (WCAG 2.1.1), and CodeMirror has no option for that. */
+const focusableCompletions = EditorView.updateListener.of(({ view }) =>
+  view.dom.querySelector(".cm-tooltip-autocomplete > ul")?.setAttribute("tabindex", "0"),
+);
+
 export function CodeEditor(props: Props) {
   const {
     value,
@@ -71,6 +76,7 @@ export function CodeEditor(props: Props) {
       extensions: [
         history(),
         autocompletion({ icons: false }),
+        focusableCompletions,
         closeBrackets(),
         bracketMatching(),
         // Tab only accepts a completion. Otherwise it leaves the editor, as everywhere else.

@@ -73,9 +73,15 @@ function Movement({ sign, count, sample }: { sign: string; count: bigint; sample
     <>
       {sign}
       {f.number(count)}
-      <Group gap="xs" justify="flex-end" wrap="nowrap" fz="xs" lh="24px">
+      <Group gap={0} justify="flex-end" wrap="nowrap" fz="xs" lh="24px">
         {sample.map((oneid, index) => (
-          <Link key={oneid} to={paths.person(oneid)} target="_blank" title={`OneID ${oneid}`}>
+          <Link
+            key={oneid}
+            to={paths.person(oneid)}
+            target="_blank"
+            title={`OneID ${oneid}`}
+            style={{ minWidth: 24 }}
+          >
             {t("plan.example", { number: index + 1 })}
           </Link>
         ))}
