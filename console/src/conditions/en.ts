@@ -260,6 +260,7 @@ export const en = {
   "within.some": "Among people who match:",
   "within.absorb": "Choose among the conditions above",
   "words.within": "{{card}}, among: {{within}}",
+  "words.nested": "({{words}})",
   "words.excluded": "not ({{words}})",
   "words.orMissing": "{{words}} (or has no value)",
   "words.clauses": ", ",

@@ -239,14 +239,17 @@ function ownWords(v: Vocabulary, card: Card, printed: Printed): string {
 /** The text of formula cards, by packed tree. */
 export type Printed = ReadonlyMap<string, string> | undefined;
 
-/** The sentence of each enabled item of a group, in parentheses where it has items of its own. */
+/** The sentence of an item beside others, in parentheses if it can have operators of its own. */
+export function clauseWords(v: Vocabulary, item: ConditionNode, printed?: Printed): string {
+  const words = nodeWords(v, item, printed);
+  const compound = item.kind === "formula" || !!childGroup(item)?.items.length;
+  return compound && !item.excluded ? v.t("words.nested", { words }) : words;
+}
+
+/** The sentence of each enabled item of a group. */
 export function clauses(v: Vocabulary, group: Group, printed?: Printed): string[] {
   const items = group.items.filter((item) => !item.disabled);
-  return items.map((item) => {
-    const words = nodeWords(v, item, printed);
-    const compound = item.kind === "formula" || !!childGroup(item)?.items.length;
-    return compound && !item.excluded && items.length > 1 ? `(${words})` : words;
-  });
+  return items.map((item) => (items.length > 1 ? clauseWords : nodeWords)(v, item, printed));
 }
 
 /** A card or group as one sentence. Disabled cards inside it are omitted. */

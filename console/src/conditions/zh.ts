@@ -255,6 +255,7 @@ export const zh: Translation<typeof en> = {
   "within.some": "从满足以下条件的客户中选取：",
   "within.absorb": "改为从上方条件的结果中选取",
   "words.within": "{{card}}，范围：{{within}}",
+  "words.nested": "（{{words}}）",
   "words.excluded": "排除（{{words}}）",
   "words.orMissing": "{{words}}（含无值）",
   "words.clauses": "，",

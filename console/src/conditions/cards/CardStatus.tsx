@@ -45,7 +45,7 @@ export function CardCount({ status: { tree, result }, title }: { status: Status;
   if (!tree || result?.count === undefined) return null;
   return (
     <span className={classes.count}>
-      <PeopleCount count={result.count} people={{ tree }} title={title} compact />
+      <PeopleCount count={result.count} people={{ tree }} title={title} />
     </span>
   );
 }

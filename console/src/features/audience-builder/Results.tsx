@@ -15,7 +15,7 @@ import { incompleteIds } from "@/conditions/model/gaps";
 import { ownTree } from "@/conditions/model/toTree";
 import { allNodes } from "@/conditions/model/walk";
 import { waterfall } from "@/conditions/model/waterfall";
-import { nodeWords } from "@/conditions/sentences";
+import { clauseWords, nodeWords } from "@/conditions/sentences";
 import { useVocabulary } from "@/conditions/vocabulary";
 import { useCommon } from "@/i18n";
 import { useErrorText } from "@/i18n/errors";
@@ -147,7 +147,7 @@ function Waterfall({ group, counts }: { group: Group; counts: UseQueryResult<Cou
     const words = nodeWords(v, node, printed);
     return {
       key: node.id,
-      label: index === 0 ? words : `${v.t(group.op)} ${words}`,
+      label: index === 0 ? words : `${v.t(group.op)} ${clauseWords(v, node, printed)}`,
       title: index === 0 ? words : t("waterfall.upTo", { condition: words }),
       tree,
       count: counts.data?.of({ tree })?.count,
