@@ -166,6 +166,8 @@ function MemberTable({ page, onExplain }: { page: Page; onExplain(oneid: bigint)
         variant="subtle"
         size="compact-sm"
         fw={400}
+        px={8}
+        mr={-9}
         aria-label={t("members.whyOf", { oneid })}
         onClick={() => onExplain(oneid)}
       >

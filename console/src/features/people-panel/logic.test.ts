@@ -37,7 +37,7 @@ test("a significant index comes before a greater one that can be chance", () => 
     untested: { tgi: 800 },
     high: { tgi: 150, q: 0.01 },
     higher: { tgi: 300, q: 0.01 },
-    onlyHere: { target: 5n },
+    onlyHere: { target: 1n },
     low: { tgi: 80, q: 0.001 },
     absent: { tgi: 0 },
   });
@@ -49,6 +49,18 @@ test("a significant index comes before a greater one that can be chance", () => 
     "onlyHere",
   ]);
   expect(names(byIndex(all, "below"))).toEqual(["low", "absent"]);
+});
+
+test("an index that rests on a few people ranks last", () => {
+  const sizes = { targetWithValue: 100n, baselineWithValue: 1000n };
+  const all = traits("category", {
+    one: { ...sizes, tgi: 1000, target: 1n, baseline: 1n },
+    many: { ...sizes, tgi: 120, target: 24n, baseline: 200n },
+    unexpected: { ...sizes, tgi: 0, target: 0n, baseline: 2n },
+    expected: { ...sizes, tgi: 20, target: 1n, baseline: 50n },
+  });
+  expect(names(byIndex(all, "above"))).toEqual(["many", "one"]);
+  expect(names(byIndex(all, "below"))).toEqual(["expected", "unexpected"]);
 });
 
 test("twice and half as common give bars of equal length", () => {

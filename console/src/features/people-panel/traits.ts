@@ -5,6 +5,8 @@ import { groupStart, isNumeric, isOrdered } from "./groups";
 /** With fewer people, an index says more about chance than about the audience. */
 export const PEOPLE_MIN = 30n;
 const FALSE_DISCOVERY_RATE = 0.05;
+/** A value that fewer members have, and are expected to have, gets an extreme index by chance. */
+const OCCURRENCES_MIN = 5;
 /** A bar has its full length at this many times the baseline's share, or its reciprocal. */
 export const FULL_SCALE = 10;
 
@@ -38,6 +40,10 @@ export const isSignificant = ({ q }: ValueTgi) => q !== undefined && q < FALSE_D
 export const isComparable = (value: ValueTgi) =>
   value.targetWithValue >= PEOPLE_MIN && value.baselineWithValue >= PEOPLE_MIN;
 
+const isRare = (value: ValueTgi) =>
+  Math.max(Number(value.target), baselineShare(value) * Number(value.targetWithValue)) <
+  OCCURRENCES_MIN;
+
 /** The signed length of a TGI bar, from -1 to 1, on a logarithmic scale around 100. */
 export function barLength(tgi: number): number {
   return Math.max(-1, Math.min(1, Math.log(tgi / 100) / Math.log(FULL_SCALE)));
@@ -53,7 +59,7 @@ function descending(traits: Trait[], ...keys: ((value: ValueTgi) => number | boo
   });
 }
 
-/** The traits on one side of 100: significant ones first, and then the most extreme. */
+/** The traits on one side of 100, by their distance from it: significant ones first, rare last. */
 export function byIndex(traits: Trait[], direction: Direction): Trait[] {
   const distance = ({ tgi = 100 }: ValueTgi) => (direction === "above" ? tgi - 100 : 100 - tgi);
   const onSide = traits.filter(({ value }) =>
@@ -61,7 +67,13 @@ export function byIndex(traits: Trait[], direction: Direction): Trait[] {
       ? direction === "above" && value.target > 0n
       : distance(value) > 0 || (value.tgi === 100 && direction === "above"),
   );
-  return descending(onSide, isSignificant, distance, (value) => Number(value.target));
+  return descending(
+    onSide,
+    isSignificant,
+    (value) => !isRare(value),
+    distance,
+    (value) => Number(value.target),
+  );
 }
 
 export function byPeople(traits: Trait[]): Trait[] {
