@@ -1,5 +1,7 @@
 //! Definitions as they will be once documents are applied, for checks before that.
 
+use std::collections::BTreeMap;
+
 use tagma_core::{
     AsOf, ErrorKind,
     catalog::{ApplyDocuments, Catalog},
@@ -24,6 +26,8 @@ pub(in crate::service) struct StagedCatalog<'a> {
     current: CatalogScope<'a>,
     catalog: &'a Catalog,
     documents: &'a ApplyDocuments,
+    /// The documents' tags by name. The check of each SQL tag looks up every other tag.
+    staged_tags: BTreeMap<&'a str, &'a TagDefinition>,
     zone: &'a str,
 }
 
@@ -34,10 +38,13 @@ impl<'a> StagedCatalog<'a> {
         zone: &'a str,
     ) -> Self {
         let current = CatalogScope::new(catalog, catalog.applied, zone);
+        let tags = documents.tags.iter();
+        let staged_tags = tags.map(|tag| (tag.name.as_str(), tag)).collect();
         Self {
             current,
             catalog,
             documents,
+            staged_tags,
             zone,
         }
     }
@@ -221,12 +228,7 @@ fn hint<'n>(name: &str, known: impl Iterator<Item = &'n str>) -> String {
 
 impl Scope for StagedCatalog<'_> {
     fn tag(&self, name: &str) -> Option<TagSlot> {
-        let new = self
-            .documents
-            .tags
-            .iter()
-            .find(|tag| tag.name.as_str() == name);
-        let slot = new.map(|tag| TagSlot {
+        let slot = self.staged_tags.get(name).map(|tag| TagSlot {
             name: tag.name.clone(),
             kind: tag.kind,
             version: None,
