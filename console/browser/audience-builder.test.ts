@@ -97,7 +97,9 @@ test.each(languages)(
 );
 
 test("every kind of card counts what its expression counts", async () => {
-  const { tab, page, t, c, add, cards, choose, command, expectTotal } = await start();
+  // Birthdays and spending are above a marketer's clearance in the demo.
+  const builder = await start(undefined, "admin");
+  const { tab, page, t, c, add, cards, choose, command, expectTotal } = builder;
   const card = cards.first();
   async function pick(search: string) {
     await page.getByRole("dialog").getByRole("combobox").fill(search);

@@ -52,12 +52,12 @@ test("text is completed, its errors are underlined, and it becomes cards", async
   await page.keyboard.press("Escape");
   expect(await tab.axe()).toEqual([]);
 
-  const text = "CITY='上海' /* 华东 */ and lifetime_value / visit_days > 500";
+  const text = "CITY='上海' /* 华东 */ and projects_tried / visit_days > 0.5";
   await editor.fill(text);
   await switchTo("cards");
   await expect
     .poll(() => cards.getByRole("textbox", { name: c("field.formula") }).inputValue())
-    .toBe("lifetime_value / visit_days > 500");
+    .toBe("projects_tried / visit_days > 0.5");
   await page.getByText(t("comments")).waitFor();
   await expect.poll(total).toBe(await count(text));
   await cards

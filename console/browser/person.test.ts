@@ -17,6 +17,9 @@ interface Profile {
 
 const en = useT.in("en");
 
+const tagsWithValue = ({ tags }: { tags: { name: string; value?: string }[] }) =>
+  tags.flatMap(({ name, value }) => (value === undefined ? [] : [name])).sort();
+
 /** The first member of an audience who has a phone number. */
 async function someone(expr: string) {
   const expression = { case: "expr", value: expr } as const;
@@ -84,13 +87,20 @@ test.each(languages)("staff find a person and read the CLI's values (%s)", async
 
   await page.getByRole("combobox", { name: t("profile.template") }).click();
   await page.getByRole("option", { name: t("profile.everything"), exact: true }).click();
-  const all = await api(ProfileService).profile({
-    person: `oneid:${oneid}`,
-    withoutTemplate: true,
+  const request = { person: `oneid:${oneid}`, withoutTemplate: true };
+  const response = await page.request.post(`/api/${ProfileService.typeName}/Profile`, {
+    data: request,
   });
-  const withValue = all.tags.filter(({ value }) => value !== undefined);
-  expect(withValue.length).toBeGreaterThan(profile.tags.length);
-  await expect.poll(() => page.locator("[data-tag]").count()).toBe(withValue.length);
+  const visible = tagsWithValue(await response.json());
+  expect(visible).toContain("first_touch_on");
+  // Spending is above the clearance of staff.
+  expect(tagsWithValue(await api(ProfileService).profile(request))).toContain("lifetime_value");
+  expect(visible).not.toContain("lifetime_value");
+  const shown = () =>
+    page
+      .locator("[data-tag]")
+      .evaluateAll((all) => all.map((each) => each.getAttribute("data-tag")).sort());
+  await expect.poll(shown).toEqual(visible);
 
   await page.getByRole("tab", { name: t("tab.identity") }).click();
   await expect
