@@ -2,6 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { CatalogService } from "../src/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { SegmentService } from "../src/api/gen/tagma/segment/v1/segment_service_pb";
 import { paths, withFragment } from "../src/app/paths";
 import { useT as useFrameT } from "../src/app/texts";
 import { useT as useBuilderT } from "../src/features/audience-builder/texts";
@@ -75,7 +76,8 @@ test.each(languages)(
   "the TGI equals the CLI's, and values and bins open their people (%s)",
   async (language) => {
     const path = withFragment(paths.audience("reachable"), { tag: "lifecycle", against: "rest" });
-    const tab = await open({ language, user: "marketer", path });
+    // Spending and treatments are above a marketer's clearance in the demo.
+    const tab = await open({ language, user: "engineer", path });
     const { page } = tab;
     const table = page.getByRole("table", { name: usePanelT.in(language)("tgi.label") });
     const { values } = await cli<TgiAnswer>(
@@ -114,17 +116,16 @@ test.each(languages)(
   "comparison and overlap equal the CLI's, and open their people (%s)",
   async (language) => {
     const t = useT.in(language);
-    const names = ["reachable", "care_first", "idle_balance"];
+    const names = ["reachable", "care_first", "seen_online_bought_in_store"];
     const sets = names.map((name) => `segment('${name}')`);
-    const [a, b] = sets as [string, string];
+    const [a, b, c] = sets as [string, string, string];
     const path = withFragment(paths.audience("reachable"), {
       tab: "compare",
-      with: "segment:idle_balance",
+      with: `segment:${names[2]}`,
     });
     const tab = await open({ language, user: "marketer", path });
     const { page } = tab;
-    const idle = "segment('idle_balance')";
-    const sizes = [a, idle, `${a} AND NOT ${idle}`, `${a} AND ${idle}`, `${idle} AND NOT ${a}`];
+    const sizes = [a, c, `${a} AND NOT ${c}`, `${a} AND ${c}`, `${c} AND NOT ${a}`];
     await expect
       .poll(() => countsIn(page.getByTestId("compare-sizes")))
       .toEqual(await Promise.all(sizes.map(count)));
@@ -161,7 +162,7 @@ test.each(languages)(
       .locator("tbody tr")
       .first();
     expect(await countsIn(firstRow)).toEqual(
-      await Promise.all([a, `${a} AND ${b}`, `${a} AND ${idle}`].map(count)),
+      await Promise.all([a, `${a} AND ${b}`, `${a} AND ${c}`].map(count)),
     );
     await expectExact(tab, firstRow.getByRole("button").last());
     expect(await tab.axe()).toEqual([]);
@@ -193,22 +194,21 @@ test("more than six audiences overlap in a matrix only", async () => {
 });
 
 test.each(languages)(
-  "a scoped marketer pages through members and learns why they are in (%s)",
+  "a marketer pages through members and learns why they are in (%s)",
   async (language) => {
     const [t, panel] = [useT.in(language), usePanelT.in(language)];
     const expr = `${REACHABLE} OR NOT gender = 'female'`;
     const tab = await open({
       language,
-      user: "scoped",
+      user: "marketer",
       path: withFragment(paths.draftAudience({ expr }), { tab: "members" }),
     });
     const { page } = tab;
-    expect(await sizeOf(tab)).toBe(await count(`(${expr}) AND ${scope}`));
+    expect(await sizeOf(tab)).toBe(await count(expr));
     const table = page.getByRole("table", { name: panel("members.label") });
     const oneids = async () => (await table.getByRole("link").allTextContents()).map(BigInt);
     await expect.poll(async () => (await oneids()).length).toBe(50);
     const first = await oneids();
-    expect(await table.textContent()).toMatch(/\+86\d{3}\*{4}\d{4}/);
     await page.getByRole("button", { name: panel("members.next") }).click();
     await expect.poll(async () => (await oneids())[0]).toBeGreaterThan(first[49] ?? 0n);
     await page.getByRole("button", { name: panel("members.previous") }).click();
@@ -243,6 +243,20 @@ test.each(languages)(
     await dialog.getByText(panel("why.out"), { exact: true }).waitFor();
   },
 );
+
+test("a marketer of one store lists only its customers, with masked phone numbers", async () => {
+  const path = withFragment(paths.audience("reachable"), { tab: "members" });
+  const tab = await open({ language: "en", user: "scoped", path });
+  const expression = { case: "expr", value: `${REACHABLE} AND ${scope}` } as const;
+  const members: (string | undefined)[] = [];
+  for await (const { rows } of api(SegmentService).members({ expression, asText: true }))
+    members.push(...rows.map(({ cells }) => cells[0]?.text));
+  expect(await sizeOf(tab)).toBe(members.length);
+  const table = tab.page.getByRole("table", { name: usePanelT.in("en")("members.label") });
+  await expect.poll(() => table.getByRole("link").allTextContents()).toEqual(members.slice(0, 50));
+  expect(await table.textContent()).toMatch(/\+86\d{3}\*{4}\d{4}/);
+  expect(await table.textContent()).not.toMatch(/\+86\d{11}/);
+});
 
 test("the panel saves the people behind a number, and survives a reload", async () => {
   const [panel, builder, common] = [usePanelT.in("en"), useBuilderT.in("en"), useCommon.in("en")];
