@@ -8,7 +8,12 @@ import { screens } from "./harness/screens";
 const looks = languages.flatMap((language) =>
   (["light", "dark"] as const).map((theme) => ({ language, theme })),
 );
-const WHOLE_PHONE_NUMBER = /(?<!\d)(?:86)?1[3-9]\d{9}(?!\d)/;
+
+/** A OneID of shard 4 has the same shape, but its low 32 bits are a small ordinal. */
+function wholePhoneNumbers(text: string): string[] {
+  const found = text.match(/(?<!\d)(?:86)?1[3-9]\d{9}(?!\d)/g) ?? [];
+  return found.filter((digits) => Number(digits) % 2 ** 32 > 100_000);
+}
 
 test.each(looks)("every screen passes axe: $language, $theme", async ({ language, theme }) => {
   const tab = await open({ language, theme });
@@ -42,7 +47,7 @@ test("a scoped marketer sees only their store's people, with masked phone number
   for (const [name, path] of Object.entries(screens(own))) {
     await tab.visit(path);
     const text = await page.locator("body").innerText();
-    expect.soft(text, name).not.toMatch(WHOLE_PHONE_NUMBER);
+    expect.soft(wholePhoneNumbers(text), name).toEqual([]);
     expect.soft(text, name).not.toContain(all.toLocaleString("en-US"));
     expect.soft(Math.max(0, ...(await counts())), name).toBeLessThanOrEqual(visible);
     expect.soft(await page.getByRole("alert").allInnerTexts(), name).toEqual([]);

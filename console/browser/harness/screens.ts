@@ -22,9 +22,13 @@ export function screens(oneid: string): Record<string, string> {
     sources: paths.sources(),
     table: paths.table("visits"),
     upload: paths.upload(),
+    loads: withFragment(paths.sources(), { tab: "loads" }),
+    "rejected-rows": withFragment(paths.sources(), { tab: "rejected" }),
     sql: paths.sql("SELECT city, count(*) FROM people GROUP BY city"),
     cluster: paths.cluster(),
     settings: paths.settings(),
+    users: withFragment(paths.settings(), { tab: "users" }),
+    audit: withFragment(paths.settings(), { tab: "audit" }),
     "not-found": "/no/such/page",
   };
 }
