@@ -56,7 +56,7 @@ export const en = {
   run: "Run",
   "run.tags": "Tags",
   "run.more": "{{names}} and {{count}} more",
-  "run.trigger": "Started by",
+  "run.trigger": "Trigger",
   "run.scheduled": "Schedule",
   "run.manual": "Request",
   "run.started": "Started",

@@ -27,7 +27,10 @@ export function Account({ caller }: { caller: WhoAmIResponse }) {
             { label: t("role"), value: <RoleName grant={caller.grant} /> },
             { label: t("scope"), value: <ScopeWords grant={caller.grant} /> },
             { label: t("clearance"), value: label(t, "level", caller.clearance) },
-            { label: t("permissions"), value: f.list(permissions) },
+            {
+              label: t("permissions"),
+              value: <span style={{ wordBreak: "keep-all" }}>{f.list(permissions)}</span>,
+            },
           ]}
         />
       </Section>

@@ -82,14 +82,25 @@ export function Audit() {
     {
       key: "time",
       header: t("audit.time"),
-      width: 150,
       cell: (record) => (
-        <Anchor component="button" onClick={() => setShown(record)}>
+        <Anchor
+          component="button"
+          style={{ whiteSpace: "nowrap" }}
+          onClick={() => setShown(record)}
+        >
           {f.time(record.timeUnixUs)}
         </Anchor>
       ),
     },
-    { key: "actor", header: t("audit.actor"), cell: (record) => record.actor },
+    {
+      key: "actor",
+      header: t("audit.actor"),
+      cell: ({ actor }) => (
+        <Text truncate maw={160} title={actor}>
+          {actor}
+        </Text>
+      ),
+    },
     {
       key: "category",
       header: t("audit.category"),
@@ -102,7 +113,7 @@ export function Audit() {
       key: "details",
       header: t("audit.details"),
       cell: (record) => (
-        <Text truncate c="dimmed" maw={320}>
+        <Text truncate c="dimmed" maw={280}>
           {detailsOf(record)
             .map((detail) => `${detail.label}: ${detail.value}`)
             .join(" · ")}
@@ -203,7 +214,9 @@ function FilterFields({ filters }: { filters: Filters }) {
 }
 
 function detailsOf({ details }: AuditRecord) {
-  const names = Object.keys(details).toSorted();
+  const names = Object.keys(details)
+    .filter((name) => details[name])
+    .toSorted();
   return names.map((name) => ({ label: name, value: details[name] }));
 }
 

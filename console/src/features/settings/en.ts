@@ -119,7 +119,7 @@ export const en = {
   "audit.actor": "Actor",
   "audit.actorHint": "Actor (full name)",
   "audit.action": "Action",
-  "audit.actionHint": "Action, such as Export",
+  "audit.actionHint": "Action, e.g. Export",
   "audit.anyCategory": "All categories",
   "audit.category": "Category",
   "audit.outcome": "Outcome",

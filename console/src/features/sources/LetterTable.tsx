@@ -6,13 +6,12 @@ import {
   DeadLetterService,
   type StoredDeadLetter,
 } from "@/api/gen/tagma/ingest/v1/dead_letter_service_pb";
-import { Link } from "@/app/navigation";
-import { paths } from "@/app/paths";
 import { useFormat } from "@/i18n/format";
+import { useSentence } from "@/i18n/sentences";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { LetterLine, LetterPanel } from "./LetterContent";
-import { useSentence } from "./reasons";
 import classes from "./sources.module.css";
+import { TableLink } from "./TableLink";
 import { useT } from "./texts";
 
 const PAGE_ROWS = 100;
@@ -59,7 +58,7 @@ export function LetterTable({ page, onMore, ofOneLoad }: Props) {
     {
       key: "table",
       header: t("table"),
-      cell: ({ table }) => <Link to={paths.table(table)}>{table}</Link>,
+      cell: ({ table }) => <TableLink name={table} />,
     },
     {
       key: "source",

@@ -3,9 +3,9 @@ import { Badge, Box, Button, Stack } from "@mantine/core";
 import { FileClock } from "lucide-react";
 import { useState } from "react";
 import { call, refresh, useRpc } from "@/api";
+import { useTables } from "@/api/catalog";
 import { IngestService, type Load } from "@/api/gen/tagma/ingest/v1/ingest_service_pb";
-import { Link, useFragment } from "@/app/navigation";
-import { paths } from "@/app/paths";
+import { useFragment } from "@/app/navigation";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
@@ -17,6 +17,7 @@ import { matches } from "@/ui/pinyin";
 import { SearchInput } from "@/ui/SearchInput";
 import { Section } from "@/ui/Section";
 import { RejectedLink } from "./RejectedLink";
+import { TableLink } from "./TableLink";
 import { useT } from "./texts";
 
 /** Each call waits a few seconds for the people to be repaired. */
@@ -38,6 +39,8 @@ export function LoadsTab() {
   const [t, common, f] = [useT(), useCommon(), useFormat()];
   const query = useRpc(IngestService.method.listLoads, {});
   const [search, setSearch] = useFragment("search");
+  const names = new Map(useTables().data?.tables.map((table) => [table.name, f.name(table)]));
+  const nameOf = (load: Load) => names.get(load.table) ?? load.table;
   const [undoing, setUndoing] = useState<Load>();
 
   async function undo() {
@@ -67,9 +70,9 @@ export function LoadsTab() {
     {
       key: "table",
       header: t("table"),
-      width: "16%",
-      sortBy: (load) => load.table,
-      cell: ({ table }) => <Link to={paths.table(table)}>{table}</Link>,
+      width: "14%",
+      sortBy: nameOf,
+      cell: ({ table }) => <TableLink name={table} />,
     },
     {
       key: "size",
@@ -98,7 +101,7 @@ export function LoadsTab() {
       key: "undo",
       header: "",
       align: "right",
-      width: 96,
+      width: 88,
       cell: (load) =>
         load.undoneLogIndex === 0n && (
           <Button
@@ -122,7 +125,7 @@ export function LoadsTab() {
           {({ loads }) => (
             <DataTable
               label={t("tab.loads")}
-              rows={loads.filter((load) => matches(search, load.file, load.table))}
+              rows={loads.filter((load) => matches(search, load.file, load.table, nameOf(load)))}
               rowKey={(load) => load.producer}
               columns={columns}
               maxHeight="calc(100dvh - 200px)"
@@ -147,7 +150,7 @@ export function LoadsTab() {
         {undoing &&
           t("undo.help", {
             file: undoing.file,
-            table: undoing.table,
+            table: nameOf(undoing),
             rows: f.number(undoing.rows),
           })}
       </ConfirmDialog>

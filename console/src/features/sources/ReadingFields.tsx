@@ -49,7 +49,7 @@ export function ReadingFields({ value, onChange, detected, file, withDates }: Pr
     const options = [...new Set(current ? [...known, current] : known)];
     return (
       <Select
-        w={144}
+        w={160}
         label={t(`read.${key}`)}
         placeholder={t("read.auto")}
         data={options.map((option) => ({ value: option, label: label(option) }))}
@@ -70,7 +70,7 @@ export function ReadingFields({ value, onChange, detected, file, withDates }: Pr
         field("delimiter", [...delimiters.keys(), "|"], (text) => delimiters.get(text) ?? text)}
       {hasHeader && (
         <NumberInput
-          w={144}
+          w={160}
           label={t("read.skip")}
           placeholder={t("read.auto")}
           min={0}

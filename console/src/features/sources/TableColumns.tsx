@@ -62,7 +62,9 @@ export function TableColumns({ table, quality }: { table: Table; quality?: LoadQ
             <Box w={64}>
               <Bar share={Number(rows - profile.nulls) / Number(rows)} />
             </Box>
-            {f.share(rows - profile.nulls, rows)}
+            <Box miw={52} ta="right">
+              {f.share(rows - profile.nulls, rows)}
+            </Box>
           </Group>
         );
       },

@@ -1,5 +1,5 @@
 // The tables, with the freshness and quality of their last load.
-import { Text } from "@mantine/core";
+import { Group, Text } from "@mantine/core";
 import { Database } from "lucide-react";
 import { useRpc } from "@/api";
 import { useTables } from "@/api/catalog";
@@ -26,14 +26,14 @@ export function TablesTab() {
       header: t("table"),
       sortBy: f.name,
       cell: (table) => (
-        <>
+        <Group gap="xs" align="baseline">
           <Link to={paths.table(table.name)}>{f.name(table)}</Link>
           {f.name(table) !== table.name && (
-            <Text span size="xs" c="dimmed" ml="xs">
+            <Text span size="xs" c="dimmed">
               {table.name}
             </Text>
           )}
-        </>
+        </Group>
       ),
     },
     { key: "kind", header: t("kind"), cell: (table) => kindName(t, table.kind) },

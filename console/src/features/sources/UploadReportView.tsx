@@ -13,6 +13,7 @@ import { Section } from "@/ui/Section";
 import { DriftWarnings } from "./DriftWarnings";
 import { LetterTable, useLetters } from "./LetterTable";
 import { reasonName } from "./reasons";
+import { TableLink } from "./TableLink";
 import { useT } from "./texts";
 import { UploadFrame } from "./UploadFrame";
 
@@ -57,7 +58,7 @@ export function UploadReportView({ file, report, onNext }: Props) {
       >
         <Facts
           items={[
-            { label: t("table"), value: <Link to={paths.table(table)}>{table}</Link> },
+            { label: t("table"), value: <TableLink name={table} /> },
             { label: t("rowsWritten"), value: f.number(rows) },
             { label: t("rejected"), value: f.number(rejected) },
             { label: t("created"), value: f.number(created) },

@@ -138,7 +138,7 @@ export const en = {
   "read.sheet": "Sheet",
   "read.encoding": "Encoding",
   "read.delimiter": "Delimiter",
-  "read.skip": "Lines above the header",
+  "read.skip": "Lines to skip",
   "read.dates": "Date order",
   "read.auto": "Detected",
   "read.dmy": "Day/month/year",

@@ -55,6 +55,7 @@ export function AggregateForm({ form, onChange }: FormProps) {
       </Field>
       <Field label={t("bins")}>
         <Checkbox
+          my={6}
           label={t("bins.use")}
           checked={aggregate.bins.length > 0}
           onChange={({ target }) => set({ bins: target.checked ? threeBins(t) : [] })}

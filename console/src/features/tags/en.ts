@@ -63,7 +63,7 @@ export const en = {
   "result.days_since": "Days since then",
   "result.date": "Date",
   "result.time": "Time",
-  "result.column": "A property",
+  "result.column": "A column",
   "rfm.recency": "R: days since the last purchase",
   "rfm.frequency": "F: purchase frequency",
   "rfm.monetary": "M: amount spent",

@@ -65,7 +65,7 @@ export const zh: Translation<typeof en> = {
   "result.days_since": "距今天数",
   "result.date": "发生日期",
   "result.time": "发生时间",
-  "result.column": "事件属性",
+  "result.column": "行为属性",
   "rfm.recency": "R 距上次消费天数",
   "rfm.frequency": "F 消费频次",
   "rfm.monetary": "M 消费金额",
@@ -92,7 +92,7 @@ export const zh: Translation<typeof en> = {
   "template.spend": "消费档位",
   "template.spend.about": "按近一年消费金额分为低、中、高三档",
   "template.frequency": "近 90 天消费次数",
-  "template.frequency.about": "统计某个事件的次数，没有发生过的记为 0",
+  "template.frequency.about": "统计某个行为的次数，没有做过的记为 0",
   "template.lifecycle": "生命周期",
   "template.lifecycle.about": "用自己的规则划分新客、活跃、沉睡和流失",
 };
