@@ -12,7 +12,7 @@ const translated = Object.keys(diagnostics).sort();
 function rustSources(): string {
   const read = (root: string) =>
     readdirSync(root, { recursive: true, encoding: "utf8" })
-      .filter((name) => name.endsWith(".rs") && !name.includes("tests"))
+      .filter((name) => name.endsWith(".rs") && !/tests(\/|\.rs$)/.test(name))
       .map((name) => readFileSync(join(root, name), "utf8").split("#[cfg(test)]\nmod tests {")[0]);
   const crates = ["cells", "core", "identity", "load", "sql"].map(
     (name) => `../crates/${name}/src`,

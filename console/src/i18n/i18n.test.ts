@@ -64,7 +64,11 @@ test("an error is translated by its ID, or else keeps the server's words", () =>
 
 test.each<[string, Record<string, string>, string]>([
   ["unknown_name", { kind: "tag", name: "x", rule: "2" }, "第 2 层：标签“x”不存在"],
-  ["out_of_range", { key: "days", min: "1", max: "36600" }, "统计天数须为 1 到 36,600 之间的整数"],
+  [
+    "out_of_range",
+    { key: "days", min: "1", max: "36600" },
+    "“统计天数”须为 1 到 36,600 之间的整数",
+  ],
   [
     "invalid_value",
     { key: "value", value: "a", type: "decimal(18,2)" },
