@@ -219,7 +219,8 @@ test("another user's change to a view is shown before it is replaced", async () 
   await dialog.waitFor({ state: "detached" });
   const saved = JSON.parse((await documentOf(name))?.json ?? "");
   expect([saved.owner, saved.audience]).toEqual(["growth", undefined]);
-  expect(saved.funnel).toContain("3 days");
+  // The server prints a window in seconds.
+  expect(saved.funnel).toBe(document.funnel.replace("INTERVAL '7 days'", String(3 * 86_400)));
 });
 
 test("the most common events start a funnel, and an audience of nobody is not an error", async () => {
