@@ -83,9 +83,9 @@ export function Examples({ people, group, total, timezone }: Props) {
   });
   return (
     <section>
-      <div className={classes.line}>
+      <div className={classes.line} style={{ flexWrap: "wrap", rowGap: 0 }}>
         <h2 className={classes.heading}>{t("examples")}</h2>
-        <Text className={classes.clipped} size="xs" c="dimmed" title={header}>
+        <Text className={classes.clipped} size="xs" c="dimmed" ml="auto" title={header}>
           {count > 0n && header}
         </Text>
       </div>

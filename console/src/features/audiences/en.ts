@@ -3,7 +3,7 @@ export const en = {
   title: "Audiences",
   create: "New audience",
   upload: "Upload a list",
-  search: "Search by name, owner or description",
+  search: "Search audiences",
   kind: "Type",
   "kind.all": "All",
   "kind.dynamic": "Dynamic",

@@ -59,7 +59,7 @@ function useColumns(oneid: bigint, start: (correction: Correction) => void) {
     const cell = (row: R) => {
       const correction = correctionOf(row);
       return (
-        <Button variant="subtle" size="compact-sm" onClick={() => start(correction)}>
+        <Button variant="subtle" size="compact-sm" px={8} mr={-9} onClick={() => start(correction)}>
           {t(`${correction.kind}.confirm`)}
         </Button>
       );
