@@ -547,8 +547,8 @@ export type Tag = Message<"tagma.tag.v1.Tag"> & {
   newest?: Version | undefined;
 
   /**
-   * Sensitivity label of the values: `public`, `internal`, `sensitive` or `restricted`. It is
-   * informational and does not restrict access.
+   * Sensitivity label of the values: `public`, `internal`, `sensitive` or `restricted`. A caller
+   * whose clearance is lower does not see the tag.
    *
    * @generated from field: string sensitivity = 10;
    */
