@@ -98,7 +98,7 @@ impl Snapshot {
     /// A table as the snapshot has it; `default` is the zone of one that names none.
     ///
     /// # Errors
-    /// See [`TableError`].
+    /// The zone is unknown, or the table was deleted after the index of the snapshot.
     pub fn table(&self, schema: Arc<TableSchema>, default: Zone) -> Result<TableAt, TableError> {
         self.table_since(schema, default, LogIndex::ZERO)
     }
