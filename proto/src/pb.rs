@@ -16,6 +16,7 @@ package!(access, "tagma.access.v1");
 package!(catalog, "tagma.catalog.v1");
 package!(cluster, "tagma.cluster.v1");
 package!(common, "tagma.common.v1");
+package!(delivery, "tagma.delivery.v1");
 package!(export, "tagma.export.v1");
 package!(identity, "tagma.identity.v1");
 package!(ingest, "tagma.ingest.v1");
