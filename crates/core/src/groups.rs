@@ -13,6 +13,10 @@ use crate::id::OneId;
 /// Bytes of an identifier's hash that a row keeps.
 pub const MARK_BYTES: usize = 4;
 
+/// The column `_ids` of a row that was addressed to a OneID instead of naming identifiers, such as
+/// a delivery outcome. The row follows that OneID, and is no evidence of who a person is.
+pub const ADDRESSED_BY_ONEID: &[u8] = &[0];
+
 /// Something by which rows belong together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Mark {

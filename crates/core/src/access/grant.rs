@@ -43,9 +43,10 @@ impl Grant {
         if permission == Permission::DefineTags && self.allows(Permission::Define) {
             return true;
         }
-        let is_granted =
-            self.role.permissions().contains(&permission) || self.permit.contains(&permission);
-        is_granted
+        let older = permission.denied_with();
+        let is_from_role = self.role.permissions().contains(&permission)
+            && older.is_none_or(|older| !self.deny.contains(&older));
+        (is_from_role || self.permit.contains(&permission))
             && !self.deny.contains(&permission)
             && (self.scope.is_none() || permission.respects_scope())
     }

@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::catalog::RECORDS_LEVEL;
+
 /// One kind of action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -40,11 +42,17 @@ pub enum Permission {
     ManageAccess,
     /// Read and verify the audit log.
     Audit,
+    /// Deliver audiences to channels, run campaigns, record consent and read reports.
+    Deliver,
+    /// Define, test and delete channels.
+    ManageChannels,
+    /// List and complete staff tasks.
+    Tasks,
 }
 
 impl Permission {
     /// All permissions, in declaration order.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 19] = [
         Self::Browse,
         Self::Count,
         Self::Lookup,
@@ -61,6 +69,9 @@ impl Permission {
         Self::Backup,
         Self::ManageAccess,
         Self::Audit,
+        Self::Deliver,
+        Self::ManageChannels,
+        Self::Tasks,
     ];
 
     /// The stable name in the API and on the command line.
@@ -82,6 +93,9 @@ impl Permission {
             Self::Backup => "backup",
             Self::ManageAccess => "manage_access",
             Self::Audit => "audit",
+            Self::Deliver => "deliver",
+            Self::ManageChannels => "manage_channels",
+            Self::Tasks => "tasks",
         }
     }
 
@@ -102,7 +116,27 @@ impl Permission {
                 | Self::Reveal
                 | Self::Sql
                 | Self::DefineSegments
+                | Self::Deliver
+                | Self::Tasks
         )
+    }
+
+    /// The older permission whose data this one also exposes. Denying that one withholds this one
+    /// from the role too, so that a restricted grant gains no such access in an upgrade.
+    pub(super) fn denied_with(self) -> Option<Self> {
+        match self {
+            Self::Deliver | Self::ManageChannels => Some(Self::Export),
+            Self::Tasks => Some(Self::Lookup),
+            _ => None,
+        }
+    }
+
+    /// The feature level from which a stored grant may name it.
+    pub(crate) fn level(self) -> u32 {
+        match self {
+            Self::Deliver | Self::ManageChannels | Self::Tasks => RECORDS_LEVEL,
+            _ => 0,
+        }
     }
 }
 

@@ -15,11 +15,11 @@ pub enum Role {
     Admin,
     /// Loads data, writes SQL and defines tags.
     Engineer,
-    /// Builds, analyzes and exports audiences, and defines tags without SQL.
+    /// Builds, analyzes, exports and delivers audiences, and defines tags without SQL.
     Marketer,
-    /// Looks up single customers.
+    /// Looks up single customers and completes tasks.
     Staff,
-    /// A program that queries audiences and writes rows.
+    /// A program that queries and delivers audiences, and writes rows.
     Service,
     /// Reads the audit log and the definitions.
     Auditor,
@@ -56,8 +56,8 @@ impl Role {
     /// The permissions that come with the role.
     pub fn permissions(self) -> &'static [Permission] {
         use Permission::{
-            Audit, Browse, Count, Define, DefineSegments, DefineTags, EditIdentity, Export,
-            ListMembers, Load, Lookup, Reveal, Sql,
+            Audit, Browse, Count, Define, DefineSegments, DefineTags, Deliver, EditIdentity,
+            Export, ListMembers, Load, Lookup, Reveal, Sql, Tasks,
         };
         match self {
             Self::Admin => &Permission::ALL,
@@ -83,9 +83,11 @@ impl Role {
                 Export,
                 DefineSegments,
                 DefineTags,
+                Deliver,
+                Tasks,
             ],
-            Self::Staff => &[Browse, Lookup],
-            Self::Service => &[Browse, Count, Lookup, ListMembers, Export, Load],
+            Self::Staff => &[Browse, Lookup, Tasks],
+            Self::Service => &[Browse, Count, Lookup, ListMembers, Export, Load, Deliver],
             Self::Auditor => &[Browse, Audit],
         }
     }

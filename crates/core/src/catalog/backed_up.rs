@@ -54,9 +54,11 @@ impl Catalog {
         let identity = identity.map(|stands| (&stands.object, Names::MapFiles(stands.clone())));
         let versions = self.tags.values().flat_map(|tag| &tag.versions);
         let versions = versions.map(|published| (&published.manifest, Names::Packs));
+        let records = self.records.values().flat_map(|record| &record.objects);
+        let records = records.map(|object| (object, Names::Nothing));
         let all = journal.chain(lists).chain(shards).chain(identity);
         let mut by_key: BTreeMap<&str, NamedObject> = BTreeMap::new();
-        for (object, names) in all.chain(versions) {
+        for (object, names) in all.chain(versions).chain(records) {
             let named = NamedObject {
                 object: object.clone(),
                 names,

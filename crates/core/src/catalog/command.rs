@@ -14,6 +14,7 @@ use super::{
     kept_list::KeepList,
     objects::{CheckpointRef, ManifestRef, ObjectRef, SectionRef},
     readers::DefinitionRef,
+    records::RecordChange,
     scaling::ScalingChange,
     skipped::SkipEntry,
     state::{Expired, FailureReason, JobId, ProducerId},
@@ -284,6 +285,10 @@ pub enum Command {
     ChangeAccounts(AccountChange),
     /// Declares the cluster's size, or admits a StatefulSet's pod as a new member.
     Scale(ScalingChange),
+    /// Changes records, all or none.
+    ChangeRecords(Vec<RecordChange>),
+    /// Fences earlier writes to the table of delivery outcomes, and returns the last position.
+    OpenOutcomesWriter,
 }
 
 /// What a cluster is, once and for ever.
@@ -484,6 +489,9 @@ pub struct ApplyDocuments {
     /// The revision that each edit is based on; zero for a definition that must not exist yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub revisions: Vec<(DefinitionRef, LogIndex)>,
+    /// Changes of the records that hold channels and campaigns.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub records: Vec<RecordChange>,
 }
 
 /// A file by content.

@@ -4,14 +4,17 @@
 //! kind of a newer one is proposed only once every coordinator has told that it knows it.
 
 use super::{
+    accounts::{AccountChange, TokenKind},
     authorship::AUTHORSHIP_LEVEL,
     change_people::{ChangePeople, PeopleOperation},
     command::{ApplyDocuments, Command},
     readers::DefinitionKind,
+    records::RECORDS_LEVEL,
 };
+use crate::access::Grant;
 
 /// The newest level that this version knows.
-pub const FEATURE_LEVEL: u32 = 2;
+pub const FEATURE_LEVEL: u32 = 3;
 
 /// The level from which on an operator may take an identifier from its person: older versions stop
 /// at how the identity map is told.
@@ -71,8 +74,29 @@ impl Command {
             | Self::RemoveCoordinator { .. }
             | Self::SkipEntry(_)
             | Self::SettleSkipped { .. } => 1,
-            Self::ChangeAccounts(_) | Self::Scale(_) => 2,
+            Self::ChangeAccounts(change) => change.level(),
+            Self::Scale(_) => 2,
+            Self::ChangeRecords(_) | Self::OpenOutcomesWriter => RECORDS_LEVEL,
         }
+    }
+}
+
+impl AccountChange {
+    /// The level from which it may be proposed: older versions cannot decode newer permissions.
+    pub fn level(&self) -> u32 {
+        let grant: Option<&Grant> = match self {
+            Self::CreateUser { user, .. } => Some(&user.grant),
+            Self::UpdateUser(update) => update.grant.as_ref().map(|change| &change.to),
+            Self::CreateToken { token, .. } => match &token.kind {
+                TokenKind::Standalone(grant) => Some(grant),
+                TokenKind::Session(_) | TokenKind::Personal(_) => None,
+            },
+            Self::DeleteUser { .. } | Self::RevokeToken { .. } => None,
+        };
+        let named = grant
+            .into_iter()
+            .flat_map(|one| one.permit.union(&one.deny));
+        named.fold(2, |level, permission| level.max(permission.level()))
     }
 }
 
@@ -90,6 +114,9 @@ impl ApplyDocuments {
     /// The level from which on they may be proposed: older versions overlook templates, patterns of
     /// columns, which segments are standing, what goes, and the sensitivity of columns.
     pub fn level(&self) -> u32 {
+        if !self.records.is_empty() {
+            return RECORDS_LEVEL;
+        }
         if self.author.is_some() || !self.revisions.is_empty() {
             return AUTHORSHIP_LEVEL;
         }

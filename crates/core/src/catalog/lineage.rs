@@ -145,6 +145,11 @@ impl Lineage {
         labels.fold(Label::LOWEST, Label::join)
     }
 
+    /// What an expression reads directly.
+    pub fn inputs_of(&self, expr: &Expr) -> BTreeSet<DataObject> {
+        self.read_by_all([expr])
+    }
+
     /// The objects that a caller with this limit may not see.
     pub fn above(&self, limit: Label) -> BTreeSet<DataObject> {
         let labels = self.labels.iter();

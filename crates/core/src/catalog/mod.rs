@@ -26,6 +26,7 @@ mod placement;
 mod preview;
 mod read;
 mod readers;
+mod records;
 mod scaling;
 mod skipped;
 mod state;
@@ -55,6 +56,9 @@ pub use self::outcome::{Change, ChangeKind, LoadState, Outcome, PeopleChanged, R
 pub use self::placement::{Placer, Seen};
 pub use self::preview::{PlannedChange, Preview};
 pub use self::readers::{DefinitionKind, DefinitionRef, SqlReads};
+pub use self::records::{
+    Expected, ObjectChange, RECORDS_LEVEL, Record, RecordAction, RecordChange, apply_record_changes,
+};
 pub use self::scaling::{AdmitCoordinator, ClusterSize, ScalingChange, pod_ordinal};
 pub use self::skipped::{Instead, SkipEntry, Skipped};
 pub use self::state::{

@@ -9,6 +9,7 @@
 //! | `identity/{index}-{nonce}/…` | a checkpoint stands that is no older, and does not read it |
 //! | `tag/{job}/…` | the job is closed, and no kept version is its |
 //! | `list/{term}/…` | the term is over, and no kept list names it |
+//! | `delivery/{term}/…` | no record names it, and the term is over or a record has dropped it |
 //! | `backup/{number}/…` | the backup has ended |
 //!
 //! Shards clean up after themselves: their objects are always needed here.
@@ -29,8 +30,10 @@ use crate::{
 pub struct Needed<'a> {
     catalog: &'a Catalog,
     term: Term,
-    /// Objects of the journal and of lists.
+    /// Objects of the journal, of lists and of records.
     named: BTreeSet<&'a str>,
+    /// Objects that a record has dropped. Another record may still name them.
+    dropped: BTreeSet<&'a str>,
     /// Runs that have published a kept version. By number: packs and manifests of one run do not
     /// lie in folders of the same spelling.
     runs: BTreeSet<u64>,
@@ -45,10 +48,14 @@ impl<'a> Needed<'a> {
         let lists = catalog.lists.values().flat_map(History::iter);
         let lists = lists.filter_map(|(_, list)| Some(list?.entries.key.as_str()));
         let versions = catalog.tags.values().flat_map(|tag| &tag.versions);
+        let records = catalog.records.values().flat_map(|record| &record.objects);
+        let records = records.map(|object| object.key.as_str());
+        let dropped = catalog.dropped_objects.iter();
         Self {
             catalog,
             term,
-            named: journal.chain(lists).collect(),
+            named: journal.chain(lists).chain(records).collect(),
+            dropped: dropped.map(|(_, key)| key.as_str()).collect(),
             runs: versions.map(|published| published.source_index.0).collect(),
         }
     }
@@ -61,6 +68,10 @@ impl<'a> Needed<'a> {
                 let is_over = number(term).is_some_and(|term| term < self.term.0)
                     || known_bug("bug.deletes_what_is_under_way");
                 !is_over || self.named.contains(key)
+            }
+            (Some("delivery"), Some(term)) => {
+                let is_over = number(term).is_some_and(|term| term < self.term.0);
+                self.named.contains(key) || !(is_over || self.dropped.contains(key))
             }
             (Some("identity"), Some(name)) => self.is_checkpoint_needed(key, name),
             (Some("tag"), Some(job)) => self.is_job_needed(job),

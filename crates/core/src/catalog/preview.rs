@@ -114,6 +114,8 @@ impl Catalog {
             "tag" => tag().map(Definition::said),
             "template" => current(self.templates.get(name)).map(Definition::said),
             "view" => self.views.get(name).map(Definition::said),
+            // The catalog does not interpret their records.
+            "channel" | "campaign" => None,
             _ => current(self.segments.get(name)).map(Definition::said),
         };
         let mut said = said.unwrap_or_default();

@@ -12,6 +12,7 @@ use super::{
     kept_list::KeptList,
     objects::{CheckpointRef, ObjectRef, SectionRef},
     outcome::Outcome,
+    records::Record,
     scaling::ClusterSize,
     skipped::Skipped,
     table_deletion::TableDeletion,
@@ -186,6 +187,15 @@ pub struct Catalog {
     /// The last change of each definition, by kind and name, such as `tag city`.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub last_changes: OrdMap<String, LastChange>,
+    /// The state of channels, deliveries and campaigns, by key.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub records: OrdMap<String, Record>,
+    /// (stamp, key) of the objects that records dropped recently, oldest first.
+    #[serde(default, skip_serializing_if = "Vector::is_empty")]
+    pub dropped_objects: Vector<(i64, String)>,
+    /// The built-in table of delivery outcomes, which is also in `tables`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outcomes_table: Option<Name>,
 }
 
 /// Dead letters that are there no longer.

@@ -393,6 +393,11 @@ impl<'a> Fields<'a> {
         names
     }
 
+    /// The keys that have not been read yet.
+    pub(super) fn remaining(&self) -> impl Iterator<Item = &Entry> {
+        self.entries.values()
+    }
+
     /// Refuses every key that was not asked for.
     pub(super) fn finish(mut self) {
         let entries = std::mem::take(&mut self.entries);

@@ -1,4 +1,4 @@
-//! Documents: identifier types, tables, tags, segments, templates and views, as YAML or JSON.
+//! Documents: definitions, channels and campaigns, as YAML or JSON.
 //!
 //! Owns the words of the documents and their errors: file, document, line, and what to write
 //! instead. Needs no catalog: whether the names in them exist is decided where they are applied.
@@ -10,6 +10,7 @@ mod identifier;
 mod json;
 mod limit;
 mod node;
+mod opaque;
 mod origin;
 mod read;
 mod said;
@@ -29,6 +30,7 @@ pub use self::fields::is_language;
 pub use self::identifier::{IdentifierSpec, SharingLimit};
 pub use self::json::parse_json_document;
 pub use self::node::Node;
+pub use self::opaque::{OpaqueDocument, yaml_to_json};
 pub use self::read::{Document, declared_tables, parse_documents, parse_documents_with};
 pub use self::said::{Definition, KeyChange, Said, key_changes};
 pub use self::write::ToDocument;

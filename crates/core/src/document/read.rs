@@ -4,6 +4,7 @@ use super::{
     error::{DocumentError, Fault},
     fields::Fields,
     identifier::{IdentifierSpec, identifier},
+    opaque::{OpaqueDocument, opaque},
     segment::segment,
     table::table,
     tag::tag,
@@ -17,7 +18,16 @@ use crate::{
 };
 
 /// The key that a document is known by; exactly one of them is there.
-const KINDS: [&str; 6] = ["identifier", "table", "tag", "segment", "template", "view"];
+const KINDS: [&str; 8] = [
+    "identifier",
+    "table",
+    "tag",
+    "segment",
+    "template",
+    "view",
+    "channel",
+    "campaign",
+];
 
 /// One declaration.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,10 +44,14 @@ pub enum Document {
     Template(TemplateDefinition),
     /// A saved analysis.
     View(Box<ViewDefinition>),
+    /// A channel.
+    Channel(OpaqueDocument),
+    /// A campaign.
+    Campaign(OpaqueDocument),
 }
 
 impl Document {
-    /// The key that it is known by: `identifier`, `table`, `tag`, `segment`, `template`, `view`.
+    /// The key that it is known by, such as `table` or `tag`.
     pub fn kind_name(&self) -> &'static str {
         match self {
             Self::Identifier(_) => KINDS[0],
@@ -46,6 +60,8 @@ impl Document {
             Self::Segment(_) => KINDS[3],
             Self::Template(_) => KINDS[4],
             Self::View(_) => KINDS[5],
+            Self::Channel(_) => KINDS[6],
+            Self::Campaign(_) => KINDS[7],
         }
     }
 
@@ -58,6 +74,7 @@ impl Document {
             Self::Segment(definition) => &definition.name,
             Self::Template(definition) => &definition.name,
             Self::View(definition) => &definition.name,
+            Self::Channel(document) | Self::Campaign(document) => &document.name,
         }
     }
 }
@@ -189,6 +206,8 @@ fn has(entries: &[Entry], key: &str) -> bool {
 
 fn read(kind: &str, mut fields: Fields<'_>, tables: &[TableSchema]) -> Option<Document> {
     let document = match kind {
+        "channel" => return opaque("channel", fields).map(Document::Channel),
+        "campaign" => return opaque("campaign", fields).map(Document::Campaign),
         "identifier" => identifier(&mut fields).map(Document::Identifier),
         "table" => table(&mut fields).map(Document::Table),
         "tag" => tag(&mut fields, tables).map(Document::Tag),

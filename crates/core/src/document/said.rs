@@ -322,6 +322,7 @@ mod tests {
             Document::Segment(segment) => segment.said(),
             Document::Template(template) => template.said(),
             Document::View(view) => view.said(),
+            Document::Channel(_) | Document::Campaign(_) => Said::new(),
         }
     }
 

@@ -7,8 +7,8 @@ use serde_saphyr::granit_parser::{Event, Parser, ScalarStyle, Span};
 
 use super::error::Fault;
 
-/// Levels of lists and maps in a document; two are needed.
-const DEPTH_MAX: usize = 8;
+/// Levels of lists and maps in a document; a campaign needs nine.
+const DEPTH_MAX: usize = 12;
 
 /// A node.
 #[derive(Debug, Clone)]

@@ -32,11 +32,13 @@ pub enum ObjectKind {
     Cluster = 11,
     /// Records of the audit log.
     Audit = 12,
+    /// Per-person state of a delivery, a campaign or a channel.
+    Delivery = 13,
 }
 
 impl ObjectKind {
     /// All kinds, by number.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::Journal,
         Self::Pack,
         Self::TagManifest,
@@ -49,6 +51,7 @@ impl ObjectKind {
         Self::TagRows,
         Self::Cluster,
         Self::Audit,
+        Self::Delivery,
     ];
 
     /// The number in the header.
@@ -76,6 +79,7 @@ impl ObjectKind {
             Self::TagRows => "tag rows",
             Self::Cluster => "cluster",
             Self::Audit => "audit",
+            Self::Delivery => "delivery",
         }
     }
 }
@@ -93,11 +97,11 @@ mod tests {
     #[test]
     fn numbers_are_those_on_disk() {
         let numbers: Vec<u16> = ObjectKind::ALL.iter().map(|kind| kind.number()).collect();
-        assert_eq!(numbers, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]);
+        assert_eq!(numbers, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
         for kind in ObjectKind::ALL {
             assert_eq!(ObjectKind::from_number(kind.number()), Some(kind));
         }
         assert_eq!(ObjectKind::from_number(0), None);
-        assert_eq!(ObjectKind::from_number(13), None);
+        assert_eq!(ObjectKind::from_number(14), None);
     }
 }

@@ -128,6 +128,7 @@ impl Catalog {
             changes.push(changed("view", &view.name, change_of(known.as_ref(), view)));
         }
         self.record_author(index, documents.author.as_ref(), &mut changes);
+        changes.extend(self.define_records(index, &documents.records)?);
         changes.extend(self.remove(index, &documents.removed));
         self.refuse_cycles(documents)?;
         self.refuse_unknown_lists(documents)?;
@@ -186,6 +187,7 @@ impl Catalog {
             );
             return Err(Refusal::new(ErrorKind::Invalid, message));
         }
+        self.check_user_table(&new.name)?;
         self.check_name_is_free(&new.name)?;
         for (identifier, column) in &new.identifiers {
             let is_deleted = self.deleted_identifiers.contains(identifier);

@@ -64,6 +64,7 @@ impl Catalog {
             Command::DeleteList { name } => self.delete_list(index, name),
             Command::OpenProducer { name } => self.open_producer(name),
             Command::OpenLetterReplay => self.open_replay(),
+            Command::OpenOutcomesWriter => self.open_outcomes_writer(),
             Command::ExpireLetters { kept_us, expired } => {
                 self.expire_letters(index, *kept_us, *expired)
             }
@@ -112,6 +113,7 @@ impl Catalog {
             Command::RaiseLevel { level } => self.raise_level(*level),
             Command::Scale(change) => self.scale(change),
             Command::ChangeAccounts(change) => self.accounts.apply(change, self.stamp),
+            Command::ChangeRecords(changes) => self.change_records(index, changes),
         }
     }
 

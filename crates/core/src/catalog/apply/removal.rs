@@ -66,7 +66,8 @@ impl Catalog {
         unnamed
     }
 
-    /// The current tables, tags, segments, templates and views, by kind and name.
+    /// The current tables, tags, segments, templates and views, by kind and name. The built-in
+    /// outcomes table has no document, and is omitted.
     pub fn definitions(&self) -> Vec<DefinitionRef> {
         use DefinitionKind::{Segment, Table, Tag, Template, View};
         let tables = self.tables.values().filter_map(History::current);
@@ -74,6 +75,7 @@ impl Catalog {
         let segments = self.segments.values().filter_map(History::current);
         let templates = self.templates.values().filter_map(History::current);
         tables
+            .filter(|table| self.outcomes_table.as_ref() != Some(&table.name))
             .map(|table| (Table, &table.name))
             .chain(tags.map(|tag| (Tag, &tag.name)))
             .chain(segments.map(|segment| (Segment, &segment.name)))

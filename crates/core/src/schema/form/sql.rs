@@ -46,6 +46,14 @@ impl TagForm {
 }
 
 impl RowSelection {
+    /// The `FROM` clause and, if there is a condition, the `WHERE` clause that select the rows.
+    ///
+    /// # Errors
+    /// What is wrong with the row filter.
+    pub fn sql_source(&self) -> Result<String, String> {
+        self.source(false, None)
+    }
+
     /// `FROM … WHERE …`. With `until_now`, later rows are excluded even without a window.
     fn source(&self, until_now: bool, not_null: Option<&Name>) -> Result<String, String> {
         let mut conditions = Vec::new();

@@ -1,0 +1,130 @@
+//! The built-in table of delivery outcomes: its name, its columns and its one writer.
+//!
+//! Earlier releases allowed every valid name for a table, so no name can be reserved. The table
+//! gets the first free one when the first channel or campaign is stored. Every coordinator derives
+//! the schema from this code, so changing the schema needs a new kind of log entry.
+
+use std::collections::BTreeMap;
+
+use super::super::{
+    outcome::{Outcome, Refusal},
+    state::{Catalog, ProducerId},
+};
+use crate::{
+    error::ErrorKind,
+    id::LogIndex,
+    schema::{Column, ColumnType, Name, TableKind, TableLabels, TableSchema},
+};
+
+/// The table's name, unless a user's table has or had it.
+const PREFERRED_NAME: &str = "delivery_outcomes";
+
+/// The producer of the table's rows. No stream and no file can have this name.
+const WRITER: &str = "outcomes";
+
+/// The keys of the records that make the table necessary start with one of these.
+const KEY_PREFIXES: [&str; 2] = ["campaign/", "channel/"];
+
+const COLUMNS: [(&str, ColumnType); 12] = [
+    ("ts", ColumnType::Timestamp),
+    ("event", ColumnType::Text),
+    ("outcome", ColumnType::Text),
+    ("reason", ColumnType::Text),
+    ("delivery", ColumnType::Text),
+    ("campaign", ColumnType::Text),
+    ("step", ColumnType::Int),
+    ("channel", ColumnType::Text),
+    ("variant", ColumnType::Text),
+    ("layer", ColumnType::Text),
+    ("simulated", ColumnType::Bool),
+    ("value", ColumnType::Float),
+];
+
+impl Catalog {
+    /// The name that the outcomes table has, or would get now.
+    pub fn outcomes_table_name(&self) -> Name {
+        if let Some(existing) = &self.outcomes_table {
+            return existing.clone();
+        }
+        let mut candidate = name(PREFERRED_NAME);
+        let mut number = 1;
+        while self.tables.contains_key(&candidate) {
+            number += 1;
+            candidate = name(&format!("{PREFERRED_NAME}_{number}"));
+        }
+        candidate
+    }
+
+    /// The schema that the outcomes table has, or would get now.
+    pub fn outcomes_schema(&self) -> TableSchema {
+        let columns = COLUMNS.map(|(column, column_type)| Column {
+            name: name(column),
+            column_type,
+        });
+        TableSchema {
+            name: self.outcomes_table_name(),
+            kind: TableKind::Events,
+            columns: columns.to_vec(),
+            time: Some(name("ts")),
+            event: Some(name("event")),
+            timezone: None,
+            identifiers: Vec::new(),
+            keep_ids: false,
+            key: Vec::new(),
+            version: None,
+            patterns: Vec::new(),
+            sensitivity: Vec::new(),
+            display_names: BTreeMap::new(),
+            labels: TableLabels::default(),
+            add_columns: false,
+        }
+    }
+
+    /// The only producer that may write to the outcomes table; `None` before it was opened.
+    pub fn outcomes_writer(&self) -> Option<ProducerId> {
+        self.producer_names.get(WRITER).copied()
+    }
+
+    /// Checks that users may declare, load into or delete a table.
+    ///
+    /// # Errors
+    /// Invalid for the outcomes table.
+    pub fn check_user_table(&self, table: &Name) -> Result<(), Refusal> {
+        if self.outcomes_table.as_ref() != Some(table) {
+            return Ok(());
+        }
+        let message = format!(
+            "`{table}` is the built-in table of delivery outcomes, which is read-only: use another \
+             table"
+        );
+        Err(Refusal::new(ErrorKind::Invalid, message))
+    }
+
+    /// Creates the table if a channel or campaign exists and the table does not.
+    pub(super) fn create_outcomes_table(&mut self, index: LogIndex) {
+        let has_records = |prefix: &&str| {
+            let mut from_prefix = self.records.range((*prefix).to_owned()..);
+            from_prefix
+                .next()
+                .is_some_and(|(key, _)| key.starts_with(*prefix))
+        };
+        if self.outcomes_table.is_some() || !KEY_PREFIXES.iter().any(has_records) {
+            return;
+        }
+        let schema = self.outcomes_schema();
+        self.outcomes_table = Some(schema.name.clone());
+        let history = self.tables.entry(schema.name.clone()).or_default();
+        history.set(index, Some(schema));
+        self.defined = index;
+    }
+
+    /// Starts a new epoch of the table's writer, so that no earlier write can commit any more.
+    pub(super) fn open_outcomes_writer(&mut self) -> Outcome {
+        let id = self.producer_id(WRITER, None);
+        self.next_epoch(id)
+    }
+}
+
+fn name(text: &str) -> Name {
+    Name::new(text).expect("built-in names are valid")
+}

@@ -1,0 +1,78 @@
+//! Changes of records, alone or together with definitions.
+
+use super::super::{
+    outcome::{Change, ChangeKind, Outcome, Refusal},
+    records::{RecordAction, RecordChange, apply_record_changes},
+    state::Catalog,
+};
+use crate::id::LogIndex;
+
+/// Microseconds for which a dropped object is listed. If garbage collection has not deleted it by
+/// then, it does so once the object's term is over.
+const DROPPED_MICROS: i64 = 6 * 60 * 60 * 1_000_000;
+
+/// Maximum number of listed dropped objects.
+const DROPPED_MAX: usize = 50_000;
+
+impl Catalog {
+    pub(super) fn change_records(&mut self, index: LogIndex, changes: &[RecordChange]) -> Outcome {
+        match self.commit_records(index, changes) {
+            Ok(()) => Outcome::Done,
+            Err(refusal) => Outcome::Refused(refusal),
+        }
+    }
+
+    /// Changes records as part of `Apply`, and reports those that are documents. A document whose
+    /// body is unchanged keeps its revision.
+    pub(super) fn define_records(
+        &mut self,
+        index: LogIndex,
+        changes: &[RecordChange],
+    ) -> Result<Vec<Change>, Refusal> {
+        let (mut reported, mut effective) = (Vec::new(), Vec::new());
+        for change in changes {
+            let kind = self.change_kind(change);
+            let document = change.document();
+            if document.is_none() || kind != ChangeKind::Unchanged {
+                effective.push(change.clone());
+            }
+            reported.extend(document.map(|(document, name)| Change {
+                document: document.to_owned(),
+                name,
+                change: kind,
+            }));
+        }
+        self.commit_records(index, &effective)?;
+        Ok(reported)
+    }
+
+    fn change_kind(&self, change: &RecordChange) -> ChangeKind {
+        match (&change.action, self.records.get(&change.key)) {
+            (RecordAction::Delete, Some(_)) => ChangeKind::Removed,
+            (RecordAction::Delete, None) => ChangeKind::Unchanged,
+            (RecordAction::Put { .. }, None) => ChangeKind::Added,
+            (RecordAction::Put { body, .. }, Some(known)) => match body.as_deref() {
+                Some(body) if body != &*known.body => ChangeKind::Changed,
+                _ => ChangeKind::Unchanged,
+            },
+        }
+    }
+
+    fn commit_records(&mut self, index: LogIndex, changes: &[RecordChange]) -> Result<(), Refusal> {
+        if changes.is_empty() {
+            return Ok(());
+        }
+        let dropped = apply_record_changes(&mut self.records, index, changes)?;
+        let (now, listed) = (self.stamp, &mut self.dropped_objects);
+        listed.extend(dropped.into_iter().map(|key| (now, key)));
+        let is_old = |(stamp, _): &(i64, String)| now.saturating_sub(*stamp) > DROPPED_MICROS;
+        while listed.len() > DROPPED_MAX || listed.front().is_some_and(is_old) {
+            listed.pop_front();
+        }
+        if changes.iter().any(|change| change.document().is_some()) {
+            self.defined = index;
+            self.create_outcomes_table(index);
+        }
+        Ok(())
+    }
+}

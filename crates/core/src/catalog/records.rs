@@ -1,0 +1,165 @@
+//! Records: a replicated key-value section whose bodies the catalog does not interpret.
+//!
+//! Channels, deliveries and campaigns keep their state here. Per-person state belongs in the
+//! objects that a record names, because every snapshot contains all records.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use imbl::{OrdMap, Vector};
+use serde::{Deserialize, Serialize};
+
+use super::{objects::ObjectRef, outcome::Refusal};
+use crate::{error::ErrorKind, id::LogIndex, schema::Name};
+
+/// The feature level from which records, and the permissions for them, may be proposed.
+pub const RECORDS_LEVEL: u32 = 3;
+
+/// The value under one key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Record {
+    /// The entry that last changed it.
+    pub revision: LogIndex,
+    /// JSON.
+    pub body: Arc<str>,
+    /// Objects that backups include and garbage collection keeps.
+    pub objects: Vector<ObjectRef>,
+}
+
+/// A conditional change of one record.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordChange {
+    /// The record's key, such as `channel/sms`.
+    pub key: String,
+    /// What the record must be before the entry.
+    pub expected: Expected,
+    /// What happens to it.
+    pub action: RecordAction,
+}
+
+/// The precondition of a [`RecordChange`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Expected {
+    /// None.
+    Any,
+    /// The record does not exist.
+    Absent,
+    /// The record exists and has this revision.
+    Revision(LogIndex),
+}
+
+/// What happens to a record.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RecordAction {
+    /// Creates or changes it.
+    Put {
+        /// The new body. `None` keeps the body, and requires that the record exists.
+        body: Option<String>,
+        /// The change of its objects.
+        objects: ObjectChange,
+    },
+    /// Removes it, if it exists.
+    Delete,
+}
+
+/// A change of the objects that a record names. An object that no record names any more is
+/// garbage, and a later entry must not name it again.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ObjectChange {
+    /// Adds these at the end.
+    Append(Vec<ObjectRef>),
+    /// Names only these.
+    Replace(Vec<ObjectRef>),
+}
+
+impl RecordChange {
+    /// Sets the body of a record and keeps its objects.
+    pub fn put(key: impl Into<String>, expected: Expected, body: String) -> Self {
+        Self {
+            key: key.into(),
+            expected,
+            action: RecordAction::Put {
+                body: Some(body),
+                objects: ObjectChange::Append(Vec::new()),
+            },
+        }
+    }
+
+    /// Removes a record.
+    pub fn delete(key: impl Into<String>, expected: Expected) -> Self {
+        Self {
+            key: key.into(),
+            expected,
+            action: RecordAction::Delete,
+        }
+    }
+
+    /// The kind and name of the document, if the key is `channel/NAME` or `campaign/NAME`.
+    pub fn document(&self) -> Option<(&str, Name)> {
+        match self.key.split_once('/')? {
+            (kind @ ("channel" | "campaign"), name) => Some((kind, Name::new(name).ok()?)),
+            _ => None,
+        }
+    }
+
+    fn conflict(&self, problem: &str) -> Refusal {
+        let subject = match self.document() {
+            Some((kind, name)) => format!("{kind} `{name}`"),
+            None => format!("record `{}`", self.key),
+        };
+        Refusal::new(ErrorKind::Conflict, format!("{subject} {problem}"))
+    }
+
+    fn check(&self, current: Option<&Record>) -> Result<(), Refusal> {
+        match (self.expected, current) {
+            (Expected::Absent, Some(_)) => Err(self.conflict("already exists")),
+            (Expected::Revision(_), None) => Err(self.conflict("was deleted concurrently")),
+            (Expected::Revision(expected), Some(record)) if expected != record.revision => {
+                Err(self.conflict("was changed concurrently: read it again and retry"))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Applies all changes in order, or none. Expectations refer to the records before the first
+/// change. Returns the keys of the objects that were removed from a record.
+///
+/// # Errors
+/// Conflict if an expectation fails, or if a change keeps the body of a missing record.
+pub fn apply_record_changes(
+    records: &mut OrdMap<String, Record>,
+    index: LogIndex,
+    changes: &[RecordChange],
+) -> Result<Vec<String>, Refusal> {
+    let (mut staged, mut dropped) = (records.clone(), Vec::new());
+    for change in changes {
+        change.check(records.get(&change.key))?;
+        let (old_body, mut objects) = match staged.remove(&change.key) {
+            Some(record) => (Some(record.body), record.objects),
+            None => (None, Vector::new()),
+        };
+        let RecordAction::Put { body, objects: new } = &change.action else {
+            dropped.extend(objects.into_iter().map(|object| object.key));
+            continue;
+        };
+        let body = body.as_deref().map(Arc::from).or(old_body);
+        let body = body.ok_or_else(|| change.conflict("does not exist"))?;
+        match new {
+            ObjectChange::Append(new) => objects.extend(new.iter().cloned()),
+            ObjectChange::Replace(new) => {
+                let kept: BTreeSet<&String> = new.iter().map(|object| &object.key).collect();
+                let old = std::mem::replace(&mut objects, new.iter().cloned().collect());
+                let old = old.into_iter().map(|object| object.key);
+                dropped.extend(old.filter(|key| !kept.contains(key)));
+            }
+        }
+        let record = Record {
+            revision: index,
+            body,
+            objects,
+        };
+        staged.insert(change.key.clone(), record);
+    }
+    *records = staged;
+    Ok(dropped)
+}
