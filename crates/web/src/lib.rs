@@ -22,6 +22,7 @@
 
 mod api;
 mod assets;
+mod callbacks;
 mod grpc;
 mod origin;
 mod request;

@@ -1,4 +1,4 @@
-//! Routes each request to the API, the sign-in or the console's files.
+//! Routes each request to the API, the sign-in, the callbacks or the console's files.
 
 use std::net::SocketAddr;
 
@@ -8,7 +8,7 @@ use tagma_core::ErrorKind;
 use tagma_transport::ObservedRoutes;
 
 use crate::{
-    api, assets,
+    api, assets, callbacks,
     grpc::{Backend, Error, Result},
     origin::{check_host, check_origin},
     response::{self, Response},
@@ -41,10 +41,14 @@ impl Site {
     async fn route(&self, head: &Parts, body: Body, peer: Option<SocketAddr>) -> Result<Response> {
         let host = check_host(&head.headers, &self.settings)?;
         let is_get = head.method == Method::GET || head.method == Method::HEAD;
-        if head.method == Method::POST {
-            check_origin(&head.headers, &host, &self.settings)?;
-        } else if !is_get {
+        if !is_get && head.method != Method::POST {
             return Ok(wrong_method("GET, HEAD, POST"));
+        }
+        let path = head.uri.path().strip_prefix('/').unwrap_or_default();
+        let (area, rest) = path.split_once('/').unwrap_or((path, ""));
+        // A signature or token authenticates these, never a cookie, so any site may send them.
+        if !is_get && !matches!(area, "callbacks" | "unsubscribe") {
+            check_origin(&head.headers, &host, &self.settings)?;
         }
         let cookies = Cookies::new(&head.headers, &host, self.settings.is_secure());
         let mut backend = Backend::new(self.routes.clone(), &head.headers, peer)?;
@@ -58,12 +62,13 @@ impl Site {
             cookies: &cookies,
             backend: &backend,
         };
-        let path = head.uri.path().strip_prefix('/').unwrap_or_default();
-        let (area, rest) = path.split_once('/').unwrap_or((path, ""));
         match (is_get, area, rest) {
             (true, "api", "openapi.json") => Ok(api::openapi(&head.headers).await),
             (false, "api", _) => api::call(&backend, rest, &head.headers, body).await,
             (false, "download", _) => Ok(api::download(&backend, rest, &head.headers, body).await),
+            (_, "callbacks", _) => callbacks::receive(&backend, rest, head, body).await,
+            (true, "unsubscribe", _) => Ok(callbacks::confirmation_page()),
+            (false, "unsubscribe", _) => Ok(callbacks::unsubscribe(&backend, rest).await),
             (true, "auth", "session") => Ok(browser.session().await),
             (false, "auth", "sign-in") => browser.sign_in(body).await,
             (false, "auth", "sign-out") => browser.sign_out().await,
