@@ -7,8 +7,10 @@ use crate::tidy::manifest::Manifest;
 pub(crate) const RULE: &str = "crate-arrow";
 const PREFIX: &str = "tagma-";
 const OURS_WITHOUT_PREFIX: &[&str] = &["xtask"];
-/// Test support: a dev-dependency of any crate, and never a dependency.
 const FAKE_CLUSTER: &str = "tagma-fake-cluster";
+const FAKE_CHANNELS: &str = "tagma-fake-channels";
+/// A dev-dependency of any crate, and never a dependency.
+const TEST_SUPPORT: [&str; 2] = [FAKE_CLUSTER, FAKE_CHANNELS];
 
 /// Crate, and what it may depend on; `*` is everything.
 const ARROWS: &[(&str, &[&str])] = &[
@@ -30,6 +32,10 @@ const ARROWS: &[(&str, &[&str])] = &[
         &["tagma-auth", "tagma-transport", "tagma-proto", "tagma-core"],
     ),
     (FAKE_CLUSTER, &["tagma-proto", "tagma-core"]),
+    // The doubles share no code with the channels that they check.
+    (FAKE_CHANNELS, &[]),
+    ("tagma-channels", &["tagma-store", "tagma-core"]),
+    ("tagma-delivery", &["tagma-channels", "tagma-core"]),
     // Nothing here reaches DataFusion or a server, so that a server can depend on it.
     (
         "tagma-load",
@@ -66,6 +72,8 @@ const ARROWS: &[(&str, &[&str])] = &[
             "tagma-identity",
             "tagma-auth",
             "tagma-audit",
+            "tagma-channels",
+            "tagma-delivery",
             "tagma-cells",
             "tagma-client",
             "tagma-load",
@@ -79,6 +87,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "tagma-cells",
             "tagma-client",
             "tagma-demo",
+            "tagma-delivery",
             "tagma-transport",
             "tagma-web",
             "tagma-load",
@@ -102,7 +111,7 @@ pub(crate) fn check(manifest: &Manifest) -> Vec<Finding> {
     for dependency in &manifest.dependencies {
         let name = dependency.package.as_str();
         let ours = name.starts_with(PREFIX) || OURS_WITHOUT_PREFIX.contains(&name);
-        let is_test_support = name == FAKE_CLUSTER && dependency.is_dev;
+        let is_test_support = TEST_SUPPORT.contains(&name) && dependency.is_dev;
         if ours && !is_test_support && !allowed.contains(&"*") && !allowed.contains(&name) {
             let message = format!("`{package}` must not depend on `{name}`; {}", may(allowed));
             found.push(Finding::new(

@@ -40,6 +40,16 @@ const LIBRARIES: &[Library] = &[
         free_in_tests: false,
     },
     Library {
+        name: "lettre",
+        users: &["tagma-channels"],
+        free_in_tests: false,
+    },
+    Library {
+        name: "minijinja",
+        users: &["tagma-channels"],
+        free_in_tests: false,
+    },
+    Library {
         name: "clap",
         users: &["tagma-cli", "xtask"],
         free_in_tests: false,

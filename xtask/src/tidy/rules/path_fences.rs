@@ -71,7 +71,13 @@ const FENCES: &[Fence] = &[
     Fence {
         subject: "threads and file mapping",
         banned: &["std::thread", "memmap2", "rayon"],
-        holds: Holds::Outside(&["worker/", "crates/identity/", "tests/", "xtask/"]),
+        holds: Holds::Outside(&[
+            "worker/",
+            "crates/fake-channels/",
+            "crates/identity/",
+            "tests/",
+            "xtask/",
+        ]),
         instead: "stay in the worker and in identity; take bytes and ranges, or use a task",
     },
 ];
