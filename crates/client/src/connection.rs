@@ -9,6 +9,7 @@ mod macros;
 mod access;
 mod backup;
 mod cluster;
+mod delivery;
 mod endpoints;
 mod setup;
 mod transport_errors;
