@@ -15,6 +15,7 @@ use crate::{
         bench::{self, BenchVerb},
         cluster::{self, ClusterVerb},
         dead_letter::{self, DeadLetterVerb},
+        delivery::{self, DeliveryCommand},
         demo::{self, DemoVerb},
         document::{apply, plan, validate},
         identity::{self, IdentityVerb},
@@ -103,6 +104,8 @@ enum Command {
     Sql(sql::SqlArgs),
     #[command(flatten)]
     Insight(InsightVerb),
+    #[command(flatten)]
+    Delivery(DeliveryCommand),
     #[command(subcommand)]
     Identity(IdentityVerb),
     #[command(subcommand)]
@@ -278,6 +281,9 @@ fn last_words(command: &Command) -> String {
             "interrupted: the membership change continues in the cluster; see `tagma cluster \
              status`"
         }
+        Command::Delivery(DeliveryCommand::Deliver(_) | DeliveryCommand::Delivery(_)) => {
+            "interrupted: a started delivery continues in the cluster; see `tagma delivery list`"
+        }
         _ => "interrupted",
     };
     words.to_owned()
@@ -352,6 +358,7 @@ async fn execute(
         Command::Profile(args) => profile::run(args, &line, console).await,
         Command::Template(verb) => template::run(verb, &line, console).await,
         Command::Insight(verb) => insight::run(verb, &line, console).await,
+        Command::Delivery(command) => delivery::run(command, &line, console).await,
         Command::Identity(verb) => identity::run(verb, &line, console).await,
         Command::DeadLetter(verb) => match verb {
             DeadLetterVerb::List(args) => dead_letter::list::run(args, &line, console).await,

@@ -18,7 +18,7 @@ pub(crate) use self::csv::CsvArgs;
 pub(crate) use self::duration::parse_duration;
 pub(crate) use self::instant::InstantArg;
 pub(crate) use self::overwrite::OverwriteArgs;
-pub(crate) use self::person::parse_person;
+pub(crate) use self::person::{parse_person, resolve_person};
 pub(crate) use self::read_at::{ReadAtArgs, micros, parse_zone};
 pub(crate) use self::size::parse_size;
 pub(crate) use self::span::parse_span;

@@ -1,6 +1,8 @@
 //! A person as a flag: `type:value` or `oneid:N`.
 
+use tagma_client::{Connection, Failure};
 use tagma_core::{id::OneId, schema::Name};
+use tagma_proto::pb::identity::v1::ResolveRequest;
 
 /// Checks the form; whether the person exists, the cluster knows.
 ///
@@ -16,6 +18,21 @@ pub(crate) fn parse_person(text: &str) -> Result<String, String> {
     }
     Name::new(kind).map_err(|error| error.to_string())?;
     Ok(text.to_owned())
+}
+
+/// The OneID of a person, for calls that accept no identifier.
+///
+/// # Errors
+/// No person has the identifier, or the caller may not look it up.
+pub(crate) async fn resolve_person(person: &str, connection: &Connection) -> Result<i64, Failure> {
+    if let Some(Ok(oneid)) = person.strip_prefix("oneid:").map(str::parse::<OneId>) {
+        return Ok(oneid.get());
+    }
+    let request = ResolveRequest {
+        person: person.to_owned(),
+        log_index: None,
+    };
+    Ok(connection.resolve(request).await?.oneid)
 }
 
 #[cfg(test)]

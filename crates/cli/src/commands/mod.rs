@@ -4,9 +4,12 @@
 pub(crate) mod access;
 pub(crate) mod backup;
 pub(crate) mod bench;
+mod campaign;
+mod channel;
 pub(crate) mod cluster;
 pub(crate) mod dead_letter;
 mod deleted;
+pub(crate) mod delivery;
 pub(crate) mod demo;
 pub(crate) mod document;
 pub(crate) mod identity;

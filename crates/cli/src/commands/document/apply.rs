@@ -9,7 +9,7 @@ use tagma_proto::pb::catalog::v1::ApplyRequest;
 use super::{plan_file::PlanFile, source_files};
 use crate::{console::Console, output::Grid};
 
-/// Create or update identifier types, tables, tags, segments and templates from YAML
+/// Create or update identifier types, tables, tags, segments, channels and more from YAML
 ///
 /// The change is atomic: either all documents in all files are applied, or none. Directories are
 /// searched recursively for *.yaml and *.yml files, in name order.
@@ -28,8 +28,8 @@ pub(crate) struct ApplyArgs {
     /// Plan file from `tagma plan --out`; rejected if definitions have changed since it was saved
     #[arg(long, value_name = "FILE", conflicts_with = "files")]
     plan: Option<PathBuf>,
-    /// Delete the tags, segments, templates and views that no document defines, unless they were
-    /// made in the console; preview this with `tagma plan --prune`
+    /// Delete the tags, segments, templates, views, channels and campaigns that no document
+    /// defines, unless they were made in the console; preview this with `tagma plan --prune`
     #[arg(long, conflicts_with = "plan")]
     prune: bool,
 }

@@ -12,9 +12,10 @@ use tagma_core::{
     schema::{Name, TableSchema, TagDefinition},
     segment::{
         BindError, Expr, SavedSegment, Scope, SegmentDefinition, TagSlot, bind, lists, nearest,
-        references,
+        parse, references,
     },
 };
+use tagma_delivery::{campaign::CampaignSpec, spec::ChannelDocument};
 use tagma_sql::{guard::check_text, sql_warnings};
 
 /// Where local times lie of which no document says the zone: the cluster's is not known here.
@@ -49,7 +50,21 @@ pub(super) fn cross_check(documents: &[(String, Document)]) -> Findings {
                 Err(error) => found.wrong.push(located(chain(&error))),
             }
         }
-        for (part, expr, zone) in expressions(document) {
+        let parsed = match document {
+            Document::Channel(channel) => ChannelDocument::from_json(&channel.json)
+                .map(|_| Vec::new())
+                .map_err(|error| error.to_string()),
+            Document::Campaign(campaign) => read_campaign(&campaign.json, &defined, &mut found),
+            _ => Ok(Vec::new()),
+        };
+        let parsed = parsed.unwrap_or_else(|problem| {
+            let name = format!("{} `{}`: ", document.kind_name(), document.name());
+            let problem = problem.strip_prefix(&name).unwrap_or(&problem);
+            found.wrong.push(format!("{whose}: {problem}"));
+            Vec::new()
+        });
+        let parsed = parsed.iter().map(|(part, expr)| (part.clone(), expr, None));
+        for (part, expr, zone) in expressions(document).into_iter().chain(parsed) {
             found.undefined.extend(defined.missing(expr));
             let bound = bind(expr, &defined, AsOf(0), zone.unwrap_or(ZONE));
             if let Err(error) = bound
@@ -62,6 +77,26 @@ pub(super) fn cross_check(documents: &[(String, Document)]) -> Findings {
         }
     }
     found
+}
+
+/// Validates a campaign, notes the channels that no file defines, and returns its expressions.
+fn read_campaign(
+    json: &str,
+    defined: &Defined<'_>,
+    found: &mut Findings,
+) -> Result<Vec<(String, Expr)>, String> {
+    let campaign = CampaignSpec::parse(json).map_err(|error| error.to_string())?;
+    for channel in campaign.channels() {
+        if !defined.channels.contains(channel) {
+            found.undefined.insert(format!("channel `{channel}`"));
+        }
+    }
+    let texts = campaign.expressions().into_iter();
+    let parsed = texts.map(|text| match parse(&text) {
+        Ok(expr) => Ok((format!("`{text}`"), expr)),
+        Err(error) => Err(format!("`{text}`: {}", chain(&error))),
+    });
+    parsed.collect()
 }
 
 /// The expressions of a document, each with what it is there and the zone of its calendar.
@@ -80,7 +115,11 @@ fn expressions(document: &Document) -> Vec<(String, &Expr, Option<&str>)> {
             rules.collect()
         }
         Document::Template(template) => vec![("`when`".to_owned(), &template.expr, None)],
-        Document::Identifier(_) | Document::Table(_) | Document::View(_) => Vec::new(),
+        Document::Identifier(_)
+        | Document::Table(_)
+        | Document::View(_)
+        | Document::Channel(_)
+        | Document::Campaign(_) => Vec::new(),
     }
 }
 
@@ -100,6 +139,7 @@ struct Defined<'d> {
     tags: BTreeMap<&'d str, &'d TagDefinition>,
     segments: BTreeMap<&'d str, &'d SegmentDefinition>,
     tables: BTreeMap<&'d str, &'d TableSchema>,
+    channels: BTreeSet<&'d str>,
 }
 
 impl<'d> Defined<'d> {
@@ -108,6 +148,7 @@ impl<'d> Defined<'d> {
             tags: BTreeMap::new(),
             segments: BTreeMap::new(),
             tables: BTreeMap::new(),
+            channels: BTreeSet::new(),
         };
         for (_, document) in documents {
             let name = document.name().as_str();
@@ -121,7 +162,13 @@ impl<'d> Defined<'d> {
                 Document::Table(table) => {
                     defined.tables.insert(name, table);
                 }
-                Document::Identifier(_) | Document::Template(_) | Document::View(_) => {}
+                Document::Channel(_) => {
+                    defined.channels.insert(name);
+                }
+                Document::Identifier(_)
+                | Document::Template(_)
+                | Document::View(_)
+                | Document::Campaign(_) => {}
             }
         }
         defined

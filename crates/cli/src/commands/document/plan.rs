@@ -36,9 +36,9 @@ pub(crate) struct PlanArgs {
     /// YAML files and directories
     #[arg(short, long = "file", value_name = "DIR|FILE", required = true, num_args = 1..)]
     files: Vec<PathBuf>,
-    /// Treat the documents as the complete set: plan to delete the tags, segments, templates and
-    /// views that they do not define, unless they were made in the console. Rejected if a remaining
-    /// definition depends on one of these
+    /// Treat the documents as the complete set: plan to delete the tags, segments, templates,
+    /// views, channels and campaigns that they do not define, unless they were made in the console.
+    /// Rejected if a remaining definition depends on one of these
     #[arg(long)]
     prune: bool,
     /// Save the plan to a file for `tagma apply --plan`
@@ -107,6 +107,7 @@ fn answer(planned: PlanResponse) -> Answer {
         people: planned
             .people
             .map(|effect| plan_answer::people(effect, planned.population)),
+        deliveries: planned.deliveries.into_iter().map(Into::into).collect(),
         population: planned.population,
         definitions_index: planned.definitions_index,
         index: planned.log_index,
@@ -296,6 +297,9 @@ fn show(answer: &Answer, console: &mut Console) -> Result<(), Failure> {
         for line in people_lines(people) {
             console.line(&line)?;
         }
+    }
+    for delivery in &answer.deliveries {
+        console.line(&delivery.line())?;
     }
     for warning in &answer.warnings {
         let sign = match answer.breaking.contains(warning) {

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use tagma_proto::pb::{
-    catalog::v1::{PeopleEffect, PlannedChange, Reader, SegmentEffect},
+    catalog::v1::{AffectedDelivery, PeopleEffect, PlannedChange, Reader, SegmentEffect},
     insight::v1::ValueTgi,
 };
 
@@ -17,6 +17,9 @@ pub(super) struct Answer {
     pub(super) segments: Vec<SegmentAnswer>,
     /// What re-resolving would do; none: no rule of identifiers would be another one.
     pub(super) people: Option<PeopleAnswer>,
+    /// Active deliveries and campaigns that read a changed definition.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) deliveries: Vec<DeliveryAnswer>,
     /// Those of the warnings by which somebody would miss what there is now.
     pub(super) breaking: Vec<String>,
     pub(super) warnings: Vec<String>,
@@ -24,6 +27,33 @@ pub(super) struct Answer {
     pub(super) definitions_index: u64,
     pub(super) index: u64,
     pub(super) as_of: Instant,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct DeliveryAnswer {
+    kind: String,
+    name: String,
+    title: Option<String>,
+    reads: Vec<String>,
+}
+
+impl From<AffectedDelivery> for DeliveryAnswer {
+    fn from(affected: AffectedDelivery) -> Self {
+        Self {
+            title: text(&affected.title),
+            kind: affected.kind,
+            name: affected.name,
+            reads: affected.reads,
+        }
+    }
+}
+
+impl DeliveryAnswer {
+    pub(super) fn line(&self) -> String {
+        let title = self.title.as_ref().map(|title| format!(" ({title})"));
+        let (title, reads) = (title.unwrap_or_default(), self.reads.join(", "));
+        format!("! active {} {}{title} reads {reads}", self.kind, self.name)
+    }
 }
 
 #[derive(Debug, Serialize)]

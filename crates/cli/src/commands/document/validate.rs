@@ -188,6 +188,24 @@ mod tests {
     }
 
     #[test]
+    fn channels_and_campaigns_are_validated() {
+        let campaign = "campaign: c\naudience: vip\nstart: {once: true}\n\
+                        steps: [{send: {channel: box, content: {text: Hi}}}]\n";
+        let found = check(&[file("a.yaml", campaign)]).expect("may be right");
+        assert_eq!(found.undefined, ["channel `box`", "tag `vip`"]);
+        let wrong = "channel: box\nkind: pigeon\n---\ncampaign: c\nsteps: 1\n";
+        let failure = check(&[file("a.yaml", wrong)]).expect_err("wrong");
+        let failure = failure.to_string();
+        for part in [
+            "a.yaml: channel `box`: ",
+            "pigeon",
+            "a.yaml: campaign `c`: ",
+        ] {
+            assert!(failure.contains(part), "{failure}");
+        }
+    }
+
+    #[test]
     fn everything_that_is_wrong_is_told_with_its_place() {
         let files = [
             file("a.yaml", "segment: all\nexpr: TRUE\nownr: me\n"),

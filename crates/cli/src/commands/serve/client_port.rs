@@ -68,6 +68,7 @@ impl ClientPortArgs {
     /// The authentication flags are inconsistent, or one of their files cannot be read.
     pub(super) fn set(&self, settings: &mut tagma_coordinator::Settings) -> Result<(), Failure> {
         settings.slow_query = Some(self.slow_query);
+        settings.delivery.public_url = self.http.public_url();
         self.auth.set(settings)
     }
 }

@@ -8,6 +8,7 @@ use tagma_core::limits::SHARDS_DEFAULT;
 use tagma_proto::channel::Connector;
 
 use super::{
+    channels::ChannelArgs,
     client_port::ClientPortArgs,
     grpc::Listener,
     http_port::with_console_line,
@@ -117,6 +118,8 @@ pub(crate) struct CoordinatorArgs {
     sql: SqlLimitArgs,
     #[command(flatten)]
     load: LoadLimitArgs,
+    #[command(flatten)]
+    channels: ChannelArgs,
     #[command(flatten)]
     tuning: CoordinatorTuning,
 }
@@ -254,6 +257,7 @@ async fn start_coordinator(
     args.keep.set(args.sql.time(), &mut settings);
     args.sql.set_coordinator(&pools, &mut settings);
     args.load.set(&mut settings);
+    args.channels.set(&mut settings);
     args.tuning.set(&mut settings);
     let workers: WorkerConnector = Arc::new(move |address: &str| {
         let channel = connector.connect(address);

@@ -24,7 +24,8 @@ pub(super) struct HttpPortArgs {
     /// a free port if that one is in use]
     #[arg(long, value_name = "ADDR", value_parser = parse_address)]
     http: Option<HttpAddress>,
-    /// URL at which browsers reach the console through a proxy, without a path
+    /// URL at which browsers reach the console through a proxy, without a path; also the base of
+    /// unsubscribe links
     #[arg(long, value_name = "URL")]
     http_url: Option<PublicUrl>,
     /// Host names that requests may use, besides IP addresses, localhost and that of --http-url
@@ -81,6 +82,11 @@ impl HttpPortArgs {
             listener: listener.with_tls(tls).without_leader_address(),
             settings,
         }))
+    }
+
+    /// The origin in `--http-url`.
+    pub(super) fn public_url(&self) -> Option<String> {
+        self.http_url.as_ref().map(|url| url.origin().to_owned())
     }
 
     fn check_exposure(&self, address: SocketAddr, settings: &Settings) -> Result<(), Failure> {

@@ -1,6 +1,7 @@
 //! Servers: everything in one process, or one role of a cluster.
 
 mod auth;
+mod channels;
 mod client_port;
 pub(crate) mod coordinator;
 mod demo;

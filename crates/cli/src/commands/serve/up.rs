@@ -13,6 +13,7 @@ use tagma_proto::channel::{GrpcChannel, in_process, in_process_routes};
 use tagma_worker::{GrpcHome, Worker, WorkerHandle, shard_service};
 
 use super::{
+    channels::ChannelArgs,
     client_port::ClientPortArgs,
     demo::DemoArgs,
     grpc::Listener,
@@ -95,6 +96,8 @@ pub(crate) struct UpArgs {
     #[command(flatten)]
     load: LoadLimitArgs,
     #[command(flatten)]
+    channels: ChannelArgs,
+    #[command(flatten)]
     coordinator_tuning: CoordinatorTuning,
     #[command(flatten)]
     worker_tuning: WorkerTuning,
@@ -172,6 +175,7 @@ async fn start_up(
     args.keep.set(args.sql.time(), &mut settings);
     args.sql.set_coordinator(&pools, &mut settings);
     args.load.set(&mut settings);
+    args.channels.set(&mut settings);
     args.coordinator_tuning.set(&mut settings);
     let coordinator = Coordinator::start(settings, store.clone(), key, connector).await;
     let coordinator = coordinator

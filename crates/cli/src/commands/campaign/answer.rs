@@ -1,0 +1,129 @@
+//! Campaigns as JSON and as tables. Field names are a promise to scripts.
+
+use serde::Serialize;
+use serde_json::Value;
+use tagma_client::{Failure, thousands};
+use tagma_proto::pb::delivery::v1::Campaign;
+
+use crate::{
+    console::Console,
+    output::{Grid, Instant, text},
+};
+
+#[derive(Debug, Serialize)]
+struct ListAnswer {
+    campaigns: Vec<CampaignAnswer>,
+}
+
+#[derive(Debug, Serialize)]
+struct CampaignAnswer {
+    name: String,
+    title: Option<String>,
+    state: String,
+    problem: Option<String>,
+    author: Option<String>,
+    origin: String,
+    started: Option<Instant>,
+    next_start: Option<Instant>,
+    entered: u64,
+    active: u64,
+    steps: Vec<StepAnswer>,
+    simulated: bool,
+    document: Value,
+}
+
+#[derive(Debug, Serialize)]
+struct StepAnswer {
+    kind: String,
+    waiting: u64,
+    deliveries: Vec<String>,
+}
+
+impl From<Campaign> for CampaignAnswer {
+    fn from(campaign: Campaign) -> Self {
+        let steps = campaign.steps.into_iter().map(|step| StepAnswer {
+            kind: step.kind,
+            waiting: step.waiting,
+            deliveries: step.deliveries,
+        });
+        Self {
+            title: text(&campaign.title),
+            problem: text(&campaign.problem),
+            author: text(&campaign.author),
+            started: campaign.started_unix_us.map(Instant::new),
+            next_start: campaign.next_start_unix_us.map(Instant::new),
+            entered: campaign.entered,
+            active: campaign.active,
+            steps: steps.collect(),
+            simulated: campaign.simulated,
+            document: serde_json::from_str(&campaign.json).unwrap_or_default(),
+            name: campaign.name,
+            state: campaign.state,
+            origin: campaign.origin,
+        }
+    }
+}
+
+pub(super) fn print_all(campaigns: Vec<Campaign>, console: &mut Console) -> Result<(), Failure> {
+    let answer = ListAnswer {
+        campaigns: campaigns.into_iter().map(CampaignAnswer::from).collect(),
+    };
+    if console.json(&answer)? {
+        return Ok(());
+    }
+    let heading = [
+        "campaign",
+        "title",
+        "state",
+        "entered",
+        "active",
+        "next start",
+    ];
+    let mut grid = Grid::new(&heading);
+    for campaign in answer.campaigns {
+        grid.row([
+            campaign.name,
+            campaign.title.unwrap_or_default(),
+            campaign.state,
+            campaign.entered.to_string(),
+            campaign.active.to_string(),
+            campaign.next_start.map(|at| at.0).unwrap_or_default(),
+        ]);
+    }
+    console.grid(&grid)
+}
+
+pub(super) fn print(campaign: Option<Campaign>, console: &mut Console) -> Result<(), Failure> {
+    let missing = || Failure::internal("CampaignService", "the response has no campaign");
+    let answer = CampaignAnswer::from(campaign.ok_or_else(missing)?);
+    if console.json(&answer)? {
+        return Ok(());
+    }
+    let mut grid = Grid::new(&["step", "kind", "people now", "deliveries"]);
+    for (number, step) in (1_u32..).zip(answer.steps) {
+        grid.row([
+            number.to_string(),
+            step.kind,
+            step.waiting.to_string(),
+            step.deliveries.join(", "),
+        ]);
+    }
+    console.grid(&grid)?;
+    console.note(&format!(
+        "campaign {}: {}, {} entered, {} active",
+        answer.name,
+        answer.state,
+        thousands(answer.entered),
+        thousands(answer.active)
+    ));
+    if let Some(next) = answer.next_start {
+        console.note(&format!("next start: {}", next.0));
+    }
+    if let Some(problem) = answer.problem {
+        console.note(&format!("problem: {problem}"));
+    }
+    if answer.simulated {
+        console.note("simulated: a step uses a channel that sends nothing to real people");
+    }
+    Ok(())
+}

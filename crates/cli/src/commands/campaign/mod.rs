@@ -1,0 +1,8 @@
+//! Campaigns, and the staff tasks that they assign.
+
+mod answer;
+mod task;
+mod verb;
+
+pub(crate) use self::task::{TaskVerb, run as run_task};
+pub(crate) use self::verb::{CampaignVerb, run};

@@ -1,0 +1,213 @@
+//! `tagma consent`: opt-ins and opt-outs of a channel's addresses.
+
+use std::path::PathBuf;
+
+use clap::Subcommand;
+use serde::Serialize;
+use tagma_client::{Connection, Failure, Progress, thousands};
+use tagma_core::schema::Name;
+use tagma_load::{IdColumn, IdentifierFile, parse_column};
+use tagma_proto::pb::delivery::v1::{GetConsentRequest, SetConsentRequest};
+
+use crate::{
+    args::{parse_person, resolve_person},
+    commands::load::files::{FileFormat, TextArgs},
+    console::Console,
+};
+
+/// The most addresses that `SetConsent` accepts.
+const ADDRESSES_PER_CALL: usize = 100_000;
+
+/// Record and look up the opt-ins and opt-outs of a channel's addresses
+#[derive(Debug, Subcommand)]
+pub(crate) enum ConsentVerb {
+    Set(SetArgs),
+    Load(Box<LoadArgs>),
+    Show(ShowArgs),
+}
+
+/// Record an opt-in or an opt-out for addresses, or for the current addresses of people
+///
+///     tagma consent set sms opted_out 13800138000 13800138001
+///     tagma consent set mail opted_in --person member_no:10042
+#[derive(Debug, clap::Args)]
+#[command(verbatim_doc_comment)]
+pub(crate) struct SetArgs {
+    #[command(flatten)]
+    consent: ConsentArgs,
+    /// Addresses, such as phone numbers
+    #[arg(value_name = "ADDRESS", required_unless_present = "people")]
+    addresses: Vec<String>,
+    /// Person whose address is meant: TYPE:VALUE or oneid:N; can be repeated
+    #[arg(long = "person", value_name = "P", value_parser = parse_person)]
+    people: Vec<String>,
+}
+
+/// Record an opt-in or an opt-out for every address in a column of a file
+///
+///     tagma consent load sms opted_out unsubscribed.csv --column mobile
+#[derive(Debug, clap::Args)]
+#[command(verbatim_doc_comment)]
+pub(crate) struct LoadArgs {
+    #[command(flatten)]
+    consent: ConsentArgs,
+    /// CSV, NDJSON, Parquet or Excel file
+    file: PathBuf,
+    /// Column that holds the addresses
+    #[arg(long, value_name = "COLUMN", value_parser = parse_column)]
+    column: Name,
+    /// File format [default: detected from name and content]
+    #[arg(long)]
+    format: Option<FileFormat>,
+    /// Excel worksheet to read [default: the first visible one]
+    #[arg(long, value_name = "NAME")]
+    sheet: Option<String>,
+    #[command(flatten)]
+    text: TextArgs,
+}
+
+/// Print the consent of an address or a person: opted_in, opted_out or none
+#[derive(Debug, clap::Args)]
+pub(crate) struct ShowArgs {
+    /// Channel name
+    channel: String,
+    /// Address, such as a phone number
+    #[arg(required_unless_present = "person", conflicts_with = "person")]
+    address: Option<String>,
+    /// Person whose address is meant: TYPE:VALUE or oneid:N
+    #[arg(long, value_name = "P", value_parser = parse_person)]
+    person: Option<String>,
+}
+
+#[derive(Debug, clap::Args)]
+struct ConsentArgs {
+    /// Channel name
+    channel: String,
+    /// Consent to record
+    #[arg(value_parser = ["opted_in", "opted_out"])]
+    status: String,
+}
+
+#[derive(Debug, Serialize)]
+struct RecordedAnswer<'a> {
+    channel: &'a str,
+    status: &'a str,
+    recorded: u64,
+    unusable: u64,
+}
+
+/// Records or reads consent.
+///
+/// # Errors
+/// The coordinator's error, or a file that cannot be read.
+pub(crate) async fn run(
+    verb: &ConsentVerb,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    match verb {
+        ConsentVerb::Set(args) => {
+            let mut oneids = Vec::new();
+            for person in &args.people {
+                oneids.push(resolve_person(person, connection).await?);
+            }
+            record(&args.consent, &args.addresses, oneids, connection, console).await
+        }
+        ConsentVerb::Load(args) => {
+            let addresses = read(args, console).await?;
+            record(&args.consent, &addresses, Vec::new(), connection, console).await
+        }
+        ConsentVerb::Show(args) => show(args, connection, console).await,
+    }
+}
+
+async fn record(
+    consent: &ConsentArgs,
+    addresses: &[String],
+    mut oneids: Vec<i64>,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let mut answer = RecordedAnswer {
+        channel: &consent.channel,
+        status: &consent.status,
+        recorded: 0,
+        unusable: 0,
+    };
+    let mut chunks = addresses.chunks(ADDRESSES_PER_CALL);
+    // The people go with the first call, which is made even if there are no addresses.
+    let first = chunks.next().unwrap_or_default();
+    for chunk in std::iter::once(first).chain(chunks) {
+        let request = SetConsentRequest {
+            channel: consent.channel.clone(),
+            status: consent.status.clone(),
+            addresses: chunk.to_vec(),
+            oneids: std::mem::take(&mut oneids),
+        };
+        let response = connection.set_consent(request).await?;
+        answer.recorded += response.recorded;
+        answer.unusable += response.unusable;
+    }
+    // A script must not take a lost opt-out for a recorded one.
+    if answer.recorded == 0 && answer.unusable > 0 {
+        return Err(Failure::invalid(format!(
+            "nothing was recorded: channel `{}` cannot use any of the given addresses",
+            answer.channel
+        )));
+    }
+    console.note(&format!(
+        "{} recorded for {} addresses of channel {}; {} unusable",
+        answer.status,
+        thousands(answer.recorded),
+        answer.channel,
+        thousands(answer.unusable)
+    ));
+    console.json(&answer).map(drop)
+}
+
+async fn read(args: &LoadArgs, console: &mut Console) -> Result<Vec<String>, Failure> {
+    let file = IdentifierFile {
+        path: args.file.clone(),
+        ids: vec![IdColumn {
+            identifier: args.column.clone(),
+            column: args.column.clone(),
+        }],
+        format: args.format.map(FileFormat::format),
+        sheet: args.sheet.clone(),
+        text: args.text.options(),
+    };
+    let read = tokio::task::spawn_blocking(move || file.read(&Progress::hidden())).await;
+    let found = read.map_err(|error| Failure::internal("reading the file", error))?;
+    // The reader's message names the flag of `tagma list create`.
+    let found = found.map_err(|error| {
+        let failure = Failure::from(error);
+        let message = failure.to_string().replace("by --id ", "by --column ");
+        Failure::local(failure.kind(), message)
+    })?;
+    if let Some(note) = &found.note {
+        console.note(note);
+    }
+    let batches = found.identifiers.into_iter();
+    Ok(batches.flat_map(|batch| batch.values).collect())
+}
+
+async fn show(
+    args: &ShowArgs,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let oneid = match &args.person {
+        Some(person) => resolve_person(person, connection).await?,
+        None => 0,
+    };
+    let request = GetConsentRequest {
+        channel: args.channel.clone(),
+        address: args.address.clone().unwrap_or_default(),
+        oneid,
+    };
+    let status = connection.get_consent(request).await?.status;
+    if console.json(&serde_json::json!({"channel": args.channel, "status": status}))? {
+        return Ok(());
+    }
+    console.line(&status)
+}

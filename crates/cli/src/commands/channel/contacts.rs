@@ -1,0 +1,162 @@
+//! `tagma channel import-contacts`: WeCom's contacts become an ordinary load.
+
+use std::{
+    io::{BufWriter, Write},
+    path::Path,
+    time::SystemTime,
+};
+
+use serde::Serialize;
+use serde_json::json;
+use tagma_client::{Connection, Failure, thousands};
+use tagma_core::schema::{Name, TableKind};
+use tagma_load::{IdColumn, LoadOptions, Session, TypedColumn, declared_table, load_files};
+use tagma_proto::pb::delivery::v1::ListContactsRequest;
+use tokio_util::sync::CancellationToken;
+
+use crate::{
+    console::Console,
+    output::{Bars, Instant, text},
+};
+
+/// Declared, because an ID can look like a number and a column can be empty in the first import.
+const COLUMN_TYPES: [&str; 5] = [
+    "staff=text",
+    "external_userid=text",
+    "unionid=text",
+    "added_at=timestamp",
+    "imported_at=timestamp",
+];
+
+/// Load the customers of a WeCom channel's staff into a table
+///
+///     tagma channel import-contacts wecom
+///
+/// The table is created if it does not exist. It has one row for each pair of a staff member and a
+/// customer, with the columns staff, external_userid, unionid, added_at and imported_at. A later
+/// import updates the rows; a contact that was removed in WeCom keeps its earlier imported_at.
+#[derive(Debug, clap::Args)]
+#[command(verbatim_doc_comment)]
+pub(crate) struct ImportArgs {
+    /// Channel name
+    name: String,
+    /// Destination table
+    #[arg(long, value_name = "TABLE", default_value = "wecom_contacts", value_parser = Name::new)]
+    table: Name,
+    /// Identifier type, and its column if the name differs; can be repeated, highest priority first
+    /// [default: those of the table; for a new table, unionid and external_userid]
+    #[arg(long = "id", value_name = "TYPE[=COLUMN]")]
+    ids: Vec<IdColumn>,
+}
+
+#[derive(Debug, Default, Serialize)]
+struct Answer {
+    table: String,
+    rows: u64,
+    rejected: u64,
+    created: u64,
+    index: u64,
+}
+
+pub(super) async fn run(
+    args: &ImportArgs,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let directory = tempfile::tempdir();
+    let directory =
+        directory.map_err(|error| Failure::internal("cannot create a temporary file", error))?;
+    let path = directory.path().join("wecom-contacts.ndjson");
+    let bars = Bars::new(console.shows_progress());
+    let mut answer = Answer {
+        table: args.table.to_string(),
+        ..Answer::default()
+    };
+    if download(&args.name, &path, connection, &bars).await? > 0 {
+        let session = Session {
+            connection,
+            progress: &bars,
+            stop: CancellationToken::new(),
+        };
+        let options = args.options(connection).await?;
+        let done = Box::pin(load_files(&session, &[path], &options, &mut |_| {})).await?;
+        if let Some(failed) = done.failed.into_iter().next() {
+            return Err(failed.failure);
+        }
+        if let Some(load) = done.loads.first() {
+            (answer.rows, answer.rejected) = (load.rows, load.rejected);
+            (answer.created, answer.index) = (load.created, load.index);
+        }
+    }
+    drop(bars);
+    console.note(&format!(
+        "{} contacts loaded into {}, {} rejected, {} people created",
+        thousands(answer.rows),
+        answer.table,
+        thousands(answer.rejected),
+        thousands(answer.created)
+    ));
+    console.json(&answer).map(drop)
+}
+
+/// Writes all pages to a file, and returns the number of contacts.
+async fn download(
+    channel: &str,
+    path: &Path,
+    connection: &Connection,
+    bars: &Bars,
+) -> Result<u64, Failure> {
+    let unwritable = |error| Failure::file("cannot write", path, &error);
+    let mut file = BufWriter::new(std::fs::File::create(path).map_err(unwritable)?);
+    let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+    let now = Instant::new(i64::try_from(now.as_micros()).unwrap_or(0));
+    let bar = bars.count("reading contacts");
+    let (mut cursor, mut count) = (String::new(), 0);
+    loop {
+        let channel = channel.to_owned();
+        let request = ListContactsRequest { channel, cursor };
+        let page = connection.list_contacts(request).await?;
+        for contact in &page.contacts {
+            let row = json!({
+                "staff": contact.staff,
+                "external_userid": contact.external_userid,
+                "unionid": text(&contact.unionid),
+                "added_at": contact.added_unix_us.map(Instant::new),
+                "imported_at": now,
+            });
+            writeln!(file, "{row}").map_err(unwritable)?;
+            count += 1;
+        }
+        bar.reach(count);
+        cursor = page.next_cursor;
+        if cursor.is_empty() {
+            bar.done();
+            file.flush().map_err(unwritable)?;
+            return Ok(count);
+        }
+    }
+}
+
+impl ImportArgs {
+    /// An existing table is used as it was declared.
+    async fn options(&self, connection: &Connection) -> Result<LoadOptions, Failure> {
+        let mut options = LoadOptions::new(self.table.clone());
+        options.ids.clone_from(&self.ids);
+        if declared_table(connection, &options).await?.is_some() {
+            return Ok(options);
+        }
+        let invalid = |error: String| Failure::internal("the columns of contacts", error);
+        if options.ids.is_empty() {
+            let ids = ["unionid", "external_userid"].map(str::parse::<IdColumn>);
+            options.ids = ids.into_iter().collect::<Result<_, _>>().map_err(invalid)?;
+        }
+        let types = COLUMN_TYPES.map(str::parse::<TypedColumn>).into_iter();
+        options.types = types.collect::<Result<_, _>>().map_err(invalid)?;
+        let key = ["staff", "external_userid"].map(tagma_load::parse_column);
+        options.key = key.into_iter().collect::<Result<_, _>>().map_err(invalid)?;
+        options.kind = Some(TableKind::Keyed);
+        options.keep_ids = true;
+        options.create = true;
+        Ok(options)
+    }
+}

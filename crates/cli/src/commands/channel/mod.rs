@@ -1,0 +1,10 @@
+//! Channels, and the consent of their addresses.
+
+mod consent;
+mod contacts;
+mod inbox;
+mod list;
+mod verb;
+
+pub(crate) use self::consent::{ConsentVerb, run as run_consent};
+pub(crate) use self::verb::{ChannelVerb, run};

@@ -1,0 +1,152 @@
+//! A delivery as JSON and as a table. Field names are a promise to scripts.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use serde_json::Value;
+use tagma_client::{Failure, thousands};
+use tagma_proto::pb::delivery::v1::{Delivery, OutcomeCount};
+
+use crate::{
+    console::Console,
+    output::{Grid, Instant, text},
+};
+
+/// The note under every result of a channel that reaches no real people.
+pub(super) const SIMULATED: &str = "simulated: this channel sends nothing to real people";
+
+#[derive(Debug, Serialize)]
+pub(super) struct DeliveryAnswer {
+    pub(super) id: String,
+    pub(super) title: Option<String>,
+    pub(super) channel: String,
+    pub(super) mode: String,
+    pub(super) state: String,
+    problem: Option<String>,
+    author: Option<String>,
+    campaign: Option<String>,
+    pub(super) created: Instant,
+    finished: Option<Instant>,
+    pub(super) audience: u64,
+    /// People by outcome, over all reasons.
+    pub(super) counts: BTreeMap<String, u64>,
+    outcomes: Vec<OutcomeAnswer>,
+    sync: Option<SyncAnswer>,
+    simulated: bool,
+    spec: Value,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct OutcomeAnswer {
+    outcome: String,
+    reason: Option<String>,
+    people: u64,
+    expr: Option<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct SyncAnswer {
+    members: u64,
+    added: u64,
+    removed: u64,
+    held_removals: u64,
+    synced: Option<Instant>,
+}
+
+impl From<Delivery> for DeliveryAnswer {
+    fn from(delivery: Delivery) -> Self {
+        let mut counts = BTreeMap::new();
+        for count in &delivery.outcomes {
+            *counts.entry(count.outcome.clone()).or_default() += count.people;
+        }
+        Self {
+            title: text(&delivery.title),
+            problem: text(&delivery.problem),
+            author: text(&delivery.author),
+            campaign: text(&delivery.campaign),
+            created: Instant::new(delivery.created_unix_us),
+            finished: delivery.finished_unix_us.map(Instant::new),
+            audience: delivery.audience,
+            counts,
+            outcomes: outcomes(&delivery.outcomes),
+            sync: delivery.sync.map(|sync| SyncAnswer {
+                members: sync.members,
+                added: sync.added,
+                removed: sync.removed,
+                held_removals: sync.held_removals,
+                synced: sync.synced_unix_us.map(Instant::new),
+            }),
+            simulated: delivery.simulated,
+            spec: serde_json::from_str(&delivery.json).unwrap_or_default(),
+            id: delivery.id,
+            channel: delivery.channel,
+            mode: delivery.mode,
+            state: delivery.state,
+        }
+    }
+}
+
+/// The delivery of a response that always has one.
+pub(super) fn required(delivery: Option<Delivery>) -> Result<Delivery, Failure> {
+    delivery.ok_or_else(|| Failure::internal("DeliveryService", "the response has no delivery"))
+}
+
+pub(super) fn outcomes(counts: &[OutcomeCount]) -> Vec<OutcomeAnswer> {
+    let answers = counts.iter().map(|count| OutcomeAnswer {
+        outcome: count.outcome.clone(),
+        reason: text(&count.reason),
+        people: count.people,
+        expr: text(&count.expr),
+    });
+    answers.collect()
+}
+
+pub(super) fn outcome_grid(outcomes: &[OutcomeAnswer]) -> Grid {
+    let mut grid = Grid::new(&["outcome", "reason", "people"]);
+    for count in outcomes {
+        let reason = count.reason.clone().unwrap_or_default();
+        grid.row([count.outcome.clone(), reason, count.people.to_string()]);
+    }
+    grid
+}
+
+/// A rendered message, with one `field: text` line for each field.
+pub(crate) fn content_text(content: &BTreeMap<String, String>) -> String {
+    let lines = content.iter().map(|(key, text)| format!("{key}: {text}"));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+/// Prints a delivery's state and progress.
+pub(super) fn print(delivery: Delivery, console: &mut Console) -> Result<(), Failure> {
+    let answer = DeliveryAnswer::from(delivery);
+    if console.json(&answer)? {
+        return Ok(());
+    }
+    if let Some(sync) = &answer.sync {
+        let mut grid = Grid::new(&["members", "added", "removed", "held removals", "last run"]);
+        grid.row([
+            sync.members.to_string(),
+            sync.added.to_string(),
+            sync.removed.to_string(),
+            sync.held_removals.to_string(),
+            sync.synced.clone().map(|at| at.0).unwrap_or_default(),
+        ]);
+        console.grid(&grid)?;
+    } else {
+        console.grid(&outcome_grid(&answer.outcomes))?;
+    }
+    console.note(&format!(
+        "delivery {} to {} is {}, with an audience of {}",
+        answer.id,
+        answer.channel,
+        answer.state,
+        thousands(answer.audience)
+    ));
+    if let Some(problem) = &answer.problem {
+        console.note(&format!("problem: {problem}"));
+    }
+    if answer.simulated {
+        console.note(SIMULATED);
+    }
+    Ok(())
+}

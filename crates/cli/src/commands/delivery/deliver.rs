@@ -1,0 +1,213 @@
+//! `tagma deliver`: starts a delivery, or tries it out.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use tagma_client::{Connection, Failure, request_id, thousands};
+use tagma_proto::pb::delivery::v1::{
+    CreateDeliveryRequest, PlanDeliveryRequest, PreviewMessageRequest, SendTestRequest,
+};
+
+use super::{
+    answer::{self, OutcomeAnswer, SIMULATED, content_text},
+    spec::SpecArgs,
+    wait,
+};
+use crate::{
+    args::{parse_person, resolve_person},
+    console::Console,
+    output::{Instant, text},
+};
+
+/// Send a message to an audience, or keep an outside set equal to it
+///
+///     tagma deliver "city = '上海'" --channel mail --content subject=Hello \
+///         --content 'text=Hi {{ name }}' --holdout 10 --goal orders --goal-within 7d
+///     tagma deliver -f spring.yaml --dry-run
+///     tagma deliver -f spring.yaml --test-to me@example.com
+///     tagma deliver "segment('vip')" --channel ads --set vip --every 1h
+///
+/// Prints the ID of the delivery, which then runs in the cluster. Every run of this command starts
+/// a new delivery, unless --request-id is the same. Define channels with `tagma apply`.
+#[derive(Debug, clap::Args)]
+#[command(verbatim_doc_comment)]
+#[command(group(clap::ArgGroup::new("sample").args(["preview", "test_to"])))]
+pub(crate) struct DeliverArgs {
+    #[command(flatten)]
+    spec: SpecArgs,
+    /// Wait until a send is completed or a sync has run; fail if it is paused, held or cancelled
+    #[arg(long, conflicts_with_all = ["dry_run", "sample"])]
+    wait: bool,
+    /// Idempotency key: with the same key, the command returns the earlier delivery [default:
+    /// random]
+    #[arg(long, value_name = "KEY", conflicts_with_all = ["dry_run", "sample"],
+        value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    request_id: Option<String>,
+    /// Count the people that each rule would remove and estimate the end, without sending
+    #[arg(long, conflicts_with = "sample")]
+    dry_run: bool,
+    /// Print the message for one person, without sending
+    #[arg(long)]
+    preview: bool,
+    /// Send one message to this address, and nothing to the audience
+    #[arg(long, value_name = "ADDRESS")]
+    test_to: Option<String>,
+    /// Person whose tags fill the preview or the test: TYPE:VALUE or oneid:N [default: a member]
+    #[arg(long, value_name = "P", value_parser = parse_person, requires = "sample")]
+    person: Option<String>,
+    /// Variant of the preview or the test [default: the one that the person would get]
+    #[arg(long, value_name = "NAME", requires = "sample")]
+    variant: Option<String>,
+    /// WeCom user ID of the staff member who sends the test
+    #[arg(long, value_name = "ID", requires = "test_to")]
+    staff: Option<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct PlanAnswer {
+    audience: u64,
+    removed: Vec<OutcomeAnswer>,
+    recipients: u64,
+    ends: Option<Instant>,
+    simulated: bool,
+}
+
+#[derive(Debug, Serialize)]
+struct PreviewAnswer {
+    oneid: i64,
+    variant: Option<String>,
+    content: BTreeMap<String, String>,
+    skip_reason: Option<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct TestAnswer {
+    outcome: String,
+}
+
+pub(super) async fn run(
+    args: &DeliverArgs,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let json = args.spec.to_json()?;
+    if args.dry_run {
+        return dry_run(json, connection, console).await;
+    }
+    let oneid = match &args.person {
+        Some(person) => resolve_person(person, connection).await?,
+        None => 0,
+    };
+    let variant = args.variant.clone().unwrap_or_default();
+    if args.preview {
+        let request = PreviewMessageRequest {
+            json,
+            oneid,
+            variant,
+        };
+        return preview(request, connection, console).await;
+    }
+    if let Some(address) = &args.test_to {
+        let request = SendTestRequest {
+            json,
+            address: address.clone(),
+            oneid,
+            variant,
+            staff: args.staff.clone().unwrap_or_default(),
+        };
+        return send_test(request, connection, console).await;
+    }
+    let request = CreateDeliveryRequest {
+        json,
+        request_id: args.request_id.clone().unwrap_or_else(request_id),
+    };
+    let mut delivery = answer::required(connection.create_delivery(request).await?.delivery)?;
+    if !console.is_json() {
+        console.line(&delivery.id)?;
+    }
+    if args.wait {
+        delivery = wait::until_done(delivery, None, connection, console).await?;
+    }
+    if args.wait || console.is_json() {
+        return answer::print(delivery, console);
+    }
+    let id = &delivery.id;
+    console.note(&format!("started; see `tagma delivery show {id} --wait`"));
+    Ok(())
+}
+
+async fn dry_run(
+    json: String,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let request = PlanDeliveryRequest { json };
+    let plan = connection.plan_delivery(request).await?;
+    let answer = PlanAnswer {
+        audience: plan.audience,
+        removed: answer::outcomes(&plan.removed),
+        recipients: plan.recipients,
+        ends: plan.ends_unix_us.map(Instant::new),
+        simulated: plan.simulated,
+    };
+    if console.json(&answer)? {
+        return Ok(());
+    }
+    let mut grid = answer::outcome_grid(&answer.removed);
+    let recipients = answer.recipients.to_string();
+    grid.row(["recipients".to_owned(), String::new(), recipients]);
+    console.grid(&grid)?;
+    let ends = answer.ends.map(|at| format!(", by about {}", at.0));
+    console.note(&format!(
+        "dry run: {} of {} people would be reached{}",
+        thousands(answer.recipients),
+        thousands(answer.audience),
+        ends.unwrap_or_default()
+    ));
+    if answer.simulated {
+        console.note(SIMULATED);
+    }
+    Ok(())
+}
+
+async fn preview(
+    request: PreviewMessageRequest,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let message = connection.preview_message(request).await?;
+    let answer = PreviewAnswer {
+        oneid: message.oneid,
+        variant: text(&message.variant),
+        content: message.content.into_iter().collect(),
+        skip_reason: text(&message.skip_reason),
+    };
+    if console.json(&answer)? {
+        return Ok(());
+    }
+    console.line(&content_text(&answer.content))?;
+    let variant = answer.variant.map(|name| format!(", variant {name}"));
+    let variant = variant.unwrap_or_default();
+    console.note(&format!("preview for oneid:{}{variant}", answer.oneid));
+    if let Some(reason) = answer.skip_reason {
+        console.note(&format!("this person would be skipped: {reason}"));
+    }
+    Ok(())
+}
+
+async fn send_test(
+    request: SendTestRequest,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let sent = connection.send_test(request).await?;
+    let outcome = sent.outcome;
+    if !["accepted", "delivered", "awaiting_staff"].contains(&outcome.as_str()) {
+        let reason = text(&sent.reason).map(|reason| format!(": {reason}"));
+        let reason = reason.unwrap_or_default();
+        let message = format!("the test message has the outcome `{outcome}`{reason}");
+        return Err(Failure::invalid(message));
+    }
+    console.note(&format!("test message: {outcome}"));
+    console.json(&TestAnswer { outcome }).map(drop)
+}

@@ -1,0 +1,122 @@
+//! The flags and the file that describe a delivery, as the JSON object that the API accepts.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::{Map, Value};
+use tagma_client::Failure;
+use tagma_core::document::yaml_to_json;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct SpecArgs {
+    /// The audience, as a segment expression
+    #[arg(value_name = "EXPR", required_unless_present = "file")]
+    audience: Option<String>,
+    /// YAML file that describes the delivery, needed for variants; flags override its keys
+    #[arg(short, long, value_name = "FILE")]
+    file: Option<PathBuf>,
+    /// Channel to deliver to; its kind decides between a send and a sync
+    #[arg(long, value_name = "NAME", required_unless_present = "file")]
+    channel: Option<String>,
+    /// Title that lists and reports show
+    #[arg(long, value_name = "TEXT")]
+    title: Option<String>,
+    /// Template of a content field; can be repeated. `tagma channel kinds` lists the fields
+    #[arg(long, value_name = "FIELD=TEMPLATE", value_parser = parse_content)]
+    content: Vec<(String, String)>,
+    /// Share of the audience that gets no message, to measure the uplift
+    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(0..100))]
+    holdout: Option<u8>,
+    /// Tag by whose values the report is broken down
+    #[arg(long, value_name = "TAG")]
+    layer: Option<String>,
+    /// Events table whose rows count as conversions
+    #[arg(long, value_name = "TABLE")]
+    goal: Option<String>,
+    /// Condition on the rows of --goal
+    #[arg(long, value_name = "CONDITION")]
+    goal_where: Option<String>,
+    /// Column of --goal whose sum is reported as revenue
+    #[arg(long, value_name = "COLUMN")]
+    goal_value: Option<String>,
+    /// Time after the message in which a row of --goal counts, such as 7d
+    #[arg(long, value_name = "TIME")]
+    goal_within: Option<String>,
+    /// For a sync: name of the outside set
+    #[arg(long, value_name = "NAME")]
+    set: Option<String>,
+    /// For a sync: interval between runs, such as 15m [default: once, and on request]
+    #[arg(long, value_name = "TIME")]
+    every: Option<String>,
+}
+
+impl SpecArgs {
+    /// The file's keys, overridden by the flags. The coordinator validates them.
+    pub(super) fn to_json(&self) -> Result<String, Failure> {
+        let mut spec = match &self.file {
+            Some(path) => read(path)?,
+            None => Map::new(),
+        };
+        let keys = [
+            ("audience", &self.audience),
+            ("channel", &self.channel),
+            ("title", &self.title),
+            ("layer", &self.layer),
+            ("set", &self.set),
+            ("every", &self.every),
+        ];
+        for (key, value) in keys {
+            if let Some(value) = value {
+                spec.insert(key.to_owned(), value.as_str().into());
+            }
+        }
+        if let Some(holdout) = self.holdout {
+            spec.insert("holdout".to_owned(), holdout.into());
+        }
+        for (field, template) in &self.content {
+            insert_nested(&mut spec, "content", field, template)?;
+        }
+        let goal = [
+            ("table", &self.goal),
+            ("where", &self.goal_where),
+            ("value", &self.goal_value),
+            ("within", &self.goal_within),
+        ];
+        for (key, value) in goal {
+            if let Some(value) = value {
+                insert_nested(&mut spec, "goal", key, value)?;
+            }
+        }
+        Ok(Value::Object(spec).to_string())
+    }
+}
+
+fn insert_nested(
+    spec: &mut Map<String, Value>,
+    parent: &str,
+    key: &str,
+    value: &str,
+) -> Result<(), Failure> {
+    let entry = spec.entry(parent).or_insert_with(|| Map::new().into());
+    let Value::Object(map) = entry else {
+        return Err(Failure::invalid(format!("`{parent}` must be a map")));
+    };
+    map.insert(key.to_owned(), value.into());
+    Ok(())
+}
+
+fn read(path: &Path) -> Result<Map<String, Value>, Failure> {
+    let text = std::fs::read_to_string(path);
+    let text = text.map_err(|error| Failure::file("cannot read", path, &error))?;
+    let json = yaml_to_json(&text, &path.display().to_string());
+    let json = json.map_err(|error| Failure::invalid(error.to_string()))?;
+    serde_json::from_str(&json)
+        .map_err(|_| Failure::invalid(format!("`{}` must hold one YAML map", path.display())))
+}
+
+fn parse_content(text: &str) -> Result<(String, String), String> {
+    let is_field = |key: &str| !key.is_empty() && !key.contains(char::is_whitespace);
+    match text.split_once('=') {
+        Some((field, template)) if is_field(field) => Ok((field.to_owned(), template.to_owned())),
+        _ => Err("expected FIELD=TEMPLATE, such as 'text=Hello {{ name }}'".to_owned()),
+    }
+}

@@ -1,0 +1,91 @@
+//! The commands that reach people, and the verbs of the noun `delivery`.
+
+use clap::Subcommand;
+use tagma_client::{Connection, Failure};
+
+use super::{
+    control::{self, IdArgs, WaitArgs},
+    deliver, list, report,
+};
+use crate::{
+    commands::{campaign, channel},
+    console::Console,
+};
+
+/// The top-level commands for deliveries, channels and campaigns.
+#[derive(Debug, Subcommand)]
+pub(crate) enum DeliveryCommand {
+    Deliver(Box<deliver::DeliverArgs>),
+    #[command(subcommand)]
+    Delivery(DeliveryVerb),
+    #[command(subcommand)]
+    Channel(channel::ChannelVerb),
+    #[command(subcommand)]
+    Consent(channel::ConsentVerb),
+    #[command(subcommand)]
+    Campaign(campaign::CampaignVerb),
+    #[command(subcommand)]
+    Task(campaign::TaskVerb),
+}
+
+/// Inspect and control the deliveries that `tagma deliver` and campaigns have started
+#[derive(Debug, Subcommand)]
+pub(crate) enum DeliveryVerb {
+    List(list::ListArgs),
+    /// Show a delivery's state, and its people by outcome and reason
+    Show(WaitArgs),
+    /// Pause a delivery; batches in flight are completed
+    Pause(IdArgs),
+    /// Resume a paused delivery
+    Resume(WaitArgs),
+    /// Cancel a delivery; messages that have not left are never sent
+    Cancel(IdArgs),
+    /// Retry the messages that failed; those with an unknown outcome are not sent again
+    Retry(WaitArgs),
+    /// Run a sync now
+    Sync(WaitArgs),
+    /// Let a held sync remove the unusually large share of its set that has left the audience
+    ConfirmRemovals(WaitArgs),
+    /// Show conversions, revenue and the uplift against the hold-out group
+    Report(IdArgs),
+}
+
+/// Runs one of the commands.
+///
+/// # Errors
+/// The coordinator's error, or a file that cannot be read.
+pub(crate) async fn run(
+    command: &DeliveryCommand,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    match command {
+        DeliveryCommand::Deliver(args) => deliver::run(args, connection, console).await,
+        DeliveryCommand::Delivery(verb) => run_verb(verb, connection, console).await,
+        DeliveryCommand::Channel(verb) => channel::run(verb, connection, console).await,
+        DeliveryCommand::Consent(verb) => channel::run_consent(verb, connection, console).await,
+        DeliveryCommand::Campaign(verb) => campaign::run(verb, connection, console).await,
+        DeliveryCommand::Task(verb) => campaign::run_task(verb, connection, console).await,
+    }
+}
+
+async fn run_verb(
+    verb: &DeliveryVerb,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let (action, id, waits) = match verb {
+        DeliveryVerb::List(args) => return list::run(args, connection, console).await,
+        DeliveryVerb::Show(args) => return control::show(args, connection, console).await,
+        DeliveryVerb::Report(args) => {
+            return report::of_delivery(&args.id, connection, console).await;
+        }
+        DeliveryVerb::Pause(args) => ("pause", &args.id, false),
+        DeliveryVerb::Cancel(args) => ("cancel", &args.id, false),
+        DeliveryVerb::Resume(args) => ("resume", &args.id, args.wait),
+        DeliveryVerb::Retry(args) => ("retry_failed", &args.id, args.wait),
+        DeliveryVerb::Sync(args) => ("run_sync", &args.id, args.wait),
+        DeliveryVerb::ConfirmRemovals(args) => ("confirm_removals", &args.id, args.wait),
+    };
+    control::run(action, id, waits, connection, console).await
+}
