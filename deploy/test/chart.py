@@ -62,6 +62,7 @@ REJECTIONS = {
     "ingress.enabled=true": "requires ingress.host",
     "console.ingress.enabled=true": "requires console.enabled and console.ingress.host",
     f"{EVERYTHING},console.ingress.host=tagma.example.com": "must differ from ingress.host",
+    "channels.hosts={https://a.com}": "hosts",
     "console.port=7700": "must differ from service.port",
     "coordinator.config.http=off": "which the chart sets",
     "coordinator.shutdownDelaySeconds=45": "terminationGracePeriodSeconds must be",
@@ -204,6 +205,18 @@ def the_console_is_exposed_and_can_be_turned_off() -> None:
     expect_equal(client_ports(without), [[7700]] * 2, "ports without the console")
 
 
+def channel_settings_reach_only_coordinators() -> None:
+    values = "channels.hosts={*.a.com,b:25},channels.fileRoots={s3://c},channels.existingSecret=d"
+    manifests = render(OWN_SECRETS, values)
+    flags = ["hosts=*.a.com,b:25", "file-roots=s3://c", "secret-dirs=/etc/tagma/channels"]
+    for role, expected in [("coordinator", flags), ("worker", [])]:
+        name, prefix = f"StatefulSet/tagma-{role}", "--channel-"
+        given = [flag for flag in arguments(manifests, name) if flag.startswith(prefix)]
+        expect_equal(given, [prefix + flag for flag in expected], f"channel flags of the {role}")
+        mounted = {volume["secretName"] for volume in find(manifests[name], "secretName")}
+        expect_equal("d" in mounted, bool(expected), f"the channels' Secret in the {role}")
+
+
 def bad_values_are_rejected() -> None:
     for values, message in REJECTIONS.items():
         expect_rejection(attempt(*template(OWN_SECRETS, values)), message)
@@ -267,6 +280,7 @@ if __name__ == "__main__":
         only_settings_restart_pods,
         optional_parts_render,
         the_console_is_exposed_and_can_be_turned_off,
+        channel_settings_reach_only_coordinators,
         bad_values_are_rejected,
         alerts_are_tested_and_documented,
         dashboard_queries_parse,

@@ -152,6 +152,16 @@ console:
     tlsSecret: ""
     annotations: {}
 
+# What the channels that admins define may use. See docs/channels.md.
+channels:
+  # Hosts for webhooks, SMTP, Kafka and overridden endpoints: HOST, HOST:PORT or *.DOMAIN.
+  hosts: []
+  # A Secret with the channels' credentials. A channel refers to its key KEY as
+  # `file:/etc/tagma/channels/KEY`.
+  existingSecret: ""
+  # Bucket URLs and mounted directories under which channels of kind `files` may write.
+  fileRoots: []
+
 networkPolicy:
   enabled: true
   # NetworkPolicy peers that may reach the client and console ports, and the metrics port. Default: all.

@@ -26,6 +26,15 @@
 - --admin-password-file=/etc/tagma/admin/password
 - --admin-token-file=/etc/tagma/admin/token
 {{- end }}
+{{- with .Values.channels.hosts }}
+- {{ printf "--channel-hosts=%s" (join "," .) | quote }}
+{{- end }}
+{{- with .Values.channels.fileRoots }}
+- {{ printf "--channel-file-roots=%s" (join "," .) | quote }}
+{{- end }}
+{{- if .Values.channels.existingSecret }}
+- --channel-secret-dirs=/etc/tagma/channels
+{{- end }}
 {{- $console := .Values.console }}
 - --http={{ ternary "0.0.0.0:7780" "off" $console.enabled }}
 {{- if $console.ingress.enabled }}
@@ -60,6 +69,9 @@ tls: {{ include "tagma.tlsSecret" .root }}
 {{- end }}
 {{- if $values.auth.enabled }}
 admin: {{ include "tagma.adminSecret" .root }}
+{{- end }}
+{{- with $values.channels.existingSecret }}
+channels: {{ . }}
 {{- end }}
 {{- end }}
 {{- if and $values.internalTls.enabled (eq $values.mode "cluster") }}
