@@ -103,6 +103,19 @@ def check_person(client, loaded):
             raise AssertionError("nothing was wrong")
 
 
+def check_delivery(client):
+    """A send to the sandbox skips an opted-out member, and a repeated request is the same send."""
+    members = client.members("orders = 3 AND city = '上海'")["oneid"].astype("string")
+    assert client.set_consent("box", "opted_out", members[:2]).recorded == 2
+    assert [client.consent("box", one) for one in members[1:3]] == ["opted_out", "none"]
+    keys = {"content": {"text": "Hi {{ city }}"}, "request_id": "once"}
+    ids = {client.deliver("orders = 3 AND city = '上海'", "box", **keys).id for _ in range(2)}
+    assert len(ids) == 1, ids
+    done = client.delivery(ids.pop(), wait=True)
+    outcomes = {count.outcome: count.people for count in done.outcomes if count.people}
+    assert outcomes == {"delivered": len(members) - 2, "skipped": 2}, done
+
+
 def main():
     address, path = sys.argv[1:]
     types = {"member_no": "string", "city": "string", "orders": "Int64"}
@@ -112,6 +125,7 @@ def main():
         check_tgi(client, loaded)
         check_push(client)
         check_person(client, loaded)
+        check_delivery(client)
 
 
 if __name__ == "__main__":

@@ -49,6 +49,9 @@ source: customers.orders
 ---
 segment: in_shanghai
 expr: city = '上海'
+---
+channel: box
+kind: sandbox
 ";
 
 #[test]

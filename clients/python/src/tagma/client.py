@@ -7,7 +7,10 @@ that the next question can be about the same state: `at`.
 from __future__ import annotations
 
 import dataclasses
+import json
 import os
+import time
+import uuid
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
@@ -18,6 +21,10 @@ from tagma import frames
 from tagma.catalog.v1 import catalog_service_pb2 as catalog
 from tagma.catalog.v1.catalog_service_pb2_grpc import CatalogServiceStub
 from tagma.credentials import Credentials
+from tagma.delivery.v1 import channel_service_pb2 as channels
+from tagma.delivery.v1 import delivery_service_pb2 as deliveries
+from tagma.delivery.v1.channel_service_pb2_grpc import ChannelServiceStub
+from tagma.delivery.v1.delivery_service_pb2_grpc import DeliveryServiceStub
 from tagma.errors import TagmaError
 from tagma.identity.v1 import identity_service_pb2 as identity
 from tagma.identity.v1.identity_service_pb2_grpc import IdentityServiceStub
@@ -38,6 +45,10 @@ from tagma.tag.v1.tag_service_pb2_grpc import TagServiceStub
 ASKED_AT_ONCE = 100
 # Seconds for which SQL may think before rows come: the cluster has a limit of its own.
 SQL_PATIENCE = 24 * 60 * 60.0
+# The most addresses that one call of SetConsent accepts.
+ADDRESSES_PER_CALL = 100_000
+# Seconds between two polls of a delivery.
+POLL_INTERVAL = 0.2
 # Columns of a TGI table that are counts of people, and those that may be undefined.
 COUNTS = [
     "target",
@@ -260,6 +271,53 @@ class Client:
         that were added to the end are sent alone. Without a name every call sends all rows.
         """
         return push(self._line, table, rows, name)
+
+    def deliver(
+        self, audience: str, channel: str, *, request_id: str = "", **keys: Any
+    ) -> deliveries.Delivery:
+        """Starts a send or a sync, which then runs in the cluster.
+
+        `keys` are the other keys of a delivery (docs/deliveries.md), such as `content`, `holdout`
+        and `goal`. A call with the `request_id` of an earlier one returns the earlier delivery.
+        """
+        request = deliveries.CreateDeliveryRequest(
+            json=json.dumps({"audience": audience, "channel": channel, **keys}),
+            request_id=request_id or uuid.uuid4().hex,
+        )
+        return self.call(DeliveryServiceStub, "CreateDelivery", request).delivery
+
+    def delivery(self, delivery_id: str, *, wait: bool = False) -> deliveries.Delivery:
+        """A delivery's `state`, and its people by outcome in `outcomes`.
+
+        With `wait`, returns once a send is completed or a sync has run, or the delivery is paused,
+        held or cancelled: check `state` and `problem`.
+        """
+        request = deliveries.GetDeliveryRequest(id=delivery_id)
+        while True:
+            found = self.call(DeliveryServiceStub, "GetDelivery", request).delivery
+            is_active = found.state in ("preparing", "running")
+            if not (wait and is_active) or found.sync.HasField("synced_unix_us"):
+                return found
+            time.sleep(POLL_INTERVAL)
+
+    def set_consent(
+        self, channel: str, status: str, addresses: Iterable[str]
+    ) -> channels.SetConsentResponse:
+        """Records `opted_in` or `opted_out` for addresses; counts `recorded` and `unusable`."""
+        pending = [addresses] if isinstance(addresses, str) else list(addresses)
+        total = channels.SetConsentResponse()
+        for start in range(0, len(pending), ADDRESSES_PER_CALL):
+            part = pending[start : start + ADDRESSES_PER_CALL]
+            request = channels.SetConsentRequest(channel=channel, status=status, addresses=part)
+            counts = self.call(ChannelServiceStub, "SetConsent", request)
+            total.recorded += counts.recorded
+            total.unusable += counts.unusable
+        return total
+
+    def consent(self, channel: str, address: str) -> str:
+        """The consent of an address: `opted_in`, `opted_out` or `none`."""
+        request = channels.GetConsentRequest(channel=channel, address=address)
+        return self.call(ChannelServiceStub, "GetConsent", request).status
 
     def _explain(self, expr: str, person: str, at: ReadAt | None) -> segment.ExplainResponse:
         request = segment.ExplainRequest(expr=expr, person=person, at=at)
