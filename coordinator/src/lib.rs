@@ -42,6 +42,9 @@ pub use self::grpc::WorkerConnector;
 pub use self::health::HealthCheck;
 pub use self::server::Coordinator;
 pub use self::service::AuthSettings;
-pub use self::settings::{AtOnce, CheckpointLimits, CleanLimits, Settings, SqlLimits};
+pub use self::settings::{
+    AtOnce, CheckpointLimits, CleanLimits, DeliverySettings, Settings, SqlLimits,
+};
 pub use tagma_auth::OidcSettings;
+pub use tagma_channels::Environment as ChannelEnvironment;
 pub use tagma_identity::{HashKey, create_key_file, load_key_file, write_key_file};

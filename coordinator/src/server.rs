@@ -33,6 +33,7 @@ use crate::{
     sequencer::Sequencer,
     served::Served,
     service::access::{Access, create_first_admin},
+    service::delivery::LeaderEngine,
     service::{ActiveRuns, AdmissionClient, Context, MergeWaiters, SegmentPolls, hand_over},
     settings::Settings,
     tasks,
@@ -78,8 +79,7 @@ impl Coordinator {
             None => None,
         };
         let directory = Arc::new(Directory::new(key, base));
-        let journal = JournalCache::with_capacity(store.clone(), settings.journal_cache_bytes);
-        let journal = Arc::new(journal);
+        let journal = journal_cache(&settings, &store);
         let lists = Lists::new(store.clone(), directory.clone(), settings.list_cache_bytes);
         let (sequencer, handle) = Sequencer::new(
             raft.clone(),
@@ -111,6 +111,7 @@ impl Coordinator {
             lineage: Arc::default(),
             uploads: uploads(&settings, raft.settings().node_id)?,
             results: Arc::default(),
+            deliveries: Arc::new(LeaderEngine::new(raft.clone())),
             raft,
             store,
             directory,
@@ -281,6 +282,7 @@ impl Coordinator {
             stop.clone(),
         ));
         self.spawn_identity_tasks();
+        self.spawn_deliveries(settings);
         self.tasks
             .spawn(tasks::expire_uploads(context.uploads.clone(), stop.clone()));
         self.tasks
@@ -307,6 +309,12 @@ impl Coordinator {
             .spawn(tasks::reresolve_people(context.clone(), stop.clone()));
         self.tasks.spawn(tasks::split_shared(context, stop));
     }
+
+    fn spawn_deliveries(&mut self, settings: &Settings) {
+        let (context, stop) = (self.context.clone(), self.stop.clone());
+        let deliveries = tasks::run_deliveries(context, settings.delivery.clone(), stop);
+        self.tasks.spawn(deliveries);
+    }
 }
 
 fn check(settings: &Settings) -> Result<()> {
@@ -328,6 +336,11 @@ fn room(settings: &Settings, store: &Store) -> Room {
     let folders = [Some(settings.data.as_path()), store.folder()];
     let folders = folders.into_iter().flatten().map(Path::to_owned);
     Room::new(folders.collect(), settings.keep_free_bytes, free_space)
+}
+
+fn journal_cache(settings: &Settings, store: &Store) -> Arc<JournalCache> {
+    let capacity = settings.journal_cache_bytes;
+    Arc::new(JournalCache::with_capacity(store.clone(), capacity))
 }
 
 fn uploads(settings: &Settings, node: u64) -> Result<Arc<Uploads>> {

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, num::NonZeroUsize, path::PathBuf, time::Duration};
 
+use tagma_channels::Environment;
 use tagma_core::limits::{
     LETTER_RETENTION_SECONDS_DEFAULT, RETENTION_SECONDS_DEFAULT, SHARDS_DEFAULT,
 };
@@ -64,6 +65,17 @@ pub struct Settings {
     pub auth: Option<AuthSettings>,
     /// Duration from which a query is written to the slow-query log; `None`: never.
     pub slow_query: Option<Duration>,
+    /// What channels may use. Every coordinator needs the same settings, because any may lead.
+    pub delivery: DeliverySettings,
+}
+
+/// The operator's policy for channels.
+#[derive(Debug, Clone, Default)]
+pub struct DeliverySettings {
+    /// The secrets, hosts and file locations that a channel may use.
+    pub environment: Environment,
+    /// The URL under which recipients and services reach the HTTP API, for unsubscribe links.
+    pub public_url: Option<String>,
 }
 
 /// What SQL over everybody may take on one coordinator: ad-hoc questions, and on the leader tags.
@@ -174,6 +186,7 @@ impl Settings {
             auto_join: false,
             auth: None,
             slow_query: None,
+            delivery: DeliverySettings::default(),
         }
     }
 

@@ -428,6 +428,7 @@ fn raw_write(request: WriteRequest) -> RawWrite {
         rejected: rejected.collect(),
         rows: request.rows.into_iter().map(single_row).collect(),
         position: request.position,
+        people: None,
         letters: None,
     }
 }

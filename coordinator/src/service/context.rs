@@ -31,6 +31,7 @@ use crate::{
     served::Served,
     service::{
         ActiveRuns, Caller, LineageCache, MergeWaiters, SegmentPolls, UndoProgress, access::Access,
+        delivery::LeaderEngine,
     },
 };
 
@@ -102,6 +103,8 @@ pub(crate) struct Context {
     pub(crate) lineage: Arc<LineageCache>,
     /// Recent results of expensive reads.
     pub(crate) results: Arc<ResultCaches>,
+    /// The delivery engine, while this node leads.
+    pub(crate) deliveries: Arc<LeaderEngine>,
 }
 
 impl Context {

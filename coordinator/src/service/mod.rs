@@ -3,21 +3,21 @@
 //! | area | what it serves |
 //! | --- | --- |
 //! | `read` | what every query needs: a snapshot, an expression, `top()` and lists; ad-hoc SQL |
-//! | `segment` | counts, members, static lists, membership changes, profiles |
-//! | `insight` | distributions, TGI, overlaps, funnels, retention |
+//! | `segment`, `insight` | counts, members, lists, profiles; distributions, funnels, retention |
 //! | `tag` | tag runs, checks, versions, schedules |
 //! | `catalog` | `plan` and `apply` of definitions |
 //! | `ingest` | loads, streams, dead letters, source quality, undo |
 //! | `identity` | lookup, evidence, merge and unmerge, re-resolution |
+//! | `delivery` | people, records and outcome rows for the delivery engine |
 //! | `cluster` | status, membership, worker heartbeats, backups |
-//! | `access` | authentication, users, tokens, the audit log |
-//! | `authz` | what a caller may see and change |
+//! | `access`, `authz` | users, tokens and the audit log; what a caller may see and change |
 
 pub(crate) mod access;
 mod authz;
 mod catalog;
 mod cluster;
 mod context;
+pub(crate) mod delivery;
 mod identity;
 mod ingest;
 mod insight;

@@ -20,6 +20,7 @@ use crate::{
     room::Room,
     sequencer::Sequencer,
     served::Served,
+    service::delivery::LeaderEngine,
     service::{ActiveRuns, Context, MergeWaiters, SegmentPolls},
     settings::AtOnce,
 };
@@ -89,6 +90,7 @@ impl Furniture {
             lineage: Arc::default(),
             uploads: Arc::new(Uploads::new(Default::default(), 0, 0)),
             results: Arc::default(),
+            deliveries: Arc::new(LeaderEngine::new(raft.clone())),
             raft,
             store,
             directory,

@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// Folders that are cleaned here; shards clean up their own.
-const FOLDERS: [&str; 5] = ["journal", "identity", "tag", "list", "backup"];
+const FOLDERS: [&str; 6] = ["journal", "identity", "tag", "list", "delivery", "backup"];
 
 /// Runs until `stop`; the leader's acts, the others' waits.
 pub(crate) async fn clean_up(

@@ -2,6 +2,7 @@
 
 mod checkpoint;
 mod clean;
+mod deliveries;
 mod floor;
 mod landing;
 mod letters;
@@ -22,6 +23,7 @@ mod watchdog;
 
 pub(crate) use self::checkpoint::make_checkpoints;
 pub(crate) use self::clean::clean_up;
+pub(crate) use self::deliveries::run_deliveries;
 pub(crate) use self::floor::advance_floor;
 pub(crate) use self::landing::land_merges;
 pub(crate) use self::letters::expire_letters;

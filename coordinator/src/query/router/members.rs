@@ -52,22 +52,44 @@ impl Router {
                 identifiers: identifiers.clone(),
                 after: after.filter(|a| a.shard() == shard),
             };
-            let reading = Reading {
-                router: router.clone(),
-                shard,
-                question: question.clone(),
-                call,
-                parts: None,
-                last: None,
-                breaks: 0,
-            };
-            reading.stream()
+            Reading::new(router.clone(), shard, question.clone(), call).stream()
         });
         parts.flatten().boxed()
+    }
+
+    /// As [`Router::members`], for the shard of `first` alone, and from that person on.
+    pub(crate) fn shard_members(
+        &self,
+        question: Question,
+        with_slots: Vec<u32>,
+        identifiers: Vec<String>,
+        first: OneId,
+    ) -> MemberParts {
+        let shard = first.shard();
+        let before = first.ordinal().checked_sub(1);
+        let call = MembersCall {
+            read: question.to(Vec::new()),
+            with_slots,
+            identifiers,
+            after: before.map(|ordinal| OneId::new(shard, ordinal)),
+        };
+        Reading::new(self.clone(), shard, question, call).stream()
     }
 }
 
 impl Reading {
+    fn new(router: Router, shard: ShardId, question: Question, call: MembersCall) -> Self {
+        Self {
+            router,
+            shard,
+            question,
+            call,
+            parts: None,
+            last: None,
+            breaks: 0,
+        }
+    }
+
     /// All parts; an error is the last item.
     fn stream(self) -> MemberParts {
         let parts = stream::unfold(Some(self), |reading| async move {

@@ -9,11 +9,12 @@ use bytes::Bytes;
 use tagma_core::{
     OneId,
     catalog::Catalog,
+    groups::ADDRESSED_BY_ONEID,
     journal::{IDENTITIES, LEFT_OUT, MERGES},
     schema::{HIDDEN_COLUMNS, Name},
 };
 use tagma_identity::IdentifierHash;
-use tagma_sql::columns::texts;
+use tagma_sql::columns::{Ids, texts};
 
 use super::moved_rows::{self, Address, unreadable};
 use crate::{error::Result, identity::Directory};
@@ -79,6 +80,13 @@ pub(in crate::sequencer) struct Batch {
     /// Of rows about identifiers, those that were left out among them: which one each is about;
     /// `None` for one of an unknown type.
     pub(in crate::sequencer) identifiers: Vec<Option<IdentifierHash>>,
+}
+
+impl Batch {
+    /// Whether the rows were addressed by OneID. That holds for all rows of a table, or for none.
+    pub(super) fn is_addressed_by_oneid(&self) -> bool {
+        self.rows.num_rows() > 0 && Ids::of(&self.rows).row(0) == Some(ADDRESSED_BY_ONEID)
+    }
 }
 
 impl<'a> Rows<'a> {

@@ -307,7 +307,7 @@ type After<'a> = (RowSeq, Option<&'a RowAfter>);
 
 /// The rows of a batch with what each is known by now.
 fn known_by(batch: &Batch, after: &[After<'_>]) -> ArrowResult<RecordBatch> {
-    if after.iter().all(|(_, after)| after.is_none()) {
+    if batch.is_addressed_by_oneid() || after.iter().all(|(_, after)| after.is_none()) {
         return Ok(batch.rows.clone());
     }
     let [.., ids] = HIDDEN_COLUMNS;

@@ -102,7 +102,8 @@ fn regroup(
     let none = touched.people.iter().map(|one| (*one, RowsLeft::default()));
     let mut left: BTreeMap<OneId, RowsLeft> = none.collect();
     for rows in tables.iter().filter(|rows| rows.about.is_none()) {
-        for batch in &rows.batches {
+        // Rows that were addressed by OneID neither keep a person alive nor link identifiers.
+        for batch in rows.batches.iter().filter(|b| !b.is_addressed_by_oneid()) {
             let ids = Ids::of(&batch.rows);
             for (row, (person, origin)) in batch.places.iter().enumerate() {
                 if let Some(left) = left.get_mut(person) {
@@ -142,9 +143,12 @@ impl RepairEntry {
             .iter()
             .flat_map(|rows| rows.batches.iter().map(|batch| (rows.about, batch)));
         for (about, batch) in batches {
+            let follows_oneid = batch.is_addressed_by_oneid();
             for (row, place) in batch.places.iter().enumerate() {
                 let address = settling.address(about, batch, row);
-                if address.is_some_and(|address| address != *place) {
+                // A row that follows a OneID is dropped with it.
+                let is_dropped = follows_oneid && settling.people.contains_key(&place.0);
+                if address.map_or(is_dropped, |address| address != *place) {
                     let origins = settling.moving.entry(place.0).or_default();
                     origins.insert(place.1);
                 }
@@ -158,6 +162,7 @@ impl RepairEntry {
         let (person, origin) = batch.places[row];
         let person = self.people.get(&person)?;
         match about {
+            None if batch.is_addressed_by_oneid() => Some((person.meaning(origin)?, origin)),
             None => person.row(origin, Ids::of(&batch.rows).row(row)),
             Some(About::Identifiers) => person.marked(origin, batch.identifiers[row]?.mark()),
             Some(About::Merges) => Some((person.meaning(origin)?, origin)),

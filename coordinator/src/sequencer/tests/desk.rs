@@ -112,6 +112,7 @@ impl Desk {
             rejected: Vec::new(),
             rows: Vec::new(),
             position: None,
+            people: None,
             letters: None,
         };
         let catalog = self.node.raft.catalog();

@@ -58,6 +58,7 @@ fn prepare(desk: &Desk, by: (ProducerId, u64), letters: &[(&str, &str)]) -> Prep
         rejected: Vec::new(),
         rows: Vec::new(),
         position: None,
+        people: None,
         letters: Some(ReplayedLetters {
             of: Some(desk.producer.0),
             source: "a.csv".to_owned(),

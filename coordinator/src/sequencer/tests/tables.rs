@@ -63,6 +63,7 @@ pub(super) fn raw(
         rejected: Vec::new(),
         rows: Vec::new(),
         position: None,
+        people: None,
         letters: None,
     }
 }

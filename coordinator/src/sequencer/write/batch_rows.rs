@@ -224,6 +224,33 @@ impl<'a> BatchRows<'a> {
         })
     }
 
+    /// Adds the rows of a write that are addressed by OneID, before [`BatchRows::add`] counts them.
+    /// `survivor` returns the person whom a OneID means at the end of the batch.
+    ///
+    /// # Errors
+    /// Those of Arrow.
+    pub(super) fn add_addressed(
+        &mut self,
+        write: &PreparedWrite,
+        people: &[OneId],
+        survivor: impl Fn(OneId) -> OneId,
+    ) -> Result<(), ArrowError> {
+        let mut shards: BTreeMap<ShardId, Addressed> = BTreeMap::new();
+        for (row, source_row) in (0..).zip(&write.source_rows) {
+            let origin = people[*source_row as usize];
+            let oneid = survivor(origin);
+            let rows = shards.entry(oneid.shard());
+            let rows = rows.or_insert_with(|| Addressed::of(write));
+            rows.take.push(row);
+            rows.hidden.push(oneid, self.number(), origin);
+            rows.hidden.mark_addressed();
+        }
+        for (shard, rows) in shards {
+            self.write_rows(shard, write, rows)?;
+        }
+        Ok(())
+    }
+
     /// Rows of nobody: every shard has them, with the same numbers.
     fn copy_to_all(&mut self, write: &PreparedWrite) -> Result<(), ArrowError> {
         let mut hidden = hidden_columns(write);

@@ -84,13 +84,19 @@ pub(in crate::sequencer) fn build(
     let mut requests = Vec::with_capacity(writes.len());
     let mut counts = BTreeMap::new();
     let mut rest = resolved.resolutions.as_slice();
+    let merges = BatchMerges::of(&resolved);
     for write in writes {
+        if let Some(people) = write.people() {
+            let survivor = |person| merges.survivor(ground.map.forest().root(person));
+            let added = batch.add_addressed(write, people, survivor);
+            added.map_err(internal)?;
+        }
         let (own, later) = rest.split_at(write.ends.len());
         rest = later;
         requests.push(batch.add(write, own).map_err(internal)?);
         tally::add(&mut counts, write, own);
     }
-    for merge in merge_rows(writes, &resolved) {
+    for merge in merge_rows(writes, &resolved, &merges) {
         batch.merged(&merge);
     }
     let created = created_people(resolved.layer.people());
@@ -165,15 +171,11 @@ fn resolve(writes: &[PreparedWrite], ground: &mut BatchContext) -> Result<Resolv
 
 /// What the table of merges learns: every merge with the row that led to it, on the side of whom
 /// the two are at the end of the batch.
-fn merge_rows<'w>(writes: &'w [PreparedWrite], resolved: &Resolved) -> Vec<MergeRow<'w>> {
-    let merges = resolved.merges.iter();
-    let into: BTreeMap<OneId, OneId> = merges.map(|merge| (merge.loser, merge.survivor)).collect();
-    let root = |mut person: OneId| {
-        while let Some(survivor) = into.get(&person) {
-            person = *survivor;
-        }
-        person
-    };
+fn merge_rows<'w>(
+    writes: &'w [PreparedWrite],
+    resolved: &Resolved,
+    merges: &BatchMerges,
+) -> Vec<MergeRow<'w>> {
     let records = Ends::of(writes.iter().map(|write| write.ends.len()));
     let identifiers = Ends::of(writes.iter().map(|write| write.identifiers.len()));
     let row = |merge: &Merge| {
@@ -187,10 +189,28 @@ fn merge_rows<'w>(writes: &'w [PreparedWrite], resolved: &Resolved) -> Vec<Merge
             known,
             loser: merge.loser,
             survivor: merge.survivor,
-            root: root(merge.survivor),
+            root: merges.survivor(merge.survivor),
         })
     };
     resolved.merges.iter().filter_map(row).collect()
+}
+
+/// The survivor of each merge that a batch decides.
+struct BatchMerges(BTreeMap<OneId, OneId>);
+
+impl BatchMerges {
+    fn of(resolved: &Resolved) -> Self {
+        let merges = resolved.merges.iter();
+        Self(merges.map(|merge| (merge.loser, merge.survivor)).collect())
+    }
+
+    /// Who a person is at the end of the batch.
+    fn survivor(&self, mut person: OneId) -> OneId {
+        while let Some(survivor) = self.0.get(&person) {
+            person = *survivor;
+        }
+        person
+    }
 }
 
 /// Where each write's part of a numbering over the whole batch ends.

@@ -40,6 +40,7 @@ pub(in crate::sequencer) fn write(producer: u64, sequence: u64, bytes: usize) ->
         rejected: Vec::new(),
         rows: Vec::new(),
         position: None,
+        people: None,
         letters: None,
     };
     PreparedWrite {

@@ -9,7 +9,11 @@ use arrow::{
     datatypes::{DataType, Field, Schema},
     error::ArrowError,
 };
-use tagma_core::{OneId, groups::MARK_BYTES, schema::HIDDEN_COLUMNS};
+use tagma_core::{
+    OneId,
+    groups::{ADDRESSED_BY_ONEID, MARK_BYTES},
+    schema::HIDDEN_COLUMNS,
+};
 use tagma_identity::IdentifierHash;
 
 /// The hidden columns of rows.
@@ -53,6 +57,12 @@ impl HiddenColumns {
         identifiers: impl IntoIterator<Item = IdentifierHash>,
     ) {
         self.ids.push(identifiers);
+    }
+
+    /// Marks the row that was pushed last as addressed by OneID.
+    pub(super) fn mark_addressed(&mut self) {
+        self.ids.bytes.extend_from_slice(ADDRESSED_BY_ONEID);
+        self.ids.lengths.push(ADDRESSED_BY_ONEID.len());
     }
 
     /// A row of nobody.

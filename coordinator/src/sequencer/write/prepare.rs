@@ -58,8 +58,7 @@ impl<'a> Preparer<'a> {
     /// NotFound for an unknown table or producer, Invalid for rows of other columns or types.
     pub(crate) fn prepare(&self, raw: impl Into<Arc<RawWrite>>) -> Result<PreparedWrite> {
         let raw = raw.into();
-        let table = self.table(&raw.table)?;
-        self.check_generation(&raw, &table)?;
+        let table = self.writable_table(&raw)?;
         let bytes = raw.bytes();
         refuse_long_position(&raw)?;
         let SingleRows {
@@ -73,6 +72,7 @@ impl<'a> Preparer<'a> {
         let copies = self.copies(&raw, &table, bytes as u64)?;
         let mut identifier_columns = self.identifier_columns(&table, &rows)?;
         let checks = Checks::of(&table, &columns);
+        let is_resolved = table.kind.is_of_people() && raw.people.is_none();
         let mut write = PreparedWrite {
             producer: raw.producer,
             epoch: raw.epoch,
@@ -96,14 +96,14 @@ impl<'a> Preparer<'a> {
         for (row, number) in numbers.into_iter().enumerate() {
             let verdict = match checks.unfit(row) {
                 Some(unfit) => Err(unfit),
-                None if !write.table.kind.is_of_people() => Ok(()),
+                None if !is_resolved => Ok(()),
                 None => self.identify(row, &mut identifier_columns, &mut write, &mut tally),
             };
             counts.push(verdict.is_ok());
             match verdict {
                 Ok(()) => {
                     write.source_rows.push(number);
-                    if write.table.kind.is_of_people() {
+                    if is_resolved {
                         write.ends.push(write.identifiers.len());
                     }
                 }
@@ -174,6 +174,21 @@ impl<'a> Preparer<'a> {
                 format!("table `{name}` does not exist: declare it, or load with --create");
             Error::new(ErrorKind::NotFound, message)
         })
+    }
+
+    /// The request's table. A client may use neither the outcomes table nor its producer.
+    fn writable_table(&self, raw: &RawWrite) -> Result<Arc<TableSchema>> {
+        let table = self.table(&raw.table)?;
+        if raw.people.is_some() {
+            return Ok(table);
+        }
+        self.catalog.check_user_table(&table.name)?;
+        if self.catalog.outcomes_writer() == Some(raw.producer) {
+            let message = format!("producer {} is internal: open your own", raw.producer.0);
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        self.check_generation(raw, &table)?;
+        Ok(table)
     }
 
     /// Rejects a Kafka stream that started before its table was deleted and created again. Its

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use arrow::array::RecordBatch;
 use imbl::OrdMap;
 use tagma_core::{
+    OneId,
     catalog::{Catalog, ProducerId},
     quality::LoadCounts,
     schema::{IdentifierType, Name, TableSchema},
@@ -38,6 +39,8 @@ pub(crate) struct RawWrite {
     pub(crate) position: Option<String>,
     /// Dead letters, which are read again instead of rows.
     pub(crate) letters: Option<ReplayedLetters>,
+    /// The OneID of each row of the outcomes table; `None` for rows that name identifiers.
+    pub(crate) people: Option<Vec<OneId>>,
 }
 
 impl RawWrite {
@@ -102,6 +105,11 @@ impl PreparedWrite {
     /// their source.
     pub(in crate::sequencer) fn letters(&self) -> Option<&ReplayedLetters> {
         self.raw.letters.as_ref()
+    }
+
+    /// The OneID of each row, if the rows are addressed by OneID and not resolved.
+    pub(in crate::sequencer) fn people(&self) -> Option<&[OneId]> {
+        self.raw.people.as_deref()
     }
 
     /// Whether writing it would change anything.

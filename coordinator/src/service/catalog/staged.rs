@@ -207,7 +207,19 @@ impl<'a> StagedCatalog<'a> {
             .filter(replaced)
             .chain(&self.documents.tables)
             .cloned()
+            .chain(self.new_outcomes_table())
             .collect()
+    }
+
+    /// The outcomes table, if these documents create it with the first channel or campaign.
+    fn new_outcomes_table(&self) -> Option<TableSchema> {
+        if self.catalog.outcomes_table.is_some() || self.documents.records.is_empty() {
+            return None;
+        }
+        let (schema, mut tables) = (self.catalog.outcomes_schema(), self.documents.tables.iter());
+        tables
+            .all(|table| table.name != schema.name)
+            .then_some(schema)
     }
 }
 
@@ -285,7 +297,11 @@ impl Scope for StagedCatalog<'_> {
     fn table(&self, name: &str) -> Option<TableSchema> {
         let mut documents = self.documents.tables.iter();
         let new = documents.find(|table| table.name.as_str() == name);
-        let Some(mut table) = new.cloned() else {
+        let outcomes = || {
+            self.new_outcomes_table()
+                .filter(|table| table.name.as_str() == name)
+        };
+        let Some(mut table) = new.cloned().or_else(outcomes) else {
             return self.current.table(name);
         };
         let zone = || self.zone.to_owned();

@@ -92,6 +92,7 @@ impl CatalogService {
             return Err(Error::new(ErrorKind::PermissionDenied, message));
         }
         let catalog = view.whole();
+        catalog.check_user_table(name)?;
         let unread = self.check_unread(catalog, name).await;
         unread.map_err(|error| view.redacted(error))?;
         let delete = DeleteTable {

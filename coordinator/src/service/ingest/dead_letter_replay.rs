@@ -178,6 +178,7 @@ impl Replay {
             rejected: Vec::new(),
             rows: Vec::new(),
             position: None,
+            people: None,
             letters: Some(letters),
         };
         let parts = context.clone();

@@ -137,6 +137,7 @@ impl IngestService {
             let message = format!("table `{}` does not exist: load with --create", open.table);
             return Err(Error::new(ErrorKind::NotFound, message));
         }
+        catalog.check_user_table(&open.table)?;
         let applied = propose_accepted(&self.context.raft, Command::OpenLoad(open), None).await?;
         let load = self.load(applied.outcome)?;
         match load.state.finished {
@@ -239,7 +240,8 @@ impl IngestService {
         answered.buffered(STREAM_IN_FLIGHT)
     }
 
-    async fn prepare(&self, raw: RawWrite) -> Result<PreparedWrite> {
+    /// Validates a write outside the sequencer.
+    pub(in crate::service) async fn prepare(&self, raw: RawWrite) -> Result<PreparedWrite> {
         self.context.room.check()?;
         let context = self.context.clone();
         let prepare = move || {

@@ -99,7 +99,8 @@ impl SegmentService {
         Ok(moments.take_until(leaving.cancelled_owned()).boxed())
     }
 
-    async fn check_standing(&self, segment: &Name) -> Result<()> {
+    /// Checks that the caller can see a standing segment of this name.
+    pub(in crate::service) async fn check_standing(&self, segment: &Name) -> Result<()> {
         self.context().in_touch()?;
         let catalog = Arc::clone(self.context().view().await.visible());
         let found = catalog.segment_at(segment.as_str(), catalog.applied);

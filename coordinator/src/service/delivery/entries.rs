@@ -1,0 +1,172 @@
+//! Finds the people who have entered a standing segment since a position.
+//!
+//! A position is a log index and an `as_of`, which determine the members. A new leader therefore
+//! continues from a stored position with no gap or duplicate. The members at the last position are
+//! cached, so that a poll evaluates the segment at most once.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use futures::TryStreamExt;
+use parking_lot::Mutex;
+use tagma_core::{AsOf, ErrorKind, LogIndex, OneId, schema::Name, segment::Expr};
+use tokio::time::{Instant, sleep_until, timeout_at};
+use tracing::warn;
+
+use super::people::PeopleReader;
+use crate::{
+    error::{Error, Result},
+    service::{Context, ReadRequest, SegmentService},
+};
+
+/// How long one call waits for a new log entry.
+const WAIT: Duration = Duration::from_secs(1);
+
+/// The pause after an evaluation is at least this long, and at least as long as the evaluation.
+const PAUSE_MIN: Duration = Duration::from_millis(200);
+
+/// Age at which a position is replaced even without a write, because `now()` advances.
+const POSITION_AGE_MAX: Duration = Duration::from_secs(60);
+
+/// The last poll by author, segment and position.
+#[derive(Default)]
+pub(super) struct EntryPolls {
+    polls: Mutex<BTreeMap<(String, Name, String), Poll>>,
+}
+
+#[derive(Clone)]
+struct Poll {
+    /// The members at the position, ascending.
+    members: Arc<Vec<OneId>>,
+    /// The position's index.
+    index: LogIndex,
+    /// The members were still the same at this index.
+    unchanged_through: LogIndex,
+    created: Instant,
+    next_evaluation: Instant,
+}
+
+impl EntryPolls {
+    /// The people who entered after a position, and the new position. The position stays the same
+    /// while the members do, so that an idle campaign has little to commit.
+    pub(super) async fn entered(
+        &self,
+        context: Context,
+        segment: &str,
+        after: Option<&str>,
+    ) -> Result<(Vec<OneId>, String)> {
+        let segment = Name::new(segment).map_err(|e| Error::wrap(ErrorKind::Invalid, &e))?;
+        let service = SegmentService::new(context.clone());
+        service.check_standing(&segment).await?;
+        let Some(after) = after else {
+            return Ok((Vec::new(), position(&PeopleReader::latest(context).await?)));
+        };
+        let author = context.caller.actor().to_owned();
+        let key = |position: &str| (author.clone(), segment.clone(), position.to_owned());
+        let cached = self.polls.lock().get(&key(after)).cloned();
+        let last = match cached {
+            Some(last) => last,
+            None => poll(&reader_at(context.clone(), after).await?, &segment).await?,
+        };
+        self.remember(key(after), last.clone());
+        if !is_due(&context, &last).await {
+            return Ok((Vec::new(), after.to_owned()));
+        }
+        let reader = PeopleReader::latest(context).await?;
+        let next = poll(&reader, &segment).await?;
+        if next.members == last.members && last.created.elapsed() < POSITION_AGE_MAX {
+            let unchanged = Poll {
+                unchanged_through: next.index,
+                next_evaluation: next.next_evaluation,
+                ..last
+            };
+            self.remember(key(after), unchanged);
+            return Ok((Vec::new(), after.to_owned()));
+        }
+        let entered = newcomers(&reader.context, &last, &next).await?;
+        self.polls.lock().remove(&key(after));
+        self.remember(key(&position(&reader)), next);
+        Ok((entered, position(&reader)))
+    }
+
+    /// Also drops the polls of campaigns that have stopped.
+    fn remember(&self, key: (String, Name, String), poll: Poll) {
+        let mut polls = self.polls.lock();
+        polls.retain(|_, poll| poll.created.elapsed() < 2 * POSITION_AGE_MAX);
+        polls.insert(key, poll);
+    }
+}
+
+/// Waits briefly for a reason to evaluate the segment again.
+async fn is_due(context: &Context, last: &Poll) -> bool {
+    let deadline = Instant::now() + WAIT;
+    let mut served = context.served.watch();
+    let due = async {
+        sleep_until(last.next_evaluation).await;
+        if last.created.elapsed() >= POSITION_AGE_MAX {
+            return true;
+        }
+        let written = served.wait_for(|index| *index > last.unchanged_through);
+        written.await.is_ok()
+    };
+    timeout_at(deadline, due).await.unwrap_or(false)
+}
+
+async fn poll(reader: &PeopleReader, segment: &Name) -> Result<Poll> {
+    let created = Instant::now();
+    let windows = reader.windows(&Expr::Segment(segment.clone())).await?;
+    Ok(Poll {
+        members: Arc::new(windows.try_concat().await?),
+        index: reader.point.index,
+        unchanged_through: reader.point.index,
+        created,
+        next_evaluation: Instant::now() + created.elapsed().max(PAUSE_MIN),
+    })
+}
+
+/// The new members, without those whom a merge or unmerge has made of an earlier member.
+async fn newcomers(context: &Context, last: &Poll, next: &Poll) -> Result<Vec<OneId>> {
+    context.directory.reached_soon(next.index).await?;
+    let map = context.directory.snapshot();
+    let forest = map.forest();
+    let survivors = last.members.iter().filter_map(|member| {
+        Some(forest.alias_at(*member, next.index)).filter(|survivor| survivor != member)
+    });
+    let mut survivors: Vec<OneId> = survivors.collect();
+    survivors.sort_unstable();
+    let is_new = |member: &OneId| {
+        let earlier = forest.alias_at(*member, last.index);
+        last.members.binary_search(&earlier).is_err() && survivors.binary_search(member).is_err()
+    };
+    Ok(next.members.iter().copied().filter(is_new).collect())
+}
+
+fn position(reader: &PeopleReader) -> String {
+    format!("{}@{}", reader.point.index.0, reader.point.as_of.0)
+}
+
+/// The snapshot of a position, or the oldest readable one if the position has expired.
+async fn reader_at(context: Context, position: &str) -> Result<PeopleReader> {
+    let parts = position.split_once('@');
+    let parts = parts.and_then(|(index, as_of)| index.parse().ok().zip(as_of.parse().ok()));
+    let (index, as_of) = parts.ok_or_else(|| {
+        let message = format!("`{position}` is not a position in a standing segment");
+        Error::new(ErrorKind::Corrupt, message)
+    })?;
+    let mut read = ReadRequest {
+        index: Some(LogIndex(index)),
+        as_of: Some(AsOf(as_of)),
+        at_least: Some(LogIndex(index)),
+        ..ReadRequest::default()
+    };
+    let floor = context.catalog().floor;
+    if LogIndex(index) < floor {
+        warn!(
+            index,
+            floor = floor.0,
+            "a campaign's position has expired: people who entered before the oldest readable \
+             index are skipped"
+        );
+        (read.index, read.at_least, read.as_of) = (Some(floor), Some(floor), None);
+    }
+    PeopleReader::at(context, &read).await
+}

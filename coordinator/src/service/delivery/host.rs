@@ -1,0 +1,213 @@
+//! `ClusterHost`: the cluster as the delivery engine of one term sees it.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use futures::{StreamExt, TryStreamExt};
+use tagma_channels::{Channel, ChannelError};
+use tagma_core::{
+    LogIndex, OneId, Term,
+    catalog::{Command, ObjectRef, Outcome, Record, RecordChange},
+    time::{Zone, zone},
+};
+use tagma_delivery::{Field, Host, OutcomeRow, Pages, Person, Result, spec::Goal};
+use tagma_store::{Nonce, ObjectKind, decode_single, encode_single};
+
+use super::{entries::EntryPolls, outcomes::OutcomeWriter, people::PeopleReader};
+use crate::{
+    clock::now_micros, error::Error, proposal::propose, service::Context,
+    settings::DeliverySettings,
+};
+
+/// Separates the key of stored address hashes and sealed addresses from other keys. Never change.
+const KEY_CONTEXT: &str = "tagma delivery keyed hash v1";
+
+/// Reads and writes for the engine. Its log entries are rejected once its term is over.
+pub(crate) struct ClusterHost {
+    context: Context,
+    settings: DeliverySettings,
+    term: Term,
+    key: [u8; 32],
+    polls: EntryPolls,
+    outcomes: OutcomeWriter,
+}
+
+impl ClusterHost {
+    /// The host of a term whose first entry has been applied.
+    pub(crate) fn new(context: Context, settings: DeliverySettings, term: Term) -> Self {
+        Self {
+            key: context.directory.key().derive(KEY_CONTEXT),
+            context,
+            settings,
+            term,
+            polls: EntryPolls::default(),
+            outcomes: OutcomeWriter::default(),
+        }
+    }
+
+    async fn reader(&self, author: &str) -> Result<PeopleReader, Error> {
+        PeopleReader::latest(self.context.acting_for_author(author)?).await
+    }
+}
+
+#[async_trait]
+impl Host for ClusterHost {
+    fn now(&self) -> i64 {
+        now_micros()
+    }
+
+    fn zone(&self) -> Zone {
+        let catalog = self.context.catalog();
+        let cluster = catalog.cluster.as_ref();
+        let found = cluster.and_then(|cluster| zone(&cluster.zone).ok());
+        found.unwrap_or(Zone::UTC)
+    }
+
+    fn cluster_id(&self) -> String {
+        self.context.catalog().cluster_id().to_owned()
+    }
+
+    fn keyed_hash(&self, domain: &str, bytes: &[u8]) -> [u8; 32] {
+        let mut hasher = blake3::Hasher::new_keyed(&self.key);
+        hasher.update(&(domain.len() as u64).to_le_bytes());
+        hasher.update(domain.as_bytes());
+        hasher.update(bytes);
+        hasher.finalize().into()
+    }
+
+    fn public_url(&self) -> Option<String> {
+        self.settings.public_url.clone()
+    }
+
+    fn open_channel(
+        &self,
+        kind: &str,
+        settings: &serde_json::Map<String, serde_json::Value>,
+    ) -> Result<Arc<dyn Channel>, ChannelError> {
+        tagma_channels::open(kind, settings, &self.settings.environment)
+    }
+
+    fn record(&self, key: &str) -> Option<Record> {
+        self.context.catalog().records.get(key).cloned()
+    }
+
+    fn records(&self, prefix: &str) -> Vec<(String, Record)> {
+        let catalog = self.context.catalog();
+        let from_prefix = catalog.records.range(prefix.to_owned()..);
+        from_prefix
+            .take_while(|(key, _)| key.starts_with(prefix))
+            .map(|(key, record)| (key.clone(), record.clone()))
+            .collect()
+    }
+
+    async fn commit(&self, changes: Vec<RecordChange>) -> Result<LogIndex> {
+        let command = Command::ChangeRecords(changes);
+        self.context.reaches(command.level()).await;
+        let applied = propose(&self.context.raft, command, None, Some(self.term)).await?;
+        match applied.outcome {
+            Outcome::Refused(refusal) => Err(Error::from(refusal).into()),
+            _ => Ok(applied.index),
+        }
+    }
+
+    async fn put(&self, bytes: Bytes) -> Result<ObjectRef> {
+        self.context.room.check()?;
+        let nonce = Nonce::random();
+        let framed = encode_single(ObjectKind::Delivery, nonce, &bytes);
+        let object = ObjectRef {
+            key: format!("delivery/{:016}/{nonce}", self.term.0),
+            bytes: framed.len() as u64,
+        };
+        let created = self.context.store.create(&object.key, framed, nonce).await;
+        created.map_err(Error::from)?;
+        Ok(object)
+    }
+
+    async fn get(&self, object: &ObjectRef) -> Result<Bytes> {
+        let framed = self.context.store.read(&object.key).await;
+        let decoded = framed.and_then(|all| decode_single(ObjectKind::Delivery, all, &object.key));
+        let (_, content) = decoded.map_err(Error::from)?;
+        Ok(content)
+    }
+
+    async fn scan(&self, author: &str, expr: &str, fields: &[Field]) -> Result<Pages<Person>> {
+        let pages = self.reader(author).await?.scan(expr, fields).await?;
+        Ok(pages.err_into().boxed())
+    }
+
+    async fn read(
+        &self,
+        author: &str,
+        people: &[OneId],
+        fields: &[Field],
+    ) -> Result<Vec<Option<Person>>> {
+        let context = match fields {
+            [] => self.context.acting_for_viewer(author)?,
+            _ => self.context.acting_for_author(author)?,
+        };
+        let reader = PeopleReader::latest(context).await?;
+        Ok(reader.read(people, fields).await?)
+    }
+
+    async fn rows(
+        &self,
+        author: &str,
+        expr: &str,
+        table: &str,
+        columns: &[String],
+    ) -> Result<Pages<Person>> {
+        let reader = self.reader(author).await?;
+        Ok(reader.rows(expr, table, columns).await?.err_into().boxed())
+    }
+
+    async fn survivors(&self, people: &[OneId]) -> Result<Vec<Option<OneId>>> {
+        Ok(self.reader("").await?.survivors(people).await?)
+    }
+
+    async fn aliases(&self, people: &[OneId]) -> Result<Vec<Vec<OneId>>> {
+        let (directory, applied) = (&self.context.directory, self.context.catalog().applied);
+        directory.reached_soon(applied).await?;
+        let map = directory.snapshot();
+        let aliases = people.iter().map(|person| {
+            let mut same = map.forest().subtree(map.forest().root(*person));
+            same.retain(|other| other != person);
+            same
+        });
+        Ok(aliases.collect())
+    }
+
+    async fn goal_events(
+        &self,
+        author: &str,
+        goal: &Goal,
+        from: i64,
+        until: i64,
+    ) -> Result<Pages<(OneId, i64, f64)>> {
+        let reader = self.reader(author).await?;
+        let pages = reader.goal_rows(goal, from, until).await?;
+        Ok(pages.err_into().boxed())
+    }
+
+    async fn entered(
+        &self,
+        author: &str,
+        segment: &str,
+        after: Option<&str>,
+    ) -> Result<(Vec<OneId>, String)> {
+        let context = self.context.acting_for_author(author)?;
+        Ok(self.polls.entered(context, segment, after).await?)
+    }
+
+    fn outcomes_table(&self) -> String {
+        self.context.catalog().outcomes_table_name().to_string()
+    }
+
+    async fn outcomes_position(&self) -> Result<String> {
+        Ok(self.outcomes.open(&self.context, self.term).await?)
+    }
+
+    async fn write_outcomes(&self, rows: &[OutcomeRow], position: &str) -> Result<()> {
+        Ok(self.outcomes.write(&self.context, rows, position).await?)
+    }
+}

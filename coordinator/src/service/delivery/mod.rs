@@ -1,0 +1,18 @@
+//! What the delivery engine needs from the cluster: the adapter behind `tagma_delivery::Host`.
+//!
+//! The logic of deliveries and campaigns is in `tagma_delivery`. This module only reads people for
+//! it, and stores its records, objects and outcome rows.
+
+mod addresses;
+mod author;
+mod entries;
+mod goals;
+mod host;
+mod leader_engine;
+mod outcomes;
+mod people;
+mod table_rows;
+mod values;
+
+pub(crate) use self::host::ClusterHost;
+pub(crate) use self::leader_engine::LeaderEngine;

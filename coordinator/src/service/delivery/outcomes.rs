@@ -1,0 +1,159 @@
+//! Writes rows of the outcomes table exactly once.
+//!
+//! The rows go through the sequencer as those of one producer, together with the engine's position.
+//! Opening the producer fences every earlier write, so the position that it returns is final.
+
+use std::{sync::Arc, time::Duration};
+
+use arrow::array::{
+    ArrayRef, BooleanArray, Float64Array, Int64Array, RecordBatch, StringArray,
+    TimestampMicrosecondArray,
+};
+use tagma_core::{
+    ErrorKind, Term,
+    catalog::{Command, Outcome as LogOutcome, ProducerId},
+    schema::ColumnType,
+};
+use tagma_delivery::{Outcome, OutcomeRow};
+use tagma_sql::to_ipc;
+use tokio::sync::Mutex;
+
+use super::{people::PeopleReader, values::malformed};
+use crate::{
+    backlog::until_stored,
+    error::{Error, Result},
+    proposal::propose,
+    sequencer::RawWrite,
+    service::{Context, IngestService},
+};
+
+/// How long a write waits for workers that cannot flush fast enough.
+const BACKPRESSURE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The writer of one term.
+#[derive(Default)]
+pub(super) struct OutcomeWriter {
+    /// `None` before the producer is opened, and while the fate of a write is unknown.
+    session: Mutex<Option<Session>>,
+}
+
+struct Session {
+    producer: ProducerId,
+    epoch: u64,
+    last_sequence: u64,
+}
+
+impl OutcomeWriter {
+    /// Fences all earlier writes, and returns the position of the last one that was committed.
+    pub(super) async fn open(&self, context: &Context, term: Term) -> Result<String> {
+        let mut session = self.session.lock().await;
+        *session = None;
+        let applied = propose(&context.raft, Command::OpenOutcomesWriter, None, Some(term)).await?;
+        let LogOutcome::Producer {
+            id,
+            epoch,
+            last_sequence,
+            position,
+        } = applied.outcome
+        else {
+            let message = "unexpected outcome of opening the outcomes writer";
+            return Err(Error::new(ErrorKind::Internal, message));
+        };
+        *session = Some(Session {
+            producer: id,
+            epoch,
+            last_sequence,
+        });
+        Ok(position)
+    }
+
+    /// Commits the rows of people who exist together with a position. After an error, the writer
+    /// must be opened again.
+    pub(super) async fn write(
+        &self,
+        context: &Context,
+        rows: &[OutcomeRow],
+        position: &str,
+    ) -> Result<()> {
+        let mut slot = self.session.lock().await;
+        let mut session = slot.take().ok_or_else(|| {
+            let message = "the outcomes writer must be opened before it writes";
+            Error::new(ErrorKind::Unavailable, message)
+        })?;
+        until_stored(&context.served, BACKPRESSURE_TIMEOUT).await?;
+        let rows = of_existing_people(context, rows).await?;
+        session.last_sequence += 1;
+        let write = RawWrite {
+            producer: session.producer,
+            epoch: session.epoch,
+            sequence: session.last_sequence,
+            table: context.catalog().outcomes_table_name().to_string(),
+            rows_ipc: to_ipc(&record_batch(&rows)?).map_err(malformed)?,
+            first_row: 0,
+            source_rows: Vec::new(),
+            rejected: Vec::new(),
+            rows: Vec::new(),
+            position: Some(position.to_owned()),
+            people: Some(rows.iter().map(|row| row.oneid).collect()),
+            letters: None,
+        };
+        let prepared = IngestService::new(context.clone()).prepare(write).await?;
+        context.sequencer.write(prepared).await?;
+        *slot = Some(session);
+        Ok(())
+    }
+}
+
+/// Only the identity repair after an undo or a table deletion removes people. Rows wait for it, so
+/// that none is attached to a person who is removed between this check and the commit.
+async fn of_existing_people<'r>(
+    context: &Context,
+    rows: &'r [OutcomeRow],
+) -> Result<Vec<&'r OutcomeRow>> {
+    if !context.catalog().pending_undos.is_empty() {
+        let message = "outcome rows wait until a load undo or table deletion has finished";
+        return Err(Error::new(ErrorKind::Unavailable, message));
+    }
+    let people: Vec<_> = rows.iter().map(|row| row.oneid).collect();
+    let reader = PeopleReader::latest(context.clone()).await?;
+    let rows = rows.iter().zip(reader.survivors(&people).await?);
+    Ok(rows.filter_map(|(row, now)| now.map(|_| row)).collect())
+}
+
+fn record_batch(rows: &[&OutcomeRow]) -> Result<RecordBatch> {
+    let text = |value: fn(&OutcomeRow) -> &str| -> ArrayRef {
+        let values = rows.iter().map(|row| value(row));
+        let values = values.map(|text| (!text.is_empty()).then_some(text));
+        Arc::new(values.collect::<StringArray>())
+    };
+    let times = TimestampMicrosecondArray::from_iter_values(rows.iter().map(|row| row.time));
+    let times = times.with_data_type(tagma_cells::column_data_type(ColumnType::Timestamp));
+    let simulated: Vec<bool> = rows.iter().map(|row| row.simulated).collect();
+    let steps = rows.iter().map(|row| row.step.map(i64::from));
+    let values = rows.iter().map(|row| row.value.filter(|v| v.is_finite()));
+    let columns: [(&str, ArrayRef); 12] = [
+        ("ts", Arc::new(times)),
+        ("event", text(|row| &row.event)),
+        ("outcome", text(message_outcome)),
+        ("reason", text(|row| &row.reason)),
+        ("delivery", text(|row| &row.delivery)),
+        ("campaign", text(|row| &row.campaign)),
+        ("step", Arc::new(steps.collect::<Int64Array>())),
+        ("channel", text(|row| &row.channel)),
+        ("variant", text(|row| &row.variant)),
+        ("layer", text(|row| &row.layer)),
+        ("simulated", Arc::new(BooleanArray::from(simulated))),
+        ("value", Arc::new(values.collect::<Float64Array>())),
+    ];
+    RecordBatch::try_from_iter(columns).map_err(malformed)
+}
+
+/// The event if it is the outcome of a message, so that `last(outcome)` skips other events.
+fn message_outcome(row: &OutcomeRow) -> &str {
+    let mut outcomes = Outcome::ALL.into_iter();
+    if !row.delivery.is_empty() && outcomes.any(|outcome| outcome.name() == row.event) {
+        &row.event
+    } else {
+        ""
+    }
+}

@@ -1,0 +1,57 @@
+//! Runs one delivery engine for each term in which this coordinator leads.
+//!
+//! An engine keeps nothing that is not in the catalog's records, so it is simply dropped when its
+//! term ends. The next leader builds a new one.
+
+use std::sync::Arc;
+
+use tagma_core::Term;
+use tagma_delivery::Engine;
+use tokio_util::sync::CancellationToken;
+
+use crate::{
+    raft::Leadership,
+    service::{Context, delivery::ClusterHost},
+    settings::DeliverySettings,
+};
+
+/// Runs until `stop`.
+pub(crate) async fn run_deliveries(
+    context: Context,
+    settings: DeliverySettings,
+    stop: CancellationToken,
+) {
+    stop.run_until_cancelled(run_terms(&context, &settings))
+        .await;
+    context.deliveries.set(None);
+}
+
+/// Returns if the consensus stops.
+async fn run_terms(context: &Context, settings: &DeliverySettings) -> Option<()> {
+    // The engine reads the cluster's ID and time zone.
+    let mut applied = context.raft.applied();
+    let created = applied.wait_for(|_| context.catalog().cluster.is_some());
+    drop(created.await.ok()?);
+    let mut leadership = context.raft.leadership();
+    loop {
+        let leading = leadership.wait_for(|now| led_term(now).is_some());
+        let term = leading.await.ok()?.term;
+        let host = ClusterHost::new(context.clone(), settings.clone(), term);
+        let engine = Engine::new(Arc::new(host));
+        context.deliveries.set(Some(Arc::clone(&engine)));
+        let ended = async {
+            let ended = leadership.wait_for(|now| led_term(now) != Some(term));
+            ended.await.ok().map(drop)
+        };
+        tokio::select! {
+            _ = engine.run() => {}
+            ended = ended => ended?,
+        }
+        context.deliveries.set(None);
+    }
+}
+
+/// The term in which this node leads, once its catalog has all entries of earlier terms.
+fn led_term(now: &Leadership) -> Option<Term> {
+    (now.is_leader && now.first_index_of_term.is_some()).then_some(now.term)
+}
