@@ -1,0 +1,65 @@
+//! The receipts and opt-outs in the callbacks of an Official Account or Mini Program.
+
+use super::{
+    api::opaque_id,
+    envelope::{Envelope, reply},
+    xml::XmlFields,
+};
+use crate::{Callback, CallbackEvent, CallbackReply, ChannelError, ReceiptTarget, Status};
+
+/// Responds to the check of the URL, which is a GET, or decodes an event.
+pub(super) fn receive(
+    envelope: Option<&Envelope>,
+    request: &Callback,
+) -> Result<CallbackReply, ChannelError> {
+    let envelope = Envelope::required(envelope)?;
+    if request.method == "GET" {
+        envelope.verify(request, "signature", "")?;
+        return Ok(reply(
+            request.parameter("echostr").unwrap_or_default(),
+            Vec::new(),
+        ));
+    }
+    Ok(reply(
+        "success",
+        decode(&envelope.event(request)?).into_iter().collect(),
+    ))
+}
+
+fn decode(event: &XmlFields) -> Option<CallbackEvent> {
+    let opt_out = || {
+        Some(CallbackEvent::OptOut {
+            address: opaque_id(event.text("FromUserName"))?,
+        })
+    };
+    let failed = |reason: &str| Status::Failed(reason.to_owned());
+    let status = match event.text("Event") {
+        "unsubscribe" => return opt_out(),
+        "subscribe_msg_change_event" => {
+            event
+                .all("SubscribeStatusString")
+                .find(|status| *status == "reject")?;
+            return opt_out();
+        }
+        "TEMPLATESENDJOBFINISH" => match event.text("Status") {
+            "success" => Status::Delivered,
+            status if status.contains("user block") => failed("blocked"),
+            status if status.starts_with("failed") => failed("undelivered"),
+            _ => return None,
+        },
+        "subscribe_msg_sent_event" => match event.text("ErrorCode") {
+            "" => return None,
+            "0" => Status::Delivered,
+            _ => failed("undelivered"),
+        },
+        // The event has only totals, so it decides a person's outcome only if no message was sent.
+        "MASSSENDJOBFINISH" if event.text("SentCount") == "0" => failed("undelivered"),
+        _ => return None,
+    };
+    let target = ReceiptTarget::Reference(event.all("MsgID").next()?.to_owned());
+    Some(CallbackEvent::Receipt {
+        target,
+        address: None,
+        status,
+    })
+}

@@ -1,0 +1,104 @@
+//! The listing of all pairs of a staff member and a customer.
+
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::app::{NOT_A_CONTACT, next_cursor};
+use crate::{
+    ChannelError, Contact, ContactPage,
+    wechat::api::{Api, items},
+};
+
+/// The maximum of both staff members and contacts in one call.
+const PAGE_SIZE: usize = 100;
+
+/// A position in the listing.
+///
+/// WeCom's cursor is valid for one list of staff, so that list is kept even if the staff changes.
+#[derive(Default, Deserialize)]
+struct Position {
+    /// The current group of staff, in ascending order.
+    staff: Vec<String>,
+    /// WeCom's cursor in the group's contacts. `None`: the group is finished.
+    cursor: Option<String>,
+}
+
+/// The sorted IDs of the staff who can have customers.
+pub(super) async fn staff(api: &Api) -> Result<Vec<String>, ChannelError> {
+    let reply = api
+        .read("externalcontact/get_follow_user_list", None)
+        .await?;
+    let mut staff: Vec<_> = items(&reply["follow_user"])
+        .iter()
+        .filter_map(text)
+        .collect();
+    staff.sort_unstable();
+    Ok(staff)
+}
+
+/// The page at `cursor`, or the first page.
+pub(super) async fn list(api: &Api, cursor: Option<&str>) -> Result<ContactPage, ChannelError> {
+    let position = cursor
+        .map(serde_json::from_str::<Position>)
+        .transpose()
+        .map_err(|_| {
+            ChannelError::Invalid(
+                "the cursor is invalid: pass that of the previous page".to_owned(),
+            )
+        })?;
+    let Position {
+        staff: mut group,
+        cursor,
+    } = position.unwrap_or_default();
+    if cursor.is_none() {
+        let last = group.pop().unwrap_or_default();
+        group = staff(api)
+            .await?
+            .into_iter()
+            .filter(|id| *id > last)
+            .take(PAGE_SIZE)
+            .collect();
+    }
+    if group.is_empty() {
+        return Ok(ContactPage::default());
+    }
+    let body =
+        json!({"userid_list": group, "cursor": cursor.unwrap_or_default(), "limit": PAGE_SIZE});
+    let reply = api
+        .call("externalcontact/batch/get_by_user", Some(&body))
+        .await;
+    let page = reply
+        .and_then(|reply| match reply.code {
+            NOT_A_CONTACT => Ok(Value::Null),
+            _ => api.success(reply),
+        })
+        .map_err(ChannelError::repeatable)?;
+    let cursor = next_cursor(&page);
+    let has_more = cursor.is_some() || group.len() == PAGE_SIZE;
+    Ok(ContactPage {
+        contacts: items(&page["external_contact_list"])
+            .iter()
+            .filter_map(contact)
+            .collect(),
+        next_cursor: has_more.then(|| json!({"staff": group, "cursor": cursor}).to_string()),
+    })
+}
+
+fn contact(entry: &Value) -> Option<Contact> {
+    let (customer, pair) = (&entry["external_contact"], &entry["follow_info"]);
+    Some(Contact {
+        staff: text(&pair["userid"])?,
+        external_userid: text(&customer["external_userid"])?,
+        unionid: text(&customer["unionid"]),
+        added_at_us: pair["createtime"]
+            .as_i64()
+            .and_then(|time| time.checked_mul(1_000_000)),
+    })
+}
+
+fn text(value: &Value) -> Option<String> {
+    value
+        .as_str()
+        .filter(|text| !text.is_empty())
+        .map(str::to_owned)
+}

@@ -1,0 +1,185 @@
+//! The kind `wecom_message`: a group message to customers, which a staff member must confirm.
+
+use std::{collections::HashSet, sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use serde_json::{Value, json};
+
+use super::{
+    app::{CORP_ID, PERSON_CODES, SECRET, WECOM},
+    contacts, results,
+};
+use crate::{
+    AddressType, Batch, Callback, CallbackEvent, CallbackReply, Channel, ChannelError, ContactPage,
+    Escape, FieldInfo, KindInfo, Limits, Message, Mode, Rate, Sent, Status,
+    settings::{Settings, scalar},
+    wechat::{
+        api::{Api, items, opaque_id},
+        envelope::{self, Envelope},
+    },
+};
+
+pub(crate) static KIND: KindInfo = KindInfo {
+    name: "wecom_message",
+    title: "WeCom group message",
+    mode: Mode::Send,
+    address: AddressType::WecomContact,
+    settings: &[
+        CORP_ID,
+        SECRET,
+        envelope::TOKEN,
+        envelope::KEY,
+        FieldInfo::ENDPOINT,
+        FieldInfo::TIMEOUT,
+    ],
+    content: &[
+        FieldInfo::new("text", "Text")
+            .required()
+            .escaped(Escape::Text)
+            .at_most(4_000),
+        FieldInfo::new("url", "Address of a link card")
+            .escaped(Escape::Url)
+            .at_most(2_048),
+        FieldInfo::new("title", "Title of the link card; required with `url`").at_most(128),
+        FieldInfo::new("description", "Description on the link card").at_most(512),
+        FieldInfo::new("image_url", "Picture on the link card")
+            .escaped(Escape::Url)
+            .at_most(2_048),
+    ],
+    open,
+};
+
+struct GroupMessages {
+    api: Api,
+    envelope: Option<Envelope>,
+}
+
+fn open(settings: &Settings<'_>) -> Result<Arc<dyn Channel>, ChannelError> {
+    let api = Api::open(&WECOM, settings)?;
+    Ok(Arc::new(GroupMessages {
+        envelope: Envelope::open(settings, api.id())?,
+        api,
+    }))
+}
+
+fn task(messages: &[Message]) -> Result<Value, ChannelError> {
+    let invalid = |problem: &str| Err(ChannelError::Invalid(problem.to_owned()));
+    // With a sender and no list, WeCom would address all of the sender's customers.
+    let Some(Message { content, staff, .. }) = messages.first() else {
+        return invalid("a batch must not be empty");
+    };
+    let customers: Vec<_> = messages.iter().map(|message| &message.address).collect();
+    let mut task = json!({
+        "chat_type": "single",
+        "external_userid": customers,
+        // Otherwise staff could add customers who opted out or are held out.
+        "allow_select": false,
+        "text": {"content": content.text("text")},
+    });
+    if let Some(staff) = staff {
+        task["sender"] = staff.as_str().into();
+    }
+    match (content.text("url"), content.text("title")) {
+        ("", _) => {}
+        (_, "") => return invalid("content with a `url` needs a `title`"),
+        (url, title) => {
+            let (description, image) = (content.text("description"), content.text("image_url"));
+            let link = json!({"title": title, "url": url, "desc": description, "picurl": image});
+            task["attachments"] = json!([{"msgtype": "link", "link": link}]);
+        }
+    }
+    Ok(task)
+}
+
+#[async_trait]
+impl Channel for GroupMessages {
+    fn limits(&self) -> Limits {
+        Limits {
+            people_per_call: 10_000,
+            rates: vec![
+                Rate {
+                    calls: 10_000,
+                    per: Duration::from_secs(60),
+                },
+                Rate {
+                    calls: 150_000,
+                    per: Duration::from_secs(3_600),
+                },
+            ],
+            same_content: true,
+            can_look_up: true,
+            ..Limits::default()
+        }
+    }
+
+    fn normalize(&self, address: &str) -> Option<String> {
+        opaque_id(address)
+    }
+
+    async fn test(&self) -> Result<(), ChannelError> {
+        contacts::staff(&self.api).await.map(drop)
+    }
+
+    async fn send(&self, batch: &Batch) -> Result<Sent, ChannelError> {
+        let task = task(&batch.messages)?;
+        let reply = self
+            .api
+            .call("externalcontact/add_msg_template", Some(&task))
+            .await?;
+        if let Some(reason) = reply.reason(PERSON_CODES) {
+            return Ok(Sent::all(batch, Status::Failed(reason), None));
+        }
+        let body = self.api.success(reply)?;
+        let id = scalar(&body["msgid"]).ok_or_else(|| self.api.lacks("msgid"))?;
+        let rejected: HashSet<_> = items(&body["fail_list"])
+            .iter()
+            .filter_map(Value::as_str)
+            .collect();
+        let statuses = batch.messages.iter().map(|message| {
+            if rejected.contains(message.address.as_str()) {
+                Status::Failed("rejected".to_owned())
+            } else {
+                Status::AwaitingStaff
+            }
+        });
+        Ok(Sent {
+            statuses: statuses.collect(),
+            reference: Some(id),
+        })
+    }
+
+    async fn look_up(
+        &self,
+        batch: &Batch,
+        reference: Option<&str>,
+    ) -> Result<Vec<Option<Status>>, ChannelError> {
+        let found = match reference {
+            Some(id) => results::of_task(&self.api, id).await?,
+            None => results::of_lost_task(&self.api, batch).await?,
+        };
+        Ok(batch
+            .messages
+            .iter()
+            .map(|message| found.get(&message.address).cloned())
+            .collect())
+    }
+
+    fn callback(&self, request: &Callback) -> Result<CallbackReply, ChannelError> {
+        let envelope = Envelope::required(self.envelope.as_ref())?;
+        if request.method == "GET" {
+            let echo =
+                envelope.unseal(request, &request.parameter("echostr").unwrap_or_default())?;
+            return Ok(envelope::reply(String::from_utf8_lossy(&echo), Vec::new()));
+        }
+        let event = envelope.event(request)?;
+        // The customer removed a staff member. `del_external_contact` is the reverse.
+        let opt_out = opaque_id(event.text("ExternalUserID"))
+            .filter(|_| event.text("ChangeType") == "del_follow_user")
+            .map(|address| CallbackEvent::OptOut { address });
+        Ok(envelope::reply("", opt_out.into_iter().collect()))
+    }
+
+    async fn list_contacts(&self, cursor: Option<&str>) -> Result<ContactPage, ChannelError> {
+        contacts::list(&self.api, cursor).await
+    }
+}

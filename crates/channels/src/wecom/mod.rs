@@ -1,0 +1,8 @@
+//! Channels of a WeCom corporation, through one of its self-built apps.
+
+mod app;
+mod contacts;
+pub(crate) mod message;
+mod results;
+pub(crate) mod staff;
+pub(crate) mod tags;

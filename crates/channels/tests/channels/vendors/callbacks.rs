@@ -1,0 +1,217 @@
+//! The signatures, encryption and events of WeChat's and WeCom's callbacks.
+
+use std::sync::Arc;
+
+use serde_json::json;
+use tagma_channels::{Callback, CallbackEvent, Channel, ChannelError, ReceiptTarget, Status};
+use tagma_fake_channels::{
+    Server,
+    wechat::{
+        APP_ID, Wechat,
+        callback::{event, plain_query, seal},
+    },
+    wecom::CORP_ID,
+};
+
+use super::accounts::open;
+use crate::support::{self, failed};
+
+fn channel(kind: &str) -> Arc<dyn Channel> {
+    let settings =
+        json!({"callback_token": "env:TAGMA_SECRET_TOKEN", "callback_key": "env:TAGMA_SECRET_KEY"});
+    open(kind, &Server::start(Wechat::default()), settings)
+}
+
+fn get(query: &str) -> Callback {
+    Callback {
+        method: "GET".to_owned(),
+        query: query.to_owned(),
+        ..Callback::default()
+    }
+}
+
+fn post((query, body): (String, String)) -> Callback {
+    Callback {
+        method: "POST".to_owned(),
+        query,
+        body: body.into(),
+        ..Callback::default()
+    }
+}
+
+fn opt_out() -> Vec<CallbackEvent> {
+    vec![CallbackEvent::OptOut {
+        address: "ann".to_owned(),
+    }]
+}
+
+/// The examples in WeCom's description of its encryption.
+#[test]
+fn the_published_vectors_are_verified_and_decrypted() {
+    let settings = json!({
+        "corp_id": "wx5823bf96d3bd56c7",
+        "secret": "env:TAGMA_SECRET_TOKEN",
+        "callback_token": "env:TAGMA_SECRET_TOKEN",
+        "callback_key": "env:TAGMA_SECRET_KEY",
+        "endpoint": Server::start(Wechat::default()).url(),
+    });
+    let key = "jWmYm7qr5nMoAUwZRjGtBxmz3KA1tkAj3ykkR6q2B2C";
+    let variables = [("TAGMA_SECRET_TOKEN", "QDG6eK"), ("TAGMA_SECRET_KEY", key)];
+    let channel = support::open("wecom_message", settings, &variables);
+    let query = "msg_signature=5c45ff5e21c57e6ad56bac8758b79b1d9ac89fd3&timestamp=1409659589\
+        &nonce=263014780&echostr=P9nAzCzyDtyTWESHep1vC5X9xho%2FqYX3Zpb4yKa9SKld1DsH3Iyt3tP3zNdtp\
+        %2B4RPcs8TgAE7OaBO%2BFZXvnaqQ%3D%3D";
+    assert_eq!(
+        channel.callback(&get(query)).unwrap().body,
+        "1616140317555161061"
+    );
+
+    let query = "msg_signature=477715d11cdb4164915debcba66cb864d751f3e6&timestamp=1409659813\
+        &nonce=1372623149";
+    let ciphertext = "RypEvHKD8QQKFhvQ6QleEB4J58tiPdvo+rtK1I9qca6aM/wvqnLSV5zEPeusUiX5\
+        L5X/0lWfrf0QADHHhGd3QczcdCUpj911L3vg3W/sYYvuJTs3TUUkSUXxaccAS0qh\
+        xchrRYt66wiSpGLYL42aM6A8dTT+6k4aSknmPj48kzJs8qLjvd4Xgpue06DOdnLx\
+        AUHzM6+kDZ+HMZfJYuR+LtwGc2hgf5gsijff0ekUNXZiqATP7PF5mZxZ3Izoun1s\
+        4zG4LUMnvw2r+KqCKIw+3IQH03v+BCA9nMELNqbSf6tiWSrXJB3LAVGUcallcrw8\
+        V2t9EL4EhzJWrQUax5wLVMNS0+rUPA3k22Ncx4XXZS9o0MBH27Bo6BpNelZpS+/u\
+        h9KsNlY6bHCmJU9p8g7m3fVKn28H3KDYA5Pl/T8Z1ptDAVe0lXdQ2YoyyH2uyPIGH\
+        BZZIs2pDBS8R07+qN+E7Q==";
+    let request = post((query.to_owned(), event(&[("Encrypt", ciphertext)])));
+    assert_eq!(channel.callback(&request).unwrap().events, []);
+}
+
+#[test]
+fn a_customer_who_removes_a_staff_member_opts_out() {
+    let channel = channel("wecom_message");
+    for (change, expected) in [
+        ("del_follow_user", opt_out()),
+        ("del_external_contact", vec![]),
+    ] {
+        let xml = event(&[
+            ("Event", "change_external_contact"),
+            ("ChangeType", change),
+            ("UserID", "li"),
+            ("ExternalUserID", "ann"),
+        ]);
+        assert_eq!(
+            channel.callback(&post(seal(CORP_ID, &xml))).unwrap().events,
+            expected
+        );
+    }
+}
+
+#[test]
+fn wechat_events_become_receipts_and_opt_outs() {
+    const ID: &str = "2305843009213693953";
+    let receipt = |status| {
+        let target = ReceiptTarget::Reference(ID.to_owned());
+        vec![CallbackEvent::Receipt {
+            target,
+            address: None,
+            status,
+        }]
+    };
+    let cases = [
+        ("unsubscribe", "Other", "", opt_out()),
+        ("subscribe", "Other", "", vec![]),
+        (
+            "subscribe_msg_change_event",
+            "SubscribeStatusString",
+            "reject",
+            opt_out(),
+        ),
+        (
+            "subscribe_msg_change_event",
+            "SubscribeStatusString",
+            "accept",
+            vec![],
+        ),
+        (
+            "subscribe_msg_popup_event",
+            "SubscribeStatusString",
+            "reject",
+            vec![],
+        ),
+        (
+            "TEMPLATESENDJOBFINISH",
+            "Status",
+            "success",
+            receipt(Status::Delivered),
+        ),
+        (
+            "TEMPLATESENDJOBFINISH",
+            "Status",
+            "failed:user block",
+            receipt(failed("blocked")),
+        ),
+        (
+            "subscribe_msg_sent_event",
+            "ErrorCode",
+            "0",
+            receipt(Status::Delivered),
+        ),
+        (
+            "subscribe_msg_sent_event",
+            "ErrorCode",
+            "20004",
+            receipt(failed("undelivered")),
+        ),
+        (
+            "MASSSENDJOBFINISH",
+            "SentCount",
+            "0",
+            receipt(failed("undelivered")),
+        ),
+        ("MASSSENDJOBFINISH", "SentCount", "75", vec![]),
+    ];
+    for kind in ["wechat_mass", "wechat_template", "miniprogram_subscribe"] {
+        let channel = channel(kind);
+        let check = channel
+            .callback(&get(&format!("{}&echostr=42", plain_query())))
+            .unwrap();
+        assert_eq!(check.body, "42");
+        for (name, field, value, expected) in &cases {
+            let xml = format!(
+                "<xml><FromUserName><![CDATA[ann]]></FromUserName><Event>{name}</Event>\n\
+                 <List> <MsgID>{ID}</MsgID> <{field}><![CDATA[{value}]]></{field}> </List></xml>"
+            );
+            let reply = channel.callback(&post(seal(APP_ID, &xml))).unwrap();
+            assert_eq!(
+                (reply.body.as_str(), &reply.events),
+                ("success", expected),
+                "{xml}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_callback_that_is_not_signed_and_encrypted_for_the_account_is_rejected() {
+    let xml = event(&[("FromUserName", "ann"), ("Event", "unsubscribe")]);
+    let (query, body) = seal(APP_ID, &xml);
+    let requests = [
+        get("echostr=42"),
+        post((plain_query(), xml.clone())),
+        post((plain_query(), body.clone())),
+        post((query.replace("nonce=", "nonce=1"), body.clone())),
+        post((query.clone(), seal(APP_ID, &xml).1)),
+        post((query.clone(), "<xml><Encrypt></xml>".to_owned())),
+        post(seal("another-app", &xml)),
+    ];
+    for kind in ["wechat_template", "wecom_message"] {
+        let channel = channel(kind);
+        for request in &requests {
+            assert!(
+                matches!(channel.callback(request), Err(ChannelError::Invalid(_))),
+                "{kind}"
+            );
+        }
+    }
+    let unconfigured = open(
+        "wechat_template",
+        &Server::start(Wechat::default()),
+        json!({}),
+    );
+    let error = unconfigured.callback(&post((query, body))).unwrap_err();
+    assert!(error.to_string().contains("`callback_token`"));
+}

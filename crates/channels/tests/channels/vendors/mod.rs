@@ -1,0 +1,8 @@
+//! Tests of the WeCom, WeChat and advertising kinds against their doubles.
+
+mod accounts;
+mod ads;
+mod callbacks;
+mod faults;
+mod wechat;
+mod wecom;

@@ -1,0 +1,256 @@
+//! WeCom: tags on pairs, group messages and their results, alerts, and the contact listing.
+
+use serde_json::json;
+use tagma_channels::{
+    Batch, ChannelError, SetChange, SetChanged,
+    Status::{Accepted, AwaitingStaff, Delivered},
+};
+use tagma_fake_channels::{Fault, Server, wecom::Wecom};
+
+use super::accounts::{fatal, open};
+use crate::support::{batch, change, failed};
+
+fn corporation() -> Server<Wecom> {
+    let mut wecom = Wecom::default();
+    wecom.add_contacts("li", &["c1", "c2", "c3"]);
+    wecom.add_contacts("wang", &["c1", "c4"]);
+    Server::start(wecom)
+}
+
+/// A change of pairs, each written as `staff/customer`.
+fn pairs(add: &[&str], remove: &[&str]) -> SetChange {
+    let mut change = change("key", add, remove);
+    for member in change.add.iter_mut().chain(&mut change.remove) {
+        if let Some((staff, customer)) = member.address.clone().split_once('/') {
+            (member.staff, member.address) = (Some(staff.to_owned()), customer.to_owned());
+        }
+    }
+    change
+}
+
+fn from(staff: &str, customers: &[&str], text: &str) -> Batch {
+    let mut batch = batch("key", customers, &[("text", text)]);
+    for message in &mut batch.messages {
+        message.staff = Some(staff.to_owned());
+    }
+    batch
+}
+
+#[tokio::test]
+async fn tags_are_set_for_each_pair() {
+    let server = corporation();
+    let channel = open("wecom_tags", &server, json!({}));
+    server.inject("add_corp_tag", Fault::DisconnectAfter);
+    channel.prepare_set("高价值").await.unwrap_err();
+    let tag = channel.prepare_set("高价值").await.unwrap();
+    assert_eq!(
+        server.count("add_corp_tag"),
+        1,
+        "the tag from the lost call is found"
+    );
+    let other_group = open("wecom_tags", &server, json!({"group": "Other"}));
+    assert_ne!(other_group.prepare_set("高价值").await.unwrap(), tag);
+
+    let first = pairs(
+        &["li/c1", "li/c4", "wang/c1", "gone/c2", "c3", "li/c2"],
+        &[],
+    );
+    let reasons = [(1, "not_a_contact"), (3, "unknown_staff"), (4, "no_staff")];
+    for _ in 0..2 {
+        let changed = channel.change_set(&tag, &first).await.unwrap();
+        assert_eq!(
+            changed.failed_adds,
+            reasons.map(|(index, reason)| (index, reason.to_owned()))
+        );
+        assert_eq!(server.state().tagged(&tag), ["li/c1", "li/c2", "wang/c1"]);
+    }
+
+    let second = pairs(&["wang/c4"], &["li/c1", "li/c4"]);
+    assert_eq!(
+        channel.change_set(&tag, &second).await,
+        Ok(SetChanged::default())
+    );
+    assert_eq!(server.state().tagged(&tag), ["li/c2", "wang/c1", "wang/c4"]);
+
+    server.state().tags.clear();
+    assert!(fatal(channel.change_set(&tag, &second).await).contains("the tag was deleted"));
+}
+
+#[tokio::test]
+async fn a_group_message_awaits_staff_until_its_results_are_polled() {
+    let server = corporation();
+    let channel = open("wecom_message", &server, json!({}));
+    let content = [
+        ("text", "您好"),
+        ("url", "https://example.com/a"),
+        ("title", "Offer"),
+    ];
+    let batch = batch("key", &["c2", "stranger", "c3", "c4"], &content);
+    let sent = channel.send(&batch).await.unwrap();
+    assert_eq!(
+        sent.statuses,
+        [
+            AwaitingStaff,
+            failed("rejected"),
+            AwaitingStaff,
+            AwaitingStaff
+        ]
+    );
+    let request = server.state().tasks[0].request.clone();
+    assert_eq!(
+        request["attachments"][0]["link"]["url"],
+        "https://example.com/a"
+    );
+    assert_eq!(request["allow_select"], false);
+
+    let reference = sent.reference.as_deref();
+    let waiting = [
+        Some(AwaitingStaff),
+        None,
+        Some(AwaitingStaff),
+        Some(AwaitingStaff),
+    ];
+    assert_eq!(channel.look_up(&batch, reference).await.unwrap(), waiting);
+    server
+        .state()
+        .pairs
+        .remove(&("li".to_owned(), "c3".to_owned()));
+    server.state().tasks[0]
+        .results
+        .insert(("wang".to_owned(), "c4".to_owned()), 3);
+    server.state().confirm_tasks();
+    let done = [
+        Some(Delivered),
+        None,
+        Some(failed("not_a_contact")),
+        Some(failed("service_cap")),
+    ];
+    assert_eq!(channel.look_up(&batch, reference).await.unwrap(), done);
+
+    let sent = channel.send(&from("wang", &["c2"], "Hi")).await.unwrap();
+    assert_eq!(sent.statuses, [failed("not_a_contact")]);
+    channel.send(&from("li", &[], "Hi")).await.unwrap_err();
+    assert_eq!(server.state().tasks.len(), 1);
+}
+
+#[tokio::test]
+async fn results_are_read_from_all_pages() {
+    let server = corporation();
+    let customers: Vec<_> = (0..2_500).map(|n| format!("many{n}")).collect();
+    let customers: Vec<_> = customers.iter().map(String::as_str).collect();
+    server.state().add_contacts("li", &customers);
+    let channel = open("wecom_message", &server, json!({}));
+    let batch = from("li", &customers, "Hi");
+    let sent = channel.send(&batch).await.unwrap();
+    server.state().confirm_tasks();
+    let statuses = channel
+        .look_up(&batch, sent.reference.as_deref())
+        .await
+        .unwrap();
+    assert_eq!(statuses, vec![Some(Delivered); 2_500]);
+}
+
+#[tokio::test]
+async fn a_lost_group_message_is_found_only_if_it_is_unambiguous() {
+    let server = corporation();
+    let channel = open("wecom_message", &server, json!({}));
+    // Each differs from the lost message in one way: text, sender or recipients.
+    for decoy in [from("li", &["c1"], "Bye"), from("wang", &["c1"], "Hi")] {
+        channel.send(&decoy).await.unwrap();
+    }
+    channel
+        .send(&from("li", &["c2", "c3"], "Hi"))
+        .await
+        .unwrap();
+    server.state().confirm_tasks();
+
+    let lost = from("li", &["c1", "c2"], "Hi");
+    server.inject("add_msg_template", Fault::DisconnectBefore);
+    assert!(matches!(
+        channel.send(&lost).await,
+        Err(ChannelError::Unknown(_))
+    ));
+    assert_eq!(channel.look_up(&lost, None).await.unwrap(), [None, None]);
+
+    server.inject("add_msg_template", Fault::DisconnectAfter);
+    assert!(matches!(
+        channel.send(&lost).await,
+        Err(ChannelError::Unknown(_))
+    ));
+    assert_eq!(
+        channel.look_up(&lost, None).await.unwrap(),
+        vec![Some(AwaitingStaff); 2]
+    );
+
+    channel.send(&lost).await.unwrap();
+    assert_eq!(channel.look_up(&lost, None).await.unwrap(), [None, None]);
+    assert_eq!(channel.limits().repeat_window, None);
+}
+
+#[tokio::test]
+async fn an_alert_is_not_repeated_but_another_with_the_same_text_arrives() {
+    let server = corporation();
+    let channel = open("wecom_staff", &server, json!({}));
+    let text = "x".repeat(tagma_channels::kind("wecom_staff").unwrap().content[0].max_bytes);
+    let first = batch("first", &["li", "gone"], &[("text", &text)]);
+    server.inject("message/send", Fault::DisconnectAfter);
+    channel.send(&first).await.unwrap_err();
+    server
+        .state()
+        .quotas
+        .advance(channel.limits().repeat_window.unwrap().as_secs());
+    assert_eq!(
+        channel.send(&first).await.unwrap().statuses,
+        [Accepted, failed("bad_address")]
+    );
+    assert_eq!(server.state().staff_messages.len(), 1);
+
+    channel
+        .send(&Batch {
+            key: "second".to_owned(),
+            ..first.clone()
+        })
+        .await
+        .unwrap();
+    assert_eq!(server.state().staff_messages.len(), 2);
+    let sent = channel
+        .send(&batch("third", &["gone"], &[("text", "Hi")]))
+        .await
+        .unwrap();
+    assert_eq!(sent.statuses, [failed("bad_address")]);
+
+    let normalized = [" Li ", "@all", "li|wang"].map(|address| channel.normalize(address));
+    assert_eq!(normalized, [Some("li".to_owned()), None, None]);
+    let other_app = open("wecom_staff", &server, json!({"agent_id": 7}));
+    assert!(fatal(other_app.send(&first).await).contains("`agent_id`"));
+}
+
+#[tokio::test]
+async fn contacts_are_listed_once_although_staff_join_between_pages() {
+    let server = Server::start(Wecom::default());
+    for n in 0..130 {
+        server
+            .state()
+            .add_contacts(&format!("staff{n:03}"), &["shared", &format!("own{n}")]);
+    }
+    let expected: Vec<_> = server.state().pairs.keys().cloned().collect();
+    let channel = open("wecom_message", &server, json!({}));
+    let mut page = channel.list_contacts(None).await.unwrap();
+    assert_eq!(page.contacts[0].unionid.as_deref(), Some("u-own0"));
+    assert_eq!(page.contacts[0].added_at_us, Some(1_700_000_000_000_000));
+    server.state().add_contacts("a-newcomer", &["shared"]);
+    let mut contacts = page.contacts;
+    while let Some(cursor) = page.next_cursor {
+        page = channel.list_contacts(Some(&cursor)).await.unwrap();
+        contacts.append(&mut page.contacts);
+    }
+    let listed: Vec<_> = contacts
+        .into_iter()
+        .map(|c| (c.staff, c.external_userid))
+        .collect();
+    assert_eq!(listed, expected);
+    assert!(matches!(
+        channel.list_contacts(Some("x")).await,
+        Err(ChannelError::Invalid(_))
+    ));
+}

@@ -1,0 +1,11 @@
+//! Doubles of the advertising platforms. Each accepts only hashes.
+
+mod meta;
+mod ocean_engine;
+mod tencent;
+mod upload;
+
+pub use meta::MetaAds;
+pub use ocean_engine::{DataSource, OceanEngine};
+pub use tencent::TencentAds;
+pub use upload::{ACCOUNT_ID, Audience, TOKEN};

@@ -1,0 +1,6 @@
+//! A double of a WeChat Official Account or Mini Program, and the callbacks of WeChat and WeCom.
+
+mod account;
+pub mod callback;
+
+pub use account::{APP_ID, Received, SECRET, TEMPLATE_ID, Wechat};

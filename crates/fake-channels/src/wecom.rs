@@ -1,0 +1,339 @@
+//! A double of WeCom: customer tags, group messages, messages to staff and the contact listing.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Value, json};
+
+use crate::{
+    Quotas, Request, Response, Service, TokenState, Tokens,
+    fields::{Coded, require, text, texts},
+};
+
+/// The ID of the corporation.
+pub const CORP_ID: &str = "ww-fake-corp";
+/// The secret of its app.
+pub const SECRET: &str = "wecom-app-secret";
+/// The ID of its app.
+pub const AGENT_ID: u64 = 1_000_002;
+
+const BAD_PARAMETER: i64 = 40058;
+
+/// The state of a corporation.
+#[derive(Debug, Default)]
+pub struct Wecom {
+    /// The staff's user IDs.
+    pub staff: BTreeSet<String>,
+    /// The tag IDs on each pair of a staff member and a customer.
+    pub pairs: BTreeMap<(String, String), BTreeSet<String>>,
+    /// The group and name of each tag, by ID.
+    pub tags: BTreeMap<String, (String, String)>,
+    /// The group messages. The ID of each is `msg` and its index.
+    pub tasks: Vec<GroupMessage>,
+    /// The recipient and text of each message that reached a staff member.
+    pub staff_messages: Vec<(String, String)>,
+    /// The issued tokens.
+    pub tokens: Tokens,
+    /// The clock and the rate limits.
+    pub quotas: Quotas,
+    /// When each body of a message to staff was accepted.
+    accepted_bodies: BTreeMap<Vec<u8>, u64>,
+}
+
+/// A group message.
+#[derive(Debug, Clone)]
+pub struct GroupMessage {
+    /// The body of the request that created it.
+    pub request: Value,
+    /// The time of creation, in seconds since 1970.
+    pub created: u64,
+    /// WeCom's status for each pair of a staff member and a customer. 1: sent.
+    pub results: BTreeMap<(String, String), u8>,
+}
+
+impl Wecom {
+    /// Adds a staff member and their customers.
+    pub fn add_contacts(&mut self, staff: &str, customers: &[&str]) {
+        self.staff.insert(staff.to_owned());
+        for customer in customers {
+            self.pairs
+                .entry((staff.to_owned(), (*customer).to_owned()))
+                .or_default();
+        }
+    }
+
+    /// The pairs that have the tag `id`, each as `staff/customer`.
+    pub fn tagged(&self, id: &str) -> Vec<String> {
+        let tagged = self.pairs.iter().filter(|(_, tags)| tags.contains(id));
+        tagged
+            .map(|((staff, customer), _)| format!("{staff}/{customer}"))
+            .collect()
+    }
+
+    /// Lets all staff confirm all group messages.
+    pub fn confirm_tasks(&mut self) {
+        let results = self.tasks.iter_mut().flat_map(|task| &mut task.results);
+        for (pair, status) in results.filter(|(_, status)| **status == 0) {
+            *status = if !self.pairs.contains_key(pair) {
+                2
+            } else if self.quotas.admit(&pair.1, 30, 30 * crate::quota::DAY) {
+                1
+            } else {
+                3
+            };
+        }
+    }
+
+    fn route(&mut self, request: &Request) -> Coded {
+        let path = request.path.as_str();
+        if path == "/gettoken" {
+            require(request.parameter("corpid") == CORP_ID, 40013)?;
+            require(request.parameter("corpsecret") == SECRET, 40001)?;
+            return Ok(json!({"access_token": self.tokens.issue(), "expires_in": 7200}));
+        }
+        match self.tokens.check(request.parameter("access_token")) {
+            TokenState::Valid => {}
+            TokenState::Expired => return Err(42001),
+            TokenState::Unknown => return Err(40014),
+        }
+        require(self.quotas.admit(path, 10_000, 60), 45009)?;
+        require(self.quotas.admit(path, 150_000, 3_600), 45009)?;
+        let body = request.json();
+        match (
+            request.method.as_str(),
+            path.trim_start_matches("/externalcontact"),
+        ) {
+            ("GET", "/get_follow_user_list") => Ok(json!({"follow_user": self.staff})),
+            ("POST", "/batch/get_by_user") => self.list_contacts(&body),
+            ("POST", "/get_corp_tag_list") => {
+                let names: BTreeSet<_> = self.tags.values().map(|(group, _)| group).collect();
+                let groups: Vec<_> = names.into_iter().map(|name| self.tag_group(name)).collect();
+                Ok(json!({"tag_group": groups}))
+            }
+            ("POST", "/add_corp_tag") => self.add_tag(&body),
+            ("POST", "/mark_tag") => self.mark_tag(&body),
+            ("POST", "/add_msg_template") => self.add_task(body),
+            ("POST", "/get_groupmsg_list_v2") => self.list_tasks(&body),
+            ("POST", "/get_groupmsg_task") => self.list_senders(&body),
+            ("POST", "/get_groupmsg_send_result") => self.list_results(&body),
+            ("POST", "/message/send") => self.send_to_staff(&body, &request.body),
+            _ => Err(48002),
+        }
+    }
+
+    fn list_contacts(&self, body: &Value) -> Coded {
+        let staff = texts(&body["userid_list"]);
+        require((1..=100).contains(&staff.len()), BAD_PARAMETER)?;
+        let pairs = self
+            .pairs
+            .keys()
+            .filter(|(id, _)| staff.contains(&id.as_str()));
+        let entries = pairs.map(|(staff, customer)| {
+            let unionid = format!("u-{customer}");
+            json!({
+                "external_contact": {"external_userid": customer, "unionid": unionid},
+                "follow_info": {"userid": staff, "createtime": 1_700_000_000},
+            })
+        });
+        page(body, "external_contact_list", 100, entries.collect())
+    }
+
+    fn tag_group(&self, name: &str) -> Value {
+        let tags = self.tags.iter().filter(|(_, (group, _))| group == name);
+        let tags: Vec<_> = tags
+            .map(|(id, (_, name))| json!({"id": id, "name": name}))
+            .collect();
+        json!({"group_id": format!("group-{name}"), "group_name": name, "tag": tags})
+    }
+
+    fn add_tag(&mut self, body: &Value) -> Coded {
+        let (group, name) = (text(&body["group_name"]), text(&body["tag"][0]["name"]));
+        let is_valid = |name: &str| (1..=30).contains(&name.chars().count());
+        require(is_valid(group) && is_valid(name), BAD_PARAMETER)?;
+        let tag = (group.to_owned(), name.to_owned());
+        require(self.tags.values().all(|other| *other != tag), 40071)?;
+        self.tags
+            .insert(format!("et{:016x}", rand::random::<u64>()), tag);
+        Ok(json!({"tag_group": self.tag_group(group)}))
+    }
+
+    fn mark_tag(&mut self, body: &Value) -> Coded {
+        let (add, remove) = (texts(&body["add_tag"]), texts(&body["remove_tag"]));
+        require(add.len() + remove.len() > 0, BAD_PARAMETER)?;
+        require(
+            add.iter()
+                .chain(&remove)
+                .all(|id| self.tags.contains_key(*id)),
+            40068,
+        )?;
+        let (staff, customer) = (text(&body["userid"]), text(&body["external_userid"]));
+        require(self.staff.contains(staff), 60111)?;
+        let tags = self
+            .pairs
+            .get_mut(&(staff.to_owned(), customer.to_owned()))
+            .ok_or(84061)?;
+        tags.retain(|id| !remove.contains(&id.as_str()));
+        tags.extend(add.into_iter().map(str::to_owned));
+        Ok(json!({}))
+    }
+
+    fn add_task(&mut self, body: Value) -> Coded {
+        let (customers, sender) = (texts(&body["external_userid"]), text(&body["sender"]));
+        require(
+            customers.len() <= 10_000 && body["chat_type"] == "single",
+            BAD_PARAMETER,
+        )?;
+        require(!customers.is_empty() || !sender.is_empty(), BAD_PARAMETER)?;
+        require(text(&body["text"]["content"]).len() <= 4_000, 45002)?;
+        let link = &body["attachments"][0]["link"];
+        require(
+            link.is_null() || (1..=128).contains(&text(&link["title"]).len()),
+            BAD_PARAMETER,
+        )?;
+        require(sender.is_empty() || self.staff.contains(sender), 60111)?;
+        // One staff member gets the task for each customer. No list means all customers.
+        let listed: BTreeSet<_> = customers.iter().copied().collect();
+        let senders: BTreeMap<&str, &str> = self
+            .pairs
+            .keys()
+            .filter(|(staff, _)| sender.is_empty() || staff == sender)
+            .filter(|(_, customer)| listed.is_empty() || listed.contains(customer.as_str()))
+            .map(|(staff, customer)| (customer.as_str(), staff.as_str()))
+            .collect();
+        require(!senders.is_empty(), 41048)?;
+        let rejected: Vec<_> = customers
+            .iter()
+            .filter(|id| !senders.contains_key(**id))
+            .collect();
+        let reply = json!({"msgid": format!("msg{}", self.tasks.len()), "fail_list": rejected});
+        let results = senders
+            .into_iter()
+            .map(|(id, staff)| ((staff.into(), id.into()), 0))
+            .collect();
+        self.tasks.push(GroupMessage {
+            request: body,
+            created: self.quotas.now(),
+            results,
+        });
+        Ok(reply)
+    }
+
+    fn list_tasks(&self, body: &Value) -> Coded {
+        let [start, end] = ["start_time", "end_time"].map(|key| body[key].as_u64().unwrap_or(0));
+        require(
+            start < end && end - start <= 31 * crate::quota::DAY,
+            BAD_PARAMETER,
+        )?;
+        let tasks = self.tasks.iter().enumerate();
+        let tasks = tasks.filter(|(_, task)| (start..=end).contains(&task.created));
+        let entries = tasks.map(|(index, task)| {
+            json!({
+                "msgid": format!("msg{index}"),
+                "create_time": task.created,
+                "text": task.request["text"],
+                "attachments": task.request["attachments"],
+            })
+        });
+        page(body, "group_msg_list", 100, entries.collect())
+    }
+
+    fn task(&self, body: &Value) -> Result<&GroupMessage, i64> {
+        let index = text(&body["msgid"])
+            .strip_prefix("msg")
+            .and_then(|n| n.parse::<usize>().ok());
+        index
+            .and_then(|index| self.tasks.get(index))
+            .ok_or(BAD_PARAMETER)
+    }
+
+    fn list_senders(&self, body: &Value) -> Coded {
+        let results = self.task(body)?.results.iter();
+        let senders: BTreeMap<_, _> = results
+            .map(|((staff, _), status)| (staff, if *status == 0 { 0 } else { 2 }))
+            .collect();
+        let entries = senders
+            .iter()
+            .map(|(id, status)| json!({"userid": id, "status": status}));
+        page(body, "task_list", 1_000, entries.collect())
+    }
+
+    fn list_results(&self, body: &Value) -> Coded {
+        let results = self.task(body)?.results.iter();
+        let sender = text(&body["userid"]);
+        let results = results.filter(|((staff, _), _)| staff == sender);
+        let entries =
+            results.map(|((_, id), status)| json!({"external_userid": id, "status": status}));
+        page(body, "send_list", 1_000, entries.collect())
+    }
+
+    fn send_to_staff(&mut self, body: &Value, bytes: &[u8]) -> Coded {
+        require(body["agentid"] == AGENT_ID, 40056)?;
+        let content = text(&body["text"]["content"]);
+        require(content.len() <= 2_048, 45002)?;
+        let users: Vec<_> = text(&body["touser"])
+            .split('|')
+            .map(str::to_lowercase)
+            .collect();
+        let interval = body["duplicate_check_interval"].as_u64().unwrap_or(1_800);
+        require(users.len() <= 1_000 && interval <= 4 * 3_600, BAD_PARAMETER)?;
+        let (valid, invalid): (Vec<_>, Vec<_>) = users
+            .into_iter()
+            .partition(|user| self.staff.contains(user));
+        require(!valid.is_empty(), 81013)?;
+        let now = self.quotas.now();
+        let is_duplicate = body["enable_duplicate_check"] == 1
+            && self
+                .accepted_bodies
+                .get(bytes)
+                .is_some_and(|time| now < time + interval);
+        if !is_duplicate {
+            self.accepted_bodies.insert(bytes.to_vec(), now);
+            for user in valid {
+                if self.quotas.admit(&user, 30, 60) && self.quotas.admit(&user, 1_000, 3_600) {
+                    self.staff_messages.push((user, content.to_owned()));
+                }
+            }
+        }
+        let id = format!("staff-msg{}", self.accepted_bodies.len());
+        Ok(json!({"msgid": id, "invaliduser": invalid.join("|")}))
+    }
+}
+
+/// The page of `entries` that the request's `cursor` and `limit` select.
+fn page(body: &Value, field: &str, max_limit: usize, entries: Vec<Value>) -> Coded {
+    let limit = body["limit"]
+        .as_u64()
+        .map_or(max_limit / 2, |limit| limit as usize);
+    require((1..=max_limit).contains(&limit), BAD_PARAMETER)?;
+    let start: usize = text(&body["cursor"]).parse().unwrap_or(0);
+    let end = start + limit;
+    let next = if end < entries.len() {
+        end.to_string()
+    } else {
+        String::new()
+    };
+    let entries: Vec<_> = entries.into_iter().skip(start).take(limit).collect();
+    Ok(json!({field: entries, "next_cursor": next}))
+}
+
+impl Service for Wecom {
+    fn handle(&mut self, request: &Request) -> Response {
+        match self.route(request) {
+            Ok(mut body) => {
+                body["errcode"] = 0.into();
+                Response::json(&body)
+            }
+            // Quotes the request, so that tests notice a client that passes the message on.
+            Err(code) => {
+                Response::json(&json!({"errcode": code, "errmsg": format!("{request:?}")}))
+            }
+        }
+    }
+
+    fn rate_limited(&self) -> Response {
+        Response::json(&json!({"errcode": 45009, "errmsg": "api freq out of limit"}))
+    }
+
+    fn expire_tokens(&mut self) {
+        self.tokens.expire();
+    }
+}
