@@ -296,7 +296,9 @@ class Client:
         while True:
             found = self.call(DeliveryServiceStub, "GetDelivery", request).delivery
             is_active = found.state in ("preparing", "running")
-            if not (wait and is_active) or found.sync.HasField("synced_unix_us"):
+            # A sync with an interval is never completed.
+            has_run = found.sync.HasField("synced_unix_us") and "every" in json.loads(found.json)
+            if not (wait and is_active) or has_run:
                 return found
             time.sleep(POLL_INTERVAL)
 

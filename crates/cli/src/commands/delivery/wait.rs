@@ -21,7 +21,13 @@ pub(super) fn synced_unix_us(delivery: &Delivery) -> Option<i64> {
     delivery.sync.as_ref().and_then(|sync| sync.synced_unix_us)
 }
 
-/// Returns when a send is completed, or a sync has ended a run after `last_sync`.
+/// Whether it is a sync with an interval, which is never completed.
+fn repeats(delivery: &Delivery) -> bool {
+    let spec = serde_json::from_str::<serde_json::Value>(&delivery.json);
+    spec.is_ok_and(|spec| !spec["every"].is_null())
+}
+
+/// Returns when the delivery is completed, or a repeating sync has ended a run after `last_sync`.
 ///
 /// # Errors
 /// `Conflict` if the delivery stops before that.
@@ -37,7 +43,7 @@ pub(super) async fn until_done(
         if matches!(delivery.state.as_str(), "paused" | "held" | "cancelled") {
             return Err(stopped(&delivery));
         }
-        let is_done = if delivery.mode == "sync" {
+        let is_done = if repeats(&delivery) {
             synced_unix_us(&delivery) > last_sync
         } else {
             delivery.state == "completed"

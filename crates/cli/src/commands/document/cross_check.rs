@@ -92,7 +92,7 @@ fn read_campaign(
         }
     }
     let texts = campaign.expressions().into_iter();
-    let parsed = texts.map(|text| match parse(&text) {
+    let parsed = texts.map(|text| match parse(text) {
         Ok(expr) => Ok((format!("`{text}`"), expr)),
         Err(error) => Err(format!("`{text}`: {}", chain(&error))),
     });
