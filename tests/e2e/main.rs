@@ -11,6 +11,7 @@ mod compatibility;
 mod databases;
 mod date_parts;
 mod dead_letters;
+mod deliveries;
 mod documents;
 mod exports;
 mod file_formats;

@@ -117,7 +117,7 @@ fn jobs<'a>(
 fn lane_of(suite: Suite) -> Lane {
     match suite {
         Suite::E2e | Suite::Compatibility => Lane::Servers,
-        Suite::ChaosSmoke | Suite::Chaos | Suite::KnownBugs => Lane::Alone,
+        Suite::ChaosSmoke | Suite::Chaos | Suite::KnownBugs | Suite::DeliveryFaults => Lane::Alone,
         _ => Lane::Computing,
     }
 }

@@ -25,6 +25,8 @@ pub(crate) enum Suite {
     MoreDemos,
     /// With --all: streaming from librdkafka's mock cluster
     Kafka,
+    /// With --all: sends and syncs while the leader is killed and the channel times out
+    DeliveryFaults,
     /// With --all: loading from a PostgreSQL server
     Postgres,
     /// With --all: sequences and funnels compared with ClickHouse
@@ -48,6 +50,7 @@ pub(crate) enum Suite {
 const MEMBERS: &[(&str, &str, Suite)] = &[
     ("e2e", "compatibility::", Suite::Compatibility),
     ("e2e", "streams::kafka", Suite::Kafka),
+    ("e2e", "deliveries::faults::", Suite::DeliveryFaults),
     ("e2e", "databases::", Suite::Postgres),
     ("e2e", "python::stubs::", Suite::Stubs),
     ("e2e", "", Suite::E2e),

@@ -1,0 +1,9 @@
+//! Deliveries and campaigns, from the command line to the test doubles of channels.
+
+mod authors;
+mod campaigns;
+mod faults;
+mod outcome_rows;
+mod sends;
+mod shop;
+mod syncs;
