@@ -5,6 +5,7 @@
 
 pub(crate) mod cluster;
 mod customers;
+pub(crate) mod delivery;
 pub(crate) mod identity;
 pub(crate) mod live;
 pub(crate) mod load;
@@ -18,6 +19,7 @@ pub(crate) mod security;
 pub(crate) mod segment;
 pub(crate) mod sql_limits;
 mod subject;
+mod webhook;
 pub(crate) mod world;
 
 pub(crate) use self::report::Report;

@@ -64,9 +64,21 @@ impl Subject {
 
     /// Starts `tagma up` over nothing and waits until it answers.
     pub(crate) fn cluster(&self) -> Result<Cluster> {
+        self.cluster_with(&[])
+    }
+
+    /// [`Subject::cluster`] with more flags.
+    pub(crate) fn cluster_with(&self, flags: &[&str]) -> Result<Cluster> {
         let folder = self.folder.join("cluster");
-        let server = Server::start(&self.program, &folder)?;
+        let server = Server::start_with(&self.program, &folder, flags)?;
         self.once_it_answers(server, folder)
+    }
+
+    /// Stops `tagma up`, starts it again on its data, and waits until it answers.
+    pub(crate) fn restart(&self, mut cluster: Cluster) -> Result<Cluster> {
+        cluster.server.stop()?;
+        cluster.server.restart("the server")?;
+        self.once_it_answers(cluster.server, cluster.folder)
     }
 
     /// Starts three coordinators and three workers over nothing and waits until they answer.

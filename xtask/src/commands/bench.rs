@@ -6,8 +6,8 @@ use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
 
 use crate::bench::{
-    Report, Scale, Subject, cluster, identity, live, load, peers, security, segment, sql_limits,
-    world,
+    Report, Scale, Subject, cluster, delivery, identity, live, load, peers, security, segment,
+    sql_limits, world,
 };
 use crate::cargo::Workspace;
 use crate::stage::Stage;
@@ -21,14 +21,14 @@ pub(crate) struct Arguments {
     /// Rows per loaded file [default: 3000000, peers: 12000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
     rows: Option<u64>,
-    /// Number of people to generate [default: 2000000, peers: 5000000]
+    /// Number of people to generate [default: 2000000, delivery and peers: 5000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     people: Option<u64>,
     /// Loads per file, each into an empty cluster; for `peers` and `security`, the number of rounds
     #[arg(long, value_name = "N", default_value_t = 3,
         value_parser = clap::value_parser!(u32).range(1..=100))]
     runs: u32,
-    /// Timed calls per query
+    /// Timed calls per query; for `delivery`, triggering events, of which at most 100 are sent
     #[arg(long, value_name = "N", default_value_t = 2_000,
         value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     calls: u32,
@@ -66,6 +66,8 @@ enum What {
     Cluster,
     /// What TLS and a token add to a count; needs `openssl`
     Security,
+    /// Rate and memory of a send to a local webhook, and the delay of a triggered campaign
+    Delivery,
     /// Throughput of identity resolution alone
     Identity,
     /// Behavioral queries compared with ClickHouse; needs Python, installs ClickHouse on first use
@@ -94,6 +96,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         What::SqlLimits,
         What::Cluster,
         What::Security,
+        What::Delivery,
         What::Peers,
     ];
     if with_cluster.into_iter().any(has) {
@@ -164,6 +167,10 @@ fn measure(
     }
     if arguments.what.has(What::Security) {
         security::measure(subject, &scale, report)?;
+    }
+    if arguments.what.has(What::Delivery) {
+        let people = arguments.people.unwrap_or(delivery::PEOPLE);
+        delivery::measure(subject, &Scale { people, ..scale }, report)?;
     }
     if arguments.what.has(What::Peers) {
         peers::measure(workspace, subject, &scale, report)?;

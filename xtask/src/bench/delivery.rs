@@ -1,0 +1,171 @@
+//! Deliveries: the rate and memory of a send to a local webhook, and the delay from an event to
+//! the message of a triggered campaign.
+
+use std::fs;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, anyhow, ensure};
+
+use super::machine::resident_bytes;
+use super::report::{Figure, Report, Target};
+use super::subject::{Cluster, Subject};
+use super::webhook::Webhook;
+use super::{Scale, customers};
+use crate::demo::client::{Client, number};
+use crate::random::Random;
+
+/// The default size of the audience.
+pub(crate) const PEOPLE: u64 = 5_000_000;
+const PEOPLE_PER_SECOND: f64 = 20_000.0;
+const EXTRA_MIB: f64 = 512.0;
+const TRIGGER_SECONDS: f64 = 3.0;
+const EVENTS_MAX: u64 = 100;
+
+const TIMEOUT: Duration = Duration::from_secs(600);
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
+const MIB: f64 = 1_048_576.0;
+
+const SECRET: &str = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
+const CONTENT: &str = "text=Hello from {{ city | default('us') }}";
+const DOCUMENTS: &str = "tag: city
+kind: category
+source: customers.city
+---
+table: alerts
+kind: events
+identifiers: {crm_id: crm_id}
+columns: {at: timestamp}
+time: at
+---
+segment: alerted
+expr: EXISTS (SELECT 1 FROM alerts)
+standing: true
+---
+campaign: triggered
+start: {enters: alerted}
+steps: [{send: {channel: hook, content: {text: Hello}}}]
+---
+channel: hook
+kind: webhook
+batch_size: 1000
+";
+
+/// Sends everyone a message, then triggers a campaign for some of them, one at a time.
+pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> Result<()> {
+    println!("\n==> delivery: {} people", scale.people);
+    let webhook = Webhook::start()?;
+    let cluster = prepare(subject, &webhook, scale)?;
+    // Memory that the allocator has kept from the load would hide what the send needs.
+    let cluster = subject.restart(cluster)?;
+    let process = cluster.server_process();
+    let resident = || resident_bytes(process).context("cannot read the server's memory use");
+    let before = resident()?;
+    let (peak, figure) = thread::scope(|scope| {
+        let sending = scope.spawn(|| send(&cluster.client, scale.people));
+        let mut peak = before;
+        while !sending.is_finished() {
+            peak = peak.max(resident()?);
+            thread::park_timeout(SAMPLE_INTERVAL);
+        }
+        let figure = sending.join().map_err(|_| anyhow!("the send panicked"))??;
+        anyhow::Ok((peak, figure))
+    })?;
+    check_received(&webhook, scale.people)?;
+    report.add(figure);
+    let extra = (peak - before) as f64 / MIB;
+    let memory = Figure::new("extra memory of the send", extra, "MiB, peak resident")
+        .target(Target::AtMost(EXTRA_MIB))
+        .beside("MiB before", before as f64 / MIB);
+    report.add(memory);
+    report.add(trigger(subject, &cluster.client, &webhook, scale)?);
+    cluster.stop()
+}
+
+fn prepare(subject: &Subject, webhook: &Webhook, scale: &Scale) -> Result<Cluster> {
+    let secrets = subject.file("secrets");
+    fs::create_dir_all(&secrets)?;
+    fs::write(secrets.join("hook"), SECRET)?;
+    let secrets = secrets.to_str().context("the path is not valid UTF-8")?;
+    let host = webhook.address.to_string();
+    let flags = ["--channel-hosts", &host, "--channel-secret-dirs", secrets];
+    let cluster = subject.cluster_with(&flags)?;
+    let file = subject.file("customers.csv");
+    customers::write(&file, scale.people, scale.seed)?;
+    let load = [&["load", "customers.csv"], customers::LOAD].concat();
+    cluster.client.ask_quietly(&load)?;
+    fs::remove_file(file)?;
+    let settings = format!("settings: {{url: 'http://{host}/', secret: 'file:{secrets}/hook'}}");
+    fs::write(subject.file("send.yaml"), format!("{DOCUMENTS}{settings}"))?;
+    cluster.client.ask_quietly(&["apply", "-f", "send.yaml"])?;
+    cluster.client.ask_quietly(&["tag", "run"])?;
+    Ok(cluster)
+}
+
+/// Times the send, and waits until its outcomes can be queried.
+fn send(client: &Client, people: u64) -> Result<Figure> {
+    let started = Instant::now();
+    let deliver = ["deliver", "TRUE", "--channel", "hook", "--content", CONTENT];
+    let done = client.ask_quietly(&[&deliver[..], &["--wait"]].concat())?;
+    let seconds = started.elapsed().as_secs_f64();
+    let accepted = number(&done, &["counts", "accepted"])?;
+    ensure!(accepted == people, "not everyone was accepted: {done}");
+    let recorded = "EXISTS (SELECT 1 FROM delivery_outcomes WHERE event = 'accepted')";
+    while number(&client.ask_quietly(&["count", recorded])?, &["count"])? < people {
+        ensure!(started.elapsed() < TIMEOUT, "outcome rows are missing");
+        thread::park_timeout(Duration::from_secs(1));
+    }
+    let what = "send to a local webhook, in batches of 1,000";
+    let queryable = started.elapsed().as_secs_f64();
+    Ok(
+        Figure::new(what, people as f64 / seconds, "people/s, one run")
+            .target(Target::AtLeast(PEOPLE_PER_SECOND))
+            .beside("seconds", seconds)
+            .beside("seconds until all outcome rows are counted", queryable),
+    )
+}
+
+fn check_received(webhook: &Webhook, people: u64) -> Result<()> {
+    let calls = webhook.calls.try_iter();
+    let mut oneids: Vec<i64> = calls.flat_map(|call| call.oneids).collect();
+    let messages = oneids.len() as u64;
+    oneids.sort_unstable();
+    oneids.dedup();
+    let reached = oneids.len() as u64;
+    ensure!(
+        messages == people && reached == people,
+        "the webhook received {messages} messages for {reached} of {people} people"
+    );
+    Ok(())
+}
+
+/// The time from starting `tagma load` with one event to the arrival of that person's message.
+fn trigger(subject: &Subject, client: &Client, webhook: &Webhook, scale: &Scale) -> Result<Figure> {
+    client.ask_quietly(&["campaign", "start", "triggered"])?;
+    let events = EVENTS_MAX.min(scale.calls.into()).min(scale.people);
+    let (mut random, mut delays) = (Random::new(scale.seed), Vec::new());
+    for event in 1..=events {
+        let id = format!("C{:09}", event * (scale.people / events));
+        let person = client.ask_quietly(&["identity", "resolve", &format!("crm_id:{id}")])?;
+        let oneid = i64::try_from(number(&person, &["oneid"])?)?;
+        let row = format!("crm_id,at\n{id},2026-01-01T00:00:00Z\n");
+        fs::write(subject.file("alert.csv"), row)?;
+        // Keeps the events out of step with the evaluations of the standing segment.
+        thread::park_timeout(Duration::from_millis(random.below(1_000).into()));
+        let started = Instant::now();
+        client.ask_quietly(&["load", "alert.csv", "--table", "alerts"])?;
+        let call = webhook.calls.recv_timeout(Duration::from_secs(60));
+        let call = call.context("no message arrived within a minute of the event")?;
+        ensure!(call.oneids == [oneid], "the wrong people got a message");
+        delays.push((call.arrived - started).as_secs_f64());
+    }
+    delays.sort_by(f64::total_cmp);
+    let percentile = |percent: usize| delays[(delays.len() * percent).div_ceil(100) - 1];
+    let what = "delay from an event to its triggered webhook";
+    Ok(
+        Figure::new(what, percentile(95), format!("s, p95 of {events}"))
+            .target(Target::AtMost(TRIGGER_SECONDS))
+            .beside("p50 s", percentile(50))
+            .beside("max s", percentile(100)),
+    )
+}
