@@ -157,6 +157,7 @@ pub(crate) fn documents(yaml: &str) -> ApplyDocuments {
             Document::Segment(segment) => documents.segments.push(segment),
             Document::Template(template) => documents.templates.push(template),
             Document::View(view) => documents.views.push(*view),
+            Document::Channel(_) | Document::Campaign(_) => panic!("not a definition"),
         }
     }
     documents

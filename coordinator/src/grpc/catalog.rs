@@ -12,13 +12,13 @@ use tagma_proto::{
     channel::GrpcChannel,
     convert::segment::expr_to_wire,
     pb::catalog::v1::{
-        AddColumnsRequest, AddColumnsResponse, ApplyRequest, ApplyResponse, Change, Column,
-        DeleteSegmentRequest, DeleteSegmentResponse, DeleteTableRequest, DeleteTableResponse,
-        DescribeTableRequest, DescribeTableResponse, DocumentEdit, EventDisplay, IdentifierColumn,
-        IdentifierType, KeyChange, ListIdentifierTypesRequest, ListIdentifierTypesResponse,
-        ListSegmentsRequest, ListSegmentsResponse, ListTablesRequest, ListTablesResponse,
-        MergedPerson, PeopleEffect, PlanRequest, PlanResponse, PlannedChange, Reader, Segment,
-        SegmentDocument, SegmentEffect, SourceFile, SplitPerson, Table,
+        AddColumnsRequest, AddColumnsResponse, AffectedDelivery, ApplyRequest, ApplyResponse,
+        Change, Column, DeleteSegmentRequest, DeleteSegmentResponse, DeleteTableRequest,
+        DeleteTableResponse, DescribeTableRequest, DescribeTableResponse, DocumentEdit,
+        EventDisplay, IdentifierColumn, IdentifierType, KeyChange, ListIdentifierTypesRequest,
+        ListIdentifierTypesResponse, ListSegmentsRequest, ListSegmentsResponse, ListTablesRequest,
+        ListTablesResponse, MergedPerson, PeopleEffect, PlanRequest, PlanResponse, PlannedChange,
+        Reader, Segment, SegmentDocument, SegmentEffect, SourceFile, SplitPerson, Table,
         catalog_service_client::CatalogServiceClient, catalog_service_server::CatalogService,
     },
     pb::insight::v1::ValueTgi,
@@ -323,7 +323,17 @@ fn plan_to_wire(planned: Planned) -> PlanResponse {
         left_sample: people(effect.left_sample),
         problem: effect.problem.unwrap_or_default(),
     });
+    let deliveries = planned
+        .deliveries
+        .into_iter()
+        .map(|reader| AffectedDelivery {
+            kind: reader.kind.to_owned(),
+            name: reader.name,
+            title: reader.title,
+            reads: reader.reads.into_iter().collect(),
+        });
     PlanResponse {
+        deliveries: deliveries.collect(),
         definitions_index: planned.definitions.0,
         changes: changes.collect(),
         segments: segments.collect(),

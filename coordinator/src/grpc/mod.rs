@@ -8,6 +8,7 @@ mod catalog;
 mod cluster;
 mod convert;
 mod dead_letter;
+mod delivery;
 mod document;
 mod export;
 mod expression;

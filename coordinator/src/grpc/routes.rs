@@ -36,7 +36,7 @@ use super::{
     catalog::Catalog,
     cluster::Cluster,
     dead_letter::DeadLetters,
-    document, export,
+    delivery, document, export,
     flight::FlightSql,
     forward::Forwarder,
     guard::{PerCaller, Port, guarded},
@@ -87,7 +87,7 @@ fn client_services(context: &Context, port: Port, slow_query: Option<Duration>) 
     let routes = add_management(add_queries(Routes::default(), context), context);
     let routes = audit::add_services(access::add_services(routes, context), context);
     let routes = export::add_service(upload::add_service(routes, context), context);
-    let routes = document::add_service(routes, context);
+    let routes = delivery::add_services(document::add_service(routes, context), context);
     let routes = guarded(with_reflection(routes), context, port, slow_query);
     // Outside the guard: a removed coordinator cannot authenticate, so the relay's target does.
     with_relay(routes, context)

@@ -16,7 +16,7 @@ const ROLES: [(&str, &str, usize); 6] = [
     (
         "admin",
         "browse count lookup list_members export reveal sql define_segments define_tags define \
-               load edit_identity operate manage_access audit",
+               load edit_identity operate manage_access audit deliver manage_channels tasks",
         3,
     ),
     (
@@ -27,11 +27,11 @@ const ROLES: [(&str, &str, usize); 6] = [
     ),
     (
         "marketer",
-        "browse count lookup list_members export define_segments define_tags",
+        "browse count lookup list_members export define_segments define_tags deliver tasks",
         1,
     ),
-    ("staff", "browse lookup", 1),
-    ("service", "browse count lookup list_members export load", 1),
+    ("staff", "browse lookup tasks", 1),
+    ("service", "browse count lookup list_members export load deliver", 1),
     ("auditor", "browse audit", 1),
 ];
 
@@ -80,6 +80,10 @@ const ACTIONS: &[(&str, &str)] = &[
     ("operate", "cluster|replicate|1"),
     ("manage_access", "user|list"),
     ("audit", "audit|verify"),
+    ("browse", "channel|list"),
+    ("deliver", "delivery|list"),
+    ("deliver", "campaign|list"),
+    ("tasks", "task|list"),
 ];
 
 /// The level of a name, and the permission and arguments of commands that use it as `#`.

@@ -1,6 +1,7 @@
 //! Authorization: permissions, sensitivity, masking and row scopes.
 
 mod changes;
+mod deliveries;
 mod documents;
 mod files;
 mod matrix;

@@ -36,8 +36,10 @@ const INTERNAL: [&str; 4] = [
 ];
 
 /// What answers without credentials.
-const OPEN: [&str; 3] = [
+const OPEN: [&str; 5] = [
     "AuthService/Login",
+    "CallbackService/Receive",
+    "CallbackService/Unsubscribe",
     "FlightService/Handshake",
     "Health/Check",
 ];

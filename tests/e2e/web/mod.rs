@@ -1,6 +1,7 @@
 //! The HTTP port: the Connect API, downloads, the console's files and browser sign-in.
 
 mod api;
+mod callbacks;
 mod client;
 mod console;
 mod message_ids;

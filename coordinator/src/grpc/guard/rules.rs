@@ -4,8 +4,8 @@ use std::{collections::HashMap, sync::LazyLock};
 
 use tagma_audit::Category;
 use tagma_core::access::Permission::{
-    self, Audit, Backup, Browse, Count, Define, DefineSegments, DefineTags, EditIdentity, Export,
-    ListMembers, Load, Lookup, ManageAccess, Operate, Reveal, Sql,
+    self, Audit, Backup, Browse, Count, Define, DefineSegments, DefineTags, Deliver, EditIdentity,
+    Export, ListMembers, Load, Lookup, ManageAccess, ManageChannels, Operate, Reveal, Sql, Tasks,
 };
 
 use self::Requirement::{Anyone, Needs, Nodes};
@@ -13,7 +13,7 @@ use self::Requirement::{Anyone, Needs, Nodes};
 /// What a caller needs for an RPC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Requirement {
-    /// Nothing: this is how credentials are obtained.
+    /// Nothing: the RPC issues credentials, or its request carries a signature or token.
     Anyone,
     /// Valid credentials and all of these permissions. The use case may require more, depending on
     /// the request.
@@ -134,6 +134,34 @@ const RULES: &[Rule] = rules! {
         List Show ListRuns => Needs(&[Browse]), None;
         Run CancelRun Rollback Delete => Needs(&[DefineTags]), Some(Category::Change);
     }
+    "tagma.delivery.v1.ChannelService" {
+        ListChannelKinds ListChannels => Needs(&[Browse]), None;
+        SaveChannel DeleteChannel => Needs(&[ManageChannels]), Some(Category::Change);
+        TestChannel => Needs(&[ManageChannels]), Some(Category::View);
+        ListContacts => Needs(&[ManageChannels, Reveal]), Some(Category::Reveal);
+        SetConsent => Needs(&[Deliver]), Some(Category::Change);
+        GetConsent => Needs(&[Deliver]), Some(Category::View);
+        ListInbox => Needs(&[Deliver, Lookup]), Some(Category::View);
+    }
+    "tagma.delivery.v1.DeliveryService" {
+        ListDeliveries GetDelivery => Needs(&[Deliver]), None;
+        PlanDelivery GetReport => Needs(&[Deliver, Count]), Some(Category::View);
+        PreviewMessage => Needs(&[Deliver, Lookup]), Some(Category::View);
+        SendTest => Needs(&[Deliver, Lookup]), Some(Category::Export);
+        CreateDelivery => Needs(&[Deliver]), Some(Category::Export);
+        ControlDelivery => Needs(&[Deliver]), Some(Category::Change);
+    }
+    "tagma.delivery.v1.CampaignService" {
+        ListCampaigns GetCampaign => Needs(&[Deliver]), None;
+        SaveCampaign ControlCampaign DeleteCampaign => Needs(&[Deliver]), Some(Category::Change);
+    }
+    "tagma.delivery.v1.TaskService" {
+        ListTasks => Needs(&[Tasks]), Some(Category::View);
+        CompleteTask => Needs(&[Tasks]), Some(Category::Change);
+    }
+    "tagma.delivery.v1.CallbackService" {
+        Receive Unsubscribe => Anyone, None;
+    }
     "tagma.cluster.v1.ClusterService" {
         Status => Needs(&[]), None;
         AddCoordinator RemoveCoordinator DrainWorker RemoveWorker SetReplication SkipEntry Scale
@@ -205,9 +233,15 @@ mod tests {
     }
 
     #[test]
-    fn only_logging_in_needs_no_credentials() {
+    fn only_logins_and_callbacks_need_no_credentials() {
         let open = RULES.iter().filter(|rule| rule.requirement == Anyone);
         let open: Vec<&str> = open.map(Rule::action).collect();
-        assert_eq!(open, ["FlightService/Handshake", "AuthService/Login"]);
+        let expected = [
+            "FlightService/Handshake",
+            "CallbackService/Receive",
+            "CallbackService/Unsubscribe",
+            "AuthService/Login",
+        ];
+        assert_eq!(open, expected);
     }
 }

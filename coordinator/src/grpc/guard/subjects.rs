@@ -4,9 +4,11 @@
 
 use std::any::Any;
 
+use tagma_delivery::spec::DeliverySpec;
 use tagma_proto::pb::{
-    catalog::v1 as catalog, cluster::v1 as cluster, identity::v1 as identity, ingest::v1 as ingest,
-    profile::v1 as profile, segment::v1 as segment, tag::v1 as tag,
+    catalog::v1 as catalog, cluster::v1 as cluster, delivery::v1 as delivery,
+    identity::v1 as identity, ingest::v1 as ingest, profile::v1 as profile, segment::v1 as segment,
+    tag::v1 as tag,
 };
 
 use crate::service::Caller;
@@ -61,6 +63,7 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
         tag::RollbackRequest => name version;
         tag::RunResponse => run;
     }
+    note_delivery(caller, message);
     if let Some(request) = message.downcast_ref::<tag::RunRequest>() {
         caller.note("tags", request.names.join(","));
     }
@@ -82,5 +85,46 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
             .filter(|one| one.change != "unchanged");
         let changes = changes.map(|one| format!("{} {} {}", one.change, one.document, one.name));
         caller.note("changes", changes.collect::<Vec<_>>().join(", "));
+    }
+}
+
+/// Addresses and message texts are never noted.
+fn note_delivery(caller: &Caller, message: &dyn Any) {
+    note_fields! { caller, message;
+        delivery::CompleteTaskRequest => id outcome;
+        delivery::ControlCampaignRequest => name action;
+        delivery::ControlDeliveryRequest => id action;
+        delivery::DeleteCampaignRequest => name;
+        delivery::DeleteChannelRequest => name;
+        delivery::GetConsentRequest => channel oneid;
+        delivery::GetReportRequest => delivery campaign;
+        delivery::ListContactsRequest => channel;
+        delivery::ListInboxRequest => channel;
+        delivery::PreviewMessageResponse => oneid;
+        delivery::SendTestRequest => oneid;
+        delivery::SetConsentRequest => channel status;
+        delivery::SetConsentResponse => recorded;
+        delivery::TestChannelRequest => name;
+    }
+    let plan = message.downcast_ref::<delivery::PlanDeliveryRequest>();
+    let test = message.downcast_ref::<delivery::SendTestRequest>();
+    let create = message.downcast_ref::<delivery::CreateDeliveryRequest>();
+    let json = plan.map(|one| &one.json).or(test.map(|one| &one.json));
+    let json = json.or(create.map(|one| &one.json));
+    if let Some(spec) = json.and_then(|json| DeliverySpec::from_json(json).ok()) {
+        caller.note("channel", &spec.channel);
+        caller.note_query(|| spec.audience);
+    }
+    let created = message.downcast_ref::<delivery::CreateDeliveryResponse>();
+    if let Some(created) = created.and_then(|one| one.delivery.as_ref()) {
+        caller.note("id", &created.id);
+    }
+    let channel = message.downcast_ref::<delivery::SaveChannelResponse>();
+    if let Some(channel) = channel.and_then(|one| one.channel.as_ref()) {
+        caller.note("name", &channel.name);
+    }
+    let campaign = message.downcast_ref::<delivery::SaveCampaignResponse>();
+    if let Some(campaign) = campaign.and_then(|one| one.campaign.as_ref()) {
+        caller.note("name", &campaign.name);
     }
 }

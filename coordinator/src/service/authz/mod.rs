@@ -7,6 +7,7 @@
 mod caller;
 mod changes;
 mod console;
+mod deliveries;
 mod lineage_cache;
 mod masking;
 mod view;

@@ -75,7 +75,7 @@ impl CatalogService {
         request: Option<RequestId>,
     ) -> Result<(LogIndex, Vec<Change>, Vec<String>)> {
         let prunes = drafts.prunes;
-        let mut documents = drafts.read(&self.context).await?;
+        let (mut documents, deliveries) = drafts.read(&self.context).await?;
         self.context.leads().await;
         self.context.room.check()?;
         let view = self.context.view().await;
@@ -88,7 +88,9 @@ impl CatalogService {
         keep_added_columns(view.whole(), &mut documents);
         documents.checked = Some(view.whole().applied);
         self.context.protect_scopes_from(&view, &documents).await?;
-        let warnings = self.check(&view, &documents).await?;
+        let staged = deliveries.stage(&self.context, view.visible(), &mut documents, prunes);
+        let mut warnings = staged.await?;
+        warnings.extend(self.check(&view, &documents).await?);
         self.context.reaches(documents.level()).await;
         let request =
             request.unwrap_or_else(|| RequestId(format!("apply-{}", tagma_store::Nonce::random())));
@@ -177,6 +179,7 @@ impl CatalogService {
             .context
             .authorize_change(DataObject::Segment(name.clone()))
             .await?;
+        self.context.refuse_delivered("segment", &name).await?;
         let command = Command::DeleteSegment { name };
         let deleted = propose_accepted(&self.context.raft, command, request).await;
         Ok(deleted.map_err(|error| view.redacted(error))?.index)

@@ -11,8 +11,10 @@ use tagma_core::{
     document::{Document, declared_tables, parse_documents_with, parse_json_document},
     schema::{IdentifierType, Name, TableSchema},
 };
+use tagma_delivery::{campaign::CampaignSpec, spec::ChannelDocument};
 use tagma_identity::NORMALIZE_VERSION;
 
+use super::delivery_documents::DeliveryDocuments;
 use crate::{
     error::{Error, Result},
     service::{Context, SegmentDraft},
@@ -39,13 +41,16 @@ impl Drafts {
     ///
     /// # Errors
     /// Invalid with everything that is wrong.
-    pub(in crate::service) async fn read(self, context: &Context) -> Result<ApplyDocuments> {
+    pub(super) async fn read(
+        self,
+        context: &Context,
+    ) -> Result<(ApplyDocuments, DeliveryDocuments)> {
         context.leads().await;
         let catalog = context.view().await.visible().clone();
         if catalog.level < IdentifierType::VERSION_2_LEVEL {
             // A cluster that has just started is about to raise its level, and a new type keeps the
             // version that it gets now.
-            let documents = self.clone().parse(&catalog)?;
+            let (documents, _) = self.clone().parse(&catalog)?;
             let mut declared = documents.identifiers.iter();
             if declared.any(|one| existing(&catalog, &one.name).is_none()) {
                 context.reaches(IdentifierType::VERSION_2_LEVEL).await;
@@ -57,19 +62,19 @@ impl Drafts {
         } else {
             Origin::Console
         };
-        let mut documents = self.parse(view.visible())?;
+        let (mut documents, deliveries) = self.parse(view.visible())?;
         if origin == Origin::Console || view.whole().level >= AUTHORSHIP_LEVEL {
             let name = context.caller.principal().map(|known| known.actor.clone());
             documents.author = Some(Author { origin, name });
         }
-        Ok(documents)
+        Ok((documents, deliveries))
     }
 
     /// Documents of all files, then segments; the catalog gives identifier types their numbers.
     ///
     /// # Errors
     /// Invalid with everything that is wrong.
-    fn parse(self, catalog: &Catalog) -> Result<ApplyDocuments> {
+    fn parse(self, catalog: &Catalog) -> Result<(ApplyDocuments, DeliveryDocuments)> {
         let mut documents = ApplyDocuments {
             keep_identifiers: self.keep_identifiers,
             planned: self.planned,
@@ -86,7 +91,7 @@ impl Drafts {
             .flat_map(|(_, text)| declared_tables(text));
         let current = catalog.tables.values().filter_map(|table| table.current());
         let tables: Vec<TableSchema> = declared.chain(current.cloned()).collect();
-        let mut wrong = Vec::new();
+        let (mut wrong, mut deliveries) = (Vec::new(), DeliveryDocuments::default());
         for (json, revision) in &self.edits {
             match read_edit(json, &tables) {
                 // Returned as it is, the error keeps its diagnostic.
@@ -94,16 +99,16 @@ impl Drafts {
                 Err(error) => wrong.push(error.to_string()),
                 Ok((definition, document)) => {
                     documents.revisions.push((definition, *revision));
-                    add(&mut documents, document, catalog);
+                    add(&mut documents, &mut deliveries, document, catalog)?;
                 }
             }
         }
         for (name, text) in &self.files {
-            match parse_documents_with(text, name, &tables) {
-                Err(error) => wrong.push(error.to_string()),
-                Ok(found) => found
-                    .into_iter()
-                    .for_each(|document| add(&mut documents, document, catalog)),
+            let found = parse_documents_with(text, name, &tables);
+            wrong.extend(found.as_ref().err().map(ToString::to_string));
+            for document in found.into_iter().flatten() {
+                let added = add(&mut documents, &mut deliveries, document, catalog);
+                wrong.extend(added.err().map(|error| format!("{name}: {error}")));
             }
         }
         for draft in self.segments {
@@ -116,10 +121,11 @@ impl Drafts {
             return Err(Error::new(ErrorKind::Invalid, wrong.join("\n")));
         }
         refuse_doubles(&documents)?;
-        if self.prunes {
+        refuse_double_records(&deliveries)?;
+        if self.prunes && deliveries.is_empty() {
             refuse_nothing(&documents)?;
         }
-        Ok(documents)
+        Ok((documents, deliveries))
     }
 }
 
@@ -160,7 +166,12 @@ fn default_version(catalog: &Catalog, name: &Name) -> u16 {
     }
 }
 
-fn add(documents: &mut ApplyDocuments, document: Document, catalog: &Catalog) {
+fn add(
+    documents: &mut ApplyDocuments,
+    deliveries: &mut DeliveryDocuments,
+    document: Document,
+    catalog: &Catalog,
+) -> Result<()> {
     match document {
         Document::Identifier(spec) => {
             let version = default_version(catalog, &spec.name);
@@ -171,7 +182,38 @@ fn add(documents: &mut ApplyDocuments, document: Document, catalog: &Catalog) {
         Document::Segment(segment) => documents.segments.push(segment),
         Document::Template(template) => documents.templates.push(template),
         Document::View(view) => documents.views.push(*view),
+        Document::Channel(channel) => {
+            let channel = ChannelDocument::from_json(&channel.json)?;
+            deliveries.channels.push(channel);
+        }
+        Document::Campaign(campaign) => {
+            let spec = CampaignSpec::parse(&campaign.json).map_err(|error| {
+                Error::new(
+                    error.kind(),
+                    format!("campaign `{}`: {error}", campaign.name),
+                )
+            })?;
+            deliveries.campaigns.push((spec, campaign.json));
+        }
     }
+    Ok(())
+}
+
+fn refuse_double_records(deliveries: &DeliveryDocuments) -> Result<()> {
+    let channels = deliveries
+        .channels
+        .iter()
+        .map(|one| ("channel", one.name.as_str()));
+    let campaigns = deliveries
+        .campaigns
+        .iter()
+        .map(|(one, _)| ("campaign", one.name.as_str()));
+    let mut seen = BTreeSet::new();
+    let Some((kind, name)) = channels.chain(campaigns).find(|one| !seen.insert(*one)) else {
+        return Ok(());
+    };
+    let message = format!("{kind} `{name}` is defined more than once");
+    Err(Error::new(ErrorKind::Invalid, message))
 }
 
 fn refuse_doubles(documents: &ApplyDocuments) -> Result<()> {
@@ -227,7 +269,7 @@ mod tests {
             ..Drafts::default()
         };
         let parse = |catalog: &Catalog| {
-            let documents = drafts.clone().parse(catalog).expect("valid");
+            let (documents, _) = drafts.clone().parse(catalog).expect("valid");
             assert!(documents.level() <= catalog.level);
             documents.identifiers[0].clone()
         };

@@ -2,6 +2,9 @@
 
 mod add_columns;
 pub(super) mod definitions;
+mod delivery_documents;
+pub(super) mod delivery_inputs;
+mod delivery_readers;
 pub(crate) mod documents;
 pub(super) mod drafts;
 mod origins;

@@ -55,14 +55,15 @@ pub(super) fn takeover_warnings(catalog: &Catalog, documents: &ApplyDocuments) -
     }
     let taken = documents.definitions();
     let taken = taken.filter(|one| catalog.origin(one) == Some(Origin::Console));
-    let warning = |one: DefinitionRef| {
-        format!(
-            "{} was made in the console: this definition replaces it, and the console can no \
-             longer edit it",
-            described(&one)
-        )
-    };
+    let warning = |one: DefinitionRef| takeover_warning(one.kind.document(), one.name.as_str());
     taken.map(warning).collect()
+}
+
+pub(super) fn takeover_warning(kind: &str, name: &str) -> String {
+    format!(
+        "{kind} `{name}` was made in the console: this definition replaces it, and the console can \
+         no longer edit it"
+    )
 }
 
 fn described(definition: &DefinitionRef) -> String {

@@ -11,7 +11,10 @@ use tagma_core::{
     segment::{Bound, Expr, Predicate},
 };
 
-use super::{sql_dependencies::sql_reads, staged::StagedCatalog};
+use super::{
+    delivery_documents::add_key_changes, delivery_readers::DeliveryReader,
+    sql_dependencies::sql_reads, staged::StagedCatalog,
+};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -59,6 +62,8 @@ pub(crate) struct Planned {
     pub(crate) population: u64,
     /// Warnings about the SQL of the tags in the documents.
     pub(crate) warnings: Vec<String>,
+    /// Active deliveries and campaigns that read what would change.
+    pub(crate) deliveries: Vec<DeliveryReader>,
 }
 
 /// Whom a segment would gain and lose.
@@ -93,7 +98,7 @@ impl CatalogService {
     /// Those of applying the same; Unavailable where the newest index is not served in time.
     pub(crate) async fn plan(&self, drafts: Drafts, mut extent: PlanExtent) -> Result<Planned> {
         let prunes = drafts.prunes;
-        let mut documents = drafts.read(&self.context).await?;
+        let (mut documents, deliveries) = drafts.read(&self.context).await?;
         self.context.in_touch()?;
         // What is told to go is all that goes upon these definitions, and upon no newer ones.
         let view = self.context.view().await;
@@ -108,11 +113,16 @@ impl CatalogService {
             catalog.prune(&mut documents);
         }
         super::add_columns::keep_added_columns(catalog, &mut documents);
-        let warnings = self.check(&view, &documents).await?;
+        let staged = deliveries.stage(&self.context, catalog, &mut documents, prunes);
+        let mut warnings = staged.await?;
+        warnings.extend(self.check(&view, &documents).await?);
         let zone = self.context.cluster()?.zone;
         let rest = catalog.without(&documents.removed);
         let sql = self.sql_reads(&rest, &documents, &zone).await;
-        let preview = catalog.preview(&documents, &sql).map_err(Error::from)?;
+        let mut preview = catalog.preview(&documents, &sql).map_err(Error::from)?;
+        add_key_changes(catalog, &mut preview)?;
+        let affected = self.context.affected_deliveries(catalog, &preview.changes);
+        let deliveries = affected.await?;
         let index = catalog.applied;
         self.context.served_at(index, PATIENCE).await?;
         let comparison = Comparison {
@@ -139,6 +149,7 @@ impl CatalogService {
             population: comparison.population().await?,
             changes: preview.changes,
             warnings,
+            deliveries,
         })
     }
 

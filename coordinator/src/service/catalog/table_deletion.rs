@@ -9,8 +9,8 @@ use tagma_core::{
     ErrorKind, LogIndex,
     access::Permission,
     catalog::{
-        ApplyDocuments, Catalog, DataObject, DeleteTable, FEATURE_LEVEL, Outcome, Producer,
-        ProducerId, RequestId, TableDeletion,
+        ApplyDocuments, Catalog, DataObject, DeleteTable, Outcome, Producer, ProducerId, RequestId,
+        TableDeletion,
     },
     schema::{Name, TagDefinition},
     segment::parse,
@@ -22,6 +22,9 @@ use crate::{
     error::{Error, Result},
     sequencer::PeopleChange,
 };
+
+/// The feature level from which tables can be deleted.
+const TABLE_DELETION_LEVEL: u32 = 2;
 
 /// Longest time for which one call waits for the identity repair.
 const WAIT: Duration = Duration::from_secs(2);
@@ -95,6 +98,7 @@ impl CatalogService {
         catalog.check_user_table(name)?;
         let unread = self.check_unread(catalog, name).await;
         unread.map_err(|error| view.redacted(error))?;
+        context.refuse_delivered("table", name).await?;
         let delete = DeleteTable {
             table: name.clone(),
             checked: catalog.defined,
@@ -102,7 +106,7 @@ impl CatalogService {
         };
         catalog.check_deletable(&delete)?;
         self.check_no_stream(catalog, name).await?;
-        context.reaches(FEATURE_LEVEL).await;
+        context.reaches(TABLE_DELETION_LEVEL).await;
         let random = || RequestId(format!("delete-table-{}", tagma_store::Nonce::random()));
         let change = PeopleChange::DeleteTable(delete);
         let request = request.unwrap_or_else(random);

@@ -202,6 +202,7 @@ impl ListService {
             .context
             .authorize_change(DataObject::List(name.clone()))
             .await?;
+        self.context.refuse_delivered("list", &name).await?;
         let command = Command::DeleteList { name };
         let deleted = propose_accepted(&self.context.raft, command, request).await;
         Ok(deleted.map_err(|error| view.redacted(error))?.index)

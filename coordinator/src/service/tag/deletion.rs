@@ -31,6 +31,7 @@ impl TagService {
             .context
             .authorize_change(DataObject::Tag(name.clone()))
             .await?;
+        self.context.refuse_delivered("tag", &name).await?;
         let deleted = self.delete_unused(name, request).await;
         deleted.map_err(|error| view.redacted(error))
     }

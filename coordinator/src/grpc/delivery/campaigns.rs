@@ -1,0 +1,93 @@
+//! CampaignService.
+
+use tagma_delivery::campaign::{CampaignInfo, CampaignSpec};
+use tagma_proto::pb::delivery::v1 as pb;
+
+use crate::{error::Result, service::Context};
+
+pub(super) async fn list_campaigns(
+    context: &Context,
+    _: pb::ListCampaignsRequest,
+) -> Result<pb::ListCampaignsResponse> {
+    let engine = context.deliveries.engine().await?;
+    let access = context.delivery_access().await;
+    let all = engine.list_campaigns()?.into_iter();
+    let visible = all.filter(|one| access.sees_campaign(one));
+    let campaigns = visible.map(campaign).collect();
+    Ok(pb::ListCampaignsResponse { campaigns })
+}
+
+pub(super) async fn get_campaign(
+    context: &Context,
+    request: pb::GetCampaignRequest,
+) -> Result<pb::GetCampaignResponse> {
+    let engine = context.deliveries.engine().await?;
+    let access = context.delivery_access().await;
+    let campaign = Some(campaign(access.campaign(&engine, &request.name)?));
+    Ok(pb::GetCampaignResponse { campaign })
+}
+
+pub(super) async fn save_campaign(
+    context: &Context,
+    request: pb::SaveCampaignRequest,
+) -> Result<pb::SaveCampaignResponse> {
+    let engine = context.deliveries.engine().await?;
+    let access = context.delivery_access().await;
+    access.authorize_campaign_edit(&engine, &CampaignSpec::parse(&request.json)?.name)?;
+    let author = context.author();
+    let saved = engine
+        .save_campaign(&author, &request.json, request.revision)
+        .await?;
+    let campaign = Some(campaign(saved));
+    Ok(pb::SaveCampaignResponse { campaign })
+}
+
+pub(super) async fn control_campaign(
+    context: &Context,
+    request: pb::ControlCampaignRequest,
+) -> Result<pb::ControlCampaignResponse> {
+    let engine = context.deliveries.engine().await?;
+    let access = context.delivery_access().await;
+    access.campaign(&engine, &request.name)?;
+    let author = context.author();
+    let changed = engine
+        .control_campaign(&author, &request.name, &request.action)
+        .await?;
+    let campaign = Some(campaign(changed));
+    Ok(pb::ControlCampaignResponse { campaign })
+}
+
+pub(super) async fn delete_campaign(
+    context: &Context,
+    request: pb::DeleteCampaignRequest,
+) -> Result<pb::DeleteCampaignResponse> {
+    let engine = context.deliveries.engine().await?;
+    let access = context.delivery_access().await;
+    access.campaign(&engine, &request.name)?;
+    engine.delete_campaign(&request.name).await?;
+    Ok(pb::DeleteCampaignResponse {})
+}
+
+fn campaign(info: CampaignInfo) -> pb::Campaign {
+    let steps = info.steps.into_iter().map(|step| pb::CampaignStep {
+        kind: step.kind.to_owned(),
+        waiting: step.waiting,
+        deliveries: step.deliveries,
+    });
+    pb::Campaign {
+        name: info.name,
+        title: info.title,
+        json: info.json,
+        revision: info.revision,
+        origin: info.origin,
+        state: info.state.name().to_owned(),
+        problem: info.problem,
+        author: info.author,
+        started_unix_us: info.started,
+        next_start_unix_us: info.next_start,
+        entered: info.entered,
+        active: info.active,
+        steps: steps.collect(),
+        simulated: info.simulated,
+    }
+}

@@ -1,0 +1,157 @@
+//! DeliveryService, except for reports.
+
+use tagma_core::OneId;
+use tagma_delivery::{Action, DeliveryView, OutcomeCount, TestSend, spec::DeliverySpec};
+use tagma_proto::pb::delivery::v1 as pb;
+
+use super::{channels::mode, leader::person};
+use crate::{error::Result, service::Context};
+
+pub(super) async fn plan_delivery(
+    context: &Context,
+    request: pb::PlanDeliveryRequest,
+) -> Result<pb::PlanDeliveryResponse> {
+    let engine = context.deliveries.engine().await?;
+    let spec = DeliverySpec::from_json(&request.json)?;
+    let plan = engine.plan_delivery(&context.author(), &spec).await?;
+    Ok(pb::PlanDeliveryResponse {
+        audience: plan.audience,
+        removed: plan.removed.into_iter().map(outcome_count).collect(),
+        recipients: plan.recipients,
+        ends_unix_us: plan.ends_at,
+        simulated: plan.simulated,
+    })
+}
+
+pub(super) async fn preview_message(
+    context: &Context,
+    request: pb::PreviewMessageRequest,
+) -> Result<pb::PreviewMessageResponse> {
+    let engine = context.deliveries.engine().await?;
+    let spec = DeliverySpec::from_json(&request.json)?;
+    let (author, oneid) = (context.author(), optional_person(request.oneid)?);
+    let variant = non_empty(request.variant);
+    let preview = engine
+        .preview(&author, &spec, oneid, variant.as_deref())
+        .await?;
+    Ok(pb::PreviewMessageResponse {
+        oneid: preview.oneid.get(),
+        variant: preview.variant,
+        content: preview.content.into_iter().collect(),
+        skip_reason: preview.skip_reason,
+    })
+}
+
+pub(super) async fn send_test(
+    context: &Context,
+    request: pb::SendTestRequest,
+) -> Result<pb::SendTestResponse> {
+    let engine = context.deliveries.engine().await?;
+    let spec = DeliverySpec::from_json(&request.json)?;
+    let test = TestSend {
+        address: request.address,
+        staff: non_empty(request.staff),
+        oneid: optional_person(request.oneid)?,
+        variant: non_empty(request.variant),
+    };
+    let (outcome, reason) = engine.send_test(&context.author(), &spec, &test).await?;
+    let outcome = outcome.name().to_owned();
+    Ok(pb::SendTestResponse { outcome, reason })
+}
+
+pub(super) async fn create_delivery(
+    context: &Context,
+    request: pb::CreateDeliveryRequest,
+) -> Result<pb::CreateDeliveryResponse> {
+    let engine = context.deliveries.engine().await?;
+    let (author, spec) = (context.author(), DeliverySpec::from_json(&request.json)?);
+    let created = engine
+        .create_delivery(&author, spec, &request.request_id)
+        .await?;
+    let delivery = Some(delivery(created));
+    Ok(pb::CreateDeliveryResponse { delivery })
+}
+
+pub(super) async fn list_deliveries(
+    context: &Context,
+    request: pb::ListDeliveriesRequest,
+) -> Result<pb::ListDeliveriesResponse> {
+    let engine = context.deliveries.engine().await?;
+    let access = context.delivery_access().await;
+    let limit = match request.limit {
+        0 => usize::MAX,
+        limit => limit as usize,
+    };
+    let all = engine.list_deliveries(&request.campaign, 0)?.into_iter();
+    let visible = all.filter(|one| access.sees_delivery(&engine, one));
+    let deliveries = visible.take(limit).map(delivery).collect();
+    Ok(pb::ListDeliveriesResponse { deliveries })
+}
+
+pub(super) async fn get_delivery(
+    context: &Context,
+    request: pb::GetDeliveryRequest,
+) -> Result<pb::GetDeliveryResponse> {
+    let engine = context.deliveries.engine().await?;
+    let access = context.delivery_access().await;
+    let delivery = Some(delivery(access.delivery(&engine, &request.id)?));
+    Ok(pb::GetDeliveryResponse { delivery })
+}
+
+pub(super) async fn control_delivery(
+    context: &Context,
+    request: pb::ControlDeliveryRequest,
+) -> Result<pb::ControlDeliveryResponse> {
+    let engine = context.deliveries.engine().await?;
+    let action: Action = request.action.parse()?;
+    let access = context.delivery_access().await;
+    access.delivery(&engine, &request.id)?;
+    let delivery = Some(delivery(
+        engine.control_delivery(&request.id, action).await?,
+    ));
+    Ok(pb::ControlDeliveryResponse { delivery })
+}
+
+pub(super) fn outcome_count(count: OutcomeCount) -> pb::OutcomeCount {
+    pb::OutcomeCount {
+        outcome: count.outcome.name().to_owned(),
+        reason: count.reason,
+        people: count.people,
+        expr: count.expr,
+    }
+}
+
+fn delivery(view: DeliveryView) -> pb::Delivery {
+    let sync = view.sync.map(|progress| pb::SyncProgress {
+        members: progress.members,
+        added: progress.added,
+        removed: progress.removed,
+        held_removals: progress.held_removals,
+        synced_unix_us: progress.synced_at,
+    });
+    pb::Delivery {
+        id: view.id,
+        json: view.spec.to_json(),
+        title: view.spec.title,
+        channel: view.spec.channel,
+        mode: mode(sync.is_some()),
+        state: view.state.name().to_owned(),
+        problem: view.problem,
+        author: view.author,
+        campaign: view.campaign,
+        created_unix_us: view.created_at,
+        finished_unix_us: view.finished_at,
+        audience: view.audience,
+        outcomes: view.outcomes.into_iter().map(outcome_count).collect(),
+        sync,
+        simulated: view.simulated,
+    }
+}
+
+fn optional_person(raw: i64) -> Result<Option<OneId>> {
+    (raw != 0).then(|| person(raw)).transpose()
+}
+
+fn non_empty(text: String) -> Option<String> {
+    (!text.is_empty()).then_some(text)
+}

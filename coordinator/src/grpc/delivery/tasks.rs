@@ -1,0 +1,54 @@
+//! TaskService.
+
+use tagma_delivery::task::{Task, TaskQuery};
+use tagma_proto::pb::delivery::v1 as pb;
+
+use crate::{error::Result, service::Context};
+
+pub(super) async fn list_tasks(
+    context: &Context,
+    request: pb::ListTasksRequest,
+) -> Result<pb::ListTasksResponse> {
+    let engine = context.deliveries.engine().await?;
+    let viewer = context.delivery_access().await.task_viewer(&engine)?;
+    let query = TaskQuery {
+        assignee: request.assignee,
+        completed: request.completed,
+        limit: request.limit,
+    };
+    let list = engine.list_tasks(&viewer, &query).await?;
+    Ok(pb::ListTasksResponse {
+        tasks: list.tasks.into_iter().map(task).collect(),
+        total: list.total,
+    })
+}
+
+pub(super) async fn complete_task(
+    context: &Context,
+    request: pb::CompleteTaskRequest,
+) -> Result<pb::CompleteTaskResponse> {
+    let engine = context.deliveries.engine().await?;
+    let viewer = context.delivery_access().await.task_viewer(&engine)?;
+    let pb::CompleteTaskRequest { id, outcome, note } = request;
+    let task = Some(task(
+        engine.complete_task(&viewer, &id, &outcome, &note).await?,
+    ));
+    Ok(pb::CompleteTaskResponse { task })
+}
+
+fn task(task: Task) -> pb::Task {
+    pb::Task {
+        id: task.id,
+        campaign: task.campaign,
+        oneid: task.oneid.get(),
+        assignee: task.assignee,
+        reason: task.reason,
+        text: task.text,
+        created_unix_us: task.created,
+        due_unix_us: task.due,
+        outcome: task.outcome,
+        note: task.note,
+        completed_by: task.completed_by,
+        completed_unix_us: task.completed,
+    }
+}

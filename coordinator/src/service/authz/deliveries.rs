@@ -1,0 +1,218 @@
+//! Which deliveries, campaigns, channel settings and tasks a caller may see.
+//!
+//! A delivery or campaign is as confidential as everything that it reads. Its numbers describe the
+//! people in its author's row scope, so a caller with a row scope sees only their own.
+
+use std::sync::Arc;
+
+use tagma_core::{
+    Diagnostic, ErrorKind,
+    access::{Label, Permission},
+    catalog::{DataObject, Lineage, Origin},
+    schema::Name,
+};
+use tagma_delivery::{
+    ChannelView, DeliveryView, Engine,
+    campaign::{CampaignInfo, CampaignSpec, CampaignState, StoredCampaign},
+    channel,
+    task::TaskViewer,
+};
+
+use crate::{
+    error::{Error, Result},
+    service::{
+        Context,
+        catalog::delivery_inputs::{DeliveryInputs, address_objects},
+    },
+};
+
+/// One caller's access to deliveries and campaigns.
+pub(crate) struct DeliveryAccess<'c> {
+    context: &'c Context,
+    lineage: Arc<Lineage>,
+}
+
+impl Context {
+    /// The caller's access under the current definitions.
+    pub(crate) async fn delivery_access(&self) -> DeliveryAccess<'_> {
+        DeliveryAccess {
+            context: self,
+            lineage: self.lineage_of(&self.catalog()).await,
+        }
+    }
+
+    /// Checks that saving a channel does not replace one from a repository.
+    ///
+    /// # Errors
+    /// Conflict.
+    pub(crate) fn authorize_channel_edit(&self, name: &Name) -> Result<()> {
+        let channels = channel::list(self.catalog().records.iter())?;
+        let mut applied = channels.iter().filter(|one| one.from_repository);
+        if applied.any(|one| one.document.name == *name) {
+            return Err(read_only("channel", name.as_str()));
+        }
+        Ok(())
+    }
+
+    /// Checks that the caller may set or read consent by address.
+    ///
+    /// # Errors
+    /// PermissionDenied with a row scope, because an address can be that of any person.
+    pub(crate) fn authorize_addresses(&self) -> Result<()> {
+        if self.caller.row_scope().is_none() {
+            return Ok(());
+        }
+        let message = "with a row scope, name people by OneID instead of by address";
+        Err(Error::new(ErrorKind::PermissionDenied, message))
+    }
+}
+
+impl DeliveryAccess<'_> {
+    /// A channel without the parts that the caller may not see.
+    pub(crate) fn redacted(&self, mut channel: ChannelView) -> ChannelView {
+        if !self.context.caller.allows(Permission::ManageChannels) {
+            let document = &mut channel.document;
+            document.settings.clear();
+            for source in [&mut document.address, &mut document.staff] {
+                source.take_if(|source| !self.sees_objects(address_objects(source)));
+            }
+        }
+        channel
+    }
+
+    /// A delivery that the caller may see.
+    ///
+    /// # Errors
+    /// NotFound, also if it is hidden.
+    pub(crate) fn delivery(&self, engine: &Engine, id: &str) -> Result<DeliveryView> {
+        let delivery = engine.delivery(id)?;
+        let visible = self.sees_delivery(engine, &delivery).then_some(delivery);
+        visible.ok_or_else(|| not_found(format!("no delivery has the ID `{id}`")))
+    }
+
+    /// A campaign that the caller may see.
+    ///
+    /// # Errors
+    /// NotFound, also if it is hidden.
+    pub(crate) fn campaign(&self, engine: &Engine, name: &str) -> Result<CampaignInfo> {
+        let campaign = engine.campaign(name)?;
+        let visible = self.sees_campaign(&campaign).then_some(campaign);
+        visible.ok_or_else(|| not_found(format!("campaign `{name}` does not exist")))
+    }
+
+    /// A step is visible only with its campaign, which chose its people. That is unknown once the
+    /// campaign is deleted.
+    pub(crate) fn sees_delivery(&self, engine: &Engine, delivery: &DeliveryView) -> bool {
+        let sees_campaign = || match engine.campaign(&delivery.campaign) {
+            Ok(campaign) => self.sees_campaign(&campaign),
+            Err(_) => self.context.caller.label_limit() == Label::HIGHEST,
+        };
+        self.sees_numbers_of(&delivery.author)
+            && self.sees_inputs(&DeliveryInputs::of_delivery(&delivery.spec))
+            && (delivery.campaign.is_empty() || sees_campaign())
+    }
+
+    pub(crate) fn sees_campaign(&self, campaign: &CampaignInfo) -> bool {
+        let is_draft = campaign.state == CampaignState::Draft;
+        (is_draft || self.sees_numbers_of(&campaign.author)) && self.sees_document(campaign)
+    }
+
+    /// Checks that saving a campaign replaces neither a hidden one nor one from a repository.
+    ///
+    /// # Errors
+    /// PermissionDenied; Conflict.
+    pub(crate) fn authorize_campaign_edit(&self, engine: &Engine, name: &str) -> Result<()> {
+        match engine.campaign(name) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+            Err(error) => Err(error.into()),
+            Ok(known) if !self.sees_campaign(&known) => Err(may_not_define(name)),
+            Ok(known) if known.origin == Origin::Repository.name() => {
+                Err(read_only("campaign", name))
+            }
+            Ok(_) => Ok(()),
+        }
+    }
+
+    /// Checks that the caller may replace or prune a stored campaign with `apply`.
+    ///
+    /// # Errors
+    /// PermissionDenied.
+    pub(in crate::service) fn authorize_replacing(&self, known: &StoredCampaign) -> Result<()> {
+        let is_draft = known.state == CampaignState::Draft;
+        let is_visible = self.sees_inputs(&DeliveryInputs::of_campaign(&known.spec));
+        if is_visible && (is_draft || self.context.caller.row_scope().is_none()) {
+            return Ok(());
+        }
+        Err(may_not_define(&known.spec.name))
+    }
+
+    /// The caller as a reader of tasks. Callers who may deliver see those of every assignee,
+    /// except in campaigns above their clearance.
+    ///
+    /// # Errors
+    /// Corrupt if a campaign cannot be read.
+    pub(crate) fn task_viewer(&self, engine: &Engine) -> Result<TaskViewer> {
+        let caller = &self.context.caller;
+        let campaigns = engine.list_campaigns()?.into_iter();
+        let hidden = campaigns.filter(|one| !self.sees_document(one));
+        Ok(TaskViewer {
+            author: self.context.author(),
+            name: caller
+                .principal()
+                .map(|known| known.actor.clone())
+                .unwrap_or_default(),
+            sees_all: caller.allows(Permission::Deliver),
+            has_scope: caller.row_scope().is_some(),
+            users: self
+                .context
+                .catalog()
+                .accounts
+                .users
+                .keys()
+                .cloned()
+                .collect(),
+            hidden_campaigns: hidden.map(|one| one.name).collect(),
+        })
+    }
+
+    pub(in crate::service) fn lineage(&self) -> &Lineage {
+        &self.lineage
+    }
+
+    pub(in crate::service) fn sees_inputs(&self, inputs: &DeliveryInputs) -> bool {
+        self.sees_objects(inputs.objects(&self.lineage))
+    }
+
+    fn sees_document(&self, campaign: &CampaignInfo) -> bool {
+        let spec = CampaignSpec::parse(&campaign.json);
+        spec.is_ok_and(|spec| self.sees_inputs(&DeliveryInputs::of_campaign(&spec)))
+    }
+
+    fn sees_objects(&self, objects: impl IntoIterator<Item = DataObject>) -> bool {
+        let (limit, mut objects) = (self.context.caller.label_limit(), objects.into_iter());
+        objects.all(|object| self.lineage.label(&object).is_within(limit))
+    }
+
+    fn sees_numbers_of(&self, author: &str) -> bool {
+        self.context.caller.row_scope().is_none() || self.context.author() == author
+    }
+}
+
+/// `message` is the engine's for a name that does not exist.
+fn not_found(message: String) -> Error {
+    Error::new(ErrorKind::NotFound, message)
+}
+
+fn may_not_define(campaign: &str) -> Error {
+    let message = format!("you may not define campaign `{campaign}`: use another name");
+    Error::new(ErrorKind::PermissionDenied, message)
+}
+
+fn read_only(kind: &str, name: &str) -> Error {
+    let message = format!(
+        "{kind} `{name}` is maintained in a repository: change its file, or save a copy under \
+         another name"
+    );
+    let diagnostic = Diagnostic::about("maintained_in_repository", kind, name);
+    Error::new(ErrorKind::Conflict, message).with_diagnostic(diagnostic)
+}

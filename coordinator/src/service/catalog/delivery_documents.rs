@@ -1,0 +1,286 @@
+//! Channel and campaign documents in `plan` and `apply`, which change records instead of
+//! definitions.
+//!
+//! Only a document that changes something needs `manage_channels` or `deliver`, so that one
+//! repository can hold all documents.
+
+use serde_json::{Map, Value as Json};
+use tagma_channels::ContentTemplate;
+use tagma_core::{
+    AsOf, ErrorKind,
+    access::Permission,
+    catalog::{
+        ApplyDocuments, Catalog, ChangeKind, Expected, ObjectChange, Origin, Preview, RecordAction,
+        RecordChange, apply_record_changes,
+    },
+    document::KeyChange,
+    segment::{bind, parse},
+};
+use tagma_delivery::{
+    ChannelView,
+    campaign::{self, CampaignSpec, Message},
+    channel,
+    spec::ChannelDocument,
+};
+
+use super::{delivery_inputs::DeliveryInputs, origins::takeover_warning, staged::StagedCatalog};
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    service::Context,
+};
+
+/// The keys that a plan compares.
+const KEYS: [&str; 18] = [
+    "title",
+    "kind",
+    "settings",
+    "address",
+    "staff",
+    "require_opt_in",
+    "quiet_hours",
+    "caps",
+    "rate",
+    "batch_size",
+    "audience",
+    "start",
+    "holdout",
+    "goal",
+    "layer",
+    "exit",
+    "reentry",
+    "steps",
+];
+
+/// The channels and campaigns of a request, each valid on its own.
+#[derive(Debug, Default)]
+pub(super) struct DeliveryDocuments {
+    pub(super) channels: Vec<ChannelDocument>,
+    /// Each with its JSON.
+    pub(super) campaigns: Vec<(CampaignSpec, String)>,
+}
+
+impl DeliveryDocuments {
+    pub(super) fn is_empty(&self) -> bool {
+        self.channels.is_empty() && self.campaigns.is_empty()
+    }
+
+    /// Adds the changes of records to `documents`, which must already name what pruning removes.
+    /// `catalog` is the caller's. Returns warnings.
+    ///
+    /// # Errors
+    /// PermissionDenied; Invalid for an unknown name; Conflict if something in use would change.
+    pub(super) async fn stage(
+        &self,
+        context: &Context,
+        catalog: &Catalog,
+        documents: &mut ApplyDocuments,
+        prunes: bool,
+    ) -> Result<Vec<String>> {
+        context.refuse_pruning_delivered(&documents.removed).await?;
+        if self.is_empty() && !prunes {
+            return Ok(Vec::new());
+        }
+        let mut warnings = self.stage_channels(context, catalog, documents, prunes)?;
+        let known = campaign::list(catalog.records.iter())?;
+        let access = context.delivery_access().await;
+        let (origin, mut changed) = (Origin::Repository.name(), Vec::new());
+        for (spec, json) in &self.campaigns {
+            let stored = known.iter().find(|one| one.spec.name == spec.name);
+            if stored.is_some_and(|one| one.spec == *spec && one.origin == origin) {
+                documents
+                    .records
+                    .push(unchanged(format!("campaign/{}", spec.name)));
+                continue;
+            }
+            context.caller.require(Permission::Deliver)?;
+            if let Some(stored) = stored {
+                access.authorize_replacing(stored)?;
+                if stored.origin != origin {
+                    warnings.push(takeover_warning("campaign", &spec.name));
+                }
+            }
+            let change = campaign::stage_document(catalog.records.iter(), json, origin)?;
+            documents.records.extend(change);
+            changed.push(spec);
+        }
+        for stored in known.iter().filter(|one| prunes && one.origin == origin) {
+            let name = &stored.spec.name;
+            if self.campaigns.iter().all(|(spec, _)| spec.name != *name) {
+                context.caller.require(Permission::Deliver)?;
+                documents
+                    .records
+                    .extend(campaign::stage_delete(catalog.records.iter(), name)?);
+            }
+        }
+        let mut actions = documents.records.iter().map(|change| &change.action);
+        if actions.any(|action| *action == RecordAction::Delete) {
+            documents.planned = documents.planned.or(Some(catalog.defined));
+        }
+        check_campaigns(&changed, catalog, documents, &context.cluster()?.zone)?;
+        Ok(warnings)
+    }
+
+    fn stage_channels(
+        &self,
+        context: &Context,
+        catalog: &Catalog,
+        documents: &mut ApplyDocuments,
+        prunes: bool,
+    ) -> Result<Vec<String>> {
+        let (known, mut warnings) = (channel::list(catalog.records.iter())?, Vec::new());
+        for new in &self.channels {
+            let name = &new.name;
+            let change = channel::stage_document(catalog.records.iter(), &new.to_json())?;
+            if change.is_some() {
+                context.caller.require(Permission::ManageChannels)?;
+            }
+            if known
+                .iter()
+                .any(|one| one.document.name == *name && !one.from_repository)
+            {
+                warnings.push(takeover_warning("channel", name.as_str()));
+            }
+            let change = change.unwrap_or_else(|| unchanged(format!("channel/{name}")));
+            documents.records.push(change);
+        }
+        for stored in known.iter().filter(|one| prunes && one.from_repository) {
+            let name = &stored.document.name;
+            if self.channels.iter().all(|new| new.name != *name) {
+                context.caller.require(Permission::ManageChannels)?;
+                let change = channel::stage_delete(catalog.records.iter(), name.as_str())?;
+                documents.records.push(change);
+            }
+        }
+        Ok(warnings)
+    }
+}
+
+/// A change that makes the catalog report a document as unchanged.
+fn unchanged(key: String) -> RecordChange {
+    RecordChange {
+        key,
+        expected: Expected::Any,
+        action: RecordAction::Put {
+            body: None,
+            objects: ObjectChange::Append(Vec::new()),
+        },
+    }
+}
+
+/// Checks campaigns against the definitions and channels as they will be.
+fn check_campaigns(
+    campaigns: &[&CampaignSpec],
+    catalog: &Catalog,
+    documents: &ApplyDocuments,
+    zone: &str,
+) -> Result<()> {
+    let mut records = catalog.records.clone();
+    apply_record_changes(&mut records, catalog.applied, &documents.records)?;
+    let channels = channel::list(records.iter())?;
+    let rest = catalog.without(&documents.removed);
+    let staged = StagedCatalog::new(&rest, documents, zone);
+    let expression_problem = |text: &String| match parse(text) {
+        Err(error) => Some(error.to_string()),
+        Ok(expr) => {
+            let bound = bind(&expr, &staged, AsOf(now_micros()), zone);
+            bound.err().map(|error| tagma_core::error::chain(&error))
+        }
+    };
+    let mut wrong = Vec::new();
+    for spec in campaigns {
+        let inputs = DeliveryInputs::of_campaign(spec);
+        let messages = spec
+            .steps
+            .iter()
+            .flat_map(|step| step.send.iter().chain(&step.alert));
+        let problems = messages.filter_map(|one| check_message(one, &channels).err());
+        let problems = problems.map(|error| error.to_string());
+        let problems = problems.chain(inputs.0.iter().filter_map(expression_problem));
+        wrong.extend(problems.map(|problem| format!("campaign `{}`: {problem}", spec.name)));
+    }
+    wrong.dedup();
+    if wrong.is_empty() {
+        return Ok(());
+    }
+    Err(Error::new(ErrorKind::Invalid, wrong.join("\n")))
+}
+
+fn check_message(message: &Message, channels: &[ChannelView]) -> tagma_delivery::Result<()> {
+    let name = message.channel.to_lowercase();
+    let channel = channels
+        .iter()
+        .find(|one| one.document.name.as_str() == name);
+    let Some(channel) = channel.filter(|one| !one.is_sync) else {
+        let problem = format!("there is no channel `{name}` that sends messages");
+        return Err(tagma_delivery::Error::invalid(problem));
+    };
+    let kind = channel.document.kind_info()?;
+    if message.variants.is_empty() {
+        ContentTemplate::compile(kind, &message.content)?;
+    }
+    for variant in &message.variants {
+        let mut content = message.content.clone();
+        content.extend(variant.content.clone());
+        ContentTemplate::compile(kind, &content)?;
+    }
+    let fallback = message.fallback.as_deref();
+    fallback.map_or(Ok(()), |fallback| check_message(fallback, channels))
+}
+
+/// Adds the keys that differ to the planned changes of channels and campaigns.
+///
+/// # Errors
+/// Corrupt if a record cannot be read.
+pub(super) fn add_key_changes(before: &Catalog, preview: &mut Preview) -> Result<()> {
+    for planned in &mut preview.changes {
+        let (kind, name) = (
+            planned.change.document.as_str(),
+            planned.change.name.as_str(),
+        );
+        if planned.change.change != ChangeKind::Changed || !["channel", "campaign"].contains(&kind)
+        {
+            continue;
+        }
+        let old = document_keys(before, kind, name)?;
+        let new = document_keys(&preview.after, kind, name)?;
+        let text = |value: &Json| {
+            value
+                .as_str()
+                .map_or_else(|| value.to_string(), str::to_owned)
+        };
+        let keys = KEYS.into_iter().chain(["origin"]).map(|key| KeyChange {
+            key,
+            before: old.get(key).map(text),
+            after: new.get(key).map(text),
+        });
+        planned.keys = keys.filter(|key| key.before != key.after).collect();
+    }
+    Ok(())
+}
+
+/// The keys of a stored document, and its `origin`.
+fn document_keys(catalog: &Catalog, kind: &str, name: &str) -> Result<Map<String, Json>> {
+    let found = if kind == "channel" {
+        let mut channels = channel::list(catalog.records.iter())?.into_iter();
+        channels
+            .find(|one| one.document.name.as_str() == name)
+            .map(|one| {
+                let origin = if one.from_repository {
+                    Origin::Repository
+                } else {
+                    Origin::Console
+                };
+                (one.document.to_json(), origin.name().to_owned())
+            })
+    } else {
+        let mut campaigns = campaign::list(catalog.records.iter())?.into_iter();
+        campaigns
+            .find(|one| one.spec.name == name)
+            .map(|one| (one.json, one.origin))
+    };
+    let (json, origin) = found.unwrap_or_default();
+    let mut keys: Map<String, Json> = serde_json::from_str(&json).unwrap_or_default();
+    keys.insert("origin".to_owned(), Json::String(origin));
+    Ok(keys)
+}
