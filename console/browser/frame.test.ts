@@ -39,15 +39,15 @@ test("Ctrl+K finds a tag by its pinyin initials", async () => {
   expect(await tab.clicks()).toBe(0);
 });
 
-test("store staff start at the search for a person, and are offered nothing else", async () => {
+test("store staff start at their tasks, and are offered nothing else", async () => {
   const t = useT.in("en");
   const tab = await open({ language: "en", user: "staff" });
-  await tab.page.waitForURL(paths.people());
+  await tab.page.waitForURL(paths.tasks());
   const links = await tab.page
     .getByRole("navigation", { name: t("navigation") })
     .getByRole("link")
     .allInnerTexts();
-  expect(links).toEqual([t("tags"), t("people"), t("settings")]);
+  expect(links).toEqual([t("tags"), t("people"), t("tasks"), t("settings")]);
   await tab.visit(paths.sql());
   await tab.page.getByText(t("denied.title")).waitFor();
 });

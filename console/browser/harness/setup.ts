@@ -1,4 +1,5 @@
 // Starts the one server that all browser tests share: the clinic demo, with a user for each role.
+import { randomBytes } from "node:crypto";
 import type { TestProject } from "vitest/node";
 import { AccessService } from "../../src/api/gen/tagma/access/v1/access_service_pb";
 import { SqlService } from "../../src/api/gen/tagma/sql/v1/sql_service_pb";
@@ -57,9 +58,10 @@ function runningServer() {
 }
 
 export default async function setup(project: TestProject) {
-  const { stop, ...server } =
-    runningServer() ??
-    (await startServer({ auth: true, flags: ["--demo", "--demo-people", DEMO_PEOPLE] }));
+  // For the webhook of `receiver.ts`.
+  process.env.TAGMA_SECRET_WEBHOOK = `whsec_${randomBytes(32).toString("base64")}`;
+  const flags = ["--demo", "--demo-people", DEMO_PEOPLE, "--channel-hosts", "127.0.0.1"];
+  const { stop, ...server } = runningServer() ?? (await startServer({ auth: true, flags }));
   try {
     project.provide("scope", server.token ? await createUsers(server) : "");
   } catch (error) {

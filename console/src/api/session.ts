@@ -23,7 +23,10 @@ export type Permission =
   | "operate"
   | "backup"
   | "manage_access"
-  | "audit";
+  | "audit"
+  | "deliver"
+  | "manage_channels"
+  | "tasks";
 
 export interface Session {
   /** False on a server without `--auth`, where everything is permitted. */

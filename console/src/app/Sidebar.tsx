@@ -73,6 +73,7 @@ export function Sidebar({ onSearch }: { onSearch(): void }) {
       </UnstyledButton>
       <Entries />
       <Entries group="analysis" />
+      <Entries group="engagement" />
       <Entries group="data" />
       <div className={classes.spacer} />
       <Entries group="system" />

@@ -4,8 +4,12 @@ import {
   Database,
   Filter,
   LayoutDashboard,
+  ListChecks,
   type LucideIcon,
+  Plug,
   Repeat,
+  Route,
+  Send,
   Server,
   Settings,
   SquareTerminal,
@@ -23,11 +27,15 @@ export interface Destination {
     | "people"
     | "funnel"
     | "retention"
+    | "deliveries"
+    | "campaigns"
+    | "tasks"
+    | "channels"
     | "sources"
     | "sql"
     | "cluster"
     | "settings";
-  group?: "analysis" | "data" | "system";
+  group?: "analysis" | "engagement" | "data" | "system";
   icon: LucideIcon;
   permission?: Permission;
   /** Matches the paths of the screens below this entry. */
@@ -41,6 +49,22 @@ const destinations: Destination[] = [
   { id: "people", icon: ContactRound, permission: "lookup", covers: /^\/people/ },
   { id: "funnel", group: "analysis", icon: Filter, permission: "count" },
   { id: "retention", group: "analysis", icon: Repeat, permission: "count" },
+  {
+    id: "deliveries",
+    group: "engagement",
+    icon: Send,
+    permission: "deliver",
+    covers: /^\/deliver/,
+  },
+  {
+    id: "campaigns",
+    group: "engagement",
+    icon: Route,
+    permission: "deliver",
+    covers: /^\/campaign/,
+  },
+  { id: "tasks", group: "engagement", icon: ListChecks, permission: "tasks" },
+  { id: "channels", group: "engagement", icon: Plug, permission: "deliver" },
   { id: "sources", group: "data", icon: Database, permission: "load", covers: /^\/sources/ },
   { id: "sql", group: "data", icon: SquareTerminal, permission: "sql" },
   { id: "cluster", group: "system", icon: Server, permission: "operate" },

@@ -21,6 +21,15 @@ export const paths = {
   retention: () => "/retention",
   people: () => "/people",
   person: (oneid: bigint | string) => `/people/${part(String(oneid))}`,
+  deliver: (people?: People, title?: string) =>
+    withFragment("/deliver", { ...peopleFragment(people), title }),
+  deliveries: () => "/deliveries",
+  delivery: (id: string) => `/deliveries/${part(id)}`,
+  campaigns: () => "/campaigns",
+  campaign: (name: string) => `/campaigns/${part(name)}`,
+  campaignEditor: (edit?: string) => withFragment("/campaign-editor", { edit }),
+  channels: () => "/channels",
+  tasks: () => "/tasks",
   sources: () => "/sources",
   table: (table: string) => withFragment("/sources", { table }),
   upload: () => withFragment("/sources", { upload: "table" }),
@@ -31,6 +40,7 @@ export const paths = {
 
 /** The screen of a definition, by the API's name for its kind. */
 export function definitionPath(document: string, name: string): string | undefined {
+  if (document === "delivery" || document === "campaign") return paths[document](name);
   if (document === "segment") return paths.audience(name);
   return document === "tag" || document === "table" || document === "list"
     ? paths[document](name)

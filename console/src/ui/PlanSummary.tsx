@@ -162,6 +162,16 @@ export function PlanSummary({ plan }: { plan: PlanResponse }) {
       ) : (
         <Text c="dimmed">{t("plan.noEffects")}</Text>
       )}
+      {plan.deliveries.length > 0 && (
+        <Group gap="0 12px">
+          <Text c="dimmed">{t("plan.deliveries")}</Text>
+          {plan.deliveries.map(({ kind, name, title }) => (
+            <Link key={`${kind} ${name}`} to={definitionPath(kind, name) ?? ""} target="_blank">
+              {title || name}
+            </Link>
+          ))}
+        </Group>
+      )}
       {plan.people && (
         <Text>
           {t("plan.identities", { merged: plan.people.merged, split: plan.people.split })}

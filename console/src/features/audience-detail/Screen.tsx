@@ -6,6 +6,7 @@ import { useSession } from "@/api/session";
 import { Link, useFragment } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { SaveAudienceDialog } from "@/features/audience-builder/SaveAudienceDialog";
+import { DeliverButton } from "@/features/delivery-wizard/DeliverButton";
 import { Nobody } from "@/features/people-panel/AudienceSize";
 import { ExportButton } from "@/features/people-panel/ExportButton";
 import { Members } from "@/features/people-panel/Members";
@@ -130,9 +131,11 @@ function Tab({
 function Actions({ subject, audience }: { subject: Subject; audience?: Audience }) {
   const t = useT();
   const common = useCommon();
-  const mayDefine = useSession().can("define_segments");
+  const { can } = useSession();
+  const mayDefine = can("define_segments");
   const [saving, setSaving] = useState(false);
   const isDraft = subject.kind === "draft";
+  const saves = isDraft && mayDefine;
   // A copy has its own conditions, unless they need the original's time zone.
   const conditions =
     subject.kind === "segment" && !subject.timezone ? subject.definition : undefined;
@@ -159,8 +162,13 @@ function Actions({ subject, audience }: { subject: Subject; audience?: Audience 
           {common("edit")}
         </Button>
       )}
-      <ExportButton audience={audience} variant={isDraft && mayDefine ? "default" : undefined} />
-      {isDraft && mayDefine && <Button onClick={() => setSaving(true)}>{t("save")}</Button>}
+      <ExportButton audience={audience} variant={saves || can("deliver") ? "default" : undefined} />
+      <DeliverButton
+        people={subject.people}
+        title={subject.title}
+        variant={saves ? "default" : undefined}
+      />
+      {saves && <Button onClick={() => setSaving(true)}>{t("save")}</Button>}
       {saving && (
         <SaveAudienceDialog
           opened

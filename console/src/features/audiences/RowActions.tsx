@@ -1,6 +1,6 @@
 // The menu of one audience, its delete dialog, and links to what uses it.
 import { ActionIcon, Menu, Stack, Text } from "@mantine/core";
-import { Copy, Ellipsis, Filter, Pencil, Trash2 } from "lucide-react";
+import { Copy, Ellipsis, Filter, Pencil, Send, Trash2 } from "lucide-react";
 import { Fragment } from "react";
 import { write } from "@/api";
 import { useSegments, useTags } from "@/api/catalog";
@@ -9,6 +9,7 @@ import { ListService } from "@/api/gen/tagma/segment/v1/list_service_pb";
 import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
 import { definitionPath, paths } from "@/app/paths";
+import { useT as useAppT } from "@/app/texts";
 import { useCommon, useLanguage } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
@@ -38,6 +39,7 @@ export function ReaderLinks({ readers }: { readers: Reader[] }) {
 
 export function RowActions({ row, onDelete }: { row: AudienceRow; onDelete(): void }) {
   const [t, common, f, { can }] = [useT(), useCommon(), useFormat(), useSession()];
+  const app = useAppT();
   const mayDefine = can("define_segments");
   return (
     <Menu position="bottom-end">
@@ -63,6 +65,15 @@ export function RowActions({ row, onDelete }: { row: AudienceRow; onDelete(): vo
         >
           {t("refine")}
         </Menu.Item>
+        {can("deliver") && (
+          <Menu.Item
+            component={Link}
+            to={paths.deliver(row.people, f.name(row))}
+            leftSection={<Send size={16} />}
+          >
+            {app("deliver")}
+          </Menu.Item>
+        )}
         {mayDefine && !row.readOnly && (
           <Menu.Item c="var(--danger)" leftSection={<Trash2 size={16} />} onClick={onDelete}>
             {common("delete")}

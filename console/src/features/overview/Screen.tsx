@@ -48,7 +48,8 @@ export default function Screen() {
   const [app, session] = [useAppT(), useSession()];
   const { can } = session;
   // Store staff and auditors may not count people: they start where their work is.
-  const elsewhere = can("count") ? undefined : can("lookup") ? paths.people() : paths.settings();
+  const work = can("tasks") ? paths.tasks() : can("lookup") ? paths.people() : paths.settings();
+  const elsewhere = can("count") ? undefined : work;
   useEffect(() => {
     if (elsewhere) go(elsewhere, { replace: true });
   }, [elsewhere]);

@@ -6,6 +6,7 @@ import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import { SaveAudienceDialog } from "@/features/audience-builder/SaveAudienceDialog";
+import { DeliverButton } from "@/features/delivery-wizard/DeliverButton";
 import { useCommon } from "@/i18n";
 import { Loaded } from "@/ui/Loaded";
 import { SidePanel } from "@/ui/SidePanel";
@@ -95,6 +96,7 @@ function Actions({
         {t("refine")}
       </Button>
       <ExportButton audience={audience} variant="default" />
+      <DeliverButton people={people} title={title} variant="default" />
       {can("define_segments") && <Button onClick={() => setSaving(true)}>{t("save")}</Button>}
       {saving && (
         <SaveAudienceDialog

@@ -1,7 +1,7 @@
 // One person: profile, timeline and identity.
 import { Button } from "@mantine/core";
 import { UserRoundX } from "lucide-react";
-import { useState } from "react";
+import { lazy, Suspense, useState } from "react";
 import { call, useLoad } from "@/api";
 import { IdentityService } from "@/api/gen/tagma/identity/v1/identity_service_pb";
 import { useSession } from "@/api/session";
@@ -17,13 +17,16 @@ import { ProfileTab } from "./ProfileTab";
 import { TimelineTab } from "./TimelineTab";
 import { useT } from "./texts";
 
-const TABS = ["profile", "timeline", "identity"] as const;
+const PersonConsent = lazy(() => import("@/features/channels/Consent"));
+
+const TABS = ["profile", "timeline", "identity", "consent"] as const;
 
 export function PersonPage({ oneid }: { oneid: string }) {
   const [t, { can }] = [useT(), useSession()];
   const [chosen, setTab] = useFragment("tab", "profile");
   const [merging, setMerging] = useState(false);
-  const tab = TABS.find((known) => known === chosen) ?? "profile";
+  const offered = TABS.filter((known) => known !== "consent" || can("deliver"));
+  const tab = offered.find((known) => known === chosen) ?? "profile";
   const identity = useLoad(["person identity", oneid], ({ at, signal }) =>
     call(
       IdentityService.method.explain,
@@ -44,7 +47,7 @@ export function PersonPage({ oneid }: { oneid: string }) {
       }
     />
   );
-  const tabs = TABS.map((value) => ({ value, label: t(`tab.${value}`) }));
+  const tabs = offered.map((value) => ({ value, label: t(`tab.${value}`) }));
   return (
     <Page
       title={t("person", { oneid: current ?? oneid })}
@@ -66,6 +69,7 @@ export function PersonPage({ oneid }: { oneid: string }) {
             {tab === "profile" && <ProfileTab identity={person} />}
             {tab === "timeline" && <TimelineTab oneid={person.oneid} />}
             {tab === "identity" && <IdentityTab identity={person} />}
+            <Suspense>{tab === "consent" && <PersonConsent oneid={person.oneid} />}</Suspense>
           </>
         )}
       </Loaded>

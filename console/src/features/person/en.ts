@@ -6,6 +6,7 @@ export const en = {
   "tab.templates": "Profile templates",
   "tab.profile": "Profile",
   "tab.timeline": "Timeline",
+  "tab.consent": "Consent",
   "tab.identity": "Identity",
   "search.label": "Identifier or OneID",
   "search.placeholder": "Enter a whole identifier or a OneID",

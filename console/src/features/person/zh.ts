@@ -9,6 +9,7 @@ export const zh: Translation<typeof en> = {
   "tab.templates": "画像模板",
   "tab.profile": "画像",
   "tab.timeline": "时间线",
+  "tab.consent": "授权与退订",
   "tab.identity": "身份关系",
   "search.label": "客户标识或 OneID",
   "search.placeholder": "输入完整的客户标识或 OneID",

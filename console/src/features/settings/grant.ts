@@ -1,8 +1,7 @@
 // Roles and permissions, and a grant as the role with its adjustments.
 import type { Permission } from "@/api/session";
 
-/** A row scope leaves only these permissions in effect. */
-const WITH_SCOPE = [
+const ANALYST = [
   "browse",
   "count",
   "lookup",
@@ -12,10 +11,21 @@ const WITH_SCOPE = [
   "sql",
   "define_segments",
 ] as const;
-const ENGINEER = [...WITH_SCOPE, "define_tags", "define", "load", "edit_identity"] as const;
+/** A row scope leaves only these permissions in effect. */
+const WITH_SCOPE = [...ANALYST, "deliver", "tasks"] as const;
+const ENGINEER = [...ANALYST, "define_tags", "define", "load", "edit_identity"] as const;
 const READER = ["browse", "count", "lookup", "list_members", "export"] as const;
 
-export const PERMISSIONS = [...ENGINEER, "operate", "backup", "manage_access", "audit"] as const;
+export const PERMISSIONS = [
+  ...ENGINEER,
+  "deliver",
+  "manage_channels",
+  "tasks",
+  "operate",
+  "backup",
+  "manage_access",
+  "audit",
+] as const;
 export const LEVELS = ["public", "internal", "sensitive", "restricted"] as const;
 export const ROLES = ["marketer", "staff", "engineer", "service", "auditor", "admin"] as const;
 
@@ -30,9 +40,12 @@ interface Defaults {
 export const DEFAULTS: Record<Role, Defaults> = {
   admin: { permissions: PERMISSIONS, clearance: "restricted" },
   engineer: { permissions: ENGINEER, clearance: "sensitive" },
-  marketer: { permissions: [...READER, "define_segments", "define_tags"], clearance: "internal" },
-  staff: { permissions: ["browse", "lookup"], clearance: "internal" },
-  service: { permissions: [...READER, "load"], clearance: "internal" },
+  marketer: {
+    permissions: [...READER, "define_segments", "define_tags", "deliver", "tasks"],
+    clearance: "internal",
+  },
+  staff: { permissions: ["browse", "lookup", "tasks"], clearance: "internal" },
+  service: { permissions: [...READER, "load", "deliver"], clearance: "internal" },
   auditor: { permissions: ["browse", "audit"], clearance: "internal" },
 };
 
@@ -66,15 +79,27 @@ export function isImplied(rights: Rights, permission: Permission): boolean {
   return permission === "define_tags" && allows(rights, "define");
 }
 
+/** Denying the permission on the right also takes the one on the left from the role. */
+const DENIED_WITH: Partial<Record<Permission, Permission>> = {
+  deliver: "export",
+  manage_channels: "export",
+  tasks: "lookup",
+};
+
+function isFromRole({ role, deny }: Rights, permission: Permission): boolean {
+  const listed = defaultsOf(role)?.permissions.includes(permission) ?? false;
+  return listed && !deny.includes(DENIED_WITH[permission] ?? "");
+}
+
 export function allows(rights: Rights, permission: Permission): boolean {
-  const byRole = defaultsOf(rights.role)?.permissions.includes(permission);
+  const byRole = isFromRole(rights, permission);
   const granted = byRole || rights.permit.includes(permission);
   return (granted && !rights.deny.includes(permission)) || isImplied(rights, permission);
 }
 
 /** Records only what differs from the role. */
 export function withPermission(rights: Rights, permission: Permission, on: boolean): Rights {
-  const byRole = defaultsOf(rights.role)?.permissions.includes(permission) ?? false;
+  const byRole = isFromRole(rights, permission);
   const listed = (names: string[], wanted: boolean) => [
     ...names.filter((name) => name !== permission),
     ...(wanted ? [permission] : []),

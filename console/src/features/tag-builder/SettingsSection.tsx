@@ -18,12 +18,14 @@ const WEEKDAYS = [1, 2, 3, 4, 5, 6, 0];
 const MONTH_DAYS = Array.from({ length: LAST_COMMON_DAY }, (_, index) => String(index + 1));
 const ZONES = Intl.supportedValuesOf("timeZone");
 
-function ScheduleFields({
+export function ScheduleFields({
   schedule,
+  repeats = REPEATS,
   zone,
   onChange,
 }: {
   schedule: Schedule;
+  repeats?: readonly Schedule["repeat"][];
   zone: string;
   onChange(schedule: Schedule): void;
 }) {
@@ -36,7 +38,7 @@ function ScheduleFields({
         w={160}
         label={t("schedule")}
         allowDeselect={false}
-        data={REPEATS.map((value) => ({ value, label: t(`repeat.${value}`) }))}
+        data={repeats.map((value) => ({ value, label: t(`repeat.${value}`) }))}
         value={repeat}
         onChange={(chosen) => chosen && set({ repeat: chosen })}
       />

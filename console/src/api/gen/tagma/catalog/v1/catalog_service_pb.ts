@@ -21,7 +21,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/catalog/v1/catalog_service.proto.
  */
 export const file_tagma_catalog_v1_catalog_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9jYXRhbG9nL3YxL2NhdGFsb2dfc2VydmljZS5wcm90bxIQdGFnbWEuY2F0YWxvZy52MSLsAQoLUGxhblJlcXVlc3QSKwoFZmlsZXMYASADKAsyHC50YWdtYS5jYXRhbG9nLnYxLlNvdXJjZUZpbGUSHQoVa2VlcF9pZGVudGlmaWVyX3R5cGVzGAIgASgIEjMKCHNlZ21lbnRzGAMgAygLMiEudGFnbWEuY2F0YWxvZy52MS5TZWdtZW50RG9jdW1lbnQSDgoGc2FtcGxlGAQgASgNEg4KBnZhbHVlcxgFIAEoDRINCgVwcnVuZRgGIAEoCBItCgVlZGl0cxgHIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuRG9jdW1lbnRFZGl0Io4CCgxQbGFuUmVzcG9uc2USGQoRZGVmaW5pdGlvbnNfaW5kZXgYASABKAQSMAoHY2hhbmdlcxgCIAMoCzIfLnRhZ21hLmNhdGFsb2cudjEuUGxhbm5lZENoYW5nZRIxCghzZWdtZW50cxgDIAMoCzIfLnRhZ21hLmNhdGFsb2cudjEuU2VnbWVudEVmZmVjdBIRCglsb2dfaW5kZXgYBCABKAQSFQoNYXNfb2ZfdW5peF91cxgFIAEoAxISCgpwb3B1bGF0aW9uGAYgASgEEi4KBnBlb3BsZRgHIAEoCzIeLnRhZ21hLmNhdGFsb2cudjEuUGVvcGxlRWZmZWN0EhAKCHdhcm5pbmdzGAggAygJIskBCgxQZW9wbGVFZmZlY3QSDgoGbWVyZ2VkGAEgASgEEg0KBXNwbGl0GAIgASgEEg8KB2NyZWF0ZWQYAyABKAQSDwoHY2hhbmdlZBgEIAEoBBIMCgRrZXB0GAUgASgEEjUKDW1lcmdlZF9zYW1wbGUYBiADKAsyHi50YWdtYS5jYXRhbG9nLnYxLk1lcmdlZFBlcnNvbhIzCgxzcGxpdF9zYW1wbGUYByADKAsyHS50YWdtYS5jYXRhbG9nLnYxLlNwbGl0UGVyc29uIjUKDE1lcmdlZFBlcnNvbhINCgVvbmVpZBgBIAEoAxIWCg5zdXJ2aXZvcl9vbmVpZBgCIAEoAyIsCgtTcGxpdFBlcnNvbhINCgVvbmVpZBgBIAEoAxIOCgZwZW9wbGUYAiABKAQipgEKDVBsYW5uZWRDaGFuZ2USEAoIZG9jdW1lbnQYASABKAkSDAoEbmFtZRgCIAEoCRIOCgZjaGFuZ2UYAyABKAkSKQoEa2V5cxgEIAMoCzIbLnRhZ21hLmNhdGFsb2cudjEuS2V5Q2hhbmdlEg8KB3VzZWRfYnkYBSADKAkSKQoHcmVhZGVycxgGIAMoCzIYLnRhZ21hLmNhdGFsb2cudjEuUmVhZGVyIigKBlJlYWRlchIQCghkb2N1bWVudBgBIAEoCRIMCgRuYW1lGAIgASgJIlYKCUtleUNoYW5nZRILCgNrZXkYASABKAkSEwoGYmVmb3JlGAIgASgJSACIAQESEgoFYWZ0ZXIYAyABKAlIAYgBAUIJCgdfYmVmb3JlQggKBl9hZnRlciK6AgoNU2VnbWVudEVmZmVjdBIMCgRuYW1lGAEgASgJEhMKBmJlZm9yZRgCIAEoBEgAiAEBEg0KBWFmdGVyGAMgASgEEg8KB2VudGVyZWQYBCABKAQSDAoEbGVmdBgFIAEoBBIWCg5lbnRlcmVkX3NhbXBsZRgGIAMoAxITCgtsZWZ0X3NhbXBsZRgHIAMoAxIPCgdwcm9ibGVtGAggASgJEhQKDGF3YWl0ZWRfdGFncxgJIAMoCRIUCgx1bmtub3duX3RhZ3MYCiADKAkSMgoOZW50ZXJlZF92YWx1ZXMYCyADKAsyGi50YWdtYS5pbnNpZ2h0LnYxLlZhbHVlVGdpEi8KC2xlZnRfdmFsdWVzGAwgAygLMhoudGFnbWEuaW5zaWdodC52MS5WYWx1ZVRnaUIJCgdfYmVmb3JlIqcCCgxBcHBseVJlcXVlc3QSKwoFZmlsZXMYASADKAsyHC50YWdtYS5jYXRhbG9nLnYxLlNvdXJjZUZpbGUSEgoKcmVxdWVzdF9pZBgCIAEoCRIdChVrZWVwX2lkZW50aWZpZXJfdHlwZXMYAyABKAgSMwoIc2VnbWVudHMYBCADKAsyIS50YWdtYS5jYXRhbG9nLnYxLlNlZ21lbnREb2N1bWVudBImChlwbGFubmVkX2RlZmluaXRpb25zX2luZGV4GAUgASgESACIAQESDQoFcHJ1bmUYBiABKAgSLQoFZWRpdHMYByADKAsyHi50YWdtYS5jYXRhbG9nLnYxLkRvY3VtZW50RWRpdEIcChpfcGxhbm5lZF9kZWZpbml0aW9uc19pbmRleCKkAgoPU2VnbWVudERvY3VtZW50EgwKBG5hbWUYASABKAkSDgoEZXhwchgCIAEoCUgAEiwKBHRyZWUYAyABKAsyHC50YWdtYS5zZWdtZW50LnYxLkV4cHJlc3Npb25IABI/CgdkaXNwbGF5GAQgAygLMi4udGFnbWEuY2F0YWxvZy52MS5TZWdtZW50RG9jdW1lbnQuRGlzcGxheUVudHJ5Eg0KBW93bmVyGAUgASgJEhMKC2Rlc2NyaXB0aW9uGAYgASgJEhAKCHRpbWV6b25lGAcgASgJEhAKCHN0YW5kaW5nGAggASgIGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBQgwKCmV4cHJlc3Npb24iKAoKU291cmNlRmlsZRIMCgRuYW1lGAEgASgJEgwKBHRleHQYAiABKAkiXwoNQXBwbHlSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSKQoHY2hhbmdlcxgCIAMoCzIYLnRhZ21hLmNhdGFsb2cudjEuQ2hhbmdlEhAKCHdhcm5pbmdzGAMgAygJIjgKBkNoYW5nZRIQCghkb2N1bWVudBgBIAEoCRIMCgRuYW1lGAIgASgJEg4KBmNoYW5nZRgDIAEoCSIoChFMaXN0VGFibGVzUmVxdWVzdBITCgtmb3Jfd3JpdGluZxgBIAEoCCJuChJMaXN0VGFibGVzUmVzcG9uc2USJwoGdGFibGVzGAEgAygLMhcudGFnbWEuY2F0YWxvZy52MS5UYWJsZRIvCg5kZWxldGVkX3RhYmxlcxgCIAMoCzIXLnRhZ21hLmNhdGFsb2cudjEuVGFibGUiSwoURGVzY3JpYmVUYWJsZVJlcXVlc3QSDQoFdGFibGUYASABKAkSJAoCYXQYAiABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdCLfAQoVRGVzY3JpYmVUYWJsZVJlc3BvbnNlEiYKBXRhYmxlGAEgASgLMhcudGFnbWEuY2F0YWxvZy52MS5UYWJsZRItCgdzdW1tYXJ5GAIgASgLMhwudGFnbWEuY2F0YWxvZy52MS5Sb3dTdW1tYXJ5EiwKBmV2ZW50cxgDIAMoCzIcLnRhZ21hLmNhdGFsb2cudjEuVGFibGVFdmVudBIXCg9oYXNfbW9yZV9ldmVudHMYBCABKAgSEQoJbG9nX2luZGV4GAUgASgEEhUKDWFzX29mX3VuaXhfdXMYBiABKAMitQEKClRhYmxlRXZlbnQSDAoEbmFtZRgBIAEoCRI6CgdkaXNwbGF5GAIgAygLMikudGFnbWEuY2F0YWxvZy52MS5UYWJsZUV2ZW50LkRpc3BsYXlFbnRyeRItCgdzdW1tYXJ5GAMgASgLMhwudGFnbWEuY2F0YWxvZy52MS5Sb3dTdW1tYXJ5Gi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIpwBCgpSb3dTdW1tYXJ5EgwKBHJvd3MYASABKAQSDgoGcGVvcGxlGAIgASgEEhoKDWZpcnN0X3VuaXhfdXMYAyABKANIAIgBARIZCgxsYXN0X3VuaXhfdXMYBCABKANIAYgBARIWCg5maWxsZWRfY29sdW1ucxgFIAMoCUIQCg5fZmlyc3RfdW5peF91c0IPCg1fbGFzdF91bml4X3VzIk0KEUFkZENvbHVtbnNSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEikKB2NvbHVtbnMYAiADKAsyGC50YWdtYS5jYXRhbG9nLnYxLkNvbHVtbiJPChJBZGRDb2x1bW5zUmVzcG9uc2USJgoFdGFibGUYASABKAsyFy50YWdtYS5jYXRhbG9nLnYxLlRhYmxlEhEKCWxvZ19pbmRleBgCIAEoBCJJChJEZWxldGVUYWJsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRISCgpyZXF1ZXN0X2lkGAIgASgJEhEKCWxvZ19pbmRleBgDIAEoBCL2AQoTRGVsZXRlVGFibGVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSGgoSZmluaXNoZWRfbG9nX2luZGV4GAIgASgEEhMKC3dhc19kZWxldGVkGAMgASgIEgwKBHJvd3MYBCABKAQSEwoLcGVvcGxlX2xlZnQYBSABKAQSFgoOcGVvcGxlX3JlbW92ZWQYBiABKAQSFAoMcGVvcGxlX3NwbGl0GAcgASgEEhsKE2lkZW50aWZpZXJzX3JlbW92ZWQYCCABKAQSEwoLcGVvcGxlX2tlcHQYCSABKAQSGAoQaWRlbnRpZmllcl90eXBlcxgKIAMoCSKpAwoFVGFibGUSDAoEbmFtZRgBIAEoCRIMCgRraW5kGAIgASgJEikKB2NvbHVtbnMYAyADKAsyGC50YWdtYS5jYXRhbG9nLnYxLkNvbHVtbhIMCgR0aW1lGAQgASgJEg0KBWV2ZW50GAUgASgJEjcKC2lkZW50aWZpZXJzGAYgAygLMiIudGFnbWEuY2F0YWxvZy52MS5JZGVudGlmaWVyQ29sdW1uEhAKCHRpbWV6b25lGAcgASgJEgsKA2tleRgIIAMoCRIPCgd2ZXJzaW9uGAkgASgJEgwKBHJvd3MYCiABKAQSEwoLYWRkX2NvbHVtbnMYCyABKAgSEgoKZ2VuZXJhdGlvbhgMIAEoBBI1CgdkaXNwbGF5GA0gAygLMiQudGFnbWEuY2F0YWxvZy52MS5UYWJsZS5EaXNwbGF5RW50cnkSNQoNZXZlbnRfZGlzcGxheRgOIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuRXZlbnREaXNwbGF5Gi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIosBCgxFdmVudERpc3BsYXkSDQoFZXZlbnQYASABKAkSPAoHZGlzcGxheRgCIAMoCzIrLnRhZ21hLmNhdGFsb2cudjEuRXZlbnREaXNwbGF5LkRpc3BsYXlFbnRyeRouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLcAQoGQ29sdW1uEgwKBG5hbWUYASABKAkSDAoEdHlwZRgCIAEoCRISCgpmaXJzdF90eXBlGAMgASgJEg8KB3BhdHRlcm4YBCABKAkSEwoLc2Vuc2l0aXZpdHkYBSABKAkSFAoMZGlzcGxheV9uYW1lGAYgASgJEjYKB2Rpc3BsYXkYByADKAsyJS50YWdtYS5jYXRhbG9nLnYxLkNvbHVtbi5EaXNwbGF5RW50cnkaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiRgoQSWRlbnRpZmllckNvbHVtbhIMCgR0eXBlGAEgASgJEg4KBmNvbHVtbhgCIAEoCRIUCgxkaXNwbGF5X25hbWUYAyABKAkiHAoaTGlzdElkZW50aWZpZXJUeXBlc1JlcXVlc3QiTgobTGlzdElkZW50aWZpZXJUeXBlc1Jlc3BvbnNlEi8KBXR5cGVzGAEgAygLMiAudGFnbWEuY2F0YWxvZy52MS5JZGVudGlmaWVyVHlwZSK+AQoOSWRlbnRpZmllclR5cGUSDAoEbmFtZRgBIAEoCRIRCglub3JtYWxpemUYAiABKAkSDgoGcmVnaW9uGAMgASgJEhAKCHByaW9yaXR5GAQgASgNEg8KB2Jsb2NrZWQYBSADKAkSGQoRbm9ybWFsaXplX3ZlcnNpb24YBiABKA0SGgoNc2hhcmluZ19saW1pdBgHIAEoDUgAiAEBEg8KB2FsbG93ZWQYCCADKAlCEAoOX3NoYXJpbmdfbGltaXQiOwoTTGlzdFNlZ21lbnRzUmVxdWVzdBIWCglsb2dfaW5kZXgYASABKARIAIgBAUIMCgpfbG9nX2luZGV4InkKFExpc3RTZWdtZW50c1Jlc3BvbnNlEisKCHNlZ21lbnRzGAEgAygLMhkudGFnbWEuY2F0YWxvZy52MS5TZWdtZW50Eh4KEWRlZmluaXRpb25zX2luZGV4GAIgASgESACIAQFCFAoSX2RlZmluaXRpb25zX2luZGV4IoICCgdTZWdtZW50EgwKBG5hbWUYASABKAkSDAoEZXhwchgCIAEoCRI3CgdkaXNwbGF5GAMgAygLMiYudGFnbWEuY2F0YWxvZy52MS5TZWdtZW50LkRpc3BsYXlFbnRyeRINCgVvd25lchgEIAEoCRITCgtkZXNjcmlwdGlvbhgFIAEoCRIqCgR0cmVlGAYgASgLMhwudGFnbWEuc2VnbWVudC52MS5FeHByZXNzaW9uEhAKCHRpbWV6b25lGAcgASgJEhAKCHN0YW5kaW5nGAggASgIGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjgKFERlbGV0ZVNlZ21lbnRSZXF1ZXN0EgwKBG5hbWUYASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoCSIqChVEZWxldGVTZWdtZW50UmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEMsYGCg5DYXRhbG9nU2VydmljZRJFCgRQbGFuEh0udGFnbWEuY2F0YWxvZy52MS5QbGFuUmVxdWVzdBoeLnRhZ21hLmNhdGFsb2cudjEuUGxhblJlc3BvbnNlEkgKBUFwcGx5Eh4udGFnbWEuY2F0YWxvZy52MS5BcHBseVJlcXVlc3QaHy50YWdtYS5jYXRhbG9nLnYxLkFwcGx5UmVzcG9uc2USVwoKTGlzdFRhYmxlcxIjLnRhZ21hLmNhdGFsb2cudjEuTGlzdFRhYmxlc1JlcXVlc3QaJC50YWdtYS5jYXRhbG9nLnYxLkxpc3RUYWJsZXNSZXNwb25zZRJgCg1EZXNjcmliZVRhYmxlEiYudGFnbWEuY2F0YWxvZy52MS5EZXNjcmliZVRhYmxlUmVxdWVzdBonLnRhZ21hLmNhdGFsb2cudjEuRGVzY3JpYmVUYWJsZVJlc3BvbnNlElcKCkFkZENvbHVtbnMSIy50YWdtYS5jYXRhbG9nLnYxLkFkZENvbHVtbnNSZXF1ZXN0GiQudGFnbWEuY2F0YWxvZy52MS5BZGRDb2x1bW5zUmVzcG9uc2USWgoLRGVsZXRlVGFibGUSJC50YWdtYS5jYXRhbG9nLnYxLkRlbGV0ZVRhYmxlUmVxdWVzdBolLnRhZ21hLmNhdGFsb2cudjEuRGVsZXRlVGFibGVSZXNwb25zZRJyChNMaXN0SWRlbnRpZmllclR5cGVzEiwudGFnbWEuY2F0YWxvZy52MS5MaXN0SWRlbnRpZmllclR5cGVzUmVxdWVzdBotLnRhZ21hLmNhdGFsb2cudjEuTGlzdElkZW50aWZpZXJUeXBlc1Jlc3BvbnNlEl0KDExpc3RTZWdtZW50cxIlLnRhZ21hLmNhdGFsb2cudjEuTGlzdFNlZ21lbnRzUmVxdWVzdBomLnRhZ21hLmNhdGFsb2cudjEuTGlzdFNlZ21lbnRzUmVzcG9uc2USYAoNRGVsZXRlU2VnbWVudBImLnRhZ21hLmNhdGFsb2cudjEuRGVsZXRlU2VnbWVudFJlcXVlc3QaJy50YWdtYS5jYXRhbG9nLnYxLkRlbGV0ZVNlZ21lbnRSZXNwb25zZUJEChRkZXYudGFnbWEuY2F0YWxvZy52MVABWip0YWdtYS5kZXYvcHJvdG8vdGFnbWEvY2F0YWxvZy92MTtjYXRhbG9ndjFiBnByb3RvMw", [file_tagma_catalog_v1_document_service, file_tagma_insight_v1_insight_service, file_tagma_segment_v1_expression, file_tagma_segment_v1_segment_service]);
+  fileDesc("CiZ0YWdtYS9jYXRhbG9nL3YxL2NhdGFsb2dfc2VydmljZS5wcm90bxIQdGFnbWEuY2F0YWxvZy52MSLsAQoLUGxhblJlcXVlc3QSKwoFZmlsZXMYASADKAsyHC50YWdtYS5jYXRhbG9nLnYxLlNvdXJjZUZpbGUSHQoVa2VlcF9pZGVudGlmaWVyX3R5cGVzGAIgASgIEjMKCHNlZ21lbnRzGAMgAygLMiEudGFnbWEuY2F0YWxvZy52MS5TZWdtZW50RG9jdW1lbnQSDgoGc2FtcGxlGAQgASgNEg4KBnZhbHVlcxgFIAEoDRINCgVwcnVuZRgGIAEoCBItCgVlZGl0cxgHIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuRG9jdW1lbnRFZGl0IsYCCgxQbGFuUmVzcG9uc2USGQoRZGVmaW5pdGlvbnNfaW5kZXgYASABKAQSMAoHY2hhbmdlcxgCIAMoCzIfLnRhZ21hLmNhdGFsb2cudjEuUGxhbm5lZENoYW5nZRIxCghzZWdtZW50cxgDIAMoCzIfLnRhZ21hLmNhdGFsb2cudjEuU2VnbWVudEVmZmVjdBIRCglsb2dfaW5kZXgYBCABKAQSFQoNYXNfb2ZfdW5peF91cxgFIAEoAxISCgpwb3B1bGF0aW9uGAYgASgEEi4KBnBlb3BsZRgHIAEoCzIeLnRhZ21hLmNhdGFsb2cudjEuUGVvcGxlRWZmZWN0EhAKCHdhcm5pbmdzGAggAygJEjYKCmRlbGl2ZXJpZXMYCSADKAsyIi50YWdtYS5jYXRhbG9nLnYxLkFmZmVjdGVkRGVsaXZlcnkiTAoQQWZmZWN0ZWREZWxpdmVyeRIMCgRraW5kGAEgASgJEgwKBG5hbWUYAiABKAkSDQoFdGl0bGUYAyABKAkSDQoFcmVhZHMYBCADKAkiyQEKDFBlb3BsZUVmZmVjdBIOCgZtZXJnZWQYASABKAQSDQoFc3BsaXQYAiABKAQSDwoHY3JlYXRlZBgDIAEoBBIPCgdjaGFuZ2VkGAQgASgEEgwKBGtlcHQYBSABKAQSNQoNbWVyZ2VkX3NhbXBsZRgGIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuTWVyZ2VkUGVyc29uEjMKDHNwbGl0X3NhbXBsZRgHIAMoCzIdLnRhZ21hLmNhdGFsb2cudjEuU3BsaXRQZXJzb24iNQoMTWVyZ2VkUGVyc29uEg0KBW9uZWlkGAEgASgDEhYKDnN1cnZpdm9yX29uZWlkGAIgASgDIiwKC1NwbGl0UGVyc29uEg0KBW9uZWlkGAEgASgDEg4KBnBlb3BsZRgCIAEoBCKmAQoNUGxhbm5lZENoYW5nZRIQCghkb2N1bWVudBgBIAEoCRIMCgRuYW1lGAIgASgJEg4KBmNoYW5nZRgDIAEoCRIpCgRrZXlzGAQgAygLMhsudGFnbWEuY2F0YWxvZy52MS5LZXlDaGFuZ2USDwoHdXNlZF9ieRgFIAMoCRIpCgdyZWFkZXJzGAYgAygLMhgudGFnbWEuY2F0YWxvZy52MS5SZWFkZXIiKAoGUmVhZGVyEhAKCGRvY3VtZW50GAEgASgJEgwKBG5hbWUYAiABKAkiVgoJS2V5Q2hhbmdlEgsKA2tleRgBIAEoCRITCgZiZWZvcmUYAiABKAlIAIgBARISCgVhZnRlchgDIAEoCUgBiAEBQgkKB19iZWZvcmVCCAoGX2FmdGVyIroCCg1TZWdtZW50RWZmZWN0EgwKBG5hbWUYASABKAkSEwoGYmVmb3JlGAIgASgESACIAQESDQoFYWZ0ZXIYAyABKAQSDwoHZW50ZXJlZBgEIAEoBBIMCgRsZWZ0GAUgASgEEhYKDmVudGVyZWRfc2FtcGxlGAYgAygDEhMKC2xlZnRfc2FtcGxlGAcgAygDEg8KB3Byb2JsZW0YCCABKAkSFAoMYXdhaXRlZF90YWdzGAkgAygJEhQKDHVua25vd25fdGFncxgKIAMoCRIyCg5lbnRlcmVkX3ZhbHVlcxgLIAMoCzIaLnRhZ21hLmluc2lnaHQudjEuVmFsdWVUZ2kSLwoLbGVmdF92YWx1ZXMYDCADKAsyGi50YWdtYS5pbnNpZ2h0LnYxLlZhbHVlVGdpQgkKB19iZWZvcmUipwIKDEFwcGx5UmVxdWVzdBIrCgVmaWxlcxgBIAMoCzIcLnRhZ21hLmNhdGFsb2cudjEuU291cmNlRmlsZRISCgpyZXF1ZXN0X2lkGAIgASgJEh0KFWtlZXBfaWRlbnRpZmllcl90eXBlcxgDIAEoCBIzCghzZWdtZW50cxgEIAMoCzIhLnRhZ21hLmNhdGFsb2cudjEuU2VnbWVudERvY3VtZW50EiYKGXBsYW5uZWRfZGVmaW5pdGlvbnNfaW5kZXgYBSABKARIAIgBARINCgVwcnVuZRgGIAEoCBItCgVlZGl0cxgHIAMoCzIeLnRhZ21hLmNhdGFsb2cudjEuRG9jdW1lbnRFZGl0QhwKGl9wbGFubmVkX2RlZmluaXRpb25zX2luZGV4IqQCCg9TZWdtZW50RG9jdW1lbnQSDAoEbmFtZRgBIAEoCRIOCgRleHByGAIgASgJSAASLAoEdHJlZRgDIAEoCzIcLnRhZ21hLnNlZ21lbnQudjEuRXhwcmVzc2lvbkgAEj8KB2Rpc3BsYXkYBCADKAsyLi50YWdtYS5jYXRhbG9nLnYxLlNlZ21lbnREb2N1bWVudC5EaXNwbGF5RW50cnkSDQoFb3duZXIYBSABKAkSEwoLZGVzY3JpcHRpb24YBiABKAkSEAoIdGltZXpvbmUYByABKAkSEAoIc3RhbmRpbmcYCCABKAgaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCDAoKZXhwcmVzc2lvbiIoCgpTb3VyY2VGaWxlEgwKBG5hbWUYASABKAkSDAoEdGV4dBgCIAEoCSJfCg1BcHBseVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIpCgdjaGFuZ2VzGAIgAygLMhgudGFnbWEuY2F0YWxvZy52MS5DaGFuZ2USEAoId2FybmluZ3MYAyADKAkiOAoGQ2hhbmdlEhAKCGRvY3VtZW50GAEgASgJEgwKBG5hbWUYAiABKAkSDgoGY2hhbmdlGAMgASgJIigKEUxpc3RUYWJsZXNSZXF1ZXN0EhMKC2Zvcl93cml0aW5nGAEgASgIIm4KEkxpc3RUYWJsZXNSZXNwb25zZRInCgZ0YWJsZXMYASADKAsyFy50YWdtYS5jYXRhbG9nLnYxLlRhYmxlEi8KDmRlbGV0ZWRfdGFibGVzGAIgAygLMhcudGFnbWEuY2F0YWxvZy52MS5UYWJsZSJLChREZXNjcmliZVRhYmxlUmVxdWVzdBINCgV0YWJsZRgBIAEoCRIkCgJhdBgCIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0It8BChVEZXNjcmliZVRhYmxlUmVzcG9uc2USJgoFdGFibGUYASABKAsyFy50YWdtYS5jYXRhbG9nLnYxLlRhYmxlEi0KB3N1bW1hcnkYAiABKAsyHC50YWdtYS5jYXRhbG9nLnYxLlJvd1N1bW1hcnkSLAoGZXZlbnRzGAMgAygLMhwudGFnbWEuY2F0YWxvZy52MS5UYWJsZUV2ZW50EhcKD2hhc19tb3JlX2V2ZW50cxgEIAEoCBIRCglsb2dfaW5kZXgYBSABKAQSFQoNYXNfb2ZfdW5peF91cxgGIAEoAyK1AQoKVGFibGVFdmVudBIMCgRuYW1lGAEgASgJEjoKB2Rpc3BsYXkYAiADKAsyKS50YWdtYS5jYXRhbG9nLnYxLlRhYmxlRXZlbnQuRGlzcGxheUVudHJ5Ei0KB3N1bW1hcnkYAyABKAsyHC50YWdtYS5jYXRhbG9nLnYxLlJvd1N1bW1hcnkaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEinAEKClJvd1N1bW1hcnkSDAoEcm93cxgBIAEoBBIOCgZwZW9wbGUYAiABKAQSGgoNZmlyc3RfdW5peF91cxgDIAEoA0gAiAEBEhkKDGxhc3RfdW5peF91cxgEIAEoA0gBiAEBEhYKDmZpbGxlZF9jb2x1bW5zGAUgAygJQhAKDl9maXJzdF91bml4X3VzQg8KDV9sYXN0X3VuaXhfdXMiTQoRQWRkQ29sdW1uc1JlcXVlc3QSDQoFdGFibGUYASABKAkSKQoHY29sdW1ucxgCIAMoCzIYLnRhZ21hLmNhdGFsb2cudjEuQ29sdW1uIk8KEkFkZENvbHVtbnNSZXNwb25zZRImCgV0YWJsZRgBIAEoCzIXLnRhZ21hLmNhdGFsb2cudjEuVGFibGUSEQoJbG9nX2luZGV4GAIgASgEIkkKEkRlbGV0ZVRhYmxlUmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAkSEQoJbG9nX2luZGV4GAMgASgEIvYBChNEZWxldGVUYWJsZVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIaChJmaW5pc2hlZF9sb2dfaW5kZXgYAiABKAQSEwoLd2FzX2RlbGV0ZWQYAyABKAgSDAoEcm93cxgEIAEoBBITCgtwZW9wbGVfbGVmdBgFIAEoBBIWCg5wZW9wbGVfcmVtb3ZlZBgGIAEoBBIUCgxwZW9wbGVfc3BsaXQYByABKAQSGwoTaWRlbnRpZmllcnNfcmVtb3ZlZBgIIAEoBBITCgtwZW9wbGVfa2VwdBgJIAEoBBIYChBpZGVudGlmaWVyX3R5cGVzGAogAygJIqkDCgVUYWJsZRIMCgRuYW1lGAEgASgJEgwKBGtpbmQYAiABKAkSKQoHY29sdW1ucxgDIAMoCzIYLnRhZ21hLmNhdGFsb2cudjEuQ29sdW1uEgwKBHRpbWUYBCABKAkSDQoFZXZlbnQYBSABKAkSNwoLaWRlbnRpZmllcnMYBiADKAsyIi50YWdtYS5jYXRhbG9nLnYxLklkZW50aWZpZXJDb2x1bW4SEAoIdGltZXpvbmUYByABKAkSCwoDa2V5GAggAygJEg8KB3ZlcnNpb24YCSABKAkSDAoEcm93cxgKIAEoBBITCgthZGRfY29sdW1ucxgLIAEoCBISCgpnZW5lcmF0aW9uGAwgASgEEjUKB2Rpc3BsYXkYDSADKAsyJC50YWdtYS5jYXRhbG9nLnYxLlRhYmxlLkRpc3BsYXlFbnRyeRI1Cg1ldmVudF9kaXNwbGF5GA4gAygLMh4udGFnbWEuY2F0YWxvZy52MS5FdmVudERpc3BsYXkaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiiwEKDEV2ZW50RGlzcGxheRINCgVldmVudBgBIAEoCRI8CgdkaXNwbGF5GAIgAygLMisudGFnbWEuY2F0YWxvZy52MS5FdmVudERpc3BsYXkuRGlzcGxheUVudHJ5Gi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBItwBCgZDb2x1bW4SDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEhIKCmZpcnN0X3R5cGUYAyABKAkSDwoHcGF0dGVybhgEIAEoCRITCgtzZW5zaXRpdml0eRgFIAEoCRIUCgxkaXNwbGF5X25hbWUYBiABKAkSNgoHZGlzcGxheRgHIAMoCzIlLnRhZ21hLmNhdGFsb2cudjEuQ29sdW1uLkRpc3BsYXlFbnRyeRouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJGChBJZGVudGlmaWVyQ29sdW1uEgwKBHR5cGUYASABKAkSDgoGY29sdW1uGAIgASgJEhQKDGRpc3BsYXlfbmFtZRgDIAEoCSIcChpMaXN0SWRlbnRpZmllclR5cGVzUmVxdWVzdCJOChtMaXN0SWRlbnRpZmllclR5cGVzUmVzcG9uc2USLwoFdHlwZXMYASADKAsyIC50YWdtYS5jYXRhbG9nLnYxLklkZW50aWZpZXJUeXBlIr4BCg5JZGVudGlmaWVyVHlwZRIMCgRuYW1lGAEgASgJEhEKCW5vcm1hbGl6ZRgCIAEoCRIOCgZyZWdpb24YAyABKAkSEAoIcHJpb3JpdHkYBCABKA0SDwoHYmxvY2tlZBgFIAMoCRIZChFub3JtYWxpemVfdmVyc2lvbhgGIAEoDRIaCg1zaGFyaW5nX2xpbWl0GAcgASgNSACIAQESDwoHYWxsb3dlZBgIIAMoCUIQCg5fc2hhcmluZ19saW1pdCI7ChNMaXN0U2VnbWVudHNSZXF1ZXN0EhYKCWxvZ19pbmRleBgBIAEoBEgAiAEBQgwKCl9sb2dfaW5kZXgieQoUTGlzdFNlZ21lbnRzUmVzcG9uc2USKwoIc2VnbWVudHMYASADKAsyGS50YWdtYS5jYXRhbG9nLnYxLlNlZ21lbnQSHgoRZGVmaW5pdGlvbnNfaW5kZXgYAiABKARIAIgBAUIUChJfZGVmaW5pdGlvbnNfaW5kZXgiggIKB1NlZ21lbnQSDAoEbmFtZRgBIAEoCRIMCgRleHByGAIgASgJEjcKB2Rpc3BsYXkYAyADKAsyJi50YWdtYS5jYXRhbG9nLnYxLlNlZ21lbnQuRGlzcGxheUVudHJ5Eg0KBW93bmVyGAQgASgJEhMKC2Rlc2NyaXB0aW9uGAUgASgJEioKBHRyZWUYBiABKAsyHC50YWdtYS5zZWdtZW50LnYxLkV4cHJlc3Npb24SEAoIdGltZXpvbmUYByABKAkSEAoIc3RhbmRpbmcYCCABKAgaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiOAoURGVsZXRlU2VnbWVudFJlcXVlc3QSDAoEbmFtZRgBIAEoCRISCgpyZXF1ZXN0X2lkGAIgASgJIioKFURlbGV0ZVNlZ21lbnRSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQyxgYKDkNhdGFsb2dTZXJ2aWNlEkUKBFBsYW4SHS50YWdtYS5jYXRhbG9nLnYxLlBsYW5SZXF1ZXN0Gh4udGFnbWEuY2F0YWxvZy52MS5QbGFuUmVzcG9uc2USSAoFQXBwbHkSHi50YWdtYS5jYXRhbG9nLnYxLkFwcGx5UmVxdWVzdBofLnRhZ21hLmNhdGFsb2cudjEuQXBwbHlSZXNwb25zZRJXCgpMaXN0VGFibGVzEiMudGFnbWEuY2F0YWxvZy52MS5MaXN0VGFibGVzUmVxdWVzdBokLnRhZ21hLmNhdGFsb2cudjEuTGlzdFRhYmxlc1Jlc3BvbnNlEmAKDURlc2NyaWJlVGFibGUSJi50YWdtYS5jYXRhbG9nLnYxLkRlc2NyaWJlVGFibGVSZXF1ZXN0GicudGFnbWEuY2F0YWxvZy52MS5EZXNjcmliZVRhYmxlUmVzcG9uc2USVwoKQWRkQ29sdW1ucxIjLnRhZ21hLmNhdGFsb2cudjEuQWRkQ29sdW1uc1JlcXVlc3QaJC50YWdtYS5jYXRhbG9nLnYxLkFkZENvbHVtbnNSZXNwb25zZRJaCgtEZWxldGVUYWJsZRIkLnRhZ21hLmNhdGFsb2cudjEuRGVsZXRlVGFibGVSZXF1ZXN0GiUudGFnbWEuY2F0YWxvZy52MS5EZWxldGVUYWJsZVJlc3BvbnNlEnIKE0xpc3RJZGVudGlmaWVyVHlwZXMSLC50YWdtYS5jYXRhbG9nLnYxLkxpc3RJZGVudGlmaWVyVHlwZXNSZXF1ZXN0Gi0udGFnbWEuY2F0YWxvZy52MS5MaXN0SWRlbnRpZmllclR5cGVzUmVzcG9uc2USXQoMTGlzdFNlZ21lbnRzEiUudGFnbWEuY2F0YWxvZy52MS5MaXN0U2VnbWVudHNSZXF1ZXN0GiYudGFnbWEuY2F0YWxvZy52MS5MaXN0U2VnbWVudHNSZXNwb25zZRJgCg1EZWxldGVTZWdtZW50EiYudGFnbWEuY2F0YWxvZy52MS5EZWxldGVTZWdtZW50UmVxdWVzdBonLnRhZ21hLmNhdGFsb2cudjEuRGVsZXRlU2VnbWVudFJlc3BvbnNlQkQKFGRldi50YWdtYS5jYXRhbG9nLnYxUAFaKnRhZ21hLmRldi9wcm90by90YWdtYS9jYXRhbG9nL3YxO2NhdGFsb2d2MWIGcHJvdG8z", [file_tagma_catalog_v1_document_service, file_tagma_insight_v1_insight_service, file_tagma_segment_v1_expression, file_tagma_segment_v1_segment_service]);
 
 /**
  * @generated from message tagma.catalog.v1.PlanRequest
@@ -67,8 +67,8 @@ export type PlanRequest = Message<"tagma.catalog.v1.PlanRequest"> & {
   values: number;
 
   /**
-   * If true, the plan also removes every tag, segment, template and view of origin `repository`
-   * that neither `files` nor `segments` defines.
+   * If true, the plan also removes every tag, segment, template, view, channel and campaign of
+   * origin `repository` that neither `files` nor `segments` defines.
    *
    * @generated from field: bool prune = 6;
    */
@@ -154,6 +154,14 @@ export type PlanResponse = Message<"tagma.catalog.v1.PlanResponse"> & {
    * @generated from field: repeated string warnings = 8;
    */
   warnings: string[];
+
+  /**
+   * Active deliveries and campaigns that read a changed or removed definition, directly or
+   * indirectly, sorted by kind and then by name. Empty: none.
+   *
+   * @generated from field: repeated tagma.catalog.v1.AffectedDelivery deliveries = 9;
+   */
+  deliveries: AffectedDelivery[];
 };
 
 /**
@@ -162,6 +170,48 @@ export type PlanResponse = Message<"tagma.catalog.v1.PlanResponse"> & {
  */
 export const PlanResponseSchema: GenMessage<PlanResponse> = /*@__PURE__*/
   messageDesc(file_tagma_catalog_v1_catalog_service, 1);
+
+/**
+ * An active delivery or campaign that a plan affects.
+ *
+ * @generated from message tagma.catalog.v1.AffectedDelivery
+ */
+export type AffectedDelivery = Message<"tagma.catalog.v1.AffectedDelivery"> & {
+  /**
+   * `delivery` or `campaign`.
+   *
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * ID of the delivery, or name of the campaign.
+   *
+   * @generated from field: string name = 2;
+   */
+  name: string;
+
+  /**
+   * Name to show to users. Empty: not set.
+   *
+   * @generated from field: string title = 3;
+   */
+  title: string;
+
+  /**
+   * The changed definitions that it reads, each as kind and name, such as `tag lifecycle`.
+   *
+   * @generated from field: repeated string reads = 4;
+   */
+  reads: string[];
+};
+
+/**
+ * Describes the message tagma.catalog.v1.AffectedDelivery.
+ * Use `create(AffectedDeliverySchema)` to create a new message.
+ */
+export const AffectedDeliverySchema: GenMessage<AffectedDelivery> = /*@__PURE__*/
+  messageDesc(file_tagma_catalog_v1_catalog_service, 2);
 
 /**
  * The effect that re-resolving identities under changed identifier rules would have on existing
@@ -228,7 +278,7 @@ export type PeopleEffect = Message<"tagma.catalog.v1.PeopleEffect"> & {
  * Use `create(PeopleEffectSchema)` to create a new message.
  */
 export const PeopleEffectSchema: GenMessage<PeopleEffect> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 2);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 3);
 
 /**
  * A person who would be merged into another person.
@@ -256,7 +306,7 @@ export type MergedPerson = Message<"tagma.catalog.v1.MergedPerson"> & {
  * Use `create(MergedPersonSchema)` to create a new message.
  */
 export const MergedPersonSchema: GenMessage<MergedPerson> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 3);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 4);
 
 /**
  * A person who would be split into several people.
@@ -284,7 +334,7 @@ export type SplitPerson = Message<"tagma.catalog.v1.SplitPerson"> & {
  * Use `create(SplitPersonSchema)` to create a new message.
  */
 export const SplitPersonSchema: GenMessage<SplitPerson> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 4);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 5);
 
 /**
  * The planned change to one definition.
@@ -293,7 +343,8 @@ export const SplitPersonSchema: GenMessage<SplitPerson> = /*@__PURE__*/
  */
 export type PlannedChange = Message<"tagma.catalog.v1.PlannedChange"> & {
   /**
-   * Kind of definition: `identifier`, `table`, `tag`, `segment`, `template` or `view`.
+   * Kind of definition: `identifier`, `table`, `tag`, `segment`, `template`, `view`, `channel` or
+   * `campaign`.
    *
    * @generated from field: string document = 1;
    */
@@ -342,7 +393,7 @@ export type PlannedChange = Message<"tagma.catalog.v1.PlannedChange"> & {
  * Use `create(PlannedChangeSchema)` to create a new message.
  */
 export const PlannedChangeSchema: GenMessage<PlannedChange> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 5);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 6);
 
 /**
  * A definition that depends on another definition.
@@ -370,7 +421,7 @@ export type Reader = Message<"tagma.catalog.v1.Reader"> & {
  * Use `create(ReaderSchema)` to create a new message.
  */
 export const ReaderSchema: GenMessage<Reader> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 6);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 7);
 
 /**
  * A document key whose value would change.
@@ -405,7 +456,7 @@ export type KeyChange = Message<"tagma.catalog.v1.KeyChange"> & {
  * Use `create(KeyChangeSchema)` to create a new message.
  */
 export const KeyChangeSchema: GenMessage<KeyChange> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 7);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 8);
 
 /**
  * How the membership of one segment would change.
@@ -509,7 +560,7 @@ export type SegmentEffect = Message<"tagma.catalog.v1.SegmentEffect"> & {
  * Use `create(SegmentEffectSchema)` to create a new message.
  */
 export const SegmentEffectSchema: GenMessage<SegmentEffect> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 8);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 9);
 
 /**
  * @generated from message tagma.catalog.v1.ApplyRequest
@@ -555,9 +606,9 @@ export type ApplyRequest = Message<"tagma.catalog.v1.ApplyRequest"> & {
   plannedDefinitionsIndex?: bigint | undefined;
 
   /**
-   * If true, also removes every tag, segment, template and view of origin `repository` that
-   * neither `files` nor `segments` defines. The request is rejected if a remaining definition
-   * depends on one of them.
+   * If true, also removes every tag, segment, template, view, channel and campaign of origin
+   * `repository` that neither `files` nor `segments` defines. The request is rejected if a
+   * remaining definition depends on one of them.
    *
    * @generated from field: bool prune = 6;
    */
@@ -576,7 +627,7 @@ export type ApplyRequest = Message<"tagma.catalog.v1.ApplyRequest"> & {
  * Use `create(ApplyRequestSchema)` to create a new message.
  */
 export const ApplyRequestSchema: GenMessage<ApplyRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 9);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 10);
 
 /**
  * The definition of a segment to save.
@@ -655,7 +706,7 @@ export type SegmentDocument = Message<"tagma.catalog.v1.SegmentDocument"> & {
  * Use `create(SegmentDocumentSchema)` to create a new message.
  */
 export const SegmentDocumentSchema: GenMessage<SegmentDocument> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 10);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 11);
 
 /**
  * A file of YAML documents.
@@ -683,7 +734,7 @@ export type SourceFile = Message<"tagma.catalog.v1.SourceFile"> & {
  * Use `create(SourceFileSchema)` to create a new message.
  */
 export const SourceFileSchema: GenMessage<SourceFile> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 11);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 12);
 
 /**
  * @generated from message tagma.catalog.v1.ApplyResponse
@@ -718,7 +769,7 @@ export type ApplyResponse = Message<"tagma.catalog.v1.ApplyResponse"> & {
  * Use `create(ApplyResponseSchema)` to create a new message.
  */
 export const ApplyResponseSchema: GenMessage<ApplyResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 12);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 13);
 
 /**
  * The result of `Apply` for one definition.
@@ -727,7 +778,8 @@ export const ApplyResponseSchema: GenMessage<ApplyResponse> = /*@__PURE__*/
  */
 export type Change = Message<"tagma.catalog.v1.Change"> & {
   /**
-   * Kind of definition: `identifier`, `table`, `tag`, `segment`, `template` or `view`.
+   * Kind of definition: `identifier`, `table`, `tag`, `segment`, `template`, `view`, `channel` or
+   * `campaign`.
    *
    * @generated from field: string document = 1;
    */
@@ -753,7 +805,7 @@ export type Change = Message<"tagma.catalog.v1.Change"> & {
  * Use `create(ChangeSchema)` to create a new message.
  */
 export const ChangeSchema: GenMessage<Change> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 13);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 14);
 
 /**
  * @generated from message tagma.catalog.v1.ListTablesRequest
@@ -772,7 +824,7 @@ export type ListTablesRequest = Message<"tagma.catalog.v1.ListTablesRequest"> & 
  * Use `create(ListTablesRequestSchema)` to create a new message.
  */
 export const ListTablesRequestSchema: GenMessage<ListTablesRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 14);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 15);
 
 /**
  * @generated from message tagma.catalog.v1.ListTablesResponse
@@ -799,7 +851,7 @@ export type ListTablesResponse = Message<"tagma.catalog.v1.ListTablesResponse"> 
  * Use `create(ListTablesResponseSchema)` to create a new message.
  */
 export const ListTablesResponseSchema: GenMessage<ListTablesResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 15);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 16);
 
 /**
  * @generated from message tagma.catalog.v1.DescribeTableRequest
@@ -826,7 +878,7 @@ export type DescribeTableRequest = Message<"tagma.catalog.v1.DescribeTableReques
  * Use `create(DescribeTableRequestSchema)` to create a new message.
  */
 export const DescribeTableRequestSchema: GenMessage<DescribeTableRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 16);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 17);
 
 /**
  * @generated from message tagma.catalog.v1.DescribeTableResponse
@@ -881,7 +933,7 @@ export type DescribeTableResponse = Message<"tagma.catalog.v1.DescribeTableRespo
  * Use `create(DescribeTableResponseSchema)` to create a new message.
  */
 export const DescribeTableResponseSchema: GenMessage<DescribeTableResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 17);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 18);
 
 /**
  * One value of a table's event column.
@@ -916,7 +968,7 @@ export type TableEvent = Message<"tagma.catalog.v1.TableEvent"> & {
  * Use `create(TableEventSchema)` to create a new message.
  */
 export const TableEventSchema: GenMessage<TableEvent> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 18);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 19);
 
 /**
  * Counts and the time range of some rows of a table.
@@ -966,7 +1018,7 @@ export type RowSummary = Message<"tagma.catalog.v1.RowSummary"> & {
  * Use `create(RowSummarySchema)` to create a new message.
  */
 export const RowSummarySchema: GenMessage<RowSummary> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 19);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 20);
 
 /**
  * @generated from message tagma.catalog.v1.AddColumnsRequest
@@ -992,7 +1044,7 @@ export type AddColumnsRequest = Message<"tagma.catalog.v1.AddColumnsRequest"> & 
  * Use `create(AddColumnsRequestSchema)` to create a new message.
  */
 export const AddColumnsRequestSchema: GenMessage<AddColumnsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 20);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 21);
 
 /**
  * @generated from message tagma.catalog.v1.AddColumnsResponse
@@ -1018,7 +1070,7 @@ export type AddColumnsResponse = Message<"tagma.catalog.v1.AddColumnsResponse"> 
  * Use `create(AddColumnsResponseSchema)` to create a new message.
  */
 export const AddColumnsResponseSchema: GenMessage<AddColumnsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 21);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 22);
 
 /**
  * @generated from message tagma.catalog.v1.DeleteTableRequest
@@ -1052,7 +1104,7 @@ export type DeleteTableRequest = Message<"tagma.catalog.v1.DeleteTableRequest"> 
  * Use `create(DeleteTableRequestSchema)` to create a new message.
  */
 export const DeleteTableRequestSchema: GenMessage<DeleteTableRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 22);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 23);
 
 /**
  * @generated from message tagma.catalog.v1.DeleteTableResponse
@@ -1137,7 +1189,7 @@ export type DeleteTableResponse = Message<"tagma.catalog.v1.DeleteTableResponse"
  * Use `create(DeleteTableResponseSchema)` to create a new message.
  */
 export const DeleteTableResponseSchema: GenMessage<DeleteTableResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 23);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 24);
 
 /**
  * A declared table.
@@ -1252,7 +1304,7 @@ export type Table = Message<"tagma.catalog.v1.Table"> & {
  * Use `create(TableSchema)` to create a new message.
  */
 export const TableSchema: GenMessage<Table> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 24);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 25);
 
 /**
  * The display names of one value of a table's event column.
@@ -1280,7 +1332,7 @@ export type EventDisplay = Message<"tagma.catalog.v1.EventDisplay"> & {
  * Use `create(EventDisplaySchema)` to create a new message.
  */
 export const EventDisplaySchema: GenMessage<EventDisplay> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 25);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 26);
 
 /**
  * A stored column of a table.
@@ -1347,7 +1399,7 @@ export type Column = Message<"tagma.catalog.v1.Column"> & {
  * Use `create(ColumnSchema)` to create a new message.
  */
 export const ColumnSchema: GenMessage<Column> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 26);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 27);
 
 /**
  * A source column that holds identifiers.
@@ -1382,7 +1434,7 @@ export type IdentifierColumn = Message<"tagma.catalog.v1.IdentifierColumn"> & {
  * Use `create(IdentifierColumnSchema)` to create a new message.
  */
 export const IdentifierColumnSchema: GenMessage<IdentifierColumn> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 27);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 28);
 
 /**
  * @generated from message tagma.catalog.v1.ListIdentifierTypesRequest
@@ -1395,7 +1447,7 @@ export type ListIdentifierTypesRequest = Message<"tagma.catalog.v1.ListIdentifie
  * Use `create(ListIdentifierTypesRequestSchema)` to create a new message.
  */
 export const ListIdentifierTypesRequestSchema: GenMessage<ListIdentifierTypesRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 28);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 29);
 
 /**
  * @generated from message tagma.catalog.v1.ListIdentifierTypesResponse
@@ -1414,7 +1466,7 @@ export type ListIdentifierTypesResponse = Message<"tagma.catalog.v1.ListIdentifi
  * Use `create(ListIdentifierTypesResponseSchema)` to create a new message.
  */
 export const ListIdentifierTypesResponseSchema: GenMessage<ListIdentifierTypesResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 29);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 30);
 
 /**
  * A declared identifier type, such as a phone number or an email address.
@@ -1487,7 +1539,7 @@ export type IdentifierType = Message<"tagma.catalog.v1.IdentifierType"> & {
  * Use `create(IdentifierTypeSchema)` to create a new message.
  */
 export const IdentifierTypeSchema: GenMessage<IdentifierType> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 30);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 31);
 
 /**
  * @generated from message tagma.catalog.v1.ListSegmentsRequest
@@ -1507,7 +1559,7 @@ export type ListSegmentsRequest = Message<"tagma.catalog.v1.ListSegmentsRequest"
  * Use `create(ListSegmentsRequestSchema)` to create a new message.
  */
 export const ListSegmentsRequestSchema: GenMessage<ListSegmentsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 31);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 32);
 
 /**
  * @generated from message tagma.catalog.v1.ListSegmentsResponse
@@ -1535,7 +1587,7 @@ export type ListSegmentsResponse = Message<"tagma.catalog.v1.ListSegmentsRespons
  * Use `create(ListSegmentsResponseSchema)` to create a new message.
  */
 export const ListSegmentsResponseSchema: GenMessage<ListSegmentsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 32);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 33);
 
 /**
  * A saved segment.
@@ -1605,7 +1657,7 @@ export type Segment = Message<"tagma.catalog.v1.Segment"> & {
  * Use `create(SegmentSchema)` to create a new message.
  */
 export const SegmentSchema: GenMessage<Segment> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 33);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 34);
 
 /**
  * @generated from message tagma.catalog.v1.DeleteSegmentRequest
@@ -1632,7 +1684,7 @@ export type DeleteSegmentRequest = Message<"tagma.catalog.v1.DeleteSegmentReques
  * Use `create(DeleteSegmentRequestSchema)` to create a new message.
  */
 export const DeleteSegmentRequestSchema: GenMessage<DeleteSegmentRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 34);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 35);
 
 /**
  * @generated from message tagma.catalog.v1.DeleteSegmentResponse
@@ -1651,7 +1703,7 @@ export type DeleteSegmentResponse = Message<"tagma.catalog.v1.DeleteSegmentRespo
  * Use `create(DeleteSegmentResponseSchema)` to create a new message.
  */
 export const DeleteSegmentResponseSchema: GenMessage<DeleteSegmentResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_catalog_service, 35);
+  messageDesc(file_tagma_catalog_v1_catalog_service, 36);
 
 /**
  * Reads and changes the catalog: the definitions of identifier types, tables, tags, segments and

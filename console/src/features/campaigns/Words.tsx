@@ -1,0 +1,36 @@
+// The state of a campaign, and its start in words.
+import { Badge } from "@mantine/core";
+import type { Campaign } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
+import { segmentName, useVocabulary } from "@/conditions/vocabulary";
+import { useWords } from "@/features/deliveries/words";
+import { readSchedule, weekdayName } from "@/features/tags/schedule";
+import { localeOf } from "@/i18n";
+import type { Start } from "./spec";
+import { useT } from "./texts";
+
+export function StateBadge({ campaign: { state, problem } }: { campaign: Campaign }) {
+  const [t, words] = [useT(), useWords()];
+  if (problem)
+    return (
+      <Badge color="red">{state === "running" ? t("blocked") : words.name("state", state)}</Badge>
+    );
+  return (
+    <Badge color={{ running: "indigo", paused: "yellow" }[state] ?? "gray"}>
+      {words.name("state", state)}
+    </Badge>
+  );
+}
+
+export function StartWords({ start: { at, schedule, enters } }: { start: Start }) {
+  const [t, v] = [useT(), useVocabulary()];
+  if (at) return t("start.at", { time: v.f.value("timestamp", at) });
+  if (enters) return t("start.enters", { name: segmentName(v, enters) });
+  if (!schedule) return t("start.once");
+  const { repeat, time, weekday, day } = readSchedule(schedule);
+  return t(`start.${repeat === "manual" ? "cron" : repeat}`, {
+    time,
+    day,
+    schedule,
+    weekday: weekdayName(weekday, localeOf(v.language)),
+  });
+}

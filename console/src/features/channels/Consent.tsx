@@ -1,0 +1,247 @@
+// Consent: of many addresses on one channel, and of one person on every channel.
+import {
+  Badge,
+  Box,
+  Button,
+  Divider,
+  FileButton,
+  Group,
+  Stack,
+  Text,
+  Textarea,
+  TextInput,
+} from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
+import { Plug } from "lucide-react";
+import { useState } from "react";
+import { call, useRpc, write } from "@/api";
+import { type Channel, ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
+import { Problem } from "@/features/deliveries/Badges";
+import { useChannels, useKinds } from "@/features/deliveries/queries";
+import { ConfirmDialog } from "@/ui/ConfirmDialog";
+import { DataTable } from "@/ui/DataTable";
+import { Empty } from "@/ui/Empty";
+import { ErrorNotice } from "@/ui/ErrorNotice";
+import { Loaded } from "@/ui/Loaded";
+import { Section } from "@/ui/Section";
+import { SidePanel } from "@/ui/SidePanel";
+import type { ChannelDocument } from "./document";
+import { useT } from "./texts";
+
+const STATUSES = ["opted_in", "opted_out"] as const;
+const ADDRESSES_PER_CALL = 20_000;
+
+type Status = (typeof STATUSES)[number];
+
+function ConsentBadge({ status, channel }: { status: string; channel: Channel }) {
+  const t = useT();
+  const document: ChannelDocument = JSON.parse(channel.json);
+  if (status === "opted_in") return <Badge color="green">{t("consent.opted_in")}</Badge>;
+  if (status === "opted_out") return <Badge color="red">{t("consent.opted_out")}</Badge>;
+  return document.require_opt_in ? (
+    <Badge color="yellow">{t("consent.needed")}</Badge>
+  ) : (
+    <Badge color="gray">{t("consent.none")}</Badge>
+  );
+}
+
+function AddressLookup({ channel }: { channel: Channel }) {
+  const t = useT();
+  const [address, setAddress] = useState("");
+  const lookup = useMutation({
+    mutationFn: () =>
+      call(ChannelService.method.getConsent, { channel: channel.name, address: address.trim() }),
+  });
+  return (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault();
+        lookup.mutate();
+      }}
+    >
+      <Stack gap="xs">
+        <Group gap="xs" align="flex-end">
+          <TextInput
+            flex={1}
+            label={t("consent.lookUp")}
+            autoComplete="off"
+            value={address}
+            onChange={({ target }) => {
+              setAddress(target.value);
+              lookup.reset();
+            }}
+          />
+          <Button
+            type="submit"
+            variant="default"
+            disabled={!address.trim()}
+            loading={lookup.isPending}
+          >
+            {t("consent.find")}
+          </Button>
+        </Group>
+        <div role="status">
+          {lookup.data && <ConsentBadge status={lookup.data.status} channel={channel} />}
+        </div>
+        <ErrorNotice error={lookup.error} />
+      </Stack>
+    </form>
+  );
+}
+
+export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose(): void }) {
+  const t = useT();
+  const [text, setText] = useState("");
+  const [asked, setAsked] = useState<Status>();
+  const [result, setResult] = useState<{ recorded: bigint; unusable: bigint }>();
+  const addresses = text.split(/[\r\n]+/).flatMap((line) => line.trim() || []);
+  async function record(status: Status) {
+    const total = { recorded: 0n, unusable: 0n };
+    for (let start = 0; start < addresses.length; start += ADDRESSES_PER_CALL) {
+      const part = addresses.slice(start, start + ADDRESSES_PER_CALL);
+      const response = await write(ChannelService.method.setConsent, {
+        channel: channel.name,
+        status,
+        addresses: part,
+      });
+      total.recorded += response.recorded;
+      total.unusable += response.unusable;
+    }
+    setResult(total);
+    if (total.unusable === 0n) setText("");
+  }
+  return (
+    <SidePanel
+      opened
+      onClose={onClose}
+      title={t("consent.title", { title: channel.title || channel.name })}
+    >
+      <Stack>
+        <AddressLookup key={result?.recorded} channel={channel} />
+        <Divider />
+        <Textarea
+          label={t("consent.addresses")}
+          description={t("consent.addressesNote")}
+          rows={8}
+          value={text}
+          onChange={({ target }) => setText(target.value)}
+        />
+        <Group gap="xs">
+          <FileButton
+            accept=".txt,.csv"
+            onChange={async (file) => file && setText(await file.text())}
+          >
+            {(props) => (
+              <Button {...props} variant="subtle" mr="auto">
+                {t("consent.file")}
+              </Button>
+            )}
+          </FileButton>
+          {STATUSES.map((status) => (
+            <Button
+              key={status}
+              variant="default"
+              disabled={addresses.length === 0}
+              onClick={() => setAsked(status)}
+            >
+              {t(`record.${status}`)}
+            </Button>
+          ))}
+        </Group>
+        {result && <Text role="status">{t("consent.recorded", { count: result.recorded })}</Text>}
+        <Problem
+          text={Boolean(result?.unusable) && t("consent.unusable", { count: result?.unusable })}
+        />
+      </Stack>
+      {asked && (
+        <ConfirmDialog
+          opened
+          title={t(`record.${asked}`)}
+          onClose={() => setAsked(undefined)}
+          onConfirm={() => record(asked)}
+        >
+          {t("consent.count", { count: addresses.length })} {t(`ask.${asked}`)}
+        </ConfirmDialog>
+      )}
+    </SidePanel>
+  );
+}
+
+function PersonStatus({ channel, oneid }: { channel: Channel; oneid: bigint }) {
+  const t = useT();
+  const query = useRpc(
+    ChannelService.method.getConsent,
+    { channel: channel.name, oneid },
+    { staleTime: 0 },
+  );
+  const [asked, setAsked] = useState<Status>();
+  async function record(status: Status) {
+    const { recorded } = await write(ChannelService.method.setConsent, {
+      channel: channel.name,
+      status,
+      oneids: [oneid],
+    });
+    if (recorded === 0n) throw new Error(t("consent.noAddress"));
+  }
+  return (
+    <Loaded query={query} height={28}>
+      {({ status }) => (
+        <Group gap="xs" wrap="nowrap">
+          <Group flex={1}>
+            <ConsentBadge status={status} channel={channel} />
+          </Group>
+          {STATUSES.filter((each) => each !== status).map((each) => (
+            <Button key={each} variant="subtle" size="compact-sm" onClick={() => setAsked(each)}>
+              {t(`record.${each}`)}
+            </Button>
+          ))}
+          {asked && (
+            <ConfirmDialog
+              opened
+              title={`${t(`record.${asked}`)} · ${channel.title || channel.name}`}
+              onClose={() => setAsked(undefined)}
+              onConfirm={() => record(asked)}
+            >
+              {t(`ask.${asked}`)}
+            </ConfirmDialog>
+          )}
+        </Group>
+      )}
+    </Loaded>
+  );
+}
+
+export default function PersonConsent({ oneid }: { oneid: bigint }) {
+  const [t, query, kinds] = [useT(), useChannels(), useKinds().data?.kinds];
+  const reachesStaff = ({ kind }: Channel) =>
+    kinds?.find(({ name }) => name === kind)?.addressType === "staff";
+  return (
+    <Box maw={800}>
+      <Section flush title={t("consent")} description={t("consent.note")}>
+        <Loaded query={query}>
+          {({ channels }) => (
+            <DataTable
+              label={t("consent")}
+              rows={channels.filter((channel) => !reachesStaff(channel))}
+              rowKey={({ name }) => name}
+              empty={<Empty icon={Plug} title={t("empty")} />}
+              columns={[
+                {
+                  key: "channel",
+                  header: t("channel"),
+                  width: "35%",
+                  cell: ({ name, title }) => title || name,
+                },
+                {
+                  key: "status",
+                  header: t("status"),
+                  cell: (channel) => <PersonStatus channel={channel} oneid={oneid} />,
+                },
+              ]}
+            />
+          )}
+        </Loaded>
+      </Section>
+    </Box>
+  );
+}

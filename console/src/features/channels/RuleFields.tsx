@@ -1,0 +1,142 @@
+// The rules of a channel: opt-in, quiet hours, frequency caps and rate limits.
+import {
+  ActionIcon,
+  Button,
+  Checkbox,
+  Group,
+  Input,
+  NumberInput,
+  Stack,
+  TextInput,
+} from "@mantine/core";
+import { Plus, X } from "lucide-react";
+import { SpanInput } from "@/features/delivery-form/SpanInput";
+import { useCommon } from "@/i18n";
+import { useFormat } from "@/i18n/format";
+import type { ChannelDocument } from "./document";
+import { useT } from "./texts";
+
+interface Limit {
+  amount: number;
+  per: string;
+}
+
+const FIRST_LIMITS = { caps: { amount: 2, per: "7d" }, rate: { amount: 600, per: "1m" } };
+const WHOLE = { hideControls: true, allowDecimal: false, allowNegative: false, min: 1 };
+
+interface LimitProps {
+  name: keyof typeof FIRST_LIMITS;
+  limits: Limit[];
+  onChange(limits: Limit[]): void;
+}
+
+function Limits({ name, limits, onChange }: LimitProps) {
+  const [t, common] = [useT(), useCommon()];
+  return (
+    <Input.Wrapper label={t(name)} description={t(`${name}.note`)} labelElement="div">
+      <Stack gap="xs" mt={4} align="flex-start">
+        {limits.map(({ amount, per }, index) => (
+          <Group key={index} gap="xs" align="flex-end">
+            <NumberInput
+              {...WHOLE}
+              w={128}
+              label={t(`${name}.amount`)}
+              value={amount || ""}
+              error={!amount}
+              onChange={(next) => onChange(limits.with(index, { amount: Number(next), per }))}
+            />
+            <SpanInput
+              label={t("per")}
+              value={per}
+              onChange={(next) => onChange(limits.with(index, { amount, per: next }))}
+            />
+            <ActionIcon
+              size={32}
+              aria-label={common("delete")}
+              onClick={() => onChange(limits.toSpliced(index, 1))}
+            >
+              <X size={16} />
+            </ActionIcon>
+          </Group>
+        ))}
+        <Button
+          variant="subtle"
+          size="compact-sm"
+          leftSection={<Plus size={14} />}
+          onClick={() => onChange([...limits, FIRST_LIMITS[name]])}
+        >
+          {t(`${name}.add`)}
+        </Button>
+      </Stack>
+    </Input.Wrapper>
+  );
+}
+
+interface Props {
+  document: ChannelDocument;
+  set(part: Partial<ChannelDocument>): void;
+  /** A sync has neither quiet hours nor caps. */
+  sends: boolean;
+}
+
+export function RuleFields({ document, set, sends }: Props) {
+  const [t, { zone }] = [useT(), useFormat()];
+  const { quiet_hours: quiet, caps = [], rate = [] } = document;
+  return (
+    <>
+      <Checkbox
+        label={t("optIn")}
+        description={t("optIn.note")}
+        checked={document.require_opt_in ?? false}
+        onChange={({ target }) => set({ require_opt_in: target.checked })}
+      />
+      {sends && (
+        <Checkbox
+          label={t("quiet")}
+          description={t("quiet.note", { zone })}
+          checked={quiet !== undefined}
+          onChange={({ target }) =>
+            set({ quiet_hours: target.checked ? { from: "20:00", to: "08:00" } : undefined })
+          }
+        />
+      )}
+      {quiet && (
+        <Group gap="xs" ml={32}>
+          {(["from", "to"] as const).map((end) => (
+            <TextInput
+              key={end}
+              type="time"
+              label={t(`quiet.${end}`)}
+              value={quiet[end]}
+              onChange={({ target }) => set({ quiet_hours: { ...quiet, [end]: target.value } })}
+            />
+          ))}
+        </Group>
+      )}
+      {sends && (
+        <Limits
+          name="caps"
+          limits={caps.map(({ messages, per }) => ({ amount: messages, per }))}
+          onChange={(limits) =>
+            set({ caps: limits.map(({ amount, per }) => ({ messages: amount, per })) })
+          }
+        />
+      )}
+      <Limits
+        name="rate"
+        limits={rate.map(({ people, per }) => ({ amount: people, per }))}
+        onChange={(limits) =>
+          set({ rate: limits.map(({ amount, per }) => ({ people: amount, per })) })
+        }
+      />
+      <NumberInput
+        {...WHOLE}
+        styles={{ wrapper: { width: 128 } }}
+        label={t("batch")}
+        description={t("batch.note")}
+        value={document.batch_size ?? ""}
+        onChange={(size) => set({ batch_size: Number(size) || undefined })}
+      />
+    </>
+  );
+}

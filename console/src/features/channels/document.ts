@@ -1,0 +1,33 @@
+// The JSON document of a channel, and what it still lacks.
+import type { ChannelKind } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
+import { type Content, isSpan } from "@/features/deliveries/spec";
+import { isBlank } from "@/features/delivery-form/edits";
+import { isName } from "@/features/tag-builder/names";
+
+export interface ChannelDocument {
+  channel: string;
+  kind: string;
+  title?: string;
+  settings?: Content;
+  address?: string;
+  staff?: string;
+  require_opt_in?: boolean;
+  quiet_hours?: { from: string; to: string };
+  caps?: { messages: number; per: string }[];
+  rate?: { people: number; per: string }[];
+  batch_size?: number;
+}
+
+/** A secret that was pasted in place of its reference makes it incomplete, and is never sent. */
+export function isComplete(document: ChannelDocument, kind: ChannelKind): boolean {
+  const { channel, settings = {}, address, caps = [], rate = [] } = document;
+  return (
+    isName(channel) &&
+    Boolean(address || !kind.requiresAddress) &&
+    kind.settings.every(({ name, required, secret }) =>
+      isBlank(settings[name]) ? !required : !secret || /^(env|file):./.test(String(settings[name])),
+    ) &&
+    caps.every(({ messages, per }) => messages > 0 && isSpan(per)) &&
+    rate.every(({ people, per }) => people > 0 && isSpan(per))
+  );
+}

@@ -1,0 +1,208 @@
+// The report of a delivery or campaign: conversions by group, and the uplift over the hold-out.
+import { Box, Group, Stack, Text } from "@mantine/core";
+import { call, useLoad } from "@/api";
+import {
+  DeliveryService,
+  type GetReportResponse,
+  type ReportRow,
+  type Uplift,
+} from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
+import { useCommon } from "@/i18n";
+import { useFormat } from "@/i18n/format";
+import { type Column, DataTable } from "@/ui/DataTable";
+import { Loaded } from "@/ui/Loaded";
+import { Section } from "@/ui/Section";
+import { Simulated } from "./Badges";
+import classes from "./Deliveries.module.css";
+import { LedgerCount } from "./Outcomes";
+import { verdictOf } from "./status";
+import { useT } from "./texts";
+import { useWords } from "./words";
+
+/** Draws an interval around a line at zero. The edges stand for `-reach` and `reach`. */
+function Interval({ uplift, reach, width }: { uplift: Uplift; reach: number; width: number }) {
+  const x = (value: number) => ((1 + value / reach) * width) / 2;
+  return (
+    <svg
+      className={classes.interval}
+      data-verdict={verdictOf(uplift)}
+      width={width}
+      height={20}
+      aria-hidden="true"
+    >
+      <path d={`M0 10H${width}`} stroke="var(--border)" />
+      <path d={`M${x(0)} 0V20`} stroke="var(--muted)" />
+      <path d={`M${x(uplift.low)} 10H${x(uplift.high)}`} stroke="currentColor" strokeWidth={2} />
+      <circle cx={x(uplift.difference)} cy={10} r={4} fill="currentColor" />
+    </svg>
+  );
+}
+
+function reachOf(rows: readonly ReportRow[]): number {
+  const bounds = rows.flatMap(({ uplift }) => (uplift ? [-uplift.low, uplift.high] : []));
+  return Math.max(0.001, ...bounds) * 1.05;
+}
+
+function Headline({ report: { total, holdout, hasGoal } }: { report: GetReportResponse }) {
+  const [t, f, words] = [useT(), useFormat(), useWords()];
+  const uplift = total?.uplift;
+  if (!total?.people?.count) return <Text c="dimmed">{t("report.nobody")}</Text>;
+  if (!uplift)
+    return (
+      <Text c="dimmed">
+        {t(hasGoal && !holdout?.people?.count ? "report.noHoldout" : "report.noGoal")}
+      </Text>
+    );
+  return (
+    <Group gap="8px 32px" data-testid="uplift">
+      <div>
+        <Group gap="xs" align="baseline">
+          <Text fz={32} fw={600} lh="40px">
+            {words.points(uplift.difference)}
+          </Text>
+          <Text c="dimmed">{t("report.points")}</Text>
+        </Group>
+        <Text size="xs" c="dimmed">
+          {t("report.interval", { low: words.points(uplift.low), high: words.points(uplift.high) })}
+        </Text>
+      </div>
+      <Box flex="1 1 240px">
+        <Text fw={600}>{t(`verdict.${verdictOf(uplift)}`)}</Text>
+        <Text c="dimmed">
+          {t("report.rates", {
+            rate: f.percent(total.conversionRate),
+            holdout: f.percent(uplift.holdoutRate),
+          })}
+        </Text>
+      </Box>
+    </Group>
+  );
+}
+
+interface TableProps {
+  heading: string;
+  rows: readonly ReportRow[];
+  report: GetReportResponse;
+  title: string;
+}
+
+function Groups({ heading, rows, report, title }: TableProps) {
+  const [t, common, f, words] = [useT(), useCommon(), useFormat(), useWords()];
+  const all = [report.total ?? [], report.layers, report.variants].flat();
+  const reach = reachOf(all);
+  function nameOf(row: ReportRow): string {
+    if (row === report.total) return t("report.treated");
+    return row === report.holdout ? t("outcome.held_out") : row.name || common("noValue");
+  }
+  const counts = (key: "people" | "sent" | "delivered" | "converted"): Column<ReportRow> => ({
+    key,
+    header: t(`column.${key}`),
+    align: "right",
+    width: "9%",
+    cell: (row) =>
+      row === report.holdout && (key === "sent" || key === "delivered") ? (
+        "—"
+      ) : (
+        <LedgerCount {...row[key]} title={`${title} · ${nameOf(row)} · ${t(`column.${key}`)}`} />
+      ),
+  });
+  const columns: (Column<ReportRow> | false)[] = [
+    { key: "name", header: heading, cell: nameOf },
+    counts("people"),
+    counts("sent"),
+    counts("delivered"),
+    report.hasGoal && counts("converted"),
+    report.hasGoal && {
+      key: "rate",
+      header: t("column.rate"),
+      align: "right",
+      width: "9%",
+      cell: (row) => f.percent(row.people?.count ? row.conversionRate : undefined),
+    },
+    [...all, report.holdout].some((row) => row?.revenue) && {
+      key: "revenue",
+      header: t("column.revenue"),
+      align: "right",
+      width: "11%",
+      cell: (row) => f.number(row.revenue.toFixed(2)),
+    },
+    all.some((row) => row.uplift) && {
+      key: "uplift",
+      header: t("column.uplift"),
+      align: "right",
+      width: "30%",
+      cell: ({ uplift }) =>
+        uplift ? (
+          <Group gap="xs" wrap="nowrap" justify="flex-end" style={{ whiteSpace: "nowrap" }}>
+            {verdictOf(uplift) === "inconclusive" && (
+              <Text span size="xs" c="dimmed">
+                {t("report.notSignificant")}
+              </Text>
+            )}
+            <span>{words.points(uplift.difference)}</span>
+            <Text span size="xs" c="dimmed" miw={84}>
+              [{words.points(uplift.low)}, {words.points(uplift.high)}]
+            </Text>
+            <Interval uplift={uplift} reach={reach} width={88} />
+          </Group>
+        ) : (
+          "—"
+        ),
+    },
+  ];
+  if (rows.length === 0) return null;
+  return (
+    <DataTable
+      label={heading}
+      rows={rows}
+      rowKey={(_, index) => index}
+      columns={columns.filter((column) => column !== false)}
+    />
+  );
+}
+
+interface Props {
+  of: { delivery: string } | { campaign: string };
+  title: string;
+  /** The report is read again when this changes. It reads the goal's table, so it is not polled. */
+  version: string;
+}
+
+export function Report({ of, title, version }: Props) {
+  const t = useT();
+  const query = useLoad(
+    ["report", of, version],
+    ({ signal }) => call(DeliveryService.method.getReport, of, { signal }),
+    { staleTime: 10_000 },
+  );
+  const { simulated = false, hasGoal, isFinal } = query.data ?? {};
+  const notes = [
+    simulated && t("simulated.note"),
+    hasGoal && t(isFinal ? "report.final" : "report.open"),
+  ];
+  return (
+    <Section
+      flush
+      title={t("report")}
+      description={notes.filter(Boolean).join(" ")}
+      actions={<Simulated if={simulated} />}
+    >
+      <Loaded query={query} height={200}>
+        {(report) => (
+          <Stack>
+            <Box px="md">
+              <Headline report={report} />
+            </Box>
+            <Groups
+              heading={t("column.group")}
+              rows={[report.total ?? [], report.holdout ?? []].flat()}
+              {...{ report, title }}
+            />
+            <Groups heading={t("column.layer")} rows={report.layers} {...{ report, title }} />
+            <Groups heading={t("column.variant")} rows={report.variants} {...{ report, title }} />
+          </Stack>
+        )}
+      </Loaded>
+    </Section>
+  );
+}

@@ -1,0 +1,33 @@
+// The channels and their kinds, which several screens need.
+import { useRpc } from "@/api";
+import { ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
+import { useWords } from "./words";
+
+/** The time between requests for the progress of running work, and of work that is at rest. */
+export const POLL_MS = { active: 1500, idle: 15_000 };
+
+export const useChannels = () => useRpc(ChannelService.method.listChannels, {});
+export const useKinds = () => useRpc(ChannelService.method.listChannelKinds, {});
+
+/** A channel and its kind. Both are absent while they load, and if the channel was deleted. */
+export function useChannel(name: string) {
+  const [channels, kinds] = [useChannels().data?.channels, useKinds().data?.kinds];
+  const channel = channels?.find((each) => each.name === name);
+  const kind = kinds?.find((each) => each.name === channel?.kind);
+  return { channel, kind, title: channel?.title || name };
+}
+
+/** The channels with their kinds, as the options of a select. */
+export function useChannelOptions() {
+  const [channels, kinds, words] = [
+    useChannels().data?.channels,
+    useKinds().data?.kinds,
+    useWords(),
+  ];
+  return (channels ?? []).map(({ name, title, kind, mode }) => ({
+    value: name,
+    label: `${title || name} · ${words.name("kind", kind)}`,
+    mode,
+    kind: kinds?.find((each) => each.name === kind),
+  }));
+}

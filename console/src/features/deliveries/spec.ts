@@ -1,0 +1,103 @@
+// The JSON document of a delivery, and checks of one that comes from a URL.
+
+/** Templates by field name. A `map` field holds one template for each of its keys. */
+export type Content = Record<string, FieldValue | undefined>;
+export type FieldValue = string | number | boolean | Record<string, string>;
+
+export interface Variant {
+  name: string;
+  layer?: string;
+  weight?: number;
+  content?: Content;
+}
+
+export interface Goal {
+  table: string;
+  where?: string;
+  value?: string;
+  within?: string;
+}
+
+export interface Message {
+  channel: string;
+  content?: Content;
+  variants?: Variant[];
+}
+
+export interface Measurement {
+  holdout?: number;
+  goal?: Goal;
+}
+
+export interface DeliverySpec extends Message, Measurement {
+  title?: string;
+  audience?: string;
+  layer?: string;
+  set?: string;
+  every?: string;
+}
+
+export const DEFAULT_HOLDOUT = 10;
+export const DEFAULT_WEIGHT = 50;
+export const DEFAULT_WINDOW = "7d";
+
+export type Check = (value: unknown) => boolean;
+
+export const text: Check = (value) => typeof value === "string";
+const number: Check = (value) => typeof value === "number";
+export const listOf =
+  (check: Check): Check =>
+  (value) =>
+    Array.isArray(value) && value.every(check);
+
+/** An object with the `required` keys, whose `optional` keys are absent or valid. */
+export const shape =
+  (required: Record<string, Check>, optional: Record<string, Check> = {}): Check =>
+  (value) =>
+    typeof value === "object" &&
+    value !== null &&
+    Object.entries(required).every(([key, check]) => check(Reflect.get(value, key))) &&
+    Object.entries(optional).every(
+      ([key, check]) => !(key in value) || check(Reflect.get(value, key)),
+    );
+
+const content = shape({});
+const variant = shape({ name: text }, { layer: text, weight: number, content });
+const goal = shape({ table: text }, { where: text, value: text, within: text });
+
+export const isMessage = shape({ channel: text }, { content, variants: listOf(variant) });
+export const SHARED_KEYS = { title: text, audience: text, layer: text, holdout: number, goal };
+export const isDelivery: Check = (value) =>
+  isMessage(value) && shape({}, { ...SHARED_KEYS, set: text, every: text })(value);
+
+export const UNITS = ["d", "h", "m", "s"] as const;
+
+/** Splits a length of time such as `7d`. The amount is empty while it is being typed. */
+export function readSpan(span: string): { amount: string; unit: (typeof UNITS)[number] } {
+  const unit = UNITS.find((each) => span.endsWith(each)) ?? "d";
+  return { amount: /^\d*/.exec(span)?.[0] ?? "", unit };
+}
+
+export const isSpan = (span: string) => /^0*[1-9]\d*[dhms]$/.test(span);
+
+export type TemplatePart = { text: string } | { tag: string; fallback?: string };
+
+const PLACEHOLDER =
+  /\{\{\s*([\p{Alphabetic}\p{N}_]+)\s*(?:\|\s*default\((?:"([^"\\]*)"|'([^'\\]*)')\)\s*)?\}\}/gu;
+
+/** Finds the plain placeholders of a template. Any other syntax stays text. */
+export function templateParts(template: string): TemplatePart[] {
+  const parts: TemplatePart[] = [];
+  let end = 0;
+  for (const { 0: whole, 1: tag = "", 2: double, 3: single, index } of template.matchAll(
+    PLACEHOLDER,
+  )) {
+    parts.push({ text: template.slice(end, index) }, { tag, fallback: double ?? single });
+    end = index + whole.length;
+  }
+  return [...parts, { text: template.slice(end) }];
+}
+
+export function placeholder(tag: string, fallback: string): string {
+  return fallback ? `{{ ${tag} | default(${JSON.stringify(fallback)}) }}` : `{{ ${tag} }}`;
+}

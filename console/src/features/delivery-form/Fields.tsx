@@ -1,0 +1,196 @@
+// The form for the settings or the content of a kind of channel, as the server describes it.
+import {
+  ActionIcon,
+  Button,
+  Checkbox,
+  Group,
+  Input,
+  Select,
+  Stack,
+  TextInput,
+} from "@mantine/core";
+import { Plus, X } from "lucide-react";
+import { useState } from "react";
+import type { ChannelField } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
+import type { Content, FieldValue } from "@/features/deliveries/spec";
+import { useWords } from "@/features/deliveries/words";
+import { useCommon, useLanguage } from "@/i18n";
+import { isBlank } from "./edits";
+import { TemplateInput } from "./TemplateInput";
+import { useT } from "./texts";
+
+const LONG_FIELDS = ["text", "html"];
+
+type Pairs = Record<string, string>;
+
+function toPairs(rows: [string, string][]): Pairs | undefined {
+  const named = rows.filter(([key]) => key !== "");
+  return named.length ? Object.fromEntries(named) : undefined;
+}
+
+function PairsInput({ value, onChange }: { value?: Pairs; onChange(value?: Pairs): void }) {
+  const [t, common] = [useT(), useCommon()];
+  // An object cannot hold the rows whose keys are still empty or equal.
+  const [typed, setTyped] = useState<[string, string][]>([]);
+  const rows =
+    JSON.stringify(toPairs(typed)) === JSON.stringify(value) ? typed : Object.entries(value ?? {});
+  function set(next: [string, string][]) {
+    setTyped(next);
+    onChange(toPairs(next));
+  }
+  return (
+    <Stack gap={4} align="flex-start">
+      {rows.map(([key, text], index) => (
+        <Group key={index} gap={4} w="100%" wrap="nowrap" align="flex-start">
+          <TextInput
+            w={140}
+            aria-label={t("pair.key")}
+            placeholder={t("pair.key")}
+            value={key}
+            error={rows.findIndex(([other]) => other === key) !== index || (!key && Boolean(text))}
+            onChange={({ target }) => set(rows.with(index, [target.value.trim(), text]))}
+          />
+          <TemplateInput
+            flex={1}
+            aria-label={t("pair.value")}
+            value={text}
+            onChange={(next) => set(rows.with(index, [key, next]))}
+          />
+          <ActionIcon
+            size={32}
+            aria-label={common("delete")}
+            onClick={() => set(rows.toSpliced(index, 1))}
+          >
+            <X size={16} />
+          </ActionIcon>
+        </Group>
+      ))}
+      <Button
+        variant="subtle"
+        size="compact-sm"
+        leftSection={<Plus size={14} />}
+        onClick={() => set([...rows, ["", ""]])}
+      >
+        {t("pair.add")}
+      </Button>
+    </Stack>
+  );
+}
+
+interface FieldProps {
+  field: ChannelField;
+  value: FieldValue | undefined;
+  onChange(value: FieldValue | undefined): void;
+  templates?: boolean;
+  missing: boolean;
+  autoFocus?: boolean;
+}
+
+function Field({ field, value, onChange, templates, missing, autoFocus }: FieldProps) {
+  const [t, words, language] = [useT(), useWords(), useLanguage()];
+  const { name, type, choices, secret, required } = field;
+  const label = words.name("field", name);
+  // The server describes fields in English. Where that is all there is, it is better than nothing.
+  const help = language === "en" || label === name ? field.description : undefined;
+  const description = secret ? [help, t("secret")].filter(Boolean).join(". ") : help;
+  const shared = { label, description, withAsterisk: required, error: missing && t("required") };
+  const text = typeof value === "object" ? "" : String(value ?? "");
+  const setText = (next: string | null) => onChange(next || undefined);
+  if (type === "bool") {
+    return (
+      <Checkbox
+        {...{ label, description }}
+        checked={text === "true"}
+        onChange={({ target }) => onChange(target.checked)}
+      />
+    );
+  }
+  if (type === "map") {
+    return (
+      <Input.Wrapper {...shared} labelElement="div">
+        <PairsInput value={typeof value === "object" ? value : undefined} onChange={onChange} />
+      </Input.Wrapper>
+    );
+  }
+  if (choices.length > 0)
+    return <Select {...shared} data={choices} value={text || null} onChange={setText} />;
+  if (templates && type !== "integer") {
+    return (
+      <TemplateInput
+        {...shared}
+        autoFocus={autoFocus}
+        minRows={LONG_FIELDS.includes(name) ? 3 : 1}
+        value={text}
+        onChange={setText}
+      />
+    );
+  }
+  return (
+    <TextInput
+      {...shared}
+      autoComplete="off"
+      spellCheck={false}
+      inputMode={type === "integer" ? "numeric" : undefined}
+      placeholder={secret ? `env:TAGMA_SECRET_${name.toUpperCase()}` : undefined}
+      error={shared.error || (secret && !startsAsReference(text) && t("secret.pasted"))}
+      value={text}
+      onChange={({ target }) => setText(target.value)}
+    />
+  );
+}
+
+const startsAsReference = (text: string) =>
+  ["env:", "file:"].some((prefix) => prefix.startsWith(text.slice(0, prefix.length)));
+
+interface Props {
+  fields: readonly ChannelField[];
+  value: Content | undefined;
+  onChange(value: Content): void;
+  /** The values are templates over a person's tags. */
+  templates?: boolean;
+  /** Marks the required fields that neither `value` nor `inherited` has. */
+  checked?: boolean;
+  inherited?: Content;
+  autoFocus?: boolean;
+}
+
+export function Fields({
+  fields,
+  value = {},
+  onChange,
+  templates,
+  checked,
+  inherited,
+  autoFocus,
+}: Props) {
+  const t = useT();
+  const [expanded, setExpanded] = useState(false);
+  const isUsual = ({ name, required }: ChannelField) =>
+    required || name in value || ["title", "text", "params"].includes(name);
+  const shown = templates && !expanded && fields.some(isUsual) ? fields.filter(isUsual) : fields;
+  const first = fields.find(({ required }) => required) ?? fields[0];
+  return (
+    <Stack gap="sm">
+      {shown.map((field) => (
+        <Field
+          key={field.name}
+          field={field}
+          value={value[field.name]}
+          onChange={(next) => onChange({ ...value, [field.name]: next })}
+          templates={templates}
+          missing={
+            Boolean(checked) &&
+            field.required &&
+            isBlank(value[field.name] ?? inherited?.[field.name])
+          }
+          autoFocus={autoFocus && field === first}
+        />
+      ))}
+      {shown.length < fields.length && (
+        <Button variant="subtle" size="compact-sm" mr="auto" onClick={() => setExpanded(true)}>
+          {t("moreFields")}
+        </Button>
+      )}
+    </Stack>
+  );
+}

@@ -1,0 +1,237 @@
+// The delivery wizard: channel, content, hold-out and goal, and a dry run.
+import { Box, Button, Checkbox, Group, Stack, Stepper, Text, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { useLoad, useRead } from "@/api";
+import type { Channel, ChannelKind } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
+import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
+import { textOf } from "@/api/people";
+import { useFragment, useFragmentValue, usePeopleInUrl } from "@/app/navigation";
+import { paths } from "@/app/paths";
+import { Simulated } from "@/features/deliveries/Badges";
+import classes from "@/features/deliveries/Deliveries.module.css";
+import { useChannel, useChannels, useKinds } from "@/features/deliveries/queries";
+import { DEFAULT_HOLDOUT, type DeliverySpec, isDelivery, isSpan } from "@/features/deliveries/spec";
+import { ExpressionInput } from "@/features/delivery-form/ExpressionInput";
+import {
+  isMeasurementComplete,
+  isMessageComplete,
+  onChannel,
+  withoutLayers,
+} from "@/features/delivery-form/edits";
+import { MeasurementFields } from "@/features/delivery-form/MeasurementFields";
+import { LayerInput, MessageEditor } from "@/features/delivery-form/MessageEditor";
+import { Preview } from "@/features/delivery-form/Preview";
+import { SpanInput } from "@/features/delivery-form/SpanInput";
+import { useDraft } from "@/features/delivery-form/useDraft";
+import { useCommon } from "@/i18n";
+import { Loaded } from "@/ui/Loaded";
+import { Page } from "@/ui/Page";
+import { PeopleCount } from "@/ui/PeopleCount";
+import { Section } from "@/ui/Section";
+import { ChannelStep } from "./ChannelStep";
+import { Review } from "./Review";
+import { useT } from "./texts";
+
+const STEPS = {
+  send: ["channel", "content", "measure", "review"],
+  sync: ["channel", "set", "review"],
+} as const;
+
+interface PartProps {
+  spec: DeliverySpec;
+  set(part: Partial<DeliverySpec>): void;
+  checked: boolean;
+}
+
+function SetStep({ spec, set, checked }: PartProps) {
+  const t = useT();
+  return (
+    <>
+      <TextInput
+        label={t("set")}
+        description={t("set.note")}
+        withAsterisk
+        autoFocus
+        error={checked && !spec.set?.trim() && t("set.required")}
+        value={spec.set ?? ""}
+        onChange={({ target }) => set({ set: target.value })}
+      />
+      <Checkbox
+        label={t("repeat")}
+        description={t("repeat.note")}
+        checked={spec.every !== undefined}
+        onChange={({ target }) => set({ every: target.checked ? "1h" : undefined })}
+      />
+      {spec.every !== undefined && (
+        <SpanInput label={t("every")} value={spec.every} onChange={(every) => set({ every })} />
+      )}
+    </>
+  );
+}
+
+function Aside({ spec, set, checked }: PartProps) {
+  const [t, common, { channel, title }] = [useT(), useCommon(), useChannel(spec.channel)];
+  const expr = spec.audience;
+  const size = useRead(
+    SegmentService.method.count,
+    expr ? { expression: { case: "expr", value: expr } } : undefined,
+  );
+  return (
+    <Stack>
+      <Section>
+        <ExpressionInput
+          label={t("audience")}
+          placeholder={t("audience.none")}
+          error={checked && !expr && t("audience.required")}
+          value={expr}
+          onChange={(audience) => set({ audience })}
+        />
+        {expr && (
+          <Loaded query={size} height={28}>
+            {({ count }) => (
+              <Text fz="lg" fw={600} mt={4}>
+                <PeopleCount count={count} people={{ expr }} title={t("audience")}>
+                  {common("people", { count })}
+                </PeopleCount>
+              </Text>
+            )}
+          </Loaded>
+        )}
+      </Section>
+      {channel?.mode === "send" && (
+        <Section title={t("preview", { title })} actions={<Simulated if={channel.simulated} />}>
+          <Preview spec={spec} />
+        </Section>
+      )}
+    </Stack>
+  );
+}
+
+/** Sends and syncs have different keys, and the server rejects those of the other mode. */
+function withChannel(
+  spec: DeliverySpec,
+  channel: string,
+  kind: ChannelKind | undefined,
+): DeliverySpec {
+  const { title, audience, set, every, ...message } = spec;
+  if (kind?.mode === "sync") return { title, audience, channel, set: set ?? title, every };
+  const holdout = message.content || message.variants ? message.holdout : DEFAULT_HOLDOUT;
+  return onChannel({ ...message, title, audience, holdout }, channel, kind?.content ?? []);
+}
+
+interface Props {
+  initial: DeliverySpec;
+  channels: readonly Channel[];
+  kinds: readonly ChannelKind[];
+}
+
+function Wizard({ initial, channels, kinds }: Props) {
+  const [t, common] = [useT(), useCommon()];
+  const [spec, setSpec] = useDraft(initial, isDelivery);
+  const [asked, setAsked] = useFragment("step", "channel");
+  const [checked, setChecked] = useState(false);
+  const set = (part: Partial<DeliverySpec>) => setSpec({ ...spec, ...part });
+  const kindOf = (channel?: Channel) => kinds.find(({ name }) => name === channel?.kind);
+  const kind = kindOf(channels.find(({ name }) => name === spec.channel));
+  const mode = kind?.mode === "sync" ? "sync" : "send";
+  const steps: readonly (typeof STEPS)[typeof mode][number][] = STEPS[mode];
+  const done = {
+    channel: Boolean(kind),
+    content: Boolean(spec.audience) && isMessageComplete(spec, kind?.content ?? []),
+    set: Boolean(spec.audience && spec.set?.trim()) && isSpan(spec.every ?? "1h"),
+    measure: isMeasurementComplete(spec),
+    review: false,
+  };
+  const reachable = steps.findIndex((each) => !done[each]);
+  const index = Math.min(reachable, Math.max(0, (steps as readonly string[]).indexOf(asked)));
+  const step = steps[index] ?? "channel";
+  function open(next: number) {
+    setChecked(next > reachable);
+    setAsked(steps[Math.min(next, reachable)]);
+  }
+  function choose(channel: Channel) {
+    setSpec(withChannel(spec, channel.name, kindOf(channel)));
+    setAsked(channel.mode === "sync" ? "set" : "content");
+  }
+  const back = (
+    <Button variant="default" onClick={() => open(index - 1)}>
+      {common("back")}
+    </Button>
+  );
+  return (
+    <Box maw={1160}>
+      <Stepper active={index} onStepClick={open} size="sm" iconSize={28} maw={720} mb="lg">
+        {steps.map((each, position) => (
+          <Stepper.Step
+            key={each}
+            label={t(`step.${each}`)}
+            aria-current={position === index ? "step" : undefined}
+          />
+        ))}
+      </Stepper>
+      <div className={classes.columns}>
+        <Section>
+          {/* An edit that completes a step must not move on to a later one that was open before. */}
+          <Stack onFocus={() => setAsked(step)}>
+            {step === "channel" && (
+              <ChannelStep channels={channels} chosen={spec.channel} onChoose={choose} />
+            )}
+            {step === "content" && (
+              <>
+                <MessageEditor
+                  value={spec}
+                  onChange={setSpec}
+                  layer={spec.layer}
+                  checked={checked}
+                  autoFocus
+                />
+                <LayerInput
+                  value={spec.layer}
+                  onChange={(layer) => setSpec({ ...withoutLayers(spec), layer })}
+                />
+              </>
+            )}
+            {step === "set" && <SetStep {...{ spec, set, checked }} />}
+            {step === "measure" && <MeasurementFields value={spec} onChange={set} autoFocus />}
+            {step === "review" && (
+              <Review spec={spec} mode={mode} onTitle={(title) => set({ title })} back={back} />
+            )}
+            {step !== "channel" && step !== "review" && (
+              <Group gap="xs" justify="flex-end">
+                {back}
+                <Button onClick={() => open(index + 1)}>{common("next")}</Button>
+              </Group>
+            )}
+          </Stack>
+        </Section>
+        <Aside {...{ spec, set, checked }} />
+      </div>
+    </Box>
+  );
+}
+
+export default function Screen() {
+  const [t, channels, kinds] = [useT(), useChannels(), useKinds()];
+  const [people, title] = [usePeopleInUrl(), useFragmentValue("title")];
+  const initial = useLoad(
+    ["new delivery", people, title],
+    async ({ signal }): Promise<DeliverySpec> => {
+      return { title, audience: people && (await textOf(people, { signal })), channel: "" };
+    },
+  );
+  return (
+    <Page title={t("title")} parent={{ label: t("deliveries"), to: paths.deliveries() }}>
+      <Loaded query={channels}>
+        {({ channels }) => (
+          <Loaded query={kinds}>
+            {({ kinds }) => (
+              <Loaded query={initial}>
+                {(initial) => <Wizard {...{ initial, channels, kinds }} />}
+              </Loaded>
+            )}
+          </Loaded>
+        )}
+      </Loaded>
+    </Page>
+  );
+}

@@ -1,0 +1,33 @@
+// English texts of staff tasks.
+export const en = {
+  title: "Tasks",
+  "tab.open": "To do",
+  "tab.completed": "Done",
+  "empty.open": "All done for today",
+  "empty.note": "Campaigns assign new follow-ups here.",
+  "empty.completed": "No task has been completed yet",
+  more_one: "{{count}} more task is not shown.",
+  more_other: "{{count}} more tasks are not shown.",
+  person: "Person {{oneid}}",
+  assignee: "assigned to {{name}}",
+  due: "Due {{when}}",
+  overdue: "Overdue",
+  script: "Suggested text",
+  fullProfile: "Full profile",
+  record: "Record the outcome",
+  note: "Note",
+  "note.optional": "Note (optional)",
+  completedBy: "Completed by",
+  completedAt: "Completed",
+  "outcome.reached": "Reached",
+  "outcome.booked": "Booked",
+  "outcome.no_answer": "No answer",
+  "outcome.declined": "Declined",
+  "outcome.dismissed": "No follow-up needed",
+  recorded: "Recorded: {{outcome}}",
+  waiting_one:
+    "{{count}} outcome is kept on this device. It is sent when this page can reach the server.",
+  waiting_other:
+    "{{count}} outcomes are kept on this device. They are sent when this page can reach the server.",
+  rejected: "An outcome was not saved: {{problem}}",
+};
