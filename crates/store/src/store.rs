@@ -1,8 +1,9 @@
 //! `Store`: the handle by which coordinators and workers reach stored objects.
 //!
 //! Owns the outcome of creates (whose object is it?), key validation and the error kinds. Must
-//! not overwrite: there is no such method. Does not retry reads: the cloud clients below it do,
-//! and what a local file system refuses once it refuses again.
+//! not overwrite a framed object; only `write_file`, for exports, replaces what it finds. Does not
+//! retry reads: the cloud clients below it do, and what a local file system refuses once it refuses
+//! again.
 
 use std::fmt;
 use std::ops::Range;
@@ -111,6 +112,18 @@ impl Store {
     /// `Access` (kind `Exhausted` on a full disk) if nothing was created.
     pub async fn create(&self, key: &str, object: Bytes, nonce: Nonce) -> Result<Created> {
         create::create(self.inner.as_ref(), key, object, nonce).await
+    }
+
+    /// Writes plain bytes under `key`, atomically replacing what is there. Only for files that
+    /// other programs read, outside the cluster's own store.
+    ///
+    /// # Errors
+    /// `InvalidKey` or `Access`.
+    pub async fn write_file(&self, key: &str, bytes: Bytes) -> Result<()> {
+        let written = self.inner.put(&object_path(key)?, bytes.into()).await;
+        written
+            .map(drop)
+            .map_err(|source| Error::access("write", key, source))
     }
 
     /// The whole object.
