@@ -165,11 +165,7 @@ test("a marketer builds, starts, pauses, ends and deletes a campaign", async () 
     .getByRole("textbox", { name: useDeliveryT.in("en")("field.text") })
     .fill("Hello");
   await button(step(3), form("editField", { label: editor("condition") })).click();
-  await page
-    .getByRole("dialog")
-    .getByRole("button", { name: /condition/i })
-    .first()
-    .click();
+  await page.getByRole("dialog").getByRole("button", { name: "Add condition" }).first().click();
   await page.keyboard.insertText("杭州");
   await page
     .getByRole("option", { name: /= 杭州/ })

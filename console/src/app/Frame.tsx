@@ -52,6 +52,10 @@ export function Frame() {
       <header className={classes.top}>
         <Burger
           size="sm"
+          w={44}
+          h={44}
+          p={13}
+          mx={-8}
           opened={menuOpen}
           aria-label={t("menu")}
           onClick={() => setMenuPath(menuOpen ? undefined : pathname)}

@@ -78,6 +78,20 @@ export const SENTENCES: [english: string, chinese: string][] = [
   ["{} of {} people have a value: {}", "$2 人中有 $1 人有值，覆盖率为 $3"],
   ["{} people have a value", "$1 人有值"],
   ["the population stability index (PSI) is {}", "群体稳定性指标（PSI）为 $1"],
+  // Why a delivery waits.
+  [
+    "the cluster was restored from a backup…",
+    "集群已从备份恢复，继续运行可能重复发送。请核实后再继续，或将其取消",
+  ],
+  ["waiting for the channel's rate limit", "已达到渠道的发送速率上限，稍后继续"],
+  ["waiting for the quiet hours to end at {}", "当前为免打扰时段，将于 $1 继续发送"],
+  ["waiting to call the service again: {}", "渠道暂时不可用，稍后重试：$1"],
+  ["retrying after an error: {}", "出错后正在重试：$1"],
+  [
+    "the sync would remove {} of {} members…",
+    "本次同步将移除 $2 个成员中的 $1 个。请检查人群，再确认移除或取消同步",
+  ],
+  ["the service rejected {} of the changes…", "渠道拒绝了 $1 项变更，可重新同步以重试"],
 ];
 
 const PATTERNS = SENTENCES.map(([english, chinese]): [RegExp, string] => {

@@ -1,5 +1,5 @@
 // When people enter a campaign.
-import { Group, SegmentedControl, Select, Stack, Text, TextInput } from "@mantine/core";
+import { Group, Input, SegmentedControl, Select, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { useSegments } from "@/api/catalog";
 import { START_KINDS, type Start, startKind } from "@/features/campaigns/spec";
@@ -21,6 +21,7 @@ function ScheduleInput({ cron, onChange }: { cron: string; onChange(cron: string
   return (
     <ScheduleFields
       schedule={schedule}
+      label={useT()("start.repeat")}
       repeats={REPEATS.filter((repeat) => repeat !== "manual")}
       zone={useFormat().zone}
       onChange={(next) => {
@@ -44,14 +45,16 @@ export function StartFields({ value, onChange, checked }: Props) {
   const error = checked && !value[kind] && t("required");
   return (
     <Stack gap="sm">
-      <Group>
-        <SegmentedControl
-          aria-label={t("start")}
-          data={START_KINDS.map((each) => ({ value: each, label: t(`start.${each}`) }))}
-          value={kind}
-          onChange={(chosen) => onChange(NEW_STARTS[chosen])}
-        />
-      </Group>
+      <Input.Wrapper label={t("start")} labelElement="div">
+        <Group>
+          <SegmentedControl
+            aria-label={t("start")}
+            data={START_KINDS.map((each) => ({ value: each, label: t(`start.${each}`) }))}
+            value={kind}
+            onChange={(chosen) => onChange(NEW_STARTS[chosen])}
+          />
+        </Group>
+      </Input.Wrapper>
       {kind === "at" && (
         <TextInput
           w={240}

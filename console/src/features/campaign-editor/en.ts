@@ -17,6 +17,7 @@ export const en = {
   "start.at": "At a time",
   "start.schedule": "On a schedule",
   "start.enters": "On entering an audience",
+  "start.repeat": "Repeat",
   "start.time": "Time ({{zone}})",
   "start.segment": "Standing audience",
   "start.segmentNote": "Its members at the start of the campaign do not enter.",

@@ -20,6 +20,7 @@ export const zh: Translation<typeof en> = {
   "start.at": "指定时间",
   "start.schedule": "定期",
   "start.enters": "进入人群时",
+  "start.repeat": "频率",
   "start.time": "时间（{{zone}}）",
   "start.segment": "触发人群",
   "start.segmentNote": "活动启动时已在人群中的客户不会触发。",

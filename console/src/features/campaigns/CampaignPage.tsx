@@ -189,7 +189,11 @@ export function CampaignPage({ name }: { name: string }) {
             <Stack>
               <Problem text={campaign.problem} />
               {campaign.entered > 0n && (
-                <Report of={{ campaign: name }} title={title} version={campaign.state} />
+                <Report
+                  of={{ campaign: name }}
+                  title={title}
+                  version={`${campaign.state} ${Boolean(campaign.steps[0]?.waiting)}`}
+                />
               )}
               <div className={classes.columns}>
                 <Section title={t("steps")}>

@@ -1,6 +1,7 @@
 // The status of a delivery, the mark of simulated results, and a problem that the server reports.
 import { Badge } from "@mantine/core";
 import type { Delivery } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
+import { useSentence } from "@/i18n/sentences";
 import { Warnings } from "@/ui/Warnings";
 import { statusOf } from "./status";
 import { useT } from "./texts";
@@ -22,5 +23,6 @@ export function Simulated({ if: simulated }: { if: boolean }) {
 }
 
 export function Problem({ text }: { text: string | false | undefined }) {
-  return <Warnings of={{ warnings: text ? [text] : [] }} />;
+  const sentence = useSentence();
+  return <Warnings of={{ warnings: text ? [sentence(text)] : [] }} />;
 }

@@ -132,14 +132,7 @@ function Details({ delivery }: { delivery: Delivery }) {
       <Problem text={delivery.problem} />
       <Problem text={peopleWith(outcomes, "unknown") > 0n && t("unknownNote")} />
       <div className={classes.columns}>
-        <Stack>
-          {sync ? <Sync sync={sync} /> : <Progress delivery={delivery} />}
-          {!sync && (
-            <Section title={t("content")}>
-              <MessageView message={spec} />
-            </Section>
-          )}
-        </Stack>
+        {sync ? <Sync sync={sync} /> : <Progress delivery={delivery} />}
         <Section>
           <Facts
             items={[
@@ -166,6 +159,11 @@ function Details({ delivery }: { delivery: Delivery }) {
       </div>
       {measured && state !== "preparing" && (
         <Report of={{ delivery: id }} title={title || id} version={`${state} ${finishedUnixUs}`} />
+      )}
+      {!sync && (
+        <Section title={t("content")}>
+          <MessageView message={spec} />
+        </Section>
       )}
     </Stack>
   );

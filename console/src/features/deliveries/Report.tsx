@@ -15,7 +15,8 @@ import { Section } from "@/ui/Section";
 import { Simulated } from "./Badges";
 import classes from "./Deliveries.module.css";
 import { LedgerCount } from "./Outcomes";
-import { verdictOf } from "./status";
+import { POLL_MS } from "./queries";
+import { peopleWith, verdictOf } from "./status";
 import { useT } from "./texts";
 import { useWords } from "./words";
 
@@ -130,7 +131,7 @@ function Groups({ heading, rows, report, title }: TableProps) {
       key: "uplift",
       header: t("column.uplift"),
       align: "right",
-      width: "30%",
+      width: "33%",
       cell: ({ uplift }) =>
         uplift ? (
           <Group gap="xs" wrap="nowrap" justify="flex-end" style={{ whiteSpace: "nowrap" }}>
@@ -143,7 +144,7 @@ function Groups({ heading, rows, report, title }: TableProps) {
             <Text span size="xs" c="dimmed" miw={84}>
               [{words.points(uplift.low)}, {words.points(uplift.high)}]
             </Text>
-            <Interval uplift={uplift} reach={reach} width={88} />
+            <Interval uplift={uplift} reach={reach} width={120} />
           </Group>
         ) : (
           "—"
@@ -164,7 +165,7 @@ function Groups({ heading, rows, report, title }: TableProps) {
 interface Props {
   of: { delivery: string } | { campaign: string };
   title: string;
-  /** The report is read again when this changes. It reads the goal's table, so it is not polled. */
+  /** The report is read again when this changes, and slowly while messages are pending. */
   version: string;
 }
 
@@ -173,7 +174,11 @@ export function Report({ of, title, version }: Props) {
   const query = useLoad(
     ["report", of, version],
     ({ signal }) => call(DeliveryService.method.getReport, of, { signal }),
-    { staleTime: 10_000 },
+    {
+      staleTime: 10_000,
+      refetchInterval: ({ state }) =>
+        peopleWith(state.data?.outcomes ?? [], "pending") > 0n && POLL_MS.idle,
+    },
   );
   const { simulated = false, hasGoal, isFinal } = query.data ?? {};
   const notes = [

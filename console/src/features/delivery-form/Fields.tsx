@@ -90,8 +90,9 @@ function Field({ field, value, onChange, templates, missing, autoFocus }: FieldP
   const [t, words, language] = [useT(), useWords(), useLanguage()];
   const { name, type, choices, secret, required } = field;
   const label = words.name("field", name);
-  // The server describes fields in English. Where that is all there is, it is better than nothing.
-  const help = language === "en" || label === name ? field.description : undefined;
+  // The server describes fields in English, and a short description only repeats the label.
+  const isUseful = label === name || (language === "en" && field.description.split(" ").length > 3);
+  const help = isUseful ? field.description : undefined;
   const description = secret ? [help, t("secret")].filter(Boolean).join(". ") : help;
   const shared = { label, description, withAsterisk: required, error: missing && t("required") };
   const text = typeof value === "object" ? "" : String(value ?? "");
@@ -166,7 +167,7 @@ export function Fields({
   const t = useT();
   const [expanded, setExpanded] = useState(false);
   const isUsual = ({ name, required }: ChannelField) =>
-    required || name in value || ["title", "text", "params"].includes(name);
+    required || name in value || ["text", "params"].includes(name);
   const shown = templates && !expanded && fields.some(isUsual) ? fields.filter(isUsual) : fields;
   const first = fields.find(({ required }) => required) ?? fields[0];
   return (
@@ -187,7 +188,14 @@ export function Fields({
         />
       ))}
       {shown.length < fields.length && (
-        <Button variant="subtle" size="compact-sm" mr="auto" onClick={() => setExpanded(true)}>
+        <Button
+          variant="subtle"
+          size="compact-sm"
+          mr="auto"
+          ml={-8}
+          mt={-4}
+          onClick={() => setExpanded(true)}
+        >
           {t("moreFields")}
         </Button>
       )}

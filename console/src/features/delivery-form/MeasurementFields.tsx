@@ -139,7 +139,7 @@ export function MeasurementFields({ value: { holdout, goal }, onChange, autoFocu
       <Select
         label={t("goal")}
         description={t("goal.note")}
-        styles={{ wrapper: { maxWidth: 320 } }}
+        styles={{ wrapper: { maxWidth: 326 } }}
         placeholder={t("goal.none")}
         clearable
         clearButtonProps={{ "aria-label": t("goal.none") }}

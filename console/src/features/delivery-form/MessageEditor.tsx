@@ -30,6 +30,7 @@ export function LayerInput({ value, onChange }: { value?: string; onChange(tag?:
       label={t("layer")}
       description={t("layer.note")}
       placeholder={t("layer.none")}
+      styles={{ wrapper: { maxWidth: 326 } }}
       kinds={["category", "bool"]}
       clearable
       clearButtonProps={{ "aria-label": t("layer.none") }}

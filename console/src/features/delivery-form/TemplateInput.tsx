@@ -53,10 +53,12 @@ export function TemplateInput({ value, onChange, ...rest }: Props) {
   const t = useT();
   const input = useRef<HTMLTextAreaElement>(null);
   const [opened, setOpened] = useState(false);
+  const hasCursor = useRef(false);
   function insert(text: string) {
     const area = input.current;
     setOpened(false);
     if (!area) return;
+    if (!hasCursor.current) area.setSelectionRange(value.length, value.length);
     area.setRangeText(text, area.selectionStart, area.selectionEnd, "end");
     onChange(area.value);
     area.focus();
@@ -76,6 +78,9 @@ export function TemplateInput({ value, onChange, ...rest }: Props) {
   return (
     <Textarea
       ref={input}
+      onFocus={() => {
+        hasCursor.current = true;
+      }}
       autosize
       maxRows={16}
       rightSection={button}

@@ -7,8 +7,10 @@ import { DeliveryService } from "@/api/gen/tagma/delivery/v1/delivery_service_pb
 import { go } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { Problem } from "@/features/deliveries/Badges";
+import { GoalWords } from "@/features/deliveries/MessageView";
 import type { DeliverySpec } from "@/features/deliveries/spec";
 import { ErrorNotice } from "@/ui/ErrorNotice";
+import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
 import { DryRun } from "./DryRun";
 import { useT } from "./texts";
@@ -49,6 +51,7 @@ export function Review({ spec, mode, onTitle, back }: Props) {
       <Loaded query={plan} height={200}>
         {(response) => <DryRun plan={response} audience={spec.audience ?? ""} mode={mode} />}
       </Loaded>
+      {spec.goal && <Facts items={[{ label: t("goal"), value: <GoalWords goal={spec.goal} /> }]} />}
       <Problem text={Boolean(spec.holdout) && !spec.goal && t("noGoal")} />
       <TextInput
         label={t("name")}

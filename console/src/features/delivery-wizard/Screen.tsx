@@ -178,16 +178,16 @@ function Wizard({ initial, channels, kinds }: Props) {
             )}
             {step === "content" && (
               <>
+                <LayerInput
+                  value={spec.layer}
+                  onChange={(layer) => setSpec({ ...withoutLayers(spec), layer })}
+                />
                 <MessageEditor
                   value={spec}
                   onChange={setSpec}
                   layer={spec.layer}
                   checked={checked}
                   autoFocus
-                />
-                <LayerInput
-                  value={spec.layer}
-                  onChange={(layer) => setSpec({ ...withoutLayers(spec), layer })}
                 />
               </>
             )}

@@ -32,6 +32,7 @@ export const en = {
   ends: "Expected to end {{time}}",
   "dryRun.note":
     "Nothing has been sent yet. The rules are applied again when sending, so the final numbers can differ.",
+  goal: "Goal",
   noGoal: "There is a hold-out but no goal, so the report cannot show an uplift.",
   name: "Name of the delivery",
   "start.send": "Send",

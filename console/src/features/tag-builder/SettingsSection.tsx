@@ -20,11 +20,13 @@ const ZONES = Intl.supportedValuesOf("timeZone");
 
 export function ScheduleFields({
   schedule,
+  label,
   repeats = REPEATS,
   zone,
   onChange,
 }: {
   schedule: Schedule;
+  label?: string;
   repeats?: readonly Schedule["repeat"][];
   zone: string;
   onChange(schedule: Schedule): void;
@@ -36,7 +38,7 @@ export function ScheduleFields({
     <Group gap="sm" align="flex-end">
       <Select
         w={160}
-        label={t("schedule")}
+        label={label ?? t("schedule")}
         allowDeselect={false}
         data={repeats.map((value) => ({ value, label: t(`repeat.${value}`) }))}
         value={repeat}

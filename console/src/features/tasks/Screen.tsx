@@ -32,7 +32,7 @@ function TaskCard({ task }: { task: Task }) {
     <Link to={to} className={classes.card} data-task={task.id}>
       <Text fw={600}>{task.reason}</Text>
       <TaskBadge task={task} />
-      <Text size="xs" c="dimmed">
+      <Text size="xs" c="dimmed" style={{ gridColumn: "1 / -1" }}>
         {t("person", { oneid: task.oneid })}
         {task.assignee !== actor && ` · ${t("assignee", { name: task.assignee })}`}
       </Text>

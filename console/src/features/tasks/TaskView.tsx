@@ -40,7 +40,7 @@ export function TaskBadge({ task: { outcome, dueUnixUs } }: { task: Task }) {
 }
 
 function ShortProfile({ profile }: { profile: ProfileResponse }) {
-  const [f, definitions] = [useFormat(), useTags().data?.tags];
+  const [t, f, definitions] = [useT(), useFormat(), useTags().data?.tags];
   const { template, identifiers } = profile;
   const ordered = template
     ? templateSections(template, profile).flatMap(({ tags }) => tags)
@@ -55,10 +55,8 @@ function ShortProfile({ profile }: { profile: ProfileResponse }) {
       value: kind === "set" ? f.list(tag.value?.split(";") ?? []) : f.value(kind, tag.value),
     };
   });
-  const identifier = identifiers.find(({ type }) => type === "phone") ?? identifiers[0];
-  return (
-    <Facts items={[identifier && { label: identifier.type, value: identifier.value }, ...facts]} />
-  );
+  const identifier = identifiers.find(({ type }) => type === "phone");
+  return <Facts items={[identifier && { label: t("phone"), value: identifier.value }, ...facts]} />;
 }
 
 function Profile({ oneid }: { oneid: bigint }) {

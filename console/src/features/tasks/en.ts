@@ -12,6 +12,7 @@ export const en = {
   assignee: "assigned to {{name}}",
   due: "Due {{when}}",
   overdue: "Overdue",
+  phone: "Phone",
   script: "Suggested text",
   fullProfile: "Full profile",
   record: "Record the outcome",

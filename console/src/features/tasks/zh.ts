@@ -14,6 +14,7 @@ export const zh: Translation<typeof en> = {
   assignee: "负责人 {{name}}",
   due: "{{when}}到期",
   overdue: "已逾期",
+  phone: "手机号",
   script: "建议话术",
   fullProfile: "完整画像",
   record: "记录跟进结果",
