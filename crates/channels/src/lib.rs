@@ -1,1 +1,50 @@
-//! Channels.
+//! Delivery channels: the clients of outside services, and the templates of their messages.
+//!
+//! Owns:
+//! - [`Channel`], which makes one call to a service, and the [`kinds`] that implement it;
+//! - [`Environment`], the operator's limits on secrets, hosts and files;
+//! - [`ContentTemplate`], which renders a message from a person's tags.
+//!
+//! Stores no state. Batching, pacing, retries and consent belong to `tagma-delivery`.
+//!
+//! ```
+//! use tagma_channels::{ContentTemplate, kind};
+//! use tagma_core::value::Value;
+//!
+//! let content = serde_json::json!({"text": "Hi {{ name | default('there') }}"});
+//! let template = ContentTemplate::compile(kind("sandbox")?, content.as_object().unwrap())?;
+//! assert_eq!(template.tags(), ["name"]);
+//! assert_eq!(template.render(&[Value::Null], None)?.get("text"), Some("Hi there"));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+
+mod ads;
+mod callback;
+mod channel;
+mod content;
+mod environment;
+mod error;
+mod http;
+mod kind_info;
+mod kinds;
+mod registry;
+mod secret;
+mod settings;
+pub mod signature;
+mod template;
+mod token;
+mod wechat;
+mod wecom;
+
+pub use callback::{Callback, CallbackEvent, CallbackReply, ReceiptTarget};
+pub use channel::{
+    Batch, Channel, Contact, ContactPage, Limits, Member, Message, Rate, Sent, SetChange,
+    SetChanged, Status, SyncSummary,
+};
+pub use content::Content;
+pub use environment::Environment;
+pub use error::ChannelError;
+pub use kind_info::{AddressType, Escape, FieldInfo, FieldType, KindInfo, Mode};
+pub use registry::{kind, kinds, open, validate_settings};
+pub use secret::Secret;
+pub use template::{ContentTemplate, RenderError};

@@ -1,1 +1,13 @@
 //! Tests of the channels crate.
+
+mod aliyun_sms;
+mod email;
+mod environment;
+mod files;
+mod jpush;
+mod kafka;
+mod python;
+mod support;
+mod templates;
+mod vendors;
+mod webhook;

@@ -1,0 +1,75 @@
+//! Requests that a service sends to Tagma, and the receipts and opt-outs in them.
+
+use crate::Status;
+
+/// An HTTP request to a channel's callback URL. It is not yet verified.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct Callback {
+    /// `GET` or `POST`.
+    pub method: String,
+    /// The query string as received, without the `?`.
+    pub query: String,
+    /// Header names and values.
+    pub headers: Vec<(String, String)>,
+    /// The body as received.
+    pub body: Vec<u8>,
+}
+
+impl Callback {
+    /// The decoded value of a query parameter.
+    pub fn parameter(&self, name: &str) -> Option<String> {
+        form_urlencoded::parse(self.query.as_bytes())
+            .find(|(key, _)| key == name)
+            .map(|(_, value)| value.into_owned())
+    }
+
+    /// The value of a header, whatever the case of its name.
+    pub fn header(&self, name: &str) -> Option<&str> {
+        let found = self
+            .headers
+            .iter()
+            .find(|(key, _)| key.eq_ignore_ascii_case(name));
+        found.map(|(_, value)| value.as_str())
+    }
+}
+
+/// The contents of a verified callback, and the response to it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CallbackReply {
+    /// The content type of the response.
+    pub content_type: &'static str,
+    /// The response body. Send it with status 200 after the events are stored.
+    pub body: String,
+    /// What the service reported. A service may report an event more than once.
+    pub events: Vec<CallbackEvent>,
+}
+
+/// One report of a service.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum CallbackEvent {
+    /// The status of messages changed.
+    Receipt {
+        /// The message or batch.
+        target: ReceiptTarget,
+        /// The normalized address of one message of the batch. `None`: all of the target.
+        address: Option<String>,
+        /// The new status.
+        status: Status,
+    },
+    /// A person opted out.
+    OptOut {
+        /// The normalized address.
+        address: String,
+    },
+}
+
+/// What a receipt refers to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ReceiptTarget {
+    /// A [`crate::Message::id`].
+    Message(String),
+    /// A [`crate::Batch::key`].
+    Batch(String),
+    /// A [`crate::Sent::reference`].
+    Reference(String),
+}

@@ -1,0 +1,67 @@
+//! The error of a channel call, classified by whether the service may have acted.
+
+use std::time::Duration;
+
+use tagma_core::error::ErrorKind;
+
+/// Why a call failed. The text never contains a secret, a URL or a person's address.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ChannelError {
+    /// Nothing was sent, and the same call may succeed later.
+    #[error("{reason}")]
+    Retry {
+        /// The delay that the service requested. `None`: back off.
+        after: Option<Duration>,
+        /// What happened.
+        reason: String,
+    },
+    /// The call may have taken effect. A later error of a repeated call does not change that.
+    #[error("{0}")]
+    Unknown(String),
+    /// Nothing was sent, and no call will succeed until the stated problem is fixed.
+    #[error("{0}")]
+    Fatal(String),
+    /// The settings, content or callback are wrong. Nothing was sent.
+    #[error("{0}")]
+    Invalid(String),
+}
+
+impl ChannelError {
+    /// A [`Self::Retry`] without a requested delay.
+    pub fn retry(reason: impl Into<String>) -> Self {
+        Self::Retry {
+            after: None,
+            reason: reason.into(),
+        }
+    }
+
+    /// A [`Self::Retry`] with a delay.
+    pub fn retry_after(after: Duration, reason: impl Into<String>) -> Self {
+        Self::Retry {
+            after: Some(after),
+            reason: reason.into(),
+        }
+    }
+
+    /// Turns `Unknown` into `Retry`, for a call that is safe to repeat, such as a token request.
+    #[must_use]
+    pub fn repeatable(self) -> Self {
+        match self {
+            Self::Unknown(reason) => Self::retry(reason),
+            other => other,
+        }
+    }
+
+    /// What the caller should do.
+    pub fn kind(&self) -> ErrorKind {
+        match self {
+            Self::Retry { .. } => ErrorKind::Unavailable,
+            Self::Unknown(_) => ErrorKind::Timeout,
+            Self::Fatal(_) | Self::Invalid(_) => ErrorKind::Invalid,
+        }
+    }
+
+    pub(crate) fn unsupported(operation: &str) -> Self {
+        Self::Invalid(format!("this kind of channel does not support {operation}"))
+    }
+}

@@ -1,0 +1,249 @@
+//! The `jpush` kind: app notifications to JPush registration IDs.
+//!
+//! JPush issues the idempotency key (`cid`) itself, and Tagma does not store it. A push is
+//! therefore repeated only within one call of `send`.
+
+use std::{sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use reqwest::RequestBuilder;
+use serde_json::{Value, json};
+
+use super::clock;
+use crate::{
+    AddressType, Batch, Channel, ChannelError, Content, Escape, FieldInfo, FieldType, KindInfo,
+    Limits, Mode, Rate, Secret, Sent, Status,
+    http::{Http, Reply},
+    settings::{Settings, scalar},
+};
+
+/// Attempts of one push while its outcome is unknown.
+const ATTEMPTS: usize = 3;
+/// The limit of iOS, which is lower than Android's.
+const MAX_NOTIFICATION_BYTES: usize = 2_000;
+
+pub(crate) static KIND: KindInfo = KindInfo {
+    name: "jpush",
+    title: "JPush app push",
+    mode: Mode::Send,
+    address: AddressType::ServiceId,
+    settings: &[
+        FieldInfo::new("app_key", "The app's AppKey").required(),
+        FieldInfo::new("master_secret", "The app's Master Secret")
+            .required()
+            .secret(),
+        FieldInfo::new(
+            "apns_production",
+            "Use Apple's production environment; default true",
+        )
+        .of_type(FieldType::Bool),
+        FieldInfo::ENDPOINT,
+        FieldInfo::TIMEOUT,
+    ],
+    content: &[
+        FieldInfo::new("title", "The title").at_most(200),
+        FieldInfo::new("text", "The notification")
+            .required()
+            .escaped(Escape::Text)
+            .at_most(1_500),
+        FieldInfo::new("extras", "Values for the app")
+            .of_type(FieldType::Map)
+            .at_most(1_000),
+    ],
+    open,
+};
+
+fn open(settings: &Settings<'_>) -> Result<Arc<dyn Channel>, ChannelError> {
+    Ok(Arc::new(JPush {
+        api: Http::vendor(settings, "https://api.jpush.cn")?,
+        reports: Http::vendor(settings, "https://report.jpush.cn")?,
+        app_key: settings.text("app_key")?,
+        secret: settings.secret("master_secret")?,
+        apns_production: settings.flag("apns_production").unwrap_or(true),
+    }))
+}
+
+struct JPush {
+    api: Http,
+    reports: Http,
+    app_key: String,
+    secret: Secret,
+    apns_production: bool,
+}
+
+impl JPush {
+    async fn call(&self, http: &Http, request: RequestBuilder) -> Result<Reply, ChannelError> {
+        http.call(request.basic_auth(&self.app_key, Some(self.secret.expose())))
+            .await
+    }
+
+    async fn new_cid(&self) -> Result<String, ChannelError> {
+        let reply = self
+            .call(&self.api, self.api.get("v3/push/cid?count=1"))
+            .await?;
+        scalar(&checked(&reply)?["cidlist"][0])
+            .ok_or_else(|| ChannelError::retry("JPush's response has no cid"))
+    }
+
+    async fn push(&self, batch: &Batch, body: &Value) -> Result<Sent, ChannelError> {
+        let reply = self
+            .call(&self.api, self.api.post_json("v3/push", body))
+            .await?;
+        let failed = |reason: &str| Ok(Sent::all(batch, Status::Failed(reason.to_owned()), None));
+        match reply.json()?["error"]["code"].as_u64() {
+            Some(1011) => failed("bad_address"),
+            Some(1003) => failed("rejected"),
+            _ => {
+                let id = scalar(&checked(&reply)?["msg_id"]).ok_or_else(|| {
+                    ChannelError::Unknown("JPush's response has no msg_id".to_owned())
+                })?;
+                Ok(Sent::all(batch, Status::Accepted, Some(id)))
+            }
+        }
+    }
+}
+
+/// The body of a successful response.
+fn checked(reply: &Reply) -> Result<Value, ChannelError> {
+    let body = reply.json()?;
+    let Some(code) = body["error"]["code"].as_u64() else {
+        return reply.check_status().map(|()| body);
+    };
+    let reason = format!("JPush responded with error {code}");
+    let advice = match code {
+        2002 => {
+            return Err(ChannelError::Retry {
+                after: reply.delay("x-rate-limit-reset"),
+                reason,
+            });
+        }
+        // 1030 is an internal timeout. Repeating the push under its `cid` is safe either way.
+        _ if reply.status.is_server_error() => return Err(ChannelError::Unknown(reason)),
+        1004 | 1008 => "check `app_key` and `master_secret`",
+        1005 => "shorten the content",
+        2004 => "add the coordinators' IP addresses to the app's allow-list",
+        _ => "look the code up in JPush's documentation",
+    };
+    Err(ChannelError::Fatal(format!("{reason}: {advice}")))
+}
+
+fn notification(content: &Content) -> Value {
+    let (text, extras) = (content.text("text"), content.object("extras"));
+    let mut notification = json!({
+        "alert": text,
+        "android": {"alert": text, "extras": extras},
+        "ios": {"alert": {"body": text}, "extras": extras},
+    });
+    if let Some(title) = content.get("title").filter(|title| !title.is_empty()) {
+        notification["android"]["title"] = title.into();
+        notification["ios"]["alert"]["title"] = title.into();
+    }
+    notification
+}
+
+fn registration_ids(batch: &Batch) -> Value {
+    batch
+        .messages
+        .iter()
+        .map(|message| message.address.as_str())
+        .collect()
+}
+
+#[async_trait]
+impl Channel for JPush {
+    fn limits(&self) -> Limits {
+        Limits {
+            // The free plan allows 600 requests a minute, and a send makes two.
+            rates: vec![Rate {
+                calls: 300,
+                per: Duration::from_secs(60),
+            }],
+            same_content: true,
+            can_look_up: true,
+            ..Limits::default()
+        }
+    }
+
+    fn normalize(&self, address: &str) -> Option<String> {
+        let id = address.trim();
+        let valid = (1..=64).contains(&id.len()) && id.bytes().all(|b| b.is_ascii_alphanumeric());
+        valid.then(|| id.to_owned())
+    }
+
+    async fn test(&self) -> Result<(), ChannelError> {
+        self.new_cid()
+            .await
+            .map(drop)
+            .map_err(ChannelError::repeatable)
+    }
+
+    async fn send(&self, batch: &Batch) -> Result<Sent, ChannelError> {
+        let content = batch.messages.first().map(|message| &message.content);
+        let content = content
+            .filter(|content| {
+                batch
+                    .messages
+                    .iter()
+                    .all(|message| message.content == **content)
+            })
+            .ok_or_else(|| ChannelError::Invalid("a push needs one content for all".to_owned()))?;
+        let notification = notification(content);
+        if notification["ios"].to_string().len() > MAX_NOTIFICATION_BYTES {
+            return Ok(Sent::all(
+                batch,
+                Status::Failed("too_long".to_owned()),
+                None,
+            ));
+        }
+        let cid = self.new_cid().await.map_err(ChannelError::repeatable)?;
+        let body = json!({
+            "cid": cid,
+            "platform": "all",
+            "audience": {"registration_id": registration_ids(batch)},
+            "notification": notification,
+            "options": {"apns_production": self.apns_production},
+        });
+        let first = self.push(batch, &body).await;
+        if matches!(first, Err(ChannelError::Unknown(_))) {
+            // Only a success settles the outcome: a later error says nothing about the first push.
+            for _ in 1..ATTEMPTS {
+                if let Ok(sent) = self.push(batch, &body).await
+                    && sent.reference.is_some()
+                {
+                    return Ok(sent);
+                }
+            }
+        }
+        first
+    }
+
+    async fn look_up(
+        &self,
+        batch: &Batch,
+        reference: Option<&str>,
+    ) -> Result<Vec<Option<Status>>, ChannelError> {
+        let Some(id) = reference.and_then(|id| id.parse::<u64>().ok()) else {
+            return Ok(vec![None; batch.messages.len()]);
+        };
+        let date = clock::china_date(clock::from_micros(batch.time_us)).to_string();
+        let body = json!({"msg_id": id, "registration_ids": registration_ids(batch), "date": date});
+        let reply = self
+            .call(
+                &self.reports,
+                self.reports.post_json("v3/status/message", &body),
+            )
+            .await;
+        let report = reply
+            .and_then(|reply| checked(&reply))
+            .map_err(ChannelError::repeatable)?;
+        let statuses =
+            batch.messages.iter().map(|message| {
+                match report[&message.address]["status"].as_u64()? {
+                    0 => Some(Status::Delivered),
+                    2 | 3 => Some(Status::Failed("bad_address".to_owned())),
+                    _ => None,
+                }
+            });
+        Ok(statuses.collect())
+    }
+}

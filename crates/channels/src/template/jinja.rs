@@ -1,0 +1,99 @@
+//! The configuration of the template engine: limits, escaping, and how tags become its values.
+
+use std::sync::Arc;
+
+use minijinja::{
+    AutoEscape, Environment, Error, Output, State, UndefinedBehavior, Value, value::Object,
+};
+use percent_encoding::utf8_percent_encode;
+use tagma_core::Value as TagValue;
+
+use crate::{Escape, signature::RESERVED};
+
+/// The budget of one field: one unit for each instruction, and for each 64 bytes produced.
+const FUEL: u64 = 20_000;
+
+/// An engine without functions, so that every free variable is a tag.
+pub(super) fn engine() -> Environment<'static> {
+    let mut engine = Environment::new();
+    let functions: Vec<String> = engine.globals().map(|(name, _)| name.to_owned()).collect();
+    for name in functions {
+        engine.remove_global(&name);
+    }
+    engine.set_fuel(Some(FUEL));
+    engine.set_undefined_behavior(UndefinedBehavior::SemiStrict);
+    engine.set_auto_escape_callback(|name| {
+        if name.ends_with(".html") {
+            AutoEscape::Html
+        } else {
+            AutoEscape::None
+        }
+    });
+    engine.set_formatter(print);
+    engine
+}
+
+/// The name of a field's template, whose ending selects the escaping.
+pub(super) fn template_name(index: usize, escape: Escape) -> String {
+    match escape {
+        Escape::Html => format!("{index}.html"),
+        Escape::Url => format!("{index}.url"),
+        Escape::Text | Escape::Line => index.to_string(),
+    }
+}
+
+fn print(output: &mut Output, state: &mut State, value: &Value) -> Result<(), Error> {
+    if value.is_number() {
+        // A whole amount is `1200`, not `1200.0`.
+        let digits = value.to_string();
+        output.write_str(digits.strip_suffix(".0").unwrap_or(&digits))?;
+    } else if state.name().ends_with(".url") && !value.is_safe() {
+        write!(
+            output,
+            "{}",
+            utf8_percent_encode(&value.to_string(), RESERVED)
+        )?;
+    } else {
+        minijinja::escape_formatter(output, state, value)?;
+    }
+    Ok(())
+}
+
+/// A tag's value in a template. NULL and the empty string are undefined.
+pub(super) fn value(tag: &TagValue) -> Value {
+    match tag {
+        TagValue::Null => Value::UNDEFINED,
+        TagValue::Text(text) if text.is_empty() => Value::UNDEFINED,
+        TagValue::Text(text) => Value::from(text.as_str()),
+        TagValue::Bool(flag) => Value::from(*flag),
+        TagValue::Int(number) => i64::try_from(*number).map_or(Value::from(*number), Value::from),
+        TagValue::Decimal { .. } => tag
+            .to_text()
+            .parse::<f64>()
+            .map_or(Value::UNDEFINED, Value::from),
+        TagValue::Date(_) | TagValue::Timestamp(_) => Value::from(tag.to_text()),
+        TagValue::Set(texts) => texts.iter().map(String::as_str).collect(),
+    }
+}
+
+/// The variables of one render.
+#[derive(Debug)]
+pub(super) struct Variables {
+    /// Each variable's name, with its index in `values`.
+    pub(super) names: Arc<[(String, usize)]>,
+    pub(super) values: Vec<Value>,
+}
+
+impl Object for Variables {
+    fn get_value(self: &Arc<Self>, key: &Value) -> Option<Value> {
+        self.get_value_by_str(key.as_str()?)
+    }
+
+    fn get_value_by_str(self: &Arc<Self>, key: &str) -> Option<Value> {
+        let (_, index) = self.names.iter().find(|(name, _)| name == key)?;
+        self.values
+            .get(*index)
+            .filter(|value| !value.is_undefined())
+            .cloned()
+    }
+}

@@ -1,0 +1,189 @@
+//! Change files in a directory and in a bucket.
+
+use std::{collections::BTreeMap, fs, os::unix::fs::symlink};
+
+use serde_json::{Value, json};
+use tagma_channels::{ChannelError, Environment, SyncSummary};
+use tagma_fake_channels::{Request, Response, Server, Service};
+
+use crate::support::{change, open_in, rejection};
+
+const SUMMARY: SyncSummary = SyncSummary {
+    time_us: 1_700_000_000_000_000,
+    members: 2,
+};
+
+fn environment(root: &str) -> Environment {
+    let variables = [
+        ("ID", "channel-key"),
+        ("OTHER", "other-key"),
+        ("KEY", "hunter2"),
+    ];
+    Environment {
+        file_roots: vec![root.to_owned()],
+        ..Environment::loopback(&variables)
+    }
+}
+
+#[tokio::test]
+async fn changes_are_numbered_across_restarts_and_listed_in_a_manifest() {
+    let root = tempfile::tempdir().unwrap();
+    let (environment, location) = (
+        environment(root.path().to_str().unwrap()),
+        root.path().join("out"),
+    );
+    let open = || open_in("files", json!({"location": location}), &environment).unwrap();
+    let channel = open();
+    channel.test().await.unwrap();
+    let set = channel.prepare_set("会员").await.unwrap();
+    channel
+        .change_set(&set, &change("z", &["a", "b,\"c\""], &[]))
+        .await
+        .unwrap();
+    channel.finish_sync(&set, &SUMMARY).await.unwrap();
+    let channel = open();
+    channel
+        .change_set(&set, &change("y", &["d"], &["a"]))
+        .await
+        .unwrap();
+    channel.finish_sync(&set, &SUMMARY).await.unwrap();
+
+    let read = |name: &str| fs::read_to_string(location.join("会员").join(name)).unwrap();
+    let first = "change,oneid,address\nadd,4294967296,\"a\"\nadd,4294967297,\"b,\"\"c\"\"\"\n";
+    let second = "change,oneid,address\nremove,4294967296,\"a\"\nadd,4294967296,\"d\"\n";
+    assert_eq!(read("changes/0000000001-z.csv"), first);
+    assert_eq!(read("changes/0000000002-y.csv"), second);
+    let manifest = json!({
+        "version": 1, "set": "会员", "time": "2023-11-14T22:13:20Z", "members": 2,
+        "files": [
+            {"path": "changes/0000000001-z.csv", "bytes": first.len()},
+            {"path": "changes/0000000002-y.csv", "bytes": second.len()},
+        ],
+    });
+    assert_eq!(
+        serde_json::from_str::<Value>(&read("manifest.json")).unwrap(),
+        manifest
+    );
+}
+
+#[tokio::test]
+async fn files_stay_within_the_roots() {
+    let parent = tempfile::tempdir().unwrap();
+    let path = |name: &str| parent.path().join(name);
+    fs::create_dir(path("root")).unwrap();
+    fs::create_dir(path("root2")).unwrap();
+    symlink(path("root2"), path("root/link")).unwrap();
+    let environment = environment(path("root").to_str().unwrap());
+    for name in [
+        "root2",
+        "root/../root2",
+        "root/new/../../root2",
+        "root/link/new",
+    ] {
+        let error = rejection("files", json!({"location": path(name)}), &environment);
+        assert!(
+            error.contains("not under an allowed file root"),
+            "{name}: {error}"
+        );
+    }
+    let channel = open_in("files", json!({"location": path("root")}), &environment).unwrap();
+    for set in ["", "../root2", "a/b", "link"] {
+        let result = channel.change_set(set, &change("k", &["a"], &[])).await;
+        assert!(matches!(result, Err(ChannelError::Invalid(_))), "{set}");
+    }
+    assert_eq!(fs::read_dir(path("root2")).unwrap().count(), 0);
+}
+
+/// The part of S3 that the channel uses, for the bucket `exports`.
+#[derive(Default)]
+struct Bucket(BTreeMap<String, Vec<u8>>);
+
+impl Service for Bucket {
+    fn handle(&mut self, request: &Request) -> Response {
+        if !request
+            .header("authorization")
+            .contains("Credential=channel-key/")
+        {
+            return Response {
+                body: "other-key is unknown".to_owned(),
+                ..Response::empty(403)
+            };
+        }
+        if let Some(key) = request
+            .path
+            .strip_prefix("/exports/")
+            .filter(|_| request.method == "PUT")
+        {
+            self.0.insert(key.to_owned(), request.body.to_vec());
+            return Response::empty(200).with_header("etag", "\"1\"");
+        }
+        let mut body = "<ListBucketResult>".to_owned();
+        for (key, bytes) in self
+            .0
+            .iter()
+            .filter(|(key, _)| key.starts_with(request.parameter("prefix")))
+        {
+            let time = "<LastModified>2024-01-01T00:00:00Z</LastModified>";
+            body += &format!(
+                "<Contents><Key>{key}</Key><Size>{}</Size>{time}</Contents>",
+                bytes.len()
+            );
+        }
+        Response {
+            body: body + "</ListBucketResult>",
+            ..Response::empty(200)
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_bucket_is_written_with_the_channels_own_keys() {
+    let server = Server::start(Bucket::default());
+    let environment = environment("s3://exports/tagma/");
+    let with = |name: &str, value: Value| {
+        let mut settings = json!({
+            "location": "s3://exports/tagma/crm", "endpoint": server.url(), "path_style": true,
+            "access_key_id": "env:ID", "secret_access_key": "env:KEY",
+        });
+        settings[name] = value;
+        settings
+    };
+    for (name, value, expected) in [
+        ("location", json!("s3://exports/tagma2"), "file root"),
+        (
+            "location",
+            json!("s3://exports/tagma/../other"),
+            "file root",
+        ),
+        ("access_key_id", Value::Null, "is required"),
+        (
+            "region",
+            json!("other.example/"),
+            "letters, digits and hyphens",
+        ),
+    ] {
+        let error = rejection("files", with(name, value), &environment);
+        assert!(error.contains(expected), "{error}");
+    }
+    let wrong = open_in(
+        "files",
+        with("access_key_id", json!("env:OTHER")),
+        &environment,
+    )
+    .unwrap();
+    let error = wrong.test().await.unwrap_err();
+    assert!(
+        matches!(&error, ChannelError::Fatal(text) if !text.contains("other-key")),
+        "{error:?}"
+    );
+
+    let channel = open_in("files", with("region", json!("local")), &environment).unwrap();
+    channel
+        .change_set("vip", &change("k", &["a"], &[]))
+        .await
+        .unwrap();
+    channel.finish_sync("vip", &SUMMARY).await.unwrap();
+    let manifest: Value =
+        serde_json::from_slice(&server.state().0["tagma/crm/vip/manifest.json"]).unwrap();
+    assert_eq!(manifest["files"][0]["path"], "changes/0000000001-k.csv");
+}
