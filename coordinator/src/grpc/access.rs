@@ -86,7 +86,7 @@ impl Accounts {
     }
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl AuthService for Accounts {
     async fn login(
         &self,
@@ -160,7 +160,7 @@ impl AuthService for Accounts {
     }
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl AccessService for Accounts {
     async fn create_user(
         &self,

@@ -25,7 +25,7 @@ pub(super) fn add_services(routes: Routes, context: &Context) -> Routes {
 
 struct Audit(AccountService);
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl AuditService for Audit {
     async fn list_audit_records(
         &self,

@@ -78,7 +78,7 @@ impl Backups {
     }
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl BackupService for Backups {
     async fn begin_backup(
         &self,

@@ -121,7 +121,7 @@ impl Catalog {
     }
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl CatalogService for Catalog {
     async fn plan(&self, request: Request<PlanRequest>) -> Result<Response<PlanResponse>, Status> {
         let service = self.service.of(&request)?;

@@ -178,7 +178,7 @@ impl Cluster {
     }
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl ClusterService for Cluster {
     async fn status(
         &self,

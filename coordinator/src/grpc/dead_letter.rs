@@ -10,7 +10,7 @@ use tagma_proto::{
         dead_letter_service_server::DeadLetterService,
     },
 };
-use tonic::{Request, Response, Status, async_trait};
+use tonic::{Request, Response, Status};
 
 use super::{convert::status, forward::Forwarder, guard::caller};
 use crate::{
@@ -71,7 +71,7 @@ impl DeadLetters {
     }
 }
 
-#[async_trait]
+#[tagma_macros::async_impl]
 impl DeadLetterService for DeadLetters {
     async fn list_dead_letters(
         &self,

@@ -60,7 +60,7 @@ async fn delete_view_here(
     })
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl DocumentService for Documents {
     async fn get_documents(
         &self,

@@ -49,7 +49,7 @@ struct Exports {
     sql: Sql,
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl ExportService for Exports {
     type ExportMembersStream = BoxStream<'static, Result<ExportMembersResponse, Status>>;
     type ExportQueryStream = BoxStream<'static, Result<ExportQueryResponse, Status>>;

@@ -157,7 +157,7 @@ impl Identity {
     }
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl IdentityService for Identity {
     async fn resolve(
         &self,

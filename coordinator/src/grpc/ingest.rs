@@ -178,7 +178,7 @@ type Messages = Pin<Box<dyn Stream<Item = Result<StreamRequest, Status>> + Send>
 /// What a stream answers.
 type Answers = Pin<Box<dyn Stream<Item = Result<StreamResponse, Status>> + Send>>;
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl IngestService for Ingest {
     type StreamStream = Answers;
 

@@ -35,7 +35,7 @@ impl Insights {
     }
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl InsightService for Insights {
     async fn distribution(
         &self,

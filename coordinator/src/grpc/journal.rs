@@ -34,7 +34,7 @@ async fn is_leaving(context: Context) {
     }
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl JournalService for Journal {
     type TailStream = BoxStream<'static, Result<TailResponse, Status>>;
 

@@ -64,7 +64,7 @@ impl Lists {
     }
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl ListService for Lists {
     async fn write_list(
         &self,

@@ -64,7 +64,7 @@ impl Profiles {
     }
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl ProfileService for Profiles {
     async fn profile(
         &self,

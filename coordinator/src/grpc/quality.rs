@@ -8,7 +8,7 @@ use tagma_proto::pb::ingest::v1::{
     ColumnProfile, Drift, FileProfile, FrequentValue, IdentifierCoverage, ListQualityRequest,
     ListQualityResponse, LoadQuality, RefusedRows, quality_service_server::QualityService,
 };
-use tonic::{Request, Response, Status, async_trait};
+use tonic::{Request, Response, Status};
 
 use super::{
     convert::{invalid, status},
@@ -27,7 +27,7 @@ impl Quality {
     }
 }
 
-#[async_trait]
+#[tagma_macros::async_impl]
 impl QualityService for Quality {
     async fn list_quality(
         &self,

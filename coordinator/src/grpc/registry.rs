@@ -47,7 +47,7 @@ fn client(channel: GrpcChannel) -> RegistryServiceClient<GrpcChannel> {
     RegistryServiceClient::new(channel)
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl RegistryService for Registry {
     async fn register(
         &self,

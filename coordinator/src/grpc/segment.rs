@@ -45,7 +45,7 @@ impl Segments {
     }
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl SegmentService for Segments {
     async fn count(
         &self,

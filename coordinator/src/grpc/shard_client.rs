@@ -4,7 +4,6 @@ mod trace;
 
 use std::{collections::HashMap, sync::Arc};
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use futures::StreamExt;
 use parking_lot::Mutex;
@@ -78,7 +77,7 @@ impl ShardClients {
     }
 }
 
-#[async_trait]
+#[tagma_macros::async_impl]
 impl ShardCalls for ShardClients {
     async fn count(&self, address: &str, read: ShardRead) -> Result<CountAnswer> {
         let request = pb::CountRequest {

@@ -42,7 +42,7 @@ pub(super) fn query(request: QueryRequest) -> SqlQuery {
     }
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl SqlService for Sql {
     type QueryStream = BoxStream<'static, Result<QueryResponse, Status>>;
 

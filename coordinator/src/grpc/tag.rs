@@ -127,7 +127,7 @@ impl Tags {
     }
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl TagService for Tags {
     async fn run(&self, request: Request<RunRequest>) -> Result<Response<RunResponse>, Status> {
         let service = self.service.of(&request)?;

@@ -76,7 +76,7 @@ impl UploadCalls {
     }
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl UploadService for UploadCalls {
     async fn create_upload(
         &self,

@@ -10,7 +10,7 @@ use tagma_core::{AsOf, OneId};
 use tagma_proto::MESSAGE_BYTES_MAX;
 use tagma_proto::pb::shard::v1 as pb;
 use tagma_proto::pb::shard::v1::shard_service_server::ShardServiceServer;
-use tonic::{Request, Response, Status, async_trait};
+use tonic::{Request, Response, Status};
 
 use super::convert::{
     address, invalid, leaver, one_id, part_of, read, recent_rows, sets, shard_epoch, status,
@@ -51,7 +51,7 @@ fn answer<T>(
     outcome.map_err(|error| status(&error))
 }
 
-#[async_trait]
+#[tagma_macros::async_impl]
 impl pb::shard_service_server::ShardService for ShardGrpc {
     type MembersStream = BoxStream<'static, Result<pb::MembersResponse, Status>>;
     type SqlPartStream = BoxStream<'static, Result<pb::SqlPartResponse, Status>>;

@@ -62,7 +62,7 @@ struct LeaderCalls {
 macro_rules! served_by_leader {
     ($service:ident, $client:ident;
      $($module:ident :: $method:ident($request:ident) -> $response:ident;)+) => {
-        #[tonic::async_trait]
+        #[tagma_macros::async_impl]
         impl $service for LeaderCalls {$(
             async fn $method(
                 &self,

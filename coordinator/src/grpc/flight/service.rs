@@ -123,7 +123,7 @@ fn at_once(rows: Result<RecordBatch, FlightError>) -> Result<Response<Rows>, Sta
     Ok(sent(&rows.schema(), stream::iter([Ok(rows)])))
 }
 
-#[tonic::async_trait]
+#[tagma_macros::async_impl]
 impl FlightSqlService for FlightSql {
     type FlightService = Self;
 

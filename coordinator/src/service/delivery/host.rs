@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt};
 use tagma_channels::{Channel, ChannelError};
@@ -51,7 +50,7 @@ impl ClusterHost {
     }
 }
 
-#[async_trait]
+#[tagma_macros::async_impl]
 impl Host for ClusterHost {
     fn now(&self) -> i64 {
         now_micros()

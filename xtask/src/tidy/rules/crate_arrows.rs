@@ -16,6 +16,7 @@ const TEST_SUPPORT: [&str; 2] = [FAKE_CLUSTER, FAKE_CHANNELS];
 const ARROWS: &[(&str, &[&str])] = &[
     ("tagma-core", &[]),
     ("tagma-store", &[]),
+    ("tagma-macros", &[]),
     ("tagma-identity", &["tagma-core"]),
     ("tagma-proto", &["tagma-core"]),
     ("tagma-engine", &["tagma-core"]),
@@ -55,6 +56,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "tagma-worker",
         &[
+            "tagma-macros",
             "tagma-proto",
             "tagma-sql",
             "tagma-store",
@@ -65,6 +67,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "tagma-coordinator",
         &[
+            "tagma-macros",
             "tagma-proto",
             "tagma-sql",
             "tagma-store",
