@@ -30,9 +30,9 @@ pub struct NumericTime {
 impl NumericTime {
     /// Reads `text`. With `compact_hours`, ten digits are `YYYYMMDDhh` and not Unix time.
     pub fn parse(text: &str, compact_hours: bool) -> Option<Self> {
-        let (whole, decimals) = text.split_once('.').unwrap_or((text, "0"));
-        let is_digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
-        if !is_digits(whole) || !is_digits(decimals) || whole.starts_with('0') {
+        let (whole, rest) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
+        let decimals = rest.strip_prefix('.').or(rest.is_empty().then_some("0"))?;
+        if !decimals.bytes().all(|byte| byte.is_ascii_digit()) || whole.starts_with('0') {
             return None;
         }
         let number: i64 = whole.parse().ok()?;

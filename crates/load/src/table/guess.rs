@@ -110,8 +110,10 @@ impl ColumnObservations {
             found.is_time() || may_be_number && found != Look::Text
         });
         let conventions = self.conventions();
-        conventions.see_number(if may_be_number { text } else { "" }, row, rules);
-        conventions.see_date(text, row, rules);
+        if !conventions.are_abandoned() {
+            conventions.see_number(if may_be_number { text } else { "" }, row, rules);
+            conventions.see_date(text, row, rules);
+        }
         self.tally.add(Look::Text, text, row);
     }
 

@@ -36,15 +36,53 @@ impl Look {
 
 /// Whether a value starts as ordinary numbers, dates and booleans do.
 pub(super) fn starts_plainly(value: &str) -> bool {
-    let first = value.bytes().next();
-    matches!(
-        first,
-        Some(b'0'..=b'9' | b'-' | b'.' | b',' | b't' | b'T' | b'f' | b'F')
-    )
+    match value.as_bytes().first() {
+        Some(b'0'..=b'9' | b'-' | b'.' | b',') => true,
+        Some(b't' | b'T' | b'f' | b'F') => is_bool(value),
+        _ => false,
+    }
+}
+
+fn is_bool(value: &str) -> bool {
+    value.eq_ignore_ascii_case("true") || value.eq_ignore_ascii_case("false")
 }
 
 /// The look of a trimmed value.
 pub(super) fn look(value: &str, rules: InferenceRules) -> Look {
+    common_look(value, rules).unwrap_or_else(|| any_look(value, rules))
+}
+
+/// The fast path for plain numbers and ISO 8601 times, which make up most of a clean file.
+fn common_look(value: &str, rules: InferenceRules) -> Option<Look> {
+    /// Every number with at most this many digits fits in 64 bits.
+    const INT_DIGITS: usize = 18;
+    const DATE_BYTES: usize = "2026-01-31".len();
+    let (bytes, spelling) = (value.as_bytes(), rules.spelling);
+    let digits = bytes.iter().take_while(|b| b.is_ascii_digit()).count();
+    let is_plain = !rules.is_time
+        && !spelling.formatted
+        && (digits == 1 || (2..=INT_DIGITS).contains(&digits) && bytes[0] != b'0');
+    let has_point = !spelling.decimal_comma && spelling.thousands != Some('.');
+    match &bytes[digits..] {
+        [] if is_plain => Some(Look::Int {
+            digits: digits as u32,
+        }),
+        [b'.', fraction @ ..] if is_plain && has_point => {
+            let is_number = fraction.iter().all(u8::is_ascii_digit);
+            is_number.then_some(Look::Decimal {
+                digits: digits as u32,
+                scale: fraction.len() as u32,
+            })
+        }
+        [b'-', ..] if digits == 4 && bytes.len() == DATE_BYTES => {
+            parse_date(value).is_ok().then_some(Look::Date)
+        }
+        [b'-', ..] if digits == 4 => parse_timestamp(value).is_ok().then_some(Look::Timestamp),
+        _ => None,
+    }
+}
+
+fn any_look(value: &str, rules: InferenceRules) -> Look {
     if rules.is_time {
         if parse_compact_date(value).is_some() {
             return Look::Date;
@@ -57,7 +95,7 @@ pub(super) fn look(value: &str, rules: InferenceRules) -> Look {
             };
         }
     }
-    if value.eq_ignore_ascii_case("true") || value.eq_ignore_ascii_case("false") {
+    if is_bool(value) {
         return Look::Bool;
     }
     let number = rules.spelling.number(value);
@@ -126,4 +164,46 @@ fn look_of_number(value: &str) -> Option<Look> {
             scale: fraction.len() as u32,
         },
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_fast_path_agrees_with_the_general_one() {
+        let starts = ["", "0", "7", "07", "1234", "20260131", "999999999999999999"];
+        let starts = starts.iter().chain(&["9999999999999999999"]);
+        let ends = ["", ".", ".5", ".500", ".5.", ".5e3", ",500", "-", "x"];
+        let times = [
+            "-01-31",
+            "-02-30",
+            "-1-31",
+            "-01-31 08:30",
+            "-01-31T08:30:00Z",
+        ];
+        let ends = || ends.iter().chain(&times);
+        let values: Vec<String> = starts
+            .flat_map(|start| ends().map(move |end| format!("{start}{end}")))
+            .collect();
+        let mut fast = 0;
+        for (flags, thousands) in (0..8).flat_map(|n| [None, Some('.'), Some(',')].map(|t| (n, t)))
+        {
+            let rules = InferenceRules {
+                is_time: flags & 1 != 0,
+                spelling: Spelling {
+                    decimal_comma: flags & 2 != 0,
+                    formatted: flags & 4 != 0,
+                    thousands,
+                    ..Spelling::PLAIN
+                },
+            };
+            for value in &values {
+                let expected = any_look(value, rules);
+                assert_eq!(look(value, rules), expected, "`{value}` under {rules:?}");
+                fast += usize::from(common_look(value, rules).is_some());
+            }
+        }
+        assert!(fast > 100, "only {fast} values took the fast path");
+    }
 }
