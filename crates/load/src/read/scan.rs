@@ -179,7 +179,7 @@ impl Scan {
             format: source.format,
             content,
             released: source.released_content.clone(),
-            bytes: source.bytes,
+            bytes: source.file_bytes,
             rows,
             columns,
             excluded: Vec::new(),

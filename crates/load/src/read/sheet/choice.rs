@@ -26,6 +26,8 @@ pub(crate) struct Chosen {
     pub(crate) decisions: Vec<String>,
     /// The digest of the text that the released version made of the same rows, if that differs.
     pub(crate) released_content: Option<String>,
+    /// The size of the workbook.
+    pub(crate) file_bytes: u64,
 }
 
 impl Chosen {
@@ -35,6 +37,7 @@ impl Chosen {
     /// A sheet without cells, or a copy that cannot be read.
     pub(crate) fn source(&self, path: &Path, copy: &Path) -> Result<Source, LoadError> {
         let mut source = Source::look_at_copy(path, copy, Some(Format::Workbook))?;
+        source.file_bytes = self.file_bytes;
         source.decisions.clone_from(&self.decisions);
         source.released_content.clone_from(&self.released_content);
         Ok(source)

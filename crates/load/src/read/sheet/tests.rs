@@ -10,7 +10,7 @@ use tagma_core::schema::Name;
 use zip::{ZipWriter, write::SimpleFileOptions};
 
 use super::{choice::Chosen, write_sheet};
-use crate::{LoadError, TextOptions};
+use crate::{LoadError, TextOptions, read::open::OpenFile};
 
 /// Written by a spreadsheet library: dates, merged cells, formulas without values, three sheets.
 const ORDERS: &[u8] = include_bytes!("fixtures/orders.xlsx");
@@ -237,4 +237,15 @@ fn an_old_workbook_is_not_followed_in_circles() {
     (circle[30], circle[32]) = (9, 6);
     let said = refused(&circle, None);
     assert!(said.contains("is an old Excel workbook"), "{said}");
+}
+
+#[test]
+fn the_reported_size_is_that_of_the_workbook() {
+    let mut file = tempfile::NamedTempFile::new().expect("a file");
+    file.write_all(ORDERS).expect("written");
+    let options = TextOptions::default();
+    let opened = OpenFile::open(Path::new("a.xlsx"), file.path(), None, None, &options);
+    let source = opened.expect("a workbook").source;
+    assert_eq!(source.file_bytes, ORDERS.len() as u64);
+    assert_ne!(source.bytes, source.file_bytes);
 }

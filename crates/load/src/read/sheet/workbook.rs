@@ -50,6 +50,7 @@ fn write(
     let mut book = Xlsx::new(SharedFile::buffered(content))?;
     let mut package = Package::open(content)?;
     let mut chosen = choose(&mut book, sheet, options.detects).map_err(ConvertError::Workbook)?;
+    chosen.file_bytes = content.metadata().map_or(0, |metadata| metadata.len());
     let layout = find_table(&mut book, &mut chosen, options);
     // The released version needed --sheet and --skip-rows for what is detected here, so its text
     // of the same rows is the one that may have been loaded.

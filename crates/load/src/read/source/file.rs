@@ -30,6 +30,8 @@ pub(crate) struct Source {
     pub(crate) compression: Compression,
     /// Of the file, as it is compressed.
     pub(crate) bytes: u64,
+    /// The size that is reported. For a workbook, `bytes` is that of its sheet as text.
+    pub(crate) file_bytes: u64,
     modified: Option<SystemTime>,
     /// The types of its columns, where it is the answer of a query.
     pub(crate) answer: Option<Arc<[Option<ColumnType>]>>,
@@ -78,6 +80,7 @@ impl Source {
             format: Format::Text,
             compression: Compression::of(&start),
             bytes: metadata.len(),
+            file_bytes: metadata.len(),
             modified: metadata.modified().ok(),
             answer: None,
             decisions: Vec::new(),
