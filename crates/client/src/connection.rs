@@ -39,7 +39,9 @@ use tonic::{Request, Response, Status, Streaming, metadata::AsciiMetadataValue};
 
 use self::{
     endpoints::Endpoints,
-    transport_errors::{is_transport_trouble, plain_error, root_cause, silence, tls_error},
+    transport_errors::{
+        is_deadline, is_transport_trouble, plain_error, root_cause, silence, tls_error,
+    },
 };
 use crate::{
     Pauses,
@@ -260,6 +262,7 @@ impl Connection {
                     self.answered.store(true, Ordering::Relaxed);
                     return Ok(response.into_inner());
                 }
+                Ok(Err(status)) if is_deadline(&status) => silence(&target, limit),
                 Ok(Err(status)) => {
                     if was_refused(&status) {
                         repeat = Repeat::Freely;

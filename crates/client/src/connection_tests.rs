@@ -174,3 +174,15 @@ fn errors_lead_to_what_they_mean() {
     let unknown = error(ErrorKind::Timeout, None, None);
     assert_eq!(reaction(&unknown, Repeat::Never), Reaction::GiveUp);
 }
+
+#[tokio::test]
+async fn an_expired_deadline_names_the_flag() {
+    let expired = |_, _| async {
+        let status = Status::from_error(Box::new(tonic::TimeoutExpired(())));
+        Err::<Response<()>, _>(status)
+    };
+    let connection = line("http://127.0.0.1:1");
+    let error = connection.call((), Repeat::Never, expired).await;
+    let message = error.expect_err("timed out").message;
+    assert!(message.ends_with("increase --request-timeout"), "{message}");
+}

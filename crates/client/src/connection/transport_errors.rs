@@ -5,7 +5,7 @@ use std::{error::Error as _, time::Duration};
 use tagma_core::ErrorKind;
 use tagma_proto::RemoteError;
 use tagma_transport::ConnectFailure;
-use tonic::{Code, Status};
+use tonic::{Code, Status, TimeoutExpired};
 
 /// Whether the status was made on this side because the line broke, rather than sent by a server.
 pub(super) fn is_transport_trouble(status: &Status) -> bool {
@@ -14,6 +14,11 @@ pub(super) fn is_transport_trouble(status: &Status) -> bool {
         Code::Unavailable | Code::Unknown | Code::Internal
     );
     code && (status.source().is_some() || status.message().starts_with("Service was not ready"))
+}
+
+/// Whether tonic ended the call at its deadline, on either side. Its message gives no advice.
+pub(super) fn is_deadline(status: &Status) -> bool {
+    status.code() == Code::Cancelled && status.message() == TimeoutExpired(()).to_string()
 }
 
 /// The error for a failure to connect that a retry cannot fix, such as an untrusted certificate.
