@@ -1,4 +1,5 @@
-// Measures the time from a click in the audience builder to the painted count.
+// Measures the time from a click in the audience builder to the painted count, and prints it as JSON.
+// `cargo xtask bench console` creates the data and runs this script.
 //
 //   node bench/count.mjs http://127.0.0.1:7780 [--tag NAME] [--with EXPR] [--clicks 200] [--pause-ms 600]
 //
@@ -108,9 +109,9 @@ try {
     if ((await counted.count()) !== 1) throw new Error(`click ${step} gave no count`);
   }
   const sorted = times.slice(WARM_UP).sort((a, b) => a - b);
-  const at = (share) => `${sorted[Math.ceil(share * sorted.length) - 1].toFixed(1)} ms`;
-  console.log(`${population} people, ${sorted.length} clicks on values of ${tag}`);
-  console.log(`click to painted count: p50 ${at(0.5)}, p95 ${at(0.95)}, max ${at(1)}`);
+  const at = (share) => Number(sorted[Math.ceil(share * sorted.length) - 1].toFixed(1));
+  const summary = { people: Number(population), tag, clicks: sorted.length };
+  console.log(JSON.stringify({ ...summary, p50_ms: at(0.5), p95_ms: at(0.95), max_ms: at(1) }));
 } finally {
   await browser.close();
 }

@@ -4,6 +4,7 @@
 //! target are judged; the others say where the time goes.
 
 pub(crate) mod cluster;
+pub(crate) mod console;
 mod customers;
 pub(crate) mod identity;
 pub(crate) mod live;

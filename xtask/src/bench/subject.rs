@@ -64,8 +64,13 @@ impl Subject {
 
     /// Starts `tagma up` over nothing and waits until it answers.
     pub(crate) fn cluster(&self) -> Result<Cluster> {
+        self.cluster_with(&[])
+    }
+
+    /// [`Subject::cluster`] with more flags.
+    pub(crate) fn cluster_with(&self, flags: &[&str]) -> Result<Cluster> {
         let folder = self.folder.join("cluster");
-        let server = Server::start(&self.program, &folder)?;
+        let server = Server::start_with(&self.program, &folder, flags)?;
         self.once_it_answers(server, folder)
     }
 

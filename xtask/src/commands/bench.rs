@@ -6,8 +6,8 @@ use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
 
 use crate::bench::{
-    Report, Scale, Subject, cluster, identity, live, load, peers, security, segment, sql_limits,
-    world,
+    Report, Scale, Subject, cluster, console, identity, live, load, peers, security, segment,
+    sql_limits, world,
 };
 use crate::cargo::Workspace;
 use crate::stage::Stage;
@@ -21,10 +21,10 @@ pub(crate) struct Arguments {
     /// Rows per loaded file [default: 3000000, peers: 12000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
     rows: Option<u64>,
-    /// Number of people to generate [default: 2000000, peers: 5000000]
+    /// Number of people to generate [default: 2000000, peers: 5000000, console: 20000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     people: Option<u64>,
-    /// Loads per file, each into an empty cluster; for `peers` and `security`, the number of rounds
+    /// Loads per file, each into an empty cluster; for other benchmarks, the number of rounds
     #[arg(long, value_name = "N", default_value_t = 3,
         value_parser = clap::value_parser!(u32).range(1..=100))]
     runs: u32,
@@ -70,14 +70,16 @@ enum What {
     Identity,
     /// Behavioral queries compared with ClickHouse; needs Python, installs ClickHouse on first use
     Peers,
-    /// All benchmarks except `peers`
+    /// Time from a click in the audience builder to the painted count; needs Node.js and Chromium
+    Console,
+    /// All benchmarks except `peers` and `console`
     #[default]
     All,
 }
 
 impl What {
     fn has(self, what: Self) -> bool {
-        self == what || self == Self::All && what != Self::Peers
+        self == what || self == Self::All && !matches!(what, Self::Peers | Self::Console)
     }
 }
 
@@ -95,6 +97,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         What::Cluster,
         What::Security,
         What::Peers,
+        What::Console,
     ];
     if with_cluster.into_iter().any(has) {
         let program = match &arguments.program {
@@ -134,6 +137,7 @@ fn measure(
 ) -> Result<()> {
     let (rows, people) = match arguments.what {
         What::Peers => (12_000_000, 5_000_000),
+        What::Console => (0, 20_000_000),
         _ => (3_000_000, 2_000_000),
     };
     let scale = Scale {
@@ -167,6 +171,9 @@ fn measure(
     }
     if arguments.what.has(What::Peers) {
         peers::measure(workspace, subject, &scale, report)?;
+    }
+    if arguments.what.has(What::Console) {
+        console::measure(workspace, subject, &scale, report)?;
     }
     Ok(())
 }

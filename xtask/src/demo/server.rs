@@ -291,7 +291,7 @@ impl Drop for Process {
 }
 
 /// An address of the loopback that nobody listens on, given once.
-pub(super) fn free_address() -> Result<SocketAddr> {
+pub(crate) fn free_address() -> Result<SocketAddr> {
     // Processes at the same time start far from each other.
     let start = std::process::id().wrapping_mul(211);
     for _ in 0..PORTS {
