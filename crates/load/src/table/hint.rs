@@ -77,8 +77,8 @@ impl Hint {
 
     /// Takes a text; `reads` says whether it is a value where values are written so.
     pub(crate) fn see(&mut self, text: &str, reads: impl Fn(Spelling) -> bool) {
-        for (fits, (_, spelling)) in self.flags.iter_mut().zip(FLAGS) {
-            *fits = *fits && reads(spelling);
+        for (fits, (_, spelling)) in self.flags.iter_mut().zip(&FLAGS) {
+            *fits = *fits && reads(*spelling);
         }
         let is_nothing = |word: &&str| text.eq_ignore_ascii_case(word);
         self.is_nothing = self.is_nothing && NOTHING.iter().any(is_nothing);
