@@ -19,6 +19,8 @@ const MAX_AGE_MS = 60_000;
 let generation = 0;
 let pending: Promise<ReadPoint> | undefined;
 let current: ReadPoint | undefined;
+/** The promise that gave `current`. */
+let settled: Promise<ReadPoint> | undefined;
 let refreshedAt = Date.now();
 /** The newest write of this page that no read point has included yet. */
 let atLeast: bigint | undefined;
@@ -59,6 +61,7 @@ export async function readAt(): Promise<At> {
     const point = await asked;
     if (asked === pending && point !== current) {
       current = point;
+      settled = asked;
       atLeast = undefined;
       notify();
     }
@@ -67,6 +70,12 @@ export async function readAt(): Promise<At> {
     if (asked === pending) pending = undefined;
     throw error;
   }
+}
+
+/** The `at` of a request without waiting, or undefined while the read point is being fetched. */
+export function knownAt(): At | undefined {
+  if (!current || !pending || pending !== settled) return undefined;
+  return { logIndex: current.logIndex, asOfUnixUs: current.asOfUnixUs };
 }
 
 /** Resolves when the coordinator has applied this page's writes, or cannot tell. */

@@ -8,7 +8,7 @@ import {
   ResultsContext,
   TYPING_PAUSE_MS,
 } from "./context";
-import { useCounts } from "./counts";
+import { prefetchCount, useCounts } from "./counts";
 import { DragScope } from "./DragScope";
 import { reveal } from "./focus";
 import { append, insert } from "./model/edit";
@@ -68,6 +68,7 @@ export function ConditionScope({
       const after = edit(before);
       if (after === before) return;
       latest.current.value = after;
+      if (totals && !change?.typing) prefetchCount({ tree: toExpression(after) }, timezone);
       setPaused((held) => (change?.typing ? { group: held?.group ?? before } : undefined));
       latest.current.onChange(after, change);
     };
@@ -81,7 +82,7 @@ export function ConditionScope({
       reveal(added.id, node.kind === "group" || cardGap(node) ? "input" : "none");
     };
     return { ranking, apply, add, current: () => latest.current.value };
-  }, [ranking]);
+  }, [ranking, totals, timezone]);
 
   return (
     <ActionsContext value={actions}>

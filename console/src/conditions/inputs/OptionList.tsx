@@ -4,6 +4,7 @@ import { type LucideIcon, Search } from "lucide-react";
 import {
   type ComponentProps,
   type KeyboardEvent,
+  memo,
   type ReactNode,
   useEffect,
   useId,
@@ -102,7 +103,15 @@ export function OptionList<O extends Option>(props: Props<O>) {
       // The search field keeps the focus.
       onMouseDown: (event) => event.preventDefault(),
       onClick: () => onPick(option),
-      children: <OptionContent option={option} />,
+      children: (
+        <OptionContent
+          icon={option.icon}
+          label={option.label}
+          hint={option.hint}
+          note={option.note}
+          checked={option.checked}
+        />
+      ),
     };
     return renderRow ? renderRow(option, rowProps) : <div key={option.key} {...rowProps} />;
   }
@@ -167,7 +176,13 @@ export function OptionList<O extends Option>(props: Props<O>) {
   );
 }
 
-function OptionContent({ option: { icon: Icon, label, hint, note, checked } }: { option: Option }) {
+const OptionContent = memo(function OptionContent({
+  icon: Icon,
+  label,
+  hint,
+  note,
+  checked,
+}: Pick<Option, "icon" | "label" | "hint" | "note" | "checked">) {
   return (
     <>
       {checked !== undefined && <Checkbox.Indicator checked={checked} size="xs" />}
@@ -179,4 +194,4 @@ function OptionContent({ option: { icon: Icon, label, hint, note, checked } }: {
       {note && <span className={classes.note}>{note}</span>}
     </>
   );
-}
+});
