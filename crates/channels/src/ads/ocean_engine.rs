@@ -49,7 +49,7 @@ static OCEAN: Platform = Platform {
 const PAGE_SIZE: u64 = 100;
 /// A data source cannot be created without a file. The hash of this text matches no person.
 const PLACEHOLDER_ID: &str = "tagma-placeholder";
-const PROCESSING_DELAY: Duration = Duration::from_secs(5 * 60);
+const PROCESSING_DELAY: Duration = Duration::from_secs(20 * 60);
 const PUBLISH_DELAY: Duration = Duration::from_secs(3_600);
 /// The `status` of a data source or an update that has been processed.
 const DONE: i64 = 2;

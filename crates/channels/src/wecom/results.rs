@@ -26,16 +26,15 @@ pub(super) async fn of_task(api: &Api, id: &str) -> Result<Results, ChannelError
     of_senders(api, id, &senders(api, id).await?).await
 }
 
-/// The results of the task that `batch` created. Empty unless exactly one task matches.
+/// The results of the customers who are in exactly one task with the content and sender of `batch`.
 ///
-/// The batches of a delivery share their content, so a match must also have the batch's sender
-/// and no other recipients than the batch's. Finding none does not prove that none exists.
+/// The batches of a delivery share their content but no recipient. `batch` may lack messages whose
+/// outcome is already final. That a customer is in no task does not prove that none exists.
 pub(super) async fn of_lost_task(api: &Api, batch: &Batch) -> Result<Results, ChannelError> {
     let Some(first) = batch.messages.first() else {
         return Ok(Results::new());
     };
-    let addresses: HashSet<&str> = batch.messages.iter().map(|m| m.address.as_str()).collect();
-    let mut found = Results::new();
+    let (mut found, mut ambiguous) = (Results::new(), HashSet::new());
     for id in candidates(api, batch.time_us / 1_000_000, &first.content).await? {
         let senders = senders(api, &id).await?;
         if let Some(staff) = &first.staff
@@ -45,15 +44,16 @@ pub(super) async fn of_lost_task(api: &Api, batch: &Batch) -> Result<Results, Ch
         {
             continue;
         }
-        let results = of_senders(api, &id, &senders).await?;
-        if results.is_empty() || !results.keys().all(|key| addresses.contains(key.as_str())) {
-            continue;
+        let mut results = of_senders(api, &id, &senders).await?;
+        for message in &batch.messages {
+            if let Some((customer, status)) = results.remove_entry(&message.address)
+                && found.insert(customer, status).is_some()
+            {
+                ambiguous.insert(message.address.as_str());
+            }
         }
-        if !found.is_empty() {
-            return Ok(Results::new());
-        }
-        found = results;
     }
+    found.retain(|customer, _| !ambiguous.contains(customer.as_str()));
     Ok(found)
 }
 

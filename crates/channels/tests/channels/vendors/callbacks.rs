@@ -100,89 +100,62 @@ fn a_customer_who_removes_a_staff_member_opts_out() {
     }
 }
 
+const MESSAGE_ID: &str = "2305843009213693953";
+
+/// What each kind that sends through WeChat decodes from the event `name` with one more field.
+fn decode(name: &str, field: &str, value: &str) -> Vec<CallbackEvent> {
+    let xml = format!(
+        "<xml><FromUserName><![CDATA[ann]]></FromUserName><Event>{name}</Event>\n\
+         <List> <MsgID>{MESSAGE_ID}</MsgID> <{field}><![CDATA[{value}]]></{field}> </List></xml>"
+    );
+    let [mass, template, subscribe] = ["wechat_mass", "wechat_template", "miniprogram_subscribe"]
+        .map(|kind| {
+            channel(kind)
+                .callback(&post(seal(APP_ID, &xml)))
+                .expect(kind)
+        });
+    assert!(mass == template && mass == subscribe && mass.body == "success");
+    mass.events
+}
+
 #[test]
-fn wechat_events_become_receipts_and_opt_outs() {
-    const ID: &str = "2305843009213693953";
+fn wechat_can_check_the_url() {
+    let request = get(&format!("{}&echostr=42", plain_query()));
+    assert_eq!(
+        channel("wechat_mass").callback(&request).unwrap().body,
+        "42"
+    );
+}
+
+#[test]
+fn unfollowing_and_rejecting_a_subscription_opt_out() {
+    assert_eq!(decode("unsubscribe", "EventKey", ""), opt_out());
+    assert_eq!(decode("subscribe", "EventKey", ""), []);
+    let choice = |name, choice| decode(name, "SubscribeStatusString", choice);
+    assert_eq!(choice("subscribe_msg_change_event", "reject"), opt_out());
+    assert_eq!(choice("subscribe_msg_change_event", "accept"), []);
+    assert_eq!(choice("subscribe_msg_popup_event", "reject"), []);
+}
+
+#[test]
+fn finished_jobs_become_receipts() {
     let receipt = |status| {
-        let target = ReceiptTarget::Reference(ID.to_owned());
-        vec![CallbackEvent::Receipt {
+        let target = ReceiptTarget::Reference(MESSAGE_ID.to_owned());
+        [CallbackEvent::Receipt {
             target,
             address: None,
             status,
         }]
     };
-    let cases = [
-        ("unsubscribe", "Other", "", opt_out()),
-        ("subscribe", "Other", "", vec![]),
-        (
-            "subscribe_msg_change_event",
-            "SubscribeStatusString",
-            "reject",
-            opt_out(),
-        ),
-        (
-            "subscribe_msg_change_event",
-            "SubscribeStatusString",
-            "accept",
-            vec![],
-        ),
-        (
-            "subscribe_msg_popup_event",
-            "SubscribeStatusString",
-            "reject",
-            vec![],
-        ),
-        (
-            "TEMPLATESENDJOBFINISH",
-            "Status",
-            "success",
-            receipt(Status::Delivered),
-        ),
-        (
-            "TEMPLATESENDJOBFINISH",
-            "Status",
-            "failed:user block",
-            receipt(failed("blocked")),
-        ),
-        (
-            "subscribe_msg_sent_event",
-            "ErrorCode",
-            "0",
-            receipt(Status::Delivered),
-        ),
-        (
-            "subscribe_msg_sent_event",
-            "ErrorCode",
-            "20004",
-            receipt(failed("undelivered")),
-        ),
-        (
-            "MASSSENDJOBFINISH",
-            "SentCount",
-            "0",
-            receipt(failed("undelivered")),
-        ),
-        ("MASSSENDJOBFINISH", "SentCount", "75", vec![]),
-    ];
-    for kind in ["wechat_mass", "wechat_template", "miniprogram_subscribe"] {
-        let channel = channel(kind);
-        let check = channel
-            .callback(&get(&format!("{}&echostr=42", plain_query())))
-            .unwrap();
-        assert_eq!(check.body, "42");
-        for (name, field, value, expected) in &cases {
-            let xml = format!(
-                "<xml><FromUserName><![CDATA[ann]]></FromUserName><Event>{name}</Event>\n\
-                 <List> <MsgID>{ID}</MsgID> <{field}><![CDATA[{value}]]></{field}> </List></xml>"
-            );
-            let reply = channel.callback(&post(seal(APP_ID, &xml))).unwrap();
-            assert_eq!(
-                (reply.body.as_str(), &reply.events),
-                ("success", expected),
-                "{xml}"
-            );
-        }
-    }
+    let template = |status| decode("TEMPLATESENDJOBFINISH", "Status", status);
+    assert_eq!(template("success"), receipt(Status::Delivered));
+    assert_eq!(template("failed:user block"), receipt(failed("blocked")));
+    let subscribe = |code| decode("subscribe_msg_sent_event", "ErrorCode", code);
+    assert_eq!(subscribe("0"), receipt(Status::Delivered));
+    assert_eq!(subscribe("20004"), receipt(failed("undelivered")));
+    let mass = |count| decode("MASSSENDJOBFINISH", "SentCount", count);
+    assert_eq!(mass("0"), receipt(failed("undelivered")));
+    assert_eq!(mass("75"), []);
 }
 
 #[test]

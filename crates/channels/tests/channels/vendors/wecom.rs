@@ -159,7 +159,7 @@ async fn a_lost_group_message_is_found_only_if_it_is_unambiguous() {
         channel.send(&decoy).await.unwrap();
     }
     channel
-        .send(&from("li", &["c2", "c3"], "Hi"))
+        .send(&from("li", &["c3"], "Hi"))
         .await
         .unwrap();
     server.state().confirm_tasks();
@@ -182,8 +182,12 @@ async fn a_lost_group_message_is_found_only_if_it_is_unambiguous() {
         vec![Some(AwaitingStaff); 2]
     );
 
-    channel.send(&lost).await.unwrap();
-    assert_eq!(channel.look_up(&lost, None).await.unwrap(), [None, None]);
+    server.state().confirm_tasks();
+    let rest = from("li", &["c2"], "Hi");
+    assert_eq!(channel.look_up(&rest, None).await.unwrap(), [Some(Delivered)]);
+
+    channel.send(&rest).await.unwrap();
+    assert_eq!(channel.look_up(&lost, None).await.unwrap(), [Some(Delivered), None]);
     assert_eq!(channel.limits().repeat_window, None);
 }
 
