@@ -7,6 +7,7 @@ part of a recipient selects the reply.
 import asyncio
 import email.policy
 import json
+import logging
 import ssl
 import sys
 
@@ -19,6 +20,8 @@ RECIPIENT_REPLIES = {
     "relay": "554 5.7.1 <relay@example.com> relay access denied",
 }
 messages = []
+# The tests cause failed handshakes on purpose.
+logging.disable()
 
 
 class Handler:
