@@ -19,20 +19,20 @@ const KILLS: u64 = 20;
 const BATCH: u64 = 100;
 const CONCURRENCY: u64 = 4;
 
+fn seed() -> Result<u64> {
+    let given = std::env::var("TAGMA_SEED").map(|seed| seed.parse());
+    Ok(given.unwrap_or_else(|_| Ok(rand::random()))?)
+}
+
 /// Makes a share of the double's calls time out, half of them after taking effect.
-fn inject_timeouts(shop: &Shop, share: f64) -> Result<StdRng> {
-    let seed = match std::env::var("TAGMA_SEED") {
-        Ok(seed) => seed.parse()?,
-        Err(_) => rand::random(),
-    };
-    println!("TAGMA_SEED={seed}");
+fn inject_timeouts(shop: &Shop, seed: u64, share: f64) -> StdRng {
     let rates = FaultRates {
         timeout_before: share / 2.0,
         timeout_after: share / 2.0,
         ..FaultRates::default()
     };
     shop.hook.inject_randomly(seed, rates);
-    Ok(StdRng::seed_from_u64(seed))
+    StdRng::seed_from_u64(!seed)
 }
 
 fn kill_leader(cluster: &mut Cluster, shop: &Shop) -> Result<()> {
@@ -49,18 +49,21 @@ fn kill_leader(cluster: &mut Cluster, shop: &Shop) -> Result<()> {
 
 #[test]
 fn nobody_gets_a_message_twice_while_leaders_die() -> Result<()> {
+    let seed = seed()?;
+    println!("TAGMA_SEED={seed}");
     let (mut cluster, shop) = Shop::on_cluster(PEOPLE)?;
-    let outcome = send_through_kills(&mut cluster, &shop);
-    outcome.map_err(|error| cluster.failure(&error))
+    let outcome = send_through_kills(&mut cluster, &shop, seed);
+    println!("{}", outcome.map_err(|error| cluster.failure(&error))?);
+    Ok(())
 }
 
-fn send_through_kills(cluster: &mut Cluster, shop: &Shop) -> Result<()> {
+fn send_through_kills(cluster: &mut Cluster, shop: &Shop, seed: u64) -> Result<String> {
     let keys = format!("  timeout_ms: 3000\n  concurrency: {CONCURRENCY}\nbatch_size: {BATCH}");
     shop.channel("hook", "webhook", &keys)?;
     let opted_out: Vec<String> = (0..PEOPLE).step_by(20).map(phone).collect();
     let file = shop.file("stop.csv", &format!("mobile\n{}", opted_out.join("\n")))?;
     shop.run("consent load hook opted_out --column mobile", &[&file])?;
-    let mut random = inject_timeouts(shop, 0.03)?;
+    let mut random = inject_timeouts(shop, seed, 0.03);
     shop.hook.set_delay(Duration::from_millis(200));
     let deliver = "deliver TRUE --channel hook --content text=Hi --holdout 10 --request-id one";
     let started = shop.run(deliver, &[])?;
@@ -83,7 +86,8 @@ fn send_through_kills(cluster: &mut Cluster, shop: &Shop) -> Result<()> {
     check_outcomes(shop, &done, &opted_out)
 }
 
-fn check_outcomes(shop: &Shop, done: &Value, opted_out: &[String]) -> Result<()> {
+/// Compares the outcomes with the double's record, and returns a summary.
+fn check_outcomes(shop: &Shop, done: &Value, opted_out: &[String]) -> Result<String> {
     let outcomes = &done["outcomes"];
     let with = |name: &str| {
         let mut phones = BTreeSet::new();
@@ -116,32 +120,33 @@ fn check_outcomes(shop: &Shop, done: &Value, opted_out: &[String]) -> Result<()>
         people(outcomes, "no_response"),
         people(outcomes, "interrupted"),
     );
-    println!(
-        "{}; {timeouts} timeouts left {timed_out} unknown, and the kills {interrupted}",
-        done["counts"]
-    );
     assert_eq!(timed_out + interrupted, unknown.len() as u64, "{done}");
     assert!((1..=timeouts * BATCH).contains(&timed_out), "{done}");
     assert!(
         (1..=KILLS * CONCURRENCY * BATCH).contains(&interrupted),
         "{done}"
     );
-    Ok(())
+    let counts = &done["counts"];
+    Ok(format!(
+        "{counts}; unknown: {timed_out} by {timeouts} timeouts, {interrupted} by {KILLS} kills"
+    ))
 }
 
 #[test]
 fn a_synced_set_equals_its_segment_after_changes_merges_and_kills() -> Result<()> {
+    let seed = seed()?;
+    println!("TAGMA_SEED={seed}");
     let (mut cluster, shop) = Shop::on_cluster(5_000)?;
-    let outcome = sync_through_kills(&mut cluster, &shop);
+    let outcome = sync_through_kills(&mut cluster, &shop, seed);
     outcome.map_err(|error| cluster.failure(&error))
 }
 
-fn sync_through_kills(cluster: &mut Cluster, shop: &Shop) -> Result<()> {
+fn sync_through_kills(cluster: &mut Cluster, shop: &Shop, seed: u64) -> Result<()> {
     shop.channel("sets", "webhook_sync", "  timeout_ms: 2000\nbatch_size: 20")?;
     let gold = "tier = 'gold'";
     let deliver = "deliver --wait --request-id one --channel sets --set vip --every 1s";
     let sync = shop.run(deliver, &[gold])?;
-    let mut random = inject_timeouts(shop, 0.05)?;
+    let mut random = inject_timeouts(shop, seed, 0.05);
     shop.hook.set_delay(Duration::from_millis(200));
     for round in 0..10 {
         let mut rows = "member_no,phone,tier\n".to_owned();

@@ -1,16 +1,16 @@
 //! `tagma channel import-contacts`: WeCom's contacts become an ordinary load.
 
-use std::{
-    io::{BufWriter, Write},
-    path::Path,
-    time::SystemTime,
-};
+use std::{io::Write, path::Path, time::SystemTime};
 
 use serde::Serialize;
 use serde_json::json;
 use tagma_client::{Connection, Failure, thousands};
 use tagma_core::schema::{Name, TableKind};
-use tagma_load::{IdColumn, LoadOptions, Session, TypedColumn, declared_table, load_files};
+use tagma_load::{
+    IdColumn, LoadOptions, Session, TypedColumn, declared_table,
+    export::{Existing, NewFile},
+    load_files,
+};
 use tagma_proto::pb::delivery::v1::ListContactsRequest;
 use tokio_util::sync::CancellationToken;
 
@@ -107,7 +107,7 @@ async fn download(
     bars: &Bars,
 ) -> Result<u64, Failure> {
     let unwritable = |error| Failure::file("cannot write", path, &error);
-    let mut file = BufWriter::new(std::fs::File::create(path).map_err(unwritable)?);
+    let mut file = NewFile::create(path, Existing::REPLACED)?;
     let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
     let now = Instant::new(i64::try_from(now.as_micros()).unwrap_or(0));
     let bar = bars.count("reading contacts");
@@ -131,7 +131,7 @@ async fn download(
         cursor = page.next_cursor;
         if cursor.is_empty() {
             bar.done();
-            file.flush().map_err(unwritable)?;
+            file.publish()?;
             return Ok(count);
         }
     }
