@@ -1,1 +1,42 @@
-//! Deliveries.
+//! Deliveries and campaigns: who gets which message, and what came of it.
+//!
+//! Owns channel documents, consent, the gate that every message passes, the ledger of outcomes,
+//! sends, syncs, campaigns, staff tasks and reports. Reaches the cluster only through [`Host`], and
+//! outside services only through `tagma-channels`. The leader runs one [`Engine`] per term, which
+//! rebuilds its state from the host's records.
+//!
+//! ```
+//! use tagma_delivery::spec::DeliverySpec;
+//!
+//! let json = r#"{"audience": "vip", "channel": "sms", "holdout": 10}"#;
+//! assert_eq!(DeliverySpec::from_json(json)?.holdout, Some(10.0));
+//! # Ok::<(), tagma_delivery::Error>(())
+//! ```
+
+pub mod campaign;
+pub mod channel;
+mod codec;
+mod delivery;
+mod engine;
+mod error;
+mod host;
+mod job;
+mod ledger;
+mod outcome;
+pub mod report;
+mod send;
+pub mod spec;
+mod storage;
+mod sync;
+pub mod task;
+mod view;
+
+pub use self::delivery::list_specs;
+pub use self::engine::Engine;
+pub use self::error::{Error, Result};
+pub use self::host::{Author, Field, Host, OutcomeRow, Pages, Person, READ_PEOPLE_MAX};
+pub use self::outcome::{LedgerEntry, Outcome, bucket, is_held_out, reason};
+pub use self::view::{
+    Action, CampaignStep, ChannelView, Consent, ConsentCounts, DeliveryPlan, DeliveryState,
+    DeliveryView, InboxMessage, OutcomeCount, Preview, SyncProgress, TestSend,
+};

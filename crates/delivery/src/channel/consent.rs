@@ -1,0 +1,232 @@
+//! Consent per channel and address hash, stored under `consent/CHANNEL`.
+//!
+//! Identity operations cannot change an address's hash, so an opt-out survives them. A person is
+//! opted out if any of their addresses is, so an opt-out also wins in a merge.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use parking_lot::RwLock;
+use serde::{Deserialize, Serialize};
+use tagma_core::OneId;
+
+use super::{OpenChannel, Recipient};
+use crate::{
+    Consent, ConsentCounts, Engine, Error, Host, Person, READ_PEOPLE_MAX, Result, reason,
+    storage::{AddressHash, KeyLog},
+};
+
+const ADDRESSES_MAX: usize = 100_000;
+
+/// Everything by which a person can have opted out.
+pub(crate) struct Identity {
+    /// The address that messages go to.
+    pub(crate) address: AddressHash,
+    pub(crate) other_addresses: Vec<AddressHash>,
+    pub(crate) oneid: OneId,
+    /// The person's other OneIDs, each once.
+    pub(crate) aliases: Vec<OneId>,
+}
+
+impl Identity {
+    pub(crate) fn oneids(&self) -> impl Iterator<Item = OneId> {
+        std::iter::once(self.oneid).chain(self.aliases.iter().copied())
+    }
+}
+
+/// The consent, and who opted out if that is known.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+struct Choice(Consent, Option<OneId>);
+
+/// The consent of one channel.
+pub(crate) struct ConsentBook {
+    choices: KeyLog<Choice>,
+    /// The addresses that a person has ever opted out. The person's data may no longer have them.
+    by_person: RwLock<BTreeSet<(OneId, AddressHash)>>,
+}
+
+impl ConsentBook {
+    async fn load(host: &dyn Host, channel: &str) -> Result<Arc<Self>> {
+        let choices: KeyLog<Choice> = KeyLog::load(host, format!("consent/{channel}")).await?;
+        let by_person = {
+            let values = choices.values();
+            values
+                .iter()
+                .filter_map(|(hash, choice)| Some((choice.1?, *hash)))
+                .collect()
+        };
+        Ok(Arc::new(Self {
+            choices,
+            by_person: RwLock::new(by_person),
+        }))
+    }
+
+    pub(crate) fn get(&self, address: AddressHash) -> Option<Consent> {
+        self.choices.values().get(&address).map(|choice| choice.0)
+    }
+
+    pub(crate) fn is_opted_out(&self, person: &Identity) -> bool {
+        let is_out = |address: &AddressHash| self.get(*address) == Some(Consent::OptedOut);
+        if is_out(&person.address) || person.other_addresses.iter().any(is_out) {
+            return true;
+        }
+        let by_person = self.by_person.read();
+        person.oneids().any(|oneid| {
+            let range = (oneid, AddressHash::from(0))..=(oneid, AddressHash::from(u64::MAX));
+            by_person.range(range).any(|(_, address)| is_out(address))
+        })
+    }
+
+    /// The reason for which consent forbids contacting a person on `channel`, if it does.
+    pub(crate) fn forbids(&self, channel: &OpenChannel, person: &Identity) -> Option<&'static str> {
+        if self.is_opted_out(person) {
+            return Some(reason::OPTED_OUT);
+        }
+        let lacks_opt_in = channel.document.require_opt_in && self.get(person.address).is_none();
+        lacks_opt_in.then_some(reason::NO_OPT_IN)
+    }
+
+    /// Takes effect at once, and is durable after [`Self::save`].
+    pub(crate) fn set(&self, address: AddressHash, consent: Consent, person: Option<OneId>) {
+        self.choices.update(address, |old| {
+            let person = person.or(old.and_then(|old| old.1));
+            Some(Choice(
+                consent,
+                person.filter(|_| consent == Consent::OptedOut),
+            ))
+        });
+        if let (Some(oneid), Consent::OptedOut) = (person, consent) {
+            self.by_person.write().insert((oneid, address));
+        }
+    }
+
+    /// Returns whether there was anything to record: an opt-in needs an address.
+    fn set_person(&self, channel: &OpenChannel, person: &Identity, consent: Consent) -> bool {
+        let mut addresses = Vec::new();
+        if consent == Consent::OptedOut {
+            addresses.extend(person.other_addresses.iter().chain([&person.address]));
+        } else {
+            let placeholders = person.oneids().map(|oneid| channel.placeholder(oneid));
+            addresses.extend(placeholders.filter(|hash| self.get(*hash).is_some()));
+            addresses.extend(
+                Some(person.address).filter(|own| *own != channel.placeholder(person.oneid)),
+            );
+        }
+        for &address in &addresses {
+            self.set(address, consent, Some(person.oneid));
+        }
+        !addresses.is_empty()
+    }
+
+    /// Applies the rules on addresses and consent. An opt-out is reported before a missing
+    /// address, which would let a campaign fall back to another channel.
+    pub(crate) fn admit(
+        &self,
+        channel: &OpenChannel,
+        person: &Person,
+        aliases: &[OneId],
+    ) -> Result<(Identity, Recipient), &'static str> {
+        let (identity, recipient) = channel.identify(person, aliases);
+        match (self.forbids(channel, &identity), recipient) {
+            (Some(reason::OPTED_OUT), _) => Err(reason::OPTED_OUT),
+            (_, None) => Err(reason::NO_ADDRESS),
+            (Some(reason), _) => Err(reason),
+            (None, Some(recipient)) => Ok((identity, recipient)),
+        }
+    }
+
+    pub(crate) async fn save(&self, host: &dyn Host) -> Result<()> {
+        self.choices.save(host).await
+    }
+}
+
+impl Engine {
+    pub(crate) async fn consent(&self, channel: &str) -> Result<Arc<ConsentBook>> {
+        let state = self.channel_state(channel)?;
+        let book = state
+            .consent
+            .get_or_try_init(|| ConsentBook::load(&*self.host, channel));
+        book.await.cloned()
+    }
+
+    /// Records the consent of addresses and of people. For a person, an opt-in covers the current
+    /// address, and an opt-out all of them.
+    pub async fn set_consent(
+        &self,
+        author: &str,
+        channel: &str,
+        consent: Consent,
+        addresses: &[String],
+        people: &[OneId],
+    ) -> Result<ConsentCounts> {
+        if addresses.len() > ADDRESSES_MAX || people.len() > READ_PEOPLE_MAX {
+            return Err(Error::invalid(
+                "one request can name at most 100,000 addresses and 50,000 people",
+            ));
+        }
+        let channel = self.open_channel(channel)?;
+        let book = self.consent(channel.name()).await?;
+        let identities = self.identities(author, &channel, people).await?;
+        let mut recorded = 0;
+        for address in addresses
+            .iter()
+            .filter_map(|address| channel.client.normalize(address))
+        {
+            book.set(channel.hash(&address), consent, None);
+            recorded += 1;
+        }
+        for person in &identities {
+            recorded += u64::from(book.set_person(&channel, person, consent));
+        }
+        book.save(&*self.host).await?;
+        let unusable = (addresses.len() + people.len()) as u64 - recorded;
+        Ok(ConsentCounts { recorded, unusable })
+    }
+
+    /// The consent of an address.
+    pub async fn address_consent(&self, channel: &str, address: &str) -> Result<Option<Consent>> {
+        let channel = self.open_channel(channel)?;
+        let address = channel.client.normalize(address);
+        let address =
+            address.ok_or_else(|| Error::invalid("the channel cannot use this address"))?;
+        Ok(self
+            .consent(channel.name())
+            .await?
+            .get(channel.hash(&address)))
+    }
+
+    /// The consent that applies to a person.
+    pub async fn person_consent(
+        &self,
+        author: &str,
+        channel: &str,
+        oneid: OneId,
+    ) -> Result<Option<Consent>> {
+        let channel = self.open_channel(channel)?;
+        let book = self.consent(channel.name()).await?;
+        Ok(
+            match self.identities(author, &channel, &[oneid]).await?.pop() {
+                Some(person) if book.is_opted_out(&person) => Some(Consent::OptedOut),
+                Some(person) => book.get(person.address),
+                None => None,
+            },
+        )
+    }
+
+    async fn identities(
+        &self,
+        author: &str,
+        channel: &OpenChannel,
+        people: &[OneId],
+    ) -> Result<Vec<Identity>> {
+        if people.is_empty() {
+            return Ok(Vec::new());
+        }
+        let people = self.host.read(author, people, &channel.fields()).await?;
+        let people = Vec::from_iter(people.into_iter().flatten());
+        let aliases = self.aliases_of(&people).await?;
+        let people = people.iter().zip(&aliases);
+        Ok(people
+            .map(|(person, aliases)| channel.identify(person, aliases).0)
+            .collect())
+    }
+}

@@ -1,0 +1,194 @@
+//! A channel that is ready for use: its client, its shared state, and how it addresses a person.
+
+use std::{sync::Arc, time::Instant};
+
+use parking_lot::Mutex;
+use tagma_channels::{Channel, ChannelError, KindInfo, Limits};
+use tagma_core::{LogIndex, OneId, Value};
+use tokio::sync::OnceCell;
+
+use super::{ConsentBook, Identity, Usage, budget::Window, caps::RecentMessages, documents};
+use crate::{Engine, Field, Person, Result, spec::ChannelDocument, storage::AddressHash};
+
+/// What all deliveries on a channel share. It outlives changes of the channel's document.
+#[derive(Default)]
+pub(crate) struct ChannelState {
+    /// Held while people are checked against caps and rates and then reserved. Taken before the
+    /// lock of a ledger.
+    pub(crate) reserving: tokio::sync::Mutex<()>,
+    pub(crate) recent: Mutex<RecentMessages>,
+    pub(crate) usage: Mutex<Usage>,
+    pub(super) consent: OnceCell<Arc<ConsentBook>>,
+}
+
+/// One revision of a channel.
+pub(crate) struct OpenChannel {
+    pub(crate) document: ChannelDocument,
+    pub(crate) revision: LogIndex,
+    pub(crate) kind: &'static KindInfo,
+    pub(crate) client: Arc<dyn Channel>,
+    /// The service's limits, lowered by the document's `batch_size`.
+    pub(crate) limits: Limits,
+    pub(crate) windows: Vec<Window>,
+    pub(crate) state: Arc<ChannelState>,
+    hash_key: [u8; 32],
+}
+
+/// Where one person is reached.
+pub(crate) struct Recipient {
+    /// The normalized address.
+    pub(crate) address: String,
+    pub(crate) staff: Option<String>,
+}
+
+impl Engine {
+    pub(crate) fn channel_state(&self, name: &str) -> Result<Arc<ChannelState>> {
+        let mut states = self.channel_states.lock();
+        if let Some(state) = states.get(name) {
+            return Ok(state.clone());
+        }
+        let state = Arc::new(ChannelState::default());
+        for delivery in self.deliveries_on(name)? {
+            state.usage.lock().include(&delivery.progress.usage);
+        }
+        states.insert(name.to_owned(), state.clone());
+        Ok(state)
+    }
+
+    /// The channel's current revision. Its client is kept, with its tokens and connections.
+    pub(crate) fn open_channel(&self, name: &str) -> Result<Arc<OpenChannel>> {
+        let key = documents::key(name);
+        let revision = self.host.record(&key).map(|record| record.revision);
+        let cached = self.open_channels.lock().get(&key).cloned();
+        if let Some(channel) = cached.filter(|channel| Some(channel.revision) == revision) {
+            return Ok(channel);
+        }
+        let view = self.channel_view(name)?;
+        let document = view.document;
+        let name = document.name.as_str();
+        let client = self.host.open_channel(&document.kind, &document.settings)?;
+        let mut limits = client.limits();
+        let batch_size = document.batch_size.unwrap_or(usize::MAX);
+        limits.people_per_call = limits.people_per_call.min(batch_size).max(1);
+        limits.concurrent_calls = limits.concurrent_calls.max(1);
+        let channel = Arc::new(OpenChannel {
+            revision: view.revision,
+            kind: document.kind_info()?,
+            windows: Window::all(&document.rate, &limits.rates),
+            state: self.channel_state(name)?,
+            hash_key: self.host.keyed_hash("delivery.address", name.as_bytes()),
+            client,
+            limits,
+            document,
+        });
+        self.open_channels.lock().insert(key, channel.clone());
+        Ok(channel)
+    }
+
+    /// Drops a channel's client, so that its secrets are read again.
+    pub(crate) fn close_channel(&self, name: &str) {
+        self.open_channels.lock().remove(&documents::key(name));
+    }
+}
+
+impl OpenChannel {
+    pub(crate) fn name(&self) -> &str {
+        self.document.name.as_str()
+    }
+
+    pub(crate) fn hash(&self, address: &str) -> AddressHash {
+        let mut bytes = [0; 8];
+        let hash = blake3::keyed_hash(&self.hash_key, address.as_bytes());
+        bytes.copy_from_slice(&hash.as_bytes()[..8]);
+        AddressHash(bytes)
+    }
+
+    /// The fields that [`Self::identify`] expects at the start of a person's values.
+    pub(crate) fn fields(&self) -> Vec<Field> {
+        let mut fields = Vec::new();
+        if let Some(source) = &self.document.address {
+            fields.extend([
+                Field::Address(source.clone()),
+                Field::AllAddresses(source.clone()),
+            ]);
+        }
+        fields.extend(self.document.staff.clone().map(Field::Address));
+        fields
+    }
+
+    pub(crate) fn normalize(&self, value: &Value) -> Option<String> {
+        match value {
+            Value::Null => None,
+            Value::Text(text) => self.client.normalize(text),
+            Value::Set(texts) => texts.iter().find_map(|text| self.client.normalize(text)),
+            other => self.client.normalize(&other.to_text()),
+        }
+    }
+
+    /// Stands in for the address of a person who has none, so that they can still opt out.
+    pub(super) fn placeholder(&self, oneid: OneId) -> AddressHash {
+        self.hash(&format!("\n{oneid}"))
+    }
+
+    /// Who `person` is, and where they are reached, if anywhere. `aliases` are their other OneIDs.
+    pub(crate) fn identify(
+        &self,
+        person: &Person,
+        aliases: &[OneId],
+    ) -> (Identity, Option<Recipient>) {
+        let mut values = person.values.iter();
+        let mut next = || values.next().unwrap_or(&Value::Null);
+        let (address, others): (_, Vec<_>) = if self.document.address.is_some() {
+            let current = next();
+            let all = match next() {
+                Value::Set(texts) => texts.as_slice(),
+                _ => &[],
+            };
+            let is_current = |text: &String| matches!(current, Value::Text(own) if own == text);
+            let others = all.iter().filter(|text| !is_current(text));
+            let others = others.filter_map(|text| self.client.normalize(text));
+            (self.normalize(current), others.collect())
+        } else {
+            (
+                Some(person.oneid.to_string()),
+                aliases.iter().map(OneId::to_string).collect(),
+            )
+        };
+        let staff = Some(next()).filter(|staff| self.document.staff.is_some() && !staff.is_null());
+        let identity = Identity {
+            address: address
+                .as_ref()
+                .map_or_else(|| self.placeholder(person.oneid), |own| self.hash(own)),
+            other_addresses: others.iter().map(|other| self.hash(other)).collect(),
+            oneid: person.oneid,
+            aliases: aliases.to_vec(),
+        };
+        let address = address.filter(|_| staff.is_some() == self.document.staff.is_some());
+        let staff = staff.map(Value::to_text);
+        (
+            identity,
+            address.map(|address| Recipient { address, staff }),
+        )
+    }
+
+    /// Awaits a call to the service, and records its metrics.
+    pub(crate) async fn measure<T>(
+        &self,
+        call: impl Future<Output = Result<T, ChannelError>>,
+    ) -> Result<T, ChannelError> {
+        let start = Instant::now();
+        let result = call.await;
+        let label = match &result {
+            Ok(_) => "ok",
+            Err(ChannelError::Retry { .. }) => "retry",
+            Err(ChannelError::Unknown(_)) => "unknown",
+            Err(ChannelError::Fatal(_) | ChannelError::Invalid(_)) => "fatal",
+        };
+        let name = self.name().to_owned();
+        metrics::histogram!("tagma_channel_call_seconds", "channel" => name.clone())
+            .record(start.elapsed());
+        metrics::counter!("tagma_channel_calls_total", "channel" => name, "result" => label)
+            .increment(1);
+        result
+    }
+}

@@ -1,0 +1,79 @@
+//! Signed unsubscribe links. A token holds no address and never expires.
+//!
+//! A token is the URL-safe Base64 of:
+//!
+//! | Bytes | Content |
+//! | --- | --- |
+//! | 16 | Keyed BLAKE3 hash of the rest |
+//! | 8 | The address's hash |
+//! | 8 | The OneID, big-endian; 0 in a test message |
+//! | rest | The channel's name |
+
+use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use tagma_core::OneId;
+
+use crate::{Consent, Engine, Error, Host, Result, storage::AddressHash};
+
+/// Creates the links of one channel.
+pub(crate) struct UnsubscribeLinks {
+    prefix: String,
+    channel: String,
+    key: [u8; 32],
+}
+
+fn signing_key(host: &dyn Host) -> [u8; 32] {
+    host.keyed_hash("delivery.unsubscribe", &[])
+}
+
+impl UnsubscribeLinks {
+    pub(crate) fn new(host: &dyn Host, channel: &str) -> Result<Self> {
+        let url = host.public_url().ok_or_else(|| {
+            Error::invalid(
+                "these messages need an unsubscribe link: start the server with `--http-url`, the \
+                 URL at which recipients reach it",
+            )
+        })?;
+        Ok(Self {
+            prefix: format!("{}/unsubscribe/", url.trim_end_matches('/')),
+            channel: channel.to_owned(),
+            key: signing_key(host),
+        })
+    }
+
+    pub(crate) fn url(&self, address: AddressHash, oneid: Option<OneId>) -> String {
+        let oneid = oneid.map_or(0, OneId::get).to_be_bytes();
+        let signed = [&address.0[..], &oneid[..], self.channel.as_bytes()].concat();
+        let signature = blake3::keyed_hash(&self.key, &signed);
+        let token = URL_SAFE_NO_PAD.encode([&signature.as_bytes()[..16], &signed[..]].concat());
+        format!("{}{token}", self.prefix)
+    }
+}
+
+fn verify(key: &[u8; 32], token: &str) -> Option<(String, AddressHash, Option<OneId>)> {
+    let bytes = URL_SAFE_NO_PAD.decode(token).ok()?;
+    let (signature, signed) = bytes.split_first_chunk::<16>()?;
+    let expected = blake3::keyed_hash(key, signed);
+    // Hashes are compared in constant time.
+    if blake3::hash(signature) != blake3::hash(&expected.as_bytes()[..16]) {
+        return None;
+    }
+    let (address, rest) = signed.split_first_chunk::<8>()?;
+    let (oneid, channel) = rest.split_first_chunk::<8>()?;
+    let channel = String::from_utf8(channel.to_vec()).ok()?;
+    Some((
+        channel,
+        AddressHash(*address),
+        OneId::from_i64(i64::from_be_bytes(*oneid)),
+    ))
+}
+
+impl Engine {
+    /// Opts out the recipient of an unsubscribe link.
+    pub async fn unsubscribe(&self, token: &str) -> Result<()> {
+        let (channel, address, oneid) = verify(&signing_key(&*self.host), token)
+            .ok_or_else(|| Error::invalid("this unsubscribe link is not valid"))?;
+        let book = self.consent(&channel).await?;
+        book.set(address, Consent::OptedOut, oneid);
+        book.save(&*self.host).await
+    }
+}

@@ -1,0 +1,86 @@
+//! Actions on a delivery. Each only changes the header; the delivery's task carries it out.
+
+use tagma_core::catalog::{Expected, RecordChange};
+
+use super::record::{Delivery, Header, RESTORED, header_key};
+use crate::{Action, DeliveryState, DeliveryView, Engine, Error, Outcome, Result, codec};
+
+fn replace_header(delivery: &Delivery, header: &Header) -> RecordChange {
+    let expected = Expected::Revision(delivery.revision);
+    codec::put_record(header_key(&delivery.id), expected, header, Vec::new())
+}
+
+impl Engine {
+    /// The change that carries out an action. `None`: there is nothing to change.
+    pub fn stage_control(&self, id: &str, action: Action) -> Result<Option<RecordChange>> {
+        let delivery = self.load_delivery(id)?;
+        let (state, mut header) = (delivery.state(), delivery.header.clone());
+        let reject = |problem: &str| Err(Error::conflict(format!("delivery `{id}` {problem}")));
+        match action {
+            Action::Pause | Action::Resume | Action::Cancel if !state.is_active() => {}
+            Action::Pause => header.paused = header.paused.or(Some(String::new())),
+            Action::Resume => {
+                self.close_channel(&header.spec.channel);
+                header.paused = None;
+            }
+            Action::Cancel => header.cancelled_at = Some(self.host.now()),
+            Action::Close => header.is_open = false,
+            _ if state == DeliveryState::Cancelled => return reject("is cancelled"),
+            Action::RetryFailed if header.is_sync => return reject("is a sync: run it instead"),
+            Action::RetryFailed if header.step.is_some() => {
+                return reject(
+                    "is the step of a campaign, which has moved on from its failed messages",
+                );
+            }
+            Action::RetryFailed if delivery.count(Outcome::Failed) == 0 => {}
+            Action::RetryFailed => header.requests += 1,
+            _ if !header.is_sync => return reject("is not a sync"),
+            Action::ConfirmRemovals if delivery.progress.sync.held_removals == 0 => {
+                return reject("has no removals to confirm");
+            }
+            Action::ConfirmRemovals => {
+                header.requests += 1;
+                header.confirmed_removals = delivery.progress.sync.held_removals;
+            }
+            Action::RunSync => {
+                self.check_set_is_free(id, &header)?;
+                header.requests += 1;
+                header.confirmed_removals = 0;
+            }
+        }
+        if header == delivery.header {
+            return Ok(None);
+        }
+        if !state.is_active() {
+            // A pause that arrived during the last batch must not hold back a later retry.
+            header.paused = delivery.is_restored.then(|| RESTORED.to_owned());
+        }
+        Ok(Some(replace_header(&delivery, &header)))
+    }
+
+    /// Carries out an action. Calls that have already started are completed.
+    pub async fn control_delivery(&self, id: &str, action: Action) -> Result<DeliveryView> {
+        let _serial = self.changing.lock().await;
+        if let Some(change) = self.stage_control(id, action)? {
+            self.host.commit(vec![change]).await?;
+            self.wake(id);
+        }
+        self.delivery(id)
+    }
+
+    /// Pauses a running delivery because of a problem that a user must fix.
+    pub(crate) async fn pause_for(&self, id: &str, problem: &Error) -> Result<()> {
+        let _serial = self.changing.lock().await;
+        let delivery = self.load_delivery(id)?;
+        if delivery.header.is_running() {
+            let header = Header {
+                paused: Some(problem.to_string()),
+                ..delivery.header.clone()
+            };
+            self.host
+                .commit(vec![replace_header(&delivery, &header)])
+                .await?;
+        }
+        Ok(())
+    }
+}

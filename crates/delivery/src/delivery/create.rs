@@ -1,0 +1,187 @@
+//! Validates and creates deliveries, and appends people to the steps of campaigns.
+
+use std::sync::Arc;
+
+use tagma_channels::Mode;
+use tagma_core::{
+    ErrorKind, OneId,
+    catalog::{Expected, RecordChange},
+};
+
+use super::record::{Header, header_key, queue_prefix};
+use crate::{
+    CampaignStep, DeliveryView, Engine, Error, Result, channel::OpenChannel, codec, send::Composer,
+    spec::DeliverySpec,
+};
+
+const SET_NAME_BYTES_MAX: usize = 128;
+
+impl Engine {
+    /// Checks a delivery against its channel, without reading people.
+    pub(crate) fn check_spec(&self, spec: &DeliverySpec) -> Result<Arc<OpenChannel>> {
+        spec.validate()?;
+        let channel = self.open_channel(&spec.channel)?;
+        let has_message = !spec.content.is_empty() || !spec.variants.is_empty();
+        let has_report = spec.layer.is_some() || spec.holdout.is_some() || spec.goal.is_some();
+        let set_bytes = spec.set.as_ref().map_or(0, String::len);
+        let problem = match channel.kind.mode {
+            Mode::Send if spec.set.is_some() || spec.every.is_some() => {
+                "sends messages, so the delivery cannot have `set` or `every`"
+            }
+            Mode::Sync if has_message || has_report => {
+                "syncs a set, so the delivery cannot have `content`, `variants`, `layer`, \
+                 `holdout` or `goal`"
+            }
+            Mode::Sync if !(1..=SET_NAME_BYTES_MAX).contains(&set_bytes) => {
+                "syncs a set, so the delivery needs `set`: a name of at most 128 bytes"
+            }
+            _ => return Ok(channel),
+        };
+        Err(Error::invalid(format!(
+            "channel `{}` {problem}",
+            channel.name()
+        )))
+    }
+
+    /// Checks that `author` can run a delivery that belongs to no campaign.
+    pub(crate) async fn check_delivery(
+        &self,
+        author: &str,
+        spec: &DeliverySpec,
+    ) -> Result<Arc<OpenChannel>> {
+        if spec.audience.trim().is_empty() {
+            return Err(Error::invalid(
+                "a delivery needs an `audience`: a segment expression",
+            ));
+        }
+        let channel = self.check_spec(spec)?;
+        let fields = match channel.kind.mode {
+            Mode::Send => Composer::new(&*self.host, "", spec, channel.clone())?.fields,
+            Mode::Sync => channel.fields(),
+        };
+        drop(self.host.scan(author, &spec.audience, &fields).await?);
+        if let Some(goal) = &spec.goal {
+            let now = self.host.now();
+            drop(self.host.goal_events(author, goal, now, now).await?);
+        }
+        Ok(channel)
+    }
+
+    /// Checks that `author` can send a campaign's message.
+    pub async fn check_step(&self, author: &str, spec: &DeliverySpec) -> Result<()> {
+        if self.channel_view(&spec.channel)?.is_sync {
+            let name = &spec.channel;
+            return Err(Error::invalid(format!(
+                "channel `{name}` syncs a set, and cannot send"
+            )));
+        }
+        let composer = Composer::new(&*self.host, "", spec, self.check_spec(spec)?)?;
+        self.host
+            .scan(author, "false", &composer.fields)
+            .await
+            .map(drop)
+    }
+
+    fn new_header(&self, author: &str, mut spec: DeliverySpec) -> Result<Header> {
+        let channel = self.channel_view(&spec.channel)?;
+        spec.channel = channel.document.name.to_string();
+        Ok(Header {
+            spec,
+            author: author.to_owned(),
+            step: None,
+            is_sync: channel.is_sync,
+            simulated: channel.simulated,
+            created_at: self.tick(),
+            cluster: self.host.cluster_id(),
+            paused: None,
+            cancelled_at: None,
+            is_open: false,
+            requests: channel.is_sync.into(),
+            confirmed_removals: 0,
+        })
+    }
+
+    /// Starts a delivery. The same author and non-empty `request_id` return the same delivery.
+    pub async fn create_delivery(
+        &self,
+        author: &str,
+        spec: DeliverySpec,
+        request_id: &str,
+    ) -> Result<DeliveryView> {
+        let seed = match request_id {
+            "" => rand::random(),
+            _ => *blake3::hash(&codec::encode(&(author, request_id))).as_bytes(),
+        };
+        let id = format!("d{}", hex::encode(&seed[..6]));
+        let key = header_key(&id);
+        if self.host.record(&key).is_none() {
+            self.check_delivery(author, &spec).await?;
+        }
+        let header = self.new_header(author, spec)?;
+        let _serial = self.changing.lock().await;
+        if self.host.record(&key).is_none() {
+            self.check_set_is_free(&id, &header)?;
+            let change = codec::put_record(key, Expected::Absent, &header, Vec::new());
+            match self.host.commit(vec![change]).await {
+                Err(error) if error.kind() != ErrorKind::Conflict => return Err(error),
+                _ => self.wake(&id),
+            }
+        }
+        let delivery = self.delivery(&id)?;
+        if delivery.spec != header.spec {
+            let message = "this request ID was already used for a different delivery";
+            return Err(Error::new(ErrorKind::AlreadyExists, message));
+        }
+        Ok(delivery)
+    }
+
+    /// Two syncs of one outside set would undo each other's changes.
+    pub(super) fn check_set_is_free(&self, id: &str, header: &Header) -> Result<()> {
+        let Some(set) = &header.spec.set else {
+            return Ok(());
+        };
+        let mut others = self.deliveries_on(&header.spec.channel)?;
+        others.retain(|other| other.id != id && other.header.spec.set.as_ref() == Some(set));
+        match others.iter().find(|other| other.state().is_active()) {
+            Some(other) => Err(Error::conflict(format!(
+                "delivery `{}` already syncs the set `{set}`: cancel it first",
+                other.id
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// The change that creates the step of a campaign. `id` must not contain `/`.
+    pub fn stage_open(
+        &self,
+        id: &str,
+        author: &str,
+        spec: DeliverySpec,
+        step: CampaignStep,
+    ) -> Result<RecordChange> {
+        let header = Header {
+            step: Some(step),
+            is_open: true,
+            ..self.new_header(author, spec)?
+        };
+        Ok(codec::put_record(
+            header_key(id),
+            Expected::Absent,
+            &header,
+            Vec::new(),
+        ))
+    }
+
+    /// The change that appends people to the step of a campaign. It conflicts with nothing, so
+    /// the caller must commit it at most once. Call [`Self::wake`] afterwards.
+    pub async fn stage_append(&self, id: &str, people: &[OneId]) -> Result<RecordChange> {
+        let object = self.host.put(codec::encode(&people)).await?;
+        let key = format!("{}{:020}", queue_prefix(id), self.tick());
+        Ok(codec::put_record(
+            key,
+            Expected::Any,
+            &people.len(),
+            vec![object],
+        ))
+    }
+}

@@ -1,0 +1,8 @@
+//! The life cycle of a delivery: its records, its creation, and the actions on it.
+
+mod control;
+mod create;
+mod record;
+
+pub use self::record::list_specs;
+pub(crate) use self::record::{Delivery, Header, Progress, active, progress_key, queue_prefix};

@@ -1,0 +1,206 @@
+//! The [`Engine`]: the shared state of one term, and the supervision of its tasks.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::{
+        Arc, Weak,
+        atomic::{AtomicI64, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use tagma_core::{LogIndex, OneId};
+use tokio::{
+    sync::Notify,
+    task::{AbortHandle, JoinSet},
+};
+
+use crate::{
+    DeliveryState, Host, Person, Result, campaign,
+    channel::{ChannelState, OpenChannel},
+    delivery::progress_key,
+    job::{self, Handle},
+    send::{ReceiptPoller, Sender},
+    storage::outbox,
+    sync::{SetSlot, Syncer},
+};
+
+/// Runs all deliveries and campaigns during one leader's term.
+///
+/// It keeps nothing that it cannot rebuild from the host's records, so it may be dropped at any
+/// point. There must be only one engine per term.
+pub struct Engine {
+    pub(crate) host: Arc<dyn Host>,
+    pub(crate) campaigns: campaign::Shared,
+    /// Serializes changes of deliveries' headers with the checks that precede them.
+    pub(crate) changing: tokio::sync::Mutex<()>,
+    pub(crate) channel_states: Mutex<HashMap<String, Arc<ChannelState>>>,
+    pub(crate) open_channels: Mutex<HashMap<String, Arc<OpenChannel>>>,
+    pub(crate) sets: Mutex<HashMap<String, Weak<SetSlot>>>,
+    pub(crate) outbox_wake: Notify,
+    supervisor_wake: Notify,
+    handles: Mutex<HashMap<String, Arc<Handle>>>,
+    last_tick: AtomicI64,
+}
+
+/// What the supervisor knows about one delivery.
+#[derive(Default)]
+struct Supervised {
+    /// Revisions of the header and the progress, if the delivery needed no task at them.
+    idle_at: Option<(LogIndex, Option<LogIndex>)>,
+    state: Option<DeliveryState>,
+    runner: Option<AbortHandle>,
+    poller: Option<AbortHandle>,
+}
+
+impl Engine {
+    /// An engine that serves requests. Nothing is sent until [`Self::run`] is polled.
+    pub fn new(host: Arc<dyn Host>) -> Arc<Self> {
+        Arc::new(Self {
+            host,
+            campaigns: campaign::Shared::default(),
+            changing: tokio::sync::Mutex::default(),
+            channel_states: Mutex::default(),
+            open_channels: Mutex::default(),
+            sets: Mutex::default(),
+            outbox_wake: Notify::new(),
+            supervisor_wake: Notify::new(),
+            handles: Mutex::default(),
+            last_tick: AtomicI64::new(0),
+        })
+    }
+
+    /// Runs deliveries and campaigns. Never returns: dropping the future aborts all of its tasks.
+    pub async fn run(self: Arc<Self>) {
+        let _gauges = StateGauges;
+        let mut tasks = JoinSet::new();
+        let (mut writer, mut campaigns) = (None, None);
+        let mut deliveries = HashMap::new();
+        loop {
+            while let Some(result) = tasks.try_join_next() {
+                if let Err(error) = result {
+                    tracing::error!(%error, "a delivery task failed, and is restarted");
+                }
+            }
+            ensure(&mut writer, || tasks.spawn(outbox::run(self.clone())));
+            ensure(&mut campaigns, || tasks.spawn(campaign::run(self.clone())));
+            for (id, revision) in self.delivery_ids() {
+                let known = deliveries.entry(id.clone()).or_default();
+                if let Err(error) = self.supervise(&id, revision, known, &mut tasks) {
+                    tracing::error!(delivery = id, %error, "cannot read a delivery");
+                }
+            }
+            report_states(&deliveries);
+            let now = self.host.now();
+            self.handles
+                .lock()
+                .values()
+                .for_each(|handle| handle.ledger.evict_if_idle(now));
+            // The timeout covers commits that were applied although they returned an error.
+            let _ =
+                tokio::time::timeout(job::CHECK_INTERVAL, self.supervisor_wake.notified()).await;
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    }
+
+    /// Starts the tasks that a delivery needs.
+    fn supervise(
+        self: &Arc<Self>,
+        id: &str,
+        header_revision: LogIndex,
+        known: &mut Supervised,
+        tasks: &mut JoinSet<()>,
+    ) -> Result<()> {
+        let progress_revision = self
+            .host
+            .record(&progress_key(id))
+            .map(|record| record.revision);
+        let revisions = Some((header_revision, progress_revision));
+        if known.idle_at == revisions {
+            return Ok(());
+        }
+        let delivery = self.load_delivery(id)?;
+        known.state = Some(delivery.state());
+        let (engine, id) = (|| self.clone(), || id.to_owned());
+        if delivery.has_work() && delivery.header.is_sync {
+            ensure(&mut known.runner, || {
+                tasks.spawn(job::run(engine(), id(), Syncer::default()))
+            });
+        } else if delivery.has_work() {
+            ensure(&mut known.runner, || {
+                tasks.spawn(job::run(engine(), id(), Sender::default()))
+            });
+        }
+        if delivery.progress.is_polling {
+            ensure(&mut known.poller, || {
+                tasks.spawn(ReceiptPoller::run(engine(), id()))
+            });
+        } else if !delivery.has_work() && !delivery.header.is_open {
+            known.idle_at = revisions;
+        }
+        Ok(())
+    }
+
+    /// Makes a delivery notice a change of its records without delay.
+    pub fn wake(&self, id: &str) {
+        self.handle(id).wake.notify_one();
+        self.supervisor_wake.notify_one();
+        self.outbox_wake.notify_one();
+    }
+
+    pub(crate) fn handle(&self, id: &str) -> Arc<Handle> {
+        self.handles
+            .lock()
+            .entry(id.to_owned())
+            .or_default()
+            .clone()
+    }
+
+    /// Why a running delivery makes no progress, or nothing.
+    pub(crate) fn waiting_reason(&self, id: &str) -> String {
+        self.handle(id).waiting_reason.lock().clone()
+    }
+
+    /// The current time, moved forward if necessary so that no two calls return the same.
+    pub(crate) fn tick(&self) -> i64 {
+        self.last_tick.fetch_max(self.host.now() - 1, Relaxed);
+        self.last_tick.fetch_add(1, Relaxed) + 1
+    }
+
+    /// The other OneIDs of each of `people`.
+    pub(crate) async fn aliases_of(&self, people: &[Person]) -> Result<Vec<Vec<OneId>>> {
+        self.host
+            .aliases(&Vec::from_iter(people.iter().map(|person| person.oneid)))
+            .await
+    }
+}
+
+/// Spawns a task unless it is running.
+fn ensure(task: &mut Option<AbortHandle>, spawn: impl FnOnce() -> AbortHandle) {
+    if task.as_ref().is_none_or(AbortHandle::is_finished) {
+        *task = Some(spawn());
+    }
+}
+
+/// Resets the gauges when the term ends, so that only the leader reports deliveries.
+struct StateGauges;
+
+impl Drop for StateGauges {
+    fn drop(&mut self) {
+        report_states(&HashMap::new());
+    }
+}
+
+fn report_states(deliveries: &HashMap<String, Supervised>) {
+    use DeliveryState::{Held, Paused, Preparing, Running};
+    let mut counts = BTreeMap::from([Preparing, Running, Paused, Held].map(|one| (one.name(), 0)));
+    for state in deliveries.values().filter_map(|known| known.state) {
+        counts
+            .entry(state.name())
+            .and_modify(|count: &mut u32| *count += 1);
+    }
+    for (state, count) in counts {
+        metrics::gauge!("tagma_deliveries", "state" => state).set(count);
+    }
+}

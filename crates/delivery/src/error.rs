@@ -1,0 +1,65 @@
+//! The error of every operation in this crate, and of the host.
+
+use tagma_channels::ChannelError;
+use tagma_core::ErrorKind;
+
+/// The result of an operation on deliveries.
+pub type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// Why an operation failed. The message never contains an address or a secret.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct Error {
+    kind: ErrorKind,
+    message: String,
+}
+
+impl Error {
+    /// An error of any kind.
+    pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
+        let message = message.into();
+        Self { kind, message }
+    }
+
+    /// The request or document is wrong.
+    pub fn invalid(message: impl Into<String>) -> Self {
+        Self::new(ErrorKind::Invalid, message)
+    }
+
+    /// The named thing does not exist.
+    pub fn not_found(message: impl Into<String>) -> Self {
+        Self::new(ErrorKind::NotFound, message)
+    }
+
+    /// The state has changed since it was read, or does not allow the operation.
+    pub fn conflict(message: impl Into<String>) -> Self {
+        Self::new(ErrorKind::Conflict, message)
+    }
+
+    /// A stored record or object cannot be decoded.
+    pub fn corrupt(message: impl Into<String>) -> Self {
+        Self::new(ErrorKind::Corrupt, message)
+    }
+
+    /// What the caller should do.
+    pub fn kind(&self) -> ErrorKind {
+        self.kind
+    }
+
+    /// Whether the error persists until a user acts, so that retrying is pointless.
+    pub fn is_permanent(&self) -> bool {
+        use ErrorKind::{
+            Corrupt, Incompatible, Invalid, NotFound, PermissionDenied, Unauthenticated,
+        };
+        matches!(
+            self.kind,
+            Invalid | NotFound | PermissionDenied | Unauthenticated | Corrupt | Incompatible
+        )
+    }
+}
+
+impl From<ChannelError> for Error {
+    fn from(error: ChannelError) -> Self {
+        Self::new(error.kind(), error.to_string())
+    }
+}

@@ -1,0 +1,206 @@
+//! What deliveries and campaigns need from the cluster: records, objects and people.
+//!
+//! Times are microseconds since the Unix epoch. An `author` is a user name, or empty if
+//! authentication is off. A read runs with the author's current permissions, clearance and row
+//! scope, and fails with `PermissionDenied` once the author may no longer deliver.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use futures::stream::BoxStream;
+use serde::{Deserialize, Serialize};
+use tagma_channels::{Channel, ChannelError};
+use tagma_core::{
+    LogIndex, OneId, Value,
+    catalog::{ObjectRef, Record, RecordChange},
+    time::Zone,
+};
+
+use crate::{Result, spec::Goal};
+
+/// The name of the user with whose permissions a read runs.
+pub type Author = String;
+
+/// Maximum number of people in one call of [`Host::read`] or [`Host::aliases`].
+pub const READ_PEOPLE_MAX: usize = 50_000;
+
+/// A value to read for each person.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Field {
+    /// A tag, as the author may see it.
+    Tag(String),
+    /// Whether the person is in a segment expression, as a `Value::Bool`.
+    Condition(String),
+    /// A tag's name, or `table.column` for the newest non-null value. It is unmasked and needs no
+    /// clearance, because it never reaches the author.
+    Address(String),
+    /// Like `Address`, but a `Value::Set` of the column's values in all of the person's rows,
+    /// including replaced ones. For a tag: the same for the column that it copies, if there is
+    /// one, and otherwise its value. This is how an opt-out wins in a merge.
+    AllAddresses(String),
+}
+
+/// A person and the values of the requested fields, in their order.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Person {
+    /// The person's current OneID: the survivor, after a merge.
+    pub oneid: OneId,
+    /// One value per field; `Value::Null` if there is none.
+    pub values: Vec<Value>,
+}
+
+/// A row of the outcomes table. Empty text is stored as null.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct OutcomeRow {
+    /// The person; may have been merged or deleted since.
+    pub oneid: OneId,
+    /// When the event happened.
+    pub time: i64,
+    /// The name of an [`crate::Outcome`], or an event of a campaign or a task.
+    pub event: String,
+    /// Reason code of the outcome.
+    pub reason: String,
+    /// ID of the delivery.
+    pub delivery: String,
+    /// Name of the campaign.
+    pub campaign: String,
+    /// The campaign's step, from 1.
+    pub step: Option<u32>,
+    /// Name of the channel.
+    pub channel: String,
+    /// Name of the variant.
+    pub variant: String,
+    /// Value of the layer tag.
+    pub layer: String,
+    /// Whether the channel sends nothing to real people.
+    pub simulated: bool,
+    /// An amount, such as revenue.
+    pub value: Option<f64>,
+}
+
+impl OutcomeRow {
+    /// A row whose other columns are empty.
+    pub fn new(oneid: OneId, time: i64, event: &str) -> Self {
+        Self {
+            oneid,
+            time,
+            event: event.to_owned(),
+            reason: String::new(),
+            delivery: String::new(),
+            campaign: String::new(),
+            step: None,
+            channel: String::new(),
+            variant: String::new(),
+            layer: String::new(),
+            simulated: false,
+            value: None,
+        }
+    }
+}
+
+/// A stream of pages.
+pub type Pages<T> = BoxStream<'static, Result<Vec<T>>>;
+
+/// The cluster, as the leader of one term sees it.
+#[async_trait]
+pub trait Host: Send + Sync + 'static {
+    /// The current time.
+    fn now(&self) -> i64;
+
+    /// The cluster's time zone.
+    fn zone(&self) -> Zone;
+
+    /// Identifies the cluster. A cluster that was restored from a backup has another ID.
+    fn cluster_id(&self) -> String;
+
+    /// A hash under the cluster's secret key, which a restore keeps.
+    fn keyed_hash(&self, domain: &str, bytes: &[u8]) -> [u8; 32];
+
+    /// The URL under which recipients reach the HTTP API, if the operator has set one.
+    fn public_url(&self) -> Option<String>;
+
+    /// Opens a channel within what the operator allows.
+    fn open_channel(
+        &self,
+        kind: &str,
+        settings: &serde_json::Map<String, serde_json::Value>,
+    ) -> Result<Arc<dyn Channel>, ChannelError>;
+
+    /// A record. Reads reflect all earlier terms, and every commit that has returned `Ok` or
+    /// `Conflict` with everything before it.
+    fn record(&self, key: &str) -> Option<Record>;
+
+    /// The records whose key starts with `prefix`, sorted by key.
+    fn records(&self, prefix: &str) -> Vec<(String, Record)>;
+
+    /// Applies all changes or none, fenced by the term. Returns the records' new revision.
+    ///
+    /// After any error but `Conflict`, the changes may have been applied, or may still be.
+    async fn commit(&self, changes: Vec<RecordChange>) -> Result<LogIndex>;
+
+    /// Stores an object. It is kept for this term, and then for as long as a record names it.
+    async fn put(&self, bytes: Bytes) -> Result<ObjectRef>;
+
+    /// Reads an object.
+    async fn get(&self, object: &ObjectRef) -> Result<Bytes>;
+
+    /// The members of a segment expression, at one snapshot. An invalid expression or field fails
+    /// the call itself; the engine drops the stream unread to validate a request.
+    async fn scan(&self, author: &str, expr: &str, fields: &[Field]) -> Result<Pages<Person>>;
+
+    /// The current values of `people`, in their order. `None`: deleted, or outside the row scope.
+    async fn read(
+        &self,
+        author: &str,
+        people: &[OneId],
+        fields: &[Field],
+    ) -> Result<Vec<Option<Person>>>;
+
+    /// One `Person` per row of `table` that belongs to a member of `expr`, with the unmasked values
+    /// of `columns`.
+    async fn rows(
+        &self,
+        author: &str,
+        expr: &str,
+        table: &str,
+        columns: &[String],
+    ) -> Result<Pages<Person>>;
+
+    /// The current OneID of each of `people`. `None`: deleted.
+    async fn survivors(&self, people: &[OneId]) -> Result<Vec<Option<OneId>>>;
+
+    /// For each of `people`, all other OneIDs that now mean the same person, including the
+    /// survivor. Empty for a person who is not merged. Called before every batch: must be cheap.
+    async fn aliases(&self, people: &[OneId]) -> Result<Vec<Vec<OneId>>>;
+
+    /// The goal's rows with a time in `from..until`, as (current OneID, time, value or 0). An
+    /// invalid goal fails the call itself.
+    async fn goal_events(
+        &self,
+        author: &str,
+        goal: &Goal,
+        from: i64,
+        until: i64,
+    ) -> Result<Pages<(OneId, i64, f64)>>;
+
+    /// The people who entered a standing segment after a position, and the new position. Waits
+    /// briefly for a change. Without `after`: nobody, and the current position. Merges do not
+    /// count as entering.
+    async fn entered(
+        &self,
+        author: &str,
+        segment: &str,
+        after: Option<&str>,
+    ) -> Result<(Vec<OneId>, String)>;
+
+    /// Name of the built-in table of outcomes.
+    fn outcomes_table(&self) -> String;
+
+    /// The position of the last write of outcomes, or empty. No earlier write can succeed after
+    /// this call returns.
+    async fn outcomes_position(&self) -> Result<String>;
+
+    /// Stores up to 100,000 rows and a position atomically. One call at a time.
+    async fn write_outcomes(&self, rows: &[OutcomeRow], position: &str) -> Result<()>;
+}

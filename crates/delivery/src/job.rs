@@ -1,0 +1,84 @@
+//! The loop that runs one send or sync: waiting, backing off, and pausing on a permanent error.
+
+use std::{sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+
+use crate::{Engine, Result, ledger::LedgerSlot};
+
+/// How often an idle task reads its records again although nothing woke it.
+pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(crate) const RATE_LIMITED: &str = "waiting for the channel's rate limit";
+
+/// The in-memory state of one delivery.
+#[derive(Default)]
+pub(crate) struct Handle {
+    pub(crate) ledger: LedgerSlot,
+    pub(crate) wake: Notify,
+    pub(crate) waiting_reason: Mutex<String>,
+}
+
+/// What a job does after a step.
+pub(crate) enum Next {
+    Continue,
+    /// There is nothing to do until the records change.
+    Idle,
+    /// There is work, but not before this time, for this reason.
+    Wait(i64, String),
+    /// Everything is done and saved.
+    Stop,
+}
+
+/// The work of one delivery.
+#[async_trait]
+pub(crate) trait Job: Send {
+    /// Does a bounded amount of work. It can be called again after any error.
+    async fn step(&mut self, engine: &Engine, id: &str) -> Result<Next>;
+}
+
+/// The delay after `failures` consecutive failures: from 0.2 s, doubling up to a minute.
+pub(crate) fn backoff(failures: u32) -> Duration {
+    Duration::from_millis(100 << failures.clamp(1, 10)).min(Duration::from_secs(60))
+}
+
+pub(crate) fn micros(duration: Duration) -> i64 {
+    duration.as_micros().min(i64::MAX as u128 / 2) as i64
+}
+
+pub(crate) async fn run(engine: Arc<Engine>, id: String, mut job: impl Job) {
+    let handle = engine.handle(&id);
+    let mut failures = 0;
+    loop {
+        let result = job.step(&engine, &id).await;
+        failures = if result.is_ok() { 0 } else { failures + 1 };
+        let (delay, reason) = match result {
+            Ok(Next::Stop) => return handle.waiting_reason.lock().clear(),
+            Ok(Next::Continue) => (Duration::ZERO, String::new()),
+            Ok(Next::Idle) => (CHECK_INTERVAL, String::new()),
+            Ok(Next::Wait(until, reason)) => {
+                let left = (until - engine.host.now()).max(1_000).unsigned_abs();
+                (Duration::from_micros(left).min(CHECK_INTERVAL), reason)
+            }
+            Err(error) => {
+                tracing::warn!(delivery = id, %error, "a step of a delivery failed");
+                if error.is_permanent() {
+                    // If this fails, the next step runs into the same problem and tries again.
+                    let _ = engine.pause_for(&id, &error).await;
+                }
+                (
+                    backoff(failures),
+                    format!("retrying after an error: {error}"),
+                )
+            }
+        };
+        *handle.waiting_reason.lock() = reason;
+        if delay.is_zero() {
+            tokio::task::yield_now().await;
+        } else {
+            let _ = tokio::time::timeout(delay, handle.wake.notified()).await;
+        }
+    }
+}

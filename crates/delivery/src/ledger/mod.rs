@@ -1,0 +1,11 @@
+//! The ledger of a send: one entry per person, with the outcome. It is the authority on who got
+//! what, and holds OneIDs and keyed hashes but no address.
+
+mod access;
+mod format;
+mod state;
+mod store;
+
+pub(crate) use self::access::LedgerSlot;
+pub(crate) use self::format::{Entry, SentBatch};
+pub(crate) use self::state::{Ledger, outcome_of};

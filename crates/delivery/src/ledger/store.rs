@@ -1,0 +1,223 @@
+//! Loads and saves a ledger. A save appends a delta, or compacts by rewriting the outdated pages.
+
+use std::sync::Arc;
+
+use futures::{StreamExt, stream};
+use tagma_core::{
+    OneId,
+    catalog::{Expected, ObjectRef},
+};
+
+use super::{
+    Entry, Ledger,
+    format::{Delta, PAGE_ENTRIES},
+    state::Unsaved,
+};
+use crate::{
+    Engine, Error, Host, OutcomeRow, Result, codec,
+    delivery::{Progress, progress_key, queue_prefix},
+    storage::{
+        RecordWriter,
+        outbox::{self, RowGroup},
+    },
+};
+
+const DELTAS_MAX: usize = 64;
+const CONCURRENT_READS: usize = 8;
+
+impl Ledger {
+    pub(super) async fn load(engine: &Engine, id: &str) -> Result<Self> {
+        let header = engine.load_delivery(id)?.header;
+        if header.is_sync {
+            return Err(Error::invalid(format!(
+                "delivery `{id}` is a sync, and has no outcomes"
+            )));
+        }
+        let record = engine.host.record(&progress_key(id));
+        let progress: Option<Progress> = record.as_ref().map(codec::from_record).transpose()?;
+        let writer = RecordWriter::new(progress_key(id), record.as_ref());
+        let objects = writer.objects().to_vec();
+        let channel = engine.channel_state(&header.spec.channel)?;
+        let mut ledger = Self::new(id.to_owned(), header, writer, channel);
+        ledger.progress = progress.unwrap_or_default();
+        ledger.reserve(
+            ledger
+                .progress
+                .counts
+                .iter()
+                .map(|count| count.2 as usize)
+                .sum(),
+        );
+        let (pages, deltas) = objects.split_at(ledger.progress.pages.min(objects.len()));
+        for page in pages {
+            for entry in codec::load::<Vec<Entry>>(&*engine.host, page).await? {
+                ledger.place(ledger.entries.len() as u32, entry);
+            }
+        }
+        let reads = deltas
+            .iter()
+            .map(|object| load_delta(engine.host.clone(), object.clone()));
+        let mut reads = stream::iter(Vec::from_iter(reads)).buffered(CONCURRENT_READS);
+        while let Some(delta) = reads.next().await {
+            ledger.replay(delta?);
+        }
+        ledger.mark_saved();
+        Ok(ledger)
+    }
+
+    fn replay(&mut self, delta: Delta) {
+        for text in &delta.texts {
+            self.intern(text);
+        }
+        for (position, entry) in delta.entries {
+            self.place(position, entry);
+            self.outdated_pages.insert(position as usize / PAGE_ENTRIES);
+        }
+        for (time, batch) in delta.batches {
+            self.place_batch(time, batch);
+        }
+    }
+
+    /// Appends the people that a campaign has queued, in the order of its commits.
+    pub(super) async fn dequeue(&mut self, host: &dyn Host) -> Result<()> {
+        if self.header.step.is_none() {
+            return Ok(());
+        }
+        // Until the last save is confirmed, the queue may still list the people that it took.
+        self.writer.flush(host).await?;
+        let mut queue = host.records(&queue_prefix(&self.id));
+        queue.retain(|(key, _)| !self.unsaved.dequeued.contains(key));
+        queue.sort_by_key(|(_, record)| record.revision);
+        for (key, record) in queue {
+            let mut people = Vec::new();
+            for object in &record.objects {
+                people.extend(codec::load::<Vec<OneId>>(host, object).await?);
+            }
+            self.append(&people);
+            self.unsaved.dequeued.insert(key);
+        }
+        Ok(())
+    }
+
+    pub(super) fn is_saved(&self) -> bool {
+        let Unsaved {
+            positions,
+            batches,
+            dequeued,
+            old_progress,
+            ..
+        } = &self.unsaved;
+        let is_unchanged = positions.is_empty() && batches.is_empty() && dequeued.is_empty();
+        is_unchanged && *old_progress == self.progress && self.writer.is_confirmed()
+    }
+
+    fn mark_saved(&mut self) {
+        self.unsaved = Unsaved {
+            old_progress: self.progress.clone(),
+            old_texts: self.texts.len(),
+            ..Unsaved::default()
+        };
+    }
+
+    /// Makes all changes durable in one commit, together with their outcome rows. After an error,
+    /// the next save includes them.
+    pub(crate) async fn save(&mut self, engine: &Engine) -> Result<()> {
+        let host = &*engine.host;
+        self.writer.flush(host).await?;
+        if self.is_saved() {
+            return Ok(());
+        }
+        self.unsaved.positions.sort_unstable();
+        self.unsaved.positions.dedup();
+        let deltas = self
+            .writer
+            .objects()
+            .len()
+            .saturating_sub(self.progress.pages);
+        let compacts = deltas >= DELTAS_MAX || self.unsaved.positions.len() > PAGE_ENTRIES;
+        let rows = outbox::stage(host, self.row_groups());
+        let (objects, mut changes) = futures::try_join!(self.put_objects(host, compacts), rows)?;
+        let dequeued = self.unsaved.dequeued.iter();
+        changes.extend(dequeued.map(|key| codec::delete_record(key.clone(), Expected::Any)));
+        if compacts {
+            self.progress.pages = objects.len() - 1;
+            self.outdated_pages.clear();
+        }
+        let counts = self.counts.iter().filter(|(_, people)| **people > 0);
+        let counts = counts.map(|(key, &people)| (key.0, self.text(key.1).to_owned(), people));
+        self.progress.counts = counts.collect();
+        self.progress.is_polling = self.batches.values().any(|batch| batch.is_polled);
+        self.writer.prepare(&self.progress, objects, changes);
+        for (key, people) in &self.unsaved.rows {
+            let (channel, outcome) = (self.header.spec.channel.clone(), key.1.name());
+            let name = "tagma_delivery_outcomes_total";
+            metrics::counter!(name, "channel" => channel, "outcome" => outcome)
+                .increment(people.len() as u64);
+        }
+        self.mark_saved();
+        self.writer.flush(host).await?;
+        engine.outbox_wake.notify_one();
+        Ok(())
+    }
+
+    /// Stores the changes, and returns the record's new list of objects.
+    async fn put_objects(&self, host: &dyn Host, compacts: bool) -> Result<Vec<ObjectRef>> {
+        let mut objects = self.writer.objects().to_vec();
+        let batch = |time: &i64| (*time, self.batches.get(time).cloned());
+        let delta = if compacts {
+            objects.truncate(self.progress.pages);
+            for &page in &self.outdated_pages {
+                let end = self.entries.len().min((page + 1) * PAGE_ENTRIES);
+                let bytes = codec::encode(&&self.entries[page * PAGE_ENTRIES..end]);
+                let object = host.put(bytes).await?;
+                match objects.get_mut(page) {
+                    Some(outdated) => *outdated = object,
+                    None => objects.push(object),
+                }
+            }
+            Delta {
+                texts: self.texts[1..].to_vec(),
+                entries: Vec::new(),
+                batches: self.batches.keys().map(batch).collect(),
+            }
+        } else {
+            let positions = self.unsaved.positions.iter();
+            Delta {
+                texts: self.texts[self.unsaved.old_texts..].to_vec(),
+                entries: positions
+                    .map(|&position| (position, self.entry(position)))
+                    .collect(),
+                batches: self.unsaved.batches.iter().map(batch).collect(),
+            }
+        };
+        objects.push(host.put(codec::encode(&delta)).await?);
+        Ok(objects)
+    }
+
+    fn row_groups(&self) -> Vec<RowGroup> {
+        let step = self.header.step.as_ref();
+        let groups = self.unsaved.rows.iter().map(|(key, people)| {
+            let &(time, outcome, reason, variant, layer) = key;
+            let row = OutcomeRow {
+                reason: self.text(reason).to_owned(),
+                delivery: self.id.clone(),
+                campaign: step.map(|step| step.campaign.clone()).unwrap_or_default(),
+                step: step.map(|step| step.step),
+                channel: self.header.spec.channel.clone(),
+                variant: self.variant_name(variant).to_owned(),
+                layer: self.text(layer).to_owned(),
+                simulated: self.header.simulated,
+                ..OutcomeRow::new(people[0], time, outcome.name())
+            };
+            RowGroup {
+                row,
+                people: people.clone(),
+            }
+        });
+        groups.collect()
+    }
+}
+
+async fn load_delta(host: Arc<dyn Host>, object: ObjectRef) -> Result<Delta> {
+    codec::load(&*host, &object).await
+}

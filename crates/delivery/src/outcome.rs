@@ -1,0 +1,141 @@
+//! What happened to one person in a delivery, and why.
+
+use serde::{Deserialize, Serialize};
+use tagma_core::OneId;
+
+/// The state of one person's message. Every person in a delivery has exactly one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Outcome {
+    /// Not decided yet, or being sent right now.
+    Pending,
+    /// The service accepted the message.
+    Accepted,
+    /// The service confirmed that the message arrived.
+    Delivered,
+    /// A staff member must still confirm the message.
+    AwaitingStaff,
+    /// The message certainly did not arrive.
+    Failed,
+    /// A rule removed the person.
+    Skipped,
+    /// The person passed every rule, and is in the hold-out group.
+    HeldOut,
+    /// The message may or may not have been sent. It is never sent again.
+    Unknown,
+}
+
+impl Outcome {
+    /// All outcomes. The position is the outcome's code in stored ledgers: only append.
+    pub const ALL: [Self; 8] = [
+        Self::Pending,
+        Self::Accepted,
+        Self::Delivered,
+        Self::AwaitingStaff,
+        Self::Failed,
+        Self::Skipped,
+        Self::HeldOut,
+        Self::Unknown,
+    ];
+
+    /// The name in the API and in the outcomes table.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Pending => "pending",
+            Self::Accepted => "accepted",
+            Self::Delivered => "delivered",
+            Self::AwaitingStaff => "awaiting_staff",
+            Self::Failed => "failed",
+            Self::Skipped => "skipped",
+            Self::HeldOut => "held_out",
+            Self::Unknown => "unknown",
+        }
+    }
+
+    /// Whether the message has reached the person, or still may.
+    pub fn may_arrive(self) -> bool {
+        matches!(
+            self,
+            Self::Accepted | Self::Delivered | Self::AwaitingStaff | Self::Unknown
+        )
+    }
+}
+
+/// The engine's reason codes. A failed message has the channel's reason instead.
+pub mod reason {
+    /// The person was deleted, or is outside the author's row scope.
+    pub const GONE: &str = "gone";
+    /// The person was merged with one who already has this message.
+    pub const MERGED: &str = "merged";
+    /// The person has no address that the channel can use.
+    pub const NO_ADDRESS: &str = "no_address";
+    /// One of the person's addresses is opted out.
+    pub const OPTED_OUT: &str = "opted_out";
+    /// The channel requires an opt-in, and the address has none.
+    pub const NO_OPT_IN: &str = "no_opt_in";
+    /// Another person with the same address already has this message.
+    pub const DUPLICATE_ADDRESS: &str = "duplicate_address";
+    /// No variant applies to the person's layer.
+    pub const NO_VARIANT: &str = "no_variant";
+    /// A template reads a tag that the person lacks, and has no fallback.
+    pub const MISSING_VALUE: &str = "missing_value";
+    /// The rendered content is too long for the channel.
+    pub const TOO_LONG: &str = "too_long";
+    /// A template failed for the person's values.
+    pub const TEMPLATE_ERROR: &str = "template_error";
+    /// The person has reached a frequency cap of the channel.
+    pub const FREQUENCY_CAP: &str = "frequency_cap";
+    /// The delivery was cancelled before the person's turn.
+    pub const CANCELLED: &str = "cancelled";
+    /// Unknown: the service's response is missing or inconclusive.
+    pub const NO_RESPONSE: &str = "no_response";
+    /// Unknown: the leader stopped while the batch was in flight.
+    pub const INTERRUPTED: &str = "interrupted";
+
+    /// The reasons for skipping a person, in the order in which the rules apply.
+    pub const RULES: [&str; 11] = [
+        GONE,
+        MERGED,
+        OPTED_OUT,
+        NO_ADDRESS,
+        NO_OPT_IN,
+        DUPLICATE_ADDRESS,
+        NO_VARIANT,
+        MISSING_VALUE,
+        TOO_LONG,
+        TEMPLATE_ERROR,
+        FREQUENCY_CAP,
+    ];
+}
+
+/// One person's line in a delivery's ledger.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LedgerEntry {
+    /// The OneID when the audience was frozen or the person was appended.
+    pub oneid: OneId,
+    /// The current outcome.
+    pub outcome: Outcome,
+    /// Its reason code, or empty.
+    pub reason: String,
+    /// Name of the variant, also for a held-out person; or empty.
+    pub variant: String,
+    /// Value of the layer tag when the outcome was decided, or empty.
+    pub layer: String,
+    /// When the message was sent, or the person was skipped or held out. 0 before that.
+    pub time: i64,
+}
+
+/// A number from 0 to `buckets - 1` that depends only on `salt` and the person.
+pub fn bucket(salt: &str, oneid: OneId, buckets: u64) -> u64 {
+    let mut hasher = blake3::Hasher::new();
+    hasher.update(&oneid.get().to_le_bytes());
+    hasher.update(salt.as_bytes());
+    let mut bytes = [0; 8];
+    bytes.copy_from_slice(&hasher.finalize().as_bytes()[..8]);
+    u64::from_le_bytes(bytes) % buckets.max(1)
+}
+
+/// Whether a person is in the hold-out group of `percent` that `salt` identifies.
+pub fn is_held_out(salt: &str, oneid: OneId, percent: f64) -> bool {
+    percent > 0.0 && (bucket(salt, oneid, 1_000_000) as f64) < percent * 10_000.0
+}

@@ -1,0 +1,168 @@
+//! Chooses a person's variant and renders its content.
+
+use std::sync::Arc;
+
+use tagma_channels::{Content, ContentTemplate};
+use tagma_core::{
+    OneId, Value,
+    time::{Zone, print_local_timestamp, utc_to_local},
+};
+
+use crate::{
+    Error, Field, Host, Person, Result, bucket,
+    channel::{OpenChannel, UnsubscribeLinks},
+    reason,
+    spec::{DeliverySpec, Variant},
+    storage::AddressHash,
+};
+
+const DEFAULT_WEIGHT: u32 = 50;
+
+/// The compiled content of one delivery on one revision of its channel.
+pub(crate) struct Composer {
+    pub(crate) channel: Arc<OpenChannel>,
+    /// What to read for each person: the channel's fields, and then tags.
+    pub(crate) fields: Vec<Field>,
+    layer_field: Option<usize>,
+    variants: Vec<Variant>,
+    /// By number of the variant. 0 is the delivery's own content, if that is a whole message.
+    templates: Vec<Option<Template>>,
+    links: Option<UnsubscribeLinks>,
+    split_salt: String,
+    zone: Zone,
+}
+
+struct Template {
+    content: ContentTemplate,
+    /// For each tag that it reads, the position in `fields`.
+    tag_fields: Vec<usize>,
+}
+
+fn tag_field(fields: &mut Vec<Field>, tag: &str) -> usize {
+    let field = Field::Tag(tag.to_owned());
+    fields
+        .iter()
+        .position(|other| *other == field)
+        .unwrap_or_else(|| {
+            fields.push(field);
+            fields.len() - 1
+        })
+}
+
+impl Composer {
+    pub(crate) fn new(
+        host: &dyn Host,
+        id: &str,
+        spec: &DeliverySpec,
+        channel: Arc<OpenChannel>,
+    ) -> Result<Self> {
+        let mut contents = vec![
+            match ContentTemplate::compile(channel.kind, &spec.content) {
+                Ok(content) => Some(content),
+                Err(error) if spec.variants.is_empty() => return Err(error.into()),
+                Err(_) => None,
+            },
+        ];
+        for variant in &spec.variants {
+            let mut content = spec.content.clone();
+            content.extend(variant.content.clone());
+            let content = ContentTemplate::compile(channel.kind, &content)
+                .map_err(|error| Error::invalid(format!("variant `{}`: {error}", variant.name)))?;
+            contents.push(Some(content));
+        }
+        let needs_links = channel.kind.needs_unsubscribe_url()
+            || contents
+                .iter()
+                .flatten()
+                .any(ContentTemplate::uses_unsubscribe_url);
+        let links = needs_links
+            .then(|| UnsubscribeLinks::new(host, channel.name()))
+            .transpose()?;
+        let mut fields = channel.fields();
+        let layer_field = spec.layer.as_ref().map(|tag| tag_field(&mut fields, tag));
+        let mut bind = |content: ContentTemplate| Template {
+            tag_fields: content
+                .tags()
+                .iter()
+                .map(|tag| tag_field(&mut fields, tag))
+                .collect(),
+            content,
+        };
+        let templates = contents
+            .into_iter()
+            .map(|content| content.map(&mut bind))
+            .collect();
+        Ok(Self {
+            channel,
+            fields,
+            layer_field,
+            variants: spec.variants.clone(),
+            templates,
+            links,
+            split_salt: format!("{id}/variant"),
+            zone: host.zone(),
+        })
+    }
+
+    /// The value of the layer tag, or empty.
+    pub(super) fn layer(&self, person: &Person) -> String {
+        let value = self.layer_field.and_then(|field| person.values.get(field));
+        value
+            .filter(|value| !value.is_null())
+            .map(Value::to_text)
+            .unwrap_or_default()
+    }
+
+    /// The number of the variant that a person of `layer` gets, or 0.
+    pub(super) fn variant(&self, oneid: OneId, layer: &str) -> u8 {
+        let has_own = self
+            .variants
+            .iter()
+            .any(|variant| variant.layer.as_deref() == Some(layer));
+        let weight = |variant: &Variant| {
+            let applies = variant.layer.as_deref() == has_own.then_some(layer);
+            u64::from(applies) * u64::from(variant.weight.unwrap_or(DEFAULT_WEIGHT))
+        };
+        let total: u64 = self.variants.iter().map(weight).sum();
+        if total == 0 {
+            return 0;
+        }
+        let (point, mut end) = (bucket(&self.split_salt, oneid, total), 0);
+        let index = self.variants.iter().position(|variant| {
+            end += weight(variant);
+            point < end
+        });
+        index.map_or(0, |index| index as u8 + 1)
+    }
+
+    /// The unsubscribe link, if the messages have one.
+    pub(super) fn link(&self, address: AddressHash, oneid: Option<OneId>) -> Option<String> {
+        self.links.as_ref().map(|links| links.url(address, oneid))
+    }
+
+    /// The content, or the reason for skipping the person.
+    pub(super) fn render(
+        &self,
+        variant: u8,
+        person: &Person,
+        link: Option<&str>,
+    ) -> Result<Content, &'static str> {
+        let template = self
+            .templates
+            .get(usize::from(variant))
+            .and_then(Option::as_ref);
+        let template = template.ok_or(reason::NO_VARIANT)?;
+        let value = |&field: &usize| match person.values.get(field) {
+            Some(Value::Timestamp(time)) => utc_to_local(*time, self.zone)
+                .map_or(Value::Null, |local| {
+                    Value::Text(print_local_timestamp(local))
+                }),
+            other => other.cloned().unwrap_or(Value::Null),
+        };
+        let values = Vec::from_iter(template.tag_fields.iter().map(value));
+        template
+            .content
+            .render(&values, link)
+            .map_err(|error| error.reason())
+    }
+}

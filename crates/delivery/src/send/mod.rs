@@ -1,0 +1,14 @@
+//! Sends: composing messages, the gate, calls to the service, receipts, and dry runs.
+
+mod call;
+mod compose;
+mod gate;
+mod ids;
+mod plan;
+mod preview;
+mod receipts;
+mod sender;
+
+pub(crate) use self::compose::Composer;
+pub(crate) use self::receipts::ReceiptPoller;
+pub(crate) use self::sender::Sender;

@@ -1,0 +1,173 @@
+//! Dry runs: how many people each rule would remove, and when the delivery would end.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use futures::TryStreamExt;
+use tagma_channels::Mode;
+use tagma_core::{
+    OneId,
+    time::{MICROS_PER_DAY, MICROS_PER_SECOND},
+};
+
+use super::{
+    Composer,
+    gate::{Earlier, Gate},
+};
+use crate::{
+    DeliveryPlan, Engine, Outcome, OutcomeCount, Result, channel::OpenChannel, reason,
+    spec::DeliverySpec, storage::AddressHash, sync,
+};
+
+/// The speed that is assumed where no rate limit is lower.
+const PEOPLE_PER_SECOND: i64 = 20_000;
+const CALLS_PER_SECOND: i64 = 50;
+/// No end is estimated beyond this.
+const ESTIMATE_MAX: i64 = 366 * MICROS_PER_DAY;
+
+/// The people that rules remove, and the recipients by the group that can share a call.
+#[derive(Default)]
+struct Tally {
+    removed: BTreeMap<(Outcome, &'static str), u64>,
+    groups: HashMap<u64, u64>,
+}
+
+/// One snapshot lists each person once, so only addresses can repeat.
+impl Earlier for HashSet<AddressHash> {
+    fn has_person(&self, _: OneId, _: &[OneId]) -> bool {
+        false
+    }
+
+    fn has_address(&self, address: AddressHash) -> bool {
+        self.contains(&address)
+    }
+}
+
+impl Engine {
+    /// Applies all rules to the audience as it is now. Nothing is sent or stored. The hold-out
+    /// group and the variants are drawn again when the delivery is created.
+    pub async fn plan_delivery(&self, author: &str, spec: &DeliverySpec) -> Result<DeliveryPlan> {
+        let channel = self.check_delivery(author, spec).await?;
+        let mut tally = Tally::default();
+        if channel.kind.mode == Mode::Sync {
+            let mut addresses = HashSet::new();
+            let visit = |verdict: sync::Verdict| {
+                let is_new = verdict.map(|(identity, _)| addresses.insert(identity.address));
+                *match is_new {
+                    Ok(true) => tally.groups.entry(0).or_default(),
+                    Ok(false) => tally.skipped(reason::DUPLICATE_ADDRESS),
+                    Err((reason, _)) => tally.skipped(reason),
+                } += 1;
+            };
+            sync::scan_people(self, author, &spec.audience, &channel, visit).await?;
+        } else {
+            let composer = Composer::new(&*self.host, "", spec, channel.clone())?;
+            self.tally_send(author, spec, &composer, &mut tally).await?;
+        }
+        let recipients: u64 = tally.groups.values().sum();
+        let per_call = channel.limits.people_per_call as u64;
+        let calls = tally
+            .groups
+            .values()
+            .map(|people| people.div_ceil(per_call))
+            .sum();
+        let mut removed = Vec::from_iter(tally.removed);
+        let order = |own: &str| reason::RULES.iter().position(|rule| *rule == own);
+        removed.sort_by_key(|((outcome, reason), _)| (*outcome, order(reason)));
+        let removed = removed
+            .into_iter()
+            .map(|((outcome, reason), people)| OutcomeCount {
+                outcome,
+                reason: reason.to_owned(),
+                people,
+                expr: String::new(),
+            });
+        let removed = Vec::from_iter(removed);
+        Ok(DeliveryPlan {
+            audience: recipients + removed.iter().map(|count| count.people).sum::<u64>(),
+            removed,
+            recipients,
+            ends_at: self.estimate_end(&channel, recipients, calls),
+            simulated: channel.kind.is_simulated(),
+        })
+    }
+
+    async fn tally_send(
+        &self,
+        author: &str,
+        spec: &DeliverySpec,
+        composer: &Composer,
+        tally: &mut Tally,
+    ) -> Result<()> {
+        let consent = self.current_rules(&composer.channel).await?;
+        let gate = Gate {
+            composer,
+            consent: &consent,
+            id: "",
+            holdout: spec.holdout.unwrap_or(0.0),
+            is_alert: composer.channel.kind.addresses_staff(),
+            now: self.host.now(),
+        };
+        let mut addresses = HashSet::new();
+        let mut pages = self
+            .host
+            .scan(author, &spec.audience, &composer.fields)
+            .await?;
+        while let Some(people) = pages.try_next().await? {
+            let aliases = self.aliases_of(&people).await?;
+            for (person, aliases) in people.iter().zip(&aliases) {
+                let decision = gate.decide(person.oneid, Some(person), aliases, &addresses);
+                addresses.insert(decision.address);
+                *match decision.verdict {
+                    Ok(one) if composer.channel.limits.same_content => {
+                        tally.groups.entry(one.group()).or_default()
+                    }
+                    Ok(_) => tally.groups.entry(0).or_default(),
+                    Err(key) => tally.removed.entry(key).or_default(),
+                } += 1;
+            }
+        }
+        Ok(())
+    }
+
+    /// When the last call would be made, if no other delivery used the channel meanwhile.
+    fn estimate_end(&self, channel: &OpenChannel, people: u64, calls: u64) -> Option<i64> {
+        let (now, zone) = (self.host.now(), self.host.zone());
+        let hours = channel.document.quiet_hours.as_ref();
+        let after_quiet = |time| {
+            hours
+                .and_then(|hours| hours.end(time, zone))
+                .unwrap_or(time)
+        };
+        let mut sending = (people as i64 * MICROS_PER_SECOND / PEOPLE_PER_SECOND)
+            .max(calls as i64 * MICROS_PER_SECOND / CALLS_PER_SECOND);
+        // A window of a day or more also refills during quiet hours.
+        let mut elapsed = 0;
+        for &window in &channel.windows {
+            let used = channel.state.usage.lock().used(window, now);
+            let needed = if window.counts_calls { calls } else { people };
+            let periods = (used + needed).saturating_sub(1) / window.limit.max(1);
+            let time = if window.per < MICROS_PER_DAY {
+                &mut sending
+            } else {
+                &mut elapsed
+            };
+            *time = (periods as i64).saturating_mul(window.per).max(*time);
+        }
+        if sending.max(elapsed) > ESTIMATE_MAX {
+            return None;
+        }
+        let mut end = after_quiet(now);
+        let earliest = after_quiet(end + elapsed);
+        while sending > 0 {
+            let step = sending.min(60 * MICROS_PER_SECOND);
+            (end, sending) = (after_quiet(end + step), sending - step);
+        }
+        Some(end.max(earliest))
+    }
+}
+
+impl Tally {
+    fn skipped(&mut self, reason: &'static str) -> &mut u64 {
+        self.removed.entry((Outcome::Skipped, reason)).or_default()
+    }
+}

@@ -1,0 +1,286 @@
+//! Single messages outside the ledger's rules: previews, test sends and the sandbox's inbox.
+
+use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
+
+use futures::TryStreamExt;
+use tagma_channels::{Batch, ChannelError, Content, Message, Mode, Status};
+use tagma_core::OneId;
+
+use super::{Composer, gate::Gate, ids};
+use crate::{
+    Consent, Engine, Error, InboxMessage, Outcome, Person, Preview, Result, TestSend,
+    channel::{ConsentBook, OpenChannel, Usage},
+    delivery::Delivery,
+    job::RATE_LIMITED,
+    ledger::outcome_of,
+    reason,
+    spec::DeliverySpec,
+    storage::AddressHash,
+};
+
+const INBOX_DEFAULT: usize = 100;
+const INBOX_MAX: usize = 1_000;
+
+/// One person, and the variant to render for them.
+struct Sample {
+    composer: Composer,
+    person: Person,
+    variant: u8,
+}
+
+fn fields_of(content: &Content) -> BTreeMap<String, String> {
+    content
+        .iter()
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect()
+}
+
+/// Renders for display. The link is a dummy, which unsubscribes nobody.
+fn display(composer: &Composer, variant: u8, person: &Person) -> Result<Content, &'static str> {
+    let link = composer.link(AddressHash::default(), None);
+    composer.render(variant, person, link.as_deref())
+}
+
+impl Engine {
+    /// Loads a channel's caps, and returns its consent.
+    pub(super) async fn current_rules(&self, channel: &OpenChannel) -> Result<Arc<ConsentBook>> {
+        let _reserving = channel.state.reserving.lock().await;
+        self.load_caps(channel).await?;
+        self.consent(channel.name()).await
+    }
+
+    async fn sample(
+        &self,
+        author: &str,
+        spec: &DeliverySpec,
+        oneid: Option<OneId>,
+        variant: Option<&str>,
+    ) -> Result<Sample> {
+        let channel = self.check_spec(spec)?;
+        if channel.kind.mode == Mode::Sync {
+            return Err(Error::invalid("a sync has no message"));
+        }
+        let composer = Composer::new(&*self.host, "", spec, channel)?;
+        let oneid = match oneid {
+            Some(oneid) => oneid,
+            None => self.first_member(author, &spec.audience).await?,
+        };
+        let person = self
+            .host
+            .read(author, &[oneid], &composer.fields)
+            .await?
+            .pop()
+            .flatten();
+        let person =
+            person.ok_or_else(|| Error::not_found(format!("no person has OneID {oneid}")))?;
+        let variant = match variant {
+            Some(name) => {
+                let index = spec
+                    .variants
+                    .iter()
+                    .position(|variant| variant.name == name);
+                index.ok_or_else(|| Error::invalid(format!("there is no variant `{name}`")))? as u8
+                    + 1
+            }
+            None => composer.variant(person.oneid, &composer.layer(&person)),
+        };
+        Ok(Sample {
+            composer,
+            person,
+            variant,
+        })
+    }
+
+    async fn first_member(&self, author: &str, audience: &str) -> Result<OneId> {
+        let audience = if audience.trim().is_empty() {
+            "true"
+        } else {
+            audience
+        };
+        let mut pages = self.host.scan(author, audience, &[]).await?;
+        while let Some(people) = pages.try_next().await? {
+            if let Some(person) = people.first() {
+                return Ok(person.oneid);
+            }
+        }
+        Err(Error::not_found(
+            "the audience is empty: choose a person by OneID",
+        ))
+    }
+
+    /// Renders the message for a person, or for a member of the audience.
+    pub async fn preview(
+        &self,
+        author: &str,
+        spec: &DeliverySpec,
+        oneid: Option<OneId>,
+        variant: Option<&str>,
+    ) -> Result<Preview> {
+        let Sample {
+            composer,
+            person,
+            variant,
+        } = self.sample(author, spec, oneid, variant).await?;
+        let consent = self.current_rules(&composer.channel).await?;
+        let aliases = self
+            .host
+            .aliases(&[person.oneid])
+            .await?
+            .pop()
+            .unwrap_or_default();
+        let gate = Gate {
+            composer: &composer,
+            consent: &consent,
+            id: "",
+            holdout: 0.0,
+            is_alert: composer.channel.kind.addresses_staff(),
+            now: self.host.now(),
+        };
+        let skipped = gate
+            .decide(person.oneid, Some(&person), &aliases, &())
+            .verdict
+            .err();
+        let content = display(&composer, variant, &person);
+        let skip_reason = content
+            .as_ref()
+            .err()
+            .copied()
+            .or(skipped.map(|(_, reason)| reason));
+        Ok(Preview {
+            oneid: person.oneid,
+            variant: spec.variant_name(variant).to_owned(),
+            content: content.as_ref().map(fields_of).unwrap_or_default(),
+            skip_reason: skip_reason.unwrap_or_default().to_owned(),
+        })
+    }
+
+    /// Sends one message to a given address, unless that is opted out. Returns the outcome and its
+    /// reason, and records neither.
+    pub async fn send_test(
+        &self,
+        author: &str,
+        spec: &DeliverySpec,
+        test: &TestSend,
+    ) -> Result<(Outcome, String)> {
+        let sample = self
+            .sample(author, spec, test.oneid, test.variant.as_deref())
+            .await?;
+        let channel = &sample.composer.channel;
+        let skipped = |reason: &str| Ok((Outcome::Skipped, reason.to_owned()));
+        let Some(address) = channel.client.normalize(&test.address) else {
+            return skipped(reason::NO_ADDRESS);
+        };
+        let hash = channel.hash(&address);
+        if self.consent(channel.name()).await?.get(hash) == Some(Consent::OptedOut) {
+            return skipped(reason::OPTED_OUT);
+        }
+        let link = sample.composer.link(hash, None);
+        let content = match sample
+            .composer
+            .render(sample.variant, &sample.person, link.as_deref())
+        {
+            Ok(content) => content,
+            Err(reason) => return skipped(reason),
+        };
+        let now = self.tick();
+        if channel.allowance(now, 1).is_err() {
+            return Ok((
+                Outcome::Failed,
+                format!("deliveries are {RATE_LIMITED}: try again later"),
+            ));
+        }
+        channel.spend(&mut Usage::default(), now, 1, 1);
+        let key = ids::batch_key("test", now);
+        let message = Message {
+            id: key.clone(),
+            oneid: sample.person.oneid,
+            address,
+            staff: test.staff.clone(),
+            content,
+            unsubscribe_url: link,
+        };
+        let batch = Batch {
+            key,
+            time_us: now,
+            messages: vec![message],
+        };
+        Ok(match channel.measure(channel.client.send(&batch)).await {
+            Ok(sent) => {
+                let (outcome, reason) =
+                    outcome_of(sent.statuses.first().unwrap_or(&Status::Unknown));
+                (outcome, reason.to_owned())
+            }
+            Err(ChannelError::Unknown(problem)) => (Outcome::Unknown, problem),
+            Err(error) => (Outcome::Failed, error.to_string()),
+        })
+    }
+
+    /// The newest messages of a sandbox channel that `viewer` may see. A `limit` of 0 means 100.
+    pub async fn inbox(&self, viewer: &str, name: &str, limit: usize) -> Result<Vec<InboxMessage>> {
+        let channel = self.open_channel(name)?;
+        if !channel.kind.is_simulated() {
+            return Err(Error::invalid(format!(
+                "channel `{name}` is no sandbox, and has no inbox"
+            )));
+        }
+        let limit = if limit == 0 {
+            INBOX_DEFAULT
+        } else {
+            limit.min(INBOX_MAX)
+        };
+        let mut deliveries = self.deliveries_on(channel.name())?;
+        deliveries.sort_by_key(|delivery| Reverse(delivery.progress.last_sent_at));
+        let mut inbox: Vec<InboxMessage> = Vec::new();
+        for delivery in &deliveries {
+            let oldest = inbox.get(limit - 1).map_or(0, |message| message.sent_at);
+            if delivery.progress.last_sent_at <= oldest {
+                break;
+            }
+            match self
+                .newest_messages(viewer, delivery, &channel, limit)
+                .await
+            {
+                Ok(messages) => inbox.extend(messages),
+                // The content reads a tag that is deleted, or that the viewer may not see.
+                Err(error) if error.is_permanent() => continue,
+                Err(error) => return Err(error),
+            }
+            inbox.sort_by_key(|message| Reverse(message.sent_at));
+            inbox.truncate(limit);
+        }
+        Ok(inbox)
+    }
+
+    async fn newest_messages(
+        &self,
+        viewer: &str,
+        delivery: &Delivery,
+        channel: &Arc<OpenChannel>,
+        limit: usize,
+    ) -> Result<Vec<InboxMessage>> {
+        let (id, spec) = (&delivery.id, &delivery.header.spec);
+        let composer = Composer::new(&*self.host, id, spec, channel.clone())?;
+        let entries = {
+            let ledger = self.lock_ledger(id).await?;
+            let sent = ledger
+                .entries()
+                .iter()
+                .rev()
+                .filter(|entry| entry.outcome.may_arrive());
+            Vec::from_iter(sent.take(limit).copied())
+        };
+        let oneids = Vec::from_iter(entries.iter().map(|entry| entry.oneid));
+        let people = self.host.read(viewer, &oneids, &composer.fields).await?;
+        let messages = entries.iter().zip(people).filter_map(|(entry, person)| {
+            let person = person?;
+            Some(InboxMessage {
+                delivery: id.clone(),
+                oneid: person.oneid,
+                variant: spec.variant_name(entry.variant).to_owned(),
+                content: fields_of(&display(&composer, entry.variant, &person).unwrap_or_default()),
+                sent_at: entry.time,
+            })
+        });
+        Ok(messages.collect())
+    }
+}

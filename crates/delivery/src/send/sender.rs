@@ -1,0 +1,344 @@
+//! The job of a send: freeze the audience, and then work through it in rounds.
+//!
+//! A round passes people through the gate, commits the intent to send them up to one batch per
+//! concurrent call, and makes the calls. Its results are committed with the next round's intent.
+
+use std::{collections::VecDeque, sync::Arc};
+
+use async_trait::async_trait;
+use futures::TryStreamExt;
+use tagma_core::{OneId, time::MICROS_PER_SECOND};
+
+use super::{
+    Composer,
+    call::{Health, Round},
+    gate::{Earlier, Gate},
+};
+use crate::{
+    Engine, Outcome, Person, READ_PEOPLE_MAX, Result,
+    channel::OpenChannel,
+    delivery::{Delivery, Header},
+    job::{Job, Next, RATE_LIMITED},
+    ledger::{Entry, Ledger},
+    reason,
+    storage::AddressHash,
+};
+
+/// How long addresses, tags and permissions are used before they are read again.
+const READ_LIFETIME: i64 = 5 * MICROS_PER_SECOND;
+const READ_PEOPLE_MIN: usize = 1_000;
+
+/// A waiting entry, and its person's values.
+struct Candidate {
+    position: u32,
+    listed: OneId,
+    person: Option<Person>,
+    /// The number of the person's other OneIDs before the read.
+    aliases: usize,
+}
+
+#[derive(Default)]
+pub(crate) struct Sender {
+    has_recovered: bool,
+    composer: Option<Arc<Composer>>,
+    candidates: VecDeque<Candidate>,
+    read_at: i64,
+    read_people: usize,
+    health: Health,
+}
+
+#[async_trait]
+impl Job for Sender {
+    async fn step(&mut self, engine: &Engine, id: &str) -> Result<Next> {
+        let result = self.advance(engine, id).await;
+        if matches!(result, Ok(Next::Continue)) {
+            return result;
+        }
+        // No round follows at once, so the last results need a commit of their own.
+        engine.lock_ledger(id).await?.save(engine).await?;
+        match result {
+            Ok(Next::Idle) if !engine.load_delivery(id)?.has_work() => Ok(Next::Stop),
+            other => other,
+        }
+    }
+}
+
+impl Sender {
+    async fn advance(&mut self, engine: &Engine, id: &str) -> Result<Next> {
+        let Delivery { header, .. } = engine.load_delivery(id)?;
+        let (is_frozen, has_waiting) = {
+            let mut ledger = engine.lock_current_ledger(id).await?;
+            self.apply_requests(&mut ledger, &header, engine.tick());
+            (
+                ledger.progress.is_frozen || header.step.is_some(),
+                !ledger.waiting(1).is_empty(),
+            )
+        };
+        if !header.is_running() {
+            self.candidates.clear();
+            self.health = Health::default();
+            return Ok(Next::Idle);
+        } else if !is_frozen {
+            return freeze(engine, id, &header).await;
+        } else if !has_waiting {
+            return Ok(Next::Idle);
+        }
+        let channel = engine.open_channel(&header.spec.channel)?;
+        let now = engine.host.now();
+        if let Some(wait) = self
+            .health
+            .wait(now)
+            .or_else(|| quiet_wait(engine, &channel))
+        {
+            return Ok(wait);
+        }
+        if let Err(until) = channel.allowance(now, 1) {
+            return Ok(Next::Wait(until, RATE_LIMITED.to_owned()));
+        }
+        let composer = self.composer(engine, id, &header, channel)?;
+        let consent = engine.consent(composer.channel.name()).await?;
+        let mut gate = Gate {
+            composer: &composer,
+            consent: &consent,
+            id,
+            holdout: header.spec.holdout.unwrap_or(0.0),
+            is_alert: header.is_alert() || composer.channel.kind.addresses_staff(),
+            now,
+        };
+        if self.candidates.is_empty() || now - self.read_at > READ_LIFETIME {
+            self.read(engine, &header.author, &gate).await?;
+        }
+        let round = self.reserve(engine, &mut gate).await?;
+        round.send(engine, &gate, &mut self.health).await?;
+        Ok(Next::Continue)
+    }
+
+    /// Carries out recovery, a retry and a cancellation. No call is in flight.
+    fn apply_requests(&mut self, ledger: &mut Ledger, header: &Header, now: i64) {
+        let positions = 0..ledger.entries().len() as u32;
+        if !std::mem::replace(&mut self.has_recovered, true) {
+            for position in positions.clone() {
+                let Entry {
+                    in_flight, time, ..
+                } = ledger.entry(position);
+                if in_flight {
+                    ledger.finish(position, Outcome::Unknown, reason::INTERRUPTED, time);
+                }
+            }
+        }
+        if header.cancelled_at.is_some() {
+            for position in ledger.waiting(usize::MAX) {
+                ledger.finish(position, Outcome::Skipped, reason::CANCELLED, now);
+            }
+        } else if header.requests > ledger.progress.requests {
+            ledger.progress.requests = header.requests;
+            for position in positions {
+                let Entry {
+                    oneid,
+                    outcome,
+                    attempt,
+                    ..
+                } = ledger.entry(position);
+                if outcome == Outcome::Failed {
+                    ledger.set(
+                        position,
+                        Entry::pending(oneid, attempt.wrapping_add(1)),
+                        Some(now),
+                    );
+                }
+            }
+        }
+    }
+
+    fn composer(
+        &mut self,
+        engine: &Engine,
+        id: &str,
+        header: &Header,
+        channel: Arc<OpenChannel>,
+    ) -> Result<Arc<Composer>> {
+        if let Some(old) = self
+            .composer
+            .as_ref()
+            .filter(|old| Arc::ptr_eq(&old.channel, &channel))
+        {
+            return Ok(old.clone());
+        }
+        self.candidates.clear();
+        let composer = Arc::new(Composer::new(&*engine.host, id, &header.spec, channel)?);
+        Ok(self.composer.insert(composer).clone())
+    }
+
+    /// Reads the next waiting people: twice as many as were used since the last read.
+    async fn read(&mut self, engine: &Engine, author: &str, gate: &Gate<'_>) -> Result<()> {
+        let limits = &gate.composer.channel.limits;
+        let used = self.read_people.saturating_sub(self.candidates.len());
+        let round = limits
+            .people_per_call
+            .saturating_mul(limits.concurrent_calls);
+        let wanted = if limits.same_content {
+            READ_PEOPLE_MAX
+        } else {
+            round.max(2 * used)
+        };
+        self.candidates.clear();
+        let (positions, listed) = {
+            let mut ledger = engine.lock_ledger(gate.id).await?;
+            if self.health.take_has_results() {
+                ledger.save(engine).await?;
+            }
+            let positions = ledger.waiting(wanted.clamp(READ_PEOPLE_MIN, READ_PEOPLE_MAX));
+            let listed = Vec::from_iter(positions.iter().map(|&at| ledger.entry(at).oneid));
+            (positions, listed)
+        };
+        let aliases = engine.host.aliases(&listed).await?;
+        let people = engine
+            .host
+            .read(author, &listed, &gate.composer.fields)
+            .await?;
+        let candidates = people.into_iter().zip(aliases).enumerate();
+        let mut candidates =
+            Vec::from_iter(candidates.map(|(index, (person, aliases))| Candidate {
+                position: positions[index],
+                listed: listed[index],
+                person,
+                aliases: aliases.len(),
+            }));
+        if limits.same_content {
+            candidates.sort_by_cached_key(|one| {
+                let decision = gate.decide(one.listed, one.person.as_ref(), &[], &());
+                decision.verdict.ok().map(|admitted| admitted.group())
+            });
+        }
+        (self.read_at, self.read_people) = (engine.host.now(), candidates.len());
+        self.candidates = candidates.into();
+        Ok(())
+    }
+
+    /// The other OneIDs of the next candidates. If one was merged or split since the read, its
+    /// addresses are outdated, and all candidates are dropped.
+    async fn current_aliases(&mut self, engine: &Engine, count: usize) -> Result<Vec<Vec<OneId>>> {
+        let current = |one: &Candidate| one.person.as_ref().map_or(one.listed, |it| it.oneid);
+        let oneids = Vec::from_iter(self.candidates.iter().take(count).map(current));
+        let aliases = engine.host.aliases(&oneids).await?;
+        if self
+            .candidates
+            .iter()
+            .zip(&aliases)
+            .any(|(one, now)| one.aliases != now.len())
+        {
+            self.read_people = self.read_people.saturating_sub(self.candidates.len());
+            self.candidates.clear();
+        }
+        Ok(aliases)
+    }
+
+    /// Passes candidates through the gate, and commits the intent to send to those who pass.
+    async fn reserve(&mut self, engine: &Engine, gate: &mut Gate<'_>) -> Result<Round> {
+        let channel = &gate.composer.channel;
+        let calls = self.health.concurrency(channel.limits.concurrent_calls);
+        // Twice the round's size, so that skipped people rarely leave a batch short.
+        let examined = channel
+            .limits
+            .people_per_call
+            .saturating_mul(2 * calls)
+            .max(100);
+        let aliases = self.current_aliases(engine, examined).await?;
+        let reserving = channel.state.reserving.lock().await;
+        engine.load_caps(channel).await?;
+        let mut ledger = engine.lock_ledger(gate.id).await?;
+        gate.now = engine.tick();
+        let (people, calls) = channel.allowance(gate.now, calls).unwrap_or((0, 0));
+        let mut round = Round::new(gate.id, people, calls);
+        for aliases in &aliases {
+            let Some(candidate) = self.candidates.front() else {
+                break;
+            };
+            let (position, now) = (candidate.position, gate.now);
+            let earlier = InLedger {
+                ledger: &ledger,
+                position,
+                now,
+            };
+            let decision = gate.decide(
+                candidate.listed,
+                candidate.person.as_ref(),
+                aliases,
+                &earlier,
+            );
+            let mut entry = Entry {
+                address: decision.address,
+                layer: ledger.intern_layer(&decision.layer),
+                variant: decision.variant,
+                ..ledger.entry(position)
+            };
+            match decision.verdict {
+                Ok(admitted) => {
+                    let added =
+                        round.add(engine, &channel.limits, position, entry.attempt, admitted);
+                    let Some(time) = added else { break };
+                    (entry.time, entry.in_flight) = (time, true);
+                }
+                Err((outcome, reason)) => {
+                    (entry.time, entry.outcome) = (now, outcome);
+                    entry.reason = ledger.intern(reason);
+                }
+            }
+            ledger.set(position, entry, (!entry.in_flight).then_some(now));
+            self.candidates.pop_front();
+        }
+        round.record(&mut ledger, channel, gate.now);
+        drop(reserving);
+        if let Err(error) = ledger.save(engine).await {
+            round.release(&mut ledger);
+            return Err(error);
+        }
+        Ok(round)
+    }
+}
+
+pub(super) fn quiet_wait(engine: &Engine, channel: &OpenChannel) -> Option<Next> {
+    let hours = channel.document.quiet_hours.as_ref()?;
+    let end = hours.end(engine.host.now(), engine.host.zone())?;
+    Some(Next::Wait(
+        end,
+        format!("waiting for the quiet hours to end at {}", hours.to),
+    ))
+}
+
+async fn freeze(engine: &Engine, id: &str, header: &Header) -> Result<Next> {
+    let mut pages = engine
+        .host
+        .scan(&header.author, &header.spec.audience, &[])
+        .await?;
+    let mut people = Vec::new();
+    while let Some(page) = pages.try_next().await? {
+        people.extend(page.iter().map(|person| person.oneid));
+    }
+    people.sort_unstable();
+    people.dedup();
+    let mut ledger = engine.lock_ledger(id).await?;
+    ledger.append(&people);
+    ledger.progress.is_frozen = true;
+    ledger.progress.advanced_at = engine.host.now();
+    ledger.save(engine).await?;
+    Ok(Next::Continue)
+}
+
+/// The other entries of a ledger, from the view of the entry at `position`.
+struct InLedger<'a> {
+    ledger: &'a Ledger,
+    position: u32,
+    now: i64,
+}
+
+impl Earlier for InLedger<'_> {
+    fn has_person(&self, oneid: OneId, aliases: &[OneId]) -> bool {
+        let oneids = aliases.iter().copied().chain([oneid]);
+        self.ledger.has_person(self.position, oneids, self.now)
+    }
+
+    fn has_address(&self, address: AddressHash) -> bool {
+        self.ledger.has_address(self.position, address, self.now)
+    }
+}

@@ -1,0 +1,156 @@
+//! Channel documents: a service, where its addresses come from, and the rules for using it.
+
+use serde::{Deserialize, Serialize};
+use tagma_channels::{KindInfo, Mode};
+use tagma_core::{
+    schema::Name,
+    time::{MICROS_PER_DAY, MICROS_PER_SECOND, Zone, local_to_utc, utc_to_local},
+};
+
+use super::Span;
+use crate::{Error, Result};
+
+/// A channel. Its settings hold references to secrets, never secrets.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ChannelDocument {
+    /// Its name.
+    #[serde(rename = "channel")]
+    pub name: Name,
+    /// Name to show to users.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub title: String,
+    /// Name of its kind.
+    pub kind: String,
+    /// The kind's settings.
+    #[serde(default, skip_serializing_if = "serde_json::Map::is_empty")]
+    pub settings: serde_json::Map<String, serde_json::Value>,
+    /// `table.column` or a tag's name. `None`: the OneID is the address.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub address: Option<String>,
+    /// WeCom: `table.column` or a tag that holds the staff member.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub staff: Option<String>,
+    /// Whether only opted-in addresses are contacted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub require_opt_in: bool,
+    /// When messages wait.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quiet_hours: Option<QuietHours>,
+    /// Frequency caps per person, across all deliveries on this channel.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub caps: Vec<Cap>,
+    /// Rate limits, in addition to the service's own.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rate: Vec<Rate>,
+    /// Maximum people per call, if lower than the service's limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch_size: Option<usize>,
+}
+
+/// A daily period in the cluster's time zone. It may span midnight.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct QuietHours {
+    /// Start, as `HH:MM`.
+    pub from: String,
+    /// End, as `HH:MM`.
+    pub to: String,
+}
+
+/// The maximum number of messages to one person in any period.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Cap {
+    /// Number of messages.
+    pub messages: u32,
+    /// The period.
+    pub per: Span,
+}
+
+/// The maximum number of people who are contacted in any period.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Rate {
+    /// Number of people.
+    pub people: u64,
+    /// The period.
+    pub per: Span,
+}
+
+impl ChannelDocument {
+    /// Parses and validates a document. Reads no secret and needs no cluster.
+    pub fn from_json(json: &str) -> Result<Self> {
+        let document: Self = serde_json::from_str(json)
+            .map_err(|error| Error::invalid(format!("invalid channel: {error}")))?;
+        let name = &document.name;
+        let named = |error| Error::invalid(format!("channel `{name}`: {error}"));
+        document.validate().map_err(named)?;
+        Ok(document)
+    }
+
+    /// The document as a JSON object.
+    pub fn to_json(&self) -> String {
+        crate::codec::to_json(self)
+    }
+
+    /// The description of its kind.
+    pub fn kind_info(&self) -> Result<&'static KindInfo> {
+        Ok(tagma_channels::kind(&self.kind)?)
+    }
+
+    fn validate(&self) -> Result<()> {
+        let kind = self.kind_info()?;
+        tagma_channels::validate_settings(&self.kind, &self.settings)?;
+        let is_source = |text: &String| text.splitn(2, '.').all(|part| Name::new(part).is_ok());
+        let hours = self.quiet_hours.as_ref();
+        let problem = if kind.needs_address() && self.address.is_none() {
+            "this kind needs an `address`: a tag, or table.column"
+        } else if !self.address.iter().chain(&self.staff).all(is_source) {
+            "`address` and `staff` must be a tag's name, or table.column"
+        } else if self.staff.is_some() && !kind.uses_staff() {
+            "only channels to WeCom contacts have `staff`"
+        } else if self.staff.is_none() && kind.uses_staff() && kind.mode == Mode::Sync {
+            "WeCom tags belong to pairs of a customer and a staff member, so `staff` is needed"
+        } else if hours.is_some_and(|hours| hours.bounds().is_none()) {
+            "`quiet_hours` needs two different times, such as from: \"20:00\" and to: \"08:00\""
+        } else if kind.mode == Mode::Sync && (hours.is_some() || !self.caps.is_empty()) {
+            "a sync sends no messages, so it has no `quiet_hours` or `caps`"
+        } else if self.caps.iter().any(|cap| cap.messages == 0) {
+            "a cap must allow at least 1 message"
+        } else if self.rate.iter().any(|rate| rate.people == 0) {
+            "a rate must allow at least 1 person"
+        } else if self.batch_size == Some(0) {
+            "`batch_size` must be at least 1"
+        } else {
+            return Ok(());
+        };
+        Err(Error::invalid(problem))
+    }
+}
+
+impl QuietHours {
+    /// Start and end, in microseconds after midnight.
+    fn bounds(&self) -> Option<(i64, i64)> {
+        let parse = |text: &str| {
+            let (hours, minutes) = text.split_once(':')?;
+            let (hours, minutes): (u8, u8) = (hours.parse().ok()?, minutes.parse().ok()?);
+            let seconds = i64::from(hours) * 3_600 + i64::from(minutes) * 60;
+            (hours < 24 && minutes < 60).then_some(seconds * MICROS_PER_SECOND)
+        };
+        Some((parse(&self.from)?, parse(&self.to)?)).filter(|(from, to)| from != to)
+    }
+
+    /// The end of the quiet hours, if `time` is within them.
+    pub fn end(&self, time: i64, zone: Zone) -> Option<i64> {
+        let (from, to) = self.bounds()?;
+        let local = utc_to_local(time, zone).ok()?;
+        let length = (to - from).rem_euclid(MICROS_PER_DAY);
+        let left = length - (local - from).rem_euclid(MICROS_PER_DAY);
+        // Where clocks are put back, the local end can also denote an earlier instant.
+        let end = local_to_utc(local + left, zone)
+            .ok()
+            .filter(|&end| end > time);
+        (left > 0).then(|| end.unwrap_or(time + left))
+    }
+}

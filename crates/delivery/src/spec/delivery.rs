@@ -1,0 +1,189 @@
+//! The description of a delivery: audience, channel, content, hold-out and goal.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value as Json;
+use tagma_channels::{ContentTemplate, kind};
+
+use super::Span;
+use crate::{Error, Result};
+
+const VARIANTS_MAX: usize = 100;
+const JSON_BYTES_MAX: usize = 256 << 10;
+
+/// The templates of a message, by the name of the kind's content field.
+pub type Content = serde_json::Map<String, Json>;
+
+/// A delivery. The channel's kind decides whether it is a send or a sync.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DeliverySpec {
+    /// Name to show to users.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub title: String,
+    /// Segment expression. Empty in the step of a campaign.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub audience: String,
+    /// Name of the channel.
+    pub channel: String,
+    /// The message. With variants: the fields that a variant does not set.
+    #[serde(default, skip_serializing_if = "Content::is_empty")]
+    pub content: Content,
+    /// The tag whose value selects variants and groups the report.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub layer: Option<String>,
+    /// Alternative messages.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub variants: Vec<Variant>,
+    /// Percentage of eligible people who get nothing, from 0 to below 100.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub holdout: Option<f64>,
+    /// What counts as a conversion.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub goal: Option<Goal>,
+    /// Sync: name of the outside set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub set: Option<String>,
+    /// Sync: time between runs. `None`: once, and on request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub every: Option<Span>,
+}
+
+/// One of several messages. Variants of the same layer split its people by weight.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Variant {
+    /// Name in reports.
+    #[serde(deserialize_with = "text")]
+    pub name: String,
+    /// The value of the layer tag that it is for. `None`: everyone without a variant of their own.
+    #[serde(
+        default,
+        deserialize_with = "optional_text",
+        skip_serializing_if = "Option::is_none"
+    )]
+    pub layer: Option<String>,
+    /// Relative share. `None`: 50.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub weight: Option<u32>,
+    /// The message.
+    #[serde(default)]
+    pub content: Content,
+}
+
+/// The event that counts as a conversion.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Goal {
+    /// A table with a time column.
+    pub table: String,
+    /// Condition on its rows. `None`: every row counts.
+    #[serde(default, rename = "where", skip_serializing_if = "Option::is_none")]
+    pub filter: Option<String>,
+    /// The numeric column that is summed as revenue.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<String>,
+    /// How long after the message a row counts. The default is 7 days.
+    #[serde(default = "default_window")]
+    pub within: Span,
+}
+
+/// Accepts a number or a Boolean as text, because YAML needs no quotes around `1` or `true`.
+fn optional_text<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+    match Json::deserialize(deserializer)? {
+        Json::Null => Ok(None),
+        Json::String(text) => Ok(Some(text)),
+        Json::Array(_) | Json::Object(_) => Err(serde::de::Error::custom("expected text")),
+        other => Ok(Some(other.to_string())),
+    }
+}
+
+fn text<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    optional_text(deserializer).map(Option::unwrap_or_default)
+}
+
+fn default_window() -> Span {
+    Span::seconds(7 * 86_400)
+}
+
+impl DeliverySpec {
+    /// Parses and validates a delivery.
+    pub fn from_json(json: &str) -> Result<Self> {
+        if json.len() > JSON_BYTES_MAX {
+            return Err(Error::invalid("a delivery can have at most 256 KiB"));
+        }
+        let spec: Self = serde_json::from_str(json)
+            .map_err(|error| Error::invalid(format!("invalid delivery: {error}")))?;
+        spec.validate()?;
+        Ok(spec)
+    }
+
+    /// The delivery as a JSON object.
+    pub fn to_json(&self) -> String {
+        crate::codec::to_json(self)
+    }
+
+    /// The tags that the layer and the templates read, sorted.
+    pub fn tags(&self) -> Vec<String> {
+        let variants = self.variants.iter().map(|variant| &variant.content);
+        let fields = variants.chain([&self.content]).flat_map(Content::values);
+        let templates = fields.flat_map(|field| match field.as_object() {
+            Some(entries) => entries.values().collect(),
+            None => vec![field],
+        });
+        let mut tags = BTreeSet::from_iter(self.layer.clone());
+        for template in templates {
+            // Which tags a template reads does not depend on its field or channel.
+            let content = Content::from_iter([("text".to_owned(), template.clone())]);
+            let compiled = kind("sandbox").and_then(|any| ContentTemplate::compile(any, &content));
+            tags.extend(
+                compiled
+                    .iter()
+                    .flat_map(|compiled| compiled.tags().iter().cloned()),
+            );
+        }
+        tags.into_iter().collect()
+    }
+
+    /// The name of the variant with this number, counted from 1. Empty for 0.
+    pub(crate) fn variant_name(&self, number: u8) -> &str {
+        let index = usize::from(number).checked_sub(1);
+        index
+            .and_then(|index| self.variants.get(index))
+            .map_or("", |variant| &variant.name)
+    }
+
+    /// Checks everything that depends on neither the channel nor the cluster.
+    pub fn validate(&self) -> Result<()> {
+        if self
+            .holdout
+            .is_some_and(|percent| !(0.0..100.0).contains(&percent))
+        {
+            return Err(Error::invalid("`holdout` must be a percentage below 100"));
+        }
+        if self.variants.len() > VARIANTS_MAX {
+            return Err(Error::invalid("a delivery can have at most 100 variants"));
+        }
+        let mut names = BTreeSet::new();
+        for Variant {
+            name,
+            layer,
+            weight,
+            ..
+        } in &self.variants
+        {
+            let problem = if name.is_empty() || !names.insert(name) {
+                "needs a name of its own"
+            } else if *weight == Some(0) {
+                "needs a positive `weight`"
+            } else if layer.is_some() && self.layer.is_none() {
+                "has a `layer`, so `layer` must also name a tag at the top level"
+            } else {
+                continue;
+            };
+            return Err(Error::invalid(format!("variant `{name}` {problem}")));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,9 @@
+//! What users write: channel documents and deliveries, and their validation.
+
+mod channel;
+mod delivery;
+mod span;
+
+pub use self::channel::{Cap, ChannelDocument, QuietHours, Rate};
+pub use self::delivery::{Content, DeliverySpec, Goal, Variant};
+pub use self::span::Span;

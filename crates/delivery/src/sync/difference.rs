@@ -1,0 +1,204 @@
+//! The changes that make an outside set equal to its audience, and the hold on mass removals.
+
+use std::collections::{HashMap, HashSet, VecDeque};
+
+use futures::TryStreamExt;
+use tagma_channels::Member;
+use tagma_core::{OneId, time::MICROS_PER_DAY};
+
+use super::members::{Members, Presence};
+use crate::{
+    Consent, Engine, Result,
+    channel::{Identity, OpenChannel, Recipient},
+    delivery::Delivery,
+    reason,
+    storage::AddressHash,
+};
+
+/// A run is held if it would remove more than this percentage of the members, and at least
+/// `HELD_REMOVALS_MIN` of them.
+const HELD_PERCENT: u64 = 30;
+const HELD_REMOVALS_MIN: u64 = 10;
+/// How long a scheduled run leaves a rejected change alone.
+const REJECTION_PERIOD: i64 = MICROS_PER_DAY;
+
+/// Where a person is reached; or why not, and the person's OneID.
+pub(crate) type Verdict = Result<(Identity, Recipient), (&'static str, OneId)>;
+
+/// The addition or removal of one member.
+pub(super) struct Change {
+    pub(super) key: AddressHash,
+    pub(super) member: Member,
+    pub(super) is_addition: bool,
+    /// Whether the member's addition never succeeded, so that a failed removal is harmless.
+    pub(super) may_be_absent: bool,
+}
+
+/// The work of one run.
+pub(super) struct Difference {
+    /// Removals first.
+    pub(super) changes: VecDeque<Change>,
+    pub(super) held_removals: u64,
+    /// Changes that are left out because the service recently rejected them.
+    pub(super) rejected: u64,
+}
+
+/// Applies the address and consent rules to each member of an audience.
+pub(crate) async fn scan_people(
+    engine: &Engine,
+    author: &str,
+    audience: &str,
+    channel: &OpenChannel,
+    mut visit: impl FnMut(Verdict) + Send,
+) -> Result<()> {
+    let consent = engine.consent(channel.name()).await?;
+    let mut pages = engine
+        .host
+        .scan(author, audience, &channel.fields())
+        .await?;
+    while let Some(people) = pages.try_next().await? {
+        let aliases = engine.aliases_of(&people).await?;
+        for (person, aliases) in people.iter().zip(&aliases) {
+            let verdict = consent.admit(channel, person, aliases);
+            visit(verdict.map_err(|reason| (reason, person.oneid)));
+        }
+    }
+    Ok(())
+}
+
+/// The table and its address and staff columns, if members are the pairs in a table's rows.
+fn pair_columns(channel: &OpenChannel) -> Option<(&str, [String; 2])> {
+    let (table, address) = channel.document.address.as_ref()?.split_once('.')?;
+    let (staff_table, staff) = channel.document.staff.as_ref()?.split_once('.')?;
+    (table == staff_table).then(|| (table, [address.to_owned(), staff.to_owned()]))
+}
+
+/// Visits every member that the set should have. Returns the opted-out people of the audience.
+async fn scan_members(
+    engine: &Engine,
+    delivery: &Delivery,
+    channel: &OpenChannel,
+    mut visit: impl FnMut(Member) + Send,
+) -> Result<HashSet<OneId>> {
+    let (author, audience) = (&delivery.header.author, &delivery.header.spec.audience);
+    let pairs = pair_columns(channel);
+    let mut opted_out = HashSet::new();
+    let visit_person = |verdict: Verdict| match verdict {
+        Ok((identity, Recipient { address, staff })) if pairs.is_none() => {
+            visit(Member {
+                oneid: identity.oneid,
+                address,
+                staff,
+            });
+        }
+        Err((reason::OPTED_OUT, oneid)) => drop(opted_out.insert(oneid)),
+        _ => {}
+    };
+    scan_people(engine, author, audience, channel, visit_person).await?;
+    let Some((table, columns)) = pairs else {
+        return Ok(opted_out);
+    };
+    let consent = engine.consent(channel.name()).await?;
+    let mut pages = engine.host.rows(author, audience, table, &columns).await?;
+    while let Some(rows) = pages.try_next().await? {
+        let members = rows
+            .iter()
+            .filter(|row| !opted_out.contains(&row.oneid))
+            .filter_map(|row| {
+                let address = channel.normalize(row.values.first()?)?;
+                let staff = Some(
+                    row.values
+                        .get(1)
+                        .filter(|staff| !staff.is_null())?
+                        .to_text(),
+                );
+                let is_allowed = match consent.get(channel.hash(&address)) {
+                    Some(consent) => consent == Consent::OptedIn,
+                    None => !channel.document.require_opt_in,
+                };
+                is_allowed.then_some(Member {
+                    oneid: row.oneid,
+                    address,
+                    staff,
+                })
+            });
+        members.for_each(&mut visit);
+    }
+    Ok(opted_out)
+}
+
+/// Compares the audience with the set. A held run only removes people who have opted out.
+pub(super) async fn compute(
+    engine: &Engine,
+    delivery: &Delivery,
+    channel: &OpenChannel,
+    members: &Members,
+) -> Result<Difference> {
+    let now = engine.host.now();
+    let is_recent = |at: i64| !delivery.is_requested() && now - at < REJECTION_PERIOD;
+    let (mut wanted, mut additions, mut rejected) = (HashSet::new(), Vec::new(), 0);
+    let visit = |member: Member| {
+        let staff = member.staff.as_deref().unwrap_or_default();
+        let key = channel.hash(&format!("{}\n{staff}", member.address));
+        match members.log.values().get(&key).map(|stored| stored.0) {
+            _ if !wanted.insert(key) => {}
+            Some(Presence::Present) => {}
+            Some(Presence::AddRejected(at)) if is_recent(at) => rejected += 1,
+            _ => additions.push(Change {
+                key,
+                member,
+                is_addition: true,
+                may_be_absent: false,
+            }),
+        }
+    };
+    let opted_out = scan_members(engine, delivery, channel, visit).await?;
+    let consent = engine.consent(channel.name()).await?;
+    let stored = members.log.values();
+    let (mut changes, mut removals) = (VecDeque::new(), Vec::new());
+    for (key, stored) in unwanted(&stored, &wanted) {
+        if matches!(stored.0, Presence::RemoveRejected(at) if is_recent(at)) {
+            rejected += 1;
+            continue;
+        }
+        let member = members.unseal(&stored.1)?;
+        let has_opted_out = opted_out.contains(&member.oneid)
+            || consent.get(channel.hash(&member.address)) == Some(Consent::OptedOut);
+        let may_be_absent = matches!(stored.0, Presence::AddRejected(_));
+        let change = Change {
+            key,
+            member,
+            is_addition: false,
+            may_be_absent,
+        };
+        if has_opted_out {
+            changes.push_back(change);
+        } else {
+            removals.push(change);
+        }
+    }
+    let count = removals.len() as u64;
+    let confirmed = delivery.header.confirmed_removals * u64::from(delivery.is_requested());
+    // A confirmation also covers the little that the audience changes until the run.
+    let is_held = count >= HELD_REMOVALS_MIN
+        && count * 100 > stored.len() as u64 * HELD_PERCENT
+        && count > confirmed + confirmed / 20;
+    if !is_held {
+        changes.extend(removals.into_iter().chain(additions));
+    }
+    Ok(Difference {
+        changes,
+        held_removals: if is_held { count } else { 0 },
+        rejected,
+    })
+}
+
+fn unwanted<'a, V>(
+    stored: &'a HashMap<AddressHash, V>,
+    wanted: &'a HashSet<AddressHash>,
+) -> impl Iterator<Item = (AddressHash, &'a V)> {
+    stored
+        .iter()
+        .filter(|(key, _)| !wanted.contains(*key))
+        .map(|(key, value)| (*key, value))
+}

@@ -1,0 +1,146 @@
+//! What Tagma has put in an outside set, stored under `set/CHANNEL/NAME`.
+//!
+//! Removing a member needs the address that was added, which the person may no longer have. It is
+//! stored sealed: a random 12-byte nonce, then the ChaCha20-Poly1305 encryption of the MessagePack
+//! array (OneID, address, staff), all in Base64. The key derives from the cluster's secret key.
+
+use std::sync::Arc;
+
+use base64::{Engine as _, engine::general_purpose::STANDARD_NO_PAD};
+use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
+use serde::{Deserialize, Serialize};
+use tagma_channels::Member;
+use tagma_core::LogIndex;
+
+use crate::{
+    Engine, Error, Host, Result, codec,
+    storage::{KeyLog, RecordWriter},
+};
+
+/// A member is `Uncertain` from before a call that adds or removes it until the call succeeds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Presence {
+    Present,
+    Uncertain,
+    /// The service rejected the change at this time.
+    AddRejected(i64),
+    RemoveRejected(i64),
+}
+
+/// A member's presence and sealed address.
+#[derive(Serialize, Deserialize)]
+pub(super) struct StoredMember(pub(super) Presence, pub(super) String);
+
+/// The members of one outside set.
+pub(crate) struct Members {
+    pub(super) log: KeyLog<StoredMember>,
+    key: LessSafeKey,
+    pub(super) target: Target,
+    target_writer: RecordWriter,
+}
+
+/// The outside set that has the members, stored under `set-id/CHANNEL/NAME`.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Target {
+    /// The service's ID of the set.
+    pub(super) id: String,
+    /// The delivery, and the revision of the channel, for which the ID was looked up.
+    pub(super) delivery: String,
+    pub(super) channel_revision: LogIndex,
+}
+
+/// A set's members, loaded on demand. A sync that replaces a cancelled one continues from them.
+pub(crate) type SetSlot = tokio::sync::Mutex<Option<Members>>;
+
+impl Engine {
+    pub(super) fn set_slot(&self, key: &str) -> Arc<SetSlot> {
+        let mut sets = self.sets.lock();
+        let slot = sets
+            .get(key)
+            .and_then(std::sync::Weak::upgrade)
+            .unwrap_or_default();
+        sets.insert(key.to_owned(), Arc::downgrade(&slot));
+        slot
+    }
+}
+
+impl Members {
+    /// `set` is `CHANNEL/NAME`.
+    pub(super) async fn load(host: &dyn Host, set: &str) -> Result<Self> {
+        let log = KeyLog::load(host, format!("set/{set}")).await?;
+        let key = host.keyed_hash("delivery.seal", set.as_bytes());
+        let key = UnboundKey::new(&CHACHA20_POLY1305, &key).expect("the key has 32 bytes");
+        let target_key = format!("set-id/{set}");
+        let record = host.record(&target_key);
+        Ok(Self {
+            log,
+            key: LessSafeKey::new(key),
+            target: record
+                .as_ref()
+                .map(codec::from_record)
+                .transpose()?
+                .unwrap_or_default(),
+            target_writer: RecordWriter::new(target_key, record.as_ref()),
+        })
+    }
+
+    pub(super) async fn save(&mut self, host: &dyn Host) -> Result<()> {
+        self.log.save(host).await?;
+        self.target_writer.flush(host).await
+    }
+
+    /// Another ID means another set, such as one that was deleted and created again. Nothing is
+    /// known about its members.
+    pub(super) async fn retarget(&mut self, host: &dyn Host, target: Target) -> Result<()> {
+        if target.id != self.target.id {
+            let keys = Vec::from_iter(self.log.values().keys().copied());
+            for key in keys {
+                self.log
+                    .update(key, |old| Some(StoredMember(Presence::Uncertain, old?.1)));
+            }
+        }
+        self.save(host).await?;
+        self.target_writer.prepare(&target, Vec::new(), Vec::new());
+        self.target = target;
+        self.save(host).await
+    }
+
+    pub(super) fn seal(&self, member: &Member) -> String {
+        let nonce: [u8; NONCE_LEN] = rand::random();
+        let mut bytes = codec::encode(&(member.oneid, &member.address, &member.staff)).to_vec();
+        self.key
+            .seal_in_place_append_tag(
+                Nonce::assume_unique_for_key(nonce),
+                Aad::empty(),
+                &mut bytes,
+            )
+            .expect("an address is far below the cipher's size limit");
+        STANDARD_NO_PAD.encode([&nonce[..], &bytes[..]].concat())
+    }
+
+    pub(super) fn unseal(&self, sealed: &str) -> Result<Member> {
+        let open = || {
+            let mut bytes = STANDARD_NO_PAD.decode(sealed).ok()?;
+            let (nonce, rest) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
+            let nonce = Nonce::assume_unique_for_key(*nonce);
+            let plain = self.key.open_in_place(nonce, Aad::empty(), rest).ok()?;
+            let (oneid, address, staff) = rmp_serde::from_slice(plain).ok()?;
+            Some(Member {
+                oneid,
+                address,
+                staff,
+            })
+        };
+        open().ok_or_else(|| {
+            Error::corrupt("cannot decrypt the set's members: the cluster's secret key has changed")
+        })
+    }
+
+    /// The number of members that are known to be in the set.
+    pub(super) fn count(&self) -> u64 {
+        let is_in =
+            |one: &&StoredMember| matches!(one.0, Presence::Present | Presence::RemoveRejected(_));
+        self.log.values().values().filter(is_in).count() as u64
+    }
+}

@@ -1,0 +1,9 @@
+//! Syncs: keeping an outside set equal to an audience by sending only the difference.
+
+mod difference;
+mod members;
+mod syncer;
+
+pub(crate) use self::difference::{Verdict, scan_people};
+pub(crate) use self::members::SetSlot;
+pub(crate) use self::syncer::Syncer;

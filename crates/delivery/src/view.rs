@@ -1,0 +1,268 @@
+//! What the engine's methods take and return. Times are microseconds since the Unix epoch.
+
+use std::{collections::BTreeMap, str::FromStr};
+
+use serde::{Deserialize, Serialize};
+use tagma_core::{LogIndex, OneId};
+
+use crate::{
+    Error, Outcome,
+    spec::{ChannelDocument, DeliverySpec, Span},
+};
+
+/// A defined channel.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ChannelView {
+    /// Its document.
+    pub document: ChannelDocument,
+    /// Whether it keeps an outside set, instead of sending messages.
+    pub is_sync: bool,
+    /// Log index of its last change.
+    pub revision: LogIndex,
+    /// Whether it was last saved by applying a file.
+    pub from_repository: bool,
+    /// Whether it sends nothing to real people.
+    pub simulated: bool,
+}
+
+/// The recorded consent of an address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Consent {
+    /// May be contacted, also where the channel requires an opt-in.
+    OptedIn,
+    /// Must not be contacted.
+    OptedOut,
+}
+
+impl Consent {
+    /// The name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::OptedIn => "opted_in",
+            Self::OptedOut => "opted_out",
+        }
+    }
+}
+
+impl FromStr for Consent {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self, Error> {
+        match text {
+            "opted_in" => Ok(Self::OptedIn),
+            "opted_out" => Ok(Self::OptedOut),
+            _ => Err(Error::invalid("the status must be opted_in or opted_out")),
+        }
+    }
+}
+
+/// The result of recording consent.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct ConsentCounts {
+    /// Addresses whose consent was recorded.
+    pub recorded: u64,
+    /// Addresses that the channel cannot use, unknown people, and opt-ins without an address.
+    pub unusable: u64,
+}
+
+/// A message in a sandbox channel, rendered with the person's current tags.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct InboxMessage {
+    /// ID of the delivery.
+    pub delivery: String,
+    /// The recipient.
+    pub oneid: OneId,
+    /// Name of the variant, or empty.
+    pub variant: String,
+    /// The rendered fields.
+    pub content: BTreeMap<String, String>,
+    /// When it was sent.
+    pub sent_at: i64,
+}
+
+/// The number of people who have one outcome for one reason.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OutcomeCount {
+    /// The outcome.
+    pub outcome: Outcome,
+    /// Its reason code, or empty.
+    pub reason: String,
+    /// Number of people.
+    pub people: u64,
+    /// Segment expression that selects them, or empty.
+    pub expr: String,
+}
+
+/// The result of a dry run.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DeliveryPlan {
+    /// Number of people in the audience.
+    pub audience: u64,
+    /// The people who would get nothing, in the order in which the rules apply.
+    pub removed: Vec<OutcomeCount>,
+    /// Number of people who would get a message or be in the set.
+    pub recipients: u64,
+    /// Estimated end, given rate limits and quiet hours.
+    pub ends_at: Option<i64>,
+    /// Whether the channel sends nothing to real people.
+    pub simulated: bool,
+}
+
+/// A message rendered for one person.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Preview {
+    /// The person.
+    pub oneid: OneId,
+    /// Name of the variant, or empty.
+    pub variant: String,
+    /// The rendered fields; empty if they cannot be rendered.
+    pub content: BTreeMap<String, String>,
+    /// Reason code for which the person would be skipped, or empty.
+    pub skip_reason: String,
+}
+
+/// A test message.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct TestSend {
+    /// The address that receives it.
+    pub address: String,
+    /// The staff member who sends it, if the channel needs one.
+    pub staff: Option<String>,
+    /// The person whose tags fill it. `None`: a member of the audience.
+    pub oneid: Option<OneId>,
+    /// The variant. `None`: the one that the person would get.
+    pub variant: Option<String>,
+}
+
+/// The state of a delivery.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DeliveryState {
+    /// The audience is being frozen.
+    Preparing,
+    /// Sending, syncing or waiting to do so.
+    Running,
+    /// Paused by a user or by an error.
+    Paused,
+    /// A sync that awaits [`Action::ConfirmRemovals`].
+    Held,
+    /// Everyone has an outcome. Receipts can still change it.
+    Completed,
+    /// Stopped for good.
+    Cancelled,
+}
+
+impl DeliveryState {
+    /// The name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Preparing => "preparing",
+            Self::Running => "running",
+            Self::Paused => "paused",
+            Self::Held => "held",
+            Self::Completed => "completed",
+            Self::Cancelled => "cancelled",
+        }
+    }
+
+    /// Whether the delivery is neither completed nor cancelled.
+    pub fn is_active(self) -> bool {
+        !matches!(self, Self::Completed | Self::Cancelled)
+    }
+}
+
+/// A send or a sync, and its progress.
+#[derive(Debug, Clone, PartialEq)]
+pub struct DeliveryView {
+    /// Its ID.
+    pub id: String,
+    /// What it delivers.
+    pub spec: DeliverySpec,
+    /// Its state.
+    pub state: DeliveryState,
+    /// Why it is paused, held or waiting, and what to do; or empty.
+    pub problem: String,
+    /// The user with whose permissions it runs.
+    pub author: String,
+    /// The campaign that it is a step of, or empty.
+    pub campaign: String,
+    /// When it was created.
+    pub created_at: i64,
+    /// When it was completed or cancelled.
+    pub finished_at: Option<i64>,
+    /// Number of people in the audience.
+    pub audience: u64,
+    /// People by outcome; they add up to `audience`. Empty for a sync.
+    pub outcomes: Vec<OutcomeCount>,
+    /// The state of the outside set. `None` for a send.
+    pub sync: Option<SyncProgress>,
+    /// Whether the channel sends nothing to real people.
+    pub simulated: bool,
+}
+
+/// The state of a sync.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SyncProgress {
+    /// Addresses in the outside set.
+    pub members: u64,
+    /// Addresses that the last run added.
+    pub added: u64,
+    /// Addresses that the last run removed.
+    pub removed: u64,
+    /// Removals that await confirmation.
+    pub held_removals: u64,
+    /// End of the last complete run.
+    pub synced_at: Option<i64>,
+}
+
+/// A change to the state of a delivery.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Action {
+    /// Stops sending until it is resumed.
+    Pause,
+    /// Continues after a pause.
+    Resume,
+    /// Stops for good, and skips the people who are still pending.
+    Cancel,
+    /// Sends again to the people whose message failed.
+    RetryFailed,
+    /// Runs a sync now.
+    RunSync,
+    /// Lets a held sync remove its members.
+    ConfirmRemovals,
+    /// Lets an open delivery complete once nobody is pending. Only campaigns use it.
+    Close,
+}
+
+impl FromStr for Action {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self, Error> {
+        match text {
+            "pause" => Ok(Self::Pause),
+            "resume" => Ok(Self::Resume),
+            "cancel" => Ok(Self::Cancel),
+            "retry_failed" => Ok(Self::RetryFailed),
+            "run_sync" => Ok(Self::RunSync),
+            "confirm_removals" => Ok(Self::ConfirmRemovals),
+            _ => Err(Error::invalid(
+                "the action must be pause, resume, cancel, retry_failed, run_sync or \
+                 confirm_removals",
+            )),
+        }
+    }
+}
+
+/// What makes a delivery the step of a campaign, which appends people to it over time.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CampaignStep {
+    /// Name of the campaign.
+    pub campaign: String,
+    /// Number of the step, from 1.
+    pub step: u32,
+    /// Whether messages go to staff: they are not deduplicated.
+    pub is_alert: bool,
+    /// `None`: a person or address gets one message ever. Otherwise a OneID gets one each time it
+    /// is appended, and merged people and shared addresses get one within this time.
+    pub repeat_after: Option<Span>,
+}

@@ -1,0 +1,183 @@
+//! Opt-outs: during a send, through identity changes, and by link or callback.
+
+use std::time::Duration;
+
+use serde_json::json;
+use tagma_channels::{Callback, CallbackEvent};
+use tagma_delivery::Consent;
+
+use crate::{
+    checks::{check_send, summary},
+    host::{Cluster, address, oneid, until},
+    sends::slow_cluster,
+};
+
+/// Sends to everyone, and returns the addresses that were reached.
+pub(crate) async fn reached(cluster: &Cluster) -> Vec<String> {
+    cluster.service().received.clear();
+    cluster.finished(&cluster.deliver(json!({})).await).await;
+    cluster.service().addresses()
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_opt_out_stops_every_message_that_has_not_left() {
+    // The delays cover each phase of a round, including the commit of its intent.
+    for delay in 0..40 {
+        let cluster = slow_cluster(30).await;
+        let id = cluster.deliver(json!({})).await;
+        until(|| !cluster.service().calls.is_empty()).await;
+        tokio::time::sleep(Duration::from_millis(delay)).await;
+        let (all, left) = (
+            Vec::from_iter((0..30).map(address)),
+            cluster.service().calls.len(),
+        );
+        cluster
+            .engine()
+            .set_consent("", "main", Consent::OptedOut, &all, &[])
+            .await
+            .unwrap();
+        check_send(&cluster, &id).await;
+        let expected = format!("accepted {}, skipped/opted_out {}", 2 * left, 30 - 2 * left);
+        assert_eq!(summary(&cluster.view(&id)), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_opt_out_wins_in_a_merge_and_survives_its_reversal() {
+    let cluster = slow_cluster(3).await;
+    let engine = cluster.engine();
+    let addresses = [address(0).to_uppercase(), "not an address".to_owned()];
+    let counts = engine
+        .set_consent("", "main", Consent::OptedOut, &addresses, &[])
+        .await
+        .unwrap();
+    assert_eq!((counts.recorded, counts.unusable), (1, 1));
+    engine
+        .set_consent("", "main", Consent::OptedIn, &[address(1)], &[])
+        .await
+        .unwrap();
+    cluster.people().merge(0, 1);
+    assert_eq!(
+        engine.person_consent("", "main", oneid(1)).await,
+        Ok(Some(Consent::OptedOut))
+    );
+    assert_eq!(reached(&cluster).await, [address(2)]);
+
+    cluster.people().unmerge(0);
+    cluster.restart();
+    assert_eq!(reached(&cluster).await, [address(1), address(2)]);
+
+    // As after an undo and a new load: the address returns under another OneID.
+    cluster.people().delete(0);
+    cluster.people().add_contact(7, &address(0), "amy");
+    cluster.engine().delete_channel("main").await.unwrap();
+    cluster.channel("main", json!({})).await;
+    assert_eq!(reached(&cluster).await, [address(1), address(2)]);
+
+    cluster.channel("other", json!({})).await;
+    assert_eq!(
+        cluster.engine().address_consent("other", &address(0)).await,
+        Ok(None)
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_opt_out_wins_in_a_merge_where_the_oneid_is_the_address() {
+    let cluster = slow_cluster(3).await;
+    cluster.channel("main", json!({"address": null})).await;
+    cluster.service().events.push(CallbackEvent::OptOut {
+        address: oneid(0).to_string(),
+    });
+    cluster
+        .engine()
+        .receive_callback("main", &Callback::default())
+        .await
+        .unwrap();
+    cluster.restart();
+    cluster.people().merge(0, 1);
+    assert_eq!(reached(&cluster).await, [oneid(2).to_string()]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_unsubscribe_link_is_signed_and_follows_its_person() {
+    let cluster = slow_cluster(0).await;
+    (0..3).for_each(|number| cluster.people().set_text(number, "mail", &address(number)));
+    cluster.channel("main", json!({"address": "mail"})).await;
+    let id = cluster
+        .deliver(json!({"content": {"text": "{{ unsubscribe_url }}"}}))
+        .await;
+    cluster.finished(&id).await;
+    let url = cluster.service().received[0]
+        .1
+        .content
+        .text("text")
+        .to_owned();
+    let token = url.strip_prefix("http://127.0.0.1/unsubscribe/").unwrap();
+    for index in 0..token.len() {
+        let mut changed = token.to_owned();
+        changed.replace_range(
+            index..=index,
+            if &token[index..=index] == "A" {
+                "B"
+            } else {
+                "A"
+            },
+        );
+        assert!(cluster.engine().unsubscribe(&changed).await.is_err());
+        assert!(cluster.engine().unsubscribe(&token[..index]).await.is_err());
+    }
+    cluster.engine().unsubscribe(token).await.unwrap();
+    cluster.restart();
+    // The survivor's tag no longer shows the address that opted out.
+    cluster.people().merge(0, 1);
+    assert_eq!(reached(&cluster).await, [address(2)]);
+    cluster
+        .engine()
+        .set_consent("", "main", Consent::OptedIn, &[address(0)], &[])
+        .await
+        .unwrap();
+    assert_eq!(reached(&cluster).await, [address(1), address(2)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_person_without_a_usable_address_can_opt_out() {
+    let cluster = slow_cluster(1).await;
+    cluster.people().add_contact(0, "not an address", "amy");
+    cluster.people().set_text(1, "name", "Li");
+    let (engine, people) = (cluster.engine(), [oneid(0), oneid(1)]);
+    engine
+        .set_consent("", "main", Consent::OptedOut, &[], &people)
+        .await
+        .unwrap();
+    assert_eq!(
+        engine.address_consent("main", &address(0)).await,
+        Ok(Some(Consent::OptedOut))
+    );
+    let view = cluster.finished(&cluster.deliver(json!({})).await).await;
+    assert_eq!(summary(&view), "skipped/opted_out 2");
+    cluster.people().add([1]);
+    assert!(reached(&cluster).await.is_empty());
+    engine
+        .set_consent("", "main", Consent::OptedIn, &[], &people[1..])
+        .await
+        .unwrap();
+    assert_eq!(reached(&cluster).await, [address(1)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_merge_during_a_send_brings_its_opt_out() {
+    let cluster = slow_cluster(30).await;
+    cluster
+        .engine()
+        .set_consent("", "main", Consent::OptedOut, &[address(0)], &[])
+        .await
+        .unwrap();
+    let id = cluster.deliver(json!({})).await;
+    until(|| !cluster.service().calls.is_empty()).await;
+    cluster.people().merge(0, 29);
+    check_send(&cluster, &id).await;
+    assert_eq!(
+        summary(&cluster.view(&id)),
+        "accepted 28, skipped/opted_out 2"
+    );
+}

@@ -1,0 +1,10 @@
+//! An in-memory cluster with injected faults, and a scripted outside service.
+
+mod cluster;
+mod people;
+mod service;
+mod term;
+
+pub(crate) use self::cluster::{Cluster, Faults, until};
+pub(crate) use self::people::{address, oneid};
+pub(crate) use self::service::Reply;

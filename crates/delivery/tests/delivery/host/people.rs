@@ -1,0 +1,185 @@
+//! People with tags and rows, merges, and a small part of the segment language.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tagma_core::{OneId, ShardId, Value};
+use tagma_delivery::{Error, Field, Person, Result};
+
+/// Every test address ends with this, so that stored bytes can be searched for addresses.
+pub(super) const ADDRESS_SUFFIX: &str = "@example.org";
+
+pub(crate) fn oneid(number: u32) -> OneId {
+    OneId::new(ShardId::new(1).unwrap(), number)
+}
+
+pub(crate) fn address(number: u32) -> String {
+    format!("p{number}{ADDRESS_SUFFIX}")
+}
+
+#[derive(Default)]
+pub(crate) struct People {
+    /// The tags of every OneID, including merged ones.
+    tags: BTreeMap<OneId, BTreeMap<String, Value>>,
+    /// Rows of the table `contacts`: arrival number, `email` and `staff`.
+    contacts: BTreeMap<OneId, Vec<(usize, String, String)>>,
+    arrivals: usize,
+    /// Merged OneIDs, and whom they were merged into.
+    merged: BTreeMap<OneId, OneId>,
+    /// The rows of every goal: person, time and value.
+    pub(crate) goal_events: Vec<(OneId, i64, f64)>,
+    /// Who entered any standing segment, in order.
+    pub(crate) entered: Vec<OneId>,
+    /// Users who may no longer read.
+    pub(crate) disabled: BTreeSet<String>,
+    /// Row scopes by user, as expressions.
+    pub(crate) scopes: BTreeMap<String, String>,
+}
+
+impl People {
+    /// Adds people who each have their own address in `contacts.email`.
+    pub(crate) fn add(&mut self, numbers: impl IntoIterator<Item = u32>) {
+        for number in numbers {
+            self.add_contact(number, &address(number), "amy");
+        }
+    }
+
+    pub(crate) fn add_contact(&mut self, number: u32, email: &str, staff: &str) {
+        self.arrivals += 1;
+        self.tags.entry(oneid(number)).or_default();
+        let row = (self.arrivals, email.to_owned(), staff.to_owned());
+        self.contacts.entry(oneid(number)).or_default().push(row);
+    }
+
+    /// Sets a tag, and creates the person if necessary.
+    pub(crate) fn set(&mut self, number: u32, tag: &str, value: Value) {
+        self.tags
+            .entry(oneid(number))
+            .or_default()
+            .insert(tag.to_owned(), value);
+    }
+
+    pub(crate) fn set_text(&mut self, number: u32, tag: &str, text: &str) {
+        self.set(number, tag, Value::Text(text.to_owned()));
+    }
+
+    pub(crate) fn delete(&mut self, number: u32) {
+        self.tags.remove(&oneid(number));
+    }
+
+    /// The survivor keeps its own tags, and gets the other's rows.
+    pub(crate) fn merge(&mut self, loser: u32, survivor: u32) {
+        let (loser, survivor) = (self.root(oneid(loser)), self.root(oneid(survivor)));
+        if loser != survivor {
+            self.merged.insert(loser, survivor);
+        }
+    }
+
+    pub(crate) fn unmerge(&mut self, loser: u32) {
+        self.merged.remove(&oneid(loser));
+    }
+
+    fn root(&self, oneid: OneId) -> OneId {
+        self.merged
+            .get(&oneid)
+            .map_or(oneid, |survivor| self.root(*survivor))
+    }
+
+    pub(crate) fn survivor(&self, oneid: OneId) -> Option<OneId> {
+        Some(self.root(oneid)).filter(|root| self.tags.contains_key(root))
+    }
+
+    /// All OneIDs of the same person.
+    pub(super) fn group(&self, oneid: OneId) -> Vec<OneId> {
+        let root = self.root(oneid);
+        let losers = self
+            .merged
+            .keys()
+            .copied()
+            .filter(|loser| self.root(*loser) == root);
+        losers.chain([root]).collect()
+    }
+
+    /// The `email` and `staff` of a person's rows, oldest first.
+    pub(crate) fn rows(&self, oneid: OneId) -> Vec<(String, String)> {
+        let group = self.group(oneid);
+        let mut rows = Vec::from_iter(
+            group
+                .iter()
+                .filter_map(|id| self.contacts.get(id))
+                .flatten(),
+        );
+        rows.sort();
+        rows.into_iter()
+            .map(|row| (row.1.clone(), row.2.clone()))
+            .collect()
+    }
+
+    fn tag(&self, oneid: OneId, name: &str) -> Value {
+        self.tags
+            .get(&oneid)
+            .and_then(|tags| tags.get(name))
+            .cloned()
+            .unwrap_or(Value::Null)
+    }
+
+    /// Evaluates `true`, `false`, `TAG`, `TAG = 'TEXT'`, `NOT` and `AND`.
+    fn matches(&self, oneid: OneId, expr: &str) -> bool {
+        if let Some((left, right)) = expr.split_once(" AND ") {
+            self.matches(oneid, left) && self.matches(oneid, right)
+        } else if let Some(inner) = expr.strip_prefix("NOT ") {
+            !self.matches(oneid, inner)
+        } else if let Some((tag, text)) = expr.split_once(" = ") {
+            self.tag(oneid, tag).to_text() == text.trim_matches('\'')
+        } else {
+            expr.eq_ignore_ascii_case("true") || self.tag(oneid, expr) == Value::Bool(true)
+        }
+    }
+
+    pub(super) fn authorize(&self, author: &str) -> Result<()> {
+        if self.disabled.contains(author) {
+            let message = format!("user `{author}` is disabled");
+            return Err(Error::new(tagma_core::ErrorKind::PermissionDenied, message));
+        }
+        Ok(())
+    }
+
+    /// The current OneID, if the author may see the person.
+    pub(super) fn visible(&self, author: &str, oneid: OneId) -> Option<OneId> {
+        let scope = self.scopes.get(author);
+        self.survivor(oneid)
+            .filter(|root| scope.is_none_or(|scope| self.matches(*root, scope)))
+    }
+
+    pub(crate) fn members(&self, author: &str, expr: &str) -> Vec<OneId> {
+        let roots = self
+            .tags
+            .keys()
+            .copied()
+            .filter(|&id| self.visible(author, id) == Some(id));
+        roots.filter(|&id| self.matches(id, expr)).collect()
+    }
+
+    pub(super) fn person(&self, oneid: OneId, fields: &[Field]) -> Person {
+        let value = |field: &Field| match field {
+            Field::Condition(expr) => Value::Bool(self.matches(oneid, expr)),
+            Field::Address(column) if column.contains('.') => {
+                let newest = self.rows(oneid).pop();
+                let is_staff = column == "contacts.staff";
+                newest.map_or(Value::Null, |row| {
+                    Value::Text(if is_staff { row.1 } else { row.0 })
+                })
+            }
+            Field::AllAddresses(column) if column.contains('.') => {
+                let all = BTreeSet::from_iter(self.rows(oneid).into_iter().map(|row| row.0));
+                Value::Set(all.into_iter().collect())
+            }
+            Field::Tag(tag) | Field::Address(tag) | Field::AllAddresses(tag) => {
+                self.tag(oneid, tag)
+            }
+        };
+        Person {
+            oneid,
+            values: fields.iter().map(value).collect(),
+        }
+    }
+}

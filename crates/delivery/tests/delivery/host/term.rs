@@ -1,0 +1,309 @@
+//! The [`Host`] of one term. Every call can fail, and the leader can be killed around each effect.
+
+use std::{sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use futures::{StreamExt, stream};
+use rand::Rng;
+use tagma_channels::{Channel, ChannelError};
+use tagma_core::{
+    ErrorKind, LogIndex, OneId, Value,
+    catalog::{ObjectRef, Record, RecordChange, apply_record_changes},
+    time::{Zone, zone},
+};
+use tagma_delivery::{
+    Error, Field, Host, OutcomeRow, Pages, Person, READ_PEOPLE_MAX, Result, spec::Goal,
+};
+
+use super::{
+    cluster::{State, World},
+    people::ADDRESS_SUFFIX,
+    service::Client,
+};
+
+#[derive(Clone)]
+pub(super) struct Term {
+    pub(super) world: Arc<World>,
+    pub(super) number: u64,
+}
+
+fn pages<T: Clone + Send + 'static>(items: &[T]) -> Pages<T> {
+    stream::iter(Vec::from_iter(
+        items.chunks(4_096).map(|page| Ok(page.to_vec())),
+    ))
+    .boxed()
+}
+
+fn timeout() -> Error {
+    Error::new(ErrorKind::Timeout, "injected timeout")
+}
+
+impl Term {
+    /// Fails if this term is over, or ends it if a crash is due.
+    pub(super) fn pass_crash_point(&self) -> Result<()> {
+        let state = &mut *self.world.state.lock();
+        if state.term == self.number {
+            state.crash_points += 1;
+            let is_due = state.faults.crash_at == Some(state.crash_points);
+            if !is_due && !state.random.random_bool(state.faults.crashes) {
+                return Ok(());
+            }
+            self.world.end_term(state);
+        }
+        Err(Error::new(ErrorKind::NotLeader, "the term is over"))
+    }
+
+    fn pass_fault_point(&self) -> Result<()> {
+        self.pass_crash_point()?;
+        let state = &mut *self.world.state.lock();
+        if state.random.random_bool(state.faults.host_errors) {
+            return Err(timeout());
+        }
+        Ok(())
+    }
+
+    /// Runs an effect, with a delay and a possible fault before and after it.
+    async fn call<T>(&self, effect: impl FnOnce(&mut State) -> Result<T>) -> Result<T> {
+        let delay = self.world.state.lock().random.random_range(1..4);
+        tokio::time::sleep(Duration::from_millis(delay)).await;
+        self.pass_fault_point()?;
+        let result = effect(&mut self.world.state.lock());
+        tokio::time::sleep(Duration::from_millis(1)).await;
+        self.pass_fault_point()?;
+        result
+    }
+}
+
+impl State {
+    fn inspect(&mut self, bytes: &[u8]) {
+        if String::from_utf8_lossy(bytes).contains(ADDRESS_SUFFIX) {
+            self.violations.push("an address was stored".to_owned());
+        }
+    }
+
+    pub(super) fn apply(&mut self, changes: &[RecordChange]) -> Result<LogIndex> {
+        let index = self.index.next();
+        let dropped = apply_record_changes(&mut self.records, index, changes)
+            .map_err(|_| Error::conflict("a record has changed"))?;
+        self.index = index;
+        for key in dropped {
+            self.objects.remove(&key);
+        }
+        let changed = changes
+            .iter()
+            .filter_map(|change| self.records.get(&change.key));
+        for record in Vec::from_iter(changed.cloned()) {
+            self.inspect(record.body.as_bytes());
+            if !record
+                .objects
+                .iter()
+                .all(|object| self.objects.contains_key(&object.key))
+            {
+                self.violations
+                    .push("a record names a deleted object".to_owned());
+            }
+        }
+        Ok(index)
+    }
+}
+
+#[async_trait]
+impl Host for Term {
+    fn now(&self) -> i64 {
+        self.world.now()
+    }
+
+    fn zone(&self) -> Zone {
+        zone("Asia/Shanghai").unwrap()
+    }
+
+    fn cluster_id(&self) -> String {
+        self.world.state.lock().cluster_id.to_string()
+    }
+
+    fn keyed_hash(&self, domain: &str, bytes: &[u8]) -> [u8; 32] {
+        blake3::derive_key(domain, bytes)
+    }
+
+    fn public_url(&self) -> Option<String> {
+        Some("http://127.0.0.1/".to_owned())
+    }
+
+    fn open_channel(
+        &self,
+        _: &str,
+        _: &serde_json::Map<String, serde_json::Value>,
+    ) -> Result<Arc<dyn Channel>, ChannelError> {
+        Ok(Arc::new(Client(self.clone())))
+    }
+
+    fn record(&self, key: &str) -> Option<Record> {
+        self.world.state.lock().records.get(key).cloned()
+    }
+
+    fn records(&self, prefix: &str) -> Vec<(String, Record)> {
+        let records = self.world.state.lock().records.clone();
+        records
+            .into_iter()
+            .filter(|(key, _)| key.starts_with(prefix))
+            .collect()
+    }
+
+    async fn commit(&self, changes: Vec<RecordChange>) -> Result<LogIndex> {
+        let is_late = {
+            let state = &mut *self.world.state.lock();
+            state.random.random_bool(state.faults.host_errors)
+        };
+        if !is_late {
+            return self.call(|state| state.apply(&changes)).await;
+        }
+        // The commit times out, and is applied after the caller has moved on.
+        let term = self.clone();
+        let delay = self.world.state.lock().random.random_range(1..500);
+        tokio::spawn(async move {
+            tokio::time::sleep(Duration::from_millis(delay)).await;
+            term.call(|state| state.apply(&changes)).await
+        });
+        Err(timeout())
+    }
+
+    async fn put(&self, bytes: Bytes) -> Result<ObjectRef> {
+        let put = self.call(|state| {
+            state.inspect(&bytes);
+            state.puts += 1;
+            let key = format!("delivery/{}/{}", self.number, state.puts);
+            state.objects.insert(key.clone(), bytes.clone());
+            Ok(ObjectRef {
+                key,
+                bytes: bytes.len() as u64,
+            })
+        });
+        put.await
+    }
+
+    async fn get(&self, object: &ObjectRef) -> Result<Bytes> {
+        let missing = || Error::not_found(format!("`{}` does not exist", object.key));
+        self.call(|state| state.objects.get(&object.key).cloned().ok_or_else(missing))
+            .await
+    }
+
+    async fn scan(&self, author: &str, expr: &str, fields: &[Field]) -> Result<Pages<Person>> {
+        let scan = self.call(|State { people, .. }| {
+            people.authorize(author)?;
+            let members = people.members(author, expr).into_iter();
+            Ok(pages(&Vec::from_iter(
+                members.map(|oneid| people.person(oneid, fields)),
+            )))
+        });
+        scan.await
+    }
+
+    async fn read(
+        &self,
+        author: &str,
+        oneids: &[OneId],
+        fields: &[Field],
+    ) -> Result<Vec<Option<Person>>> {
+        assert!(oneids.len() <= READ_PEOPLE_MAX);
+        let read = self.call(|State { people, .. }| {
+            people.authorize(author)?;
+            let person = |&oneid| Some(people.person(people.visible(author, oneid)?, fields));
+            Ok(oneids.iter().map(person).collect())
+        });
+        read.await
+    }
+
+    async fn rows(&self, author: &str, expr: &str, _: &str, _: &[String]) -> Result<Pages<Person>> {
+        let rows = self.call(|State { people, .. }| {
+            let mut rows = Vec::new();
+            for oneid in people.members(author, expr) {
+                let values = |(email, staff)| vec![Value::Text(email), Value::Text(staff)];
+                let own = people.rows(oneid).into_iter().map(values);
+                rows.extend(own.map(|values| Person { oneid, values }));
+            }
+            Ok(pages(&rows))
+        });
+        rows.await
+    }
+
+    async fn survivors(&self, oneids: &[OneId]) -> Result<Vec<Option<OneId>>> {
+        self.call(|state| Ok(oneids.iter().map(|&id| state.people.survivor(id)).collect()))
+            .await
+    }
+
+    async fn aliases(&self, oneids: &[OneId]) -> Result<Vec<Vec<OneId>>> {
+        let aliases = self.call(|state| {
+            let others = |&own| {
+                state
+                    .people
+                    .group(own)
+                    .into_iter()
+                    .filter(move |&id| id != own)
+            };
+            Ok(oneids.iter().map(others).map(Vec::from_iter).collect())
+        });
+        aliases.await
+    }
+
+    async fn goal_events(
+        &self,
+        author: &str,
+        _: &Goal,
+        from: i64,
+        until: i64,
+    ) -> Result<Pages<(OneId, i64, f64)>> {
+        let events = self.call(|State { people, .. }| {
+            people.authorize(author)?;
+            let events = people
+                .goal_events
+                .iter()
+                .filter(|event| (from..until).contains(&event.1));
+            let events = events.filter_map(|it| Some((people.visible(author, it.0)?, it.1, it.2)));
+            Ok(pages(&Vec::from_iter(events)))
+        });
+        events.await
+    }
+
+    async fn entered(
+        &self,
+        author: &str,
+        _: &str,
+        after: Option<&str>,
+    ) -> Result<(Vec<OneId>, String)> {
+        let from: Option<usize> = after.map(|position| position.parse().unwrap());
+        for _ in 0..10 {
+            if from != Some(self.world.state.lock().people.entered.len()) {
+                break;
+            }
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+        let entered = self.call(|State { people, .. }| {
+            people.authorize(author)?;
+            let end = people.entered.len();
+            Ok((
+                people.entered[from.unwrap_or(end)..].to_vec(),
+                end.to_string(),
+            ))
+        });
+        entered.await
+    }
+
+    fn outcomes_table(&self) -> String {
+        "delivery_outcomes".to_owned()
+    }
+
+    async fn outcomes_position(&self) -> Result<String> {
+        self.call(|state| Ok(state.position.clone())).await
+    }
+
+    async fn write_outcomes(&self, rows: &[OutcomeRow], position: &str) -> Result<()> {
+        assert!(rows.len() <= 100_000);
+        let write = self.call(|state| {
+            state.rows.extend_from_slice(rows);
+            position.clone_into(&mut state.position);
+            Ok(())
+        });
+        write.await
+    }
+}
