@@ -1,0 +1,160 @@
+//! `Journal`: a growing array that is stored in the objects of one record.
+//!
+//! An object is a MessagePack array of `[index, item]` pairs, and a later pair replaces an earlier
+//! one with the same index. Items are arrays of their fields, without names, because a campaign can
+//! have millions: only add fields at the end, with a default.
+
+use std::collections::BTreeMap;
+
+use serde::{Serialize, de::DeserializeOwned};
+use tagma_core::{
+    ErrorKind,
+    catalog::{Expected, ObjectRef, Record, RecordChange},
+};
+
+use crate::{Error, Host, Result, codec::put_record};
+
+/// Maximum number of items in one object.
+const OBJECT_ITEMS_MAX: usize = 20_000;
+/// Number of objects that are not full at which they are compacted.
+const SMALL_OBJECTS_MAX: usize = 24;
+
+/// The items of a record, and the objects that they were read from.
+#[derive(Debug)]
+pub(crate) struct Journal<T> {
+    items: Vec<T>,
+    /// Each object, with the indexes that it sets.
+    objects: Vec<(ObjectRef, Vec<usize>)>,
+}
+
+impl<T> Default for Journal<T> {
+    fn default() -> Self {
+        Self {
+            items: Vec::new(),
+            objects: Vec::new(),
+        }
+    }
+}
+
+/// The expectation that a record is still as it was read.
+pub(crate) fn unchanged(record: Option<&Record>) -> Expected {
+    record.map_or(Expected::Absent, |record| {
+        Expected::Revision(record.revision)
+    })
+}
+
+impl<T: Serialize + DeserializeOwned + Send + Sync> Journal<T> {
+    pub(crate) fn items(&self) -> &[T] {
+        &self.items
+    }
+
+    /// Catches up with `record`, which is the only way in which the items change.
+    pub(crate) async fn load(&mut self, host: &dyn Host, record: Option<&Record>) -> Result<()> {
+        self.load_with(host, record, |_, _, _| {}).await
+    }
+
+    /// Like `load`, and calls `on_change` with each index, its previous item and its new one.
+    pub(crate) async fn load_with(
+        &mut self,
+        host: &dyn Host,
+        record: Option<&Record>,
+        mut on_change: impl FnMut(usize, Option<&T>, &T) + Send,
+    ) -> Result<()> {
+        let mut objects: Vec<ObjectRef> = Vec::new();
+        objects.extend(
+            record
+                .iter()
+                .flat_map(|record| record.objects.iter().cloned()),
+        );
+        let pairs = self.objects.iter().zip(&objects);
+        let common = pairs
+            .take_while(|(known, object)| known.0 == **object)
+            .count();
+        // A compacted object has the newest items of those that it replaces.
+        self.objects.truncate(common);
+        for object in objects.split_off(common) {
+            let corrupt = |problem: String| {
+                Error::corrupt(format!("cannot decode `{}`: {problem}", object.key))
+            };
+            let bytes = host
+                .get(&object)
+                .await
+                .map_err(|error| match error.kind() {
+                    // A concurrent compaction has dropped the object: the next attempt succeeds.
+                    ErrorKind::NotFound => Error::new(ErrorKind::Unavailable, error.to_string()),
+                    _ => error,
+                })?;
+            let pairs: Vec<(usize, T)> =
+                rmp_serde::from_slice(&bytes).map_err(|error| corrupt(error.to_string()))?;
+            let indexes = pairs.iter().map(|pair| pair.0).collect();
+            for (index, item) in pairs {
+                if index > self.items.len() {
+                    return Err(corrupt(format!("the items before {index} are missing")));
+                }
+                on_change(index, self.items.get(index), &item);
+                match self.items.get_mut(index) {
+                    Some(slot) => *slot = item,
+                    None => self.items.push(item),
+                }
+            }
+            self.objects.push((object, indexes));
+        }
+        Ok(())
+    }
+
+    /// Stores `changes`, and returns all objects that the record must name for them to apply. New
+    /// items must have the next indexes.
+    pub(crate) async fn stage(
+        &self,
+        host: &dyn Host,
+        changes: &[(usize, T)],
+    ) -> Result<Vec<ObjectRef>> {
+        let (kept, compacted) = self.objects.split_at(self.objects_to_keep());
+        let mut pairs: BTreeMap<usize, &T> = BTreeMap::new();
+        for (_, indexes) in compacted {
+            pairs.extend(indexes.iter().map(|&index| (index, &self.items[index])));
+        }
+        pairs.extend(changes.iter().map(|(index, item)| (*index, item)));
+        let pairs = Vec::from_iter(pairs);
+        let mut objects = Vec::from_iter(kept.iter().map(|(object, _)| object.clone()));
+        for chunk in pairs.chunks(OBJECT_ITEMS_MAX) {
+            let bytes = rmp_serde::to_vec(chunk).expect("stored types have no fallible fields");
+            objects.push(host.put(bytes.into()).await?);
+        }
+        Ok(objects)
+    }
+
+    /// The change that applies `changes` to a record whose body is empty.
+    pub(crate) async fn stage_record(
+        &self,
+        host: &dyn Host,
+        key: String,
+        record: Option<&Record>,
+        changes: &[(usize, T)],
+    ) -> Result<RecordChange> {
+        let objects = self.stage(host, changes).await?;
+        Ok(put_record(
+            key,
+            unchanged(record),
+            &serde_json::Map::new(),
+            objects,
+        ))
+    }
+
+    /// How many leading objects the next change does not rewrite.
+    fn objects_to_keep(&self) -> usize {
+        let sizes = self.objects.iter().map(|(_, indexes)| indexes.len());
+        if sizes.clone().sum::<usize>() > 3 * self.items.len() + OBJECT_ITEMS_MAX {
+            return 0;
+        }
+        // Counting only small objects keeps a large advance from rewriting its own full ones.
+        let small = sizes
+            .clone()
+            .filter(|&size| size < OBJECT_ITEMS_MAX)
+            .count();
+        if small < SMALL_OBJECTS_MAX {
+            return self.objects.len();
+        }
+        sizes.take_while(|&size| size == OBJECT_ITEMS_MAX).count()
+    }
+}

@@ -1,0 +1,334 @@
+//! The task that drives each running campaign, and the commit in which a campaign changes.
+
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use tagma_core::{ErrorKind, OneId, catalog::Record};
+use tokio::{
+    sync::{Mutex, Notify},
+    task::{AbortHandle, JoinSet},
+    time::{Instant, sleep, timeout},
+};
+
+use super::{
+    CampaignState,
+    journal::{Journal, unchanged},
+    roster::Roster,
+    state::{Member, Phase, RUN_PREFIX, Run, run_key},
+};
+use crate::{
+    Action, Engine, Error, Outcome, OutcomeRow, Result,
+    codec::{from_record, put_record},
+    reason,
+    storage::outbox::{self, RowGroup},
+    task::Task,
+};
+
+/// The longest sleep, which bounds the effect of a clock change or of a commit that applies late.
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// The sleep while a campaign follows a segment, whose reader waits for changes itself.
+const FOLLOW_DELAY: Duration = Duration::from_millis(50);
+/// The sleep while a campaign awaits the outcomes of messages.
+const OUTCOME_DELAY: Duration = Duration::from_millis(250);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// The in-memory state that campaigns, tasks and reports keep in the engine.
+#[derive(Debug, Default)]
+pub(crate) struct Shared {
+    /// Notified when a campaign may have been started or resumed.
+    pub(super) changed: Notify,
+    /// The tasks of each campaign, by record key. Held from staging a change to its commit.
+    pub(crate) tasks: Mutex<HashMap<String, Journal<Task>>>,
+    /// Held while a report is computed, which needs memory for each person.
+    pub(crate) report: Mutex<()>,
+}
+
+/// Runs one task for each running campaign, until the future is dropped.
+pub(crate) async fn run(engine: Arc<Engine>) {
+    let mut tasks = JoinSet::new();
+    let mut runners: HashMap<String, AbortHandle> = HashMap::new();
+    loop {
+        while tasks.try_join_next().is_some() {}
+        runners.retain(|_, task| !task.is_finished());
+        for (key, record) in engine.host.records(RUN_PREFIX) {
+            match from_record::<Run>(&record) {
+                Ok(run) if run.state == CampaignState::Running => {
+                    runners
+                        .entry(run.id.clone())
+                        .or_insert_with(|| tasks.spawn(Runner::new(&engine, run, record).drive()));
+                }
+                Ok(_) => {}
+                Err(error) => tracing::error!(key, %error, "cannot run a campaign"),
+            }
+        }
+        // A timeout is the usual result.
+        let _ = timeout(POLL_INTERVAL, engine.campaigns.changed.notified()).await;
+    }
+}
+
+/// The columns in which the outcome rows of one commit differ, apart from the person.
+#[derive(Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Event {
+    pub(super) name: &'static str,
+    pub(super) reason: &'static str,
+    /// From 0.
+    pub(super) step: Option<usize>,
+    pub(super) layer: String,
+}
+
+/// Everything that one commit changes, apart from the counters and times in [`Run`].
+#[derive(Debug, Default)]
+pub(super) struct Changes {
+    /// When the changes happen.
+    pub(super) time: i64,
+    pub(super) members: Vec<(usize, Member)>,
+    /// The people to append, by delivery.
+    pub(super) messages: BTreeMap<String, Vec<OneId>>,
+    pub(super) tasks: Vec<Task>,
+    /// The layers that no earlier member has.
+    pub(super) new_layers: HashSet<String>,
+    rows: BTreeMap<Event, Vec<OneId>>,
+}
+
+impl Changes {
+    pub(super) fn at(time: i64) -> Self {
+        Self {
+            time,
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn add_row(&mut self, oneid: OneId, event: Event) {
+        self.rows.entry(event).or_default().push(oneid);
+    }
+
+    /// Makes a member leave before the last step, with a row that gives the reason.
+    pub(super) fn exit(&mut self, (index, member): (usize, Member), reason: &'static str) {
+        let (step, layer) = (Some(member.step), member.layer.clone());
+        self.add_row(
+            member.oneid,
+            Event {
+                name: "exited",
+                reason,
+                step,
+                layer,
+            },
+        );
+        let phase = if reason == reason::MERGED {
+            Phase::Merged
+        } else {
+            Phase::Left
+        };
+        self.members.push((index, Member { phase, ..member }));
+    }
+}
+
+/// Drives one campaign. `run`, `record` and `roster` only ever hold what has been committed.
+pub(super) struct Runner {
+    pub(super) engine: Arc<Engine>,
+    pub(super) run: Run,
+    record: Record,
+    pub(super) roster: Roster,
+    /// A position after `run.position` up to which no one has entered the segment.
+    pub(super) idle_position: Option<String>,
+    pub(super) committed_at: Instant,
+}
+
+impl Runner {
+    fn new(engine: &Arc<Engine>, run: Run, record: Record) -> Self {
+        Self {
+            engine: engine.clone(),
+            run,
+            record,
+            roster: Roster::default(),
+            idle_position: None,
+            committed_at: Instant::now(),
+        }
+    }
+
+    /// The current time, but not before the start: expressions select a campaign's rows by time.
+    pub(super) fn now(&self) -> i64 {
+        self.engine.host.now().max(self.run.started_at)
+    }
+
+    async fn drive(mut self) {
+        loop {
+            let turn = match self.turn().await {
+                Err(error) if error.is_permanent() => self.pause(&error.to_string()).await,
+                other => other,
+            };
+            match turn {
+                Ok(Some(delay)) => sleep(delay).await,
+                Ok(None) => break,
+                Err(error) if error.kind() == ErrorKind::Conflict => sleep(FOLLOW_DELAY).await,
+                Err(error) => {
+                    let campaign = &self.run.spec.name;
+                    tracing::warn!(campaign, %error, "cannot advance a campaign; retrying");
+                    sleep(RETRY_DELAY).await;
+                }
+            }
+        }
+        // The campaign may have been resumed since the last turn.
+        self.engine.campaigns.changed.notify_one();
+    }
+
+    /// Does what is due. Returns the time until the next turn, or `None` if the campaign stopped.
+    async fn turn(&mut self) -> Result<Option<Duration>> {
+        if !self.reload().await? {
+            return Ok(None);
+        }
+        if self.run.cluster != self.engine.host.cluster_id() {
+            let problem = "the cluster was restored from a backup, so steps taken since then would \
+                           be repeated: resume the campaign to accept that, or end it";
+            return self.pause(problem).await;
+        }
+        self.enter().await?;
+        while self.advance().await? {}
+        if self.run.position.is_some() {
+            return Ok(Some(FOLLOW_DELAY));
+        }
+        let next = self
+            .roster
+            .next_due()
+            .into_iter()
+            .chain(self.run.next_start)
+            .min();
+        let steps = self.run.spec.steps.len();
+        let is_sending = (0..steps).any(|step| !self.roster.sending(step, 1).is_empty());
+        match next {
+            Some(time) => {
+                let delay = Duration::from_micros((time - self.now()).max(0).cast_unsigned());
+                Ok(Some(delay.min(if is_sending {
+                    OUTCOME_DELAY
+                } else {
+                    POLL_INTERVAL
+                })))
+            }
+            None if is_sending || self.has_pending_messages()? => Ok(Some(OUTCOME_DELAY)),
+            None => self.stop(Action::Close, "").await,
+        }
+    }
+
+    fn has_pending_messages(&self) -> Result<bool> {
+        for id in self.run.deliveries() {
+            let delivery = self.engine.delivery(&id)?;
+            let is_pending = delivery
+                .outcomes
+                .iter()
+                .any(|count| count.outcome == Outcome::Pending);
+            if is_pending && delivery.state.is_active() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Reads what has been committed. Returns whether the campaign is still running.
+    async fn reload(&mut self) -> Result<bool> {
+        let host = &*self.engine.host;
+        let current = Run::read(host, &self.run.spec.name)?;
+        let Some((run, record)) = current.filter(|(run, _)| run.id == self.run.id) else {
+            return Ok(false);
+        };
+        if run.position != self.run.position {
+            self.idle_position = None;
+        }
+        (self.run, self.record) = (run, record);
+        if self.run.state != CampaignState::Running {
+            return Ok(false);
+        }
+        self.roster.load(host, &self.record).await?;
+        Ok(true)
+    }
+
+    async fn pause(&self, problem: &str) -> Result<Option<Duration>> {
+        tracing::warn!(campaign = self.run.spec.name, problem, "pausing a campaign");
+        self.stop(Action::Pause, problem).await
+    }
+
+    /// Pauses or closes the campaign, unless it has changed since it was read.
+    async fn stop(&self, action: Action, problem: &str) -> Result<Option<Duration>> {
+        let name = &self.run.spec.name;
+        let revision = self
+            .engine
+            .host
+            .record(&run_key(name))
+            .map(|record| record.revision);
+        if revision != Some(self.record.revision) {
+            return Ok(Some(Duration::ZERO));
+        }
+        let changes = self.engine.stage_campaign_action(name, action, problem)?;
+        self.engine.commit_control(name, changes).await?;
+        Ok(None)
+    }
+
+    /// Makes all but one member of each merged person leave. Returns whether any did.
+    pub(super) async fn remove_merged(&mut self) -> Result<bool> {
+        let merged = self
+            .roster
+            .find_merged(&*self.engine.host, &self.run.spec)
+            .await?;
+        if merged.is_empty() {
+            return Ok(false);
+        }
+        let mut changes = Changes::at(self.now());
+        for index in merged {
+            let member = (index, self.roster.members()[index].clone());
+            changes.exit(member, reason::MERGED);
+        }
+        self.commit(self.run.clone(), changes).await?;
+        Ok(true)
+    }
+
+    /// Commits `run` and `changes` atomically, if the campaign has not changed since it was read.
+    pub(super) async fn commit(&mut self, mut run: Run, changes: Changes) -> Result<()> {
+        let engine = self.engine.clone();
+        for (index, member) in &changes.members {
+            match self.roster.members().get(*index) {
+                Some(old) => run.waiting[old.step] -= 1,
+                None => run.entered += 1,
+            }
+            if member.is_active() {
+                run.waiting[member.step] += 1;
+            }
+        }
+        let objects = self
+            .roster
+            .journal
+            .stage(&*engine.host, &changes.members)
+            .await?;
+        let expected = unchanged(Some(&self.record));
+        let mut records = vec![put_record(run_key(&run.spec.name), expected, &run, objects)];
+        for (id, people) in &changes.messages {
+            records.push(engine.stage_append(id, people).await?);
+        }
+        let groups = changes.rows.into_iter().map(|(event, people)| {
+            let row = OutcomeRow {
+                reason: event.reason.to_owned(),
+                step: event.step.map(|step| step as u32 + 1),
+                layer: event.layer,
+                ..run.row(people[0], changes.time, event.name)
+            };
+            RowGroup { row, people }
+        });
+        let groups: Vec<_> = groups.collect();
+        records.extend(outbox::stage(&*engine.host, groups).await?);
+        if changes.tasks.is_empty() {
+            engine.host.commit(records).await?;
+        } else {
+            engine
+                .commit_with_tasks(&run.id, changes.tasks, records)
+                .await?;
+        }
+        changes.messages.keys().for_each(|id| engine.wake(id));
+        engine.outbox_wake.notify_one();
+        self.committed_at = Instant::now();
+        if self.reload().await? {
+            return Ok(());
+        }
+        Err(Error::conflict("the campaign has been stopped"))
+    }
+}

@@ -1,0 +1,140 @@
+//! Who converted, and the outcome rows that let a segment expression select them.
+//!
+//! Each person's window opens at a different time, and an expression cannot compare the rows of two
+//! tables. A report therefore adds a `converted` row for each new conversion that it finds, and a
+//! `conversion_revoked` row if the goal's row has since been undone or replaced.
+
+use std::collections::{BTreeMap, HashMap};
+
+use futures::TryStreamExt;
+use serde::{Deserialize, Serialize};
+use tagma_core::OneId;
+
+use crate::{
+    Engine, OutcomeRow, Result,
+    campaign::{journal::Journal, state::CONVERSIONS_PREFIX},
+    spec::Goal,
+};
+
+/// The events of the rows, as a list of literals.
+pub(super) const CONVERSION_EVENTS: &str = "'converted', 'conversion_revoked'";
+
+/// A person's goal rows within their windows.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Conversion {
+    first_at: i64,
+    pub(super) revenue: f64,
+}
+
+/// A row that has been written.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) struct Mark {
+    oneid: OneId,
+    time: i64,
+    converted: bool,
+}
+
+impl Engine {
+    /// The people with a goal row in one of their windows. `starts` is sorted, and has the time at
+    /// which each window opens.
+    pub(super) async fn find_conversions(
+        &self,
+        viewer: &str,
+        goal: &Goal,
+        starts: &[(OneId, i64)],
+    ) -> Result<BTreeMap<OneId, Conversion>> {
+        let mut conversions = BTreeMap::new();
+        let times = starts.iter().map(|start| start.1);
+        let (Some(from), Some(last)) = (times.clone().min(), times.max()) else {
+            return Ok(conversions);
+        };
+        let within = goal.within.micros();
+        let until = (last + within).min(self.host.now() + 1).max(from);
+        let mut pages = self.host.goal_events(viewer, goal, from, until).await?;
+        while let Some(events) = pages.try_next().await? {
+            for (oneid, time, value) in events {
+                let earlier = &starts[..starts.partition_point(|&start| start <= (oneid, time))];
+                if earlier
+                    .last()
+                    .is_some_and(|start| start.0 == oneid && time < start.1 + within)
+                {
+                    let first = Conversion {
+                        first_at: time,
+                        revenue: 0.0,
+                    };
+                    let conversion = conversions.entry(oneid).or_insert(first);
+                    conversion.first_at = conversion.first_at.min(time);
+                    conversion.revenue += value;
+                }
+            }
+        }
+        Ok(conversions)
+    }
+
+    /// Adds the rows that make the outcomes table agree with `conversions`, for the people whom
+    /// `viewer` sees. `row` makes a row of the delivery or campaign `id`.
+    pub(super) async fn record_conversions(
+        &self,
+        viewer: &str,
+        id: &str,
+        conversions: &BTreeMap<OneId, Conversion>,
+        row: &(dyn Fn(OneId, i64, &str) -> OutcomeRow + Send + Sync),
+    ) -> Result<()> {
+        let key = format!("{CONVERSIONS_PREFIX}{id}");
+        let (mut journal, record) = (Journal::<Mark>::default(), self.host.record(&key));
+        journal.load(&*self.host, record.as_ref()).await?;
+        let oneids = Vec::from_iter(journal.items().iter().map(|mark| mark.oneid));
+        let people = self.visible_people(viewer, &oneids).await?;
+        let mut latest: HashMap<OneId, Mark> = HashMap::new();
+        for (mark, oneid) in journal.items().iter().zip(people) {
+            let Some(oneid) = oneid else { continue };
+            if latest
+                .get(&oneid)
+                .is_none_or(|latest| latest.time <= mark.time)
+            {
+                latest.insert(oneid, Mark { oneid, ..*mark });
+            }
+        }
+        // A row is never older than the one that it overrides; rows of one time keep their order.
+        let mut marks = Vec::new();
+        for (&oneid, conversion) in conversions {
+            let previous = latest.remove(&oneid);
+            if previous.is_none_or(|mark| !mark.converted) {
+                let time = conversion
+                    .first_at
+                    .max(previous.map_or(i64::MIN, |mark| mark.time));
+                marks.push(Mark {
+                    oneid,
+                    time,
+                    converted: true,
+                });
+            }
+        }
+        let revoked = latest.into_values().filter(|mark| mark.converted);
+        marks.extend(revoked.map(|mark| Mark {
+            converted: false,
+            ..mark
+        }));
+        if marks.is_empty() {
+            return Ok(());
+        }
+        let rows = Vec::from_iter(marks.iter().map(|mark| {
+            let event = if mark.converted {
+                "converted"
+            } else {
+                "conversion_revoked"
+            };
+            row(mark.oneid, mark.time, event)
+        }));
+        let mut changes = self.stage_outcomes(&rows).await?;
+        let marks = Vec::from_iter((journal.items().len()..).zip(marks));
+        changes.push(
+            journal
+                .stage_record(&*self.host, key, record.as_ref(), &marks)
+                .await?,
+        );
+        self.host.commit(changes).await?;
+        self.outbox_wake.notify_one();
+        Ok(())
+    }
+}

@@ -1,0 +1,92 @@
+//! A task, and who may see it.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use tagma_core::OneId;
+
+use crate::Author;
+
+/// The outcomes with which a task can be completed.
+pub const TASK_OUTCOMES: [&str; 5] = ["reached", "booked", "no_answer", "declined", "dismissed"];
+
+/// A follow-up with one person. Stored without field names: only add fields at the end.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Task {
+    /// ID of the task.
+    pub id: String,
+    /// Name of the campaign that assigned it.
+    pub campaign: String,
+    /// The campaign's step, from 1.
+    pub step: Option<u32>,
+    /// Whether the campaign uses a channel that sends nothing to real people.
+    pub simulated: bool,
+    /// The person to contact.
+    pub oneid: OneId,
+    /// A user name or a store. Empty if the person has no value for the assignee tag.
+    pub assignee: String,
+    /// Why the person should be contacted.
+    pub reason: String,
+    /// The suggested text, or empty.
+    pub text: String,
+    /// When it was assigned.
+    pub created: i64,
+    /// When it is due.
+    pub due: Option<i64>,
+    /// One of [`TASK_OUTCOMES`], or empty while the task is open.
+    pub outcome: String,
+    /// The note recorded with the outcome, or empty.
+    pub note: String,
+    /// The user who completed it, or empty.
+    pub completed_by: String,
+    /// When it was completed.
+    pub completed: Option<i64>,
+}
+
+/// The caller who lists or completes tasks.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct TaskViewer {
+    /// The identity whose row scope applies.
+    pub author: Author,
+    /// The caller's user name.
+    pub name: String,
+    /// Whether the caller sees the tasks of every assignee.
+    pub sees_all: bool,
+    /// Whether the caller has a row scope, which stands for their store.
+    pub has_scope: bool,
+    /// The names of all users. Any other assignee is a store.
+    pub users: BTreeSet<String>,
+    /// Campaigns above the caller's clearance, to which `sees_all` does not apply.
+    pub hidden_campaigns: BTreeSet<String>,
+}
+
+impl TaskViewer {
+    /// Whether the caller sees a task, provided that its person is in their row scope.
+    pub(super) fn is_assigned(&self, task: &Task) -> bool {
+        let is_own = !self.name.is_empty() && task.assignee == self.name;
+        if self.sees_all {
+            return is_own || !self.hidden_campaigns.contains(&task.campaign);
+        }
+        is_own || (self.has_scope && !self.users.contains(&task.assignee))
+    }
+}
+
+/// Which tasks to list.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct TaskQuery {
+    /// Only the tasks of this user name or store. Empty: all that the caller may see.
+    pub assignee: String,
+    /// Completed tasks instead of open ones.
+    pub completed: bool,
+    /// Maximum number of tasks, up to 1,000. 0: 100.
+    pub limit: u32,
+}
+
+/// The first tasks that match a query.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TaskList {
+    /// Open tasks by due time, or completed ones with the newest first.
+    pub tasks: Vec<Task>,
+    /// Number of matching tasks, including those beyond the limit.
+    pub total: u64,
+}

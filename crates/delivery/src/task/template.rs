@@ -1,0 +1,97 @@
+//! `TaskTemplate`: turns a campaign's task step and a person's tags into a task.
+
+use tagma_channels::{ContentTemplate, kind};
+use tagma_core::{OneId, Value};
+
+use super::Task;
+use crate::{
+    Error, Result,
+    campaign::{TaskSpec, state::Run},
+    spec::Content,
+};
+
+/// A task step with its compiled templates.
+pub(crate) struct TaskTemplate {
+    spec: TaskSpec,
+    reason: ContentTemplate,
+    text: Option<ContentTemplate>,
+}
+
+/// Compiles a template for plain text, which is what the sandbox's `text` field holds.
+fn plain_text(key: &str, source: &str) -> Result<ContentTemplate> {
+    let content = Content::from_iter([("text".to_owned(), source.into())]);
+    ContentTemplate::compile(kind("sandbox")?, &content)
+        .map_err(|error| Error::invalid(format!("invalid `{key}` of a task: {error}")))
+}
+
+fn render(template: &ContentTemplate, values: &[Value]) -> Option<String> {
+    Some(template.render(values, None).ok()?.text("text").to_owned())
+}
+
+impl TaskTemplate {
+    pub(crate) fn compile(spec: &TaskSpec) -> Result<Self> {
+        if spec.assignee.is_empty() || spec.reason.is_empty() {
+            return Err(Error::invalid(
+                "a task needs an `assignee` tag and a `reason`",
+            ));
+        }
+        let text = (!spec.text.is_empty()).then(|| plain_text("text", &spec.text));
+        Ok(Self {
+            spec: spec.clone(),
+            reason: plain_text("reason", &spec.reason)?,
+            text: text.transpose()?,
+        })
+    }
+
+    /// The tags whose values `render` needs, in order. A tag can occur twice.
+    pub(crate) fn tags(&self) -> Vec<String> {
+        let mut tags = vec![self.spec.assignee.clone()];
+        tags.extend_from_slice(self.reason.tags());
+        tags.extend(
+            self.text
+                .iter()
+                .flat_map(|text| text.tags().iter().cloned()),
+        );
+        tags
+    }
+
+    /// The task that a step (from 0) assigns at `now`, without an ID.
+    ///
+    /// A missing value never drops a follow-up: the reason is then shown as written, and there is
+    /// no suggested text.
+    pub(crate) fn render(
+        &self,
+        run: &Run,
+        step: usize,
+        oneid: OneId,
+        now: i64,
+        values: &[Value],
+    ) -> Task {
+        let (assignee, values) = (&values[0], &values[1..]);
+        let (for_reason, for_text) = values.split_at(self.reason.tags().len());
+        Task {
+            id: String::new(),
+            campaign: run.spec.name.clone(),
+            step: Some(step as u32 + 1),
+            simulated: run.simulated,
+            oneid,
+            assignee: if assignee.is_null() {
+                String::new()
+            } else {
+                assignee.to_text()
+            },
+            reason: render(&self.reason, for_reason).unwrap_or_else(|| self.spec.reason.clone()),
+            text: self
+                .text
+                .as_ref()
+                .and_then(|text| render(text, for_text))
+                .unwrap_or_default(),
+            created: now,
+            due: self.spec.due.map(|due| now + due.micros()),
+            outcome: String::new(),
+            note: String::new(),
+            completed_by: String::new(),
+            completed: None,
+        }
+    }
+}
