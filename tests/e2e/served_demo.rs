@@ -28,6 +28,36 @@ fn loads(server: &Server) -> Result<Value> {
     Ok(server.client().ask(&["load", "list"])?["loads"].take())
 }
 
+/// Checks that each campaign has results, and that each number's expression selects its people.
+fn check_campaigns(server: &Server) -> Result<()> {
+    let client = server.client();
+    for name in ["wake_up", "convert", "activate", "retain"] {
+        let report = client.ask(&["campaign", "report", name])?;
+        assert_eq!(report["simulated"], true);
+        assert!(report["total"]["uplift"].is_object(), "{report}");
+        assert!(report["total"]["revenue"].as_f64() > Some(0.0), "{report}");
+        let rows = [
+            &report["total"],
+            &report["holdout"],
+            &report["layers"][0],
+            &report["variants"][0],
+        ];
+        let keys = ["people", "sent", "delivered", "converted"];
+        for number in rows.iter().flat_map(|row| keys.map(|key| &row[key])) {
+            let Some(expr) = number["expr"].as_str() else {
+                continue;
+            };
+            wait_until("the expression selects the reported people", || {
+                let count = client.count(expr)?;
+                let is_equal = number["count"] == count;
+                Ok(is_equal.then_some(()).ok_or(format!("{count}: {number}")))
+            })?;
+        }
+    }
+    assert!(client.ask(&["task", "list"])?["total"].as_u64() > Some(0));
+    Ok(())
+}
+
 #[test]
 fn the_demo_ends_yesterday_and_is_loaded_once_even_if_it_was_interrupted() -> Result<()> {
     let mut server = Server::launch_with(&DEMO, None)?;
@@ -40,6 +70,7 @@ fn the_demo_ends_yesterday_and_is_loaded_once_even_if_it_was_interrupted() -> Re
     let sleeping = "lifecycle = '沉睡' AND city IN ('上海', '杭州') AND NOT EXISTS \
                     (SELECT 1 FROM visits WHERE ts >= now() - INTERVAL '90 days')";
     assert!(server.client().count(sleeping)? > 0);
+    check_campaigns(&server)?;
     let before = loads(&server)?;
     let mut files = Vec::from_iter(before.as_array().into_iter().flatten().map(|l| &l["file"]));
     let count = files.len();

@@ -1,4 +1,4 @@
-//! Puts the clinic example into a cluster: definitions, generated rows and computed tags.
+//! Puts the clinic example into a cluster: definitions, generated rows, tags and campaigns.
 
 use std::{
     fs, io,
@@ -13,7 +13,7 @@ use tagma_proto::pb::{
     tag::v1::RunRequest,
 };
 
-use crate::{FileFormat, Settings, generate, source::Source};
+use crate::{FileFormat, Settings, campaigns, generate, source::Source};
 
 /// The time zone of the clinics.
 pub const ZONE: &str = "Asia/Shanghai";
@@ -96,7 +96,8 @@ pub async fn install(
         let what = format!("cannot compute the demo tag `{}`", failure.tag);
         return Err(Failure::internal(&what, &failure.error));
     }
-    Ok(connection.wait_served(run.log_index).await?)
+    connection.wait_served(run.log_index).await?;
+    Box::pin(campaigns::run(connection, settings.seed, root, report)).await
 }
 
 /// The files of a source, relative to `root`, in the order in which to load them.
@@ -109,7 +110,7 @@ fn files_in(root: &Path, source: &str) -> io::Result<Vec<PathBuf>> {
     Ok(names)
 }
 
-async fn load(
+pub(crate) async fn load(
     connection: &Connection,
     table: &str,
     root: &Path,

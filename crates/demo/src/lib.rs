@@ -14,10 +14,12 @@
 //! | `block` | people by the thousand, ready to be written |
 //! | `generate` | all blocks, written in order |
 //! | `install` | the example in a cluster: definitions, rows and tags |
+//! | `campaigns` | four campaigns on a sandbox channel, with simulated responses |
 //! | `score` | precision and recall of an assignment against the truth |
 
 mod block;
 mod calendar;
+mod campaigns;
 mod data_files;
 mod generate;
 mod history;

@@ -22,6 +22,7 @@ pub(crate) enum Purpose {
     Corrections,
     Visits,
     Contact,
+    Response,
 }
 
 /// SplitMix64 (Steele, Lea, Flood 2014).
