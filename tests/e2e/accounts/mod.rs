@@ -4,4 +4,4 @@ mod audit;
 mod cluster;
 mod logins;
 mod oidc;
-mod shell;
+pub(crate) mod shell;

@@ -12,9 +12,9 @@ use serde_json::Value;
 use tagma_tests::harness::{Server, binary, wait_until};
 use tempfile::TempDir;
 
-pub(super) const PASSWORD: &str = "correct horse battery";
+pub(crate) const PASSWORD: &str = "correct horse battery";
 
-pub(super) struct Shell {
+pub(crate) struct Shell {
     endpoint: String,
     token: Option<String>,
     config: TempDir,
@@ -22,7 +22,7 @@ pub(super) struct Shell {
 
 impl Shell {
     /// A user who has not logged in.
-    pub(super) fn new(endpoint: &str) -> Result<Self> {
+    pub(crate) fn new(endpoint: &str) -> Result<Self> {
         Ok(Self {
             endpoint: endpoint.to_owned(),
             token: None,
@@ -31,7 +31,7 @@ impl Shell {
     }
 
     /// Another user of the same endpoint, with `TAGMA_TOKEN` set.
-    pub(super) fn with_token(&self, token: &str) -> Result<Self> {
+    pub(crate) fn with_token(&self, token: &str) -> Result<Self> {
         let token = Some(token.to_owned());
         Ok(Self {
             token,
@@ -40,7 +40,7 @@ impl Shell {
     }
 
     /// Another user of the same endpoint, who logs in as soon as the server is up.
-    pub(super) fn logged_in(&self, user: &str, password: &str) -> Result<Self> {
+    pub(crate) fn logged_in(&self, user: &str, password: &str) -> Result<Self> {
         let shell = Self::new(&self.endpoint)?;
         shell.ok_with(&format!("login {user} --password-stdin"), password)?;
         Ok(shell)
@@ -73,7 +73,7 @@ impl Shell {
         Ok(child.wait_with_output()?)
     }
 
-    pub(super) fn ok(&self, line: &str) -> Result<Value> {
+    pub(crate) fn ok(&self, line: &str) -> Result<Value> {
         self.ok_with(line, PASSWORD)
     }
 
@@ -85,7 +85,7 @@ impl Shell {
     }
 
     /// Expects a failure whose kind or message contains `expected`.
-    pub(super) fn fails(&self, line: &str, expected: &str) -> Result<()> {
+    pub(crate) fn fails(&self, line: &str, expected: &str) -> Result<()> {
         self.fails_with(line, PASSWORD, expected)
     }
 
@@ -101,7 +101,7 @@ impl Shell {
     }
 
     /// Runs `tagma token create`; returns the ID and the secret.
-    pub(super) fn create_token(&self, arguments: &str) -> Result<(String, String)> {
+    pub(crate) fn create_token(&self, arguments: &str) -> Result<(String, String)> {
         let created = self.ok(&format!("token create {arguments}"))?;
         Ok((text(&created["token"]["id"])?, text(&created["secret"])?))
     }
@@ -121,7 +121,7 @@ pub(super) fn column(rows: &Value, field: &str) -> Result<Vec<String>> {
 }
 
 /// Starts `tagma up --auth`; returns it with the generated password of `admin`.
-pub(super) fn start(flags: &[&str]) -> Result<(Server, String)> {
+pub(crate) fn start(flags: &[&str]) -> Result<(Server, String)> {
     let flags = [&["--auth", "--shards", "1"], flags].concat();
     let mut server = Server::launch_with(&flags, None)?;
     let password = wait_until("the admin's password is printed", || {

@@ -8,9 +8,13 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures::TryStreamExt;
 use parking_lot::Mutex;
-use tagma_core::{AsOf, ErrorKind, LogIndex, OneId, schema::Name, segment::Expr};
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex, OneId,
+    catalog::Catalog,
+    schema::Name,
+    segment::{Expr, references},
+};
 use tokio::time::{Instant, sleep_until, timeout_at};
-use tracing::warn;
 
 use super::people::PeopleReader;
 use crate::{
@@ -27,7 +31,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(200);
 /// Age at which a position is replaced even without a write, because `now()` advances.
 const POSITION_AGE_MAX: Duration = Duration::from_secs(60);
 
-/// The last poll by author, segment and position.
+/// The last poll by row scope, segment and position.
 #[derive(Default)]
 pub(super) struct EntryPolls {
     polls: Mutex<BTreeMap<(String, Name, String), Poll>>,
@@ -60,8 +64,9 @@ impl EntryPolls {
         let Some(after) = after else {
             return Ok((Vec::new(), position(&PeopleReader::latest(context).await?)));
         };
-        let author = context.caller.actor().to_owned();
-        let key = |position: &str| (author.clone(), segment.clone(), position.to_owned());
+        // After a change of the row scope, the earlier members are evaluated again within it.
+        let scope = context.caller.row_scope().unwrap_or_default().to_owned();
+        let key = |position: &str| (scope.clone(), segment.clone(), position.to_owned());
         let cached = self.polls.lock().get(&key(after)).cloned();
         let last = match cached {
             Some(last) => last,
@@ -73,7 +78,9 @@ impl EntryPolls {
         }
         let reader = PeopleReader::latest(context).await?;
         let next = poll(&reader, &segment).await?;
-        if next.members == last.members && last.created.elapsed() < POSITION_AGE_MAX {
+        let is_redefined = is_redefined(&reader.point.catalog, &segment, last.index, next.index);
+        let is_same = !is_redefined && next.members == last.members;
+        if is_same && last.created.elapsed() < POSITION_AGE_MAX {
             let unchanged = Poll {
                 unchanged_through: next.index,
                 next_evaluation: next.next_evaluation,
@@ -82,6 +89,11 @@ impl EntryPolls {
             self.remember(key(after), unchanged);
             return Ok((Vec::new(), after.to_owned()));
         }
+        let last = if is_redefined {
+            poll(&at_last_definition(&reader).await?, &segment).await?
+        } else {
+            last
+        };
         let entered = newcomers(&reader.context, &last, &next).await?;
         self.polls.lock().remove(&key(after));
         self.remember(key(&position(&reader)), next);
@@ -123,6 +135,26 @@ async fn poll(reader: &PeopleReader, segment: &Name) -> Result<Poll> {
     })
 }
 
+/// Whether the expression of a segment, or of one that it reads, differs between two indexes. The
+/// members of a new definition are initial members: an edit must not send them all a message.
+fn is_redefined(catalog: &Catalog, segment: &Name, before: LogIndex, after: LogIndex) -> bool {
+    let expr_at = |index| Some(&catalog.segment_at(segment.as_str(), index)?.expr);
+    let mut inputs = expr_at(after).into_iter().flat_map(references);
+    expr_at(before) != expr_at(after)
+        || inputs.any(|input| is_redefined(catalog, input, before, after))
+}
+
+/// The snapshot of the last change of any definition, with the reader's `as_of`.
+async fn at_last_definition(reader: &PeopleReader) -> Result<PeopleReader> {
+    let point = &reader.point;
+    let read = ReadRequest {
+        index: Some(point.catalog.defined.min(point.index)),
+        as_of: Some(point.as_of),
+        ..ReadRequest::default()
+    };
+    PeopleReader::at(reader.context.clone(), &read).await
+}
+
 /// The new members, without those whom a merge or unmerge has made of an earlier member.
 async fn newcomers(context: &Context, last: &Poll, next: &Poll) -> Result<Vec<OneId>> {
     context.directory.reached_soon(next.index).await?;
@@ -144,7 +176,7 @@ fn position(reader: &PeopleReader) -> String {
     format!("{}@{}", reader.point.index.0, reader.point.as_of.0)
 }
 
-/// The snapshot of a position, or the oldest readable one if the position has expired.
+/// The snapshot of a position. Fails with Expired if its index is no longer readable.
 async fn reader_at(context: Context, position: &str) -> Result<PeopleReader> {
     let parts = position.split_once('@');
     let parts = parts.and_then(|(index, as_of)| index.parse().ok().zip(as_of.parse().ok()));
@@ -152,21 +184,11 @@ async fn reader_at(context: Context, position: &str) -> Result<PeopleReader> {
         let message = format!("`{position}` is not a position in a standing segment");
         Error::new(ErrorKind::Corrupt, message)
     })?;
-    let mut read = ReadRequest {
+    let read = ReadRequest {
         index: Some(LogIndex(index)),
         as_of: Some(AsOf(as_of)),
         at_least: Some(LogIndex(index)),
         ..ReadRequest::default()
     };
-    let floor = context.catalog().floor;
-    if LogIndex(index) < floor {
-        warn!(
-            index,
-            floor = floor.0,
-            "a campaign's position has expired: people who entered before the oldest readable \
-             index are skipped"
-        );
-        (read.index, read.at_least, read.as_of) = (Some(floor), Some(floor), None);
-    }
     PeopleReader::at(context, &read).await
 }

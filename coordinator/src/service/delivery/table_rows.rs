@@ -39,7 +39,7 @@ enum RowColumn {
     /// The next column of the query.
     Stored,
     /// An identifier column that the table does not store: the person's newest identifier.
-    Identifier(AddressSource),
+    Identifier(Box<AddressSource>),
 }
 
 impl PeopleReader {
@@ -123,7 +123,7 @@ impl PeopleReader {
                 }
                 Err(_) => {
                     let name = format!("{}.{column}", table.name);
-                    RowColumn::Identifier(AddressSource::newest(&reader, &name)?)
+                    RowColumn::Identifier(Box::new(AddressSource::newest(&reader, &name)?))
                 }
             });
         }
