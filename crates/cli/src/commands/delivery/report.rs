@@ -4,7 +4,7 @@ use serde::Serialize;
 use tagma_client::{Connection, Failure};
 use tagma_proto::pb::delivery::v1::{GetReportRequest, PeopleNumber, ReportRow};
 
-use super::answer::{OutcomeAnswer, SIMULATED, outcome_grid, outcomes};
+use super::answer::{OutcomeAnswer, outcome_grid, outcomes};
 use crate::{
     console::Console,
     output::{Grid, text},
@@ -127,7 +127,7 @@ async fn run(
         console.note("the goal's window is still open, so conversions can change");
     }
     if answer.simulated {
-        console.note(SIMULATED);
+        console.note("simulated: some or all messages went to a sandbox, not to real people");
     }
     Ok(())
 }
