@@ -201,6 +201,51 @@ test("a marketer builds, starts, pauses, ends and deletes a campaign", async () 
   await page.waitForURL(paths.campaigns());
 });
 
+test("a saved draft gets a start time, a goal's condition and message values", async () => {
+  const [editor, form, common] = [useEditorT.in("en"), useFormT.in("en"), useCommon.in("en")];
+  const [name, campaigns] = [unique("draft"), api(CampaignService)];
+  const steps = [{ send: { channel: "sandbox", content: { text: "Hello" } } }];
+  const goal = { table: "miniapp_events" };
+  await campaigns.saveCampaign({
+    json: JSON.stringify({
+      campaign: name,
+      audience: AUDIENCE,
+      start: { once: true },
+      goal,
+      steps,
+    }),
+  });
+  onTestFinished(async () => void (await campaigns.deleteCampaign({ name })));
+  const { page } = await open({
+    language: "en",
+    user: "marketer",
+    path: paths.campaignEditor(name),
+  });
+  await page.getByText(editor("start.at")).click();
+  await page.getByLabel(editor("start.time", { zone: "Asia/Shanghai" })).fill("2099-01-02T10:30");
+  await button(page, form("editField", { label: form("goal.rows") })).click();
+  await page
+    .getByRole("dialog")
+    .getByRole("button", { name: /^Event/ })
+    .click();
+  await page.getByRole("option").last().click();
+  await button(page, common("apply")).click();
+  await button(page, form("moreFields")).click();
+  await button(page, form("pair.add")).click();
+  await page.getByLabel(form("pair.key"), { exact: true }).fill("city");
+  await page.getByLabel(form("pair.value"), { exact: true }).fill("{{ city }}");
+  await button(page, editor("preview")).click();
+  await page.getByTestId("preview").getByText("上海").waitFor();
+  await page.keyboard.press("Escape");
+  await button(page, editor("save")).click();
+  await page.waitForURL(paths.campaign(name));
+  expect(JSON.parse((await campaigns.getCampaign({ name })).campaign?.json ?? "")).toMatchObject({
+    start: { at: "2099-01-02 10:30:00" },
+    goal: { where: expect.stringContaining("event") },
+    steps: [{ send: { content: { data: { city: "{{ city }}" } } } }],
+  });
+});
+
 test("the demo's report is marked as simulated, and every number opens its people", async () => {
   const t = useDeliveryT.in("zh");
   const tab = await open({ path: paths.campaign("wake_up") });

@@ -3,6 +3,12 @@ import { paths, withFragment } from "../../src/app/paths";
 
 export const AUDIENCE = "lifecycle = '沉睡' AND city IN ('上海', '杭州') AND recency > 90";
 
+const DELIVERY = JSON.stringify({
+  audience: AUDIENCE,
+  channel: "sandbox",
+  content: { text: "Hi" },
+});
+
 /** `oneid` is a person whom the user may see. */
 export function screens(oneid: string): Record<string, string> {
   return {
@@ -22,6 +28,7 @@ export function screens(oneid: string): Record<string, string> {
     "person-consent": withFragment(paths.person(oneid), { tab: "consent" }),
     deliveries: paths.deliveries(),
     "delivery-wizard": paths.deliver({ expr: AUDIENCE }),
+    "delivery-dry-run": withFragment(paths.deliver(), { draft: DELIVERY, step: "review" }),
     campaigns: paths.campaigns(),
     campaign: paths.campaign("wake_up"),
     "campaign-editor": paths.campaignEditor(),

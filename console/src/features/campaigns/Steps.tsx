@@ -20,10 +20,11 @@ import { useT } from "./texts";
 function Results({ delivery: { id, title, outcomes, problem } }: { delivery: Delivery }) {
   const [t, words] = [useT(), useWords()];
   const names = Object.keys(OUTCOME_COLORS).filter((name) => peopleWith(outcomes, name) > 0n);
+  if (names.length === 0 && !problem) return null;
   return (
     <>
       <Problem text={problem} />
-      {names.length > 0 && <OutcomeBar outcomes={outcomes} />}
+      <OutcomeBar outcomes={outcomes} />
       <Group gap="0 16px" fz="xs" lh="24px">
         {names.map((name) => (
           <Text key={name} size="xs" c={name === "failed" ? "red" : undefined}>

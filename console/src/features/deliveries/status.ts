@@ -79,10 +79,10 @@ export function actionsOf(delivery: Delivery): Action[] {
   const { state, mode, outcomes, campaign } = delivery;
   if (state === "cancelled") return [];
   const offered: [Action, boolean][] = [
-    // A campaign's steps end with the campaign.
+    // A campaign's step ends with the campaign, and has its fallback in place of a retry.
     ["cancel", state !== "completed" && !campaign],
     ["pause", isActive(delivery)],
-    ["retry_failed", mode === "send" && peopleWith(outcomes, "failed") > 0n],
+    ["retry_failed", !campaign && peopleWith(outcomes, "failed") > 0n],
     ["run_sync", mode === "sync" && (state === "running" || state === "completed")],
     ["resume", state === "paused"],
     ["confirm_removals", state === "held"],
