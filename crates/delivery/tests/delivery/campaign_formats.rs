@@ -11,6 +11,13 @@ use crate::{
     host::oneid,
 };
 
+const MEMBERS: &[u8] =
+    b"\x92\x92\x00\x96\xcf\0\0\0\x01\0\0\0\0\x05\xc2\xa1x\x00\x81\xa7waiting\x09\
+        \x92\x01\x96\xcf\0\0\0\x01\0\0\0\x01\x05\xc3\xa0\x02\xa4left";
+const TASKS: &[u8] = b"\x91\x92\x00\x9e\xa5c_1-0\xa1c\x02\xc2\xcf\0\0\0\x01\0\0\0\x01\xa3amy\
+        \xa3old\xa2hi\x06\x07\xa0\xa0\xa0\xc0";
+const MARKS: &[u8] = b"\x91\x92\x00\x93\xcf\0\0\0\x01\0\0\0\x01\x08\xc3";
+
 #[tokio::test(start_paused = true)]
 async fn stored_records_keep_their_meaning() {
     let spec = r#"{"campaign":"c","audience":"true","start":{"once":true},"goal":{"table":"t"},
@@ -20,21 +27,15 @@ async fn stored_records_keep_their_meaning() {
         "simulated":false,"started_at":1,"next_start":null,"position":null,"entered":2,
         "waiting":[1,0],"appended":[0,0]}}"#
     );
-    let members: &[u8] =
-        b"\x92\x92\x00\x96\xcf\0\0\0\x01\0\0\0\0\x05\xc2\xa1x\x00\x81\xa7waiting\x09\
-        \x92\x01\x96\xcf\0\0\0\x01\0\0\0\x01\x05\xc3\xa0\x02\xa4left";
-    let tasks: &[u8] = b"\x91\x92\x00\x9e\xa5c_1-0\xa1c\x02\xc2\xcf\0\0\0\x01\0\0\0\x01\xa3amy\
-        \xa3old\xa2hi\x06\x07\xa0\xa0\xa0\xc0";
-    let marks: &[u8] = b"\x91\x92\x00\x93\xcf\0\0\0\x01\0\0\0\x01\x08\xc3";
     let records = [
         (
             "campaign/c",
             format!(r#"{{"spec":{spec},"origin":"console"}}"#),
             None,
         ),
-        ("campaign-state/c", run, Some(members)),
-        ("tasks/c_1", "{}".to_owned(), Some(tasks)),
-        ("conversions/c_1", "{}".to_owned(), Some(marks)),
+        ("campaign-state/c", run, Some(MEMBERS)),
+        ("tasks/c_1", "{}".to_owned(), Some(TASKS)),
+        ("conversions/c_1", "{}".to_owned(), Some(MARKS)),
     ];
     let cluster = cluster_of(0, 2).await;
     for (key, body, object) in records {

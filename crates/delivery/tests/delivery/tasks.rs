@@ -36,8 +36,8 @@ fn people(tasks: &[Task]) -> Vec<u32> {
     tasks.iter().map(|task| task.oneid.ordinal()).collect()
 }
 
-#[tokio::test(start_paused = true)]
-async fn staff_see_their_own_and_their_stores_tasks_by_due_time() {
+/// Five people with one task each. That of person 2 is due first.
+async fn cluster_with_tasks() -> Cluster {
     let cluster = cluster_of(0, 5).await;
     let assigned = [
         ("amy", "north"),
@@ -64,7 +64,12 @@ async fn staff_see_their_own_and_their_stores_tasks_by_due_time() {
         {"if": "name = 'Li'", "task": task("1d")},
     ]);
     start(&cluster, json!({"steps": steps})).await;
+    cluster
+}
 
+#[tokio::test(start_paused = true)]
+async fn staff_see_their_own_and_their_stores_tasks_by_due_time() {
+    let cluster = cluster_with_tasks().await;
     let all = list(&cluster, "ann", TaskQuery::default()).await;
     assert_eq!(people(&all), [2, 0, 1, 3, 4]);
     assert_eq!(
