@@ -62,6 +62,7 @@ fn documents_are_checked_and_applied_together(store: &Store) -> Result<()> {
         ("channel: slow", "channel: fast", "no channel `fast`"),
         ("text:", "txet:", "txet"),
         ("value: amount", "value: amonut", "amonut"),
+        ("steps:", "layer: illness\nsteps:", "cannot be a `layer`"),
         ("steps:", "stesp:", "stesp"),
     ] {
         let campaign = CAMPAIGN.replace(right, wrong);
@@ -69,7 +70,14 @@ fn documents_are_checked_and_applied_together(store: &Store) -> Result<()> {
         assert!(text.contains(problem), "{text}");
     }
     assert!(!store.admin.run(&["channel", "list"])?.text.contains("slow"));
-    apply(&[CAMPAIGN, CHANNEL, INPUTS], None)?;
+    let typo = CHANNEL.replace("mobile", "mobil");
+    let text = submit(store, &store.admin, "plan", &[&typo], None)?;
+    assert!(
+        text.contains("`members.mobil`, which does not exist"),
+        "{text}"
+    );
+    let text = apply(&[CAMPAIGN, CHANNEL, INPUTS], None)?;
+    assert!(!text.contains("does not exist"), "{text}");
     store.admin.ask(&["tag", "run", "pastime"]).map(drop)
 }
 
@@ -89,6 +97,11 @@ fn only_changes_need_a_permission(store: &Store, marketer: &Session) -> Result<(
     let text = submit(store, marketer, "plan", &[&campaign], None)?;
     assert!(text.contains("New"), "{text}");
     submit(store, marketer, "apply", &[&campaign], None)?;
+    let scoped = store.session(&["--role", "marketer", "--scope", "store = 'north'"])?;
+    submit(store, &scoped, "apply", &[CAMPAIGN], Some(DENIED))?;
+    for verb in ["start", "delete"] {
+        scoped.fails(DENIED, &["campaign", verb, "later"])?;
+    }
     let address = |session: &Session| {
         let listed = session.run(&["channel", "list"])?.text;
         anyhow::Ok(listed.contains("members.mobile"))
@@ -141,6 +154,9 @@ fn deliveries_are_as_confidential_as_their_inputs(store: &Store, marketer: &Sess
         let listed = session.run(&["delivery", "list"])?.text;
         assert_eq!(ids.each_ref().map(|id| listed.contains(id)), expected);
     }
+    let layered = "audience: 'TRUE'\nchannel: slow\ncontent: {text: Hi}\nlayer: rawid_copy\n";
+    let text = submit(store, &store.admin, "deliver", &[layered], Some("invalid"))?;
+    assert!(text.contains("cannot be a `layer`"), "{text}");
     for verb in ["show", "pause", "report"] {
         marketer.fails("not_found", &["delivery", verb, &ids[0]])?;
     }

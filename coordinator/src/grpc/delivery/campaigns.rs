@@ -33,7 +33,9 @@ pub(super) async fn save_campaign(
 ) -> Result<pb::SaveCampaignResponse> {
     let engine = context.deliveries.engine().await?;
     let access = context.delivery_access().await;
-    access.authorize_campaign_edit(&engine, &CampaignSpec::parse(&request.json)?.name)?;
+    let spec = CampaignSpec::parse(&request.json)?;
+    access.authorize_campaign_edit(&engine, &spec.name)?;
+    access.check_layer(spec.layer.as_deref())?;
     let author = context.author();
     let saved = engine
         .save_campaign(&author, &request.json, request.revision)
@@ -48,7 +50,10 @@ pub(super) async fn control_campaign(
 ) -> Result<pb::ControlCampaignResponse> {
     let engine = context.deliveries.engine().await?;
     let access = context.delivery_access().await;
-    access.campaign(&engine, &request.name)?;
+    let known = access.controlled_campaign(&engine, &request.name)?;
+    if request.action == "start" {
+        access.check_layer(CampaignSpec::parse(&known.json)?.layer.as_deref())?;
+    }
     let author = context.author();
     let changed = engine
         .control_campaign(&author, &request.name, &request.action)
@@ -63,7 +68,7 @@ pub(super) async fn delete_campaign(
 ) -> Result<pb::DeleteCampaignResponse> {
     let engine = context.deliveries.engine().await?;
     let access = context.delivery_access().await;
-    access.campaign(&engine, &request.name)?;
+    access.controlled_campaign(&engine, &request.name)?;
     engine.delete_campaign(&request.name).await?;
     Ok(pb::DeleteCampaignResponse {})
 }

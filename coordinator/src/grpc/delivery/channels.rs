@@ -1,9 +1,6 @@
 //! ChannelService.
 
-use std::{
-    collections::BTreeSet,
-    future::{Ready, ready},
-};
+use std::future::{Ready, ready};
 
 use tagma_channels::{AddressType, FieldInfo, FieldType, KindInfo, Mode};
 use tagma_core::{OneId, catalog::Origin};
@@ -111,15 +108,11 @@ pub(super) async fn list_inbox(
 ) -> Result<pb::ListInboxResponse> {
     let engine = context.deliveries.engine().await?;
     let (viewer, limit) = (context.author(), request.limit as usize);
-    let mut inbox = engine.inbox(&viewer, &request.channel, limit).await?;
     let access = context.delivery_access().await;
-    let ids: BTreeSet<String> = inbox.iter().map(|one| one.delivery.clone()).collect();
-    for id in ids
-        .iter()
-        .filter(|id| access.delivery(&engine, id).is_err())
-    {
-        inbox.retain(|message| message.delivery != *id);
-    }
+    let is_visible = |id: &str| access.delivery(&engine, id).is_ok();
+    let inbox = engine
+        .filtered_inbox(&viewer, &request.channel, limit, is_visible)
+        .await?;
     let messages = inbox.into_iter().map(|message| pb::InboxMessage {
         delivery: message.delivery,
         oneid: message.oneid.get(),

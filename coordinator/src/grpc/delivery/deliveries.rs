@@ -13,6 +13,10 @@ pub(super) async fn plan_delivery(
 ) -> Result<pb::PlanDeliveryResponse> {
     let engine = context.deliveries.engine().await?;
     let spec = DeliverySpec::from_json(&request.json)?;
+    context
+        .delivery_access()
+        .await
+        .check_layer(spec.layer.as_deref())?;
     let plan = engine.plan_delivery(&context.author(), &spec).await?;
     Ok(pb::PlanDeliveryResponse {
         audience: plan.audience,
@@ -65,6 +69,10 @@ pub(super) async fn create_delivery(
 ) -> Result<pb::CreateDeliveryResponse> {
     let engine = context.deliveries.engine().await?;
     let (author, spec) = (context.author(), DeliverySpec::from_json(&request.json)?);
+    context
+        .delivery_access()
+        .await
+        .check_layer(spec.layer.as_deref())?;
     let created = engine
         .create_delivery(&author, spec, &request.request_id)
         .await?;

@@ -9,7 +9,7 @@ use tagma_core::{
     Diagnostic, ErrorKind,
     access::{Label, Permission},
     catalog::{DataObject, Lineage, Origin},
-    schema::Name,
+    schema::{Name, Sensitivity},
 };
 use tagma_delivery::{
     ChannelView, DeliveryView, Engine,
@@ -100,6 +100,56 @@ impl DeliveryAccess<'_> {
         visible.ok_or_else(|| not_found(format!("campaign `{name}` does not exist")))
     }
 
+    /// A campaign that the caller may start, pause, end or delete.
+    ///
+    /// # Errors
+    /// As [`Self::campaign`] and [`Self::authorize_repository_campaigns`].
+    pub(crate) fn controlled_campaign(&self, engine: &Engine, name: &str) -> Result<CampaignInfo> {
+        let campaign = self.campaign(engine, name)?;
+        if campaign.state == CampaignState::Draft && campaign.origin == Origin::Repository.name() {
+            self.authorize_repository_campaigns()?;
+        }
+        Ok(campaign)
+    }
+
+    /// Checks that the caller may apply, start or delete campaigns from a repository.
+    ///
+    /// # Errors
+    /// PermissionDenied with a row scope: the campaign would run for only that scope, for good.
+    pub(in crate::service) fn authorize_repository_campaigns(&self) -> Result<()> {
+        self.context.caller.require(Permission::Deliver)?;
+        if self.context.caller.row_scope().is_none() {
+            return Ok(());
+        }
+        let message = "with a row scope, you may not apply, start or delete a campaign from a \
+                       file: save your own in the console";
+        Err(Error::new(ErrorKind::PermissionDenied, message))
+    }
+
+    /// Rejects a confidential layer tag, because its values are copied into the outcomes table.
+    /// A tag that the caller may not see is left to be reported as unknown.
+    ///
+    /// # Errors
+    /// Invalid.
+    pub(crate) fn check_layer(&self, layer: Option<&str>) -> Result<()> {
+        let Some(layer) = layer else {
+            return Ok(());
+        };
+        let objects = DeliveryInputs::of_tag(layer).objects(&self.lineage);
+        let limit = Label::of(Sensitivity::Internal);
+        let is_open = objects
+            .iter()
+            .all(|tag| self.lineage.label(tag).is_within(limit));
+        if is_open || !self.sees_objects(objects) {
+            return Ok(());
+        }
+        let message = format!(
+            "tag `{layer}` cannot be a `layer`, because every user can read layers in the outcomes \
+             table: choose a public or internal tag that is not derived from identifiers"
+        );
+        Err(Error::new(ErrorKind::Invalid, message))
+    }
+
     /// A step is visible only with its campaign, which chose its people. That is unknown once the
     /// campaign is deleted.
     pub(crate) fn sees_delivery(&self, engine: &Engine, delivery: &DeliveryView) -> bool {
@@ -133,14 +183,12 @@ impl DeliveryAccess<'_> {
         }
     }
 
-    /// Checks that the caller may replace or prune a stored campaign with `apply`.
+    /// Checks that the caller may replace a stored campaign with `apply`.
     ///
     /// # Errors
     /// PermissionDenied.
     pub(in crate::service) fn authorize_replacing(&self, known: &StoredCampaign) -> Result<()> {
-        let is_draft = known.state == CampaignState::Draft;
-        let is_visible = self.sees_inputs(&DeliveryInputs::of_campaign(&known.spec));
-        if is_visible && (is_draft || self.context.caller.row_scope().is_none()) {
+        if self.sees_inputs(&DeliveryInputs::of_campaign(&known.spec)) {
             return Ok(());
         }
         Err(may_not_define(&known.spec.name))

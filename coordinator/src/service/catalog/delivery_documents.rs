@@ -10,11 +10,11 @@ use tagma_core::{
     AsOf, ErrorKind,
     access::Permission,
     catalog::{
-        ApplyDocuments, Catalog, ChangeKind, Expected, ObjectChange, Origin, Preview, RecordAction,
-        RecordChange, apply_record_changes,
+        ApplyDocuments, Catalog, ChangeKind, DataObject, Expected, ObjectChange, Origin, Preview,
+        RecordAction, RecordChange, apply_record_changes,
     },
     document::KeyChange,
-    segment::{bind, parse},
+    segment::{Scope, bind, parse},
 };
 use tagma_delivery::{
     ChannelView,
@@ -23,7 +23,11 @@ use tagma_delivery::{
     spec::ChannelDocument,
 };
 
-use super::{delivery_inputs::DeliveryInputs, origins::takeover_warning, staged::StagedCatalog};
+use super::{
+    delivery_inputs::{DeliveryInputs, address_objects},
+    origins::takeover_warning,
+    staged::StagedCatalog,
+};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -93,7 +97,8 @@ impl DeliveryDocuments {
                     .push(unchanged(format!("campaign/{}", spec.name)));
                 continue;
             }
-            context.caller.require(Permission::Deliver)?;
+            access.authorize_repository_campaigns()?;
+            access.check_layer(spec.layer.as_deref())?;
             if let Some(stored) = stored {
                 access.authorize_replacing(stored)?;
                 if stored.origin != origin {
@@ -107,7 +112,7 @@ impl DeliveryDocuments {
         for stored in known.iter().filter(|one| prunes && one.origin == origin) {
             let name = &stored.spec.name;
             if self.campaigns.iter().all(|(spec, _)| spec.name != *name) {
-                context.caller.require(Permission::Deliver)?;
+                access.authorize_repository_campaigns()?;
                 documents
                     .records
                     .extend(campaign::stage_delete(catalog.records.iter(), name)?);
@@ -134,6 +139,7 @@ impl DeliveryDocuments {
             let change = channel::stage_document(catalog.records.iter(), &new.to_json())?;
             if change.is_some() {
                 context.caller.require(Permission::ManageChannels)?;
+                warnings.extend(address_warnings(new, catalog, documents));
             }
             if known
                 .iter()
@@ -154,6 +160,30 @@ impl DeliveryDocuments {
         }
         Ok(warnings)
     }
+}
+
+/// An undefined `address` or `staff` is no error, because a later load can create its table.
+fn address_warnings(
+    channel: &ChannelDocument,
+    catalog: &Catalog,
+    documents: &ApplyDocuments,
+) -> Vec<String> {
+    let staged = StagedCatalog::new(catalog, documents, "UTC");
+    let exists = |object: &DataObject| match object {
+        DataObject::Tag(name) => staged.tag(name.as_str()).is_some(),
+        DataObject::Column(table, name) => staged.table(table.as_str()).is_some_and(|table| {
+            let mut identifiers = table.identifiers.iter();
+            table.column(name.as_str()).is_some() || identifiers.any(|(_, column)| column == name)
+        }),
+        _ => true,
+    };
+    let sources = channel.address.iter().chain(&channel.staff);
+    let missing = sources.filter(|source| !address_objects(source).iter().all(exists));
+    let name = &channel.name;
+    let warning = |source: &String| {
+        format!("channel `{name}` reads `{source}`, which does not exist: deliveries will fail")
+    };
+    missing.map(warning).collect()
 }
 
 /// A change that makes the catalog report a document as unchanged.

@@ -33,6 +33,10 @@ impl DeliveryInputs {
         inputs
     }
 
+    pub(in crate::service) fn of_tag(name: &str) -> Self {
+        Self(vec![has_value(name)])
+    }
+
     fn new(expressions: Vec<&str>, tags: &[String], goal: Option<&Goal>) -> Self {
         let mut all: Vec<String> = expressions.into_iter().map(str::to_owned).collect();
         all.extend(tags.iter().map(|tag| has_value(tag)));

@@ -58,6 +58,7 @@ const FENCES: &[Fence] = &[
             "crates/identity/src/file/",
             "crates/cli/src/commands/access/saved_tokens.rs",
             "crates/cli/src/output/",
+            "crates/demo/src/campaigns.rs",
             "crates/demo/src/data_files.rs",
             "crates/load/src/export/",
             "crates/load/src/read/source/local_copies.rs",
