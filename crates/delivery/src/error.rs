@@ -26,6 +26,15 @@ impl Error {
         Self::new(ErrorKind::Invalid, message)
     }
 
+    /// A document cannot be parsed. The position is omitted, because users write YAML.
+    pub(crate) fn invalid_document(kind: &str, error: &serde_json::Error) -> Self {
+        let text = error.to_string();
+        let problem = text
+            .rsplit_once(" at line ")
+            .map_or(text.as_str(), |(problem, _)| problem);
+        Self::invalid(format!("invalid {kind}: {problem}"))
+    }
+
     /// The named thing does not exist.
     pub fn not_found(message: impl Into<String>) -> Self {
         Self::new(ErrorKind::NotFound, message)

@@ -91,12 +91,47 @@ impl Engine {
     }
 }
 
+/// The one spelling of an e-mail address or a phone number. Kinds that accept any text do not
+/// normalize it, and an opt-out in another spelling than the data's would be void.
+fn canonical(address: &str) -> Option<String> {
+    if address.contains('@') {
+        return Some(address.to_lowercase());
+    }
+    let compact = address.replace([' ', '-', '(', ')'], "");
+    let international = compact
+        .strip_prefix('+')
+        .or_else(|| compact.strip_prefix("00"));
+    let digits = international.unwrap_or(&compact);
+    if digits.len() < 7 || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    let national = digits
+        .strip_prefix("86")
+        .or(international.is_none().then_some(digits));
+    let is_mobile =
+        |number: &&str| number.len() == 11 && matches!(number.as_bytes(), [b'1', b'3'..=b'9', ..]);
+    match national.filter(is_mobile) {
+        Some(mobile) => Some(format!("+86{mobile}")),
+        None => compact.starts_with('+').then(|| compact.clone()),
+    }
+}
+
 impl OpenChannel {
     pub(crate) fn name(&self) -> &str {
         self.document.name.as_str()
     }
 
+    /// The hash by which consent and deduplication know an address, however it is spelled.
     pub(crate) fn hash(&self, address: &str) -> AddressHash {
+        let canonical = self
+            .document
+            .address
+            .as_ref()
+            .and_then(|_| canonical(address));
+        self.hash_exactly(canonical.as_deref().unwrap_or(address))
+    }
+
+    pub(crate) fn hash_exactly(&self, address: &str) -> AddressHash {
         let mut bytes = [0; 8];
         let hash = blake3::keyed_hash(&self.hash_key, address.as_bytes());
         bytes.copy_from_slice(&hash.as_bytes()[..8]);
@@ -127,7 +162,7 @@ impl OpenChannel {
 
     /// Stands in for the address of a person who has none, so that they can still opt out.
     pub(super) fn placeholder(&self, oneid: OneId) -> AddressHash {
-        self.hash(&format!("\n{oneid}"))
+        self.hash_exactly(&format!("\n{oneid}"))
     }
 
     /// Who `person` is, and where they are reached, if anywhere. `aliases` are their other OneIDs.

@@ -159,6 +159,9 @@ impl Engine {
         spec: DeliverySpec,
         step: CampaignStep,
     ) -> Result<RecordChange> {
+        if step.is_alert {
+            self.channel_view(&spec.channel)?.document.check_alerts()?;
+        }
         let header = Header {
             step: Some(step),
             is_open: true,

@@ -63,7 +63,7 @@ impl Engine {
         let composer = Composer::new(&*self.host, "", spec, channel)?;
         let oneid = match oneid {
             Some(oneid) => oneid,
-            None => self.first_member(author, &spec.audience).await?,
+            None => self.first_member(author, &spec.audience, &composer).await?,
         };
         let person = self
             .host
@@ -91,15 +91,25 @@ impl Engine {
         })
     }
 
-    async fn first_member(&self, author: &str, audience: &str) -> Result<OneId> {
+    /// One of the first members, preferably one whose message can be rendered.
+    async fn first_member(
+        &self,
+        author: &str,
+        audience: &str,
+        composer: &Composer,
+    ) -> Result<OneId> {
         let audience = if audience.trim().is_empty() {
             "true"
         } else {
             audience
         };
-        let mut pages = self.host.scan(author, audience, &[]).await?;
+        let renders = |person: &&Person| {
+            let variant = composer.variant(person.oneid, &composer.layer(person));
+            display(composer, variant, person).is_ok()
+        };
+        let mut pages = self.host.scan(author, audience, &composer.fields).await?;
         while let Some(people) = pages.try_next().await? {
-            if let Some(person) = people.first() {
+            if let Some(person) = people.iter().find(renders).or(people.first()) {
                 return Ok(person.oneid);
             }
         }
@@ -217,6 +227,17 @@ impl Engine {
 
     /// The newest messages of a sandbox channel that `viewer` may see. A `limit` of 0 means 100.
     pub async fn inbox(&self, viewer: &str, name: &str, limit: usize) -> Result<Vec<InboxMessage>> {
+        self.filtered_inbox(viewer, name, limit, |_| true).await
+    }
+
+    /// As [`Engine::inbox`], for only the deliveries whose ID `is_included` accepts.
+    pub async fn filtered_inbox(
+        &self,
+        viewer: &str,
+        name: &str,
+        limit: usize,
+        is_included: impl Fn(&str) -> bool,
+    ) -> Result<Vec<InboxMessage>> {
         let channel = self.open_channel(name)?;
         if !channel.kind.is_simulated() {
             return Err(Error::invalid(format!(
@@ -229,6 +250,7 @@ impl Engine {
             limit.min(INBOX_MAX)
         };
         let mut deliveries = self.deliveries_on(channel.name())?;
+        deliveries.retain(|delivery| is_included(&delivery.id));
         deliveries.sort_by_key(|delivery| Reverse(delivery.progress.last_sent_at));
         let mut inbox: Vec<InboxMessage> = Vec::new();
         for delivery in &deliveries {

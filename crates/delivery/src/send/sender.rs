@@ -165,6 +165,9 @@ impl Sender {
             return Ok(old.clone());
         }
         self.candidates.clear();
+        if header.is_alert() {
+            channel.document.check_alerts()?;
+        }
         let composer = Arc::new(Composer::new(&*engine.host, id, &header.spec, channel)?);
         Ok(self.composer.insert(composer).clone())
     }

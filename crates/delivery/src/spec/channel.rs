@@ -82,7 +82,7 @@ impl ChannelDocument {
     /// Parses and validates a document. Reads no secret and needs no cluster.
     pub fn from_json(json: &str) -> Result<Self> {
         let document: Self = serde_json::from_str(json)
-            .map_err(|error| Error::invalid(format!("invalid channel: {error}")))?;
+            .map_err(|error| Error::invalid_document("channel", &error))?;
         let name = &document.name;
         let named = |error| Error::invalid(format!("channel `{name}`: {error}"));
         document.validate().map_err(named)?;
@@ -97,6 +97,18 @@ impl ChannelDocument {
     /// The description of its kind.
     pub fn kind_info(&self) -> Result<&'static KindInfo> {
         Ok(tagma_channels::kind(&self.kind)?)
+    }
+
+    /// Alerts skip the hold-out and deduplication, so they must not reach customers.
+    pub(crate) fn check_alerts(&self) -> Result<()> {
+        if self.address.is_none() || self.kind_info()?.addresses_staff() {
+            return Ok(());
+        }
+        Err(Error::invalid(format!(
+            "channel `{}` addresses customers: an alert needs a channel of kind `wecom_staff`, or \
+             one without an `address`",
+            self.name
+        )))
     }
 
     fn validate(&self) -> Result<()> {

@@ -139,7 +139,7 @@ pub(super) async fn compute(
     let (mut wanted, mut additions, mut rejected) = (HashSet::new(), Vec::new(), 0);
     let visit = |member: Member| {
         let staff = member.staff.as_deref().unwrap_or_default();
-        let key = channel.hash(&format!("{}\n{staff}", member.address));
+        let key = channel.hash_exactly(&format!("{}\n{staff}", member.address));
         match members.log.values().get(&key).map(|stored| stored.0) {
             _ if !wanted.insert(key) => {}
             Some(Presence::Present) => {}

@@ -181,3 +181,27 @@ async fn a_merge_during_a_send_brings_its_opt_out() {
         "accepted 28, skipped/opted_out 2"
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_opt_out_covers_every_spelling_of_its_address() {
+    for (stored, opted_out, is_same) in [
+        ("+8618227034513", "18227034513", true),
+        ("182 2703 4513", "0086-182-2703-4513", true),
+        ("18227034513", "8618227034513", true),
+        ("+1 (415) 555-0100", "+14155550100", true),
+        ("Li@Example.com", "li@example.COM", true),
+        ("+18227034513", "18227034513", false),
+        ("oAbC", "oabc", false),
+        ("1234-5678", "12-345678", false),
+    ] {
+        let cluster = slow_cluster(0).await;
+        cluster.people().add_contact(0, stored, "amy");
+        let (engine, addresses) = (cluster.engine(), [opted_out.to_owned()]);
+        engine
+            .set_consent("", "main", Consent::OptedOut, &addresses, &[])
+            .await
+            .unwrap();
+        let expected = Vec::from_iter((!is_same).then_some(stored));
+        assert_eq!(reached(&cluster).await, expected, "{stored}");
+    }
+}

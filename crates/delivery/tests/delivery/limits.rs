@@ -43,10 +43,13 @@ fn open_step(cluster: &Cluster, id: &str, is_alert: bool, repeat_after: Option<S
         is_alert,
         repeat_after,
     };
-    let change = cluster
-        .engine()
-        .stage_open(id, "ann", Cluster::spec(json!({})), step)
-        .unwrap();
+    let spec = Cluster::spec(json!({"channel": if is_alert { "staff" } else { "main" }}));
+    let to_customers =
+        cluster
+            .engine()
+            .stage_open(id, "ann", Cluster::spec(json!({})), step.clone());
+    assert_eq!(to_customers.is_err(), is_alert);
+    let change = cluster.engine().stage_open(id, "ann", spec, step).unwrap();
     cluster.commit(&[change]);
 }
 
@@ -90,6 +93,7 @@ async fn a_step_repeats_only_for_reentry_and_alerts_and_starts_at_once() {
     cluster.people().add_contact(1, &address(0), "amy");
     open_step(&cluster, "once", false, None);
     open_step(&cluster, "again", false, Some(Span::seconds(3_600)));
+    cluster.channel("staff", json!({"address": null})).await;
     open_step(&cluster, "alert", true, None);
     for (id, expected) in [
         (

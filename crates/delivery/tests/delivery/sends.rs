@@ -301,6 +301,16 @@ async fn previews_test_sends_and_the_inbox_render_a_persons_tags() {
             .content["text"],
         "Hi Li"
     );
+    let nick = Cluster::spec(json!({"content": {"text": "{{ nick }}"}}));
+    cluster.people().set_text(2, "nick", "W");
+    assert_eq!(
+        engine
+            .preview("ann", &nick, None, None)
+            .await
+            .unwrap()
+            .oneid,
+        oneid(2)
+    );
     let preview = engine
         .preview("ann", &spec, Some(oneid(1)), None)
         .await

@@ -113,7 +113,8 @@ impl Channel for Client {
     }
 
     fn normalize(&self, address: &str) -> Option<String> {
-        Some(address.trim().to_lowercase()).filter(|address| !address.contains(' '))
+        // Like the kinds that accept any text, it leaves the spelling as it is.
+        Some(address.trim().to_owned()).filter(|address| address != "not an address")
     }
 
     async fn test(&self) -> Result<(), ChannelError> {
