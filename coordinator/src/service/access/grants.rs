@@ -80,7 +80,7 @@ impl GrantPatch {
 pub(super) fn check_within(own: &Grant, grant: &Grant) -> Result<()> {
     let excess = if grant.role == Role::Admin && own.role != Role::Admin {
         "the admin role".to_owned()
-    } else if let Some(permission) = grant.permissions().find(|one| !own.allows(*one)) {
+    } else if let Some(permission) = grant.permissions().find(|one| !may_give(own, grant, *one)) {
         format!("the permission `{permission}`")
     } else if grant.clearance() > own.clearance() {
         format!("the clearance `{}`", grant.clearance().name())
@@ -90,6 +90,18 @@ pub(super) fn check_within(own: &Grant, grant: &Grant) -> Result<()> {
     let message =
         format!("the caller lacks {excess}, so it cannot give it or change a user who has it");
     Err(Error::new(ErrorKind::PermissionDenied, message))
+}
+
+/// Whether the owner of `own` may give a permission as part of `grant`. Roles gained `deliver` and
+/// `tasks` in an upgrade, and a caller who could assign a role before then still can.
+fn may_give(own: &Grant, grant: &Grant, permission: Permission) -> bool {
+    let is_from_role = grant.role.permissions().contains(&permission);
+    own.allows(permission)
+        || match permission {
+            Permission::Deliver => is_from_role && own.allows(Permission::Export),
+            Permission::Tasks => is_from_role && own.allows(Permission::Lookup),
+            _ => false,
+        }
 }
 
 fn permissions(names: &[String]) -> Result<BTreeSet<Permission>> {
@@ -125,6 +137,22 @@ mod tests {
         patch.deny = Some(vec!["exprot".to_owned()]);
         let error = patch.resolve_names(Some(&base)).expect_err("unknown");
         assert!(error.to_string().contains("export"), "{error}");
+    }
+
+    #[test]
+    fn an_engineer_can_assign_roles_that_deliver_but_not_permit_it() {
+        let manager = Grant {
+            permit: [Permission::ManageAccess].into(),
+            ..Grant::of(Role::Engineer)
+        };
+        for role in [Role::Marketer, Role::Staff, Role::Service] {
+            assert_eq!(check_within(&manager, &Grant::of(role)), Ok(()));
+        }
+        let permitted = Grant {
+            permit: [Permission::Deliver].into(),
+            ..Grant::of(Role::Engineer)
+        };
+        assert!(check_within(&manager, &permitted).is_err());
     }
 
     #[test]

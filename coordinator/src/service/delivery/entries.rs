@@ -90,7 +90,11 @@ impl EntryPolls {
             return Ok((Vec::new(), after.to_owned()));
         }
         let last = if is_redefined {
-            poll(&at_last_definition(&reader).await?, &segment).await?
+            poll(
+                &at_redefinition(&reader, &segment, last.index).await?,
+                &segment,
+            )
+            .await?
         } else {
             last
         };
@@ -144,11 +148,25 @@ fn is_redefined(catalog: &Catalog, segment: &Name, before: LogIndex, after: LogI
         || inputs.any(|input| is_redefined(catalog, input, before, after))
 }
 
-/// The snapshot of the last change of any definition, with the reader's `as_of`.
-async fn at_last_definition(reader: &PeopleReader) -> Result<PeopleReader> {
+/// The snapshot after `before` at which a segment got its current definition, with the reader's
+/// `as_of`.
+async fn at_redefinition(
+    reader: &PeopleReader,
+    segment: &Name,
+    before: LogIndex,
+) -> Result<PeopleReader> {
     let point = &reader.point;
+    let (mut old, mut current) = (before.0, point.index.0);
+    while old + 1 < current {
+        let middle = old.midpoint(current);
+        if is_redefined(&point.catalog, segment, LogIndex(middle), point.index) {
+            old = middle;
+        } else {
+            current = middle;
+        }
+    }
     let read = ReadRequest {
-        index: Some(point.catalog.defined.min(point.index)),
+        index: Some(LogIndex(current)),
         as_of: Some(point.as_of),
         ..ReadRequest::default()
     };
