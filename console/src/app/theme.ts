@@ -101,5 +101,7 @@ export const cssVariables: CSSVariablesResolver = () => ({
   dark: {
     ...shared,
     ...Object.fromEntries(dark.map((value, shade) => [`--mantine-color-dark-${shade}`, value])),
+    // The default is the colour of dialogs, where a disabled button would have no shape.
+    "--mantine-color-disabled": "var(--border)",
   },
 });
