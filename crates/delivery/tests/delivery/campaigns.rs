@@ -191,7 +191,8 @@ async fn the_fallback_reaches_the_unreachable_but_not_the_opted_out() {
 #[tokio::test(start_paused = true)]
 async fn the_hold_out_gets_alerts_but_no_messages_or_tasks() {
     let cluster = cluster_of(0, 200).await;
-    let alert = json!({"alert": {"channel": "main", "content": {"text": "alert"}}});
+    cluster.channel("staff", json!({"address": null})).await;
+    let alert = json!({"alert": {"channel": "staff", "content": {"text": "alert"}}});
     let task = json!({"task": {"assignee": "consultant", "reason": "Call"}});
     start(
         &cluster,
