@@ -1,1 +1,1 @@
-import{t}from"./ui.module.js";import{t as e}from"./jsx-runtime.js";var n=e();function r({children:e}){return n.jsx(`pre`,{className:t.code,children:e})}export{r as t};
+import{C as e}from"./index.js";import{t}from"./jsx-runtime.js";var n=t();function r({children:t}){return n.jsx(`pre`,{className:e.code,children:t})}export{r as t};

@@ -1,0 +1,1 @@
+async function e(e){if(navigator.clipboard)return await navigator.clipboard.writeText(e);let t=t=>{t.clipboardData?.setData(`text/plain`,e),t.preventDefault()};document.addEventListener(`copy`,t,{once:!0}),document.execCommand(`copy`),document.removeEventListener(`copy`,t)}export{e as t};

@@ -1,0 +1,2 @@
+import{d as e,u as t}from"./people.js";import{_ as n,m as r,u as i}from"./tree.js";var a=new Map;async function o(e){let n=r(e),i=a.get(n)??await t({tree:e});return a.size>=500&&a.clear(),a.set(n,i),i}var s={parse:t=>e({expr:t}),print:o,parseRow:async function(t){let{kind:n}=await e({expr:`EXISTS (SELECT 1 FROM t WHERE ${t}
+)`});return n.case===`leaf`&&n.value.kind.case===`exists`?n.value.operands[0]:void 0},printRow:async function(e){return(await o(i(n({case:`exists`,value:{table:`t`}},e)))).slice(30,-1)}};export{s as t};
