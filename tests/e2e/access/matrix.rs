@@ -31,7 +31,11 @@ const ROLES: [(&str, &str, usize); 6] = [
         1,
     ),
     ("staff", "browse lookup tasks", 1),
-    ("service", "browse count lookup list_members export load deliver", 1),
+    (
+        "service",
+        "browse count lookup list_members export load deliver",
+        1,
+    ),
     ("auditor", "browse audit", 1),
 ];
 

@@ -158,10 +158,7 @@ async fn a_lost_group_message_is_found_only_if_it_is_unambiguous() {
     for decoy in [from("li", &["c1"], "Bye"), from("wang", &["c1"], "Hi")] {
         channel.send(&decoy).await.unwrap();
     }
-    channel
-        .send(&from("li", &["c3"], "Hi"))
-        .await
-        .unwrap();
+    channel.send(&from("li", &["c3"], "Hi")).await.unwrap();
     server.state().confirm_tasks();
 
     let lost = from("li", &["c1", "c2"], "Hi");
@@ -184,10 +181,16 @@ async fn a_lost_group_message_is_found_only_if_it_is_unambiguous() {
 
     server.state().confirm_tasks();
     let rest = from("li", &["c2"], "Hi");
-    assert_eq!(channel.look_up(&rest, None).await.unwrap(), [Some(Delivered)]);
+    assert_eq!(
+        channel.look_up(&rest, None).await.unwrap(),
+        [Some(Delivered)]
+    );
 
     channel.send(&rest).await.unwrap();
-    assert_eq!(channel.look_up(&lost, None).await.unwrap(), [Some(Delivered), None]);
+    assert_eq!(
+        channel.look_up(&lost, None).await.unwrap(),
+        [Some(Delivered), None]
+    );
     assert_eq!(channel.limits().repeat_window, None);
 }
 
