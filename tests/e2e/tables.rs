@@ -177,7 +177,9 @@ fn streamed_rows_are_deleted_with_their_table() -> Result<()> {
     let stale = runtime.block_on(stream_visits(endpoint.to_owned(), "kafka/k/t/0/visits"));
     let stale = format!("{:#}", stale.err().context("a stale stream wrote rows")?);
     assert!(stale.contains("created again"), "{stale}");
-    runtime.block_on(stream_visits(endpoint.to_owned(), "backend"))?;
+    let written = runtime.block_on(stream_visits(endpoint.to_owned(), "backend"))?;
+    let index = written.log_index;
+    run(&server, &format!("count TRUE --at-least {index}"))?;
     assert_eq!(people(&server, "visits")?, 1);
     Ok(())
 }
