@@ -12,7 +12,8 @@
 //! use tagma_core::value::Value;
 //!
 //! let content = serde_json::json!({"text": "Hi {{ name | default('there') }}"});
-//! let template = ContentTemplate::compile(kind("sandbox")?, content.as_object().unwrap())?;
+//! let fields = content.as_object().ok_or("the content must be an object")?;
+//! let template = ContentTemplate::compile(kind("sandbox")?, fields)?;
 //! assert_eq!(template.tags(), ["name"]);
 //! assert_eq!(template.render(&[Value::Null], None)?.get("text"), Some("Hi there"));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
