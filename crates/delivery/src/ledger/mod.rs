@@ -5,6 +5,7 @@ mod access;
 mod format;
 mod state;
 mod store;
+mod takers;
 
 pub(crate) use self::access::LedgerSlot;
 pub(crate) use self::format::{Entry, SentBatch};

@@ -8,7 +8,7 @@ use std::{
 use tagma_channels::Status;
 use tagma_core::OneId;
 
-use super::{Entry, SentBatch, format::PAGE_ENTRIES};
+use super::{Entry, SentBatch, format::PAGE_ENTRIES, takers::Takers};
 use crate::{
     Outcome,
     channel::ChannelState,
@@ -42,9 +42,9 @@ pub(crate) struct Ledger {
     text_numbers: HashMap<String, u16>,
     references: HashMap<String, i64>,
     /// The entry that last took each address.
-    addresses: HashMap<AddressHash, u32>,
+    addresses: Takers<AddressHash>,
     /// The entry that last took each OneID, in a campaign. A frozen audience is sorted instead.
-    people: HashMap<OneId, u32>,
+    people: Takers<OneId>,
     /// No entry before this one is waiting.
     first_waiting: usize,
 }
@@ -83,8 +83,8 @@ impl Ledger {
             channel,
             text_numbers: HashMap::from([(String::new(), 0)]),
             references: HashMap::new(),
-            addresses: HashMap::new(),
-            people: HashMap::new(),
+            addresses: Takers::new(|entry| entry.address),
+            people: Takers::new(|entry| entry.oneid),
             first_waiting: 0,
         }
     }
@@ -132,6 +132,8 @@ impl Ledger {
         match self.entries.get_mut(position as usize) {
             Some(slot) => {
                 let old = std::mem::replace(slot, entry);
+                self.addresses.replace(position, &old, &entry);
+                self.people.replace(position, &old, &entry);
                 *self.counts.entry((old.outcome, old.reason)).or_default() -= 1;
             }
             None => self.entries.push(entry),
@@ -144,17 +146,9 @@ impl Ledger {
             self.first_waiting = self.first_waiting.min(position as usize);
         }
         if entry.is_taken() {
-            // A late receipt must not displace a later entry of the same address or person.
-            let entries = &self.entries;
-            let take = |taker: &mut u32| {
-                let old = entries[*taker as usize];
-                if !old.is_taken() || old.time <= entry.time {
-                    *taker = position;
-                }
-            };
-            take(self.addresses.entry(entry.address).or_insert(position));
+            self.addresses.take(&self.entries, position);
             if self.header.step.is_some() {
-                take(self.people.entry(entry.oneid).or_insert(position));
+                self.people.take(&self.entries, position);
             }
         }
     }
@@ -197,7 +191,7 @@ impl Ledger {
     /// Allocates for `people` more entries in one step, which avoids the peak of growing.
     pub(super) fn reserve(&mut self, people: usize) {
         self.entries.reserve(people);
-        self.addresses.reserve(people);
+        self.addresses.reserve(&self.entries, people);
     }
 
     pub(crate) fn append(&mut self, people: &[OneId]) {
@@ -230,7 +224,7 @@ impl Ledger {
         let own = self.entry(position).oneid;
         oneids.any(|oneid| {
             let other = match self.header.step {
-                Some(_) => self.people.get(&oneid).copied(),
+                Some(_) => self.people.get(&self.entries, &oneid),
                 None if oneid == own => None,
                 None => {
                     let found = self
@@ -245,9 +239,8 @@ impl Ledger {
 
     /// Whether another entry with `address` keeps `position` from getting the message.
     pub(crate) fn has_address(&self, position: u32, address: AddressHash, now: i64) -> bool {
-        self.addresses.get(&address).is_some_and(|&other| {
-            self.entry(other).address == address && self.blocks(other, position, now)
-        })
+        let other = self.addresses.get(&self.entries, &address);
+        other.is_some_and(|other| self.blocks(other, position, now))
     }
 
     fn blocks(&self, other: u32, position: u32, now: i64) -> bool {
