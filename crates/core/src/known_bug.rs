@@ -62,6 +62,10 @@ pub const COMPONENT_BUGS: &[&str] = &[
     "bug.forgets_votes",
     // A put without an answer is taken for one that did not happen.
     "bug.takes_silence_for_failure",
+    // A new leader sends the messages again that were in flight when the last one stopped.
+    "bug.resends_messages_in_flight",
+    // A batch of messages leaves before the intent to send it is committed.
+    "bug.sends_before_commit",
 ];
 
 #[cfg(feature = "failpoints")]

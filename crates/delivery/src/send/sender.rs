@@ -7,7 +7,7 @@ use std::{collections::VecDeque, sync::Arc};
 
 use async_trait::async_trait;
 use futures::TryStreamExt;
-use tagma_core::{OneId, time::MICROS_PER_SECOND};
+use tagma_core::{OneId, known_bug, time::MICROS_PER_SECOND};
 
 use super::{
     Composer,
@@ -121,7 +121,9 @@ impl Sender {
                 let Entry {
                     in_flight, time, ..
                 } = ledger.entry(position);
-                if in_flight {
+                if known_bug("bug.resends_messages_in_flight") {
+                    ledger.release(position);
+                } else if in_flight {
                     ledger.finish(position, Outcome::Unknown, reason::INTERRUPTED, time);
                 }
             }
@@ -292,6 +294,9 @@ impl Sender {
         }
         round.record(&mut ledger, channel, gate.now);
         drop(reserving);
+        if known_bug("bug.sends_before_commit") {
+            return Ok(round);
+        }
         if let Err(error) = ledger.save(engine).await {
             round.release(&mut ledger);
             return Err(error);

@@ -91,6 +91,14 @@ async fn a_kill_at_any_single_point_is_survived() {
     }
 }
 
+#[cfg(feature = "failpoints")]
+#[test]
+fn known_bugs_that_repeat_a_message_are_found() {
+    for bug in ["bug.resends_messages_in_flight", "bug.sends_before_commit"] {
+        tagma_core::known_bug::is_found(bug, a_kill_at_any_single_point_is_survived);
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn random_kills_errors_and_late_commits_are_survived() {
     for seed in 0..100 {
