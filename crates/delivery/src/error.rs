@@ -26,13 +26,28 @@ impl Error {
         Self::new(ErrorKind::Invalid, message)
     }
 
-    /// A document cannot be parsed. The position is omitted, because users write YAML.
-    pub(crate) fn invalid_document(kind: &str, error: &serde_json::Error) -> Self {
+    /// A document cannot be parsed. Names the key instead of the position, because users write
+    /// YAML and never see `json`.
+    pub(crate) fn invalid_document(kind: &str, json: &str, error: &serde_json::Error) -> Self {
         let text = error.to_string();
         let problem = text
             .rsplit_once(" at line ")
             .map_or(text.as_str(), |(problem, _)| problem);
-        Self::invalid(format!("invalid {kind}: {problem}"))
+        let problem = problem.replace("expected f64", "expected a number");
+        let line = json.lines().nth(error.line().saturating_sub(1));
+        let parsed = line.and_then(|line| line.get(..error.column()));
+        let key = parsed
+            .and_then(|parsed| parsed.rsplit_once("\":"))
+            .and_then(|(before, _)| before.rsplit('"').next());
+        Self::invalid(match key.filter(|_| !problem.contains(" field `")) {
+            Some("start") => {
+                "invalid `start`: write a map with one of `once`, `at`, `schedule` and `enters`, \
+                 such as {once: true}"
+                    .to_owned()
+            }
+            Some(key) => format!("invalid {kind}: `{key}`: {problem}"),
+            None => format!("invalid {kind}: {problem}"),
+        })
     }
 
     /// The named thing does not exist.

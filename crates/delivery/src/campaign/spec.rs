@@ -137,8 +137,8 @@ impl CampaignSpec {
         if json.len() > JSON_BYTES_MAX {
             return Err(Error::invalid("a campaign can have at most 256 KiB"));
         }
-        let mut spec: Self =
-            serde_json::from_str(json).map_err(|error| syntax_error(json, &error))?;
+        let mut spec: Self = serde_json::from_str(json)
+            .map_err(|error| Error::invalid_document("campaign", json, &error))?;
         let name = Name::new(&spec.name).map_err(|error| Error::invalid(error.to_string()))?;
         spec.name = name.into();
         spec.validate()?;
@@ -244,32 +244,6 @@ impl CampaignSpec {
         let span = self.reentry_span().map(Span::micros);
         span.is_some_and(|span| elapsed >= span - tolerance(span))
     }
-}
-
-/// Names the key at which parsing stopped, instead of a position in JSON that users never see.
-fn syntax_error(json: &str, error: &serde_json::Error) -> Error {
-    let text = error.to_string();
-    let problem = text
-        .rsplit_once(" at line ")
-        .map_or(&*text, |parts| parts.0);
-    let line = json
-        .lines()
-        .nth(error.line().saturating_sub(1))
-        .unwrap_or_default();
-    let parsed = line.get(..error.column()).unwrap_or_default();
-    let key = parsed
-        .rsplit_once("\":")
-        .and_then(|parts| parts.0.rsplit('"').next());
-    Error::invalid(match key {
-        _ if problem.contains(" field `") => format!("invalid campaign: {problem}"),
-        Some("start") => {
-            "invalid `start`: write a map with one of `once`, `at`, `schedule` and `enters`, such \
-             as {once: true}"
-                .to_owned()
-        }
-        Some(key) => format!("invalid campaign: `{key}`: {problem}"),
-        None => format!("invalid campaign: {problem}"),
-    })
 }
 
 /// Adds the number of a step to an error.

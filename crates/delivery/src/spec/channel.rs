@@ -82,7 +82,7 @@ impl ChannelDocument {
     /// Parses and validates a document. Reads no secret and needs no cluster.
     pub fn from_json(json: &str) -> Result<Self> {
         let document: Self = serde_json::from_str(json)
-            .map_err(|error| Error::invalid_document("channel", &error))?;
+            .map_err(|error| Error::invalid_document("channel", json, &error))?;
         let name = &document.name;
         let named = |error| Error::invalid(format!("channel `{name}`: {error}"));
         document.validate().map_err(named)?;

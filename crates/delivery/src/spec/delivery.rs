@@ -114,7 +114,7 @@ impl DeliverySpec {
             return Err(Error::invalid("a delivery can have at most 256 KiB"));
         }
         let spec: Self = serde_json::from_str(json)
-            .map_err(|error| Error::invalid_document("delivery", &error))?;
+            .map_err(|error| Error::invalid_document("delivery", json, &error))?;
         spec.validate()?;
         Ok(spec)
     }

@@ -365,6 +365,7 @@ async fn invalid_documents_say_what_is_wrong() {
             "not a duration",
         ),
         ("rate", json!([{"people": 0, "per": "1m"}]), "at least 1"),
+        ("batch_size", json!("many"), "`batch_size`: invalid type"),
     ] {
         let mut document = json!({"channel": "main", "kind": "sandbox"});
         document[key] = value;
