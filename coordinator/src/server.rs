@@ -262,12 +262,6 @@ impl Coordinator {
             .spawn(tasks::place_shards(context.clone(), stop.clone()));
         self.tasks
             .spawn(tasks::keep_members(context.clone(), stop.clone()));
-        self.tasks.spawn(tasks::clean_up(
-            context.raft.clone(),
-            context.store.clone(),
-            settings.clean,
-            stop.clone(),
-        ));
         self.tasks
             .spawn(tasks::run_live_tags(context.clone(), stop.clone()));
         self.tasks.spawn(tasks::close_orphans(
@@ -275,12 +269,7 @@ impl Coordinator {
             context.runs.clone(),
             stop.clone(),
         ));
-        self.tasks.spawn(tasks::make_checkpoints(
-            context.clone(),
-            checkpoints,
-            settings.checkpoint,
-            stop.clone(),
-        ));
+        self.spawn_storage_tasks(settings, checkpoints);
         self.spawn_identity_tasks();
         self.spawn_deliveries(settings);
         self.tasks
@@ -296,6 +285,24 @@ impl Coordinator {
             .spawn(tasks::report_sql(context.sql.clone(), stop.clone()));
         self.tasks
             .spawn(tasks::advance_floor(context, settings.retention, stop));
+    }
+
+    /// The tasks that free memory and the object store.
+    fn spawn_storage_tasks(&mut self, settings: &Settings, checkpoints: Checkpoints) {
+        let (context, stop) = (self.context.clone(), self.stop.clone());
+        self.tasks.spawn(tasks::make_checkpoints(
+            context.clone(),
+            checkpoints,
+            settings.checkpoint,
+            stop.clone(),
+        ));
+        self.tasks.spawn(tasks::clean_up(
+            context.raft.clone(),
+            context.store.clone(),
+            settings.clean,
+            stop.clone(),
+        ));
+        self.tasks.spawn(tasks::evict_read_journal(context, stop));
     }
 
     /// The tasks that merge and split people.

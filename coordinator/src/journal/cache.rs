@@ -1,15 +1,19 @@
-//! The last journal objects in memory, so that followers read the store only to catch up.
+//! The newest journal objects in memory, so that followers read the store only to catch up.
 
-use std::collections::{HashMap, VecDeque};
+use std::{collections::BTreeMap, ops::Bound};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use tagma_core::catalog::{JournalRef, SectionRef};
+use tagma_core::{
+    LogIndex,
+    catalog::{Catalog, JournalRef, SectionRef},
+};
 use tagma_store::Store;
 
+use super::JournalObject;
 use crate::error::Result;
 
-/// Journal objects by key: the newest in memory, all in the store.
+/// Journal objects by key: those that a follower has yet to read in memory, all in the store.
 #[derive(Debug)]
 pub(crate) struct JournalCache {
     store: Store,
@@ -18,8 +22,8 @@ pub(crate) struct JournalCache {
 
 #[derive(Debug, Default)]
 struct Recent {
-    objects: HashMap<String, Bytes>,
-    order: VecDeque<String>,
+    /// Keys sort in the order of the log.
+    objects: BTreeMap<String, JournalObject>,
     bytes: usize,
     capacity: usize,
 }
@@ -34,15 +38,32 @@ impl JournalCache {
         Self { store, recent }
     }
 
-    /// An empty cache over `store` that evicts nothing.
+    /// An empty cache over `store` without a size limit.
     #[cfg(test)]
     pub(crate) fn new(store: Store) -> Self {
         Self::with_capacity(store, usize::MAX)
     }
 
-    /// Remembers an object that is durable.
-    pub(crate) fn remember(&self, key: &str, object: Bytes) {
-        self.recent.lock().insert(key.to_owned(), object);
+    /// Bytes of the objects in memory.
+    pub(crate) fn bytes(&self) -> usize {
+        self.recent.lock().bytes
+    }
+
+    /// Caches an object that is durable.
+    pub(crate) fn remember(&self, object: JournalObject) {
+        self.recent.lock().insert(object);
+    }
+
+    /// Evicts the objects of the entries up to `read`. Objects that are not committed yet stay.
+    pub(crate) fn evict_through(&self, catalog: &Catalog, read: LogIndex) {
+        let after = (Bound::Excluded(read), Bound::Unbounded);
+        let unread = catalog.journal.range(after).next();
+        let unread = unread.map(|(_, entry)| &entry.object.key);
+        let mut recent = self.recent.lock();
+        recent.objects.retain(|key, object| {
+            object.layout.chain > catalog.chain || unread.is_some_and(|unread| key >= unread)
+        });
+        recent.bytes = recent.objects.values().map(|one| one.bytes.len()).sum();
     }
 
     /// One section, its checksum verified.
@@ -65,25 +86,60 @@ impl JournalCache {
 }
 
 impl Recent {
-    fn insert(&mut self, key: String, object: Bytes) {
-        self.bytes += object.len();
-        self.order.push_back(key.clone());
-        self.objects.insert(key, object);
+    fn insert(&mut self, object: JournalObject) {
+        self.bytes += object.bytes.len();
+        self.objects
+            .insert(object.layout.object.key.clone(), object);
         while self.bytes > self.capacity {
-            let Some(oldest) = self.order.pop_front() else {
+            let Some((_, oldest)) = self.objects.pop_first() else {
                 return;
             };
-            self.bytes -= self
-                .objects
-                .remove(&oldest)
-                .map_or(0, |object| object.len());
+            self.bytes -= oldest.bytes.len();
         }
     }
 
     fn slice(&self, key: &str, part: &SectionRef) -> Option<Bytes> {
-        let object = self.objects.get(key)?;
+        let object = &self.objects.get(key)?.bytes;
         let end = part.offset.checked_add(part.length)?;
         let range = usize::try_from(part.offset).ok()?..usize::try_from(end).ok()?;
         (range.end <= object.len()).then(|| object.slice(range))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::{ShardId, Term};
+
+    use super::*;
+
+    #[test]
+    fn only_committed_objects_that_were_read_are_evicted() {
+        let folder = tempfile::tempdir().expect("a directory");
+        let cache = JournalCache::new(Store::open_local(folder.path()).expect("a store"));
+        let shards = [(ShardId::new(1).expect("a shard"), vec![b"rows"])];
+        let mut catalog = Catalog::default();
+        for chain in 1..=4 {
+            let object = JournalObject::of_pieces((Term(1), chain), &shards, &[]);
+            let layout = object.layout.clone();
+            cache.remember(object);
+            let entry = JournalRef {
+                object: layout.object,
+                nonce: layout.nonce.0,
+                sections: layout.sections,
+                identity: None,
+                stamp: 0,
+                brings_rows_only: true,
+            };
+            // The first entry is truncated, and the last is not committed.
+            if (2..=3).contains(&chain) {
+                catalog.journal.insert(LogIndex(chain * 10), entry);
+                catalog.chain = chain;
+            }
+        }
+        let each = cache.bytes() / 4;
+        for (read, objects) in [(19, 3), (20, 2), (29, 2), (30, 1), (99, 1)] {
+            cache.evict_through(&catalog, LogIndex(read));
+            assert_eq!(cache.bytes(), objects * each, "read through {read}");
+        }
     }
 }

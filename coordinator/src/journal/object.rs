@@ -31,6 +31,8 @@ pub(crate) struct JournalObject {
 pub(crate) struct ObjectLayout {
     /// Key and size.
     pub(crate) object: ObjectRef,
+    /// The entry's number in the chain.
+    pub(crate) chain: u64,
     /// Nonce in the header.
     pub(crate) nonce: Nonce,
     /// Ascending by shard.
@@ -78,6 +80,7 @@ impl JournalObject {
             bytes,
             layout: ObjectLayout {
                 object,
+                chain,
                 nonce,
                 sections,
                 identity,

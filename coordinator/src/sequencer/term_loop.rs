@@ -377,14 +377,14 @@ impl<'a> TermLoop<'a> {
     /// Starts the put of a staged entry's object.
     pub(super) fn put(&mut self, object: JournalObject, entry: Command, waiting: Waiting) {
         let (store, journal) = (self.sequencer.store.clone(), self.sequencer.journal.clone());
-        let (bytes, layout) = (object.bytes, object.layout);
+        let (bytes, layout) = (object.bytes.clone(), object.layout.clone());
         let put = tokio::spawn(async move {
             crash_point("commit.before_put");
             store
-                .create(&layout.object.key, bytes.clone(), layout.nonce)
+                .create(&layout.object.key, bytes, layout.nonce)
                 .await?;
             crash_point("commit.after_put");
-            journal.remember(&layout.object.key, bytes);
+            journal.remember(object);
             Ok(())
         });
         self.in_flight.push_back(InFlight {

@@ -21,6 +21,13 @@ use super::state::HotRows;
 
 const ROW: &str = "_row";
 
+/// Bytes per row of `_seq` and `_from`, which are allocated beside the stream.
+const ADDED_ROW_BYTES: usize = 16;
+
+/// Estimated bytes of a column's array, buffer handles and field, whatever its length. In a batch
+/// of a few rows, these take more memory than the stream.
+const COLUMN_OVERHEAD_BYTES: usize = 320;
+
 /// What an entry brings to a shard.
 #[derive(Debug, Clone, Default)]
 pub struct Section {
@@ -166,11 +173,13 @@ fn decode_rows(
             })?);
         }
     }
+    let rows: usize = batches.iter().map(RecordBatch::num_rows).sum();
+    let columns: usize = batches.iter().map(RecordBatch::num_columns).sum();
     Ok(HotRows {
         index,
-        rows: batches.iter().map(RecordBatch::num_rows).sum(),
+        rows,
         batches,
-        bytes: stream.len(),
+        bytes: stream.len() + rows * ADDED_ROW_BYTES + columns * COLUMN_OVERHEAD_BYTES,
     })
 }
 

@@ -29,7 +29,7 @@ pub struct HotRows {
     pub batches: Vec<RecordBatch>,
     /// How many.
     pub rows: usize,
-    /// Bytes of the stream that they came in.
+    /// Estimated bytes of memory: the stream that they came in, and what decoding added.
     pub bytes: usize,
 }
 

@@ -111,3 +111,18 @@ async fn a_compaction_that_waits_for_memory_gives_way_to_a_flush() {
     assert!(compact(&mut upkeep).await.expect("merges"));
     assert_eq!(run_sizes(&upkeep).len(), 1);
 }
+
+#[tokio::test]
+async fn small_batches_count_with_the_memory_of_their_arrays() {
+    let world = World::new();
+    let upkeep = world.open(1).await;
+    let rows = [order(0, 5, 7)];
+    let entry = entry(shard_id(1), 100, (0, 1), &rows, &[]);
+    let journal_bytes = entry.section.len();
+    world.home.append(shard_id(1), entry);
+    world.catch_up(&upkeep.shard, 100).await;
+    let state = upkeep.shard.state();
+    let columns = state.tables["orders"].hot[0].batches[0].num_columns();
+    let structs = size_of::<arrow::array::Int64Array>() + size_of::<arrow::datatypes::Field>();
+    assert!(state.hot_bytes() >= journal_bytes + columns * structs);
+}

@@ -121,7 +121,7 @@ impl MemoryBudget {
             worker_lists: cache(share(5), 512 * MIB),
             unflushed: size(share(15)),
             compaction: size(share(12)),
-            // This cache is always full, and only its newest objects are read.
+            // This cache fills only while a worker lags behind the leader.
             journal_cache: size(share(10).min(256 * MIB)),
             coordinator_lists: cache(share(15), 512 * MIB),
         }
