@@ -267,9 +267,10 @@ def workflow_and_compose_file_are_valid() -> None:
 
 def scripts_pass_their_linters() -> None:
     run("shellcheck", TESTS / "cluster.sh")
-    run("ruff", "check", cwd=TESTS)
-    run("ruff", "format", "--check", cwd=TESTS)
-    run("mypy", ".", cwd=TESTS)
+    for scripts in [TESTS, ROOT / "xtask/peers"]:
+        run("ruff", "check", cwd=scripts)
+        run("ruff", "format", "--check", cwd=scripts)
+        run("mypy", ".", cwd=scripts)
 
 
 if __name__ == "__main__":

@@ -12,45 +12,17 @@ once, into the user's cache: later starts need no network. Ends with code 3 wher
 cannot make a Python environment.
 """
 
-import fcntl
 import json
 import os
-import pathlib
-import shutil
-import subprocess
 import sys
 import time
 
+import environment
+
 PACKAGE = "chdb-core==26.11.1"
-CANNOT = 3
 
 
-def environment():
-    """The folder of the environment, complete."""
-    cache = os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache"
-    folder = pathlib.Path(cache) / "tagma" / "python" / PACKAGE
-    folder.parent.mkdir(parents=True, exist_ok=True)
-    with open(folder.with_name(folder.name + ".lock"), "w") as lock:
-        # Ends with the process.
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (folder / "complete").exists():
-            make(folder)
-    return folder
-
-
-def make(folder):
-    shutil.rmtree(folder, ignore_errors=True)
-    try:
-        subprocess.run([sys.executable, "-m", "venv", folder], check=True, stdout=sys.stderr)
-    except subprocess.CalledProcessError:
-        sys.exit(CANNOT)
-    # Its own dependencies are those of data frames, which nobody here uses.
-    install = ["-m", "pip", "install", "--quiet", "--no-deps", "--no-cache-dir", PACKAGE]
-    subprocess.run([folder / "bin" / "python", *install], check=True, stdout=sys.stderr)
-    (folder / "complete").touch()
-
-
-def serve(folder):
+def serve(folder: str | None) -> None:
     # What the library prints by itself must not come between the answers.
     answers = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)
@@ -58,7 +30,7 @@ def serve(folder):
 
     session = Session(folder) if folder else Session()
 
-    def tell(answer):
+    def tell(answer: dict[str, object]) -> None:
         print(json.dumps(answer), file=answers, flush=True)
 
     tell({"version": session.query("SELECT version()", "TSV").data().strip()})
@@ -74,10 +46,5 @@ def serve(folder):
 
 
 if __name__ == "__main__":
-    if os.environ.get("TAGMA_PEER") == PACKAGE:
-        serve(sys.argv[1] if len(sys.argv) > 1 else None)
-    else:
-        python = environment() / "bin" / "python"
-        os.environ["TAGMA_PEER"] = PACKAGE
-        os.environ["PYTHONDONTWRITEBYTECODE"] = "1"
-        os.execv(python, [python, *sys.argv])
+    environment.enter([PACKAGE])
+    serve(sys.argv[1] if len(sys.argv) > 1 else None)

@@ -31,6 +31,17 @@ pub(crate) fn make(folder: &Path) -> Result<()> {
     fs::write(folder.join(MARK), "").with_context(|| format!("cannot write to {name}"))
 }
 
+/// Like [`make`], but keeps what an earlier run has left.
+///
+/// # Errors
+/// As for [`make`].
+pub(crate) fn keep(folder: &Path) -> Result<()> {
+    if folder.join(MARK).exists() {
+        return Ok(());
+    }
+    make(folder)
+}
+
 /// Removes the folder if [`make`] has made it.
 ///
 /// # Errors
@@ -52,6 +63,8 @@ mod tests {
         let (ours, theirs) = (parent.path().join("a/b"), parent.path().join("home"));
         make(&ours).expect("made");
         fs::write(ours.join("left"), "").expect("written");
+        keep(&ours).expect("kept");
+        assert!(ours.join("left").exists());
         make(&ours).expect("emptied");
         assert!(!ours.join("left").exists());
         remove(&ours).expect("removed");
@@ -61,6 +74,7 @@ mod tests {
         fs::write(theirs.join("thesis"), "").expect("written");
         let refused = make(&theirs).expect_err("not ours").to_string();
         assert!(refused.contains("another directory"), "{refused}");
+        keep(&theirs).expect_err("not ours");
         remove(&theirs).expect("left alone");
         assert!(theirs.join("thesis").exists());
     }

@@ -1,8 +1,8 @@
 //! `cargo xtask bench`: what Tagma reaches on this machine, measured in the release profile.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use clap::ValueEnum;
 
 use crate::bench::{
@@ -18,17 +18,18 @@ pub(crate) struct Arguments {
     /// Benchmark to run
     #[arg(value_enum, default_value_t)]
     what: What,
-    /// Rows per loaded file [default: 3000000, peers: 12000000]
+    /// Rows per loaded file [default: 3000000, peers: 2.5 events per person]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
     rows: Option<u64>,
-    /// Number of people [default: 2000000, delivery and peers: 5000000, console: 20000000]
+    /// Number of people [default: 2000000, delivery: 5000000, console and peers: 20000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     people: Option<u64>,
     /// Loads per file, each into an empty cluster; for other benchmarks, the number of rounds
     #[arg(long, value_name = "N", default_value_t = 3,
         value_parser = clap::value_parser!(u32).range(1..=100))]
     runs: u32,
-    /// Timed calls per query; for `delivery`, triggering events, of which at most 100 are sent
+    /// Timed calls per query; for `peers`, the maximum per round; for `delivery`, triggering
+    /// events, of which at most 100 are sent
     #[arg(long, value_name = "N", default_value_t = 2_000,
         value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     calls: u32,
@@ -42,12 +43,15 @@ pub(crate) struct Arguments {
     /// File to which the results are also written, as JSON
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Directory for generated and server data; must be empty or new, and is removed at the end
-    #[arg(long, value_name = "DIR", default_value = "target/bench")]
-    data: PathBuf,
+    /// Directory for generated and server data; must be empty or new, and is removed at the end,
+    /// except by `peers` [default: target/bench, peers: target/bench-peers]
+    #[arg(long, value_name = "DIR")]
+    data: Option<PathBuf>,
     /// Existing `tagma` binary to measure instead of building one
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
+    #[command(flatten)]
+    peers: peers::Options,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
@@ -70,7 +74,7 @@ enum What {
     Delivery,
     /// Throughput of identity resolution alone
     Identity,
-    /// Behavioral queries compared with ClickHouse; needs Python, installs ClickHouse on first use
+    /// Queries and tag runs compared with ClickHouse and DuckDB; needs Python, and installs them
     Peers,
     /// Time from a click in the audience builder to the painted count; needs Node.js and Chromium
     Console,
@@ -82,6 +86,32 @@ enum What {
 impl What {
     fn has(self, what: Self) -> bool {
         self == what || self == Self::All && !matches!(what, Self::Peers | Self::Console)
+    }
+}
+
+impl Arguments {
+    /// The binary to measure, which is built unless `--program` names one.
+    fn program(&self, workspace: &Workspace) -> Result<PathBuf> {
+        match &self.program {
+            Some(program) => Ok(std::path::absolute(program)?),
+            None => build(workspace),
+        }
+    }
+
+    fn folder(&self, workspace: &Workspace, default: &str) -> PathBuf {
+        let folder = self.data.as_deref().unwrap_or(Path::new(default));
+        workspace.root().join(folder)
+    }
+
+    fn scale(&self, rows: u64, people: u64) -> Scale {
+        Scale {
+            rows: self.rows.unwrap_or(rows),
+            people: self.people.unwrap_or(people),
+            runs: self.runs,
+            calls: self.calls,
+            deaths: self.deaths,
+            seed: self.seed,
+        }
     }
 }
 
@@ -99,15 +129,18 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         What::Cluster,
         What::Security,
         What::Delivery,
-        What::Peers,
         What::Console,
     ];
+    ensure!(
+        has(What::Peers) || arguments.peers == peers::Options::default(),
+        "the options under \"Options of `peers`\" in --help require `cargo xtask bench peers`"
+    );
+    if has(What::Peers) {
+        compare(&workspace, arguments, &mut report)?;
+    }
     if with_cluster.into_iter().any(has) {
-        let program = match &arguments.program {
-            Some(program) => std::path::absolute(program)?,
-            None => build(&workspace)?,
-        };
-        let subject = Subject::new(program, &workspace.root().join(&arguments.data))?;
+        let folder = arguments.folder(&workspace, "target/bench");
+        let subject = Subject::new(arguments.program(&workspace)?, &folder)?;
         let measured = measure(&workspace, arguments, &subject, &mut report);
         if subject.is_interrupted() {
             subject.remove()?;
@@ -131,6 +164,16 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     report.judge()
 }
 
+/// The comparison with the peers, which keeps its data between runs.
+fn compare(workspace: &Workspace, arguments: &Arguments, report: &mut Report) -> Result<()> {
+    let options = &arguments.peers;
+    let people = arguments.people.unwrap_or(options.default_people());
+    let scale = arguments.scale(people * 5 / 2, people);
+    let program = arguments.program(workspace)?;
+    let folder = arguments.folder(workspace, "target/bench-peers");
+    peers::measure(workspace, &program, &folder, &scale, options, report)
+}
+
 /// What needs a cluster.
 fn measure(
     workspace: &Workspace,
@@ -138,18 +181,9 @@ fn measure(
     subject: &Subject,
     report: &mut Report,
 ) -> Result<()> {
-    let (rows, people) = match arguments.what {
-        What::Peers => (12_000_000, 5_000_000),
-        What::Console => (0, 20_000_000),
-        _ => (3_000_000, 2_000_000),
-    };
-    let scale = Scale {
-        rows: arguments.rows.unwrap_or(rows),
-        people: arguments.people.unwrap_or(people),
-        runs: arguments.runs,
-        calls: arguments.calls,
-        deaths: arguments.deaths,
-        seed: arguments.seed,
+    let scale = match arguments.what {
+        What::Console => arguments.scale(0, 20_000_000),
+        _ => arguments.scale(3_000_000, 2_000_000),
     };
     if arguments.what.has(What::Load) {
         load::measure(subject, &scale, report)?;
@@ -175,9 +209,6 @@ fn measure(
     if arguments.what.has(What::Delivery) {
         let people = arguments.people.unwrap_or(delivery::PEOPLE);
         delivery::measure(subject, &Scale { people, ..scale }, report)?;
-    }
-    if arguments.what.has(What::Peers) {
-        peers::measure(workspace, subject, &scale, report)?;
     }
     if arguments.what.has(What::Console) {
         console::measure(workspace, subject, &scale, report)?;

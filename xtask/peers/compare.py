@@ -1,0 +1,58 @@
+"""The measurements of `cargo xtask bench peers`; docs/benchmarks.md describes the method.
+
+The only argument is the plan, as JSON. Each figure is printed as one line of JSON, between lines
+of plain text. DuckDB generates the data, so it is needed even without the peers.
+"""
+
+import fcntl
+import io
+import json
+import signal
+import sys
+from pathlib import Path
+
+import clickhouse
+import environment
+
+PACKAGES = [
+    clickhouse.PACKAGE,
+    "duckdb==2.0.1",
+    "grpcio==1.85.1",
+    "grpcio-reflection==1.85.1",
+    "protobuf==7.36.2",
+    "pyarrow==26.0.1",
+    "typing_extensions==4.16.0",
+]
+
+
+def main() -> None:
+    # These need the packages of the environment.
+    import shop
+    import wide
+    from session import Session, report
+
+    session = Session(**json.loads(sys.argv[1]))
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(line_buffering=True)
+    # Exiting by an exception stops the servers.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("interrupted"))
+    with open(Path(session.data) / "lock", "w") as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            print(f"waiting for another run that uses {session.data}")
+            fcntl.flock(lock, fcntl.LOCK_EX)
+        if session.no_peers:
+            print("Without the peers, results are compared only between calls and binaries.")
+        with session.part("11 tags"):
+            shop.measure(session)
+        with session.part("800 tags"):
+            wide.measure(session)
+    if session.failures:
+        what = f"errors or different results ({', '.join(session.failures)})"
+        report(what, len(session.failures), "parts", {}, at_most=0)
+
+
+if __name__ == "__main__":
+    environment.enter(PACKAGES)
+    main()

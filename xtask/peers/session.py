@@ -1,0 +1,139 @@
+"""One run of the benchmark: its options, and the figures that it reports to `cargo xtask`."""
+
+import functools
+import json
+import time
+import traceback
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from data import Dataset
+from engines import ClickHouse, Peer
+from queries import Query
+from server import Server
+from timing import BASELINE, TAGMA, Comparison, Contender, Result, race
+
+MIB = 1024 * 1024
+
+
+@dataclass
+class Session:
+    """The fields up to `only` are those of `Plan` in `xtask/src/bench/peers.rs`."""
+
+    data: str
+    program: str
+    baseline: str | None
+    people: int
+    events: int
+    tag_people: int
+    seed: int
+    runs: int
+    calls: int
+    memory: str | None
+    no_peers: bool
+    reload: bool
+    only: list[str]
+    failures: list[str] = field(default_factory=list)
+
+    def selects(self, part: str, group: str = "") -> bool:
+        return not self.only or part in self.only or group in self.only
+
+    def dataset(self, people: int, events: int, is_wide: bool = False) -> Dataset:
+        dataset = Dataset(Path(self.data), people, events, self.seed, is_wide)
+        dataset.generate()
+        return dataset
+
+    def servers(self, dataset: Dataset) -> list[Server]:
+        """The measured binary, followed by the baseline if there is one."""
+        programs = {TAGMA: self.program, BASELINE: self.baseline}
+        return [
+            Server(name, Path(program), dataset, self.memory)
+            for name, program in programs.items()
+            if program
+        ]
+
+    @contextmanager
+    def part(self, name: str) -> Iterator[None]:
+        """Records a failure, so that the remaining parts of a long run are still measured."""
+        try:
+            yield
+        except Exception:
+            traceback.print_exc()
+            print(f"  FAILED: {name}")
+            self.failures.append(name)
+
+    def measure(
+        self, query: Query, dataset: Dataset, servers: list[Server], peers: Sequence[Peer]
+    ) -> dict[str, Contender]:
+        """Times a first call and `runs` rounds. Returns the fastest variant of each system."""
+        comparison = Comparison(query.varies)
+        everyone = contenders(query, dataset, servers, peers)
+        for contender in everyone:
+            comparison.time(contender)
+        best = race(everyone, comparison, self.runs, self.calls)
+        if query.check:
+            comparison = Comparison()
+            for contender in contenders(query.check, dataset, servers, peers):
+                comparison.time(contender)
+        return best
+
+
+def contenders(
+    query: Query, dataset: Dataset, servers: list[Server], peers: Sequence[Peer]
+) -> list[Contender]:
+    def person(number: int) -> int:
+        return dataset.person(number if query.varies else 0)
+
+    def call_tagma(server: Server, number: int) -> Result:
+        return query.tagma(server.client, person(number))
+
+    def call_peer(peer: Peer, sql: str, number: int) -> Result:
+        run = peer.stream if query.streams else peer.execute
+        statements = sql.replace("{person}", str(person(number))).split(";")
+        results = [run(statement) for statement in statements]
+        if sql.startswith("CREATE"):
+            return lambda: []
+        return lambda: [row for result in results for row in result()]
+
+    found = [Contender(each.name, "", functools.partial(call_tagma, each)) for each in servers]
+    for peer in peers:
+        variants = query.clickhouse if isinstance(peer, ClickHouse) else query.duckdb
+        for variant, sql in variants.items():
+            found.append(Contender(peer.name, variant, functools.partial(call_peer, peer, sql)))
+    return found
+
+
+def report(
+    what: str,
+    value: float,
+    unit: str,
+    beside: dict[str, float],
+    *,
+    at_least: float | None = None,
+    at_most: float | None = None,
+    judged: bool = True,
+) -> None:
+    """Prints a `Figure` of `xtask/src/bench/report.rs`. Only a `judged` target can fail the run."""
+    bounds = {"at_least": at_least, "at_most": at_most}
+    target = {kind: bound for kind, bound in bounds.items() if bound is not None}
+    if target and not judged:
+        beside = beside | {"target at full size": next(iter(target.values()))}
+    figure = {"what": what, "value": value, "unit": unit, "beside": beside}
+    print(json.dumps(figure | {"target": target} if target and judged else figure))
+
+
+def times(best: dict[str, Contender]) -> dict[str, float]:
+    """The times of all systems, as secondary figures."""
+    figures = {}
+    for contender in best.values():
+        figures[f"{contender.label} ms"] = contender.ms
+        figures[f"{contender.system} first call ms"] = contender.cold_ms
+    if BASELINE in best:
+        figures["times faster than the baseline"] = best[BASELINE].ms / best[TAGMA].ms
+    return figures
+
+
+def heading(text: str) -> None:
+    print(f"\n==> {time.strftime('%T')} {text}")

@@ -1,0 +1,189 @@
+//! The comparison with ClickHouse and DuckDB. Owns its options and the kept data directory.
+//!
+//! The scripts in `xtask/peers` take the measurements, because Python can embed both peers and
+//! call Tagma over gRPC. They receive a [`Plan`] and print each [`Figure`] as a line of JSON.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result, ensure};
+use serde::Serialize;
+
+use super::Scale;
+use super::report::{Figure, Report};
+use crate::cargo::Workspace;
+use crate::scratch;
+use crate::stage::Stage;
+
+const SCRIPT: &str = "xtask/peers/compare.py";
+
+/// People with 11 tags, at full size.
+const PEOPLE: f64 = 20_000_000.0;
+/// People with 800 tags, at full size.
+const TAG_PEOPLE: f64 = 1_000_000.0;
+
+/// Values of `--only`. `table` selects the queries that follow it, and `800` every `800-…`.
+const PARTS: [&str; 26] = [
+    "table",
+    "count",
+    "city-age",
+    "range",
+    "tgi",
+    "tgi-8",
+    "sum",
+    "group-by",
+    "top",
+    "profile",
+    "members",
+    "did-event",
+    "funnel",
+    "sequence",
+    "growth",
+    "rfm",
+    "tag-job",
+    "clients",
+    "p99",
+    "load",
+    "disk",
+    "800",
+    "800-run",
+    "800-tgi",
+    "800-profile",
+    "800-count",
+];
+
+/// The flags that only this benchmark has.
+#[derive(clap::Args, Default, PartialEq)]
+#[command(next_help_heading = "Options of `peers`")]
+pub(crate) struct Options {
+    /// Fraction of the full size, such as 0.1 for a quick round [default: 1]
+    #[arg(long, value_name = "FRACTION", value_parser = fraction)]
+    scale: Option<f64>,
+    /// Parts to measure; `table` is all 16 queries, and `800` all parts with 800 tags
+    /// [default: everything]
+    #[arg(long, value_name = "PART,…", value_delimiter = ',', value_parser = PARTS)]
+    only: Vec<String>,
+    /// Number of people with 800 tags [default: 1000000]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
+    tag_people: Option<u64>,
+    /// Memory budget of each server, such as 12GiB [default: that of `tagma up`]
+    #[arg(long, value_name = "SIZE")]
+    memory: Option<String>,
+    /// Measure only Tagma
+    #[arg(long)]
+    no_peers: bool,
+    /// Earlier `tagma` binary to measure in the same run, with its own copy of the data
+    #[arg(long, value_name = "FILE")]
+    baseline: Option<PathBuf>,
+    /// Discard the data that Tagma loaded in an earlier run, and load it again
+    #[arg(long)]
+    reload: bool,
+}
+
+/// The script's argument; `Session` in `xtask/peers/session.py` has the same fields.
+#[derive(Serialize)]
+struct Plan<'a> {
+    data: &'a Path,
+    program: PathBuf,
+    baseline: Option<PathBuf>,
+    people: u64,
+    events: u64,
+    tag_people: u64,
+    seed: u64,
+    runs: u32,
+    calls: u32,
+    memory: Option<&'a str>,
+    no_peers: bool,
+    reload: bool,
+    only: &'a [String],
+}
+
+impl Options {
+    /// The number of people with 11 tags, unless `--people` gives it.
+    pub(crate) fn default_people(&self) -> u64 {
+        self.scaled(PEOPLE)
+    }
+
+    fn scaled(&self, people: f64) -> u64 {
+        (people * self.scale.unwrap_or(1.0)).round().max(1.0) as u64
+    }
+}
+
+fn fraction(text: &str) -> Result<f64, &'static str> {
+    let number = text.parse::<f64>().ok();
+    let number = number.filter(|number| *number > 0.0 && *number <= 1.0);
+    number.ok_or("must be a number greater than 0 and at most 1")
+}
+
+/// Measures `program` with the data in `folder`, which is generated and loaded if it is missing.
+pub(crate) fn measure(
+    workspace: &Workspace,
+    program: &Path,
+    folder: &Path,
+    scale: &Scale,
+    options: &Options,
+    report: &mut Report,
+) -> Result<()> {
+    let existing = |file: &Path| {
+        file.canonicalize()
+            .with_context(|| format!("cannot find {}", file.display()))
+    };
+    let plan = Plan {
+        data: folder,
+        program: existing(program)?,
+        baseline: options.baseline.as_deref().map(existing).transpose()?,
+        people: scale.people,
+        events: scale.rows,
+        tag_people: options.tag_people.unwrap_or(options.scaled(TAG_PEOPLE)),
+        seed: scale.seed,
+        runs: scale.runs,
+        calls: scale.calls,
+        memory: options.memory.as_deref(),
+        no_peers: options.no_peers,
+        reload: options.reload,
+        only: &options.only,
+    };
+    ensure!(
+        plan.baseline.as_ref() != Some(&plan.program),
+        "--baseline must be another file than the measured binary"
+    );
+    scratch::keep(folder)?;
+    let plan = serde_json::to_string(&plan)?;
+    let mut command = Command::new("python3");
+    command.arg(workspace.root().join(SCRIPT)).arg(&plan);
+    let shown = format!("python3 {SCRIPT} '{plan}'");
+    Stage::new("peers".to_owned(), command, shown)
+        .run_watched(|line| match serde_json::from_str::<Figure>(line) {
+            Ok(figure) => report.add(figure),
+            Err(_) => println!("{line}"),
+        })
+        .context("the comparison failed; it needs Linux, and python3 with venv and pip")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::bench::report::Target;
+
+    #[test]
+    fn the_scale_is_a_fraction_of_the_full_size() {
+        for text in ["0", "-1", "1.5", "NaN", "half"] {
+            assert!(fraction(text).is_err(), "{text}");
+        }
+        let people = |text| {
+            let options = Options {
+                scale: fraction(text).ok(),
+                ..Options::default()
+            };
+            options.default_people()
+        };
+        assert_eq!(["1", "0.1", "1e-9"].map(people), [20_000_000, 2_000_000, 1]);
+    }
+
+    #[test]
+    fn figures_of_the_script_keep_their_targets() {
+        let line = r#"{"what": "a", "value": 2, "unit": "ms", "target": {"at_most": 1.5}}"#;
+        let expected = Figure::new("a", 2.0, "ms").target(Target::AtMost(1.5));
+        assert_eq!(serde_json::from_str::<Figure>(line).ok(), Some(expected));
+    }
+}
