@@ -87,10 +87,9 @@ impl Coordinator {
             directory.clone(),
             journal.clone(),
         );
-        let served = Arc::new(Served::new());
-        let clients = Arc::new(ShardClients::new(connector));
+        let (served, clients) = (Arc::new(Served::new()), ShardClients::new(connector));
         let context = Context {
-            router: Router::new(raft.clone(), served.clone(), clients),
+            router: Router::new(raft.clone(), served.clone(), Arc::new(clients)),
             sql: Arc::new(sql_threads(&settings, &store)?),
             served,
             committed_at_start: Arc::default(),
@@ -116,6 +115,7 @@ impl Coordinator {
             store,
             directory,
             journal,
+            keep_journal: settings.keep_journal,
         };
         let mut coordinator = Self {
             health: HealthCheck::new(context.clone()),

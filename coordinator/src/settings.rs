@@ -37,6 +37,8 @@ pub struct Settings {
     pub retention: Duration,
     /// For how long rows that went to no table are kept, above 0.
     pub letter_retention: Duration,
+    /// Age at which a journal entry causes the flushes and the checkpoint that let it be deleted.
+    pub keep_journal: Duration,
     /// When the identity map is written to files.
     pub checkpoint: CheckpointLimits,
     /// When objects that nothing names are deleted.
@@ -173,6 +175,7 @@ impl Settings {
             zone: "UTC".to_owned(),
             retention: Duration::from_secs(RETENTION_SECONDS_DEFAULT),
             letter_retention: Duration::from_secs(LETTER_RETENTION_SECONDS_DEFAULT),
+            keep_journal: Duration::from_secs(5 * 60),
             checkpoint: CheckpointLimits::default(),
             clean: CleanLimits::default(),
             sql: SqlLimits::default(),

@@ -363,6 +363,8 @@ impl FakeHome {
             letters_expired: known.letters_expired,
             keep_objects: known.keep_objects,
             is_removed: false,
+            flush_through: LogIndex::ZERO,
+            sole_holder_since: LogIndex::ZERO,
             leader_silence: Some(Duration::ZERO),
         };
         drop(known);

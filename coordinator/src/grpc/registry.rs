@@ -69,6 +69,7 @@ impl RegistryService for Registry {
             zone: request.zone,
             capacity: request.capacity.max(1),
             auto_join: request.auto_join,
+            feature_level: request.feature_level,
         };
         let (node, cluster_id) = self.service.register(worker).await.map_err(status)?;
         Ok(Response::new(RegisterResponse {
@@ -97,6 +98,7 @@ impl RegistryService for Registry {
             node: NodeId(request.node),
             is_leaving: request.leaving,
             auto_join: request.auto_join,
+            feature_level: request.feature_level,
             shards,
         };
         let ownership = self.service.heartbeat(&request.cluster_id, beat);
@@ -114,6 +116,8 @@ impl RegistryService for Registry {
             keep_objects: ownership.keep_objects,
             coordinators: self.coordinators.addresses(),
             removed: ownership.is_removed,
+            flush_through_log_index: ownership.flush_through.0,
+            sole_holder_since_log_index: ownership.sole_holder_since.0,
         }))
     }
 

@@ -26,6 +26,7 @@ use tracing::info;
 use super::{directory::Directory, folders::Folders};
 use crate::{
     error::{Error, Result},
+    journal::OverdueEntries,
     proposal::propose_accepted,
     raft::RaftNode,
     settings::CheckpointLimits,
@@ -118,6 +119,7 @@ impl Checkpoints {
         raft: &RaftNode,
         directory: &Directory,
         limits: &CheckpointLimits,
+        overdue: OverdueEntries,
     ) -> Result<bool> {
         let map = directory.snapshot();
         let before = raft.catalog().checkpoint.as_ref().map_or(0, |c| c.index.0);
@@ -127,7 +129,9 @@ impl Checkpoints {
         }
         let part = usize::try_from(map.len() / PARTS).unwrap_or(usize::MAX);
         let grown = map.len_in_memory() >= limits.identifiers.max(part);
-        let is_due = grown || map.index().0.saturating_sub(before) >= limits.entries;
+        let is_due = grown
+            || map.index().0.saturating_sub(before) >= limits.entries
+            || overdue.need_checkpoint(&raft.catalog(), map.len());
         if !is_due || map.index().0 <= before {
             return Ok(false);
         }

@@ -5,13 +5,16 @@ use std::{collections::BTreeMap, ops::Bound};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tagma_core::{
-    LogIndex,
+    ErrorKind, LogIndex,
     catalog::{Catalog, JournalRef, SectionRef},
 };
 use tagma_store::Store;
 
-use super::JournalObject;
-use crate::error::Result;
+use super::{
+    JournalObject, ObjectLayout,
+    compression::{decompress, is_compressed},
+};
+use crate::error::{Error, Result};
 
 /// Journal objects by key: those that a follower has yet to read in memory, all in the store.
 #[derive(Debug)]
@@ -23,9 +26,17 @@ pub(crate) struct JournalCache {
 #[derive(Debug, Default)]
 struct Recent {
     /// Keys sort in the order of the log.
-    objects: BTreeMap<String, JournalObject>,
+    objects: BTreeMap<String, CachedObject>,
     bytes: usize,
     capacity: usize,
+}
+
+/// An object before compression, so that followers that keep up cost no decompression.
+#[derive(Debug)]
+struct CachedObject {
+    plain: JournalObject,
+    /// The layout in the store, which the log entry refers to.
+    stored: ObjectLayout,
 }
 
 impl JournalCache {
@@ -49,9 +60,9 @@ impl JournalCache {
         self.recent.lock().bytes
     }
 
-    /// Caches an object that is durable.
-    pub(crate) fn remember(&self, object: JournalObject) {
-        self.recent.lock().insert(object);
+    /// Caches an uncompressed object, which is durable with the layout `stored`.
+    pub(crate) fn remember(&self, plain: JournalObject, stored: ObjectLayout) {
+        self.recent.lock().insert(CachedObject { plain, stored });
     }
 
     /// Evicts the objects of the entries up to `read`. Objects that are not committed yet stay.
@@ -61,48 +72,69 @@ impl JournalCache {
         let unread = unread.map(|(_, entry)| &entry.object.key);
         let mut recent = self.recent.lock();
         recent.objects.retain(|key, object| {
-            object.layout.chain > catalog.chain || unread.is_some_and(|unread| key >= unread)
+            object.stored.chain > catalog.chain || unread.is_some_and(|unread| key >= unread)
         });
-        recent.bytes = recent.objects.values().map(|one| one.bytes.len()).sum();
+        let left = recent.objects.values();
+        recent.bytes = left.map(|one| one.plain.bytes.len()).sum();
     }
 
-    /// One section, its checksum verified.
+    /// One section, verified and uncompressed.
     ///
     /// # Errors
     /// Corrupt where the bytes are not those of the entry; NotFound where the object is gone.
     pub(crate) async fn section(&self, journal: &JournalRef, part: &SectionRef) -> Result<Bytes> {
+        Ok(self.section_with_crc(journal, part).await?.0)
+    }
+
+    /// [`JournalCache::section`] and its CRC-32C, for a worker to verify.
+    pub(super) async fn section_with_crc(
+        &self,
+        journal: &JournalRef,
+        part: &SectionRef,
+    ) -> Result<(Bytes, u32)> {
         let key = &journal.object.key;
+        let cached = self.recent.lock().section(key, part);
+        if let Some(cached) = cached {
+            return Ok(cached);
+        }
         let wanted = tagma_store::SectionRef {
             offset: part.offset,
             length: part.length,
             crc: part.crc32c,
         };
-        let held = self.recent.lock().slice(key, part);
-        match held {
-            Some(bytes) => Ok(tagma_store::verify_section(bytes, &wanted, key)?),
-            None => Ok(self.store.read_section(key, &wanted).await?),
+        let stored = self.store.read_section(key, &wanted).await?;
+        if !is_compressed(&stored) {
+            return Ok((stored, part.crc32c));
         }
+        let key = key.clone();
+        let decompressed = tokio::task::spawn_blocking(move || {
+            let plain = decompress(&stored, &key)?;
+            let crc = crc32c::crc32c(&plain);
+            Ok((Bytes::from(plain), crc))
+        });
+        let decompressed = decompressed.await;
+        decompressed.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
     }
 }
 
 impl Recent {
-    fn insert(&mut self, object: JournalObject) {
-        self.bytes += object.bytes.len();
-        self.objects
-            .insert(object.layout.object.key.clone(), object);
+    fn insert(&mut self, object: CachedObject) {
+        self.bytes += object.plain.bytes.len();
+        let key = object.stored.object.key.clone();
+        self.objects.insert(key, object);
         while self.bytes > self.capacity {
             let Some((_, oldest)) = self.objects.pop_first() else {
                 return;
             };
-            self.bytes -= oldest.bytes.len();
+            self.bytes -= oldest.plain.bytes.len();
         }
     }
 
-    fn slice(&self, key: &str, part: &SectionRef) -> Option<Bytes> {
-        let object = &self.objects.get(key)?.bytes;
-        let end = part.offset.checked_add(part.length)?;
-        let range = usize::try_from(part.offset).ok()?..usize::try_from(end).ok()?;
-        (range.end <= object.len()).then(|| object.slice(range))
+    fn section(&self, key: &str, part: &SectionRef) -> Option<(Bytes, u32)> {
+        let CachedObject { plain, stored } = self.objects.get(key)?;
+        let mut parts = stored.parts().zip(plain.layout.parts());
+        let (_, found) = parts.find(|(stored, _)| *stored == part)?;
+        Some((plain.section(found), found.crc32c))
     }
 }
 
@@ -121,7 +153,7 @@ mod tests {
         for chain in 1..=4 {
             let object = JournalObject::of_pieces((Term(1), chain), &shards, &[]);
             let layout = object.layout.clone();
-            cache.remember(object);
+            cache.remember(object, layout.clone());
             let entry = JournalRef {
                 object: layout.object,
                 nonce: layout.nonce.0,

@@ -2,7 +2,7 @@
 //!
 //! | section id | content |
 //! | --- | --- |
-//! | 1 … 32767 | the shard's rows, `tagma_core::journal` |
+//! | 1 … 32767 | the shard's rows, `tagma_core::journal`; possibly [`super::compression`] |
 //! | 2^32 | the identity layer, `tagma_identity::Layer` |
 
 use std::collections::BTreeMap;
@@ -10,10 +10,12 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use tagma_core::{
     ShardId, Term,
-    catalog::{ObjectRef, SectionRef},
+    catalog::{Command, ObjectRef, SectionRef},
     journal::{SectionParts, section_pieces},
 };
 use tagma_store::{Nonce, ObjectBuilder, ObjectKind};
+
+use super::compression::{compress, is_compressible};
 
 const IDENTITY_SECTION: u64 = 1 << 32;
 
@@ -39,6 +41,26 @@ pub(crate) struct ObjectLayout {
     pub(crate) sections: Vec<(ShardId, SectionRef)>,
     /// The identity layer.
     pub(crate) identity: Option<SectionRef>,
+}
+
+impl ObjectLayout {
+    /// All sections, in their order in the object.
+    pub(super) fn parts(&self) -> impl Iterator<Item = &SectionRef> {
+        let shards = self.sections.iter().map(|(_, part)| part);
+        shards.chain(&self.identity)
+    }
+
+    /// Makes a log entry that has a journal object refer to this one.
+    pub(crate) fn assign_to(self, entry: &mut Command) {
+        let fields = (self.object, self.sections, self.identity);
+        match entry {
+            Command::Batch(batch) => (batch.object, batch.sections, batch.identity) = fields,
+            Command::ChangePeople(change) => {
+                (change.object, change.sections, change.identity) = fields;
+            }
+            _ => {}
+        }
+    }
 }
 
 impl JournalObject {
@@ -86,6 +108,40 @@ impl JournalObject {
                 identity,
             },
         }
+    }
+
+    /// Whether [`JournalObject::compressed`] may be smaller.
+    pub(crate) fn is_compressible(&self) -> bool {
+        let mut sections = self.layout.sections.iter();
+        sections.any(|(_, part)| is_compressible(part.length))
+    }
+
+    /// The same object, with the same key, and the shards' sections compressed. The identity layer
+    /// is mostly hashes, and stays as it is.
+    pub(crate) fn compressed(&self) -> Self {
+        let mut layout = self.layout.clone();
+        let sections = layout.sections.iter().map(|(_, part)| {
+            let plain = self.section(part);
+            compress(&plain).map_or(plain, Bytes::from)
+        });
+        let sections: Vec<Bytes> = sections.collect();
+        let identity = layout.identity.map(|part| self.section(&part));
+        let mut builder = ObjectBuilder::new(ObjectKind::Journal, layout.nonce);
+        let total = sections.iter().chain(&identity).map(Bytes::len).sum();
+        builder.reserve(sections.len() + 1, total);
+        for ((shard, part), stored) in layout.sections.iter_mut().zip(sections) {
+            *part = place(&mut builder, shard.get().into(), &[stored]);
+        }
+        layout.identity = identity.map(|layer| place(&mut builder, IDENTITY_SECTION, &[layer]));
+        let bytes = builder.finish();
+        layout.object.bytes = bytes.len() as u64;
+        Self { bytes, layout }
+    }
+
+    /// The bytes of a section of this object's own layout.
+    pub(super) fn section(&self, part: &SectionRef) -> Bytes {
+        let start = part.offset as usize;
+        self.bytes.slice(start..start + part.length as usize)
     }
 }
 

@@ -16,7 +16,7 @@ use crate::{
 /// Entries that one message brings at most.
 const ENTRIES_PER_PART: usize = 64;
 
-/// Bytes after which a message is sent.
+/// Bytes after which a message is sent. A compressed last section can exceed them.
 const BYTES_PER_PART: u64 = 8 * 1024 * 1024;
 
 /// Time without news after which it is looked whether there can be any.
@@ -112,9 +112,11 @@ impl Tail {
                 part.entries.push((*index, instead, crc));
                 continue;
             }
-            bytes += section.length;
-            match self.journal.section(entry, section).await {
-                Ok(read) => part.entries.push((*index, read, section.crc32c)),
+            match self.journal.section_with_crc(entry, section).await {
+                Ok((read, crc)) => {
+                    bytes += read.len() as u64;
+                    part.entries.push((*index, read, crc));
+                }
                 Err(error) if index.0 == after.0 + 1 => {
                     let is_trimmed = self.raft.catalog().trimmed >= *index;
                     return Err(unreadable(*index, is_trimmed, &error));

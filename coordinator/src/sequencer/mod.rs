@@ -17,6 +17,7 @@ mod handle;
 mod identity;
 mod out_of_order;
 mod pending;
+mod put;
 mod state;
 mod task;
 mod term_loop;

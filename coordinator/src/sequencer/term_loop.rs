@@ -25,6 +25,7 @@ use super::{
     identity::apply_merges::{MergedRows, build_landing},
     out_of_order::OutOfOrderWrites,
     pending::{Pending, Reply, Sequences, Verdict},
+    put::put_object,
     state::Sequencer,
     waiting::{IndexReply, Waiting, answer},
     write::{
@@ -37,7 +38,7 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     identity::Directory,
-    journal::JournalObject,
+    journal::{JournalObject, ObjectLayout},
     proposal::propose,
     raft::Applied,
 };
@@ -66,13 +67,13 @@ struct InFlight {
 }
 
 enum Progress {
-    Putting(JoinHandle<Result<()>>),
+    Putting(JoinHandle<Result<ObjectLayout>>),
     Proposing(BoxFuture<'static, Result<Applied>>),
 }
 
 /// What the front batch has come to.
 enum Step {
-    Put(Result<()>),
+    Put(Result<ObjectLayout>),
     Proposed(Result<Applied>),
 }
 
@@ -377,16 +378,8 @@ impl<'a> TermLoop<'a> {
     /// Starts the put of a staged entry's object.
     pub(super) fn put(&mut self, object: JournalObject, entry: Command, waiting: Waiting) {
         let (store, journal) = (self.sequencer.store.clone(), self.sequencer.journal.clone());
-        let (bytes, layout) = (object.bytes.clone(), object.layout.clone());
-        let put = tokio::spawn(async move {
-            crash_point("commit.before_put");
-            store
-                .create(&layout.object.key, bytes, layout.nonce)
-                .await?;
-            crash_point("commit.after_put");
-            journal.remember(object);
-            Ok(())
-        });
+        let level = self.sequencer.raft.catalog().level;
+        let put = tokio::spawn(async move { put_object(&store, &journal, object, level).await });
         self.in_flight.push_back(InFlight {
             waiting,
             entry: Some(entry),
@@ -396,7 +389,7 @@ impl<'a> TermLoop<'a> {
 
     fn advance(&mut self, step: Step) -> Result<()> {
         match step {
-            Step::Put(Ok(())) => self.propose_front(),
+            Step::Put(Ok(stored)) => self.propose_front(stored),
             Step::Put(Err(error)) | Step::Proposed(Err(error)) => return Err(self.fail(error)),
             Step::Proposed(Ok(applied)) => match applied.outcome {
                 Outcome::Batch(recorded) => self.ack(&recorded),
@@ -418,13 +411,14 @@ impl<'a> TermLoop<'a> {
         Ok(())
     }
 
-    fn propose_front(&mut self) {
+    fn propose_front(&mut self, stored: ObjectLayout) {
         let Some(front) = self.in_flight.front_mut() else {
             return;
         };
-        let Some(command) = front.entry.take() else {
+        let Some(mut command) = front.entry.take() else {
             return;
         };
+        stored.assign_to(&mut command);
         let (raft, term) = (self.sequencer.raft.clone(), self.term);
         if known_bug("bug.acknowledges_before_commit") {
             front.waiting.answer_early(raft.catalog().applied.next());

@@ -62,6 +62,8 @@ pub(crate) struct Context {
     pub(crate) store: Store,
     pub(crate) directory: Arc<Directory>,
     pub(crate) journal: Arc<JournalCache>,
+    /// Age at which a journal entry is overdue for deletion.
+    pub(crate) keep_journal: Duration,
     /// Whom kept lists mean.
     pub(crate) lists: Arc<Lists>,
     pub(crate) served: Arc<Served>,

@@ -95,6 +95,7 @@ impl Furniture {
             store,
             directory,
             journal,
+            keep_journal: std::time::Duration::MAX,
         }
     }
 }

@@ -1,10 +1,13 @@
-//! Publishes identity checkpoints when the map has grown.
+//! Publishes identity checkpoints when the map has grown, or old journal entries wait for one.
 
 use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
-use crate::{identity::Checkpoints, service::Context, settings::CheckpointLimits};
+use crate::{
+    clock::now_micros, identity::Checkpoints, journal::OverdueEntries, service::Context,
+    settings::CheckpointLimits,
+};
 
 /// Runs until `stop`, looking at the map once an interval.
 pub(crate) async fn make_checkpoints(
@@ -23,7 +26,8 @@ pub(crate) async fn make_checkpoints(
         if !context.raft.leadership().borrow().is_leader {
             continue;
         }
-        let advanced = checkpoints.advance(&context.raft, &context.directory, &limits);
+        let overdue = OverdueEntries::new(now_micros(), context.keep_journal);
+        let advanced = checkpoints.advance(&context.raft, &context.directory, &limits, overdue);
         if let Err(error) = advanced.await {
             warn!(%error, "failed to write an identity checkpoint");
         }

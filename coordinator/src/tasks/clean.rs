@@ -3,7 +3,7 @@
 //! Owns the read window: an object is deleted only after it has been seen dead for that long, so
 //! that whoever reads by an older catalog is done. A new leader starts to count anew. While a
 //! backup is made nothing goes: it reads what was named when it began. Backups whose maker is gone
-//! end here.
+//! end here. Queries never read the journal or identity checkpoints, which get a shorter window.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -21,8 +21,18 @@ use crate::{
     settings::CleanLimits,
 };
 
-/// Folders that are cleaned here; shards clean up their own.
-const FOLDERS: [&str; 6] = ["journal", "identity", "tag", "list", "delivery", "backup"];
+/// Prefixes of the objects that only a node that catches up reads. If one is gone, the node
+/// continues from the newer manifest or checkpoint.
+const RECOVERY_PREFIXES: &[&str] = &["journal", "identity"];
+
+/// Upper bounds of the limits for [`RECOVERY_PREFIXES`].
+const RECOVERY_LIMITS: CleanLimits = CleanLimits {
+    interval: Duration::from_secs(60),
+    window: Duration::from_secs(5 * 60),
+};
+
+/// The other prefixes that are cleaned here; shards clean up their own.
+const OTHER_PREFIXES: &[&str] = &["tag", "list", "delivery", "backup"];
 
 /// Runs until `stop`; the leader's acts, the others' waits.
 pub(crate) async fn clean_up(
@@ -30,6 +40,23 @@ pub(crate) async fn clean_up(
     store: Store,
     limits: CleanLimits,
     stop: CancellationToken,
+) {
+    let recovery = CleanLimits {
+        interval: limits.interval.min(RECOVERY_LIMITS.interval),
+        window: limits.window.min(RECOVERY_LIMITS.window),
+    };
+    tokio::join!(
+        clean_prefixes(&raft, &store, RECOVERY_PREFIXES, recovery, &stop),
+        clean_prefixes(&raft, &store, OTHER_PREFIXES, limits, &stop),
+    );
+}
+
+async fn clean_prefixes(
+    raft: &RaftNode,
+    store: &Store,
+    prefixes: &[&str],
+    limits: CleanLimits,
+    stop: &CancellationToken,
 ) {
     let mut ticks = interval(limits.interval);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -44,12 +71,21 @@ pub(crate) async fn clean_up(
             dead = Dead::default();
             continue;
         }
-        end_expired(&raft).await;
+        if prefixes.contains(&"backup") {
+            end_expired(raft).await;
+        }
         let catalog = raft.catalog();
         if !catalog.backups.is_empty() {
             continue;
         }
-        let cleaned = clean(&catalog, now.term, &store, &mut dead, limits.window);
+        let cleaned = clean(
+            &catalog,
+            now.term,
+            store,
+            prefixes,
+            &mut dead,
+            limits.window,
+        );
         tokio::select! {
             () = stop.cancelled() => return,
             cleaned = cleaned => match cleaned {
@@ -100,13 +136,14 @@ async fn clean(
     catalog: &Catalog,
     term: Term,
     store: &Store,
+    prefixes: &[&str],
     dead: &mut Dead,
     window: Duration,
 ) -> Result<usize> {
     let needed = Needed::new(catalog, term);
     let mut found = Vec::new();
-    for folder in FOLDERS {
-        let listed = store.list(folder).await?.into_iter().map(|(key, _)| key);
+    for prefix in prefixes {
+        let listed = store.list(prefix).await?.into_iter().map(|(key, _)| key);
         found.extend(listed.filter(|key| !needed.is_needed(key)));
     }
     let due = dead.due(found, Instant::now(), window);
@@ -186,7 +223,8 @@ mod tests {
         let window = Duration::ZERO;
         let now = Term(term);
         let catalog = node.raft.catalog();
-        let cleaned = clean(&catalog, now, &store, &mut Dead::default(), window).await;
+        let all = [RECOVERY_PREFIXES, OTHER_PREFIXES].concat();
+        let cleaned = clean(&catalog, now, &store, &all, &mut Dead::default(), window).await;
         assert_eq!(cleaned, Ok(1), "its term goes on");
         assert_eq!(
             keys(&store).await,

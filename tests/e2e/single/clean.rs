@@ -65,8 +65,8 @@ fn crash(server: &mut Server, point: &str, steps: &[Step]) -> Result<()> {
     Ok(())
 }
 
-/// Names of all journal objects of a server that does not run.
-fn journal(data: &Path) -> Result<BTreeSet<String>> {
+/// Paths of all journal objects. It may fail while the server deletes some.
+pub(super) fn journal(data: &Path) -> Result<BTreeSet<String>> {
     let mut found = BTreeSet::new();
     let mut folders = vec![data.to_owned()];
     while let Some(folder) = folders.pop() {

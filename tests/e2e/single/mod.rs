@@ -4,6 +4,7 @@ mod bucket;
 mod clean;
 mod crash_points;
 mod faults;
+mod journal;
 mod merges;
 mod operators;
 mod overtaking;

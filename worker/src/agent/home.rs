@@ -117,6 +117,11 @@ pub struct BeatAnswer {
     pub leader_silence: Option<Duration>,
     /// Whether the worker's node ID was removed: it holds nothing and must register again.
     pub is_removed: bool,
+    /// The index that owned shards should flush, so that the journal can be truncated; 0: none.
+    pub flush_through: LogIndex,
+    /// The index since which no other worker has been assigned an owned shard; 0: one has a
+    /// replica, or the coordinator does not report it.
+    pub sole_holder_since: LogIndex,
 }
 
 /// What a worker is to a shard that it holds.

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures::StreamExt;
+use tagma_core::catalog::FEATURE_LEVEL;
 use tagma_core::{ErrorKind, LogIndex, NodeId, ShardEpoch};
 use tagma_proto::channel::{Connector, GrpcChannel, within_cluster};
 use tagma_proto::pb::catalog::v1 as catalog;
@@ -165,6 +166,7 @@ impl Home for GrpcHome {
             zone: worker.zone.clone(),
             capacity: worker.capacity,
             auto_join: worker.auto_join,
+            feature_level: FEATURE_LEVEL,
         };
         let call = |channel| {
             let request = timed(request.clone(), ENTRY_TIMEOUT);
@@ -194,6 +196,7 @@ impl Home for GrpcHome {
             address: beat.address,
             leaving: beat.is_leaving,
             auto_join: beat.auto_join,
+            feature_level: FEATURE_LEVEL,
         };
         let request = timed(request, HEARTBEAT_TIMEOUT);
         let mut client = RegistryServiceClient::new(channel);
@@ -211,6 +214,8 @@ impl Home for GrpcHome {
             keep_objects: answer.keep_objects,
             leader_silence: answer.leader_silence_ms.map(Duration::from_millis),
             is_removed: answer.removed,
+            flush_through: LogIndex(answer.flush_through_log_index),
+            sole_holder_since: LogIndex(answer.sole_holder_since_log_index),
         })
     }
 

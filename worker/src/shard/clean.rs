@@ -5,8 +5,10 @@
 //! lists as garbage, the manifests before it among that, and what an earlier epoch has left without
 //! a name: nothing of an earlier epoch is committed any more. What this epoch has put in vain stays
 //! until the next one. While a backup is made nothing goes: it reads what was named when it began.
+//! [`super::replaced`] finds the objects that need not wait for the window.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tagma_core::{ErrorKind, ShardEpoch};
@@ -14,13 +16,19 @@ use tagma_store::crash_point;
 
 use super::error::Result;
 use super::manifest::{ShardManifest, shard_folder};
+use super::replaced::ReplacedObjects;
 use super::upkeep::Upkeep;
+
+/// Safety margin between the last known reader of an object and its deletion.
+const UNUSED_GRACE: Duration = Duration::from_secs(60);
 
 /// Dead objects, and since when they are known to be.
 #[derive(Debug, Default)]
 pub struct Dead {
     since: BTreeMap<String, Instant>,
     listed: Option<Instant>,
+    /// Those that may be deleted before the window ends.
+    pub(super) replaced: ReplacedObjects,
 }
 
 impl Dead {
@@ -53,33 +61,49 @@ impl Dead {
 /// # Errors
 /// [`super::Error::Store`]; what was deleted until then is gone.
 pub async fn clean(upkeep: &mut Upkeep, now: Instant) -> Result<usize> {
-    if upkeep.owned.borrow().keep_objects {
-        return Ok(0);
-    }
-    if !upkeep.dead.is_due(now, upkeep.limits.clean_interval) {
+    let answer = Arc::clone(&upkeep.owned.borrow());
+    if answer.keep_objects {
         return Ok(0);
     }
     let (shard, epoch) = (upkeep.shard.id(), upkeep.epoch);
+    let mut deleted = 0;
+    let mut owned = answer.owned.iter();
+    if owned.any(|owned| owned.shard == shard && owned.epoch == epoch) {
+        let grace = upkeep.limits.clean_window.min(UNUSED_GRACE);
+        let due = upkeep.dead.replaced.due(&answer, now, grace);
+        deleted += delete(upkeep, &due).await?;
+    }
+    if !upkeep.dead.is_due(now, upkeep.limits.clean_interval) {
+        return Ok(deleted);
+    }
     let listed = upkeep.store.list(&shard_folder(shard)).await?;
     let keys: BTreeSet<String> = listed.into_iter().map(|(key, _)| key).collect();
     let named = Named::new(&upkeep.checkpoint.manifest, upkeep.base.as_deref());
     let dead = keys.iter().filter(|key| named.is_dead(key, epoch));
     let dead = dead.cloned().collect();
     let due = upkeep.dead.due(dead, now, upkeep.limits.clean_window);
-    for key in &due {
+    deleted += delete(upkeep, &due).await?;
+    // The next manifest also omits what was deleted before a crash.
+    let garbage = &mut upkeep.checkpoint.manifest.garbage;
+    garbage.retain(|garbage| keys.contains(&garbage.key));
+    Ok(deleted)
+}
+
+/// Deletes the objects `keys`, which are sorted, and omits them from the next manifest.
+async fn delete(upkeep: &mut Upkeep, keys: &[String]) -> Result<usize> {
+    for key in keys {
         crash_point("clean.before_delete");
         match upkeep.store.delete(key).await {
             Ok(()) => {}
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             Err(error) => return Err(error.into()),
         }
+        upkeep.dead.replaced.remove(key);
         crash_point("clean.after_delete");
     }
-    // The next manifest lists them no longer, nor what went before a crash.
-    let is_left = |key: &String| keys.contains(key) && due.binary_search(key).is_err();
     let garbage = &mut upkeep.checkpoint.manifest.garbage;
-    garbage.retain(|garbage| is_left(&garbage.key));
-    Ok(due.len())
+    garbage.retain(|garbage| keys.binary_search(&garbage.key).is_err());
+    Ok(keys.len())
 }
 
 /// What the manifest that stands says of objects.

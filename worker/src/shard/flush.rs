@@ -18,6 +18,7 @@ use tagma_store::{Nonce, ObjectBuilder, ObjectKind, crash_point};
 use super::error::{Error, Result};
 use super::manifest::{Checkpoint, Garbage, TableManifest, run_key};
 use super::partition;
+use super::rewrite::or_take_back;
 use super::state::{HotRows, ShardState};
 use super::upkeep::Upkeep;
 
@@ -57,11 +58,15 @@ pub async fn flush(upkeep: &mut Upkeep) -> Result<()> {
         .await
         .map_err(|source| Error::Panicked { shard, source })??;
     crash_point("flush.after_encode");
+    let mut put = Vec::with_capacity(runs.len());
     for run in &runs {
-        upkeep
+        let key = &run.meta.key;
+        let created = upkeep
             .store
-            .create(&run.meta.key, run.object.clone(), run.nonce)
-            .await?;
+            .create(key, run.object.clone(), run.nonce)
+            .await;
+        or_take_back(upkeep, &put, created.map_err(Error::from)).await?;
+        put.push(key.clone());
     }
     let mut next = checkpoint(&upkeep.checkpoint, epoch, &before, &runs);
     if known_bug("bug.claims_unflushed_rows") {

@@ -20,6 +20,7 @@ mod limits;
 mod manifest;
 mod open;
 mod partition;
+mod replaced;
 mod reread;
 mod rewrite;
 mod schemas;

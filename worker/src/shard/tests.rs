@@ -22,6 +22,7 @@ mod letters;
 mod live;
 mod memory;
 mod parting;
+mod replaced;
 mod replicas;
 mod undone;
 

@@ -19,6 +19,7 @@ use super::error::Result;
 use super::handle::Shard;
 use super::limits::UpkeepLimits;
 use super::manifest::{Checkpoint, Garbage, manifest_key};
+use super::replaced::ManifestChange;
 use super::schemas::Schemas;
 use crate::agent::{BeatAnswer, Home};
 
@@ -58,6 +59,12 @@ pub struct Upkeep {
 }
 
 impl Upkeep {
+    /// Whether a flush, even without rows, would let the coordinators truncate an old entry.
+    pub fn pins_overdue_journal(&self) -> bool {
+        let (due, state) = (self.owned.borrow().flush_through, self.shard.state());
+        state.flushed < due && due <= state.applied
+    }
+
     /// Waits for the memory to write a run of `run_bytes`. Returns `None` if a flush becomes due
     /// first: the same task flushes, and writes to all shards pause if it does not.
     pub(super) async fn reserve_memory(&self, run_bytes: u64) -> Option<OwnedSemaphorePermit> {
@@ -105,6 +112,15 @@ impl Upkeep {
         };
         let since = commit(self, ManifestRef { object, flushed }).await?;
         crash_point(after_commit);
+        let before = self.checkpoint.manifest.run_keys();
+        let change = ManifestChange {
+            before: before.chain(self.base.as_deref()).collect(),
+            after: next.manifest.run_keys().chain([key.as_str()]).collect(),
+            old_manifest: self.base.as_deref(),
+            flushed,
+            committed: since,
+        };
+        self.dead.replaced.record(&change, &self.shard.state());
         self.base = Some(key);
         self.base_since = since;
         self.checkpoint = next;

@@ -64,7 +64,7 @@ pub(super) async fn keep_up_live_for_a_while(tags: &Tags, shard: &Shard) {
 }
 
 async fn work(upkeep: &mut Upkeep, tags: &Tags) -> Result<(), Error> {
-    if upkeep.limits.reached(&upkeep.shard, Instant::now()) {
+    if upkeep.limits.reached(&upkeep.shard, Instant::now()) || upkeep.pins_overdue_journal() {
         let start = Instant::now();
         flush(upkeep).await?;
         metrics::flushed(start.elapsed());

@@ -4,11 +4,16 @@ use std::time::Duration;
 
 use tagma_core::{
     ErrorKind, LogIndex, NodeId, ShardEpoch, ShardId,
-    catalog::{Assignment, Command, CommitManifest, Outcome, ScalingChange, Worker, WorkerState},
+    catalog::{
+        Assignment, Command, CommitManifest, Outcome, ScalingChange, WORKER_FORMATS_LEVEL, Worker,
+        WorkerState,
+    },
 };
 
 use crate::{
+    clock::now_micros,
     error::{Error, Result},
+    journal::OverdueEntries,
     proposal::propose_accepted,
     served::Progress,
     service::Context,
@@ -33,6 +38,8 @@ pub(crate) struct WorkerRegistration {
     pub(crate) capacity: u32,
     /// Whether the name of a removed worker gets a new node ID instead of being rejected.
     pub(crate) auto_join: bool,
+    /// Highest feature level that it supports; 0 from a version that does not report it.
+    pub(crate) feature_level: u32,
 }
 
 /// What a worker tells.
@@ -44,6 +51,8 @@ pub(crate) struct WorkerHeartbeat {
     pub(crate) is_leaving: bool,
     /// Whether a removal is reported by [`Ownership::is_removed`] instead of an error.
     pub(crate) auto_join: bool,
+    /// Highest feature level that it supports; 0 from a version that does not report it.
+    pub(crate) feature_level: u32,
     /// What it holds.
     pub(crate) shards: Vec<(ShardId, Progress)>,
 }
@@ -72,6 +81,10 @@ pub(crate) struct Ownership {
     pub(crate) takers: usize,
     /// Whether its node ID was removed.
     pub(crate) is_removed: bool,
+    /// The index that its shards should flush so that the journal can be truncated, or 0.
+    pub(crate) flush_through: LogIndex,
+    /// The index since which it alone holds the shards that it owns; 0: one has a replica.
+    pub(crate) sole_holder_since: LogIndex,
 }
 
 impl RegistryService {
@@ -82,11 +95,12 @@ impl RegistryService {
     /// Gives a worker its number; answers it with the cluster's name.
     ///
     /// # Errors
-    /// Invalid for the name of a worker that was removed or is outside the declared size, and
-    /// those of proposing.
+    /// Invalid for a worker that was removed, is outside the declared size or is too old for the
+    /// feature level, and those of proposing.
     pub(crate) async fn register(&self, worker: WorkerRegistration) -> Result<(NodeId, String)> {
         let cluster = self.context.cluster()?;
         let catalog = self.context.catalog();
+        check_worker_level(catalog.level, worker.feature_level)?;
         let known = catalog.worker_named(&worker.name).filter(|(_, known)| {
             known.address == worker.address
                 && known.zone == worker.zone
@@ -128,7 +142,7 @@ impl RegistryService {
     ///
     /// # Errors
     /// NotFound for a number that was not given, Invalid for another cluster and for a worker that
-    /// was removed and does not run with `--auto-join`.
+    /// is too old for the feature level, or was removed and does not run with `--auto-join`.
     pub(crate) fn heartbeat(&self, cluster_id: &str, beat: WorkerHeartbeat) -> Result<Ownership> {
         self.check_cluster(cluster_id)?;
         let catalog = self.context.catalog();
@@ -146,8 +160,10 @@ impl RegistryService {
                 return Err(Error::new(ErrorKind::NotFound, message));
             }
         };
+        check_worker_level(catalog.level, beat.feature_level)?;
         let served = &self.context.served;
         if !is_removed {
+            served.report_level(node, beat.feature_level);
             served.report(node, beat.is_leaving, beat.shards, &catalog);
         }
         let (mut owned, mut replicas) = (Vec::new(), Vec::new());
@@ -158,6 +174,7 @@ impl RegistryService {
                 replicas.push(held(*shard, assignment));
             }
         }
+        let overdue = OverdueEntries::new(now_micros(), self.context.keep_journal);
         Ok(Ownership {
             applied: catalog.applied,
             oldest_kept: catalog.oldest_stored(),
@@ -169,6 +186,8 @@ impl RegistryService {
             replicas,
             takers: served.takers(&catalog, node),
             is_removed,
+            flush_through: overdue.flush_through(&catalog),
+            sole_holder_since: sole_holder_since(catalog.shards.values(), node),
         })
     }
 
@@ -201,9 +220,63 @@ impl RegistryService {
     }
 }
 
+/// The last placement of a shard that `node` owns, or 0 if one of them has a replica.
+fn sole_holder_since<'a>(shards: impl Iterator<Item = &'a Assignment>, node: NodeId) -> LogIndex {
+    let mut owned = shards.filter(|shard| shard.owner == Some(node));
+    let since = owned.try_fold(LogIndex::ZERO, |since, shard| {
+        shard.replicas.is_empty().then_some(since.max(shard.since))
+    });
+    since.unwrap_or_default()
+}
+
+/// Rejects a worker that could not read the objects that are written at the cluster's level.
+fn check_worker_level(cluster: u32, worker: u32) -> Result<()> {
+    if cluster < WORKER_FORMATS_LEVEL || worker >= cluster {
+        return Ok(());
+    }
+    let message = format!(
+        "the cluster requires feature level {cluster}, which this worker's version of Tagma does \
+         not support: upgrade the worker"
+    );
+    Err(Error::new(ErrorKind::Invalid, message))
+}
+
 fn held(shard: ShardId, assignment: &Assignment) -> AssignedShard {
     let manifest = assignment.manifest.as_ref();
     let key = manifest.map(|m| m.object.key.clone());
     let flushed = manifest.map_or(LogIndex::ZERO, |m| m.flushed);
     (shard, assignment.epoch, key, flushed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replica_of_any_owned_shard_ends_sole_holding() {
+        let shard = |owner, replicas: &[u64], since| Assignment {
+            owner: Some(NodeId(owner)),
+            replicas: replicas.iter().copied().map(NodeId).collect(),
+            since: LogIndex(since),
+            ..Assignment::default()
+        };
+        let shards = [
+            shard(1, &[], 7),
+            shard(1, &[], 5),
+            shard(2, &[], 8),
+            shard(2, &[1], 9),
+        ];
+        assert_eq!(sole_holder_since(shards.iter(), NodeId(1)), LogIndex(7));
+        assert_eq!(sole_holder_since(shards.iter(), NodeId(2)), LogIndex::ZERO);
+    }
+
+    #[test]
+    fn an_older_worker_is_rejected_once_new_formats_are_written() {
+        let level = WORKER_FORMATS_LEVEL;
+        assert!(check_worker_level(level - 1, 0).is_ok());
+        assert!(check_worker_level(level, level).is_ok());
+        assert!(check_worker_level(level, level + 1).is_ok());
+        let rejected = check_worker_level(level, 0).expect_err("too old");
+        assert_eq!(rejected.kind(), ErrorKind::Invalid);
+    }
 }

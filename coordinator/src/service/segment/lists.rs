@@ -230,6 +230,7 @@ impl ListService {
             tokio::time::sleep(Duration::from_millis(50)).await;
             replaces = Some(current(&self.context.catalog(), &name)?.entries.key.clone());
         }
+        let key = list.entries.key.clone();
         let keep = KeepList {
             name: name.clone(),
             replaces,
@@ -238,6 +239,8 @@ impl ListService {
         let command = Command::KeepList(Box::new(keep));
         let applied = propose(&self.context.raft, command, request, Some(term)).await?;
         if let Outcome::Refused(refusal) = applied.outcome {
+            // If this fails, garbage collection deletes the object when the term is over.
+            let _ = self.context.store.delete(&key).await;
             return Err(refusal.into());
         }
         let kept = current(&self.context.catalog(), &name)?.clone();

@@ -5,10 +5,10 @@
 //!
 //! | key | dead where |
 //! | --- | --- |
-//! | `journal/{term}/…` | the term is over, and no entry of the journal names it |
+//! | `journal/{term}/{chain}-…` | no entry names it, and its term or chain number has passed |
 //! | `identity/{index}-{nonce}/…` | a checkpoint stands that is no older, and does not read it |
-//! | `tag/{job}/…` | the job is closed, and no kept version is its |
-//! | `list/{term}/…` | the term is over, and no kept list names it |
+//! | `tag/{job}/…` | the job is closed, and no kept version has its values |
+//! | `list/{term}/…` | no kept list names it, and the term is over or a list has dropped it |
 //! | `delivery/{term}/…` | no record names it, and the term is over or a record has dropped it |
 //! | `backup/{number}/…` | the backup has ended |
 //!
@@ -32,10 +32,10 @@ pub struct Needed<'a> {
     term: Term,
     /// Objects of the journal, of lists and of records.
     named: BTreeSet<&'a str>,
-    /// Objects that a record has dropped. Another record may still name them.
+    /// Objects that a record or a list has dropped. Another record may still name them.
     dropped: BTreeSet<&'a str>,
-    /// Runs that have published a kept version. By number: packs and manifests of one run do not
-    /// lie in folders of the same spelling.
+    /// Runs that computed the values of a kept version. By number: the packs and the manifests of
+    /// one run have differently padded prefixes.
     runs: BTreeSet<u64>,
 }
 
@@ -56,7 +56,7 @@ impl<'a> Needed<'a> {
             term,
             named: journal.chain(lists).chain(records).collect(),
             dropped: dropped.map(|(_, key)| key.as_str()).collect(),
-            runs: versions.map(|published| published.source_index.0).collect(),
+            runs: versions.map(|version| version.computed_by().0).collect(),
         }
     }
 
@@ -64,12 +64,17 @@ impl<'a> Needed<'a> {
     pub fn is_needed(&self, key: &str) -> bool {
         let mut parts = key.split('/');
         match (parts.next(), parts.next()) {
-            (Some("journal" | "list"), Some(term)) => {
+            (Some("journal"), Some(term)) => {
+                // The log accepts each chain number once, so no later entry can name the object.
+                let chain = parts
+                    .next()
+                    .and_then(|name| number(name.split_once('-')?.0));
                 let is_over = number(term).is_some_and(|term| term < self.term.0)
+                    || chain.is_some_and(|chain| chain <= self.catalog.chain)
                     || known_bug("bug.deletes_what_is_under_way");
                 !is_over || self.named.contains(key)
             }
-            (Some("delivery"), Some(term)) => {
+            (Some("delivery" | "list"), Some(term)) => {
                 let is_over = number(term).is_some_and(|term| term < self.term.0);
                 self.named.contains(key) || !(is_over || self.dropped.contains(key))
             }
@@ -185,6 +190,7 @@ mod tests {
             definition: definition(),
             rows: 1,
             rolled_back_to: None,
+            reused: None,
         });
         catalog.tags.insert(definition().name, tag);
         catalog.backups.insert(LogIndex(47), 0);
@@ -235,6 +241,26 @@ mod tests {
     fn known_bug_what_is_under_way_deleted_is_found() {
         let test = what_something_names_or_may_still_name_is_needed;
         known_bug::is_found("bug.deletes_what_is_under_way", test);
+    }
+
+    #[test]
+    fn a_truncated_journal_object_is_dead_while_its_term_continues() {
+        let catalog = Catalog {
+            chain: 9,
+            ..catalog()
+        };
+        let needed = Needed::new(&catalog, Term(3));
+        for (name, is_needed) in [
+            ("00000000000000000008-truncated", false),
+            ("00000000000000000009-rejected", false),
+            ("00000000000000000009-n", true),
+            ("00000000000000000010-uncommitted", true),
+            ("8", true),
+            ("x-y", true),
+        ] {
+            let key = format!("journal/0000000000000003/{name}");
+            assert_eq!(needed.is_needed(&key), is_needed, "{key}");
+        }
     }
 
     #[test]

@@ -87,6 +87,8 @@ impl RegistryService for Fake {
             replicas: Vec::new(),
             takers: u32::from(beat.leaving),
             removed: false,
+            flush_through_log_index: 0,
+            sole_holder_since_log_index: 0,
         }))
     }
 

@@ -26,11 +26,16 @@ pub(super) struct KeepArgs {
     /// value on all coordinators: the leader's value applies.
     #[arg(long, value_name = "TIME", default_value = "30d", value_parser = parse_duration)]
     keep_dead_letters: Duration,
-    /// Interval between scans for unreferenced journal, identity, tag and list objects
+    /// Age at which journal entries are flushed and checkpointed, so that they can be deleted
+    ///
+    /// This does not limit --at, which reads older indexes from the flushed rows.
+    #[arg(long, value_name = "TIME", default_value = "5m", value_parser = parse_period)]
+    keep_journal: Duration,
+    /// Interval between scans for unreferenced objects; at most 1m for journal and identity objects
     #[arg(long, value_name = "TIME", default_value = "15m", value_parser = parse_period)]
     clean_interval: Duration,
-    /// Grace period before unreferenced journal, identity, tag and list objects are deleted; should
-    /// be at least --sql-time
+    /// Grace period before unreferenced objects are deleted; at most 5m for journal and identity
+    /// objects; should be at least --sql-time
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_period)]
     clean_window: Duration,
 }
@@ -41,6 +46,7 @@ impl KeepArgs {
         warn_if_short("--clean-window", self.clean_window, sql_time);
         settings.retention = self.keep_history;
         settings.letter_retention = self.keep_dead_letters;
+        settings.keep_journal = self.keep_journal;
         settings.clean.interval = self.clean_interval;
         settings.clean.window = self.clean_window;
     }

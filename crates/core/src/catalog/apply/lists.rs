@@ -8,6 +8,10 @@ use super::super::{
 };
 use crate::{diagnostic::Diagnostic, error::ErrorKind, id::LogIndex, schema::Name, segment::lists};
 
+/// The feature level from which the objects of expired list versions are listed as dropped. Below
+/// it, the state must stay equal to that of older coordinators.
+const DROPPED_LISTS_LEVEL: u32 = 4;
+
 impl Catalog {
     pub(super) fn keep_list(&mut self, index: LogIndex, keep: &KeepList) -> Outcome {
         let KeepList {
@@ -64,13 +68,21 @@ impl Catalog {
     /// Forgets what lists were below `kept`, so that their objects can go.
     pub(super) fn forget_lists(&mut self, kept: LogIndex) {
         let names: Vec<Name> = self.lists.keys().cloned().collect();
+        let mut dropped = Vec::new();
         for name in names {
             if let Some(history) = self.lists.get_mut(&name) {
+                let before = history.clone();
                 history.forget_below(kept);
+                let expired = before.values().count() - history.values().count();
+                let expired = before.values().take(expired);
+                dropped.extend(expired.map(|list| list.entries.key.clone()));
                 if history.iter().all(|(_, list)| list.is_none()) {
                     self.lists.remove(&name);
                 }
             }
+        }
+        if self.level >= DROPPED_LISTS_LEVEL {
+            self.drop_objects(dropped);
         }
     }
 }

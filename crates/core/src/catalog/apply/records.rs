@@ -63,16 +63,21 @@ impl Catalog {
             return Ok(());
         }
         let dropped = apply_record_changes(&mut self.records, index, changes)?;
-        let (now, listed) = (self.stamp, &mut self.dropped_objects);
-        listed.extend(dropped.into_iter().map(|key| (now, key)));
-        let is_old = |(stamp, _): &(i64, String)| now.saturating_sub(*stamp) > DROPPED_MICROS;
-        while listed.len() > DROPPED_MAX || listed.front().is_some_and(is_old) {
-            listed.pop_front();
-        }
+        self.drop_objects(dropped);
         if changes.iter().any(|change| change.document().is_some()) {
             self.defined = index;
             self.create_outcomes_table(index);
         }
         Ok(())
+    }
+
+    /// Lists objects that lost a reference, so that they can be deleted before their term is over.
+    pub(super) fn drop_objects(&mut self, keys: impl IntoIterator<Item = String>) {
+        let (now, listed) = (self.stamp, &mut self.dropped_objects);
+        listed.extend(keys.into_iter().map(|key| (now, key)));
+        let is_old = |(stamp, _): &(i64, String)| now.saturating_sub(*stamp) > DROPPED_MICROS;
+        while listed.len() > DROPPED_MAX || listed.front().is_some_and(is_old) {
+            listed.pop_front();
+        }
     }
 }

@@ -93,3 +93,24 @@ fn a_list_that_is_used_stays_and_a_segment_names_only_what_is_there() {
     log.apply(Command::AdvanceFloor { to: end });
     assert!(log.catalog.lists.is_empty());
 }
+
+#[test]
+fn the_object_of_an_expired_version_is_garbage_within_its_term_from_level_4() {
+    let keys = ["replaced", "deleted", "current", "uncommitted"].map(|n| format!("list/1/{n}"));
+    for (level, is_kept) in [(3, true), (4, false)] {
+        let mut log = Log::new();
+        log.catalog.level = level;
+        log.apply(keep("a", None, &keys[0]));
+        log.apply(keep("b", None, &keys[1]));
+        log.apply(keep("a", Some(keys[0].as_str()), &keys[2]));
+        log.apply(Command::DeleteList { name: name("b") });
+        let needed = |log: &Log| {
+            let needed = Needed::new(&log.catalog, Term(1));
+            keys.each_ref().map(|key| needed.is_needed(key))
+        };
+        assert_eq!(needed(&log), [true; 4], "older indexes are readable");
+        let to = LogIndex(log.index);
+        log.apply(Command::AdvanceFloor { to });
+        assert_eq!(needed(&log), [is_kept, is_kept, true, true]);
+    }
+}
