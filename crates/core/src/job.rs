@@ -51,6 +51,20 @@ pub struct TagJobSpec {
     pub given: Vec<GivenTag>,
 }
 
+impl TagJobSpec {
+    /// The columns of `people` for the SQL of `reader`. Other tags of the run have their new kinds;
+    /// the reader itself and all other tags have their published kinds.
+    pub fn people_columns(&self, reader: &Name) -> Vec<(Name, TagKind)> {
+        let others = self.tags.iter().filter(|tag| tag.name != *reader);
+        let new: BTreeMap<&Name, TagKind> = others.map(|tag| (&tag.name, tag.kind)).collect();
+        let kind = |slot: &TagSlot| new.get(&slot.name).copied().unwrap_or(slot.kind);
+        let columns = self.published.iter();
+        columns
+            .map(|slot| (slot.name.clone(), kind(slot)))
+            .collect()
+    }
+}
+
 /// Values of a tag that were computed over everybody.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GivenTag {
@@ -145,7 +159,8 @@ pub struct TagStats {
     /// [`TOP_VALUES_MAX`], of one shard [`TOP_VALUES_PER_SHARD`].
     pub top: Vec<(Value, u64)>,
     /// Of numbers, dates and timestamps the nine values that part the people into tenths: for each
-    /// tenth the smallest value that so many people do not exceed. Known over all shards alone.
+    /// tenth the smallest value that so many people do not exceed. A shard reports its own, which
+    /// bound those of all people; older workers report none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deciles: Vec<Value>,
     /// How the rules fell, of a tag of rules.
@@ -199,6 +214,10 @@ pub struct TagInputs {
     pub tables: BTreeSet<Name>,
     /// Tags with the version read; `None`: the one of the same run, or none at all.
     pub tags: BTreeMap<Name, Option<TagVersion>>,
+    /// Hex digest of everything except rows and people that determines the values. Empty: a later
+    /// run cannot reuse them.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub fingerprint: String,
 }
 
 /// A section in a pack object.

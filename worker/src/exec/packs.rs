@@ -1,111 +1,165 @@
-//! Sections of a job and shard → pack objects.
+//! Writes the sections of a job and shard into pack objects, as they are computed.
 //!
-//! Owns their keys and layout (section id = position of the tag in the job; behind them the moments
-//! of live tags), and that what is too much for one pack lies in several.
+//! Owns the keys and the layout of packs. A section's ID is its tag's position in the job; the
+//! moments of live tags follow after the last position.
 
-use std::ops::Range;
+use std::collections::BTreeMap;
 
 use tagma_core::catalog::SectionRef;
 use tagma_core::job::{ShardJobResult, TagSectionResult, TagStats};
-use tagma_store::{self as store, Nonce, ObjectBuilder, ObjectKind, Store};
+use tagma_store::{self as store, Nonce, ObjectBuilder, ObjectKind, Store, crash_point};
 
 use super::error::Result;
 use super::run_tags::{Computed, Error, JobOf, Pack};
 use super::snapshot::Snapshot;
 
-/// Stores what was computed for each tag of the job, in packs with at most `bytes_max` of sections.
-///
-/// # Errors
-/// `Full` where one tag has more; those of the store.
-pub(super) async fn put(
-    store: &Store,
-    snapshot: &Snapshot,
-    job: &JobOf,
-    computed: &[Computed],
-    bytes_max: usize,
-) -> Result<Pack> {
-    let sizes: Vec<usize> = computed.iter().map(size).collect();
-    if let Some(position) = sizes.iter().position(|bytes| *bytes > bytes_max) {
-        let tag = job.spec.tags[position].name.clone();
-        return Err(Error::Full { tag }.into());
-    }
-    let mut stored = Pack {
-        key: String::new(),
-        bytes: 0,
-        result: ShardJobResult {
-            population: snapshot.population()?,
-            tags: Vec::with_capacity(computed.len()),
-        },
-    };
-    for part in parts(&sizes, bytes_max) {
-        let nonce = Nonce::random();
-        let (shard, epoch, number) = (snapshot.shard.get(), job.epoch, job.job.0);
-        let key = format!("tag/{number}/{shard:05}-{epoch}-{nonce}");
-        let mut object = ObjectBuilder::new(ObjectKind::Pack, nonce).aligned();
-        for position in part {
-            let placed = place(&mut object, job, position, &computed[position]);
-            stored.result.tags.push(TagSectionResult {
-                pack: key.clone(),
-                ..placed
-            });
-        }
-        let object = object.finish();
-        stored.bytes += object.len() as u64;
-        let created = store.create(&key, object, nonce).await;
-        created.map_err(Error::Store)?;
-        if stored.key.is_empty() {
-            stored.key = key;
-        }
-    }
-    Ok(stored)
+/// Collects sections, and stores a pack whenever it is full.
+pub(super) struct PackWriter<'a> {
+    store: &'a Store,
+    snapshot: &'a Snapshot,
+    job: &'a JobOf,
+    pack_bytes: usize,
+    tag_bytes_max: usize,
+    open: Option<OpenPack>,
+    /// By position in the job.
+    results: BTreeMap<usize, TagSectionResult>,
+    /// The key of the first stored pack; empty: there is none yet.
+    first_key: String,
+    stored_bytes: u64,
 }
 
-/// Adds the sections of a tag to a pack, whose key is still to be told.
-fn place(
-    object: &mut ObjectBuilder,
-    job: &JobOf,
-    position: usize,
-    computed: &Computed,
-) -> TagSectionResult {
-    let section = reference(object.section(position as u64, &computed.section.bytes));
-    let number = (job.spec.tags.len() + position) as u64;
-    let moments = computed.moments();
-    let moments = moments.map(|moments| reference(object.section(number, &moments.bytes)));
-    let stats = &computed.section.stats;
-    TagSectionResult {
-        name: job.spec.tags[position].name.clone(),
-        pack: String::new(),
-        section,
-        live: computed.live_base().cloned(),
-        moments,
-        stats: TagStats {
-            rows: stats.rows,
-            min: stats.min.clone(),
-            max: stats.max.clone(),
-            top: stats.top.clone(),
-            deciles: Vec::new(),
-            rules: computed.rules,
-        },
+/// A pack that is not stored yet.
+struct OpenPack {
+    key: String,
+    nonce: Nonce,
+    object: ObjectBuilder,
+    section_bytes: usize,
+}
+
+impl<'a> PackWriter<'a> {
+    /// A pack has at most `pack_bytes` of sections, or a single tag of at most `tag_bytes_max`.
+    pub(super) fn new(
+        store: &'a Store,
+        snapshot: &'a Snapshot,
+        job: &'a JobOf,
+        pack_bytes: usize,
+        tag_bytes_max: usize,
+    ) -> Self {
+        Self {
+            store,
+            snapshot,
+            job,
+            pack_bytes,
+            tag_bytes_max,
+            open: None,
+            results: BTreeMap::new(),
+            first_key: String::new(),
+            stored_bytes: 0,
+        }
+    }
+
+    /// Adds the tag at `position` of the job.
+    ///
+    /// # Errors
+    /// `Full` if the tag is too large; those of the store.
+    pub(super) async fn add(&mut self, position: usize, computed: Computed) -> Result<()> {
+        let (name, bytes) = (self.job.spec.tags[position].name.clone(), size(&computed));
+        if bytes > self.tag_bytes_max {
+            return Err(Error::Full { tag: name }.into());
+        }
+        let used = self.open.as_ref().map_or(0, |pack| pack.section_bytes);
+        if used + bytes > self.pack_bytes {
+            self.flush().await?;
+        }
+        let mut pack = self.open.take().unwrap_or_else(|| self.new_pack());
+        let section = reference(
+            pack.object
+                .section(position as u64, &computed.section.bytes),
+        );
+        let id = (self.job.spec.tags.len() + position) as u64;
+        let moments = computed.moments.as_ref();
+        let moments = moments.map(|moments| reference(pack.object.section(id, &moments.bytes)));
+        let stats = computed.section.stats;
+        let result = TagSectionResult {
+            name,
+            pack: pack.key.clone(),
+            section,
+            live: computed.live,
+            moments,
+            stats: TagStats {
+                rows: stats.rows,
+                min: stats.min,
+                max: stats.max,
+                top: stats.top,
+                deciles: computed.deciles,
+                rules: computed.rules,
+            },
+        };
+        self.results.insert(position, result);
+        pack.section_bytes += bytes;
+        self.open = Some(pack);
+        Ok(())
+    }
+
+    /// Where the added tags at `positions` can be read from the store.
+    ///
+    /// # Errors
+    /// Those of the store.
+    pub(super) async fn locate(&mut self, positions: &[usize]) -> Result<Vec<TagSectionResult>> {
+        if !positions.is_empty() {
+            self.flush().await?;
+        }
+        let results = positions.iter().filter_map(|at| self.results.get(at));
+        Ok(results.cloned().collect())
+    }
+
+    /// Stores the last pack, after every tag of the job was added.
+    ///
+    /// # Errors
+    /// Those of the store.
+    pub(super) async fn finish(mut self) -> Result<Pack> {
+        self.flush().await?;
+        crash_point("publish.after_pack");
+        Ok(Pack {
+            key: self.first_key,
+            bytes: self.stored_bytes,
+            result: ShardJobResult {
+                population: self.snapshot.population()?,
+                tags: self.results.into_values().collect(),
+            },
+        })
+    }
+
+    fn new_pack(&self) -> OpenPack {
+        let nonce = Nonce::random();
+        let (shard, epoch, number) = (self.snapshot.shard.get(), self.job.epoch, self.job.job.0);
+        OpenPack {
+            key: format!("tag/{number}/{shard:05}-{epoch}-{nonce}"),
+            nonce,
+            object: ObjectBuilder::new(ObjectKind::Pack, nonce),
+            section_bytes: 0,
+        }
+    }
+
+    async fn flush(&mut self) -> Result<()> {
+        let Some(pack) = self.open.take() else {
+            return Ok(());
+        };
+        if self.first_key.is_empty() {
+            crash_point("publish.before_pack");
+            self.first_key.clone_from(&pack.key);
+        }
+        let object = pack.object.finish();
+        self.stored_bytes += object.len() as u64;
+        let created = self.store.create(&pack.key, object, pack.nonce).await;
+        created.map_err(Error::Store)?;
+        Ok(())
     }
 }
 
 fn size(computed: &Computed) -> usize {
-    let moments = computed.moments().map_or(0, |moments| moments.bytes.len());
-    computed.section.bytes.len() + moments
-}
-
-/// Neighbours that fit into a pack together; at least one part, be it empty.
-fn parts(sizes: &[usize], bytes_max: usize) -> Vec<Range<usize>> {
-    let (mut parts, mut start, mut bytes) = (Vec::new(), 0, 0);
-    for (position, size) in sizes.iter().enumerate() {
-        if position > start && bytes + size > bytes_max {
-            parts.push(start..position);
-            (start, bytes) = (position, 0);
-        }
-        bytes += size;
-    }
-    parts.push(start..sizes.len());
-    parts
+    let moments = computed.moments.as_ref();
+    computed.section.bytes.len() + moments.map_or(0, |moments| moments.bytes.len())
 }
 
 fn reference(place: store::SectionRef) -> SectionRef {
@@ -149,6 +203,8 @@ mod tests {
                 given: Vec::new(),
             },
             manifests: Vec::new(),
+            format: tagma_engine::section::SectionFormat::Compact,
+            local_shards: 1,
         }
     }
 
@@ -159,15 +215,11 @@ mod tests {
             let value = Value::Int(i128::from(ordinal) + tag as i128);
             section.push(ordinal, value).expect("it fits");
         }
-        Computed {
-            section: section.finish(),
-            rules: None,
-            live: None,
-        }
+        Computed::from(section.finish())
     }
 
     #[tokio::test]
-    async fn what_is_too_much_for_one_pack_lies_in_several() {
+    async fn full_packs_are_stored_as_tags_arrive_in_any_order() {
         let directory = tempfile::tempdir().expect("a directory");
         let store = Store::open_local(directory.path()).expect("a store");
         let snapshot = Snapshot {
@@ -177,11 +229,16 @@ mod tests {
         };
         let (job, all) = (job(), (0..TAGS).map(computed).collect::<Vec<_>>());
         let most = 2 * size(&all[0]);
-        let stored = put(&store, &snapshot, &job, &all, most).await;
-        let stored = stored.expect("it is stored");
+        let mut writer = PackWriter::new(&store, &snapshot, &job, most, most);
+        for tag in (0..TAGS).rev() {
+            writer.add(tag, computed(tag)).await.expect("it fits");
+        }
+        let early = store.list("tag/7").await.expect("a listing");
+        assert_eq!(early.len(), TAGS / 2);
+        let stored = writer.finish().await.expect("it is stored");
         let packs = stored.result.tags.iter().map(|tag| tag.pack.as_str());
         assert_eq!(packs.collect::<BTreeSet<_>>().len(), TAGS.div_ceil(2));
-        assert_eq!(stored.result.tags[0].pack, stored.key);
+        assert_eq!(stored.result.tags[TAGS - 1].pack, stored.key);
         for (tag, computed) in stored.result.tags.iter().zip(&all) {
             let place = store::SectionRef {
                 offset: tag.section.offset,
@@ -191,8 +248,8 @@ mod tests {
             let found = store.read_section(&tag.pack, &place).await;
             assert_eq!(found.expect("it is there"), computed.section.bytes);
         }
-        let refused = put(&store, &snapshot, &job, &all, most / 4).await;
-        let refused = refused.expect_err("no tag fits");
+        let mut writer = PackWriter::new(&store, &snapshot, &job, most / 4, most / 4);
+        let refused = writer.add(0, computed(0)).await.expect_err("no tag fits");
         assert_eq!(refused.kind(), ErrorKind::Exhausted);
     }
 }

@@ -7,7 +7,7 @@ use tagma_core::Value;
 use tagma_core::job::{RulePlan, RuleStats, ShardPlan};
 use tagma_core::schema::{Name, TagDefinition, TagKind};
 use tagma_engine::eval::{Evaluator, RowLeaves, Sections, ShardView};
-use tagma_engine::section::{EncodedSection, SectionBuilder};
+use tagma_engine::section::{EncodedSection, SectionBuilder, SectionFormat};
 use tagma_sql::SqlThreads;
 
 use super::error::{Error, Result};
@@ -24,6 +24,7 @@ pub(super) async fn by_rules(
     snapshot: &Snapshot,
     (tag, plan): (&TagDefinition, &RulePlan),
     sections: &Sections,
+    format: SectionFormat,
 ) -> Result<Computed> {
     let conditions = &plan.conditions;
     if conditions.predicates.len() != tag.rules.len() {
@@ -53,7 +54,7 @@ pub(super) async fn by_rules(
     }
     let (name, kind, population) = (tag.name.clone(), tag.kind, snapshot.population()?);
     threads
-        .run(async move { decide((name, kind), &rules, population) })
+        .run(async move { decide((name, kind), &rules, population, format) })
         .await?
 }
 
@@ -64,6 +65,7 @@ fn decide(
     (name, kind): (Name, TagKind),
     rules: &[(ShardView, Value)],
     population: u64,
+    format: SectionFormat,
 ) -> Result<Computed> {
     let ordinals = rules.first().map_or(0, |(view, _)| view.population);
     let mut first = vec![NONE; ordinals as usize];
@@ -82,16 +84,15 @@ fn decide(
             }
         }
     }
-    let section = encode(kind, ordinals, &first, rules);
+    let section = encode(kind, ordinals, &first, rules, format);
     let section = section.map_err(|source| run_tags::Error::Values { tag: name, source })?;
     let stats = RuleStats {
         unmatched: population - section.stats.rows,
         overlapping: again.into_iter().filter(|again| *again).count() as u64,
     };
     Ok(Computed {
-        section,
         rules: Some(stats),
-        live: None,
+        ..Computed::from(section)
     })
 }
 
@@ -100,11 +101,16 @@ fn encode(
     ordinals: u32,
     first: &[u16],
     rules: &[(ShardView, Value)],
+    format: SectionFormat,
 ) -> Result<EncodedSection, tagma_engine::section::Error> {
-    let mut builder = SectionBuilder::new(kind, ordinals);
+    let mut builder = SectionBuilder::new(kind, ordinals).with_format(format);
     for (ordinal, number) in (0..).zip(first) {
-        if let Some((_, value)) = rules.get(usize::from(*number)) {
-            builder.push(ordinal, value.clone())?;
+        match rules.get(usize::from(*number)) {
+            Some((_, Value::Text(text))) if kind != TagKind::Set => {
+                builder.push_str(ordinal, text)?;
+            }
+            Some((_, value)) => builder.push(ordinal, value.clone())?,
+            None => {}
         }
     }
     Ok(builder.finish())

@@ -4,30 +4,32 @@ use std::collections::BTreeSet;
 
 use tagma_core::schema::Name;
 
-/// Positions of `names`, each after those whose tags it reads; else as they are given. `reads` has
-/// for each tag the names that it reads; reading itself means its last published version.
+/// Positions of `names` in stages: a tag is in the first stage after those of the tags that it
+/// reads. `reads` has those names for each tag; its own name means its last published version.
 ///
 /// # Errors
 /// The names of a circle, the first one also at its end.
-pub(super) fn in_order<'n>(
+pub(super) fn in_stages<'n>(
     names: &[&'n Name],
     reads: &[BTreeSet<String>],
-) -> Result<Vec<usize>, Vec<&'n Name>> {
+) -> Result<Vec<Vec<usize>>, Vec<&'n Name>> {
     // Whether `tag` reads `other`, and `other` is computed here.
     let waits_for =
         |tag: usize, other: usize| tag != other && reads[tag].contains(names[other].as_str());
     let mut left: Vec<usize> = (0..names.len()).collect();
-    let mut order = Vec::with_capacity(names.len());
+    let mut stages = Vec::new();
     while !left.is_empty() {
-        let is_ready = |tag: &usize| !left.iter().any(|other| waits_for(*tag, *other));
+        let is_ready = |tag: &usize| {
+            reads[*tag].is_empty() || !left.iter().any(|other| waits_for(*tag, *other))
+        };
         let ready: Vec<usize> = left.iter().copied().filter(is_ready).collect();
         if ready.is_empty() {
             return Err(circle(&left, waits_for).map(|tag| names[tag]).collect());
         }
-        left.retain(|tag| !ready.contains(tag));
-        order.extend(ready);
+        left.retain(|tag| ready.binary_search(tag).is_err());
+        stages.push(ready);
     }
-    Ok(order)
+    Ok(stages)
 }
 
 /// Of tags that all wait for another, some that wait for each other.
@@ -66,8 +68,9 @@ mod tests {
             let names: Vec<&str> = names.into_iter().map(Name::as_str).collect();
             names.join(" ")
         };
-        let found = in_order(&names, &reads);
-        let found = found.map(|order| text(order.into_iter().map(|tag| names[tag]).collect()));
+        let found = in_stages(&names, &reads);
+        let stage = |stage: Vec<usize>| text(stage.into_iter().map(|tag| names[tag]).collect());
+        let found = found.map(|stages| Vec::from_iter(stages.into_iter().map(stage)).join(", "));
         found.map_err(text)
     }
 
@@ -79,7 +82,7 @@ mod tests {
             ("a", &["a"]),
             ("b", &[]),
         ];
-        assert_eq!(ordered(&chain).as_deref(), Ok("a b c d"));
+        assert_eq!(ordered(&chain).as_deref(), Ok("a b, c, d"));
         assert_eq!(ordered(&[]).as_deref(), Ok(""));
     }
 

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use tagma_core::catalog::{JobId, codec};
 use tagma_core::job::TagJobSpec;
 use tagma_core::{AsOf, ShardEpoch, ShardId};
+use tagma_engine::section::SectionFormat;
 
 use super::Service;
 use super::admission::Address;
@@ -25,6 +26,8 @@ pub struct RunTags {
     pub spec: Bytes,
     /// Per published tag of the spec its manifest object; empty: never published.
     pub tag_manifests: Vec<String>,
+    /// Feature level of the log, which selects the format of the sections.
+    pub feature_level: u32,
 }
 
 impl Service {
@@ -48,6 +51,8 @@ impl Service {
             as_of: run.as_of,
             spec,
             manifests: run.tag_manifests,
+            format: SectionFormat::at_level(run.feature_level),
+            local_shards: self.owned.progress().len().min(self.gates.tag_runs_max),
         };
         Ok(exec::run_tags(&self.threads, &self.store, &self.tags, &snapshot, job).await?)
     }

@@ -226,8 +226,9 @@ impl CatalogService {
             }
         }
         let mut warnings = Vec::new();
-        for tag in &documents.tags {
-            match staged.check_tag(self.context.sql.sql(), tag).await {
+        let checked = staged.check_tags(self.context.sql.sql(), &documents.tags);
+        for (tag, checked) in documents.tags.iter().zip(checked.await) {
+            match checked {
                 Ok(found) => warnings.extend(found),
                 Err(error) => {
                     wrong.push(format!("tag `{}`: {error}", tag.name));

@@ -10,9 +10,11 @@ use tagma_core::{
         ViewDefinition,
     },
     segment::{Expr, SavedSegment, Scalar, Scope, TagSlot, bind, nearest},
-    time::zone,
 };
-use tagma_sql::{SqlRuntime, SqlThreads, TagPart, TagSpec, analyse::TagQuery, guard::check_text};
+use tagma_sql::{
+    SqlRuntime, SqlThreads, TagSpec, analyse::TagQuery, guard::check_text,
+    tag_run::check_tags_together,
+};
 
 use crate::{
     clock::now_micros,
@@ -60,6 +62,36 @@ impl<'a> StagedCatalog<'a> {
         sql: &SqlRuntime,
         tag: &TagDefinition,
     ) -> Result<Vec<String>> {
+        self.check_tag_with(sql, tag, None).await
+    }
+
+    /// [`StagedCatalog::check_tag`] for each tag. Those that can share a scan are planned together.
+    pub(super) async fn check_tags(
+        &self,
+        sql: &SqlRuntime,
+        tags: &[TagDefinition],
+    ) -> Vec<Result<Vec<String>>> {
+        let sql_tags = tags.iter().filter(|tag| tag.rules.is_empty());
+        let specs = sql_tags.filter_map(|tag| TagSpec::of(tag, self.zone).ok());
+        let specs: Vec<TagSpec> = specs.collect();
+        let valid = check_tags_together(sql, &specs, &self.tables()).await;
+        let mut specs = specs.iter().zip(valid).peekable();
+        let mut results = Vec::with_capacity(tags.len());
+        for tag in tags {
+            let own = specs.next_if(|(spec, _)| spec.name == tag.name && spec.sql == tag.sql);
+            let warnings = own.and_then(|(_, warnings)| warnings);
+            results.push(self.check_tag_with(sql, tag, warnings).await);
+        }
+        results
+    }
+
+    /// `known` has the warnings about SQL that has already been found valid.
+    async fn check_tag_with(
+        &self,
+        sql: &SqlRuntime,
+        tag: &TagDefinition,
+        known: Option<Vec<String>>,
+    ) -> Result<Vec<String>> {
         if !tag.rules.is_empty() {
             return check_rules(tag, self, AsOf(now_micros()), self.zone).map(|()| Vec::new());
         }
@@ -69,7 +101,10 @@ impl<'a> StagedCatalog<'a> {
         if let Some(form) = &tag.form {
             self.check_form(form, tag.timezone.as_deref().unwrap_or(self.zone))?;
         }
-        let warnings = self.query(sql, tag).await?.warnings.into_iter();
+        let warnings = match known {
+            Some(warnings) => warnings.into_iter(),
+            None => self.query(sql, tag).await?.warnings.into_iter(),
+        };
         let named = warnings.map(|warning| format!("tag `{}`: {warning}", tag.name));
         Ok(named.collect())
     }
@@ -86,20 +121,8 @@ impl<'a> StagedCatalog<'a> {
         let names = self.tag_names();
         let slots = names.iter().filter_map(|name| self.tag(name));
         let tags = slots.map(|slot| (slot.name, slot.kind)).collect();
-        let own = tag.timezone.as_deref().unwrap_or(self.zone);
-        let zone = zone(own).map_err(|error| Error::wrap(error.kind(), &error))?;
-        let spec = TagSpec {
-            name: tag.name.clone(),
-            kind: tag.kind,
-            sql: tag.sql.clone(),
-            zone,
-            timeout: None,
-            part: match tag.live {
-                true => TagPart::Live,
-                false => TagPart::Values,
-            },
-            only: None,
-        };
+        let spec = TagSpec::of(tag, self.zone);
+        let spec = spec.map_err(|error| Error::wrap(error.kind(), &error))?;
         let checked = tagma_sql::check_tag(sql, &spec, &self.tables(), tags).await;
         checked
             .map_err(|error| Error::wrap(error.kind(), &error).with_diagnostic(error.diagnostic()))

@@ -6,6 +6,7 @@ use super::{
     tally::{GroupTally, Grouping, Tally, TallySpec},
 };
 use crate::{
+    job::TagStats,
     places::{Ranks, Span, cuts_through},
     schema::TagKind,
     value::Value,
@@ -27,6 +28,16 @@ struct OfTag {
     found: Option<Vec<i128>>,
 }
 
+/// The ranks of the nine deciles among `rows` values; the minimum has rank 1.
+pub fn decile_ranks(rows: u64) -> impl Iterator<Item = u64> {
+    (1..PARTS).map(move |part| (rows * part).div_ceil(PARTS).max(1))
+}
+
+/// The value of a decile from its raw form: units of the last digit, days or microseconds.
+pub fn decile_value(kind: TagKind, raw: i64) -> Value {
+    value(kind, raw.into())
+}
+
 impl Tenths {
     /// Adds the tag in a slot of the plan, whose values go from `min` to `max` and which `rows`
     /// people have. Other kinds than numbers, dates and timestamps have no tenths.
@@ -34,11 +45,40 @@ impl Tenths {
         let (true, Some(low), Some(high)) = (kind.is_ordered(), raw(min), raw(max)) else {
             return;
         };
-        let places = (1..PARTS).map(|part| (rows * part).div_ceil(PARTS).max(1));
+        let ranks = Ranks::new(decile_ranks(rows), Span { low, high });
+        self.push(slot, kind, ranks);
+    }
+
+    /// Adds a tag by the statistics of its shards. Each decile of all people is between the minimum
+    /// and the maximum of that decile in the shards, so no query is needed if the shards agree.
+    pub fn add_shards(&mut self, (slot, kind): (usize, TagKind), shards: &[TagStats]) {
+        let shards = || shards.iter().filter(|shard| shard.rows > 0);
+        let span = |decile: usize| {
+            let mut spans = shards().map(|shard| {
+                let own = shard.deciles.get(decile);
+                let low = raw(own.or(shard.min.as_ref())?)?;
+                let high = raw(own.or(shard.max.as_ref())?)?;
+                Some(Span { low, high })
+            });
+            let first = spans.next()??;
+            spans.try_fold(first, |all, span| {
+                let span = span?;
+                let (low, high) = (all.low.min(span.low), all.high.max(span.high));
+                Some(Span { low, high })
+            })
+        };
+        let ranks = decile_ranks(shards().map(|shard| shard.rows).sum()).enumerate();
+        let wanted = ranks.map(|(decile, rank)| Some((rank, span(decile)?)));
+        if let (true, Some(wanted)) = (kind.is_ordered(), wanted.collect::<Option<Vec<_>>>()) {
+            self.push(slot, kind, Ranks::in_spans(wanted));
+        }
+    }
+
+    fn push(&mut self, slot: usize, kind: TagKind, ranks: Ranks) {
         self.0.push(OfTag {
             slot,
             kind,
-            ranks: Ranks::new(places, Span { low, high }),
+            ranks,
             cuts: Vec::new(),
             found: None,
         });

@@ -24,6 +24,12 @@ impl Ranks {
         Self(places.into_iter().map(wanted).collect())
     }
 
+    /// Looks for the value at each place, in ascending order, in a span of its own.
+    pub(crate) fn in_spans(wanted: impl IntoIterator<Item = (u64, Span)>) -> Self {
+        let wanted = wanted.into_iter();
+        Self(wanted.map(|(place, span)| Wanted { place, span }).collect())
+    }
+
     /// Where the values are, found or not.
     pub(crate) fn spans(&self) -> Vec<Span> {
         let mut spans: Vec<Span> = self.0.iter().map(|wanted| wanted.span).collect();

@@ -4,6 +4,7 @@
 //! Works on DataFusion's plan before optimisation, where what was written can still be seen.
 //! Proves, never guesses: what it does not know is refused. Must not change plans.
 
+mod clock;
 mod error;
 mod keys;
 mod lists;
@@ -14,6 +15,7 @@ mod query;
 mod subqueries;
 mod warnings;
 
+pub(crate) use self::clock::reads_clock;
 pub use self::error::Error;
 pub(crate) use self::keys::Rows;
 pub(crate) use self::lists::{check_lists, check_times};
@@ -21,6 +23,6 @@ pub(crate) use self::live::live_query;
 pub use self::live::{LiveForm, NO_MOMENT};
 pub(crate) use self::local::rows_of;
 pub use self::query::{Reach, TagQuery};
-pub(crate) use self::query::{check_written, describe, reach};
+pub(crate) use self::query::{VALUE, check_type, check_written, describe, reach};
 pub use self::warnings::sql_warnings;
 pub(crate) use self::warnings::warnings;

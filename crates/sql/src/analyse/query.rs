@@ -17,7 +17,7 @@ use crate::session::{Family, family, in_sql_terms};
 use crate::tables::PEOPLE;
 
 /// The column that holds a tag's values.
-pub(super) const VALUE: &str = "value";
+pub(crate) const VALUE: &str = "value";
 
 const COMPUTED: &str = "`oneid` in the result must be the unchanged `oneid` column of a table";
 
@@ -41,6 +41,8 @@ pub struct TagQuery {
     pub reads_tags: BTreeSet<String>,
     /// (table, column) of the columns that it reads.
     pub reads_columns: BTreeSet<(String, String)>,
+    /// Whether its result may depend on `as_of`.
+    pub reads_clock: bool,
     /// The type of its values before they become the tag's.
     pub value_type: DataType,
     /// How it follows its rows, where it was asked for as a live tag.
@@ -130,13 +132,16 @@ pub(crate) fn describe(plan: &LogicalPlan, kind: TagKind, reach: Reach) -> Resul
         reads_tables,
         reads_tags,
         reads_columns,
+        // The optimizer has replaced the clock with constants.
+        reads_clock: true,
         value_type,
         live: None,
         warnings: Vec::new(),
     })
 }
 
-fn check_type(kind: TagKind, found: &DataType) -> Result<(), Error> {
+/// Checks that values of type `found` can be those of a tag of this kind.
+pub(crate) fn check_type(kind: TagKind, found: &DataType) -> Result<(), Error> {
     let family = family(found);
     let fits = match kind {
         _ if family == Family::Null => true,

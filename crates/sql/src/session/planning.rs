@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
 use datafusion::common::{DataFusionError, Result};
+use datafusion::execution::SessionState;
 use datafusion::execution::context::SQLOptions;
 use datafusion::logical_expr::{Expr, LogicalPlan};
 use datafusion::optimizer::optimizer::{ApplyOrder, Optimizer};
@@ -96,8 +97,16 @@ pub(crate) async fn written_plan(
     context: &SessionContext,
     query: Box<Query>,
 ) -> Result<LogicalPlan> {
+    written_plan_in(&context.state(), query).await
+}
+
+/// [`written_plan`] for many queries, without copying the session's state for each.
+pub(crate) async fn written_plan_in(
+    state: &SessionState,
+    query: Box<Query>,
+) -> Result<LogicalPlan> {
     let statement = DfStatement::Statement(Box::new(Statement::Query(query)));
-    let plan = context.state().statement_to_plan(statement).await?;
+    let plan = state.statement_to_plan(statement).await?;
     // A second line behind the guard.
     let read_only = SQLOptions::new()
         .with_allow_ddl(false)

@@ -77,6 +77,12 @@ impl SqlThreads {
         &self.sql
     }
 
+    /// The number of threads.
+    pub fn threads(&self) -> usize {
+        let runtime = self.runtime.as_ref();
+        runtime.map_or(1, |runtime| runtime.metrics().num_workers())
+    }
+
     /// Runs `work` here; dropping the future cancels it.
     ///
     /// # Errors

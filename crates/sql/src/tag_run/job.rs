@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use arrow::array::RecordBatch;
 use datafusion::physical_plan::execute_stream;
 use futures::TryStreamExt;
-use tagma_core::schema::{Name, TagKind};
-use tagma_core::time::Zone;
+use tagma_core::schema::{Name, TagDefinition, TagKind};
+use tagma_core::time::{self, TimeError, Zone};
 use tagma_core::{AsOf, OneId, ShardId, Value};
 
 use super::deadline::Deadline;
@@ -49,6 +50,28 @@ pub struct TagSpec {
     pub only: Option<Arc<[OneId]>>,
 }
 
+impl TagSpec {
+    /// The values of a defined tag for all people. `default_zone` is the cluster's.
+    ///
+    /// # Errors
+    /// The time zone is unknown.
+    pub fn of(tag: &TagDefinition, default_zone: &str) -> Result<Self, TimeError> {
+        Ok(Self {
+            name: tag.name.clone(),
+            kind: tag.kind,
+            sql: tag.sql.clone(),
+            zone: time::zone(tag.timezone.as_deref().unwrap_or(default_zone))?,
+            timeout: None,
+            part: if tag.live {
+                TagPart::Live
+            } else {
+                TagPart::Values
+            },
+            only: None,
+        })
+    }
+}
+
 /// What it is computed over: a shard at one index.
 #[derive(Debug, Clone)]
 pub struct ShardAt {
@@ -60,6 +83,18 @@ pub struct ShardAt {
     pub tables: Vec<TableAt>,
     /// Its people at that index.
     pub people: Arc<dyn PeopleSource>,
+}
+
+impl ShardAt {
+    pub(super) fn session(&self, zone: Zone) -> SessionSpec {
+        SessionSpec {
+            shard: self.shard,
+            as_of: self.as_of,
+            zone,
+            tables: self.tables.clone(),
+            people: Arc::clone(&self.people),
+        }
+    }
 }
 
 /// Takes the values, in the order of their people; an error ends the run.
@@ -92,21 +127,32 @@ pub async fn run_tag(
     shard: &ShardAt,
     sink: &mut Sink<'_>,
 ) -> Result<RunReport, Error> {
+    let mut rows = Rows::new(spec, shard, None);
+    let query = execute(runtime, spec, shard, &mut |batch| rows.take(batch, sink)).await?;
+    let counts = rows.finish(sink)?;
+    Ok(RunReport {
+        query,
+        values: counts.values,
+        nulls: counts.nulls,
+        not_alive: counts.not_alive,
+    })
+}
+
+/// Runs a tag's query, and passes each batch of `oneid` and `value` to `consume`.
+pub(super) async fn execute(
+    runtime: &SqlRuntime,
+    spec: &TagSpec,
+    shard: &ShardAt,
+    consume: &mut (dyn FnMut(&RecordBatch) -> Result<(), Error> + Send + '_),
+) -> Result<TagQuery, Error> {
     let deadline = Deadline::new(spec, runtime);
-    let session = SessionSpec {
-        shard: shard.shard,
-        as_of: shard.as_of,
-        zone: spec.zone,
-        tables: shard.tables.clone(),
-        people: Arc::clone(&shard.people),
-    };
+    let session = shard.session(spec.zone);
     let planning = plan(runtime, spec, session, (Reach::Person, deadline.stop()));
     let planned = deadline.within(planning).await??;
     let failed = |source| Error::running(&spec.name, source);
     let mut stream = execute_stream(planned.plan, planned.context).map_err(failed)?;
-    let mut rows = Rows::new(spec, shard, planned.query);
     while let Some(batch) = deadline.within(stream.try_next()).await?.map_err(failed)? {
-        rows.take(&batch, sink)?;
+        consume(&batch)?;
     }
-    rows.finish(sink)
+    Ok(planned.query)
 }

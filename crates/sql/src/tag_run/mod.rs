@@ -1,22 +1,29 @@
-//! Runs a tag's SQL over one shard.
+//! Runs the SQL of tags over one shard, alone or with a shared table scan.
 //!
-//! Owns the way from text to a stream of (person, value): guard, plan, analysis, execution, and
-//! the check that each value is one of the tag's. Must not store values: the caller's sink does.
+//! Owns the way from text to a section or a stream of (person, value): guard, plan, analysis,
+//! execution, and the check that each value is one of the tag's. The caller stores the result.
 
 mod check;
 mod deadline;
 mod error;
-mod given;
 mod job;
+mod outline;
 mod plan;
 mod preview;
+mod row_steps;
 mod rows;
+mod section;
+mod shape;
+mod shared_plan;
+mod shared_scan;
 #[cfg(test)]
 mod tests;
 mod values;
 
 pub use self::check::check_tag;
 pub use self::error::Error;
-pub use self::given::{GivenRows, take_tag};
 pub use self::job::{RunReport, ShardAt, Sink, TagPart, TagSpec, run_tag};
+pub use self::outline::{ScanKey, TagOutline, check_tags_together, outline_tags};
 pub use self::preview::{PersonValues, inferred_tag_kind};
+pub use self::section::{SectionTarget, section_of_rows, tag_section};
+pub use self::shared_scan::{SharedScanError, run_shared_scan};

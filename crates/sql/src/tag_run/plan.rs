@@ -12,7 +12,7 @@ use tagma_core::OneId;
 use super::error::Error;
 use super::job::{TagPart, TagSpec};
 use crate::analyse::{
-    LiveForm, Reach, TagQuery, check_written, describe, live_query, reach, warnings,
+    LiveForm, Reach, TagQuery, check_written, describe, live_query, reach, reads_clock, warnings,
 };
 use crate::arrow_types::ONEID;
 use crate::guard::read_query;
@@ -58,6 +58,7 @@ async fn plan_here(
         tag: spec.name.clone(),
         source,
     };
+    let reads_clock = reads_clock(&query);
     let context = build_session(runtime, session, stop);
     let context = context.map_err(|e| unplanned(spec, &e))?;
     let written = written_plan(&context, query).await;
@@ -76,6 +77,7 @@ async fn plan_here(
     let query = describe(&optimised, spec.kind, reach).map_err(unfit)?;
     Ok(Planned {
         query: TagQuery {
+            reads_clock,
             live,
             warnings,
             ..query

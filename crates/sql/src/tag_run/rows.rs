@@ -9,18 +9,25 @@ use tagma_core::schema::TagKind;
 use tagma_core::{OneId, Value};
 
 use super::error::Error;
-use super::job::{RunReport, ShardAt, Sink, TagSpec};
+use super::job::{ShardAt, Sink, TagSpec};
 use super::values::ValueReader;
-use crate::analyse::TagQuery;
 
 /// People whom an error of two values names.
 const EXAMPLES: usize = 3;
+
+/// The counts of a [`super::RunReport`].
+#[derive(Default)]
+pub(super) struct RowCounts {
+    pub(super) values: u64,
+    pub(super) nulls: u64,
+    pub(super) not_alive: u64,
+}
 
 /// What has been seen; rows come ordered by oneid.
 pub(super) struct Rows<'a> {
     spec: &'a TagSpec,
     shard: &'a ShardAt,
-    report: RunReport,
+    counts: RowCounts,
     /// The last person with a value, and the value as shown.
     last: Option<(OneId, Value)>,
     twice: Vec<String>,
@@ -29,20 +36,22 @@ pub(super) struct Rows<'a> {
 }
 
 impl<'a> Rows<'a> {
-    pub(super) fn new(spec: &'a TagSpec, shard: &'a ShardAt, query: TagQuery) -> Self {
+    /// `last` is the last value of the rows before these.
+    pub(super) fn new(spec: &'a TagSpec, shard: &'a ShardAt, last: Option<(OneId, Value)>) -> Self {
         Self {
             spec,
             shard,
-            report: RunReport {
-                query,
-                values: 0,
-                nulls: 0,
-                not_alive: 0,
-            },
-            last: None,
+            counts: RowCounts::default(),
+            last,
             twice: Vec::new(),
             gathered: None,
         }
+    }
+
+    /// The last person who has a value.
+    pub(super) fn last_person(&self) -> Option<OneId> {
+        let gathered = self.gathered.as_ref().map(|(person, _)| *person);
+        gathered.or(self.last.as_ref().map(|(person, _)| *person))
     }
 
     /// Hands the values of `batch` to the sink.
@@ -56,7 +65,7 @@ impl<'a> Rows<'a> {
         for row in 0..batch.num_rows() {
             let person = self.person(oneids.is_valid(row).then(|| oneids.value(row)))?;
             if !self.shard.people.is_alive(person.ordinal())? {
-                self.report.not_alive += 1;
+                self.counts.not_alive += 1;
                 continue;
             }
             let value = values.value(row).map_err(|reason| Error::Value {
@@ -65,7 +74,7 @@ impl<'a> Rows<'a> {
                 reason,
             })?;
             match value {
-                Value::Null => self.report.nulls += 1,
+                Value::Null => self.counts.nulls += 1,
                 value if self.spec.kind == TagKind::Set => self.gather(person, value, sink)?,
                 value => self.keep(person, value, sink)?,
             }
@@ -139,7 +148,7 @@ impl<'a> Rows<'a> {
     }
 
     fn give(&mut self, person: OneId, value: Value, sink: &mut Sink<'_>) -> Result<(), Error> {
-        self.report.values += 1;
+        self.counts.values += 1;
         sink(person, value).map_err(|source| Error::Sink {
             tag: self.spec.name.clone(),
             source,
@@ -153,10 +162,10 @@ impl<'a> Rows<'a> {
         }
     }
 
-    pub(super) fn finish(mut self, sink: &mut Sink<'_>) -> Result<RunReport, Error> {
+    pub(super) fn finish(mut self, sink: &mut Sink<'_>) -> Result<RowCounts, Error> {
         self.end_set(sink)?;
         if self.twice.is_empty() {
-            Ok(self.report)
+            Ok(self.counts)
         } else {
             Err(self.two_values())
         }

@@ -4,4 +4,5 @@ mod live;
 mod local;
 mod meaning;
 mod recipes;
+mod shared;
 mod values;

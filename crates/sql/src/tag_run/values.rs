@@ -1,8 +1,9 @@
 //! Values of a result as values of a tag: exact, or refused.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray};
+use arrow::array::{Array, ArrayRef, AsArray, StringArray};
 use arrow::compute::cast;
 use arrow::datatypes::{DataType, Date32Type, Decimal128Type, Int64Type, TimestampMicrosecondType};
 use datafusion::common::Result;
@@ -32,7 +33,11 @@ impl ValueReader {
             DataType::LargeUtf8 | DataType::Utf8View | DataType::Dictionary(..) => DataType::Utf8,
             other => other.clone(),
         };
-        let values = cast(values, &data_type)?;
+        let values = if *values.data_type() == data_type {
+            Arc::clone(values)
+        } else {
+            cast(values, &data_type)?
+        };
         Ok(Self { kind, values })
     }
 
@@ -62,6 +67,91 @@ impl ValueReader {
                     .map_err(|e| e.to_string())
             }
         }
+    }
+
+    /// The rows that are not NULL.
+    pub(super) fn rows_with_values(&self) -> Vec<usize> {
+        let Some(nulls) = self.values.logical_nulls() else {
+            return (0..self.values.len()).collect();
+        };
+        let mut rows = Vec::with_capacity(nulls.len() - nulls.null_count());
+        rows.extend(nulls.valid_indices());
+        rows
+    }
+
+    /// The strings of a category or text tag; `None` if one of `rows` is too long.
+    pub(super) fn strings(&self, rows: &[usize]) -> Option<&StringArray> {
+        let limit = match self.kind {
+            TagKind::Text => TEXT_BYTES_MAX,
+            _ => CATEGORY_BYTES_MAX,
+        };
+        let strings = self.values.as_string_opt::<i32>()?;
+        let fits = |row: &usize| strings.value_length(*row) as usize <= limit;
+        rows.iter().all(fits).then_some(strings)
+    }
+
+    /// The values of `rows` as a section stores them; `None` if [`Self::value`] may reject one.
+    pub(super) fn raws(&self, rows: &[usize]) -> Option<Vec<i64>> {
+        match self.kind {
+            TagKind::Bool => {
+                let flags = self.values.as_boolean_opt()?;
+                Some(rows.iter().map(|row| flags.value(*row).into()).collect())
+            }
+            TagKind::Int => self.scaled(rows, 0),
+            TagKind::Decimal { precision, scale } => {
+                let bound = 10_u64.checked_pow(precision.into())?;
+                let raws = self.scaled(rows, scale)?;
+                let fits = raws.iter().all(|raw| raw.unsigned_abs() < bound);
+                fits.then_some(raws)
+            }
+            TagKind::Date => {
+                let days: &[i32] = self.values.as_primitive_opt::<Date32Type>()?.values();
+                let raws: Vec<i64> = rows.iter().map(|row| days[*row].into()).collect();
+                check_date(*raws.iter().min()? as i32).ok()?;
+                check_date(*raws.iter().max()? as i32).ok()?;
+                Some(raws)
+            }
+            TagKind::Timestamp => {
+                let times = self.values.as_primitive_opt::<TimestampMicrosecondType>()?;
+                let times: &[i64] = times.values();
+                let raws: Vec<i64> = rows.iter().map(|row| times[*row]).collect();
+                check_timestamp(*raws.iter().min()?).ok()?;
+                check_timestamp(*raws.iter().max()?).ok()?;
+                Some(raws)
+            }
+            TagKind::Category | TagKind::Text | TagKind::Set => None,
+        }
+    }
+
+    /// The numbers of `rows` in units of the last digit of `scale`, if that is exact.
+    fn scaled(&self, rows: &[usize], scale: u8) -> Option<Vec<i64>> {
+        let mut raws = vec![0_i64; rows.len()];
+        let mut own_scale = 0;
+        if let Some(decimals) = self.values.as_primitive_opt::<Decimal128Type>() {
+            own_scale = u8::try_from(decimals.scale()).ok()?;
+            let divisor = 10_i128.checked_pow(own_scale.saturating_sub(scale).into())?;
+            let decimals: &[i128] = decimals.values();
+            for (raw, row) in raws.iter_mut().zip(rows) {
+                let unscaled = match decimals[*row] {
+                    whole if divisor == 1 => whole,
+                    finer if finer % divisor == 0 => finer / divisor,
+                    _ => return None,
+                };
+                *raw = i64::try_from(unscaled).ok()?;
+            }
+        } else {
+            let ints: &[i64] = self.values.as_primitive_opt::<Int64Type>()?.values();
+            for (raw, row) in raws.iter_mut().zip(rows) {
+                *raw = ints[*row];
+            }
+        }
+        if scale > own_scale {
+            let factor = 10_i64.checked_pow((scale - own_scale).into())?;
+            for raw in &mut raws {
+                *raw = raw.checked_mul(factor)?;
+            }
+        }
+        Some(raws)
     }
 
     fn text(&self, row: usize, limit: usize) -> std::result::Result<Value, String> {

@@ -15,6 +15,7 @@ use tagma_core::{AsOf, ErrorKind, LogIndex, OneId, Ordinal, Value};
 use tagma_engine::section::{self, EncodedSection, SectionUpdate, TagSection};
 use tagma_sql::analyse::NO_MOMENT;
 use tagma_sql::tables::EnginePeople;
+use tagma_sql::tag_run::SectionTarget;
 use tagma_sql::{ShardAt, TableAt, TagPart, TagSpec, run_tag};
 
 use super::changes::{Changes, table_since};
@@ -223,11 +224,16 @@ impl Follower {
     async fn everybody(&self, part: TagPart) -> Result<EncodedSection> {
         let (sql, spec) = (self.threads.sql().clone(), self.spec(part, None)?);
         let table = table_since(&self.snapshot, &self.followed.base, LogIndex::ZERO)?;
-        let (shard, ordinals) = (self.shard(table)?, self.snapshot.state.ordinals);
+        let shard = self.shard(table)?;
+        // This section stays in memory, so every version can use the newest format.
+        let target = SectionTarget {
+            population: self.snapshot.state.ordinals,
+            format: section::SectionFormat::Compact,
+        };
         let none = BTreeSet::new();
         let run = self
             .threads
-            .run(async move { compute(&sql, &spec, &shard, ordinals, &none).await });
+            .run(async move { compute(&sql, &spec, &shard, target, &none).await });
         Ok(run.await??.0)
     }
 

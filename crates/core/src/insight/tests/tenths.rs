@@ -1,7 +1,8 @@
 //! Tenths against values that are sorted.
 
 use crate::{
-    insight::{GroupTally, Grouping, TagTally, Tally, Tenths},
+    insight::{GroupTally, Grouping, TagTally, Tally, Tenths, decile_ranks},
+    job::TagStats,
     schema::TagKind,
     value::Value,
 };
@@ -59,5 +60,42 @@ fn tenths_are_the_values_at_their_places() {
         let places = (1..10).map(|tenth| (sorted.len() * tenth).div_ceil(10).max(1));
         let expected = places.map(|place| Value::Int(sorted[place - 1].into()));
         assert_eq!(found, Vec::from_iter(expected), "{slot}");
+    }
+}
+
+fn stats(mut values: Vec<i64>) -> TagStats {
+    values.sort_unstable();
+    let at = |rank: u64| Some(Value::Int((*values.get(rank as usize - 1)?).into()));
+    let rows = values.len() as u64;
+    TagStats {
+        rows,
+        min: at(1),
+        max: at(rows.max(1)),
+        deciles: decile_ranks(rows).filter_map(at).collect(),
+        ..TagStats::default()
+    }
+}
+
+#[test]
+fn the_deciles_of_shards_bound_those_of_all_people() {
+    let spread = |count: i64, step: i64| (0..count).map(|n| n * n * step % 100_003).collect();
+    let cases: [(Vec<Vec<i64>>, bool); 4] = [
+        (vec![spread(999, 7), Vec::new(), spread(13, -911)], false),
+        (vec![vec![i64::MIN], vec![i64::MAX; 3], vec![0, 1]], false),
+        (vec![spread(500, 31)], true),
+        (vec![vec![4; 9], vec![4; 70]], true),
+    ];
+    for ((shards, agree), has_old_worker) in cases.iter().flat_map(|c| [(c, false), (c, true)]) {
+        let mut reported: Vec<TagStats> = shards.iter().cloned().map(stats).collect();
+        if has_old_worker {
+            reported[0].deciles.clear();
+        }
+        let (mut tenths, all) = (Tenths::default(), [shards.concat()]);
+        tenths.add_shards((0, TagKind::Int), &reported);
+        while let Some(spec) = tenths.ask() {
+            assert!(has_old_worker || !agree, "the shards agree");
+            tenths.take(&count(&all, &spec.tags));
+        }
+        assert_eq!(tenths.finish(), [(0, stats(shards.concat()).deciles)]);
     }
 }

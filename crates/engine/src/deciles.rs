@@ -1,0 +1,125 @@
+//! The exact deciles of one section, from a histogram and at most one more pass.
+
+use tagma_core::{
+    Value,
+    insight::{decile_ranks, decile_value},
+};
+
+use crate::{
+    chunk::{ChunkSet, chunk_len},
+    section::{DecodedChunk, Error, TagSection},
+};
+
+/// The histogram has at most 2 to this power buckets, so that it stays in the CPU cache.
+const BUCKET_BITS: u32 = 13;
+
+/// The nine deciles of a section whose values are between `min` and `max`. Empty if it has no
+/// values, or if its kind is not a number, a date or a timestamp.
+///
+/// # Errors
+/// The section is corrupt.
+pub fn deciles(section: &TagSection, min: &Value, max: &Value) -> Result<Vec<Value>, Error> {
+    let (Some(min), Some(max)) = (raw(min), raw(max)) else {
+        return Ok(Vec::new());
+    };
+    let range = max.abs_diff(min);
+    let shift = (u64::BITS - range.leading_zeros()).saturating_sub(BUCKET_BITS);
+    let bucket = |raw: i64| (raw.wrapping_sub(min) as u64 >> shift) as usize;
+    let mut counts = vec![0_u32; bucket(max) + 1];
+    each_chunk(section, |raws| {
+        for raw in raws {
+            let count = &mut counts[bucket(*raw)];
+            *count = count.wrapping_add(1);
+        }
+    })?;
+    let wanted = locate(&counts);
+    let value = |raw: i64| decile_value(section.kind(), raw);
+    if shift == 0 {
+        let raws = wanted.iter().map(|(bucket, _)| min + *bucket as i64);
+        return Ok(raws.map(value).collect());
+    }
+    // Per bucket: the list that collects its values, if it has a decile.
+    let mut lists = vec![u8::MAX; counts.len()];
+    for (list, (bucket, _)) in (0..).zip(&wanted) {
+        lists[*bucket] = list;
+    }
+    let mut collected = vec![Vec::new(); wanted.len()];
+    each_chunk(section, |raws| {
+        for raw in raws {
+            if let Some(list) = collected.get_mut(usize::from(lists[bucket(*raw)])) {
+                list.push(*raw);
+            }
+        }
+    })?;
+    let raws = wanted.iter().map(|(bucket, position)| {
+        let list = &mut collected[usize::from(lists[*bucket])];
+        *list.select_nth_unstable(*position).1
+    });
+    Ok(raws.map(value).collect())
+}
+
+fn raw(value: &Value) -> Option<i64> {
+    match value {
+        Value::Int(raw) | Value::Decimal { unscaled: raw, .. } => i64::try_from(*raw).ok(),
+        Value::Date(day) => Some(i64::from(*day)),
+        Value::Timestamp(at) => Some(*at),
+        _ => None,
+    }
+}
+
+/// The bucket of each decile, and its position among the sorted values of that bucket.
+fn locate(counts: &[u32]) -> Vec<(usize, usize)> {
+    let rows = counts.iter().copied().map(u64::from).sum();
+    let (mut bucket, mut before) = (0, 0);
+    let ranks = decile_ranks(rows).filter(|_| rows > 0);
+    let located = ranks.map(|rank| {
+        while before + u64::from(counts[bucket]) < rank {
+            before += u64::from(counts[bucket]);
+            bucket += 1;
+        }
+        (bucket, (rank - before - 1) as usize)
+    });
+    located.collect()
+}
+
+fn each_chunk(section: &TagSection, mut visit: impl FnMut(&[i64])) -> Result<(), Error> {
+    let (mut people, mut decoded) = (ChunkSet::default(), DecodedChunk::default());
+    for chunk in 0..section.chunks() {
+        people.fill(chunk_len(section.population(), chunk));
+        section.decode_present(chunk, &people, &mut decoded)?;
+        visit(&decoded.raws);
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::schema::TagKind;
+
+    use super::*;
+    use crate::section::{SectionBuilder, SectionFormat};
+
+    #[test]
+    fn deciles_are_the_sorted_values_at_their_ranks() {
+        let cases: [Vec<i64>; 6] = [
+            vec![7],
+            vec![i64::MAX, i64::MIN, 0, -1],
+            (0..30_000).map(|n| n % 5 - 2).collect(),
+            (0..30_000).map(|n| n * n % 1_000_003).collect(),
+            (0..8_193).collect(),
+            (0..999).map(|n| n % 3).chain([1 << 50]).collect(),
+        ];
+        for mut values in cases {
+            let builder = SectionBuilder::new(TagKind::Int, 150_000);
+            let mut builder = builder.with_format(SectionFormat::Compact);
+            let ordinals: Vec<u32> = (0..values.len() as u32).map(|n| n * 5).collect();
+            builder.push_raws(&ordinals, &values).expect("they fit");
+            let section = TagSection::parse(builder.finish().bytes, "t").expect("valid");
+            values.sort_unstable();
+            let at = |rank: u64| Value::Int(values[rank as usize - 1].into());
+            let rows = values.len() as u64;
+            let found = deciles(&section, &at(1), &at(rows)).expect("valid");
+            assert_eq!(found, Vec::from_iter(decile_ranks(rows).map(at)));
+        }
+    }
+}

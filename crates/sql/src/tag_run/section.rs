@@ -1,0 +1,215 @@
+//! Writes the result of a tag's query into a section, a column at a time.
+//!
+//! The columnar path accepts only batches without any problem. From the first other batch on,
+//! [`Rows`] takes over, so errors are the same as when every value is checked by itself.
+
+use arrow::array::{Array, AsArray, Int64Array, RecordBatch};
+use arrow::datatypes::Int64Type;
+use tagma_core::schema::TagKind;
+use tagma_core::{OneId, Value};
+use tagma_engine::section::{self, EncodedSection, SectionBuilder, SectionFormat};
+
+use super::error::Error;
+use super::job::{ShardAt, TagSpec, execute};
+use super::rows::Rows;
+use super::values::ValueReader;
+use crate::analyse::{TagQuery, VALUE};
+use crate::arrow_types::ONEID;
+use crate::session::SqlRuntime;
+
+/// People who are listed in one call.
+const ALIVE_BATCH: usize = 65_536;
+
+/// The section to write.
+#[derive(Debug, Clone, Copy)]
+pub struct SectionTarget {
+    /// The number of ordinals that the shard has assigned.
+    pub population: u32,
+    /// The format version.
+    pub format: SectionFormat,
+}
+
+/// Computes the section of one tag. Stack and cancellation as for [`super::run_tag`].
+///
+/// # Errors
+/// Those of [`super::run_tag`]. The source of `Sink` is a [`section::Error`].
+pub async fn tag_section(
+    runtime: &SqlRuntime,
+    spec: &TagSpec,
+    shard: &ShardAt,
+    target: SectionTarget,
+) -> Result<(EncodedSection, TagQuery), Error> {
+    let alive = AlivePeople::of(shard, target.population)?;
+    let mut writer = SectionWriter::new(spec, shard, &alive, target);
+    let query = execute(runtime, spec, shard, &mut |batch| writer.write(batch)).await?;
+    Ok((writer.finish()?, query))
+}
+
+/// The section of a global tag, from rows of `oneid` and `value` that are ordered by OneID.
+///
+/// # Errors
+/// Those of [`tag_section`] about values.
+pub fn section_of_rows(
+    spec: &TagSpec,
+    shard: &ShardAt,
+    rows: &[RecordBatch],
+    target: SectionTarget,
+) -> Result<EncodedSection, Error> {
+    let alive = AlivePeople::of(shard, target.population)?;
+    let mut writer = SectionWriter::new(spec, shard, &alive, target);
+    rows.iter().try_for_each(|batch| writer.write(batch))?;
+    writer.finish()
+}
+
+/// The living people of a shard as a bitmap.
+pub(super) struct AlivePeople {
+    words: Vec<u64>,
+    population: u32,
+    /// Whether every ordinal below `population` is alive.
+    is_full: bool,
+}
+
+impl AlivePeople {
+    pub(super) fn of(shard: &ShardAt, population: u32) -> Result<Self, Error> {
+        let mut words = vec![0_u64; population.div_ceil(64) as usize];
+        let (mut listed, mut count, mut from) = (Vec::new(), 0, 0);
+        while from < population {
+            listed.clear();
+            shard.people.alive(from, ALIVE_BATCH, &mut listed)?;
+            from = listed.last().map_or(population, |last| last + 1);
+            for ordinal in listed.iter().take_while(|ordinal| **ordinal < population) {
+                words[(ordinal / 64) as usize] |= 1 << (ordinal % 64);
+                count += 1;
+            }
+        }
+        Ok(Self {
+            words,
+            population,
+            is_full: count == population,
+        })
+    }
+
+    fn contains(&self, ordinal: u32) -> bool {
+        self.words[(ordinal / 64) as usize] >> (ordinal % 64) & 1 == 1
+    }
+}
+
+/// Builds the section of one tag from batches of `oneid` and `value`, ordered by OneID.
+pub(super) struct SectionWriter<'a> {
+    spec: &'a TagSpec,
+    shard: &'a ShardAt,
+    alive: &'a AlivePeople,
+    builder: SectionBuilder,
+    /// The last person whom the columnar path wrote, and the value.
+    last: Option<(OneId, Value)>,
+    /// The row-by-row path, once it has taken over.
+    by_row: Option<Rows<'a>>,
+}
+
+/// The rows of a batch that have a value and belong to a living person.
+struct Selection {
+    rows: Vec<usize>,
+    ordinals: Vec<u32>,
+}
+
+impl<'a> SectionWriter<'a> {
+    pub(super) fn new(
+        spec: &'a TagSpec,
+        shard: &'a ShardAt,
+        alive: &'a AlivePeople,
+        target: SectionTarget,
+    ) -> Self {
+        Self {
+            spec,
+            shard,
+            alive,
+            builder: SectionBuilder::new(spec.kind, target.population).with_format(target.format),
+            last: None,
+            by_row: (spec.kind == TagKind::Set).then(|| Rows::new(spec, shard, None)),
+        }
+    }
+
+    pub(super) fn write(&mut self, batch: &RecordBatch) -> Result<(), Error> {
+        if self.by_row.is_none()
+            && let Some(written) = self.write_columns(batch)
+        {
+            return written.map_err(|source| Error::Sink {
+                tag: self.spec.name.clone(),
+                source: Box::new(source),
+            });
+        }
+        let start = || Rows::new(self.spec, self.shard, self.last.take());
+        let (rows, builder) = (self.by_row.get_or_insert_with(start), &mut self.builder);
+        rows.take(batch, &mut |person, value| {
+            Ok(builder.push(person.ordinal(), value)?)
+        })
+    }
+
+    /// `None`: the batch has a problem, and nothing was written.
+    fn write_columns(&mut self, batch: &RecordBatch) -> Option<Result<(), section::Error>> {
+        let values = ValueReader::new(self.spec.kind, &batch[VALUE]).ok()?;
+        let oneids = batch[ONEID].as_primitive_opt::<Int64Type>()?;
+        let Selection { rows, ordinals } = self.select(oneids, values.rows_with_values())?;
+        let (Some(last_row), Some(last_ordinal)) = (rows.last(), ordinals.last()) else {
+            return Some(Ok(()));
+        };
+        let last_value = values.value(*last_row).ok()?;
+        let written = if matches!(self.spec.kind, TagKind::Category | TagKind::Text) {
+            let strings = values.strings(&rows)?;
+            let mut pairs = ordinals.iter().zip(&rows);
+            pairs.try_for_each(|(at, row)| self.builder.push_str(*at, strings.value(*row)))
+        } else {
+            self.builder.push_raws(&ordinals, &values.raws(&rows)?)
+        };
+        self.last = Some((OneId::new(self.shard.shard, *last_ordinal), last_value));
+        Some(written)
+    }
+
+    /// Drops the rows of people who are not alive; `None` if a person has two rows, or if a row is
+    /// not of this shard.
+    fn select(&self, oneids: &Int64Array, mut rows: Vec<usize>) -> Option<Selection> {
+        let base = OneId::new(self.shard.shard, 0).get();
+        let known = base..base + i64::from(self.alive.population);
+        let raw: &[i64] = oneids.values();
+        let mut ends = raw.first().into_iter().chain(raw.last());
+        if oneids.null_count() > 0 || !ends.all(|oneid| known.contains(oneid)) {
+            return None;
+        }
+        let mut ordinals = vec![0_u32; rows.len()];
+        let mut next = base + i64::from(self.ordinals_done());
+        for (ordinal, row) in ordinals.iter_mut().zip(&rows) {
+            let oneid = raw[*row];
+            if oneid < next || oneid >= known.end {
+                return None;
+            }
+            *ordinal = oneid.wrapping_sub(base) as u32;
+            next = oneid.wrapping_add(1);
+        }
+        if !self.alive.is_full {
+            rows.retain(|row| self.alive.contains(raw[*row].wrapping_sub(base) as u32));
+            ordinals.retain(|ordinal| self.alive.contains(*ordinal));
+        }
+        Some(Selection { rows, ordinals })
+    }
+
+    /// The ordinal after the last one that has a value.
+    pub(super) fn ordinals_done(&self) -> u32 {
+        let last = match &self.by_row {
+            Some(rows) => rows.last_person(),
+            None => self.last.as_ref().map(|(person, _)| *person),
+        };
+        last.map_or(0, |person| person.ordinal() + 1)
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.builder.memory_bytes()
+    }
+
+    pub(super) fn finish(mut self) -> Result<EncodedSection, Error> {
+        if let Some(rows) = self.by_row.take() {
+            let builder = &mut self.builder;
+            rows.finish(&mut |person, value| Ok(builder.push(person.ordinal(), value)?))?;
+        }
+        Ok(self.builder.finish())
+    }
+}

@@ -1,0 +1,147 @@
+//! Recognizes tags that can share a table scan, and splits their plans into parts.
+//!
+//! Such a plan is a chain: one table scan, filters, at most one `GROUP BY oneid`, and then filters
+//! and projections. Column names are unique at every node, so qualifiers and aliases are dropped.
+
+use datafusion::common::tree_node::{Transformed, TreeNode};
+use datafusion::common::{DFSchema, Result};
+use datafusion::logical_expr::expr::AggregateFunction;
+use datafusion::logical_expr::{Aggregate, Expr, ExprSchemable, LogicalPlan, TableScan, ident};
+
+use crate::arrow_types::ONEID;
+use crate::tables::PEOPLE;
+
+/// The aggregates that the dense operator computes. One other would slow down the whole scan.
+const SHARED_AGGREGATES: [&str; 7] = ["count", "sum", "avg", "min", "max", "bool_and", "bool_or"];
+
+/// The parts of a tag's plan.
+pub(super) struct TagShape {
+    pub(super) scan: TableScan,
+    /// The conditions on the table's rows.
+    pub(super) conditions: Vec<Expr>,
+    /// The aggregates by the names of their columns; `None`: there is no `GROUP BY`.
+    pub(super) aggregates: Option<Vec<(String, AggregateFunction)>>,
+    /// What follows, in order of evaluation. The first step of a plan without `GROUP BY` projects.
+    pub(super) steps: Vec<LogicalStep>,
+}
+
+/// An operator that works row by row.
+pub(super) enum LogicalStep {
+    Filter(Expr),
+    /// Column names and their expressions.
+    Project(Vec<(String, Expr)>),
+}
+
+impl TagShape {
+    /// The parts of a shard-local plan that is not optimized; `None`: it has another shape.
+    pub(super) fn of(plan: &LogicalPlan) -> Option<Self> {
+        let (mut steps, mut node) = (Vec::new(), plan);
+        let mut aggregates = None;
+        while !is_filtered_scan(node) {
+            node = match node {
+                LogicalPlan::SubqueryAlias(alias) => &alias.input,
+                LogicalPlan::Filter(filter) => {
+                    steps.push(LogicalStep::Filter(unqualified(&filter.predicate)?));
+                    &filter.input
+                }
+                LogicalPlan::Projection(projection) => {
+                    let columns = projection.schema.fields().iter().zip(&projection.expr);
+                    let columns = columns
+                        .map(|(field, expr)| Some((field.name().clone(), unqualified(expr)?)));
+                    steps.push(LogicalStep::Project(columns.collect::<Option<_>>()?));
+                    &projection.input
+                }
+                LogicalPlan::Aggregate(aggregate) if is_filtered_scan(&aggregate.input) => {
+                    aggregates = Some(per_person_aggregates(aggregate)?);
+                    &aggregate.input
+                }
+                _ => return None,
+            };
+        }
+        steps.reverse();
+        let (scan, conditions) = filtered_scan(node)?;
+        Some(Self {
+            scan: scan.clone(),
+            conditions,
+            aggregates,
+            steps,
+        })
+    }
+}
+
+fn is_filtered_scan(plan: &LogicalPlan) -> bool {
+    match plan {
+        LogicalPlan::TableScan(_) => true,
+        LogicalPlan::Filter(filter) => is_filtered_scan(&filter.input),
+        LogicalPlan::SubqueryAlias(alias) => is_filtered_scan(&alias.input),
+        _ => false,
+    }
+}
+
+fn filtered_scan(plan: &LogicalPlan) -> Option<(&TableScan, Vec<Expr>)> {
+    match plan {
+        LogicalPlan::TableScan(scan) => {
+            let is_whole = scan.filters.is_empty() && scan.fetch.is_none();
+            (is_whole && scan.table_name.table() != PEOPLE).then(|| (scan, Vec::new()))
+        }
+        LogicalPlan::Filter(filter) => {
+            let (scan, mut conditions) = filtered_scan(&filter.input)?;
+            conditions.push(unqualified(&filter.predicate)?);
+            Some((scan, conditions))
+        }
+        LogicalPlan::SubqueryAlias(alias) => filtered_scan(&alias.input),
+        _ => None,
+    }
+}
+
+fn per_person_aggregates(aggregate: &Aggregate) -> Option<Vec<(String, AggregateFunction)>> {
+    if !matches!(aggregate.group_expr.as_slice(), [Expr::Column(key)] if key.name == ONEID) {
+        return None;
+    }
+    let schema = DFSchema::try_from(aggregate.input.schema().inner().clone()).ok()?;
+    let fields = aggregate.schema.fields().iter().skip(1);
+    let columns = fields.zip(&aggregate.aggr_expr).map(|(field, expr)| {
+        let Expr::AggregateFunction(call) = unqualified(expr)? else {
+            return None;
+        };
+        is_shared(&call, &schema).then(|| (field.name().clone(), call))
+    });
+    columns.collect()
+}
+
+fn is_shared(call: &AggregateFunction, schema: &DFSchema) -> bool {
+    let (name, params) = (call.func.name(), &call.params);
+    let is_primitive = |arg: &Expr| arg.get_type(schema).is_ok_and(|found| found.is_primitive());
+    SHARED_AGGREGATES.contains(&name)
+        && !params.distinct
+        && params.order_by.is_empty()
+        && params.null_treatment.is_none()
+        && params.args.len() == 1
+        && (!matches!(name, "min" | "max") || params.args.iter().all(is_primitive))
+}
+
+/// The expression without aliases and qualifiers; `None` if it needs more than the current row.
+fn unqualified(expr: &Expr) -> Option<Expr> {
+    let mut is_supported = true;
+    let rewritten: Result<Transformed<Expr>> = expr.clone().transform_up(|part| {
+        Ok(match part {
+            Expr::Alias(alias) => Transformed::yes(*alias.expr),
+            Expr::Column(column) => Transformed::yes(ident(column.name)),
+            Expr::Exists(_)
+            | Expr::InSubquery(_)
+            | Expr::SetComparison(_)
+            | Expr::ScalarSubquery(_)
+            | Expr::OuterReferenceColumn(..)
+            | Expr::Unnest(_)
+            | Expr::HigherOrderFunction(_) => {
+                is_supported = false;
+                Transformed::no(part)
+            }
+            other => Transformed::no(other),
+        })
+    });
+    rewritten
+        .ok()
+        .filter(|_| is_supported)
+        .map(|done| done.data)
+}

@@ -1,0 +1,91 @@
+//! A tag run of one shard, and its results.
+
+use std::sync::Arc;
+
+use tagma_core::catalog::JobId;
+use tagma_core::job::{RuleStats, ShardJobResult, TagJobSpec};
+use tagma_core::live::LiveBase;
+use tagma_core::time::Zone;
+use tagma_core::{AsOf, ShardEpoch, Value};
+use tagma_engine::section::{EncodedSection, SectionFormat};
+use tagma_sql::TableAt;
+use tagma_sql::tag_run::SectionTarget;
+
+use super::error::Error;
+use crate::exec::snapshot::Snapshot;
+
+/// A job, for one shard.
+#[derive(Debug, Clone)]
+pub struct JobOf {
+    /// Its number.
+    pub job: JobId,
+    /// Epoch of the shard.
+    pub epoch: ShardEpoch,
+    /// What `now()` means.
+    pub as_of: AsOf,
+    /// What to compute.
+    pub spec: TagJobSpec,
+    /// Per published tag of the spec its manifest object; empty: never published.
+    pub manifests: Vec<String>,
+    /// The format in which sections are written.
+    pub format: SectionFormat,
+    /// The number of this worker's shards that run the job in parallel and share its resources.
+    pub local_shards: usize,
+}
+
+impl JobOf {
+    /// The sections that the job writes for `snapshot`.
+    pub(in crate::exec) fn target(&self, snapshot: &Snapshot) -> SectionTarget {
+        SectionTarget {
+            population: snapshot.state.ordinals,
+            format: self.format,
+        }
+    }
+}
+
+/// What a job has stored of a shard, in one or more packs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Pack {
+    /// The first object.
+    pub key: String,
+    /// Size of all.
+    pub bytes: u64,
+    /// What is in them.
+    pub result: ShardJobResult,
+}
+
+/// The values of one tag.
+#[derive(Debug)]
+pub(in crate::exec) struct Computed {
+    pub(in crate::exec) section: EncodedSection,
+    pub(in crate::exec) rules: Option<RuleStats>,
+    /// Of a live tag: the base of its incremental updates.
+    pub(in crate::exec) live: Option<LiveBase>,
+    /// Of a live tag of first or last values: the times of those values.
+    pub(in crate::exec) moments: Option<EncodedSection>,
+    /// The deciles of this shard; empty until the values are final.
+    pub(in crate::exec) deciles: Vec<Value>,
+}
+
+impl From<EncodedSection> for Computed {
+    fn from(section: EncodedSection) -> Self {
+        Self {
+            section,
+            rules: None,
+            live: None,
+            moments: None,
+            deciles: Vec::new(),
+        }
+    }
+}
+
+/// The tables of a job, as the snapshot has them.
+pub(crate) fn tables(
+    snapshot: &Snapshot,
+    spec: &TagJobSpec,
+    default: Zone,
+) -> Result<Vec<TableAt>, Error> {
+    let tables = spec.tables.iter();
+    let tables = tables.map(|schema| snapshot.table(Arc::new(schema.clone()), default));
+    Ok(tables.collect::<Result<_, _>>()?)
+}
