@@ -152,6 +152,7 @@ pub(super) fn published(published: &tagma_core::catalog::Published) -> pb::tag::
         as_of_unix_us: published.as_of.0,
         rows: published.rows,
         rolled_back_to: published.rolled_back_to.map_or(0, |version| version.0),
+        reused_from: published.reused.map_or(0, |reused| reused.version.0),
         sql: published.definition.sql.clone(),
         ..Default::default()
     }

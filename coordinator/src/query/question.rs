@@ -108,6 +108,7 @@ mod tests {
             definition: TagDefinition::new(name.clone(), TagKind::Bool, ""),
             rows: 1,
             rolled_back_to: None,
+            reused: None,
         };
         let tag = TagState {
             versions: [published(1, 5), published(2, 8)].into_iter().collect(),

@@ -77,7 +77,7 @@ async fn run(context: &Context, tag: &Name) -> bool {
     let service = TagService::new(context.clone());
     let ended = async {
         let names = [tag.to_string()];
-        let run = service.begin(&names, None, String::new()).await?;
+        let run = service.begin(&names, None, String::new(), true).await?;
         service.carry_out(run).await
     };
     match ended.await {
@@ -152,6 +152,7 @@ mod tests {
             tags: vec![tag],
             failed: Vec::new(),
             reads: BTreeMap::new(),
+            skipped: Default::default(),
         };
         node.propose(Command::PublishTags(publish)).await;
     }

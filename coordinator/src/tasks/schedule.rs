@@ -81,7 +81,10 @@ async fn carry_out(tags: TagService, run: OpenRun) {
     match tags.carry_out(run).await {
         Ok(answer) => {
             let published = answer.versions.len();
-            info!(job, published, "scheduled tag run finished");
+            let versions = answer.versions.iter();
+            let skipped = versions.filter(|one| one.published.reused.is_some());
+            let skipped = skipped.count();
+            info!(job, published, skipped, "scheduled tag run finished");
             for (tag, failure) in &answer.failures {
                 warn!(job, tag = tag.as_str(), reason = ?failure.reason, "tag not published");
             }

@@ -28,7 +28,7 @@ fn a_cancelled_run_changes_nothing() -> Result<()> {
     let mut shop = Shop::over(Server::start_with(&["--shards", "2"])?, SPENT)?;
     shop.sell(&["a,2026-01-01,soap,3".to_owned()])?;
     let begin = |shop: &Shop| -> Result<u64> {
-        let begun = shop.client().ask(&["tag", "run", "--no-wait"])?;
+        let begun = shop.client().ask(&["tag", "run", "--force", "--no-wait"])?;
         begun["run"].as_u64().context("no number")
     };
     let first = begin(&shop)?;

@@ -41,9 +41,9 @@ fn a_killed_run_publishes_once_or_not_at_all_and_leaves_no_file() -> Result<()> 
     }
     let mut shop = Shop::over(Server::start_with(&FLAGS)?, SPENT)?;
     shop.sell(&["a,2026-01-01,soap,3", "b,2026-01-01,soap,4"].map(str::to_owned))?;
-    shop.client().ask(&["tag", "run"])?;
+    shop.client().ask(&["tag", "run", "--force"])?;
     let of_first = shop.stored()?;
-    shop.client().ask(&["tag", "run"])?;
+    shop.client().ask(&["tag", "run", "--force"])?;
     let of_each = shop.stored()? - of_first;
     let points = CRASH_POINTS.iter().filter(|n| n.starts_with("publish."));
     for point in points {
@@ -53,7 +53,9 @@ fn a_killed_run_publishes_once_or_not_at_all_and_leaves_no_file() -> Result<()> 
         ensure!(shop.server.ready_or_ended()?, "{point}: ended too early");
         let client = shop.client().clone();
         let process = shop.server.process();
-        client.try_ask(&["tag", "run"], || Ok(process.ended()?.is_some()))?;
+        client.try_ask(&["tag", "run", "--force"], || {
+            Ok(process.ended()?.is_some())
+        })?;
         let status = process.wait()?;
         ensure!(status.signal() == Some(SIGKILL), "{point}: {status}");
 

@@ -6,5 +6,6 @@ mod gate;
 mod killed;
 mod schedule;
 mod shop;
+mod skip;
 
 pub(crate) use shop::files;

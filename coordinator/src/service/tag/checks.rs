@@ -26,6 +26,11 @@ use crate::{
 /// People whom a failed test names.
 const EXAMPLES: usize = 3;
 
+/// The tags of one decile query, and the size of their sections, which workers hold in memory.
+/// The tags of a query share its bin boundaries, so small tags get few bins and more, cheap rounds.
+const DECILE_BATCH_TAGS: usize = 512;
+const DECILE_BATCH_BYTES: u64 = 64 * 1024 * 1024;
+
 const TOO_MANY: &str = "the tag has too many distinct values to check";
 
 /// Asks about the values of a run.
@@ -45,20 +50,44 @@ pub(super) struct LiveVersion {
 }
 
 impl PublicationChecks<'_> {
-    /// Adds the tenths to the statistics of numbers, dates and timestamps.
+    /// Adds the deciles to the statistics of numbers, dates and timestamps. `shards` has each tag's
+    /// statistics per shard; a tag is queried only if the deciles in them differ.
     ///
     /// # Errors
     /// Those of counting.
-    pub(super) async fn part(&self, tags: &mut [TagManifestEntry]) -> Result<()> {
-        let mut tenths = Tenths::default();
-        let numbers = tags.iter_mut().filter(|entry| entry.kind.is_ordered());
-        let mut numbers: Vec<&mut TagManifestEntry> = numbers.collect();
-        for (slot, entry) in numbers.iter().enumerate() {
-            if let (Some(min), Some(max)) = (&entry.stats.min, &entry.stats.max) {
-                tenths.add((slot, entry.kind), (min, max), entry.stats.rows);
+    pub(super) async fn add_deciles(
+        &self,
+        tags: &mut [TagManifestEntry],
+        shards: &[Vec<TagStats>],
+    ) -> Result<()> {
+        let (mut batch, mut bytes) = (Vec::new(), 0);
+        for (entry, shards) in tags.iter_mut().zip(shards) {
+            let mut tenths = Tenths::default();
+            tenths.add_shards((0, entry.kind), shards);
+            if tenths.ask().is_none() {
+                entry.stats.deciles = tenths.finish().pop().unwrap_or_default().1;
+                continue;
+            }
+            let sizes = entry.shards.iter().map(|shard| shard.section.length);
+            bytes += sizes.sum::<u64>();
+            batch.push((entry, shards.as_slice()));
+            if batch.len() >= DECILE_BATCH_TAGS || bytes >= DECILE_BATCH_BYTES {
+                self.query_deciles(std::mem::take(&mut batch)).await?;
+                bytes = 0;
             }
         }
-        let slots = numbers.iter().map(|entry| TagSlot {
+        self.query_deciles(batch).await
+    }
+
+    async fn query_deciles(
+        &self,
+        mut numbers: Vec<(&mut TagManifestEntry, &[TagStats])>,
+    ) -> Result<()> {
+        let mut tenths = Tenths::default();
+        for (slot, (entry, shards)) in numbers.iter().enumerate() {
+            tenths.add_shards((slot, entry.kind), shards);
+        }
+        let slots = numbers.iter().map(|(entry, _)| TagSlot {
             name: entry.name.clone(),
             kind: entry.kind,
             version: Some(TagVersion(0)),
@@ -70,7 +99,7 @@ impl PublicationChecks<'_> {
             tenths.take(&answer.tally);
         }
         for (slot, values) in tenths.finish() {
-            numbers[slot].stats.deciles = values;
+            numbers[slot].0.stats.deciles = values;
         }
         Ok(())
     }

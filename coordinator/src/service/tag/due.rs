@@ -8,7 +8,11 @@ use tagma_core::{
     schema::{Name, TagDefinition},
 };
 
-use super::{super::Context, inputs::Reader, rules::rule_plans};
+use super::{
+    super::Context,
+    inputs::{job_spec, run_reads},
+    rules::rule_plans,
+};
 use crate::{clock::now_micros, error::Result, query::CatalogScope};
 
 /// Looks what is due.
@@ -49,22 +53,13 @@ impl DueTags {
         let tags = names.filter_map(|tag| catalog.tag_at(tag.name.as_str(), catalog.applied));
         let tags: Vec<TagDefinition> = tags.cloned().collect();
         let scope = CatalogScope::new(catalog, catalog.applied, &zone);
-        let mut reads = BTreeMap::new();
-        for tag in tags {
-            let tag = [tag];
-            let as_of = tagma_core::AsOf(catalog.stamp);
-            // A rule that cannot be understood any more reads nothing: its run says so.
-            let rules = rule_plans(&tag, &scope, as_of, &zone).unwrap_or_default();
-            let reader = Reader {
-                sql: self.context.sql.sql(),
-                catalog,
-                index: catalog.applied,
-                zone: &zone,
-            };
-            let inputs = reader.inputs(&tag, &rules).await.pop().unwrap_or_default();
-            let [tag] = tag;
-            reads.insert(tag.name, inputs.tags.into_keys().collect());
-        }
-        Ok(reads)
+        let as_of = tagma_core::AsOf(catalog.stamp);
+        // A rule that cannot be bound any more reads nothing: its run reports the error.
+        let rules = tags.chunks(1);
+        let rules = rules.flat_map(|tag| rule_plans(tag, &scope, as_of, &zone).unwrap_or_default());
+        let rules = rules.collect();
+        let job = job_spec(catalog, catalog.applied, &zone, tags, rules);
+        let reads = run_reads(&self.context.sql, &job).await?.into_iter();
+        Ok(reads.map(|(name, reads)| (name, reads.tags)).collect())
     }
 }

@@ -10,26 +10,20 @@ use std::{
     time::Duration,
 };
 
-use futures::future::join_all;
 use tagma_core::{
     ErrorKind,
     catalog::{JobId, codec},
     job::{GivenTag, ShardJobResult, TagJobSpec, TagManifest},
-    schema::{Name, TagDefinition, TagKind},
-    time::zone,
+    schema::{Name, TagDefinition},
 };
-use tagma_sql::{TagPart, TagSpec, analyse::Reach, check_tag};
 use tagma_store::{Nonce, ObjectKind, encode_single};
 
-use super::{super::Context, global_rows::RowWriter, values::empty_entry};
+use super::{super::Context, global_rows::RowWriter, inputs::RunReads, values::empty_entry};
 use crate::{
     error::{Error, Result},
     query::RunTagsCall,
     service::read::global_sql::SqlSnapshot,
 };
-
-/// Definitions that are looked at together.
-const CHECKS: usize = 4;
 
 /// How often a tag is computed where a worker goes away meanwhile.
 const ATTEMPTS: u32 = 3;
@@ -61,10 +55,11 @@ pub(super) async fn given_tags(
     job: JobId,
     seen: SqlSnapshot,
     spec: &TagJobSpec,
+    reads: &RunReads,
 ) -> Result<GlobalTags> {
-    let found = reads(context, spec).await;
+    let found = reads_within(spec, reads);
     let mut open: Vec<&TagDefinition> = spec.tags.iter().collect();
-    open.retain(|tag| found.get(&tag.name).is_some_and(|reads| reads.everybody));
+    open.retain(|tag| reads.get(&tag.name).is_some_and(|reads| reads.is_global));
     let mut run = Run {
         context,
         job,
@@ -96,77 +91,21 @@ pub(super) async fn given_tags(
     Ok(run.given)
 }
 
-/// What a tag of the run reads.
-struct Reads {
-    everybody: bool,
-    /// Others of the run.
-    tags: BTreeSet<Name>,
-}
-
-/// What each tag of the run reads. Of one whose SQL is wrong nothing is said: the shards say it.
-async fn reads(context: &Context, spec: &TagJobSpec) -> BTreeMap<Name, Reads> {
-    let mut found = BTreeMap::new();
-    for tags in spec.tags.chunks(CHECKS) {
-        let reads = join_all(tags.iter().map(|tag| reads_of(context, spec, tag))).await;
-        let names = tags.iter().map(|tag| tag.name.clone());
-        found.extend(
-            names
-                .zip(reads)
-                .filter_map(|(name, reads)| Some((name, reads?))),
-        );
-    }
-    found
-}
-
-async fn reads_of(context: &Context, spec: &TagJobSpec, tag: &TagDefinition) -> Option<Reads> {
-    let (everybody, read) = match spec.rules.iter().find(|plan| plan.tag == tag.name) {
-        Some(plan) => {
-            let slots = plan.conditions.tags.iter();
-            (false, slots.map(|slot| slot.name.to_string()).collect())
-        }
-        None => sql_reads(context, spec, tag).await?,
-    };
-    let others = spec.tags.iter().map(|other| &other.name);
-    let others = others.filter(|name| **name != tag.name && read.contains(name.as_str()));
-    Some(Reads {
-        everybody,
-        tags: others.cloned().collect(),
-    })
-}
-
-async fn sql_reads(
-    context: &Context,
-    spec: &TagJobSpec,
-    tag: &TagDefinition,
-) -> Option<(bool, BTreeSet<String>)> {
-    let own_zone = zone(tag.timezone.as_deref().unwrap_or(&spec.zone)).ok()?;
-    let query = TagSpec {
-        name: tag.name.clone(),
-        kind: tag.kind,
-        sql: tag.sql.clone(),
-        zone: own_zone,
-        timeout: None,
-        part: TagPart::Values,
-        only: None,
-    };
-    let kinds = spec.published.iter().map(|slot| {
-        let mut others = spec.tags.iter().filter(|other| other.name != tag.name);
-        let computed = others.find(|other| other.name == slot.name);
-        (
-            slot.name.clone(),
-            computed.map_or(slot.kind, |other| other.kind),
-        )
+/// The other tags of the run that each of its tags reads.
+fn reads_within(spec: &TagJobSpec, reads: &RunReads) -> BTreeMap<Name, BTreeSet<Name>> {
+    let names: BTreeSet<&Name> = spec.tags.iter().map(|tag| &tag.name).collect();
+    let known = reads.iter().filter(|(name, _)| names.contains(name));
+    let within = known.map(|(name, reads)| {
+        let others = reads.tags.iter();
+        let others = others.filter(|other| *other != name && names.contains(other));
+        (name.clone(), others.cloned().collect())
     });
-    let kinds: Vec<(Name, TagKind)> = kinds.collect();
-    let found = check_tag(context.sql.sql(), &query, &spec.tables, kinds)
-        .await
-        .ok()?;
-    Some((found.reach == Reach::Everybody, found.reads_tags))
+    within.collect()
 }
 
 /// The tags of the run that must have been computed before `tag`, itself where there is a circle.
-fn behind<'a>(found: &'a BTreeMap<Name, Reads>, tag: &Name) -> BTreeSet<&'a Name> {
-    let reads = |name: &Name| found.get(name).into_iter().flat_map(|reads| &reads.tags);
+fn behind<'a>(found: &'a BTreeMap<Name, BTreeSet<Name>>, tag: &Name) -> BTreeSet<&'a Name> {
+    let reads = |name: &Name| found.get(name).into_iter().flatten();
     let mut behind = BTreeSet::new();
     let mut open: Vec<&Name> = reads(tag).collect();
     while let Some(name) = open.pop() {
@@ -222,6 +161,7 @@ impl Run<'_> {
             shard: (shard, epoch),
             spec: step.clone(),
             tag_manifests: self.base.clone(),
+            feature_level: self.context.catalog().level,
         };
         let results = self.context.router.run_tags(&call, &|| {}).await?;
         let mut manifest = TagManifest {

@@ -1,70 +1,110 @@
-//! What the tags of a run read: told with every version, and the reason why some of them wait.
+//! What the tags of a run read: the lineage of each version, and the basis for ordering and
+//! skipping tags.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
-    LogIndex,
-    catalog::{ApplyDocuments, Catalog},
-    job::{RulePlan, TagInputs},
+    ErrorKind, LogIndex,
+    catalog::Catalog,
+    job::{RulePlan, TagJobSpec},
     schema::{Name, TagDefinition},
+    segment::Scope,
 };
-use tagma_sql::SqlRuntime;
+use tagma_sql::{
+    SqlThreads, TagSpec,
+    analyse::Reach,
+    tag_run::{TagOutline, outline_tags},
+};
 
-use crate::service::catalog::staged::StagedCatalog;
+use crate::{
+    error::{Error, Result},
+    query::CatalogScope,
+};
 
-/// Plans the tags of a run.
-pub(super) struct Reader<'a> {
-    pub(super) sql: &'a SqlRuntime,
-    pub(super) catalog: &'a Catalog,
-    pub(super) index: LogIndex,
-    pub(super) zone: &'a str,
+/// What the SQL or the rules of a tag read.
+#[derive(Debug, Clone, Default)]
+pub(super) struct TagReads {
+    pub(super) tables: BTreeSet<Name>,
+    pub(super) tags: BTreeSet<Name>,
+    /// Whether its SQL needs the data of all shards.
+    pub(super) is_global: bool,
+    /// Whether its SQL may depend on `as_of`. Bound rules contain the time as a constant instead.
+    pub(super) reads_clock: bool,
 }
 
-impl Reader<'_> {
-    /// What each tag reads, in their order. Of a tag that cannot be planned nothing is known: the
-    /// shards say what is wrong with it.
-    pub(super) async fn inputs(
-        &self,
-        tags: &[TagDefinition],
-        rules: &[RulePlan],
-    ) -> Vec<TagInputs> {
-        let nothing = ApplyDocuments::default();
-        let staged = StagedCatalog::new(self.catalog, &nothing, self.zone);
-        let mut inputs = Vec::with_capacity(tags.len());
-        for tag in tags {
-            let (tables, names) = match rules.iter().find(|plan| plan.tag == tag.name) {
-                Some(plan) => of_rules(plan),
-                None => match staged.query(self.sql, tag).await {
-                    Ok(query) => (names(query.reads_tables), names(query.reads_tags)),
-                    Err(_) => (Vec::new(), Vec::new()),
-                },
-            };
-            let version = |name: Name| {
-                let is_new = tags.iter().any(|other| other.name == name) && name != tag.name;
-                let published = self.catalog.version_at(name.as_str(), self.index);
-                let version = published.filter(|_| !is_new).map(|p| p.version);
-                (name, version)
-            };
-            inputs.push(TagInputs {
-                tables: tables.into_iter().collect(),
-                tags: names.into_iter().map(version).collect::<BTreeMap<_, _>>(),
-            });
-        }
-        inputs
+/// The reads of a run's tags by name. A tag that cannot be planned has none: the shards report
+/// what is wrong with it.
+pub(super) type RunReads = BTreeMap<Name, TagReads>;
+
+/// The job that computes `tags` at `index`, without the values of global tags.
+pub(super) fn job_spec(
+    catalog: &Catalog,
+    index: LogIndex,
+    zone: &str,
+    tags: Vec<TagDefinition>,
+    rules: Vec<RulePlan>,
+) -> TagJobSpec {
+    let scope = CatalogScope::new(catalog, index, zone);
+    let names = catalog.tag_names_at(index).into_iter();
+    let tables = catalog.tables.values().filter_map(|table| table.at(index));
+    TagJobSpec {
+        tags,
+        tables: tables.cloned().collect(),
+        published: names.filter_map(|name| scope.tag(name.as_str())).collect(),
+        zone: zone.to_owned(),
+        rules,
+        given: Vec::new(),
     }
 }
 
-fn of_rules(plan: &RulePlan) -> (Vec<Name>, Vec<Name>) {
+/// Finds what each tag of a job reads.
+///
+/// # Errors
+/// Internal if the planner panicked.
+pub(super) async fn run_reads(threads: &SqlThreads, job: &TagJobSpec) -> Result<RunReads> {
+    let mut reads: RunReads = job.rules.iter().map(of_rules).collect();
+    let sql_tags = job.tags.iter().filter(|tag| tag.rules.is_empty());
+    let specs = sql_tags.filter_map(|tag| TagSpec::of(tag, &job.zone).ok());
+    let specs: Vec<TagSpec> = specs.collect();
+    let names: Vec<Name> = specs.iter().map(|spec| spec.name.clone()).collect();
+    let (sql, job) = (threads.sql().clone(), job.clone());
+    let outlines = threads.run(async move {
+        let columns = |reader: &Name| job.people_columns(reader);
+        outline_tags(&sql, &specs, &job.tables, &columns).await
+    });
+    let outlines = outlines.await;
+    let outlines = outlines.map_err(|broken| Error::wrap(ErrorKind::Internal, &broken))?;
+    for (name, outline) in names.into_iter().zip(outlines) {
+        reads.extend(outline.ok().map(|outline| (name, of_sql(outline))));
+    }
+    Ok(reads)
+}
+
+fn of_sql(outline: TagOutline) -> TagReads {
+    TagReads {
+        tables: names(outline.reads_tables),
+        tags: names(outline.reads_tags.unwrap_or_default()),
+        is_global: outline.reach == Reach::Everybody,
+        reads_clock: outline.reads_clock,
+    }
+}
+
+fn of_rules(plan: &RulePlan) -> (Name, TagReads) {
     let sources = plan.conditions.rows.sources.iter();
     let tables = sources.flat_map(|source| {
         let joined = source.join.iter().map(|join| join.table.name.clone());
         [source.table.name.clone()].into_iter().chain(joined)
     });
     let tags = plan.conditions.tags.iter().map(|slot| slot.name.clone());
-    (tables.collect(), tags.collect())
+    let reads = TagReads {
+        tables: tables.collect(),
+        tags: tags.collect(),
+        ..TagReads::default()
+    };
+    (plan.tag.clone(), reads)
 }
 
-fn names(texts: impl IntoIterator<Item = String>) -> Vec<Name> {
+fn names(texts: BTreeSet<String>) -> BTreeSet<Name> {
     let names = texts.into_iter().filter_map(|text| Name::new(&text).ok());
     names.collect()
 }

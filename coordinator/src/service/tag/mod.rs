@@ -10,8 +10,10 @@ mod finalize;
 mod global;
 mod global_rows;
 mod inputs;
+mod manifests;
 mod rules;
 mod runs;
+mod skip;
 mod values;
 mod versions;
 

@@ -17,7 +17,6 @@ use tagma_core::{
     },
     schedule::DueRun,
     schema::{Name, TagDefinition, TagTest},
-    segment::Scope,
 };
 use tagma_store::{Nonce, ObjectKind, Store, crash_point, encode_single};
 use tokio::time::Instant;
@@ -28,8 +27,10 @@ use super::{
     checks::{LiveVersion, PublicationChecks},
     finalize::settle,
     global::given_tags,
-    inputs::Reader,
+    inputs::{RunReads, job_spec, run_reads},
+    manifests::ManifestReader,
     rules::rule_plans,
+    skip::ChangeDetector,
 };
 use crate::{
     clock::now_micros,
@@ -62,13 +63,28 @@ pub(crate) struct OpenRun {
     tags: Vec<TagDefinition>,
     catalog: Arc<Catalog>,
     started: Instant,
+    /// Whether tags whose definitions and inputs are unchanged are skipped.
+    may_skip: bool,
     /// While this lives, nobody takes the job for one that was left behind.
     running: Running,
 }
 
+/// What a run computes, and what it skips.
+struct PreparedRun {
+    /// The job, without the skipped tags.
+    spec: TagJobSpec,
+    reads: RunReads,
+    /// Per tag of `spec`.
+    inputs: Vec<TagInputs>,
+    skipped: BTreeSet<Name>,
+}
+
+/// The first pack and the encoded result of each shard, in ascending order of shards.
+type ShardResults = Vec<(ShardId, String, bytes::Bytes)>;
+
 impl TagService {
     /// Opens a run of tags at the current index; to be carried out. `request` is the client's name
-    /// for it.
+    /// for it. A run without `names` skips unchanged tags, unless `force` is set.
     ///
     /// # Errors
     /// NotFound for an unknown tag, and those of proposing.
@@ -77,6 +93,7 @@ impl TagService {
         names: &[String],
         as_of: Option<AsOf>,
         request: String,
+        force: bool,
     ) -> Result<OpenRun> {
         self.context.leads().await;
         let view = self.context.view().await;
@@ -87,7 +104,8 @@ impl TagService {
             tags,
             as_of: as_of.0,
         };
-        let run = self.open(command, as_of).await?;
+        let may_skip = names.is_empty() && !force;
+        let run = self.open(command, as_of, may_skip).await?;
         run.running.progress().is_of(request);
         Ok(run)
     }
@@ -101,10 +119,10 @@ impl TagService {
             as_of: due.as_of.0,
             tags: due.tags,
         };
-        self.open(command, due.as_of).await
+        self.open(command, due.as_of, true).await
     }
 
-    async fn open(&self, command: Command, as_of: AsOf) -> Result<OpenRun> {
+    async fn open(&self, command: Command, as_of: AsOf, may_skip: bool) -> Result<OpenRun> {
         self.context.room.check()?;
         let opening = self.context.runs.opening();
         let opened = propose_accepted(&self.context.raft, command, None).await?;
@@ -123,6 +141,7 @@ impl TagService {
             tags,
             catalog,
             started: Instant::now(),
+            may_skip,
             running,
         })
     }
@@ -148,9 +167,20 @@ impl TagService {
     }
 
     async fn compute_and_publish(&self, run: &OpenRun) -> Result<()> {
-        let mut manifest = self.compute(run).await?;
+        let prepared = self.prepare(run).await?;
+        let results = self.compute(run, &prepared).await?;
+        let (mut manifest, shards) = manifest_of(run, &prepared, results)?;
         let draft = self.put_manifest(run, &manifest).await?;
-        let failed = self.judge(run, &mut manifest, &draft.key).await?;
+        let checks = PublicationChecks {
+            router: &self.context.router,
+            cluster_id: run.catalog.cluster_id(),
+            index: run.index,
+            as_of: run.as_of,
+            draft: &draft.key,
+        };
+        checks.add_deciles(&mut manifest.tags, &shards).await?;
+        let computed = &prepared.spec.tags;
+        let failed = self.judge(run, computed, &manifest, &checks).await?;
         let is_whole = manifest.tags.iter().all(|tag| tag.stats.deciles.is_empty());
         let object = match is_whole {
             true => draft,
@@ -171,6 +201,7 @@ impl TagService {
                 .map(|(name, reason)| FailedTag { name, reason })
                 .collect(),
             reads: reads_in_run(&manifest),
+            skipped: prepared.skipped,
         };
         crash_point("publish.before_propose");
         let command = Command::PublishTags(publish);
@@ -179,31 +210,24 @@ impl TagService {
         Ok(())
     }
 
-    /// Completes the statistics of a run's values, and says which tags do not take them: those that
-    /// fail a test, and those that stand on them. `draft` is the object of the manifest so far.
+    /// The computed tags that are not published: those that fail a test, and their dependents.
     async fn judge(
         &self,
         run: &OpenRun,
-        manifest: &mut TagManifest,
-        draft: &str,
+        computed: &[TagDefinition],
+        manifest: &TagManifest,
+        checks: &PublicationChecks<'_>,
     ) -> Result<BTreeMap<Name, FailureReason>> {
-        let gate = PublicationChecks {
-            router: &self.context.router,
-            cluster_id: run.catalog.cluster_id(),
-            index: run.index,
-            as_of: run.as_of,
-            draft,
-        };
-        gate.part(&mut manifest.tags).await?;
         let mut failed = BTreeMap::new();
-        for (tag, entry) in run.tags.iter().zip(&manifest.tags) {
-            let last = self.last(run, tag).await?;
-            let tests = gate.failed_tests(tag, entry, last.as_ref()).await?;
+        let mut manifests = ManifestReader::new(&self.context.store);
+        for (tag, entry) in computed.iter().zip(&manifest.tags) {
+            let last = drift_baseline(run, tag, &mut manifests).await?;
+            let tests = checks.failed_tests(tag, entry, last.as_ref()).await?;
             if !tests.is_empty() {
                 failed.insert(tag.name.clone(), FailureReason::Tests(tests));
             }
         }
-        let names = run.tags.iter().map(|tag| tag.name.clone());
+        let names = computed.iter().map(|tag| tag.name.clone());
         let good: BTreeSet<Name> = names.filter(|tag| !failed.contains_key(tag)).collect();
         let reads = manifest.tags.iter().map(|entry| {
             let inputs = entry.inputs.tags.keys().cloned().collect();
@@ -218,19 +242,6 @@ impl TagService {
         Ok(failed)
     }
 
-    /// The version that new values are compared with, where a test does that.
-    async fn last(&self, run: &OpenRun, tag: &TagDefinition) -> Result<Option<LiveVersion>> {
-        let compares = |test: &TagTest| matches!(test, TagTest::Drift { .. });
-        let live = run.catalog.version_at(tag.name.as_str(), run.index);
-        let Some(live) = live.filter(|_| tag.tests.iter().any(compares)) else {
-            return Ok(None);
-        };
-        Ok(Some(LiveVersion {
-            manifest: live.manifest.key.clone(),
-            stats: self.with_stats(live.clone()).await?.stats,
-        }))
-    }
-
     /// What has become of each of a run's tags.
     async fn concluded(&self, run: &OpenRun) -> Result<RunAnswer> {
         let catalog = self.context.catalog();
@@ -241,10 +252,10 @@ impl TagService {
             versions: Vec::with_capacity(run.tags.len()),
             failures: Vec::new(),
         };
+        let mut manifests = ManifestReader::new(&self.context.store);
         for tag in &run.tags {
             if let Some(version) = found.iter().find(|p| p.definition.name == tag.name) {
-                let version = self.with_stats((*version).clone()).await?;
-                answer.versions.push(version);
+                answer.versions.push(manifests.version(version).await?);
                 continue;
             }
             let state = catalog.tags.get(&tag.name);
@@ -264,45 +275,49 @@ impl TagService {
         Ok(answer)
     }
 
-    async fn compute(&self, run: &OpenRun) -> Result<TagManifest> {
-        let cluster = self.context.cluster()?;
-        let catalog = &run.catalog;
-        let scope = CatalogScope::new(catalog, run.index, &cluster.zone);
-        let names = catalog.tag_names_at(run.index);
-        let published: Vec<_> = names
-            .iter()
-            .filter_map(|name| scope.tag(name.as_str()))
-            .collect();
-        let manifests = published.iter().map(|slot| {
+    /// Finds what the tags of a run read, and which of them are skipped.
+    async fn prepare(&self, run: &OpenRun) -> Result<PreparedRun> {
+        let zone = self.context.cluster()?.zone;
+        let rules = self.rules(run, &zone).await?;
+        let mut spec = job_spec(&run.catalog, run.index, &zone, run.tags.clone(), rules);
+        let reads = run_reads(&self.context.sql, &spec).await?;
+        let detector = ChangeDetector {
+            catalog: &run.catalog,
+            index: run.index,
+            job: &spec,
+            reads: &reads,
+        };
+        let mut skipped = BTreeSet::new();
+        if run.may_skip {
+            let mut manifests = ManifestReader::new(&self.context.store);
+            skipped = detector.unchanged(&mut manifests).await;
+        }
+        let inputs = detector.inputs(&skipped);
+        spec.tags.retain(|tag| !skipped.contains(&tag.name));
+        spec.rules.retain(|plan| !skipped.contains(&plan.tag));
+        Ok(PreparedRun {
+            spec,
+            reads,
+            inputs,
+            skipped,
+        })
+    }
+
+    async fn compute(&self, run: &OpenRun, prepared: &PreparedRun) -> Result<ShardResults> {
+        if prepared.spec.tags.is_empty() {
+            return Ok(Vec::new());
+        }
+        let (cluster, catalog) = (self.context.cluster()?, &run.catalog);
+        let mut spec = prepared.spec.clone();
+        let manifests = spec.published.iter().map(|slot| {
             let version = catalog.version_at(slot.name.as_str(), run.index);
             version
                 .map(|published| published.manifest.key.clone())
                 .unwrap_or_default()
         });
         let manifests: Vec<String> = manifests.collect();
-        let tables = catalog
-            .tables
-            .values()
-            .filter_map(|table| table.at(run.index))
-            .cloned();
-        let rules = self.rules(run, &cluster.zone).await?;
-        let reader = Reader {
-            sql: self.context.sql.sql(),
-            catalog,
-            index: run.index,
-            zone: &cluster.zone,
-        };
-        let inputs = reader.inputs(&run.tags, &rules).await;
-        let mut spec = TagJobSpec {
-            tags: run.tags.clone(),
-            tables: tables.collect(),
-            published,
-            zone: cluster.zone.clone(),
-            rules,
-            given: Vec::new(),
-        };
         let seen = SqlSnapshot::at(catalog, (run.index, run.as_of), &cluster.zone);
-        let given = given_tags(&self.context, run.job, seen, &spec).await?;
+        let given = given_tags(&self.context, run.job, seen, &spec, &prepared.reads).await?;
         spec.given = given.tags.clone();
         let spec = bytes::Bytes::from(codec::encode(&spec));
         let call = |shard, epoch| RunTagsCall {
@@ -313,6 +328,7 @@ impl TagService {
             shard: (shard, epoch),
             spec: spec.clone(),
             tag_manifests: manifests.clone(),
+            feature_level: self.context.catalog().level,
         };
         let done = || run.running.progress().shard_done();
         let mut leadership = self.context.raft.leadership();
@@ -322,11 +338,7 @@ impl TagService {
             _ = leadership.wait_for(|now| !now.is_leader) => Err(Error::not_leader(None)),
         };
         given.forget(&self.context).await;
-        let mut manifest = manifest_of(run, results?)?;
-        for (entry, inputs) in manifest.tags.iter_mut().zip(inputs) {
-            entry.inputs = inputs;
-        }
-        Ok(manifest)
+        results
     }
 
     /// The conditions of the tags of rules, with everybody said who is in a list.
@@ -352,6 +364,23 @@ impl TagService {
         crash_point("publish.after_manifest");
         Ok(ObjectRef { key, bytes })
     }
+}
+
+/// The version that new values are compared with, if the tag has a drift test.
+async fn drift_baseline(
+    run: &OpenRun,
+    tag: &TagDefinition,
+    manifests: &mut ManifestReader<'_>,
+) -> Result<Option<LiveVersion>> {
+    let compares = |test: &TagTest| matches!(test, TagTest::Drift { .. });
+    let live = run.catalog.version_at(tag.name.as_str(), run.index);
+    let Some(live) = live.filter(|_| tag.tests.iter().any(compares)) else {
+        return Ok(None);
+    };
+    Ok(Some(LiveVersion {
+        manifest: live.manifest.key.clone(),
+        stats: manifests.entry(live).await?.stats.clone(),
+    }))
 }
 
 /// The tags that a run names; all of `catalog` if it names none.
@@ -422,12 +451,13 @@ async fn discard(store: &Store, job: JobId) {
     }
 }
 
-/// What the shards, ascending, have made of the tags: each with its pack and its result.
+/// The manifest of the computed tags, and the statistics of each tag per shard.
 fn manifest_of(
     run: &OpenRun,
-    results: Vec<(ShardId, String, bytes::Bytes)>,
-) -> Result<TagManifest> {
-    let mut tags: Vec<TagManifestEntry> = run.tags.iter().map(empty_entry).collect();
+    prepared: &PreparedRun,
+    results: ShardResults,
+) -> Result<(TagManifest, Vec<Vec<TagStats>>)> {
+    let mut tags: Vec<TagManifestEntry> = prepared.spec.tags.iter().map(empty_entry).collect();
     let mut stats: Vec<Vec<TagStats>> = tags.iter().map(|_| Vec::new()).collect();
     for (shard, pack, result) in results {
         let result: ShardJobResult = codec::decode(&result, "tag run result")
@@ -442,11 +472,12 @@ fn manifest_of(
         }
     }
     let elapsed = u64::try_from(run.started.elapsed().as_millis()).unwrap_or(u64::MAX);
-    for (entry, stats) in tags.iter_mut().zip(&stats) {
+    for ((entry, stats), inputs) in tags.iter_mut().zip(&stats).zip(&prepared.inputs) {
+        entry.inputs.clone_from(inputs);
         entry.duration_ms = elapsed;
         entry.stats = TagStats::of_shards(stats);
     }
-    Ok(TagManifest { tags })
+    Ok((TagManifest { tags }, stats))
 }
 
 pub(super) fn empty_entry(tag: &TagDefinition) -> TagManifestEntry {

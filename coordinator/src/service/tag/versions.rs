@@ -2,14 +2,13 @@
 
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, TagVersion,
-    catalog::{Catalog, Command, DataObject, Due, Published, RequestId, TagFailure, codec},
-    job::{TagInputs, TagManifest, TagStats},
+    catalog::{Catalog, Command, DataObject, Due, Published, RequestId, TagFailure},
+    job::{TagInputs, TagStats},
     schedule::next_due,
     schema::{Name, TagDefinition},
 };
-use tagma_store::{ObjectKind, decode_single};
 
-use super::super::Context;
+use super::{super::Context, manifests::ManifestReader};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -90,7 +89,9 @@ impl TagService {
         let kept: Vec<Published> = state.versions_at(catalog.applied).cloned().collect();
         let mut versions = Vec::with_capacity(kept.len());
         for published in kept.into_iter().rev() {
-            let mut version = self.with_stats(published).await?;
+            // A reader per version: each manifest lists all tags of its run.
+            let mut manifests = ManifestReader::new(&self.context.store);
+            let mut version = manifests.version(&published).await?;
             if !self.context.caller.sees_statistics() {
                 (version.stats, version.population) = Default::default();
             }
@@ -137,7 +138,8 @@ impl TagService {
         };
         let applied = propose_accepted(&self.context.raft, command, request).await?;
         let newest = self.newest(&name)?;
-        Ok((applied.index, self.with_stats(newest).await?))
+        let mut manifests = ManifestReader::new(&self.context.store);
+        Ok((applied.index, manifests.version(&newest).await?))
     }
 
     fn newest(&self, name: &Name) -> Result<Published> {
@@ -148,36 +150,6 @@ impl TagService {
                 ErrorKind::Internal,
                 "a published tag version is missing from the catalog",
             )
-        })
-    }
-
-    /// A version with what its manifest says.
-    ///
-    /// # Errors
-    /// Corrupt where the manifest is damaged; those of the store.
-    pub(super) async fn with_stats(&self, published: Published) -> Result<PublishedVersion> {
-        let key = published.manifest.key.clone();
-        let object = self.context.store.read(&key).await?;
-        let (_, bytes) = decode_single(ObjectKind::TagManifest, object, &key)?;
-        let manifest: TagManifest = codec::decode(&bytes, "tag manifest")
-            .map_err(|error| Error::wrap(error.kind(), &error))?;
-        let name = &published.definition.name;
-        let entry = manifest
-            .tags
-            .into_iter()
-            .find(|tag| tag.name == *name)
-            .ok_or_else(|| {
-                Error::new(
-                    ErrorKind::Corrupt,
-                    format!("manifest {key} does not list tag `{name}`"),
-                )
-            })?;
-        Ok(PublishedVersion {
-            published,
-            stats: entry.stats,
-            population: entry.population,
-            duration_ms: entry.duration_ms,
-            inputs: entry.inputs,
         })
     }
 }

@@ -32,6 +32,8 @@ pub(crate) struct VersionAnswer {
     top: Vec<ValueAnswer>,
     duration_ms: u64,
     rolled_back_to: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reused_from: Option<u64>,
     rules: Option<RulesAnswer>,
     deciles: Vec<String>,
     sql: Option<String>,
@@ -122,6 +124,7 @@ impl From<&Version> for VersionAnswer {
             top: top.collect(),
             duration_ms: version.duration_ms,
             rolled_back_to: Some(version.rolled_back_to).filter(|number| *number > 0),
+            reused_from: Some(version.reused_from).filter(|number| *number > 0),
             rules: version.rules.map(|rules| RulesAnswer {
                 unmatched: rules.unmatched,
                 overlapping: rules.overlapping,

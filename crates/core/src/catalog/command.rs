@@ -537,6 +537,9 @@ pub struct PublishTags {
     /// Which others of the run each tag was computed from; those that were from none are left out.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub reads: BTreeMap<Name, BTreeSet<Name>>,
+    /// Unchanged tags. Their new versions share the values that were current at the job's index.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub skipped: BTreeSet<Name>,
 }
 
 /// A tag that is due.

@@ -2,6 +2,7 @@
 //!
 //! A node of an older version stops at an entry that it cannot read. So the log has a level, and a
 //! kind of a newer one is proposed only once every coordinator has told that it knows it.
+//! From [`WORKER_FORMATS_LEVEL`], the level also selects stored formats.
 
 use super::{
     accounts::{AccountChange, TokenKind},
@@ -10,11 +11,22 @@ use super::{
     command::{ApplyDocuments, Command},
     readers::DefinitionKind,
     records::RECORDS_LEVEL,
+    tag_reuse::TAG_REUSE_LEVEL,
 };
 use crate::access::Grant;
 
 /// The newest level that this version knows.
-pub const FEATURE_LEVEL: u32 = 3;
+pub const FEATURE_LEVEL: u32 = 4;
+
+/// The first level that workers must support too, because it changes objects that they read. The
+/// log reaches it only when every registered worker has reported it, and then rejects older ones.
+pub const WORKER_FORMATS_LEVEL: u32 = 4;
+
+/// The level from which tag sections are written in format version 3.
+pub const COMPACT_SECTIONS_LEVEL: u32 = 4;
+
+/// The level from which journal objects are compressed.
+pub const COMPRESSED_JOURNAL_LEVEL: u32 = 4;
 
 /// The level from which on an operator may take an identifier from its person: older versions stop
 /// at how the identity map is told.
@@ -25,6 +37,7 @@ impl Command {
     /// raised with the first new kind of a release.
     pub fn level(&self) -> u32 {
         match self {
+            Self::PublishTags(publish) if !publish.skipped.is_empty() => TAG_REUSE_LEVEL,
             Self::CreateCluster(_)
             | Self::AssignShards { .. }
             | Self::Batch(_)

@@ -32,6 +32,7 @@ mod skipped;
 mod state;
 mod table_deletion;
 mod tag_lives;
+mod tag_reuse;
 mod visible;
 mod worker;
 
@@ -46,7 +47,10 @@ pub use self::command::{
 pub use self::coordinator::{AddCoordinator, Coordinator};
 pub use self::history::History;
 pub use self::kept_list::{Frozen, KeepList, KeptList};
-pub use self::level::{FEATURE_LEVEL, UNBIND_LEVEL};
+pub use self::level::{
+    COMPACT_SECTIONS_LEVEL, COMPRESSED_JOURNAL_LEVEL, FEATURE_LEVEL, UNBIND_LEVEL,
+    WORKER_FORMATS_LEVEL,
+};
 pub use self::lineage::{DataObject, Lineage};
 pub use self::membership::{Member, MemberStep, Membership};
 pub use self::needed::Needed;
@@ -68,6 +72,7 @@ pub use self::state::{
     TagFailure, TagState, Undone,
 };
 pub use self::table_deletion::{DeleteTable, DropTable, TableDeletion};
+pub use self::tag_reuse::{InputChanges, ReusedValues, TAG_REUSE_LEVEL};
 pub use self::worker::{Assignment, ShardPlacement, Worker, WorkerState};
 pub use crate::id::PeopleList;
 

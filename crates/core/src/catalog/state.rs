@@ -16,6 +16,7 @@ use super::{
     scaling::ClusterSize,
     skipped::Skipped,
     table_deletion::TableDeletion,
+    tag_reuse::{InputChanges, ReusedValues},
     worker::{Assignment, Worker},
 };
 use crate::{
@@ -190,12 +191,15 @@ pub struct Catalog {
     /// The state of channels, deliveries and campaigns, by key.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub records: OrdMap<String, Record>,
-    /// (stamp, key) of the objects that records dropped recently, oldest first.
+    /// (stamp, key) of the objects that records and lists dropped recently, oldest first.
     #[serde(default, skip_serializing_if = "Vector::is_empty")]
     pub dropped_objects: Vector<(i64, String)>,
     /// The built-in table of delivery outcomes, which is also in `tables`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outcomes_table: Option<Name>,
+    /// When the data that tags read last changed.
+    #[serde(default, skip_serializing_if = "InputChanges::is_empty")]
+    pub input_changes: InputChanges,
 }
 
 /// Dead letters that are there no longer.
@@ -375,6 +379,9 @@ pub struct Published {
     pub rows: u64,
     /// Set where the values are an older version's.
     pub rolled_back_to: Option<TagVersion>,
+    /// Set if the run skipped the tag because its inputs were unchanged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reused: Option<ReusedValues>,
 }
 
 /// A source of rows with exactly-once sequences.

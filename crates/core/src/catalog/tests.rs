@@ -23,6 +23,7 @@ mod shards;
 mod skipped;
 mod stored_names;
 mod tag_deletion;
+mod tag_reuse;
 mod undo;
 
 use super::*;

@@ -23,7 +23,11 @@ use crate::{
 /// Returns when the new versions are readable. A tag whose new values fail its tests keeps its
 /// previous version, as do the tags that depend on it, and the exit code is 1.
 ///
+/// Without names, a tag whose definition and inputs are unchanged is skipped: its new version
+/// shares the stored values of the previous one. Named tags are always computed.
+///
 ///     tagma tag run                        # all tags
+///     tagma tag run --force                # all tags, including unchanged ones
 ///     tagma tag run recency frequency      # these two, published together
 ///     tagma tag run recency --as-of 1998-07-01T00:00:00Z
 ///     tagma tag run --watch                # report progress even without a terminal
@@ -37,6 +41,9 @@ pub(crate) struct RunArgs {
     /// Value of now() and @as_of [default: the time of the request]
     #[arg(long, value_name = "T")]
     as_of: Option<InstantArg>,
+    /// Compute every tag, even if its definition and inputs are unchanged
+    #[arg(long)]
+    force: bool,
     /// Return as soon as the run has started; `tagma tag runs` shows its progress
     #[arg(long)]
     no_wait: bool,
@@ -73,6 +80,7 @@ pub(crate) async fn run(
         as_of_unix_us,
         no_wait: args.no_wait,
         request_id: request_id(),
+        force: args.force,
     };
     let request_id = request.request_id.clone();
     let run = connection.run_tags(request);
@@ -110,6 +118,14 @@ fn tell(run: &RunResponse, console: &mut Console) -> Result<(), Failure> {
     if !run.versions.is_empty() {
         console.grid(&versions::grid(&run.versions))?;
         versions::tell_rules(console, &run.versions);
+        let skipped = run.versions.iter().filter(|one| one.reused_from > 0);
+        let (skipped, all) = (skipped.count(), run.versions.len());
+        if skipped > 0 {
+            console.note(&format!(
+                "skipped {skipped} of {all} tags, whose definitions and inputs are unchanged: \
+                 --force computes them"
+            ));
+        }
         console.note(&format!("published at index {}", run.log_index));
     }
     versions::tell_failures(console, &run.failures);

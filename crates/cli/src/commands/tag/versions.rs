@@ -13,9 +13,10 @@ const HEADING: [&str; 9] = [
 pub(super) fn grid(versions: &[Version]) -> Grid {
     let mut grid = Grid::new(&HEADING);
     for version in versions {
-        let number = match version.rolled_back_to {
-            0 => version.version.to_string(),
-            old => format!("{} (= {old})", version.version),
+        let number = match (version.rolled_back_to, version.reused_from) {
+            (0, 0) => version.version.to_string(),
+            (0, old) => format!("{} (skipped, = {old})", version.version),
+            (old, _) => format!("{} (= {old})", version.version),
         };
         grid.row([
             version.tag.clone(),

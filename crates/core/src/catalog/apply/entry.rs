@@ -25,6 +25,9 @@ impl Catalog {
             return known.1.clone();
         }
         let outcome = self.carry_out(index, &entry.command);
+        if !outcome.is_refusal() {
+            self.record_input_changes(index, &entry.command);
+        }
         // A refusal has changed nothing: the same request may be judged anew.
         if let Some(id) = entry.request.as_ref().filter(|_| !outcome.is_refusal()) {
             self.remember(id.clone(), &outcome);

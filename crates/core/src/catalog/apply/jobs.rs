@@ -57,6 +57,14 @@ impl Catalog {
         let tags = job.tags.iter();
         let tags = tags.filter(|tag| self.is_same_tag_since(&tag.name, job.index));
         let tags: Vec<&TagDefinition> = tags.collect();
+        let is_new = |name: &Name| self.version_at(name.as_str(), job.index).is_none();
+        let mut skipped = tags
+            .iter()
+            .filter(|tag| publish.skipped.contains(&tag.name));
+        if let Some(tag) = skipped.find(|tag| is_new(&tag.name)) {
+            let message = format!("tag `{}` has no version and cannot be skipped", tag.name);
+            return Outcome::refused(ErrorKind::Invalid, message);
+        }
         // Older versions take nothing of such a run, and all have to say the same of an entry.
         let is_overtaken = |tag: &&TagDefinition| self.overtaken_by(tag, job.index).is_some();
         if self.level == 0
@@ -81,24 +89,37 @@ impl Catalog {
                 self.add_failure(index, (publish.job, job.as_of), failed);
                 continue;
             }
-            let rows = publish
-                .tags
-                .iter()
-                .find(|p| p.name == definition.name)
-                .map(|p| p.rows);
-            let published = Published {
-                version: TagVersion(0),
-                index,
-                source_index: job.index,
-                as_of: job.as_of,
-                manifest: publish.manifest.clone(),
-                definition: definition.clone(),
-                rows: rows.unwrap_or(0),
-                rolled_back_to: None,
-            };
+            let published = self.new_version(index, &job, definition, publish);
             versions.push(self.add_version(published));
         }
         Outcome::Published(versions)
+    }
+
+    /// The version that a run publishes for a tag, without its number.
+    fn new_version(
+        &self,
+        index: LogIndex,
+        job: &Job,
+        definition: &TagDefinition,
+        publish: &PublishTags,
+    ) -> Published {
+        let name = &definition.name;
+        let shared = self.version_at(name.as_str(), job.index);
+        let shared = shared.filter(|_| publish.skipped.contains(name));
+        let computed = publish.tags.iter().find(|tag| tag.name == *name);
+        Published {
+            version: TagVersion(0),
+            index,
+            source_index: job.index,
+            as_of: job.as_of,
+            manifest: shared
+                .map_or(&publish.manifest, |old| &old.manifest)
+                .clone(),
+            definition: definition.clone(),
+            rows: shared.map_or(computed.map_or(0, |tag| tag.rows), |old| old.rows),
+            rolled_back_to: None,
+            reused: shared.map(Published::for_reuse),
+        }
     }
 
     /// Of the tags of a run that began at `index` those that keep their last version: whom the run
@@ -260,6 +281,8 @@ impl PublishTags {
     fn names(&self, tag: &Name) -> bool {
         let mut published = self.tags.iter().map(|published| &published.name);
         let mut failed = self.failed.iter().map(|failed| &failed.name);
-        published.any(|name| name == tag) || failed.any(|name| name == tag)
+        self.skipped.contains(tag)
+            || published.any(|name| name == tag)
+            || failed.any(|name| name == tag)
     }
 }

@@ -47,6 +47,7 @@ fn lived_in() -> Log {
         tags: published.to_vec(),
         failed: Vec::new(),
         reads: Default::default(),
+        skipped: Default::default(),
     }));
     for (key, replaces) in [("list/1/a", None), ("list/1/b", Some("list/1/a"))] {
         let list = KeptList {

@@ -87,6 +87,7 @@ impl World {
             tags: tags.collect(),
             failed: Vec::new(),
             reads: Default::default(),
+            skipped: Default::default(),
         };
         let published = self.at(second, Command::PublishTags(publish));
         assert!(!published.is_refusal(), "{published:?}");

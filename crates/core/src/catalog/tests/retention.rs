@@ -98,6 +98,7 @@ fn a_version_that_a_pin_reads_outlives_newer_ones_and_the_floor() {
             tags,
             failed: Vec::new(),
             reads: Default::default(),
+            skipped: Default::default(),
         }));
     };
     run(&mut log);

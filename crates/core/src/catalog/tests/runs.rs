@@ -31,6 +31,7 @@ fn a_run_is_published_once_on_all_shards_or_not_at_all() {
             tags,
             failed: Vec::new(),
             reads: Default::default(),
+            skipped: Default::default(),
         })
     };
     let job = open(&mut log);
@@ -94,6 +95,7 @@ fn what_a_run_has_published_is_told_by_its_job() {
         tags,
         failed: Vec::new(),
         reads: Default::default(),
+        skipped: Default::default(),
     }));
     // Its values come back as another version, which no run has published.
     log.apply(Command::RollbackTag {
@@ -145,6 +147,7 @@ fn publish(log: &mut Log, job: JobId, tags: &[&str]) -> Vec<(String, u64)> {
         tags: published.collect(),
         failed: Vec::new(),
         reads: BTreeMap::from(reads),
+        skipped: Default::default(),
     }));
     let Outcome::Published(versions) = outcome else {
         panic!("{outcome:?}");
@@ -203,6 +206,7 @@ fn a_run_with_an_overtaken_tag_is_refused_while_a_coordinator_is_older() {
         tags: tags.to_vec(),
         failed: Vec::new(),
         reads: Default::default(),
+        skipped: Default::default(),
     }));
     assert_eq!(refusal(refused), ErrorKind::Conflict);
 }
@@ -244,6 +248,7 @@ fn a_tag_whose_values_are_not_taken_keeps_its_version_and_says_why() {
             tags: published.collect(),
             failed: failed.collect(),
             reads: Default::default(),
+            skipped: Default::default(),
         };
         (job, log.apply(Command::PublishTags(publish)))
     };

@@ -45,6 +45,7 @@ fn publish(log: &mut Log, job: JobId, text: &str) -> Outcome {
         }],
         failed: Vec::new(),
         reads: Default::default(),
+        skipped: Default::default(),
     }))
 }
 

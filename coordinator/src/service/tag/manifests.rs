@@ -1,0 +1,65 @@
+//! Reads tag manifests, each at most once: all tags of a run share one.
+
+use std::collections::BTreeMap;
+
+use tagma_core::{
+    ErrorKind,
+    catalog::{Published, codec},
+    job::{TagManifest, TagManifestEntry},
+    schema::Name,
+};
+use tagma_store::{ObjectKind, Store, decode_single};
+
+use super::PublishedVersion;
+use crate::error::{Error, Result};
+
+/// The manifests that one request has read.
+pub(super) struct ManifestReader<'a> {
+    store: &'a Store,
+    manifests: BTreeMap<String, BTreeMap<Name, TagManifestEntry>>,
+}
+
+impl<'a> ManifestReader<'a> {
+    pub(super) fn new(store: &'a Store) -> Self {
+        Self {
+            store,
+            manifests: BTreeMap::new(),
+        }
+    }
+
+    /// What the manifest of a version records about it.
+    ///
+    /// # Errors
+    /// Corrupt if the manifest is; those of the store.
+    pub(super) async fn entry(&mut self, published: &Published) -> Result<&TagManifestEntry> {
+        let (key, name) = (&published.manifest.key, &published.definition.name);
+        if !self.manifests.contains_key(key) {
+            let object = self.store.read(key).await?;
+            let (_, bytes) = decode_single(ObjectKind::TagManifest, object, key)?;
+            let manifest: TagManifest = codec::decode(&bytes, "tag manifest")
+                .map_err(|error| Error::wrap(error.kind(), &error))?;
+            let entries = manifest.tags.into_iter();
+            let entries = entries.map(|entry| (entry.name.clone(), entry));
+            self.manifests.insert(key.clone(), entries.collect());
+        }
+        self.manifests[key].get(name).ok_or_else(|| {
+            let message = format!("manifest {key} does not list tag `{name}`");
+            Error::new(ErrorKind::Corrupt, message)
+        })
+    }
+
+    /// A version with its statistics.
+    ///
+    /// # Errors
+    /// As [`Self::entry`].
+    pub(super) async fn version(&mut self, published: &Published) -> Result<PublishedVersion> {
+        let entry = self.entry(published).await?;
+        Ok(PublishedVersion {
+            published: published.clone(),
+            stats: entry.stats.clone(),
+            population: entry.population,
+            duration_ms: published.reused.map_or(entry.duration_ms, |_| 0),
+            inputs: entry.inputs.clone(),
+        })
+    }
+}

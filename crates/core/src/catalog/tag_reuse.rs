@@ -1,0 +1,102 @@
+//! Skipping unchanged tags: when their inputs last changed, and versions that share stored values.
+//!
+//! Changes are recorded as log indexes, so a catalog that is newer than a run can only report more
+//! changes, never fewer. The leader compares definitions and upstream tags itself.
+
+use imbl::OrdMap;
+use serde::{Deserialize, Serialize};
+
+use super::{
+    command::Command,
+    state::{Catalog, JobId, Published},
+};
+use crate::{
+    id::{LogIndex, TagVersion},
+    schema::Name,
+};
+
+/// The level from which input changes are recorded and runs may skip tags.
+pub const TAG_REUSE_LEVEL: u32 = 4;
+
+/// The last log entries that changed the data which tags read.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InputChanges {
+    /// The last entry that may have changed any tag, such as a new person, a merge or an undo.
+    everything: LogIndex,
+    /// The last later entry that wrote rows, by table.
+    tables: OrdMap<Name, LogIndex>,
+}
+
+/// The origin of the values of a version whose run skipped the tag.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReusedValues {
+    /// The version whose values are shared.
+    pub version: TagVersion,
+    /// The run that computed and stored them.
+    pub job: JobId,
+}
+
+impl InputChanges {
+    /// Whether nothing has been recorded.
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// Whether the people, or the rows of one of `tables`, may have changed after `index`.
+    pub fn any_after<'a>(
+        &self,
+        index: LogIndex,
+        tables: impl IntoIterator<Item = &'a Name>,
+    ) -> bool {
+        let mut written = tables.into_iter().filter_map(|name| self.tables.get(name));
+        self.everything > index || written.any(|at| *at > index)
+    }
+}
+
+impl Published {
+    /// The run that computed and stored the values.
+    pub fn computed_by(&self) -> JobId {
+        let own = JobId(self.source_index.0);
+        self.reused.map_or(own, |reused| reused.job)
+    }
+
+    /// The origin of a later version that shares these values.
+    pub(super) fn for_reuse(&self) -> ReusedValues {
+        self.reused.unwrap_or(ReusedValues {
+            version: self.version,
+            job: self.computed_by(),
+        })
+    }
+}
+
+impl Catalog {
+    /// Records what an accepted command has changed.
+    pub(super) fn record_input_changes(&mut self, index: LogIndex, command: &Command) {
+        // Below this level, some coordinators may not record changes.
+        if self.level < TAG_REUSE_LEVEL {
+            return;
+        }
+        let changes_everything = match command {
+            Command::Batch(batch) => {
+                let written = batch.tables.iter().map(|rows| (rows.table.clone(), index));
+                self.input_changes.tables.extend(written);
+                !(batch.created.is_empty() && batch.decided.is_empty() && batch.replays.is_empty())
+            }
+            Command::Apply(documents) => !documents.removed.is_empty(),
+            // Changes before the level was raised are unknown.
+            Command::RaiseLevel { .. }
+            | Command::ChangePeople(_)
+            | Command::FinishUndo { .. }
+            | Command::FinishReresolve { .. }
+            | Command::SkipEntry(_)
+            | Command::SettleSkipped { .. } => true,
+            _ => false,
+        };
+        if changes_everything {
+            self.input_changes = InputChanges {
+                everything: index,
+                tables: OrdMap::new(),
+            };
+        }
+    }
+}
