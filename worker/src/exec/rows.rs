@@ -15,11 +15,16 @@ use super::error::Result;
 use super::snapshot::Snapshot;
 use super::units::Target;
 
+/// Typical memory of one part of a shard while its rows are read, and for each subquery in it.
+const PART_BYTES: usize = 6 << 20;
+const QUERY_BYTES: usize = 1 << 20;
+
 /// The answer to a question about one person's rows.
 pub type Answered = Result<Value, EvalError>;
 
 /// Who of the target's people is in the leaves that ask about rows; and where their `keys` lie, if
-/// they are to be counted by such. Dropping the future ends the work.
+/// they are to be counted by such. `shards` is the number of targets that are read at the same
+/// time. Dropping the future ends the work.
 ///
 /// # Errors
 /// See [`super::Error`].
@@ -27,6 +32,7 @@ pub async fn find_people(
     threads: &SqlThreads,
     target: &Target,
     keys: Option<&KeyCuts>,
+    shards: usize,
 ) -> Result<RowLeaves> {
     let leaves = RowLeaves::clone(target.rows());
     let leaves = match keys {
@@ -34,14 +40,8 @@ pub async fn find_people(
         None => leaves,
     };
     let shard = (target.snapshot(), target.sections());
-    fill(
-        threads,
-        shard,
-        &target.plan().rows,
-        leaves,
-        target.row_scope(),
-    )
-    .await
+    let (plan, scope) = (&target.plan().rows, target.row_scope());
+    fill_among(threads, shard, plan, leaves, scope, shards).await
 }
 
 /// The leaves with everybody of the shard who is in them; `sections` are those of the plan's tags.
@@ -50,10 +50,22 @@ pub async fn find_people(
 /// See [`super::Error`].
 pub(super) async fn fill(
     threads: &SqlThreads,
+    shard: (&Snapshot, &Sections),
+    plan: &RowPlan,
+    leaves: RowLeaves,
+    row_scope: Option<Arc<OrdinalSet>>,
+) -> Result<RowLeaves> {
+    // A tag run is background work, which gets one thread per shard.
+    fill_among(threads, shard, plan, leaves, row_scope, usize::MAX).await
+}
+
+async fn fill_among(
+    threads: &SqlThreads,
     (snapshot, sections): (&Snapshot, &Sections),
     plan: &RowPlan,
     leaves: RowLeaves,
     row_scope: Option<Arc<OrdinalSet>>,
+    shards: usize,
 ) -> Result<RowLeaves> {
     if leaves.is_empty() {
         return Ok(leaves);
@@ -61,11 +73,24 @@ pub(super) async fn fill(
     let rows = shard_rows(snapshot, plan)?;
     let alive = snapshot.state.people.at(snapshot.index)?.within(row_scope);
     let (sql, plan, sections) = (threads.sql().clone(), plan.clone(), sections.clone());
+    let parts = parts(threads, &plan, shards);
     let found = threads.run(async move {
         let people = (&alive, &sections);
-        person_rows::find_people(&sql, &rows, &plan, people, leaves).await
+        person_rows::find_people_in_parts(&sql, &rows, &plan, people, leaves, parts).await
     });
     Ok(found.await??)
+}
+
+/// Into how many parts each of `shards` is divided, so that all threads have work. There are two
+/// parts per thread, because the people who came first usually have the most rows, unless they
+/// would use more than a quarter of the SQL memory.
+fn parts(threads: &SqlThreads, plan: &RowPlan, shards: usize) -> u32 {
+    if shards >= threads.threads() {
+        return 1;
+    }
+    let part_bytes = PART_BYTES + plan.queries.len() * QUERY_BYTES;
+    let affordable = threads.sql().memory_bytes() / 4 / part_bytes;
+    (affordable.min(2 * threads.threads()) / shards.max(1)).max(1) as u32
 }
 
 /// What the rows of one person answer, by number of the plan's question.

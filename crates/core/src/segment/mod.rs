@@ -46,12 +46,12 @@ pub use self::row_plan::{
 };
 pub use self::rows::{Aggregate, ColumnRef, Join, Rows, Subquery};
 pub use self::selection::{
-    Amount, Decision, Key, KeyCuts, Next, Order, Selection, bucket_lots, lot,
+    Amount, Decision, Key, KeyCuts, Next, Order, Ranking, Selection, bucket_lots, lot,
 };
 pub use self::stand_in::StandIn;
 pub use self::timeline::{
-    CONDITIONS_MAX, FunnelMode, FunnelRule, FunnelSearch, FunnelStep, InvalidPattern, Moment,
-    PatternItem, Sequence, SequencePattern, SequenceSearch,
+    Anchor, CONDITIONS_MAX, FunnelMode, FunnelRule, FunnelSearch, FunnelStep, InvalidPattern,
+    Moment, PatternItem, Sequence, SequencePattern, SequenceSearch,
 };
 pub use self::tree::{ArithmeticOp, CompareOp, DateUnit, Expr, Interval, Literal, Scalar};
 pub use self::warning::Warning;

@@ -54,6 +54,16 @@ impl RowKeys {
         Ok(())
     }
 
+    /// Whether they depend on the answer to a query.
+    pub(super) fn reads(&self, query: usize) -> bool {
+        self.node.row_queries().contains(&query)
+    }
+
+    /// Adds the chunks that follow.
+    pub(super) fn append(&mut self, next: Self) {
+        self.groups.extend(next.groups);
+    }
+
     fn chunk(&self, chunk: u32) -> Option<&[u32]> {
         self.groups.get(chunk as usize).map(|groups| &**groups)
     }

@@ -226,9 +226,13 @@ impl Numbers {
             divisor.take_if(|divisor| *divisor == 0);
         }
         let scale = division_scale();
-        let factor = 10_i128.pow(scale.into());
+        let factor = 10_i64.checked_pow(scale.into())?;
         let quotients = dividends.checked(&divisors, |dividend, divisor| {
-            i64::try_from(i128::from(dividend) * factor / i128::from(divisor)).ok()
+            // A 64-bit division is one instruction; a wider one is a call.
+            if let Some(scaled) = dividend.checked_mul(factor) {
+                return scaled.checked_div(divisor);
+            }
+            i64::try_from(i128::from(dividend) * i128::from(factor) / i128::from(divisor)).ok()
         })?;
         Some(Self { scale, ..quotients })
     }

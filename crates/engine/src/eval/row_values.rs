@@ -53,23 +53,40 @@ impl RowChunk<'_> {
         answers: &[u8],
         holds: impl Fn(Option<u16>) -> Result<bool, Error>,
     ) -> Result<ChunkSet, Error> {
-        let mut known = [None; 1 << u8::BITS];
-        for (position, answer) in (0..=u16::MAX).zip(answers) {
-            let known = &mut known[usize::from(*answer)];
-            if known.is_none() && self.alive.contains(position) {
-                *known = Some(holds(Some(position))?);
-            }
+        let (asked, mut inside) = self.apart(&[]);
+        if !inside.is_empty() && !holds(None)? {
+            inside.clear();
         }
-        let truths = known.map(|holds| u64::from(holds == Some(true)));
-        let mut inside = ChunkSet::default();
-        for (word, answers) in inside.words_mut().iter_mut().zip(answers.chunks(64)) {
-            let bits = (0..).zip(answers);
-            *word = bits.fold(0, |word, (bit, answer)| {
-                word | truths[usize::from(*answer)] << bit
-            });
+        let (mut known, words) = ([None; 1 << u8::BITS], inside.words_mut());
+        for position in asked.iter() {
+            let place = usize::from(position);
+            let truth = match &mut known[usize::from(answers[place])] {
+                Some(truth) => *truth,
+                unknown => *unknown.insert(holds(Some(position))?),
+            };
+            words[place / 64] |= u64::from(truth) << (place % 64);
         }
-        inside.and(self.alive);
         Ok(inside)
+    }
+
+    /// The living for whom `holds` is true, where it depends only on whether they are in `found`.
+    pub(super) fn by_existence(
+        self,
+        found: &ChunkSet,
+        holds: impl Fn(Option<u16>) -> Result<bool, Error>,
+    ) -> Result<ChunkSet, Error> {
+        let (mut with, mut without) = (self.alive.clone(), self.alive.clone());
+        with.and(found);
+        without.and_not(found);
+        if !without.is_empty() && !holds(None)? {
+            without.clear();
+        }
+        let first = with.iter().next();
+        if first.is_some() && !holds(first)? {
+            with.clear();
+        }
+        with.or(&without);
+        Ok(with)
     }
 }
 

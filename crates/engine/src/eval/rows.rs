@@ -10,7 +10,10 @@ use std::sync::Arc;
 
 use tagma_core::{
     Value,
-    segment::{KeyCuts, Node, Predicate, scalar::EvalError},
+    segment::{
+        KeyCuts, Node, Predicate,
+        scalar::{self, EvalError},
+    },
 };
 
 use super::{
@@ -37,6 +40,11 @@ pub trait RowAnswers {
         None
     }
 
+    /// The people for whom the answer is TRUE, if it is FALSE for all others; else `None`.
+    fn exists(&self, _query: usize) -> Option<&ChunkSet> {
+        None
+    }
+
     /// The answers of the people at some positions, where all are at hand as Int64 or null: bools
     /// as 0 and 1, days, microseconds, decimals without their point. Else `None`.
     fn numbers(&self, _query: usize, _positions: &[u16]) -> Option<Vec<Option<i64>>> {
@@ -57,6 +65,8 @@ pub struct RowLeaves {
     leaves: Vec<RowLeaf>,
     /// What people are counted by, if that asks about rows.
     keys: Option<RowKeys>,
+    /// The first chunk; not 0 only in a part that will be appended to another.
+    first: u32,
     /// Chunks whose people are known.
     chunks: u32,
 }
@@ -124,6 +134,36 @@ impl RowLeaves {
         some
     }
 
+    /// The same leaves, which must not have chunks yet, for the chunks from `first` on.
+    #[must_use]
+    pub fn starting_at(&self, first: u32) -> Self {
+        let all = self.clone();
+        Self { first, ..all }
+    }
+
+    /// Adds the chunks of the part that starts where these end.
+    pub fn append(&mut self, next: Self) {
+        debug_assert_eq!(self.first + self.chunks, next.first);
+        for (leaf, more) in self.leaves.iter_mut().zip(next.leaves) {
+            leaf.people.extend(more.people);
+        }
+        if let Some((keys, more)) = self.keys.as_mut().zip(next.keys) {
+            keys.append(more);
+        }
+        self.chunks += next.chunks;
+    }
+
+    /// The lowest level from 1 to `max` of the funnel with number `query` that a leaf or key may
+    /// treat differently from level 0. Lower levels need not be computed.
+    pub fn min_level(&self, query: usize, max: u8) -> u8 {
+        if self.keys.as_ref().is_some_and(|keys| keys.reads(query)) {
+            return 1;
+        }
+        let reading = self.leaves.iter();
+        let reading = reading.filter(|leaf| leaf.node.row_queries().contains(&query));
+        reading.map(|leaf| leaf.min_level(max)).min().unwrap_or(max)
+    }
+
     /// Whether nothing asks about rows.
     pub fn is_empty(&self) -> bool {
         self.leaves.is_empty() && self.keys.is_none()
@@ -169,7 +209,7 @@ impl RowLeaves {
         rows: &dyn RowAnswers,
     ) -> Result<(), Error> {
         let people = RowChunk {
-            number: self.chunks,
+            number: self.first + self.chunks,
             alive,
             sections,
             rows,
@@ -187,12 +227,33 @@ impl RowLeaves {
 }
 
 impl RowLeaf {
+    /// The query whose answer alone decides the leaf.
+    fn only_query(&self) -> Option<usize> {
+        match (&*self.slots, &*self.node.row_queries()) {
+            ([], [query]) => Some(*query),
+            _ => None,
+        }
+    }
+
+    fn min_level(&self, max: u8) -> u8 {
+        let holds = |level: u8| scalar::matches(&self.node, &mut |_| Value::Int(level.into())).ok();
+        let Some(at_zero) = self.only_query().and_then(|_| holds(0)) else {
+            return 1;
+        };
+        let differs = |level: &u8| holds(*level) != Some(at_zero);
+        (1..max).find(differs).unwrap_or(max)
+    }
+
     fn people_of(&self, people: RowChunk<'_>) -> Result<ChunkSet, Error> {
         let values = people.values(&self.slots)?;
-        if let ([], [query]) = (&*self.slots, &*self.node.row_queries())
-            && let Some(answers) = people.rows.few(*query)
-        {
-            return people.by_answer(answers, |position| values.holds(&self.node, position));
+        if let Some(query) = self.only_query() {
+            let holds = |position| values.holds(&self.node, position);
+            if let Some(found) = people.rows.exists(query) {
+                return people.by_existence(found, holds);
+            }
+            if let Some(answers) = people.rows.few(query) {
+                return people.by_answer(answers, holds);
+            }
         }
         let (asked, mut inside) = people.apart(&self.slots);
         if !inside.is_empty() && !values.holds(&self.node, None)? {

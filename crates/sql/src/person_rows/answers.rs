@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use datafusion::execution::memory_pool::MemoryReservation;
 use tagma_core::Value;
 use tagma_core::segment::scalar::EvalError;
-use tagma_core::segment::{RowPlan, RowQuery};
+use tagma_core::segment::{RowFigure, RowPlan, RowQuery};
 use tagma_engine::chunk::ChunkSet;
 use tagma_engine::eval::RowAnswers;
 
+use super::batch::RowBatch;
+use super::conditions::uncertain;
 use super::error::Error;
 use super::tally::Tally;
 
@@ -28,6 +30,34 @@ impl Answer {
         }
     }
 
+    /// Adds those of `rows` that pass the query's checks, and leaves only them in `rows`. They have
+    /// passed its tests. `places` are those of the batch's people; `memory` holds the tally.
+    pub(super) fn add(
+        &mut self,
+        query: &RowQuery,
+        batch: &RowBatch,
+        rows: &mut Vec<u32>,
+        places: &[u32],
+        memory: &MemoryReservation,
+    ) -> Result<(), Error> {
+        let Self { tally, failed } = self;
+        let mut fail = |row: usize, error| {
+            failed.entry(places[row] as usize).or_insert(error);
+        };
+        uncertain(batch, &query.checks, rows, &mut fail);
+        let argument = match &query.figure {
+            RowFigure::Aggregate(_, argument) => argument.as_ref(),
+            _ => None,
+        };
+        let before = tally.bytes();
+        tally.add(batch, argument, (rows.as_slice(), places), &mut fail)?;
+        // One after the other: one row may widen thousands of tallies.
+        if tally.bytes() > before {
+            memory.try_grow(tally.bytes() - before)?;
+        }
+        Ok(())
+    }
+
     pub(super) fn of(&self, query: &RowQuery, place: usize) -> Result<Value, EvalError> {
         match self.failed.get(&place) {
             Some(error) => Err(error.clone()),
@@ -41,7 +71,7 @@ pub(super) struct ChunkAnswers<'p> {
     pub(super) plan: &'p RowPlan,
     /// By number of the question.
     pub(super) answers: Vec<Answer>,
-    /// People of whom a row counted, or failed to.
+    /// People of whom a row counted, or failed to. Complete after [`Self::finish`].
     pub(super) met: ChunkSet,
 }
 
@@ -67,6 +97,18 @@ impl<'p> ChunkAnswers<'p> {
         })
     }
 
+    /// Adds the people to `met` whom the answers record themselves.
+    pub(super) fn finish(&mut self) {
+        for answer in &self.answers {
+            if let Tally::Exists(found) = &answer.tally {
+                self.met.or(found);
+            }
+            for place in answer.failed.keys() {
+                self.met.insert(*place as u16);
+            }
+        }
+    }
+
     pub(super) fn bytes(&self) -> usize {
         let tallies = self.answers.iter().map(|answer| answer.tally.bytes());
         tallies.sum()
@@ -82,6 +124,14 @@ impl RowAnswers for ChunkAnswers<'_> {
         let answer = self.answers.get(query)?;
         match &answer.tally {
             Tally::Steps(steps) if answer.failed.is_empty() => Some(steps),
+            _ => None,
+        }
+    }
+
+    fn exists(&self, query: usize) -> Option<&ChunkSet> {
+        let answer = self.answers.get(query)?;
+        match &answer.tally {
+            Tally::Exists(found) if answer.failed.is_empty() => Some(found),
             _ => None,
         }
     }

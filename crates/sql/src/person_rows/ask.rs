@@ -1,18 +1,24 @@
 //! The questions of a plan over one shard: about everybody, or about one person.
 
+use std::ops;
+use std::panic::resume_unwind;
+
+use datafusion::common::DataFusionError;
 use datafusion::execution::SessionState;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
+use datafusion::logical_expr::Expr;
 use tagma_core::segment::RowPlan;
 use tagma_core::segment::scalar::EvalError;
-use tagma_core::{OneId, Ordinal, ShardId, Value};
+use tagma_core::{ErrorKind, OneId, Ordinal, ShardId, Value};
 use tagma_engine::alive::AliveView;
-use tagma_engine::chunk::{ChunkSet, chunk_count, chunk_len, join};
+use tagma_engine::chunk::{CHUNK_ORDINALS, ChunkSet, chunk_count, chunk_len, join};
 use tagma_engine::eval::{RowLeaves, Sections};
+use tokio_util::task::AbortOnDropHandle;
 
 use super::answers::ChunkAnswers;
 use super::error::Error;
-use super::pruning::of_person;
-use super::reader::{Range, Reader};
+use super::pruning::{of_people, of_person};
+use super::reader::{ChunkPass, Range, Reader};
 use crate::session::{SqlRuntime, scan_state};
 use crate::tables::TableAt;
 
@@ -36,14 +42,101 @@ pub async fn find_people(
     runtime: &SqlRuntime,
     rows: &ShardRows,
     plan: &RowPlan,
+    people: (&AliveView, &Sections),
+    leaves: RowLeaves,
+) -> Result<RowLeaves, Error> {
+    let chunks = 0..chunk_count(rows.ordinals);
+    find_in_chunks(runtime, rows, plan, people, leaves, chunks).await
+}
+
+/// [`find_people`], with the chunks divided among up to `parts` tasks of the current runtime. Each
+/// part needs memory of its own, so the query is repeated in one part if that runs out.
+///
+/// # Errors
+/// That of the first part with one.
+pub async fn find_people_in_parts(
+    runtime: &SqlRuntime,
+    rows: &ShardRows,
+    plan: &RowPlan,
+    people: (&AliveView, &Sections),
+    leaves: RowLeaves,
+    parts: u32,
+) -> Result<RowLeaves, Error> {
+    let parts = parts.min(chunk_count(rows.ordinals));
+    // Each part would load the reference table.
+    let has_join = plan.sources.iter().any(|source| source.join.is_some());
+    if parts > 1 && !has_join {
+        match find_in_tasks(runtime, rows, plan, people, leaves.clone(), parts).await {
+            Err(error) if error.kind() == ErrorKind::Exhausted => {}
+            found => return found,
+        }
+    }
+    find_people(runtime, rows, plan, people, leaves).await
+}
+
+/// After an error, it returns only when the other tasks have released their memory.
+async fn find_in_tasks(
+    runtime: &SqlRuntime,
+    rows: &ShardRows,
+    plan: &RowPlan,
+    people: (&AliveView, &Sections),
+    mut leaves: RowLeaves,
+    parts: u32,
+) -> Result<RowLeaves, Error> {
+    let (chunks, found) = (chunk_count(rows.ordinals), reserve(&scan_state(runtime)?));
+    let bound = |part: u32| (u64::from(chunks) * u64::from(part) / u64::from(parts)) as u32;
+    let mut tasks = Vec::new();
+    for part in 0..parts {
+        let chunks = bound(part)..bound(part + 1);
+        let (runtime, rows, plan) = (runtime.clone(), rows.clone(), plan.clone());
+        let (alive, sections) = (people.0.clone(), people.1.clone());
+        let leaves = leaves.starting_at(chunks.start);
+        tasks.push(AbortOnDropHandle::new(tokio::spawn(async move {
+            let people = (&alive, &sections);
+            find_in_chunks(&runtime, &rows, &plan, people, leaves, chunks).await
+        })));
+    }
+    let mut outcome: Result<(), Error> = Ok(());
+    for task in tasks {
+        if outcome.is_err() {
+            task.abort();
+        }
+        let part = match task.await {
+            Ok(part) => part,
+            Err(error) if error.is_panic() => resume_unwind(error.into_panic()),
+            Err(error) => Err(DataFusionError::ExecutionJoin(Box::new(error)).into()),
+        };
+        outcome = outcome.and(part).and_then(|part| {
+            leaves.append(part);
+            found.try_resize(leaves.bytes()).map_err(Error::from)
+        });
+    }
+    outcome.map(|()| leaves)
+}
+
+async fn find_in_chunks(
+    runtime: &SqlRuntime,
+    rows: &ShardRows,
+    plan: &RowPlan,
     (alive, sections): (&AliveView, &Sections),
     mut leaves: RowLeaves,
+    chunks: ops::Range<u32>,
 ) -> Result<RowLeaves, Error> {
-    let state = scan_state(runtime, &rows.tables)?;
-    let mut readers = open(&state, rows, plan, None).await?;
+    let state = scan_state(runtime)?;
+    let first = OneId::new(rows.shard, 0).get();
+    let oneid = |chunk: u32| first + i64::from(chunk) * i64::from(CHUNK_ORDINALS);
+    let pass = ChunkPass {
+        reader: runtime.reader(),
+        oneids: oneid(chunks.start)..oneid(chunks.end),
+        alive,
+        leaves: &leaves,
+    };
+    let is_part = chunks != (0..chunk_count(rows.ordinals));
+    let own = is_part.then(|| of_people(&pass.oneids));
+    let mut readers = open(&state, rows, plan, own, Some(&pass)).await?;
     let (memory, found) = (reserve(&state), reserve(&state));
     let mut living = ChunkSet::default();
-    for chunk in 0..chunk_count(rows.ordinals) {
+    for chunk in chunks {
         let range = Range {
             shard: rows.shard,
             first: join(chunk, 0),
@@ -53,6 +146,7 @@ pub async fn find_people(
         for reader in &mut readers {
             reader.read(range, &mut answers, &memory).await?;
         }
+        answers.finish();
         alive.chunk(chunk, &mut living);
         living.truncate(range.people);
         leaves.add_chunk(&living, sections, &answers)?;
@@ -83,7 +177,7 @@ pub async fn ask_person(
         ordinals: rows.ordinals,
         tables: rows.tables.iter().map(own).collect::<Result<_, _>>()?,
     };
-    let state = scan_state(runtime, &rows.tables)?;
+    let state = scan_state(runtime)?;
     let range = Range {
         shard: rows.shard,
         first: person,
@@ -91,7 +185,7 @@ pub async fn ask_person(
     };
     let memory = reserve(&state);
     let mut answers = ChunkAnswers::new(plan, range.people, &memory)?;
-    for reader in &mut open(&state, &rows, plan, Some(oneid)).await? {
+    for reader in &mut open(&state, &rows, plan, Some(of_person(oneid)), None).await? {
         reader.read(range, &mut answers, &memory).await?;
     }
     let asked = plan.queries.iter().zip(&answers.answers);
@@ -102,12 +196,13 @@ async fn open<'p>(
     state: &SessionState,
     rows: &ShardRows,
     plan: &'p RowPlan,
-    person: Option<OneId>,
+    own: Option<Expr>,
+    pass: Option<&ChunkPass<'_>>,
 ) -> Result<Vec<Reader<'p>>, Error> {
     let mut readers = Vec::with_capacity(plan.sources.len());
     for number in 0..plan.sources.len() {
-        let own = person.map(of_person);
-        readers.push(Reader::open(state, plan, number, &rows.tables, own).await?);
+        let reader = Reader::open(state, plan, number, &rows.tables, own.clone(), pass);
+        readers.push(reader.await?);
     }
     Ok(readers)
 }

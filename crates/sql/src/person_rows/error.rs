@@ -6,6 +6,7 @@ use tagma_core::ErrorKind;
 use tagma_core::schema::Name;
 use tagma_engine::eval;
 
+use crate::run;
 use crate::session::kind_of;
 
 /// Errors of asking about rows.
@@ -28,6 +29,12 @@ pub enum Error {
 impl From<ArrowError> for Error {
     fn from(source: ArrowError) -> Self {
         Self::Read(source.into())
+    }
+}
+
+impl From<run::Error> for Error {
+    fn from(source: run::Error) -> Self {
+        Self::Read(DataFusionError::External(Box::new(source)))
     }
 }
 

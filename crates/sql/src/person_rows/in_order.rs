@@ -1,106 +1,119 @@
 //! The rows of people in order of time and arrival: where sequences and funnels are looked for.
 //!
-//! Rows come section by section, each in the order of OneIDs. They are noted as they come, with
-//! the conditions that they satisfy as bits; when those of all people of a range are in, they are
-//! spread out by person (a counting sort), and the few of one person are put in order. So sections
-//! are never merged, and nothing is allocated for a row or a person.
+//! Scanned rows are noted as they come, with the conditions that they satisfy as bits. When those
+//! of a whole chunk are in, [`TimelineSearch`] searches them together with the chunk's blocks of
+//! the timeline index. The index has no arrival, which is read only for rows whose times are equal.
+
+use std::collections::BTreeMap;
 
 use arrow::array::{Array, AsArray, TimestampMicrosecondArray};
 use arrow::datatypes::{Date32Type, TimestampMicrosecondType};
+use datafusion::execution::memory_pool::MemoryReservation;
 use tagma_core::segment::scalar::EvalError;
-use tagma_core::segment::{
-    FunnelSearch, Moment, RowCondition, RowFigure, RowQuery, SequenceSearch,
-};
+use tagma_core::segment::{FunnelSearch, RowCondition, RowFigure, RowQuery, SequenceSearch};
 use tagma_core::time::{Zone, local_midnight, print_date};
+use tagma_engine::eval::RowLeaves;
+use tagma_engine::timeline::{IndexedRows, Matcher, TiedRow, TimelineSearch, Workspace};
 
-use super::answers::Answer;
+use super::answers::ChunkAnswers;
 use super::batch::RowBatch;
 use super::conditions::{certain, satisfying, uncertain};
 use super::error::Error;
+use super::indexed::SourceIndex;
 use super::tally::Tally;
-
-/// Rows whose memory is kept for the next range.
-const KEPT_ROWS: usize = 1 << 20;
+use crate::arrow_types::SEQ;
+use crate::columns::numbers;
+use crate::run::{ColumnCursor, StoredBlock};
 
 /// A question about the order of rows, with the rows that are noted for it.
-#[derive(Debug)]
 pub(super) struct InOrder<'p> {
-    query: &'p RowQuery,
-    search: Search,
+    /// Of the query in the plan.
+    number: usize,
+    pub(super) query: &'p RowQuery,
+    search: TimelineSearch,
     /// Each with its bit.
     conditions: Vec<(u64, &'p RowCondition)>,
-    /// Whether rows matter that satisfy none of them.
-    sees_others: bool,
     /// Of the rows of a batch.
     satisfied: Vec<u64>,
-    /// By row that is noted: the place of its person.
-    places: Vec<u16>,
-    noted: Vec<Noted>,
-    /// The noted rows by person.
-    spread: Vec<Noted>,
-    /// Of one person.
-    moments: Vec<Moment>,
+    /// Its place among the queries of the source's index.
+    slot: usize,
+    /// Readers of `_seq`, by number of the indexed section.
+    arrivals: BTreeMap<usize, ColumnCursor>,
 }
 
-#[derive(Debug, Clone, Copy, Default)]
-struct Noted {
-    moment: Moment,
-    /// Arrival.
-    seq: i64,
+/// The buffers that all searches over a source share, and their reservation.
+pub(super) struct SearchMemory {
+    pub(super) space: Workspace,
+    pub(super) reserved: MemoryReservation,
 }
 
-#[derive(Debug)]
-enum Search {
-    Sequence(SequenceSearch),
-    Funnel(FunnelSearch),
+/// The conditions of a sequence or funnel, each with its bit, and whether rows matter that satisfy
+/// none of them. `None` for other queries.
+pub(super) fn ordered_conditions(figure: &RowFigure) -> Option<(Vec<(u64, &RowCondition)>, bool)> {
+    let bits = (0..).map(|bit| 1_u64 << bit);
+    match figure {
+        RowFigure::Sequence(_, conditions) => Some((bits.zip(conditions).collect(), false)),
+        RowFigure::FunnelStep {
+            rule,
+            steps,
+            exclusion,
+        } => {
+            let excluded = exclusion.iter().map(|one| (FunnelSearch::EXCLUDED, one));
+            let conditions = bits.zip(steps).chain(excluded);
+            Some((conditions.collect(), rule.sees_others()))
+        }
+        RowFigure::Exists | RowFigure::Aggregate(..) => None,
+    }
 }
 
 impl<'p> InOrder<'p> {
-    /// Nothing is noted yet; `None` for questions that do not ask about order.
-    pub(super) fn of(query: &'p RowQuery) -> Option<Self> {
-        let numbered = |conditions: &'p [RowCondition]| {
-            let bits = (0..).map(|bit| 1_u64 << bit);
-            bits.zip(conditions).collect::<Vec<_>>()
-        };
-        let (search, conditions, sees_others) = match &query.figure {
-            RowFigure::Sequence(pattern, conditions) => {
-                let search = Search::Sequence(SequenceSearch::new(pattern));
-                (search, numbered(conditions), false)
-            }
-            RowFigure::FunnelStep {
-                rule,
-                steps,
-                exclusion,
-            } => {
-                let search = Search::Funnel(FunnelSearch::new(rule, steps.len()));
-                let mut conditions = numbered(steps);
-                conditions.extend(exclusion.iter().map(|one| (FunnelSearch::EXCLUDED, one)));
-                (search, conditions, rule.sees_others())
+    /// Nothing is noted yet; `None` for questions that do not ask about order. With `leaves`, the
+    /// levels of a funnel that they treat like 0 are reported as 0.
+    pub(super) fn of(
+        number: usize,
+        query: &'p RowQuery,
+        leaves: Option<&RowLeaves>,
+    ) -> Option<Self> {
+        let (conditions, sees_others) = ordered_conditions(&query.figure)?;
+        let (matcher, min_level) = match &query.figure {
+            RowFigure::Sequence(pattern, _) => (Matcher::Sequence(SequenceSearch::new(pattern)), 1),
+            RowFigure::FunnelStep { rule, steps, .. } => {
+                let funnel = Matcher::Funnel(FunnelSearch::new(rule, steps.len()));
+                let max = funnel.max_level();
+                (funnel, leaves.map_or(1, |all| all.min_level(number, max)))
             }
             RowFigure::Exists | RowFigure::Aggregate(..) => return None,
         };
         Some(Self {
+            number,
             query,
-            search,
+            search: TimelineSearch::new(matcher, min_level, sees_others),
             conditions,
-            sees_others,
             satisfied: Vec::new(),
-            places: Vec::new(),
-            noted: Vec::new(),
-            spread: Vec::new(),
-            moments: Vec::new(),
+            slot: 0,
+            arrivals: BTreeMap::new(),
         })
     }
 
+    /// Makes it query number `slot` of an index.
+    pub(super) fn use_index(&mut self, index: &SourceIndex<'_>, slot: usize) {
+        self.slot = slot;
+        let rows = |condition| index.rows_with(slot, condition);
+        self.search.choose_anchor(rows);
+    }
+
     /// Notes the rows of a batch; `places` are those of their people, `zone` is that of dates.
-    /// Rows without a truth are told to `fail`.
     pub(super) fn note(
         &mut self,
         batch: &RowBatch,
         places: &[u32],
         zone: Zone,
-        fail: &mut dyn FnMut(usize, EvalError),
+        answers: &mut ChunkAnswers<'_>,
     ) -> Result<(), Error> {
+        let failed = &mut answers.answers[self.number].failed;
+        let fail = &mut |row: usize, error: EvalError| {
+            failed.entry(places[row] as usize).or_insert(error);
+        };
         let mut seen = satisfying(batch, (&self.query.tests, &self.query.checks), fail)?;
         let times = instants(batch, zone, &mut seen, fail)?;
         self.satisfied.clear();
@@ -115,82 +128,82 @@ impl<'p> InOrder<'p> {
                 self.satisfied[row as usize] |= bit;
             }
         }
-        for row in seen.into_iter().map(|row| row as usize) {
-            let conditions = self.satisfied[row];
-            if conditions == 0 && !self.sees_others {
-                continue;
+        let (times, arrivals) = (times.values(), batch.seqs.values());
+        self.search
+            .add_scanned(&seen, places, times, &self.satisfied, arrivals);
+        Ok(())
+    }
+
+    /// Answers for everybody with noted or indexed rows, and forgets the noted rows.
+    pub(super) async fn finish(
+        &mut self,
+        index: Option<&SourceIndex<'_>>,
+        memory: &mut SearchMemory,
+        answers: &mut ChunkAnswers<'_>,
+    ) -> Result<(), Error> {
+        let Tally::Steps(levels) = &mut answers.answers[self.number].tally else {
+            return Err(Error::Shape("a sequence or funnel has no levels"));
+        };
+        let (mut stored, mut indexed) = (Vec::new(), Vec::new());
+        if let Some(index) = index {
+            for own in &index.blocks {
+                if let Some(filter) = &index.sections[own.0].filters[self.slot] {
+                    let block = own.1.block();
+                    indexed.push(IndexedRows { block, filter });
+                    stored.push(own);
+                }
             }
-            // Ranges are those of a chunk at most.
-            self.places.push(places[row] as u16);
-            let time = times.value(row);
-            self.noted.push(Noted {
-                moment: Moment { time, conditions },
-                seq: batch.seqs.value(row),
+        }
+        let (met, space) = (&mut answers.met, &mut memory.space);
+        for (positions, rows) in self.search.ranges(&indexed, levels.len() as u32) {
+            let needed = Workspace::bytes_for(positions.len(), rows);
+            if needed > memory.reserved.size() {
+                memory.reserved.try_resize(needed)?;
+            }
+            self.search.search(&indexed, positions, space, levels, met);
+            if let Some(index) = index {
+                self.read_arrivals(index, &stored, space).await?;
+            }
+            self.search.finish_tied(space, levels, met);
+            tokio::task::yield_now().await;
+        }
+        self.search.clear();
+        Ok(())
+    }
+
+    /// Reads `_seq` of the indexed rows whose order it decides. `blocks` are those searched.
+    async fn read_arrivals(
+        &mut self,
+        index: &SourceIndex<'_>,
+        blocks: &[&(usize, StoredBlock)],
+        space: &mut Workspace,
+    ) -> Result<(), Error> {
+        let mut tied = space.tied_rows();
+        tied.sort_unstable_by_key(|row| (row.block, row.row));
+        let mut rest = tied.as_mut_slice();
+        while let Some(&TiedRow { block, row, .. }) = rest.first() {
+            let count = rest.partition_point(|other| other.block == block);
+            let (own, others) = std::mem::take(&mut rest).split_at_mut(count);
+            let (section, stored) = blocks[block];
+            let cursor = self.arrivals.entry(*section).or_insert_with(|| {
+                let timeline = &index.sections[*section].timeline;
+                timeline.columns(vec![SEQ.to_owned()])
             });
+            let first = stored.rows.start;
+            let batch = cursor.read(first + row..first + own[count - 1].row + 1);
+            let batch = batch.await?;
+            let arrivals = numbers(&batch, SEQ)?;
+            for tied in own {
+                *tied.arrival = arrivals.value(tied.row - row);
+            }
+            rest = others;
         }
         Ok(())
     }
 
-    /// Answers for everybody of whom rows were noted, and forgets the rows.
-    pub(super) fn finish(&mut self, answer: &mut Answer, met: &mut dyn FnMut(u16)) {
-        let Tally::Steps(steps) = &mut answer.tally else {
-            return;
-        };
-        let mut start = 0;
-        for (place, end) in self.spread_out(steps.len()).into_iter().enumerate() {
-            let rows = &mut self.spread[start..end as usize];
-            start = end as usize;
-            if rows.is_empty() {
-                continue;
-            }
-            let key = |row: &Noted| (row.moment.time, row.seq);
-            if !rows.is_sorted_by_key(key) {
-                rows.sort_unstable_by_key(key);
-            }
-            self.moments.clear();
-            self.moments.extend(rows.iter().map(|row| row.moment));
-            steps[place] = match &mut self.search {
-                Search::Sequence(search) => search.finds(&self.moments).into(),
-                // At most 32.
-                Search::Funnel(search) => search.level(&self.moments) as u8,
-            };
-            met(place as u16);
-        }
-        self.forget();
-    }
-
-    /// Puts the noted rows next to each other person by person: where those of each end.
-    fn spread_out(&mut self, people: usize) -> Vec<u32> {
-        let mut ends = vec![0_u32; people];
-        for place in &self.places {
-            ends[usize::from(*place)] += 1;
-        }
-        let mut start = 0;
-        for end in &mut ends {
-            start += std::mem::replace(end, start);
-        }
-        self.spread.resize(self.noted.len(), Noted::default());
-        for (place, row) in self.places.iter().zip(&self.noted) {
-            let next = &mut ends[usize::from(*place)];
-            self.spread[*next as usize] = *row;
-            *next += 1;
-        }
-        ends
-    }
-
-    fn forget(&mut self) {
-        self.places.clear();
-        self.noted.clear();
-        self.spread.clear();
-        self.places.shrink_to(KEPT_ROWS);
-        self.noted.shrink_to(KEPT_ROWS);
-        self.spread.shrink_to(KEPT_ROWS);
-    }
-
-    /// Bytes that are held, and will be when the rows are spread out.
+    /// Bytes that are held for noted rows.
     pub(super) fn bytes(&self) -> usize {
-        let rows = self.noted.capacity() + self.spread.capacity().max(self.noted.len());
-        rows * size_of::<Noted>() + self.places.capacity() * size_of::<u16>()
+        self.search.bytes()
     }
 }
 

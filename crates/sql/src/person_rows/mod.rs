@@ -8,6 +8,8 @@
 //!   (no merge: 36 ns a row)            ──▶ conditions, columns at a time ──▶ a tally a person
 //! ```
 //!
+//! Runs of event tables are read through their timeline index instead, where they can (`indexed`).
+//!
 //! So memory is that of one chunk of 65,536 people, whatever the table holds, and the answers go to
 //! the engine chunk by chunk. Conditions and arguments mean what they mean for tags: what the
 //! columns-at-a-time forms do not cover is computed by [`tagma_core::segment::scalar`].
@@ -23,6 +25,10 @@ mod error;
 mod extremes;
 mod feed;
 mod in_order;
+mod index_plan;
+#[cfg(test)]
+mod index_tests;
+mod indexed;
 mod lookup;
 #[cfg(test)]
 mod order_tests;
@@ -36,6 +42,6 @@ mod tally;
 mod tests;
 mod uniform;
 
-pub use self::ask::{ShardRows, ask_person, find_people};
+pub use self::ask::{ShardRows, ask_person, find_people, find_people_in_parts};
 pub use self::error::Error;
 pub use self::recent::{RecentRow, RowPosition, recent_rows};

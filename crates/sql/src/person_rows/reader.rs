@@ -1,24 +1,30 @@
 //! Reads a source once for all questions about it, people by people.
 
+use std::ops;
 use std::sync::Arc;
 
 use datafusion::execution::SessionState;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::logical_expr::Expr;
 use tagma_core::schema::{Name, TableSchema};
-use tagma_core::segment::{RowFigure, RowPlan, RowQuery, RowSource};
+use tagma_core::segment::{RowPlan, RowQuery, RowSource};
 use tagma_core::time::{Zone, zone as zone_named};
 use tagma_core::{OneId, Ordinal, ShardId};
-use tagma_engine::chunk::ChunkSet;
+use tagma_engine::alive::AliveView;
+use tagma_engine::eval::RowLeaves;
+use tagma_engine::timeline::Workspace;
 
-use super::answers::{Answer, ChunkAnswers};
+use super::answers::ChunkAnswers;
 use super::batch::{RowBatch, declared};
-use super::conditions::satisfying;
+use super::conditions::certain;
 use super::error::Error;
 use super::feed::Feed;
-use super::in_order::InOrder;
+use super::in_order::{InOrder, SearchMemory};
+use super::index_plan::IndexPlan;
+use super::indexed::SourceIndex;
 use super::lookup::Lookup;
 use super::pruning::needed;
+use crate::run::BlockReader;
 use crate::tables::{ShardTable, TableAt};
 
 /// Consecutive people of a shard.
@@ -32,10 +38,21 @@ pub(super) struct Range {
 
 impl Range {
     /// OneIDs from the first person's to behind the last one's.
-    fn oneids(self) -> (i64, i64) {
+    pub(super) fn oneids(self) -> ops::Range<i64> {
         let start = OneId::new(self.shard, self.first).get();
-        (start, start + i64::from(self.people))
+        start..start + i64::from(self.people)
     }
+}
+
+/// A pass over whole chunks of people, for which the timeline index can be used.
+pub(super) struct ChunkPass<'a> {
+    pub(super) reader: &'a BlockReader,
+    /// Those of the chunks.
+    pub(super) oneids: ops::Range<i64>,
+    /// The answers about other people are not used.
+    pub(super) alive: &'a AliveView,
+    /// The only users of the answers.
+    pub(super) leaves: &'a RowLeaves,
 }
 
 /// A source with the questions about it.
@@ -43,11 +60,14 @@ pub(super) struct Reader<'p> {
     source: &'p RowSource,
     /// With their numbers; those about the order of rows apart.
     queries: Vec<(usize, &'p RowQuery)>,
-    in_order: Vec<(usize, InOrder<'p>)>,
+    in_order: Vec<InOrder<'p>>,
     /// What the latter hold.
     memory: MemoryReservation,
+    search_memory: SearchMemory,
     /// Of the table's dates.
     zone: Zone,
+    index: Option<SourceIndex<'p>>,
+    /// The rows that are not read through the index.
     feeds: Vec<Feed>,
     lookup: Option<Lookup>,
 }
@@ -60,12 +80,19 @@ impl<'p> Reader<'p> {
         number: usize,
         tables: &[TableAt],
         own: Option<Expr>,
+        pass: Option<&ChunkPass<'_>>,
     ) -> Result<Self, Error> {
         let source = &plan.sources[number];
-        let queries = plan.queries.iter().enumerate();
-        let queries: Vec<(usize, &RowQuery)> = queries
-            .filter(|(_, query)| query.source == number)
-            .collect();
+        let (mut queries, mut in_order) = (Vec::new(), Vec::new());
+        let numbered = plan.queries.iter().enumerate();
+        for (number, query) in numbered.filter(|(_, query)| query.source == number) {
+            match InOrder::of(number, query, pass.map(|pass| pass.leaves)) {
+                Some(ordered) => in_order.push(ordered),
+                None => queries.push((number, query)),
+            }
+        }
+        let mut asked: Vec<&RowQuery> = queries.iter().map(|(_, query)| *query).collect();
+        asked.extend(in_order.iter().map(|ordered| ordered.query));
         let lookup = match &source.join {
             Some(join) => {
                 let at = table(tables, &join.table)?;
@@ -73,29 +100,41 @@ impl<'p> Reader<'p> {
             }
             None => None,
         };
+        let memory = MemoryConsumer::new("sequence and funnel rows");
+        let memory = memory.register(&state.runtime_env().memory_pool);
+        let (mut at, mut index) = (table(tables, &source.table)?, None);
+        if let Some(pass) = pass
+            && let Some(plan) = IndexPlan::of(source, &asked)
+            && !pass.has_split_people(&at)
+        {
+            let (oneids, memory) = (pass.oneids.clone(), memory.new_empty());
+            let opened = SourceIndex::open(plan, pass.reader, &mut at, oneids, memory).await?;
+            for (slot, ordered) in in_order.iter_mut().enumerate() {
+                ordered.use_index(&opened, queries.len() + slot);
+            }
+            index = Some(opened);
+        }
         let read = source.columns.iter().filter(|column| !column.joined);
         let read = read.map(|column| &column.name);
         let keys = lookup.iter().flat_map(|lookup| &lookup.own);
         let names: Vec<&str> = read.chain(keys).map(Name::as_str).collect();
-        let asked: Vec<&RowQuery> = queries.iter().map(|(_, query)| *query).collect();
         let filters: Vec<Expr> = needed(source, &asked).into_iter().chain(own).collect();
-        let in_order = queries.iter();
-        let in_order = in_order.filter_map(|(number, query)| Some((*number, InOrder::of(query)?)));
-        let in_order: Vec<_> = in_order.collect();
-        let is_in_order = |number: usize| in_order.iter().any(|(other, _)| *other == number);
+        let streams = match at.may_have_rows() {
+            true => ShardTable::new(at, Zone::UTC).streams(state, &names, &filters)?,
+            false => Vec::new(),
+        };
         let zone = source.table.timezone.as_deref().unwrap_or("UTC");
-        let memory = MemoryConsumer::new("sequence and funnel rows");
-        let at = table(tables, &source.table)?;
-        let streams = ShardTable::new(at, Zone::UTC).streams(state, &names, &filters)?;
         Ok(Self {
             source,
-            queries: queries
-                .into_iter()
-                .filter(|(number, _)| !is_in_order(*number))
-                .collect(),
+            queries,
             in_order,
-            memory: memory.register(&state.runtime_env().memory_pool),
+            search_memory: SearchMemory {
+                space: Workspace::default(),
+                reserved: memory.new_empty(),
+            },
+            memory,
             zone: zone_named(zone).map_err(|_| Error::Shape("a table has an unknown time zone"))?,
+            index,
             feeds: streams.into_iter().map(Feed::new).collect(),
             lookup,
         })
@@ -108,7 +147,10 @@ impl<'p> Reader<'p> {
         answers: &mut ChunkAnswers<'_>,
         memory: &MemoryReservation,
     ) -> Result<(), Error> {
-        let (start, end) = range.oneids();
+        if let Some(index) = &mut self.index {
+            index.read(range, &self.queries, answers, memory).await?;
+        }
+        let ops::Range { start, end } = range.oneids();
         for feed in &mut self.feeds {
             while let Some(stored) = feed.next(start, end).await? {
                 let mut batch = RowBatch::of(self.source, &stored)?;
@@ -121,47 +163,36 @@ impl<'p> Reader<'p> {
                 let places = batch.oneids.values().iter();
                 let places: Vec<u32> = places.map(|oneid| (oneid - start) as u32).collect();
                 for (number, query) in &self.queries {
-                    let answer = &mut answers.answers[*number];
-                    let before = answer.tally.bytes();
-                    ask(query, &batch, &places, answer, &mut answers.met)?;
-                    // One after the other: one row may widen thousands of tallies.
-                    memory.try_grow(answer.tally.bytes().saturating_sub(before))?;
+                    let mut rows = certain(&batch, &query.tests)?;
+                    answers.answers[*number].add(query, &batch, &mut rows, &places, memory)?;
+                    let people = rows.iter().map(|row| places[*row as usize] as u16);
+                    people.for_each(|place| answers.met.insert(place));
                 }
-                for (number, in_order) in &mut self.in_order {
-                    let answer = &mut answers.answers[*number];
-                    let rows = (&batch, places.as_slice());
-                    note(in_order, rows, self.zone, answer, &mut answers.met)?;
+                for in_order in &mut self.in_order {
+                    in_order.note(&batch, &places, self.zone, answers)?;
                 }
-                let noted = self.in_order.iter().map(|(_, in_order)| in_order.bytes());
+                let noted = self.in_order.iter().map(InOrder::bytes);
                 self.memory.try_resize(noted.sum())?;
                 memory.try_resize(answers.bytes())?;
                 // A question may be given up between any two batches.
                 tokio::task::yield_now().await;
             }
         }
-        for (number, in_order) in &mut self.in_order {
-            let met = &mut answers.met;
-            in_order.finish(&mut answers.answers[*number], &mut |place| {
-                met.insert(place)
-            });
+        for in_order in &mut self.in_order {
+            let (index, memory) = (self.index.as_ref(), &mut self.search_memory);
+            in_order.finish(index, memory, answers).await?;
         }
         Ok(())
     }
 }
 
-/// Notes rows for a question about their order.
-fn note(
-    in_order: &mut InOrder<'_>,
-    (batch, places): (&RowBatch, &[u32]),
-    zone: Zone,
-    answer: &mut Answer,
-    met: &mut ChunkSet,
-) -> Result<(), Error> {
-    let mut fail = |row: usize, error| {
-        met.insert(places[row] as u16);
-        answer.failed.entry(places[row] as usize).or_insert(error);
-    };
-    in_order.note(batch, places, zone, &mut fail)
+impl ChunkPass<'_> {
+    /// Whether a living person has lost rows to another, as in an unmerge. Only a scan can tell
+    /// which. The rows of a person who was merged away do no harm.
+    fn has_split_people(&self, at: &TableAt) -> bool {
+        let mut people = at.departed.people_in(self.oneids.clone());
+        people.any(|person| self.alive.contains(person.ordinal()))
+    }
 }
 
 /// A table as the plan has it: one plan may know it by the declarations of two moments.
@@ -172,28 +203,4 @@ fn table(tables: &[TableAt], schema: &TableSchema) -> Result<TableAt, Error> {
         schema: Arc::new(schema.clone()),
         ..found.clone()
     })
-}
-
-fn ask(
-    query: &RowQuery,
-    batch: &RowBatch,
-    places: &[u32],
-    answer: &mut Answer,
-    met: &mut ChunkSet,
-) -> Result<(), Error> {
-    let Answer { tally, failed } = answer;
-    let mut fail = |row: usize, error| {
-        met.insert(places[row] as u16);
-        failed.entry(places[row] as usize).or_insert(error);
-    };
-    let rows = satisfying(batch, (&query.tests, &query.checks), &mut fail)?;
-    let argument = match &query.figure {
-        RowFigure::Aggregate(_, argument) => argument.as_ref(),
-        _ => None,
-    };
-    tally.add(batch, argument, (&rows, places), &mut fail)?;
-    for row in rows {
-        met.insert(places[row as usize] as u16);
-    }
-    Ok(())
 }

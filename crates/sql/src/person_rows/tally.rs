@@ -5,6 +5,7 @@ use std::cmp::Ordering;
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::segment::{Aggregate, Node, RowFigure, RowQuery};
 use tagma_core::{Value, ValueType};
+use tagma_engine::chunk::{CHUNK_ORDINALS, ChunkSet};
 
 use super::batch::RowBatch;
 use super::cells::{Cell, Cells};
@@ -17,7 +18,7 @@ use super::sums::Sums;
 /// A state a person, by place in the range.
 #[derive(Debug)]
 pub(super) enum Tally {
-    Exists(Vec<bool>),
+    Exists(ChunkSet),
     /// Of questions about the order of rows, which are answered when all rows are in: how many
     /// steps a person came, or whether a pattern was found.
     Steps(Vec<u8>),
@@ -34,7 +35,7 @@ impl Tally {
     pub(super) fn new(figure: &RowFigure, people: usize) -> Self {
         let (aggregate, argument) = match figure {
             RowFigure::Aggregate(aggregate, argument) => (aggregate, argument),
-            RowFigure::Exists => return Self::Exists(vec![false; people]),
+            RowFigure::Exists => return Self::Exists(ChunkSet::default()),
             RowFigure::Sequence(..) | RowFigure::FunnelStep { .. } => {
                 return Self::Steps(vec![0; people]);
             }
@@ -65,7 +66,7 @@ impl Tally {
         let Some(argument) = argument else {
             let rows = rows.iter().map(|row| place(*row as usize));
             match self {
-                Self::Exists(found) => rows.for_each(|place| found[place] = true),
+                Self::Exists(found) => rows.for_each(|place| found.insert(place as u16)),
                 Self::Count(counts) => rows.for_each(|place| counts[place] += 1),
                 _ => return Err(Error::Shape("an aggregate has no argument")),
             }
@@ -111,7 +112,7 @@ impl Tally {
     pub(super) fn answer(&self, query: &RowQuery, place: usize) -> Result<Value, EvalError> {
         let value = |cell: Cell<'_>| Ok(cell.value(query.value_type));
         match self {
-            Self::Exists(found) => Ok(Value::Bool(found[place])),
+            Self::Exists(found) => Ok(Value::Bool(found.contains(place as u16))),
             Self::Steps(steps) if query.value_type == ValueType::Bool => {
                 Ok(Value::Bool(steps[place] > 0))
             }
@@ -133,7 +134,9 @@ impl Tally {
     pub(super) fn numbers(&self, places: &[u16]) -> Option<Vec<Option<i64>>> {
         let places = places.iter().map(|place| usize::from(*place));
         Some(match self {
-            Self::Exists(found) => places.map(|place| Some(found[place].into())).collect(),
+            Self::Exists(found) => places
+                .map(|place| Some(found.contains(place as u16).into()))
+                .collect(),
             Self::Count(counts) => places
                 .map(|place| Some(counts[place].cast_signed()))
                 .collect(),
@@ -149,7 +152,7 @@ impl Tally {
     /// Bytes held.
     pub(super) fn bytes(&self) -> usize {
         match self {
-            Self::Exists(found) => found.len(),
+            Self::Exists(_) => CHUNK_ORDINALS as usize / 8,
             Self::Steps(steps) => steps.len(),
             Self::Count(counts) => counts.len() * size_of::<u64>(),
             Self::Distinct(distinct) => distinct.bytes(),

@@ -12,7 +12,7 @@ use tagma_core::{AsOf, LogIndex, Value};
 use tagma_engine::alive::LiveBitmap;
 use tagma_engine::eval::{Evaluator, Program, RowLeaves, ShardView};
 
-use super::{Error, ShardRows, ask_person, find_people};
+use super::{Error, ShardRows, ask_person, find_people_in_parts};
 use crate::tables::Retracted;
 use crate::test_world::{DAY, MARCH, Row, World, block_on, chain, row, shard, table};
 
@@ -81,21 +81,34 @@ pub(super) fn answers(world: &World, query: &str) -> Vec<Result<Value, EvalError
 
 /// Who is in a segment, found for everybody at once.
 pub(super) fn members(world: &World, text: &str) -> Result<Vec<u32>, Error> {
+    members_among(world, text, PEOPLE, 1)
+}
+
+/// The same in a shard of `ordinals` people, which is read in `parts`.
+pub(super) fn members_among(
+    world: &World,
+    text: &str,
+    ordinals: u32,
+    parts: u32,
+) -> Result<Vec<u32>, Error> {
     let plan = plan(world, text);
     let mut alive = LiveBitmap::new();
     alive
-        .apply(LogIndex(1), Some(0..PEOPLE), [])
+        .apply(LogIndex(1), Some(0..ordinals), [])
         .expect("in order");
     let alive = alive.at(LogIndex(1)).expect("readable");
     let leaves = RowLeaves::of(std::slice::from_ref(&plan.root));
     let people = (&alive, &Vec::new());
-    let rows = rows(world);
-    let found = find_people(&world.runtime, &rows, &plan.rows, people, leaves);
+    let rows = ShardRows {
+        ordinals,
+        ..rows(world)
+    };
+    let found = find_people_in_parts(&world.runtime, &rows, &plan.rows, people, leaves, parts);
     let program = Program::compile(&plan, &[])?.with_rows(Arc::new(block_on(found)?))?;
     let view = ShardView {
         shard: shard(),
         alive,
-        population: PEOPLE,
+        population: ordinals,
         program: Arc::new(program),
     };
     let members = Evaluator::new(&view).members(0..view.chunks())?;

@@ -28,6 +28,11 @@ pub struct Bounds {
 }
 
 impl Bounds {
+    /// Whether a value is within both.
+    pub(crate) fn overlaps(self, other: Self) -> bool {
+        self.min.max(other.min) <= self.max.min(other.max)
+    }
+
     /// The bounds that contain both.
     pub fn union(self, other: Self) -> Self {
         Self {
@@ -57,6 +62,20 @@ pub struct SectionMeta {
     pub seq: Bounds,
     /// Bounds of `_from`; `None` where all are null.
     pub from: Option<Bounds>,
+    /// Its timeline index; `None` if it has none. Older versions ignore this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timeline: Option<TimelineMeta>,
+}
+
+/// Where the timeline index of a section is: its blocks, followed by its directory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TimelineMeta {
+    /// Where it starts, in bytes from the start of the run.
+    pub offset: u64,
+    /// Length of its blocks in bytes.
+    pub block_bytes: u64,
+    /// Its length in bytes.
+    pub length: u64,
 }
 
 /// One run: an immutable part of an object.
@@ -74,7 +93,7 @@ pub struct RunMeta {
     pub level: u8,
     /// Its time partition; `None` where the table has one partition.
     pub partition: Option<Partition>,
-    /// Length in bytes of the sections: the checksums start here.
+    /// Length in bytes of the sections and their indexes: the checksums start here.
     pub data_bytes: u64,
     /// CRC-32C of the checksums.
     pub checks_crc: u32,

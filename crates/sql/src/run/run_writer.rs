@@ -78,13 +78,24 @@ impl<'a> RunWriter<'a> {
     pub(super) fn finish(self, options: &RunOptions) -> Result<EncodedRun, Error> {
         let written = self.sections.into_values().map(SectionWriter::finish);
         let written = written.collect::<Result<Vec<_>, _>>()?;
-        let length: usize = written.iter().map(|(section, _)| section.len()).sum();
+        let lengths = written
+            .iter()
+            .map(|(rows, index, _)| rows.len() + index.len());
+        let length: usize = lengths.sum();
         let mut bytes = Vec::with_capacity(length + checks_bytes(length));
         let mut sections = Vec::with_capacity(written.len());
-        for (section, mut meta) in written {
+        let mut indexes = Vec::with_capacity(written.len());
+        for (section, index, mut meta) in written {
             meta.offset = bytes.len() as u64;
             bytes.extend_from_slice(&section);
             sections.push(meta);
+            indexes.push(index);
+        }
+        for (section, index) in sections.iter_mut().zip(indexes) {
+            if let Some(timeline) = &mut section.timeline {
+                timeline.offset = bytes.len() as u64;
+                bytes.extend_from_slice(&index);
+            }
         }
         let data_bytes = bytes.len() as u64;
         let checks = block_checks(&bytes);

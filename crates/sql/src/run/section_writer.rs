@@ -4,13 +4,13 @@ use arrow::array::{Array, AsArray, PrimitiveArray, RecordBatch};
 use arrow::compute::{cast, max, min};
 use arrow::datatypes::{DataType, Int64Type};
 use parquet::arrow::ArrowWriter;
-use parquet::file::properties::DEFAULT_DATA_PAGE_ROW_COUNT_LIMIT;
 use tagma_core::schema::TableSchema;
 
 use super::error::Error;
 use super::meta::{Bounds, SectionMeta};
 use super::order::column;
-use super::properties::writer_properties;
+use super::properties::{PAGE_ROWS, writer_properties};
+use super::timeline_writer::{TimelineWriter, has_timeline};
 use crate::arrow_types::{FROM, ONEID, SEQ, stored_schema};
 
 /// Approximate size of one column's entries in the footer and the page index.
@@ -21,6 +21,7 @@ pub(super) struct SectionWriter {
     writer: ArrowWriter<Vec<u8>>,
     columns: usize,
     meta: SectionMeta,
+    timeline: Option<TimelineWriter>,
 }
 
 impl SectionWriter {
@@ -42,16 +43,21 @@ impl SectionWriter {
             time: None,
             seq: nothing,
             from: None,
+            timeline: None,
         };
         Ok(Self {
             writer,
             columns,
             meta,
+            timeline: has_timeline(table).then(TimelineWriter::default),
         })
     }
 
     pub(super) fn write(&mut self, table: &TableSchema, batch: &RecordBatch) -> Result<(), Error> {
         self.writer.write(batch)?;
+        if let Some(timeline) = self.timeline.take() {
+            self.timeline = timeline.with_rows(table, self.meta.event.as_deref(), batch)?;
+        }
         let bounds = |name: &str| -> Result<Option<Bounds>, Error> {
             bounds_of(column(table, batch, name)?.as_ref())
         };
@@ -70,17 +76,20 @@ impl SectionWriter {
     pub(super) fn estimated_bytes(&self) -> usize {
         // Parquet's estimate omits each column's metadata, and the null bits of its open page.
         let open_rows = self.writer.in_progress_rows();
-        let null_bytes = open_rows.min(DEFAULT_DATA_PAGE_ROW_COUNT_LIMIT) / 8;
+        let null_bytes = open_rows.min(PAGE_ROWS) / 8;
         let omitted = self.columns * (COLUMN_METADATA_BYTES + null_bytes);
-        self.writer.bytes_written() + self.writer.in_progress_size() + omitted
+        let timeline = self.timeline.as_ref();
+        let timeline = timeline.map_or(0, TimelineWriter::estimated_bytes);
+        self.writer.bytes_written() + self.writer.in_progress_size() + omitted + timeline
     }
 
-    /// The section's bytes; its offset is for the caller to set.
-    pub(super) fn finish(self) -> Result<(Vec<u8>, SectionMeta), Error> {
+    /// The bytes of the section and of its timeline index; their offsets are for the caller to set.
+    pub(super) fn finish(self) -> Result<(Vec<u8>, Vec<u8>, SectionMeta), Error> {
         let bytes = self.writer.into_inner()?;
+        let (index, timeline) = self.timeline.map(TimelineWriter::finish).unzip();
         let mut meta = self.meta;
-        meta.length = bytes.len() as u64;
-        Ok((bytes, meta))
+        (meta.length, meta.timeline) = (bytes.len() as u64, timeline);
+        Ok((bytes, index.unwrap_or_default(), meta))
     }
 }
 

@@ -5,7 +5,7 @@
 //! makes a new one beside that of the readers: they share all that has not changed.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Bound;
+use std::ops::{Bound, Range};
 
 use arrow::array::{Array, BooleanArray, RecordBatch};
 use arrow::compute::filter_record_batch;
@@ -82,6 +82,13 @@ impl Departed {
         let range = (Bound::Excluded(after), Bound::Included(through));
         let people = self.at.range(range).flat_map(|(_, people)| people);
         people.copied().collect()
+    }
+
+    /// The people in a range of OneIDs whom rows left at any index.
+    pub(crate) fn people_in(&self, oneids: Range<i64>) -> impl Iterator<Item = OneId> + '_ {
+        let first = OneId::from_i64(oneids.start).into_iter();
+        let people = first.flat_map(|first| self.of.range(first..).map(|(person, _)| *person));
+        people.take_while(move |person| person.get() < oneids.end)
     }
 
     /// Rows of `person` leave.

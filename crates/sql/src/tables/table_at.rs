@@ -109,7 +109,7 @@ impl TableAt {
     }
 
     /// Whether every row of a section is visible.
-    pub(super) fn shows_all(&self, section: &SectionMeta) -> bool {
+    pub(crate) fn shows_all(&self, section: &SectionMeta) -> bool {
         section.seq.min >= self.start().0
             && section.seq.max < self.end().0
             && section.from.is_none_or(|from| from.max <= self.last_from())

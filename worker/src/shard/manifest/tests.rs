@@ -18,6 +18,7 @@ fn checkpoint() -> Checkpoint {
         time: Some(Bounds { min: -1, max: 9 }),
         seq: Bounds { min: 8, max: 16 },
         from: None,
+        timeline: None,
     };
     let run = RunMeta {
         key: "shard/00003/7/run-orders-00000000000000000042-00".to_owned(),

@@ -10,6 +10,7 @@
 //! (rows × steps that they satisfy) steps.
 
 use super::{
+    anchor::Anchor,
     rule::{FunnelMode, FunnelRule},
     sequence_search::Moment,
 };
@@ -93,8 +94,25 @@ impl FunnelSearch {
         }
     }
 
+    /// The number of steps.
+    pub fn steps(&self) -> usize {
+        self.steps.len()
+    }
+
+    /// The anchors of chains of at least `level` steps.
+    pub fn anchors(&self, level: usize) -> Vec<Anchor> {
+        let reach = |has_steps: bool| if has_steps { self.window } else { 0 };
+        let anchor = |step: usize| Anchor {
+            condition: 1 << step,
+            before: reach(step > 0),
+            after: reach(step + 1 < self.steps.len()),
+        };
+        (0..level.min(self.steps.len())).map(anchor).collect()
+    }
+
     /// The length of the longest chain in the rows of a person, which are in order of time and
     /// arrival.
+    #[inline]
     pub fn level(&mut self, rows: &[Moment]) -> usize {
         self.steps.fill(Step::default());
         let mut level = 0;
@@ -114,6 +132,7 @@ impl FunnelSearch {
     }
 
     /// Continues chains by a row that may be several steps: the first ones first.
+    #[inline]
     fn ascend(&mut self, mut satisfied: u64, time: i64, rows: usize) -> usize {
         let mut level = 0;
         while satisfied != 0 {
@@ -126,6 +145,7 @@ impl FunnelSearch {
 
     /// Continues chains by a row that is one step: the last ones first, so that none is continued
     /// twice.
+    #[inline]
     fn descend(&mut self, mut satisfied: u64, time: i64, rows: usize) -> usize {
         let mut level = 0;
         while satisfied != 0 {
@@ -137,6 +157,7 @@ impl FunnelSearch {
     }
 
     /// Makes the row the step of a chain, if there is one that it continues: how long that is.
+    #[inline]
     fn take(&mut self, step: usize, time: i64, rows: usize) -> usize {
         let began = match step.checked_sub(1) {
             None => Some(time),
@@ -158,6 +179,7 @@ impl FunnelSearch {
     }
 
     /// The beginning of the latest chain that a row of that time may continue.
+    #[inline]
     fn continued(&self, before: Step, time: i64) -> Option<i64> {
         let latest = before.latest?;
         let chain = match self.spacing {
@@ -171,6 +193,7 @@ impl FunnelSearch {
     }
 
     /// Notes which steps the row parts from the next, for the rows behind it.
+    #[inline]
     fn part(&mut self, conditions: u64, rows: usize) {
         let parted = match self.order {
             _ if conditions & Self::EXCLUDED != 0 => self.steps.len(),

@@ -1,11 +1,13 @@
 //! The order of a person's rows: what `sequence` and `funnel_step` ask, and how it is found.
 
+mod anchor;
 mod asked;
 mod funnel_search;
 mod pattern;
 mod rule;
 mod sequence_search;
 
+pub use self::anchor::Anchor;
 pub use self::asked::{CONDITIONS_MAX, FunnelStep, Sequence};
 pub use self::funnel_search::FunnelSearch;
 pub use self::pattern::{InvalidPattern, PatternItem, SequencePattern};

@@ -12,6 +12,7 @@
 //! enough: nothing is tried twice, there is no limit on what is tried, and the worst case is
 //! (rows × takes) steps, with at most 64 takes.
 
+use super::anchor::Anchor;
 use super::pattern::{PatternItem, SequencePattern};
 use crate::segment::tree::CompareOp;
 
@@ -81,6 +82,7 @@ impl Take {
 
     /// Whether the take before, which is `before` as a bit, can end where this one wants it: the
     /// rows up to `place` are `rows`, and `ends` says what can end at those before it.
+    #[inline]
     fn follows(&mut self, before: u64, rows: &[Moment], ends: &[u64]) -> bool {
         let place = rows.len() - 1;
         let Some(reach) = place.checked_sub(self.between + 1) else {
@@ -123,8 +125,25 @@ impl SequenceSearch {
         }
     }
 
+    /// The anchors of matches, one for each `(?N)`.
+    pub fn anchors(&self) -> Vec<Anchor> {
+        // A `.` at either end of the pattern matches a row at any distance.
+        let edge = |rows: usize| if rows > 0 { i64::MAX } else { 0 };
+        let reach = |edge: i64, takes: &[Take]| {
+            let gaps = takes.iter().map(|take| take.most.max(0));
+            gaps.fold(edge, i64::saturating_add)
+        };
+        let anchor = |(number, take): (usize, &Take)| Anchor {
+            condition: take.condition,
+            before: reach(edge(self.takes[0].between), &self.takes[1..=number]),
+            after: reach(edge(self.behind), &self.takes[number + 1..]),
+        };
+        self.takes.iter().enumerate().map(anchor).collect()
+    }
+
     /// Whether the pattern is somewhere in the rows of a person: those that satisfy a condition, in
     /// order of time and arrival.
+    #[inline]
     pub fn finds(&mut self, rows: &[Moment]) -> bool {
         self.ends.clear();
         for take in &mut self.takes {

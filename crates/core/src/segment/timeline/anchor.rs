@@ -1,0 +1,15 @@
+//! Anchors: conditions near which every match of a sequence or funnel is.
+
+/// A condition that some row of every match satisfies, and how far the match extends from that row.
+///
+/// Rows that are farther from all such rows of their person can be skipped. That creates no false
+/// match either: a match has an anchor row, so none of the rows between its own was skipped.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Anchor {
+    /// The condition, as its bit in [`super::Moment::conditions`].
+    pub condition: u64,
+    /// Microseconds before the row; `i64::MAX` is unbounded.
+    pub before: i64,
+    /// Microseconds after the row; `i64::MAX` is unbounded.
+    pub after: i64,
+}
