@@ -9,6 +9,7 @@ use std::sync::Arc;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use tagma_core::limits::PACK_BYTES_MAX;
+use tagma_core::schema::OnMissing;
 use tagma_core::time;
 use tagma_engine::deciles::deciles;
 use tagma_sql::tables::{EnginePeople, EngineTag};
@@ -98,8 +99,7 @@ enum GroupOutcome {
 impl ShardRun<'_> {
     async fn run_stage(&mut self, stage: &[usize], packs: &mut PackWriter<'_>) -> Result<()> {
         let (plan, job) = (self.plan, self.inputs.job);
-        let groups = plan.groups(stage, self.scan_tags_max(), self.parallelism);
-        let mut waiting = VecDeque::from(groups);
+        let mut waiting = self.groups(stage);
         let (mut kept, mut stored, mut kept_bytes) = (Vec::new(), Vec::new(), self.input_bytes);
         let mut running = FuturesUnordered::new();
         loop {
@@ -138,10 +138,22 @@ impl ShardRun<'_> {
         Ok(())
     }
 
-    /// As many tags as can have full chunk buffers in half of the memory of a scan.
-    fn scan_tags_max(&self) -> usize {
-        let buffered = self.inputs.snapshot.state.ordinals.clamp(1, 1 << 16) as usize;
-        (self.scan_bytes / 2 / (buffered * BUFFERED_VALUE_BYTES)).clamp(1, SCAN_TAGS_MAX)
+    /// A scan has as many tags as can have full chunk buffers in half of its memory. Tags that keep
+    /// their last values grow after the scan, so their groups allow for a value for every person.
+    fn groups(&self, stage: &[usize]) -> VecDeque<Vec<usize>> {
+        let people = self.inputs.snapshot.state.ordinals.max(1) as usize;
+        let tags = &self.inputs.job.spec.tags;
+        let keeps_last = |position: &usize| tags[*position].on_missing == OnMissing::KeepLast;
+        let (growing, others): (Vec<usize>, Vec<usize>) =
+            stage.iter().copied().partition(keeps_last);
+        let groups = |tags: &[usize], values: usize| {
+            let tags_max = self.scan_bytes / 2 / (values * BUFFERED_VALUE_BYTES);
+            let tags_max = tags_max.clamp(1, SCAN_TAGS_MAX);
+            self.plan.groups(tags, tags_max, self.parallelism)
+        };
+        let mut all = VecDeque::from(groups(&others, people.min(1 << 16)));
+        all.extend(groups(&growing, people));
+        all
     }
 
     async fn run_group(&self, group: Vec<usize>) -> Result<GroupOutcome> {
