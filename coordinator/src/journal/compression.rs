@@ -15,8 +15,9 @@ use crate::error::{Error, Result};
 
 const MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 
-/// The negative levels are little faster on these rows, and compress them a third less.
-const LEVEL: i32 = 1;
+/// A fast level, which halves typical rows. Level 1 halves them again for twice the CPU time,
+/// which slows loads down for objects that are kept for minutes.
+const LEVEL: i32 = -30;
 
 /// Smaller sections are mostly Arrow schemas, and their writers care more about latency.
 const PLAIN_BYTES_MIN: usize = 16 * 1024;
