@@ -13,7 +13,9 @@ use tagma_core::{
     id::PeopleList,
     insight::{Tally, TallySpec},
     schema::Name,
-    segment::{Bound, Decision, Next, Plan, Predicate, RowPlan, TagSlot, scalar::EvalError},
+    segment::{
+        Bound, Decision, Next, Plan, Predicate, RowPlan, Selection, TagSlot, scalar::EvalError,
+    },
 };
 use tagma_engine::{
     aggregate::Tallier,
@@ -84,25 +86,41 @@ impl Cluster {
         sets.predicates = self.listed(&sets.predicates, index);
         while let Some(selection) = sets.predicates.iter().find_map(Predicate::selection) {
             let selection = selection.clone();
-            let mut decision = Decision::new(selection.clone());
-            let people = loop {
-                let (people, keys) = match decision.next() {
-                    Next::Count(people, keys) => (people, keys),
-                    Next::Chosen(people) => break people,
-                };
-                let spec = TallySpec {
-                    tags: Vec::new(),
-                    overlaps: false,
-                    keys: Some(keys),
-                };
-                let asked = sets.asking(vec![people, Predicate::All]);
-                decision.take(&self.tally(&asked, &spec, index)?.keys);
-            };
+            let people = self.chosen(&sets, &selection, index)?;
             for set in &mut sets.predicates {
                 *set = set.decided(&selection, &people);
             }
         }
         Ok(sets)
+    }
+
+    /// Who is in a selection, decided as a coordinator does.
+    fn chosen(
+        &self,
+        sets: &Bound,
+        selection: &Selection,
+        index: LogIndex,
+    ) -> Result<Predicate, Error> {
+        let tally = |people, keys| {
+            let spec = TallySpec {
+                tags: Vec::new(),
+                overlaps: false,
+                keys: Some(keys),
+            };
+            self.tally(&sets.asking(vec![people, Predicate::All]), &spec, index)
+        };
+        if let Some(keys) = selection.ranking_keys()
+            && let Some(ranking) = tally(selection.within.clone(), keys)?.ranking
+        {
+            return Ok(selection.chosen(&ranking));
+        }
+        let mut decision = Decision::new(selection.clone());
+        loop {
+            match decision.next() {
+                Next::Count(people, keys) => decision.take(&tally(people, keys)?.keys),
+                Next::Chosen(people) => return Ok(people),
+            }
+        }
     }
 
     /// The sets, with people in the place of every list.

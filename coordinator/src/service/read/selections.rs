@@ -6,9 +6,9 @@
 use futures::StreamExt;
 use tagma_core::{
     ErrorKind, OneId,
-    insight::TallySpec,
+    insight::{Tally, TallySpec},
     job::SqlRowScope,
-    segment::{Bound, Decision, Expr, Next, NodeKind, Order, Predicate, Selection},
+    segment::{Bound, Decision, Expr, KeyCuts, Next, NodeKind, Order, Predicate, Selection},
 };
 
 use super::point::{ReadPoint, shard_plan};
@@ -233,19 +233,36 @@ async fn decide(
     (point, bound, held): (&ReadPoint, &Bound, &[HeldPeople]),
     selection: Selection,
 ) -> Result<Predicate> {
+    let inputs = (point, bound, held);
+    if let Some(keys) = selection.ranking_keys() {
+        let tally = tally_keys(router, inputs, selection.within.clone(), keys).await?;
+        // An older worker returns no ranking.
+        if let Some(ranking) = tally.ranking {
+            return Ok(selection.chosen(&ranking));
+        }
+    }
     let mut decision = Decision::new(selection);
     loop {
         let (people, keys) = match decision.next() {
             Next::Count(people, keys) => (people, keys),
             Next::Chosen(people) => return Ok(people),
         };
-        let to_shards = point.question(&bound.asking(vec![people, Predicate::All]));
-        let spec = TallySpec {
-            tags: Vec::new(),
-            overlaps: false,
-            keys: Some(keys),
-        };
-        let answer = router.tally(&to_shards.naming(held), &spec).await?;
-        decision.take(&answer.tally.keys);
+        decision.take(&tally_keys(router, inputs, people, keys).await?.keys);
     }
+}
+
+/// Counts or ranks `people` by their keys on all shards.
+async fn tally_keys(
+    router: &Router,
+    (point, bound, held): (&ReadPoint, &Bound, &[HeldPeople]),
+    people: Predicate,
+    keys: KeyCuts,
+) -> Result<Tally> {
+    let to_shards = point.question(&bound.asking(vec![people, Predicate::All]));
+    let spec = TallySpec {
+        tags: Vec::new(),
+        overlaps: false,
+        keys: Some(keys),
+    };
+    Ok(router.tally(&to_shards.naming(held), &spec).await?.tally)
 }

@@ -141,9 +141,10 @@ impl Inquiry {
     /// Takes the answer of all shards to the last question.
     pub fn take(&mut self, mut tally: Tally) {
         let mut counts = std::mem::take(&mut tally.tags).into_iter();
+        let mut deciles = std::mem::take(&mut tally.deciles).into_iter();
         for tag in self.tags.iter_mut().filter(|tag| tag.is_open()) {
             match counts.next() {
-                Some(counts) => tag.take(counts),
+                Some(counts) => tag.take(counts, deciles.next().unwrap_or_default()),
                 // There is nobody in any shard.
                 None => tag.state = State::Known(Some(TagCounts::of_nobody(0))),
             }
@@ -172,9 +173,9 @@ impl TagProgress {
         !matches!(self.state, State::Known(_))
     }
 
-    fn take(&mut self, tally: TagTally) {
+    fn take(&mut self, tally: TagTally, deciles: Vec<i64>) {
         let known = match &mut self.state {
-            State::Numbers(numbers) => match numbers.take(&tally) {
+            State::Numbers(numbers) => match numbers.take(&tally, deciles) {
                 Some(counts) => Some(counts),
                 None => return,
             },

@@ -28,8 +28,8 @@ pub use self::inquiry::{Counted, Inquiry, TagAsked, TagCounts};
 pub(crate) use self::numbers::raw;
 pub use self::overlap::{COMBINED_SETS_MAX, Cell, cells};
 pub use self::retention::{PERIODS_MAX, Periods, shared, within};
-pub use self::tally::{GroupTally, Grouping, TagTally, Tally, TallySpec, VALUES_MAX};
-pub use self::tenths::Tenths;
+pub use self::tally::{GroupTally, Grouping, TagTally, Tally, TallySpec, VALUES_MAX, raw_deciles};
+pub use self::tenths::{Tenths, decile_ranks, decile_value};
 pub use self::tgi::{Against, SUPPORT_MIN, Tgi, ValueTgi, tgi};
 
 #[cfg(test)]

@@ -21,6 +21,16 @@ use crate::{
 /// Bins of a tag for which nothing was asked.
 const QUANTILES: u32 = 10;
 
+/// A range up to this size is counted value by value, even if its deciles are known.
+const ENUMERATED_MAX: usize = 1_024;
+
+/// Parts into which the range between two known deciles is cut. Together they usually show that a
+/// tag has too many values to list.
+const PARTS_PER_DECILE: usize = 4;
+
+/// A decile that has moved since publication is usually within this fraction of its range.
+const DRIFT_DIVISOR: i128 = 64;
+
 /// The groups of one tag on their way.
 #[derive(Debug, Clone)]
 pub(super) struct Numbers {
@@ -28,6 +38,8 @@ pub(super) struct Numbers {
     stage: Stage,
     /// Between which the last question counted.
     cuts: Vec<i128>,
+    /// The published deciles, until the first count has checked them.
+    deciles: Vec<i64>,
 }
 
 #[derive(Debug, Clone)]
@@ -73,6 +85,7 @@ impl Numbers {
             kind: tag.kind,
             stage,
             cuts: Vec::new(),
+            deciles: Vec::new(),
         })
     }
 
@@ -84,6 +97,9 @@ impl Numbers {
                 let ends = bins.iter().filter_map(|(_, span)| *span);
                 let ends = ends.flat_map(|span| [span.low, span.high + 1]);
                 ends.collect::<BTreeSet<i128>>().into_iter().collect()
+            }
+            Stage::Search { bounds, .. } if !self.deciles.is_empty() => {
+                cuts_at_deciles(*bounds, &std::mem::take(&mut self.deciles), cuts_max)
             }
             Stage::Search {
                 bounds, few, ranks, ..
@@ -107,7 +123,8 @@ impl Numbers {
     }
 
     /// Takes the counts; the groups, once they are known. The first set holds all others.
-    pub(super) fn take(&mut self, tally: &TagTally) -> Option<TagCounts> {
+    /// `deciles` are those of [`super::Tally::deciles`].
+    pub(super) fn take(&mut self, tally: &TagTally, deciles: Vec<i64>) -> Option<TagCounts> {
         let bins = match (&mut self.stage, &tally.groups) {
             (Stage::Given(bins), GroupTally::Cuts(_)) => std::mem::take(bins),
             (Stage::Unseen { quantiles, few }, GroupTally::Bounds(bounds)) => {
@@ -118,6 +135,9 @@ impl Numbers {
                     low: low.into(),
                     high: high.into(),
                 };
+                if QUANTILES.is_multiple_of(*quantiles) {
+                    self.deciles = deciles;
+                }
                 self.stage = Stage::Search {
                     quantiles: *quantiles,
                     bounds,
@@ -178,6 +198,29 @@ impl Numbers {
             groups: groups.collect(),
         }
     }
+}
+
+/// Cuts that confirm `deciles` in one round if they are still exact, and narrow the search if not.
+fn cuts_at_deciles(bounds: Span, deciles: &[i64], cuts_max: usize) -> Vec<i128> {
+    if bounds.high - bounds.low < cuts_max.min(ENUMERATED_MAX) as i128 {
+        return cuts_through(&[bounds], cuts_max);
+    }
+    let deciles = deciles.iter().map(|decile| i128::from(*decile));
+    let inner = deciles.filter(|decile| (bounds.low..bounds.high).contains(decile));
+    let mut ends: Vec<i128> = inner.chain([bounds.low, bounds.high]).collect();
+    ends.sort_unstable();
+    let mut cuts: Vec<i128> = ends.iter().flat_map(|end| [*end, end + 1]).collect();
+    for pair in ends.windows(2) {
+        let (low, high) = (pair[0] + 1, pair[1] - 1);
+        if low < high {
+            let drift = (high - low) / DRIFT_DIVISOR;
+            cuts.extend([low + drift, high - drift]);
+            cuts.extend(cuts_through(&[Span { low, high }], PARTS_PER_DECILE));
+        }
+    }
+    cuts.sort_unstable();
+    cuts.dedup();
+    cuts
 }
 
 /// The places of the ends of `bins` bins of equally many of `people`: quantiles 0, 1/bins … 1.

@@ -4,7 +4,12 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{segment::KeyCuts, value::Value};
+use super::numbers::raw;
+use crate::{
+    job::TagStats,
+    segment::{KeyCuts, Ranking},
+    value::Value,
+};
 
 /// Different values of a tag that are counted one by one, in one shard and over all of them.
 pub const VALUES_MAX: usize = 65_536;
@@ -44,6 +49,21 @@ pub struct Tally {
     pub keys: Vec<u64>,
     /// Per tag of the question.
     pub tags: Vec<TagTally>,
+    /// The first people by key, if requested and if every worker returned them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ranking: Option<Ranking>,
+    /// Per tag of the query whose bounds are requested, the deciles at its publication. They only
+    /// suggest where to cut next, and may be missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub deciles: Vec<Vec<i64>>,
+}
+
+/// The deciles of a tag version as in [`Tally::deciles`].
+pub fn raw_deciles(stats: &TagStats) -> Vec<i64> {
+    let deciles = stats.deciles.iter();
+    deciles
+        .filter_map(|decile| raw(decile)?.try_into().ok())
+        .collect()
 }
 
 /// People counted by the values of one tag.
@@ -75,6 +95,11 @@ impl Tally {
             *self = other;
             return;
         }
+        if other.sizes.is_empty() {
+            return;
+        }
+        let rankings = self.ranking.take().zip(other.ranking);
+        self.ranking = rankings.map(|(own, other)| own.merged(other));
         add_up(&mut self.sizes, &other.sizes);
         add_up(&mut self.overlaps, &other.overlaps);
         add_up(&mut self.keys, &other.keys);

@@ -1,9 +1,9 @@
 //! Counts people of one chunk by the groups of one tag's values.
 
-use super::cut_table::CutTable;
+use super::{cut_table::CutTable, histogram};
 use crate::{
-    chunk::{Arena, ChunkSet, Container},
-    section::{self, ColumnData, TagSection, ValueIndex},
+    chunk::{Arena, ChunkSet},
+    section::{self, Codes, ColumnData, TagSection, ValueIndex},
 };
 
 /// Which group a raw value is in.
@@ -34,7 +34,7 @@ pub(super) struct ColumnCounter<'a> {
 
 impl ColumnCounter<'_> {
     /// Adds the people of `set` to the counts of their groups, of a set tag to that of each of
-    /// their texts; answers how many have a value.
+    /// their texts; answers how many have a value. `raws` is a buffer.
     ///
     /// # Errors
     /// [`section::Error::Corrupt`].
@@ -43,6 +43,7 @@ impl ColumnCounter<'_> {
         set: &ChunkSet,
         counts: &mut [u32],
         arena: &mut Arena,
+        raws: &mut Vec<i64>,
     ) -> Result<u32, section::Error> {
         let Some(bounds) = self.section.bounds(self.chunk) else {
             return Ok(0);
@@ -64,7 +65,7 @@ impl ColumnCounter<'_> {
         {
             self.count_all_but(&index, &people, counts, arena)?;
         } else {
-            self.count_values(&people, counts, arena)?;
+            self.count_values(&people, counts, arena, raws)?;
         }
         arena.give_back(people);
         Ok(present)
@@ -108,6 +109,7 @@ impl ColumnCounter<'_> {
         people: &ChunkSet,
         counts: &mut [u32],
         arena: &mut Arena,
+        raws: &mut Vec<i64>,
     ) -> Result<(), section::Error> {
         let column = self.section.column(self.chunk)?;
         match &column.data {
@@ -119,10 +121,7 @@ impl ColumnCounter<'_> {
                 self.add(counts, 0, people.count() - yes.count());
                 arena.give_back(yes);
             }
-            ColumnData::Dense(codes) => {
-                let add = |raw, found| self.add(counts, raw, found);
-                super::histogram::count_codes(codes, people, arena, add);
-            }
+            ColumnData::Dense(codes) => self.count_codes(codes, people, counts, arena, raws),
             ColumnData::Lists(lists) => {
                 let own = lists
                     .all()
@@ -130,16 +129,38 @@ impl ColumnCounter<'_> {
                 own.for_each(|(_, raw)| self.add(counts, raw, 1));
             }
             ColumnData::Sparse(codes) => {
-                let Container::Array(positions) = column.presence else {
-                    return Ok(());
-                };
-                for (rank, position) in positions.iter().enumerate() {
-                    if people.contains(u16::from_le_bytes(*position)) {
-                        self.add(counts, codes.raw(rank), 1);
+                let mut indexes = arena.lend();
+                column.code_indexes(people, &mut indexes);
+                self.count_codes(codes, &indexes, counts, arena, raws);
+                arena.give_back(indexes);
+            }
+        }
+        Ok(())
+    }
+
+    fn count_codes(
+        &self,
+        codes: &Codes<'_>,
+        indexes: &ChunkSet,
+        counts: &mut [u32],
+        arena: &mut Arena,
+        raws: &mut Vec<i64>,
+    ) {
+        if histogram::suits(codes, indexes.count()) {
+            let add = |raw, found| self.add(counts, raw, found);
+            return histogram::count_codes(codes, indexes, arena, add);
+        }
+        raws.clear();
+        codes.gather(indexes, raws);
+        match self.groups {
+            Groups::Cuts(table) => table.count(raws, counts),
+            Groups::Raw => {
+                for raw in raws.iter() {
+                    if let Some(count) = counts.get_mut(raw.cast_unsigned() as usize) {
+                        *count = count.wrapping_add(1);
                     }
                 }
             }
         }
-        Ok(())
     }
 }

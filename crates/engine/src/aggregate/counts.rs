@@ -6,8 +6,10 @@ use tagma_core::{
     Value,
     insight::{GroupTally, Grouping, TagTally, Tally, TallySpec},
     schema::TagKind,
+    segment::Ranking,
 };
 
+use super::ranking::Candidates;
 use crate::section::{Error, TagSection};
 
 /// People of some chunks of one shard, counted by one [`super::Tallier`].
@@ -20,16 +22,32 @@ pub struct Counts {
     pub(super) keys: Vec<u32>,
     /// Per tag; `None`: it has too many values.
     pub(super) tags: Vec<Option<TagCounts>>,
+    /// Set if a ranking was requested.
+    pub(super) candidates: Option<Candidates>,
+}
+
+/// All stored values of one section by one grouping, whether their people are alive or not. It is
+/// valid at every log index.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Baseline(SetCounts);
+
+impl Baseline {
+    /// Its size in memory.
+    pub fn bytes(&self) -> usize {
+        size_of::<Self>() + size_of_val(self.0.groups.as_slice())
+    }
 }
 
 /// People by the groups of one tag.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct TagCounts {
     pub(super) sets: Vec<SetCounts>,
+    /// The values of people who are not alive. Only counted with baselines; no groups until then.
+    pub(super) removed: SetCounts,
 }
 
 /// People of one set: a shard has fewer than 2³².
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct SetCounts {
     /// Those who have a value.
     pub(super) present: u64,
@@ -45,7 +63,24 @@ impl TagCounts {
         };
         Self {
             sets: vec![set; sets],
+            removed: SetCounts::default(),
         }
+    }
+}
+
+impl SetCounts {
+    fn add(&mut self, other: &Self) {
+        self.present += other.present;
+        let groups = self.groups.len().max(other.groups.len());
+        self.groups.resize(groups, 0);
+        let groups = self.groups.iter_mut().zip(&other.groups);
+        groups.for_each(|(sum, count)| *sum += count);
+    }
+
+    fn subtract(&mut self, other: &Self) {
+        self.present = self.present.saturating_sub(other.present);
+        let groups = self.groups.iter_mut().zip(&other.groups);
+        groups.for_each(|(sum, count)| *sum = sum.saturating_sub(*count));
     }
 }
 
@@ -63,10 +98,35 @@ impl Counts {
         keys.for_each(|(sum, count)| *sum += count);
         let tags = self.tags.iter_mut().zip(&other.tags);
         let tags = tags.filter_map(|(tag, other)| Some((tag.as_mut()?, other.as_ref()?)));
-        for (set, other) in tags.flat_map(|(tag, other)| tag.sets.iter_mut().zip(&other.sets)) {
-            set.present += other.present;
-            let groups = set.groups.iter_mut().zip(&other.groups);
-            groups.for_each(|(sum, count)| *sum += count);
+        for (tag, other) in tags {
+            let sets = tag.sets.iter_mut().zip(&other.sets);
+            sets.for_each(|(set, other)| set.add(other));
+            tag.removed.add(&other.removed);
+        }
+        if let (Some(own), Some(other)) = (&mut self.candidates, &other.candidates) {
+            own.add(other);
+        }
+    }
+
+    /// Completes the counts of a whole shard that were made with `baselines`, and fills in the
+    /// baselines that were missing. A tag with too many values gets none.
+    pub fn apply_baselines(&mut self, baselines: &mut [Option<Arc<Baseline>>]) {
+        for (tag, baseline) in self.tags.iter_mut().zip(baselines) {
+            let Some(TagCounts { sets, removed }) = tag else {
+                continue;
+            };
+            match (sets.first_mut(), baseline) {
+                (None, _) => {}
+                (Some(alive), Some(baseline)) => {
+                    alive.clone_from(&baseline.0);
+                    alive.subtract(removed);
+                }
+                (Some(alive), missing) => {
+                    let mut stored = alive.clone();
+                    stored.add(removed);
+                    *missing = Some(Arc::new(Baseline(stored)));
+                }
+            }
         }
     }
 
@@ -113,6 +173,10 @@ impl Counts {
             overlaps: self.overlaps,
             keys: self.keys.into_iter().map(u64::from).collect(),
             tags,
+            ranking: self
+                .candidates
+                .map(|found| Ranking::new(found.limit, found.people)),
+            deciles: Vec::new(),
         })
     }
 }

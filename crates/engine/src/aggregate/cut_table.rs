@@ -1,7 +1,15 @@
 //! Finds the group of a raw value between cuts, in a step or two wherever the cuts lie.
 
 /// Slots of the first step: small enough for the cache, enough to tell most values apart.
-const SLOTS_MAX: u64 = 16_384;
+pub(super) const SLOTS_MAX: usize = 16_384;
+
+/// Values that are searched side by side, so that their loads overlap.
+const LANES: usize = 8;
+
+/// Every value takes the steps of the fullest slot, without a branch, if they are at most this
+/// many or the cuts are few. Many cuts in a few slots are better skipped by a branch.
+const FIXED_STEPS_MAX: u32 = 3;
+const FEW_CUTS: usize = 256;
 
 /// Cuts, and where to start looking: the range from the first to the last cut is divided into slots
 /// of equal width, each of which knows the cuts before it.
@@ -13,23 +21,26 @@ pub(super) struct CutTable {
     shift: u32,
     /// Number of cuts before each slot, and of all.
     before: Vec<u32>,
+    /// Steps of a binary search through the fullest slot.
+    steps: u32,
 }
 
 impl CutTable {
-    /// `cuts` ascend.
-    pub(super) fn new(mut cuts: Vec<i64>) -> Self {
+    /// `cuts` ascend. The table has at most `slots_max` slots, which is at least 2.
+    pub(super) fn new(mut cuts: Vec<i64>, slots_max: usize) -> Self {
         // They come over the wire: whatever they are, nothing may panic on them.
         cuts.sort_unstable();
         cuts.dedup();
         let (first, last) = (cuts.first().copied(), cuts.last().copied());
         let span = distance(first.unwrap_or(0), last.unwrap_or(0));
-        let shift = (u64::BITS - span.leading_zeros()).saturating_sub(SLOTS_MAX.ilog2());
+        let shift = (u64::BITS - span.leading_zeros()).saturating_sub(slots_max.ilog2());
         let slots = (span >> shift) as usize + 1;
         let mut before = vec![0; slots + 1];
         for cut in &cuts {
             let slot = distance(first.unwrap_or(0), *cut) >> shift;
             before[slot as usize + 1] += 1;
         }
+        let fullest: u32 = before.iter().copied().max().unwrap_or(0);
         for slot in 1..before.len() {
             before[slot] += before[slot - 1];
         }
@@ -37,6 +48,7 @@ impl CutTable {
             cuts,
             shift,
             before,
+            steps: u32::BITS - fullest.leading_zeros(),
         }
     }
 
@@ -58,6 +70,45 @@ impl CutTable {
         let (start, end) = (*start as usize, *end as usize);
         start + self.cuts[start..end].partition_point(|cut| *cut <= raw)
     }
+
+    /// Adds each of `raws` to the count of its group.
+    pub(super) fn count(&self, mut raws: &[i64], counts: &mut [u32]) {
+        let mut add = |group: usize| {
+            if let Some(count) = counts.get_mut(group) {
+                *count = count.wrapping_add(1);
+            }
+        };
+        if let (Some(first), Some(last)) = (self.cuts.first(), self.cuts.last())
+            && (self.steps <= FIXED_STEPS_MAX || self.cuts.len() <= FEW_CUTS)
+        {
+            let (blocks, rest) = raws.as_chunks::<LANES>();
+            for block in blocks {
+                self.groups_of(block, *first, *last)
+                    .into_iter()
+                    .for_each(&mut add);
+            }
+            raws = rest;
+        }
+        raws.iter().for_each(|raw| add(self.group(*raw)));
+    }
+
+    /// [`Self::group`] of several values. `first` and `last` are the outer cuts.
+    #[inline]
+    fn groups_of(&self, raws: &[i64; LANES], first: i64, last: i64) -> [usize; LANES] {
+        let (cuts, end) = (self.cuts.as_slice(), self.cuts.len());
+        let mut groups = raws.map(|raw| {
+            let slot = distance(first, raw.max(first).min(last)) >> self.shift;
+            self.before[slot as usize] as usize
+        });
+        for step in (0..self.steps).rev() {
+            for (group, raw) in groups.iter_mut().zip(raws) {
+                let next = group.wrapping_add(1 << step).min(end);
+                let is_passed = cuts[next.wrapping_sub(1)] <= *raw;
+                *group = std::hint::select_unpredictable(is_passed, next, *group);
+            }
+        }
+        groups
+    }
 }
 
 /// `to − from`, for `from ≤ to`.
@@ -72,7 +123,7 @@ mod tests {
 
     #[test]
     fn a_value_may_lie_as_far_from_a_cut_as_numbers_reach() {
-        let table = CutTable::new(vec![i64::MIN]);
+        let table = CutTable::new(vec![i64::MIN], SLOTS_MAX);
         assert_eq!(table.group(i64::MIN), 1);
         assert_eq!(table.group(i64::MAX), 1);
     }
@@ -88,13 +139,16 @@ mod tests {
             }
             cuts.sort_unstable();
             cuts.dedup();
-            let table = CutTable::new(cuts.clone());
+            let table = CutTable::new(cuts.clone(), *random.pick(&[2, 1_024, SLOTS_MAX]));
             assert_eq!(table.groups(), cuts.len() + 1);
             let mut asked = vec![i64::MIN, -1, 0, i64::MAX];
             asked.extend((0..300).map(|_| draw(random)));
             asked.extend(cuts.iter().flat_map(|cut| [cut - 1, *cut]));
+            let mut counts = vec![0; table.groups()];
+            table.count(&asked, &mut counts);
             for raw in asked {
                 let expected = cuts.partition_point(|cut| *cut <= raw);
+                counts[expected] -= 1;
                 assert_eq!(table.group(raw), expected, "{raw} between {cuts:?}");
             }
         });

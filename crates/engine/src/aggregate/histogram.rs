@@ -6,40 +6,41 @@ use crate::{
     section::Codes,
 };
 
-/// Of so many people of a chunk codes are looked up one by one.
-const LOOKED_UP_MAX: u32 = 512;
+/// Up to this many people of a chunk, decoding their values costs less than a histogram.
+const DECODED_MAX: u32 = 512;
 
-/// Calls `count(raw, people)` for the raw values of `people`, some perhaps several times. There is
-/// a code for every ordinal of the chunk.
+/// Whether [`count_codes`] is the faster way to count this many people.
+pub(super) fn suits(codes: &Codes<'_>, people: u32) -> bool {
+    codes.width() <= 8 && people > DECODED_MAX
+}
+
+/// Calls `count(raw, people)` for the raw values of `people`, which holds indexes into `codes`. The
+/// codes have at most 8 bits.
 pub(super) fn count_codes(
     codes: &Codes<'_>,
     people: &ChunkSet,
     arena: &mut Arena,
     mut count: impl FnMut(i64, u32),
 ) {
-    let frame = codes.frame();
-    let bytes = codes.bytes();
     match codes.width() {
-        _ if people.count() <= LOOKED_UP_MAX => {
-            people.for_each(|position| count(codes.raw(position), 1));
-        }
-        0 => count(frame, people.count()),
+        0 => count(codes.raw_of(0), people.count()),
         width @ 1..=4 => {
-            for code in 0..1_i64 << width {
+            let mut left = people.count();
+            for code in 0..1_u64 << width {
                 let found = with_code(codes, code as usize, people, arena);
-                count(frame.wrapping_add(code), found);
+                count(codes.raw_of(code), found);
+                left -= found;
+                if left == 0 {
+                    break;
+                }
             }
         }
-        8 => {
-            for (code, found) in (0..).zip(count_bytes(bytes, people)) {
-                count(frame.wrapping_add(code), found);
+        _ => {
+            let counts = (0..).zip(count_bytes(codes.bytes(), people));
+            for (code, found) in counts.filter(|(_, found)| *found > 0) {
+                count(codes.raw_of(code), found);
             }
         }
-        16 => each_code::<2>(bytes, people, |code| count(frame.wrapping_add(code), 1)),
-        24 => each_code::<3>(bytes, people, |code| count(frame.wrapping_add(code), 1)),
-        32 => each_code::<4>(bytes, people, |code| count(frame.wrapping_add(code), 1)),
-        48 => each_code::<6>(bytes, people, |code| count(frame.wrapping_add(code), 1)),
-        _ => each_code::<8>(bytes, people, |code| count(frame.wrapping_add(code), 1)),
     }
 }
 
@@ -76,16 +77,4 @@ fn count_bytes(codes: &[u8], people: &ChunkSet) -> [u32; 256] {
         }
     }
     counts
-}
-
-/// Codes of `N` bytes.
-fn each_code<const N: usize>(bytes: &[u8], people: &ChunkSet, mut visit: impl FnMut(i64)) {
-    let (codes, _) = bytes.as_chunks::<N>();
-    people.for_each(|position| {
-        if let Some(code) = codes.get(position) {
-            let mut wide = [0; 8];
-            wide[..N].copy_from_slice(code);
-            visit(i64::from_le_bytes(wide));
-        }
-    });
 }

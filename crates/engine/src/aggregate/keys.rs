@@ -8,7 +8,7 @@ use tagma_core::{
 
 use super::{
     column::{ColumnCounter, Groups},
-    cut_table::CutTable,
+    cut_table::{CutTable, SLOTS_MAX},
 };
 use crate::{
     chunk::{Arena, ChunkSet, join},
@@ -37,7 +37,7 @@ impl KeyCounter {
         let among = cuts().filter_map(|cut| i64::try_from(cut).ok());
         Self {
             keys: spec.clone(),
-            stored: (below, CutTable::new(among.collect())),
+            stored: (below, CutTable::new(among.collect(), SLOTS_MAX)),
         }
     }
 
@@ -52,6 +52,7 @@ impl KeyCounter {
         people: &ChunkSet,
         counts: &mut [u32],
         arena: &mut Arena,
+        raws: &mut Vec<i64>,
     ) -> Result<(), Error> {
         if let Key::Value(value) = &self.keys.key
             && !matches!(value.kind, NodeKind::Tag(_))
@@ -79,7 +80,7 @@ impl KeyCounter {
                         chunk,
                         groups,
                     };
-                    column.count(people, counts, arena)?;
+                    column.count(people, counts, arena, raws)?;
                 }
             }
         }

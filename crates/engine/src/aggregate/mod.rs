@@ -11,9 +11,10 @@ mod cut_table;
 mod histogram;
 mod keys;
 mod overlap;
+mod ranking;
 mod tallier;
 #[cfg(test)]
 mod tests;
 
-pub use counts::Counts;
+pub use counts::{Baseline, Counts};
 pub use tallier::Tallier;

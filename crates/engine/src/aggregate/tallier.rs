@@ -1,21 +1,23 @@
 //! What is counted, ready for any shard; and the counting of its chunks.
 
-use std::ops::Range;
+use std::{ops::Range, sync::Arc};
 
 use tagma_core::{
+    ShardId,
     insight::{Grouping, TallySpec, VALUES_MAX, cells},
     schema::TagKind,
 };
 
 use super::{
     column::{ColumnCounter, Groups},
-    counts::{Counts, TagCounts},
-    cut_table::CutTable,
+    counts::{Baseline, Counts, TagCounts},
+    cut_table::{CutTable, SLOTS_MAX},
     keys::KeyCounter,
     overlap::count_cells,
+    ranking::Ranker,
 };
 use crate::{
-    chunk::{Arena, ChunkSet},
+    chunk::{Arena, ChunkSet, chunk_len},
     eval::{Error, Evaluator, Program, ShardView},
 };
 
@@ -23,12 +25,20 @@ use crate::{
 /// would need more has too many values beside the others.
 const COUNTERS_MAX: usize = 1 << 23;
 
-/// A question about the people of several sets. Immutable; share it between threads.
-#[derive(Debug, Clone)]
+/// Slots of all cut tables of one query, which are built for every request.
+const ALL_SLOTS_MAX: usize = 1 << 20;
+
+/// Per tag of a query, its baseline if one is known.
+type Baselines = [Option<Arc<Baseline>>];
+
+/// One query about the people of several sets. Share it between the threads and shards that
+/// evaluate that query; a ranking makes it unfit for any other.
+#[derive(Debug)]
 pub struct Tallier {
     tags: Vec<(usize, TagGroups)>,
     overlaps: bool,
     keys: Option<KeyCounter>,
+    ranker: Option<Ranker>,
 }
 
 #[derive(Debug, Clone)]
@@ -41,18 +51,22 @@ enum TagGroups {
 impl Tallier {
     /// Brings a question into the form in which it is answered.
     pub fn new(spec: &TallySpec) -> Self {
+        let slots = (ALL_SLOTS_MAX / spec.tags.len().max(1)).clamp(2, SLOTS_MAX);
+        let ranker = spec.keys.as_ref().and_then(Ranker::new);
+        let keys = spec.keys.as_ref().filter(|_| ranker.is_none());
         let tags = spec.tags.iter().map(|(slot, grouping)| {
             let groups = match grouping {
                 Grouping::Values => TagGroups::Values,
                 Grouping::Bounds => TagGroups::Bounds,
-                Grouping::Cuts(cuts) => TagGroups::Cuts(CutTable::new(cuts.clone())),
+                Grouping::Cuts(cuts) => TagGroups::Cuts(CutTable::new(cuts.clone(), slots)),
             };
             (*slot, groups)
         });
         Self {
             tags: tags.collect(),
             overlaps: spec.overlaps,
-            keys: spec.keys.as_ref().map(KeyCounter::new),
+            keys: keys.map(KeyCounter::new),
+            ranker,
         }
     }
 
@@ -92,6 +106,7 @@ impl Tallier {
             overlaps: vec![0; overlapping],
             keys: vec![0; self.keys.as_ref().map_or(0, KeyCounter::groups)],
             tags,
+            candidates: self.ranker.as_ref().map(Ranker::candidates),
         })
     }
 
@@ -100,8 +115,10 @@ impl Tallier {
         &self,
         (view, chunk): (&ShardView, u32),
         sets: &[ChunkSet],
+        baselines: &Baselines,
         counts: &mut Counts,
         arena: &mut Arena,
+        raws: &mut Vec<i64>,
     ) -> Result<(), Error> {
         for (size, set) in counts.sizes.iter_mut().zip(sets) {
             *size += u64::from(set.count());
@@ -115,42 +132,131 @@ impl Tallier {
             );
         }
         if let (Some(keys), Some(people)) = (&self.keys, counted.first()) {
-            keys.add((view, chunk), people, &mut counts.keys, arena)?;
+            keys.add((view, chunk), people, &mut counts.keys, arena, raws)?;
         }
-        for ((slot, groups), tag) in self.tags.iter().zip(&mut counts.tags) {
-            let (Some(section), Some(tag)) = (view.program.section(*slot), tag) else {
+        if let (Some(ranker), Some(found)) = (&self.ranker, &mut counts.candidates)
+            && let Some(people) = counted.first()
+        {
+            ranker.add((view, chunk), people, found, arena)?;
+        }
+        for (number, tag) in counts.tags.iter_mut().enumerate() {
+            let (Some(column), Some(tag)) = (self.column(view, number, chunk), tag) else {
                 continue;
             };
-            let groups = match groups {
-                TagGroups::Values => Groups::Raw,
-                TagGroups::Cuts(table) => Groups::Cuts(table),
-                TagGroups::Bounds => continue,
-            };
-            let column = ColumnCounter {
-                section,
-                chunk,
-                groups,
-            };
-            for (set, of_set) in counted.iter().zip(&mut tag.sets) {
-                let present = column.count(set, &mut of_set.groups, arena)?;
+            let known = usize::from(baselines.get(number).is_some_and(Option::is_some));
+            for (set, of_set) in counted.iter().zip(&mut tag.sets).skip(known) {
+                let present = column.count(set, &mut of_set.groups, arena, raws)?;
                 of_set.present += u64::from(present);
             }
         }
         Ok(())
     }
+
+    /// Adds the values of the people of `chunks` who are not alive.
+    fn add_removed(
+        &self,
+        view: &ShardView,
+        chunks: Range<u32>,
+        counts: &mut Counts,
+    ) -> Result<(), Error> {
+        let (mut arena, mut raws) = (Arena::default(), Vec::new());
+        let mut people = ChunkSet::default();
+        for chunk in chunks {
+            view.alive.chunk(chunk, &mut people);
+            people.not_within(chunk_len(view.population, chunk));
+            if people.is_empty() {
+                continue;
+            }
+            for (number, tag) in counts.tags.iter_mut().enumerate() {
+                let (Some(column), Some(tag)) = (self.column(view, number, chunk), tag) else {
+                    continue;
+                };
+                let groups = tag.sets.first().map_or(0, |set| set.groups.len());
+                let removed = &mut tag.removed;
+                removed.groups.resize(groups, 0);
+                let present = column.count(&people, &mut removed.groups, &mut arena, &mut raws)?;
+                removed.present += u64::from(present);
+            }
+        }
+        Ok(())
+    }
+
+    /// The counter of the tag with this number in the query; `None` if there is nothing to count.
+    fn column<'a>(
+        &'a self,
+        view: &'a ShardView,
+        number: usize,
+        chunk: u32,
+    ) -> Option<ColumnCounter<'a>> {
+        let (slot, groups) = self.tags.get(number)?;
+        let groups = match groups {
+            TagGroups::Values => Groups::Raw,
+            TagGroups::Cuts(table) => Groups::Cuts(table),
+            TagGroups::Bounds => return None,
+        };
+        Some(ColumnCounter {
+            section: view.program.section(*slot)?,
+            chunk,
+            groups,
+        })
+    }
 }
 
 impl Evaluator<'_> {
+    /// The shard that is evaluated.
+    pub fn shard(&self) -> ShardId {
+        self.view.shard
+    }
+
     /// Counts the people of the chunks: of each conjunct of the program, taken as a set of its own.
     ///
     /// # Errors
     /// [`Error::Section`], [`Error::Condition`].
     pub fn tally(&mut self, tallier: &Tallier, chunks: Range<u32>) -> Result<Counts, Error> {
+        self.tally_with_baselines(tallier, &[], chunks)
+    }
+
+    /// The same with one entry of `baselines` per tag, or none at all. With baselines, the first
+    /// set must be all living people, and is not counted for a tag whose baseline is known. The sum
+    /// over all chunks must then be completed by [`Counts::apply_baselines`].
+    ///
+    /// # Errors
+    /// [`Error::Section`], [`Error::Condition`].
+    pub fn tally_with_baselines(
+        &mut self,
+        tallier: &Tallier,
+        baselines: &Baselines,
+        chunks: Range<u32>,
+    ) -> Result<Counts, Error> {
         let view = self.view;
+        let chunks = chunks.start..chunks.end.min(view.chunks());
         let mut counts = tallier.counts(&view.program)?;
-        self.each_part(chunks, |chunk, sets, arena| {
-            tallier.add((view, chunk), sets, &mut counts, arena)
-        })?;
+        let mut raws = Vec::new();
+        let mut add = |chunk: u32, sets: &[ChunkSet], arena: &mut Arena| {
+            tallier.add(
+                (view, chunk),
+                sets,
+                baselines,
+                &mut counts,
+                arena,
+                &mut raws,
+            )
+        };
+        match &tallier.ranker {
+            None => self.each_part(chunks.clone(), &mut add)?,
+            Some(ranker) => {
+                for chunk in ranker.order(view, chunks.clone()) {
+                    if let Err(error) = self.each_part(chunk..chunk + 1, &mut add) {
+                        // The error of an earlier chunk takes precedence.
+                        self.each_part(chunks.start..chunk, |_, _, _| Ok(()))?;
+                        return Err(error);
+                    }
+                }
+            }
+        }
+        if !baselines.is_empty() {
+            tallier.add_removed(view, chunks, &mut counts)?;
+        }
         Ok(counts)
     }
 }

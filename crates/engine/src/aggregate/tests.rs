@@ -6,13 +6,13 @@ use std::{
 };
 
 use tagma_core::{
-    LogIndex, ShardId, TagVersion, Value, ValueType,
+    LogIndex, OneId, ShardId, TagVersion, Value, ValueType,
     insight::{GroupTally, Grouping, TagTally, Tally, TallySpec, VALUES_MAX, cells},
     schema::{Name, TagKind},
-    segment::{Node, NodeKind, Predicate, TagSlot},
+    segment::{Key, KeyCuts, Node, NodeKind, Predicate, Ranking, TagSlot},
 };
 
-use super::Tallier;
+use super::{Baseline, Tallier};
 use crate::{
     alive::LiveBitmap,
     eval::{Evaluator, Program, ShardView},
@@ -35,6 +35,10 @@ struct World {
 impl World {
     fn new(random: &mut Random, sets: usize) -> Self {
         let population = *random.pick(&POPULATIONS[..5]);
+        Self::of_population(random, sets, population)
+    }
+
+    fn of_population(random: &mut Random, sets: usize, population: u32) -> Self {
         let mut tags = Vec::new();
         for kind in (0..sets).map(|_| TagKind::Bool).chain(KINDS) {
             let (section, model) = random_tag(random, kind, population);
@@ -235,18 +239,85 @@ fn counts_are_those_of_people_one_by_one() {
     });
 }
 
-/// Counted chunk by chunk, then added up.
+#[test]
+fn baselines_are_corrected_for_who_is_alive() {
+    for_seeds(12, |random| {
+        let mut world = World::new(random, 2);
+        let all = (0..world.population).map(|ordinal| (ordinal, Value::Bool(true)));
+        let all: Model = all.collect();
+        let bytes = encode(TagKind::Bool, world.population, &all).bytes;
+        let section = TagSection::parse(bytes, "all").expect("own bytes");
+        world.tags[0] = (TagKind::Bool, Some(section.into()), all);
+        let tags = (0..world.tags.len()).map(|slot| (slot, grouping(random, &world, slot)));
+        let spec = TallySpec {
+            tags: tags.collect(),
+            overlaps: false,
+            keys: None,
+        };
+        let mut baselines = vec![None; spec.tags.len()];
+        for dead in [world.dead, 0, world.population * 3 / 4, world.population] {
+            world.dead = dead;
+            let found = tally_with(&world, &spec, &mut baselines);
+            assert_eq!(found, tally(&world, &spec), "{dead} people are removed");
+            assert!(baselines[0].is_some());
+        }
+    });
+}
+
+#[test]
+fn a_ranking_is_the_start_of_the_sorted_people() {
+    for_seeds(10, |random| {
+        let population = *random.pick(&[0, 1, 140_000, 140_000, 140_000]);
+        let world = World::of_population(random, 1, population);
+        let shard = ShardId::new(1).expect("inside");
+        let ordered = world.tags.iter().enumerate();
+        for (slot, (_, _, model)) in ordered.filter(|(_, tag)| tag.0.is_ordered()) {
+            let limit = *random.pick(&[1, 2, 50, 1_000, 30_000]);
+            let key = Key::Value(Node {
+                value_type: ValueType::Int,
+                kind: NodeKind::Tag(slot),
+            });
+            let keys = KeyCuts {
+                ranked: Some(limit),
+                ..KeyCuts::new(key, Vec::new())
+            };
+            let spec = TallySpec {
+                tags: Vec::new(),
+                overlaps: false,
+                keys: Some(keys),
+            };
+            let people = world.alive().filter(|one| world.holds(0, *one));
+            let people = people.filter_map(|one| Some((raw(model.get(&one)?), one)));
+            let people = people.map(|(raw, one)| (raw, OneId::new(shard, one)));
+            let expected = Some(Ranking::new(limit, people.collect()));
+            assert_eq!(tally(&world, &spec).ranking, expected, "tag {slot}");
+            let view = world.view();
+            let whole = Evaluator::new(&view).tally(&Tallier::new(&spec), 0..view.chunks());
+            let whole = whole.expect("no error").named(&spec, &world.sections());
+            assert_eq!(whole.expect("own bytes").ranking, expected, "tag {slot}");
+        }
+    });
+}
+
 fn tally(world: &World, spec: &TallySpec) -> Tally {
+    tally_with(world, spec, &mut [])
+}
+
+/// Counted chunk by chunk, then added up.
+fn tally_with(world: &World, spec: &TallySpec, baselines: &mut [Option<Arc<Baseline>>]) -> Tally {
     let (view, tallier) = (world.view(), Tallier::new(spec));
     let mut evaluator = Evaluator::new(&view);
-    let mut counts = evaluator.tally(&tallier, 0..1).expect("no error");
-    for chunk in 1..view.chunks().max(1) {
-        counts.add(
-            &evaluator
-                .tally(&tallier, chunk..chunk + 1)
-                .expect("no error"),
-        );
+    let mut count = |chunk: u32| {
+        let counts = evaluator.tally_with_baselines(&tallier, baselines, chunk..chunk + 1);
+        counts.expect("no error")
+    };
+    // Descending, so that a threshold of later people is applied to earlier ones who tie with it.
+    let last = view.chunks().saturating_sub(1);
+    let mut counts = count(last);
+    for chunk in (0..last).rev() {
+        counts.add(&count(chunk));
     }
+    counts.apply_baselines(baselines);
     counts.named(spec, &world.sections()).expect("own bytes")
 }
 

@@ -39,6 +39,7 @@ mod scan;
 #[cfg(test)]
 mod tests;
 mod texts;
+mod threshold;
 mod values;
 
 pub use error::Error;
@@ -46,3 +47,4 @@ pub use evaluator::{Evaluator, ShardView};
 pub use person::LeafAnswer;
 pub use program::{Program, Sections};
 pub use rows::{RowAnswers, RowLeaves};
+pub(crate) use threshold::keep_at_least;

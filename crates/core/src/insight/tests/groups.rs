@@ -52,6 +52,11 @@ fn count(values: &[i64], grouping: &Grouping) -> GroupTally {
 
 /// The groups, and how many questions it took.
 fn grouped(values: &[i64], kind: TagKind, by: GroupBy) -> (TagCounts, u32) {
+    grouped_with(values, kind, by, &[])
+}
+
+/// The same, with workers that report these deciles.
+fn grouped_with(values: &[i64], kind: TagKind, by: GroupBy, deciles: &[i64]) -> (TagCounts, u32) {
     let mut inquiry = inquiry(kind, by).expect("possible");
     let mut rounds = 0;
     while let Some(spec) = inquiry.ask() {
@@ -63,9 +68,9 @@ fn grouped(values: &[i64], kind: TagKind, by: GroupBy) -> (TagCounts, u32) {
         });
         inquiry.take(Tally {
             sizes: vec![people, people],
-            overlaps: Vec::new(),
-            keys: Vec::new(),
             tags: tags.collect(),
+            deciles: vec![deciles.to_vec()],
+            ..Tally::default()
         });
     }
     let counts = inquiry.finish().tags.remove(0);
@@ -154,6 +159,35 @@ fn few_values_are_told_one_by_one_and_many_in_ten_bins() {
     assert_eq!((nobody.groups, rounds), (Vec::new(), 1));
 }
 
+#[test]
+fn published_deciles_save_rounds_and_never_change_the_groups() {
+    let mut state = 11;
+    for round in 0..200_u64 {
+        let bits = random(&mut state) % 64;
+        let distinct = [1, 5, 32, 33, 2_000][(round % 5) as usize];
+        let value = |n: u64| match round % 7 {
+            0 if n < 2 => [i64::MIN, i64::MAX][n as usize],
+            _ => random(&mut (n % distinct + round)).cast_signed() >> bits,
+        };
+        let mut values: Vec<i64> = (0..2_000).map(value).collect();
+        values.sort_unstable();
+        let exact: Vec<i64> = (1..10).map(|end| quantile(&values, end, 10)).collect();
+        let wrong = exact
+            .iter()
+            .map(|decile| decile ^ (random(&mut state) >> bits) as i64);
+        let wrong: Vec<i64> = wrong.collect();
+        for by in [GroupBy::Auto, GroupBy::Quantiles(5), GroupBy::Quantiles(7)] {
+            let (expected, _) = grouped(&values, TagKind::Int, by.clone());
+            for deciles in [&exact, &wrong] {
+                let (found, _) = grouped_with(&values, TagKind::Int, by.clone(), deciles);
+                assert_eq!(found, expected, "{by:?} with {deciles:?}");
+            }
+        }
+        let (_, rounds) = grouped_with(&values, TagKind::Int, GroupBy::Quantiles(10), &exact);
+        assert_eq!(rounds, 2, "the bounds, and one count");
+    }
+}
+
 fn edges(texts: &[&str]) -> GroupBy {
     GroupBy::Edges(texts.iter().map(|text| (*text).to_owned()).collect())
 }
@@ -235,12 +269,11 @@ fn values_of_all_shards_are_few_enough_together_or_not_counted() {
         let values = (first..first + 40_000).map(|value| (Value::Int(value), vec![1]));
         Tally {
             sizes: vec![40_000; 2],
-            overlaps: Vec::new(),
-            keys: Vec::new(),
             tags: vec![TagTally {
                 present: vec![40_000],
                 groups: GroupTally::Values(values.collect()),
             }],
+            ..Tally::default()
         }
     };
     let with_another = |first| {

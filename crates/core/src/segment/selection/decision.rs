@@ -63,11 +63,11 @@ impl Decision {
             Stage::Keys(search) => {
                 let key = self.selection.by.key();
                 let cuts = cuts(search);
-                Next::Count(self.selection.within.clone(), KeyCuts { key, cuts })
+                Next::Count(self.selection.within.clone(), KeyCuts::new(key, cuts))
             }
             Stage::Equals { equals, search, .. } => {
                 let (key, cuts) = (Key::OneId, cuts(search));
-                Next::Count(within(equals), KeyCuts { key, cuts })
+                Next::Count(within(equals), KeyCuts::new(key, cuts))
             }
             Stage::Done(people) => Next::Chosen(within(people)),
         }

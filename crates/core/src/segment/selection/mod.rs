@@ -8,6 +8,7 @@ mod amount;
 mod decision;
 mod lot;
 mod place;
+mod ranking;
 mod search;
 mod undecided;
 
@@ -15,6 +16,7 @@ pub use self::amount::Amount;
 pub use self::decision::{Decision, Next};
 pub use self::lot::{bucket_lots, lot};
 pub use self::place::{Key, KeyCuts, Order, Selection};
+pub use self::ranking::Ranking;
 
 #[cfg(test)]
 mod tests;

@@ -39,6 +39,10 @@ pub struct KeyCuts {
     pub key: Key,
     /// Ascending: group 0 lies below the first cut, group n from cut n − 1 on.
     pub cuts: Vec<i128>,
+    /// If set and the key is a tag, return a [`super::Ranking`] of this many people instead of
+    /// counts. Older workers ignore it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ranked: Option<u32>,
 }
 
 /// A number of each person.
@@ -53,6 +57,12 @@ pub enum Key {
 }
 
 impl KeyCuts {
+    /// Counts people by `key` between ascending `cuts`.
+    pub fn new(key: Key, cuts: Vec<i128>) -> Self {
+        let ranked = None;
+        Self { key, cuts, ranked }
+    }
+
     /// Between which cuts a value lies, from 0 on; `None` for what is no number and no time.
     pub fn group(&self, value: &Value) -> Option<usize> {
         let key = match value {
