@@ -1,5 +1,6 @@
 //! A cache bounded by the weight of what it holds; what was used longest ago leaves first.
 
+use std::borrow::Borrow;
 use std::collections::{BTreeMap, HashMap};
 use std::hash::Hash;
 
@@ -38,9 +39,16 @@ impl<K: Clone + Eq + Hash, V: Clone> Lru<K, V> {
         }
     }
 
-    pub(crate) fn get(&self, key: &K) -> Option<V> {
+    pub(crate) fn get<Q>(&self, key: &Q) -> Option<V>
+    where
+        K: Borrow<Q>,
+        Q: Eq + Hash + ?Sized,
+    {
         let inner = &mut *self.inner.lock();
         let held = inner.by_key.get_mut(key)?;
+        if held.age == inner.clock {
+            return Some(held.value.clone());
+        }
         inner.clock += 1;
         if let Some(key) = inner.by_age.remove(&held.age) {
             inner.by_age.insert(inner.clock, key);
@@ -82,6 +90,13 @@ impl<K: Clone + Eq + Hash, V: Clone> Lru<K, V> {
 
     pub(crate) fn remove(&self, key: &K) {
         self.inner.lock().remove(key);
+    }
+
+    pub(crate) fn clear(&self) {
+        let inner = &mut *self.inner.lock();
+        inner.by_key.clear();
+        inner.by_age.clear();
+        inner.weight = 0;
     }
 
     pub(crate) fn limit(&self) -> usize {

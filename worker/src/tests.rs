@@ -1,6 +1,9 @@
 //! A worker as a whole, with a coordinator in memory: what it answers, before and after flushes and
 //! restarts, and whom it refuses.
 
+mod reads;
+mod tag_groups;
+
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -125,6 +128,7 @@ fn slot(text: &str, kind: TagKind) -> TagSlot {
 
 fn run(index: u64, spec: &TagJobSpec, tag_manifests: Vec<String>) -> RunTags {
     RunTags {
+        feature_level: tagma_core::catalog::FEATURE_LEVEL,
         address: address(index),
         shard: (shard_id(1), ShardEpoch(1)),
         job: JobId(index),

@@ -69,6 +69,26 @@ impl OrdinalSet {
         self.0.range(start..)
     }
 
+    /// Writes the ordinals from `start` on to `into`, ascending, and returns how many it wrote.
+    pub fn read_from(&self, start: u32, into: &mut [u32]) -> usize {
+        let (mut len, mut next) = (0, Some(start));
+        while let (Some(start), [slot, rest @ ..]) = (next, &mut into[len..]) {
+            // `next_many` of roaring 0.12 skips a run of all 65,536 positions of a chunk, so it
+            // gets only what follows a chunk's first person.
+            let Some(first) = self.0.range(start..).next() else {
+                break;
+            };
+            let last = join(split(first).0, u16::MAX);
+            *slot = first;
+            len += 1;
+            if first < last {
+                len += self.0.range(first + 1..=last).next_many(rest).len();
+            }
+            next = last.checked_add(1);
+        }
+        len
+    }
+
     /// Makes `into` the positions of its people in one chunk, ascending.
     pub fn positions(&self, chunk: u32, into: &mut Vec<u16>) {
         into.clear();
@@ -128,12 +148,37 @@ mod tests {
         let ordinals: Vec<_> = back.iter().collect();
         assert_eq!(ordinals, [1, 7, 65_535, 65_536, u32::MAX]);
         assert_eq!(back.iter_from(8).next(), Some(65_535));
+        let mut some = [0; 3];
+        assert_eq!(
+            (back.read_from(2, &mut some), some),
+            (3, [7, 65_535, 65_536])
+        );
+        assert_eq!((back.read_from(65_537, &mut some), some[0]), (1, u32::MAX));
         let mut positions = vec![3];
         back.positions(0, &mut positions);
         assert_eq!(positions, [1, 7, 65_535]);
         back.positions(1, &mut positions);
         assert_eq!(positions, [0]);
         assert!(back.contains(7) && !back.contains(8) && back.len() == 5);
+    }
+
+    #[test]
+    fn reading_in_batches_returns_every_form_of_chunk() {
+        let (mut set, mut chunk) = (OrdinalSet::new(), ChunkSet::default());
+        for (number, len) in [(0, 65_536), (1, 65_536), (3, 70), (65_535, 65_536)] {
+            chunk.fill(len);
+            set.insert_chunk(number, &chunk);
+        }
+        let others = (join(4, 0)..join(5, 0)).step_by(3);
+        set.or(&others.chain([join(6, 9), join(7, u16::MAX)]).collect());
+        for start in [0, 1, 65_535, 65_536, join(3, 69), join(4, 100), u32::MAX] {
+            for size in [0, 1, 8_192, 65_536, 300_000] {
+                let mut read = vec![0; size];
+                let len = set.read_from(start, &mut read);
+                let expected: Vec<u32> = set.iter_from(start).take(size).collect();
+                assert!(read[..len] == expected, "{size} from {start}");
+            }
+        }
     }
 
     #[test]

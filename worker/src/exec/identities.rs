@@ -3,150 +3,196 @@
 //! Owns the reading of that table in OneID order: every section is sorted by OneID, so one pass
 //! over each answers for people in ascending order. Segments cannot come here.
 
-use std::collections::BTreeMap;
-use std::ops::Range;
 use std::sync::Arc;
 
-use arrow::array::{Array, RecordBatch};
+use arrow::array::{Array, RecordBatch, UInt32Array};
+use arrow::compute::take_record_batch;
 use tagma_core::LogIndex;
 use tagma_core::id::RowSeq;
 use tagma_core::journal::IDENTITIES;
 use tagma_sql::columns::{numbers, texts};
 use tagma_sql::run::{BlockReader, SectionFile};
 use tagma_sql::tables::Departed;
+use tokio::task::yield_now;
 
 use super::section_cursor::{Cursor, Wanted};
 use super::snapshot::Snapshot;
 use super::stored_rows::Error;
 
-/// Identifiers of people by OneID; for each person `(type, value)` by type, then latest first.
-pub type Identifiers = BTreeMap<i64, Vec<(String, String)>>;
+/// The columns that are read.
+const COLUMNS: [&str; 7] = [
+    "oneid",
+    "_seq",
+    "_from",
+    "_origin",
+    "type",
+    "value",
+    "source_row",
+];
 
-/// A row of the table: OneID, arrival, type, value.
+/// A row of the table.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Row {
-    oneid: i64,
+pub(super) struct Identifier {
+    pub(super) oneid: i64,
+    pub(super) kind: String,
+    pub(super) value: String,
     seq: i64,
-    kind: String,
-    value: String,
     /// From this row on the identifier is not the person's: an operator has unbound it.
     is_unbound: bool,
 }
 
 /// Reads identifiers of people in ascending order.
-pub struct IdentityReader {
+pub(super) struct IdentityReader {
     index: LogIndex,
     departed: Arc<Departed>,
     /// Rows in memory that are not given out yet, ascending by OneID.
-    hot: std::iter::Peekable<std::vec::IntoIter<Row>>,
+    hot: std::iter::Peekable<std::vec::IntoIter<Identifier>>,
     sections: Vec<Cursor>,
 }
 
+/// One person's identifiers as (type, value), by type and then newest first.
+///
+/// # Errors
+/// Corrupt, naming the object that is damaged; Unavailable where the store is.
+pub async fn identifiers(
+    snapshot: &Snapshot,
+    blocks: &BlockReader,
+    oneid: i64,
+) -> Result<Vec<(String, String)>, Error> {
+    let person = oneid..oneid + 1;
+    let mut reader = IdentityReader::open(snapshot, blocks, Wanted::Range(&person)).await?;
+    let found = reader.read(&[oneid]).await?.into_iter();
+    Ok(found.map(|row| (row.kind, row.value)).collect())
+}
+
 impl IdentityReader {
-    /// Opens the table at the snapshot's index, for people from `oneids.start` on and below its
-    /// end.
+    /// Opens the table at the snapshot's index.
     ///
     /// # Errors
     /// Corrupt, naming the object that is damaged; Unavailable where the store is.
-    pub async fn open(
+    pub(super) async fn open(
         snapshot: &Snapshot,
         blocks: &BlockReader,
-        oneids: Range<i64>,
+        wanted: Wanted<'_>,
     ) -> Result<Self, Error> {
-        let index = snapshot.index;
-        let table = snapshot
-            .state
-            .tables
-            .get(IDENTITIES)
-            .cloned()
-            .unwrap_or_default();
+        let (index, departed) = (snapshot.index, &snapshot.state.departed);
+        let table = snapshot.state.tables.get(IDENTITIES).cloned();
+        let table = table.unwrap_or_default();
         let mut hot = Vec::new();
         for rows in table.hot.iter().filter(|hot| hot.index <= index) {
             for batch in &rows.batches {
-                hot.extend(rows_of(batch, index, &snapshot.state.departed)?);
+                let is_wanted = |oneid| wanted.any_within(oneid, oneid);
+                add_rows(batch, is_wanted, index, departed, &mut hot)?;
             }
         }
-        hot.retain(|row| oneids.contains(&row.oneid));
         hot.sort_unstable_by_key(|row| (row.oneid, row.seq));
         let mut sections = Vec::new();
         for run in &table.runs {
             for (number, section) in run.sections.iter().enumerate() {
-                let outside = section.oneid.max < oneids.start
-                    || section.oneid.min >= oneids.end
-                    || section.seq.min >= RowSeq::end_of(index).0;
-                if !outside {
+                if section.seq.min < RowSeq::end_of(index).0
+                    && wanted.any_within(section.oneid.min, section.oneid.max)
+                {
                     let section = SectionFile::new(blocks.clone(), Arc::clone(run), number);
-                    sections.push(Cursor::open(section, Wanted::Range(&oneids)).await?);
+                    let columns = Some(COLUMNS.as_slice());
+                    sections.push(Cursor::open_columns(section, wanted, columns).await?);
                 }
             }
         }
         Ok(Self {
             index,
-            departed: Arc::clone(&snapshot.state.departed),
+            departed: Arc::clone(departed),
             hot: hot.into_iter().peekable(),
             sections,
         })
     }
 
-    /// Identifiers of the people up to `last` who were not passed before.
+    /// The identifiers of `people`, by person, then by type, then newest first. `people` ascend and
+    /// follow those of the previous call.
     ///
     /// # Errors
     /// As [`IdentityReader::open`].
-    pub async fn through(&mut self, last: i64) -> Result<Identifiers, Error> {
-        let mut rows = Vec::new();
+    pub(super) async fn read(&mut self, people: &[i64]) -> Result<Vec<Identifier>, Error> {
+        let mut rows = Vec::with_capacity(people.len());
+        let Some(&last) = people.last() else {
+            return Ok(rows);
+        };
         while let Some(row) = self.hot.next_if(|row| row.oneid <= last) {
-            rows.push(row);
-        }
-        for section in &mut self.sections {
-            for batch in section.through(last).await? {
-                rows.extend(rows_of(&batch, self.index, &self.departed)?);
+            if people.binary_search(&row.oneid).is_ok() {
+                rows.push(row);
             }
         }
-        rows.sort_unstable_by(|a, b| {
-            (a.oneid, &a.kind)
-                .cmp(&(b.oneid, &b.kind))
-                .then(b.seq.cmp(&a.seq))
-        });
-        Ok(newest(rows))
+        for section in &mut self.sections {
+            let mut rest = people;
+            while let Some(batch) = section.next_through(last).await? {
+                let is_wanted = |oneid| advance_to(&mut rest, oneid);
+                add_rows(&batch, is_wanted, self.index, &self.departed, &mut rows)?;
+                // Reading cached blocks never waits, and other requests need this thread too.
+                yield_now().await;
+            }
+        }
+        rows.sort_by(|a, b| (a.oneid, &a.kind, b.seq).cmp(&(b.oneid, &b.kind, a.seq)));
+        Ok(current(rows))
     }
 }
 
-/// What people are known as by rows that come by person and type, latest first: the latest row of
-/// each identifier says whether it is still theirs.
-fn newest(rows: Vec<Row>) -> Identifiers {
-    let mut told: BTreeMap<i64, Vec<Row>> = BTreeMap::new();
+/// Drops the people before `oneid` from an ascending slice, and returns whether `oneid` is next.
+#[inline]
+fn advance_to(people: &mut &[i64], oneid: i64) -> bool {
+    while let [first, rest @ ..] = *people {
+        if *first >= oneid {
+            return *first == oneid;
+        }
+        *people = rest;
+    }
+    false
+}
+
+/// The identifiers that are still bound, of rows that are ordered by person and then newest first
+/// within a type. The newest row of an identifier decides.
+fn current(rows: Vec<Identifier>) -> Vec<Identifier> {
+    let mut newest: Vec<Identifier> = Vec::with_capacity(rows.len());
     for row in rows {
-        let of_person = told.entry(row.oneid).or_default();
-        let is_same = |known: &Row| (&known.kind, &known.value) == (&row.kind, &row.value);
-        if !of_person.iter().any(is_same) {
-            of_person.push(row);
+        let earlier = newest.iter().rev();
+        let mut earlier = earlier.take_while(|one| one.oneid == row.oneid && one.kind == row.kind);
+        if !earlier.any(|one| one.value == row.value) {
+            newest.push(row);
         }
     }
-    let people = told.into_iter().map(|(oneid, rows)| {
-        let known = rows.into_iter().filter(|row| !row.is_unbound);
-        (oneid, known.map(|row| (row.kind, row.value)).collect())
-    });
-    people.collect()
+    newest.retain(|row| !row.is_unbound);
+    newest
 }
 
-/// The rows of a batch that are visible at `index`.
-fn rows_of(batch: &RecordBatch, index: LogIndex, departed: &Departed) -> Result<Vec<Row>, Error> {
-    let batch = &departed.staying(batch.clone(), index)?;
+/// Adds the rows of wanted people that are visible at `index`.
+fn add_rows(
+    batch: &RecordBatch,
+    mut is_wanted: impl FnMut(i64) -> bool,
+    index: LogIndex,
+    departed: &Departed,
+    rows: &mut Vec<Identifier>,
+) -> Result<(), Error> {
+    let oneids = (0_u32..).zip(numbers(batch, "oneid")?.values().iter());
+    let wanted = oneids.filter(|(_, oneid)| is_wanted(**oneid));
+    let wanted: Vec<u32> = wanted.map(|(row, _)| row).collect();
+    if wanted.is_empty() {
+        return Ok(());
+    }
+    let batch = take_record_batch(batch, &UInt32Array::from(wanted))?;
+    let batch = &departed.staying(batch, index)?;
     let (oneid, seq) = (numbers(batch, "oneid")?, numbers(batch, "_seq")?);
     let from = numbers(batch, "_from")?;
     let (kind, value) = (texts(batch, "type")?, texts(batch, "value")?);
-    let told_by = batch.column_by_name("source_row");
+    let source_row = batch.column_by_name("source_row");
     let end = RowSeq::end_of(index).0;
     let visible = |row: &usize| {
         let from_later = from.is_valid(*row) && from.value(*row) > index.0.cast_signed();
         seq.value(*row) < end && !from_later
     };
-    let rows = (0..batch.num_rows()).filter(visible).map(|row| Row {
+    rows.extend((0..batch.num_rows()).filter(visible).map(|row| Identifier {
         oneid: oneid.value(row),
-        seq: seq.value(row),
         kind: kind.value(row).to_owned(),
         value: value.value(row).to_owned(),
-        is_unbound: told_by.is_some_and(|told_by| told_by.is_null(row)),
-    });
-    Ok(rows.collect())
+        seq: seq.value(row),
+        is_unbound: source_row.is_some_and(|source_row| source_row.is_null(row)),
+    }));
+    Ok(())
 }

@@ -1,29 +1,43 @@
 //! Members of a segment in OneID order, with tags and identifiers, in batches.
 //!
 //! Owns the columns of a batch: `oneid` Int64, a column per tag, a list of text per identifier
-//! type, latest first.
+//! type, latest first. The next batch is computed while the previous one is sent.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, Int64Array, ListBuilder, RecordBatch, StringBuilder};
+use arrow::array::{ArrayRef, Int64Array, ListBuilder, RecordBatch, StringBuilder, new_null_array};
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
 use arrow::ipc::writer::StreamWriter;
 use bytes::Bytes;
 use futures::stream::{self, BoxStream, StreamExt};
+use tagma_core::OneId;
 use tagma_core::segment::TagSlot;
-use tagma_core::{OneId, Value};
 use tagma_engine::OrdinalSet;
-use tagma_engine::chunk::split;
 use tagma_sql::run::BlockReader;
-use tagma_sql::tables::tag_array;
+use tagma_sql::tables::{EnginePeople, EngineTag, PeopleSource, TagReader, tag_array};
+use tagma_sql::{BrokenOff, SqlThreads};
+use tokio_util::task::AbortOnDropHandle;
 
 use super::error::{Error, Result};
-use super::identities::{Identifiers, IdentityReader};
+use super::few_people::FewPeople;
+use super::identities::{Identifier, IdentityReader};
 use super::pool::Pool;
+use super::section_cursor::Wanted;
+use super::snapshot::Snapshot;
 use super::units::{Target, spread};
 
-/// People in one batch at most.
+/// People in one batch at most, if it has tags or identifiers.
 pub const BATCH_PEOPLE: usize = 8_192;
+
+/// People in a batch of OneIDs alone: 256 KiB, which stays in a core's cache while it is copied.
+const PLAIN_BATCH_PEOPLE: usize = 32_768;
+
+/// Up to this many members of a shard, only the pages with their identifiers are read.
+const FEW_MEMBERS: u64 = 4_096;
+
+/// More than the IPC framing of a batch of OneIDs, including its validity bitmap.
+const FRAMING_BYTES: usize = 8_192;
 
 /// What to send along with each person.
 #[derive(Debug, Clone, Default)]
@@ -39,15 +53,21 @@ pub struct MembersOf {
 /// Arrow IPC streams of one batch each.
 pub type MemberStream = BoxStream<'static, Result<Bytes>>;
 
+/// Per requested tag its reader; `None` if it has no version.
+type TagReaders = Arc<[Option<Arc<dyn TagReader>>]>;
+
 /// What is left to send.
 struct Sending {
-    target: Arc<Target>,
     pool: Arc<Pool>,
-    of: MembersOf,
+    threads: Arc<SqlThreads>,
     schema: SchemaRef,
-    sets: std::vec::IntoIter<OrdinalSet>,
-    /// The set at hand and where it goes on.
-    current: Option<(OrdinalSet, u32)>,
+    /// The OneID of ordinal 0.
+    base: i64,
+    sets: VecDeque<OrdinalSet>,
+    /// The lowest ordinal that was not sent.
+    next: u32,
+    tags: TagReaders,
+    identifier_types: Arc<[String]>,
     identities: Option<IdentityReader>,
 }
 
@@ -57,7 +77,7 @@ struct Sending {
 /// See [`Error`]: those of the evaluation come before the first batch.
 pub async fn members(
     pool: Arc<Pool>,
-    blocks: &BlockReader,
+    threads: Arc<SqlThreads>,
     target: Arc<Target>,
     of: MembersOf,
 ) -> Result<MemberStream> {
@@ -72,31 +92,34 @@ pub async fn members(
         evaluator.members(chunks)
     })
     .await?;
-    let shard = target.snapshot().shard;
-    let start = of
+    let next = of
         .after
-        .map_or(OneId::new(shard, 0).get(), |after| after.get() + 1);
-    let end = OneId::new(shard, u32::MAX).get() + 1;
-    let identities = match of.identifiers.is_empty() {
-        true => None,
-        false => Some(IdentityReader::open(target.snapshot(), blocks, start..end).await?),
-    };
-    let sending = Sending {
-        target,
+        .map_or(Some(0), |after| after.ordinal().checked_add(1));
+    let mut sending = Sending {
         pool,
-        of,
+        threads,
         schema,
-        sets: sets.into_iter(),
-        current: None,
-        identities,
+        base: OneId::new(target.snapshot().shard, 0).get(),
+        sets: next.map(|_| sets.into()).unwrap_or_default(),
+        next: next.unwrap_or(0),
+        tags: tag_readers(&target, &of.slots)?,
+        identifier_types: of.identifiers.into(),
+        identities: None,
     };
-    let batches = stream::try_unfold((sending, true), |(mut sending, first)| async move {
+    if !sending.identifier_types.is_empty() {
+        let (snapshot, blocks) = (target.snapshot(), sending.threads.sql().reader());
+        let reader = open_identities(snapshot, blocks, &sending.sets, sending.next).await?;
+        sending.identities = Some(reader);
+    }
+    let ordinals = sending.next_ordinals();
+    let batches = stream::try_unfold(Some(sending.spawn(ordinals)), |task| async move {
+        let Some(task) = task else {
+            return Ok::<_, Error>(None);
+        };
+        let (batch, mut sending) = task.await.map_err(|_| BrokenOff)??;
         let ordinals = sending.next_ordinals();
-        if ordinals.is_empty() && !first {
-            return Ok(None);
-        }
-        let batch = sending.batch(ordinals).await?;
-        Ok(Some((batch, (sending, false))))
+        let next = (!ordinals.is_empty()).then(|| sending.spawn(ordinals));
+        Ok(Some((batch, next)))
     });
     Ok(batches.boxed())
 }
@@ -117,94 +140,123 @@ fn schema(tags: &[TagSlot], of: &MembersOf) -> Result<SchemaRef> {
     Ok(Arc::new(Schema::new(fields)))
 }
 
+/// `slots` are in the plan.
+fn tag_readers(target: &Target, slots: &[usize]) -> Result<TagReaders> {
+    let (snapshot, tags) = (target.snapshot(), &target.plan().tags);
+    let sections = slots.iter().map(|slot| EngineTag {
+        name: tags[*slot].name.clone(),
+        kind: tags[*slot].kind,
+        section: target.sections().get(*slot).cloned().flatten(),
+    });
+    let alive = snapshot.state.people.at(snapshot.index)?;
+    let people = EnginePeople::new(alive, sections.collect());
+    let reader = |slot: &usize| Ok(people.tag(tags[*slot].name.as_str())?);
+    slots.iter().map(reader).collect()
+}
+
+/// A reader for the people of `sets` from ordinal `first` on.
+async fn open_identities(
+    snapshot: &Snapshot,
+    blocks: &BlockReader,
+    sets: &VecDeque<OrdinalSet>,
+    first: u32,
+) -> Result<IdentityReader> {
+    let oneid = |ordinal: u32| OneId::new(snapshot.shard, ordinal).get();
+    let range = oneid(first)..oneid(u32::MAX).saturating_add(1);
+    let is_few = sets.iter().map(OrdinalSet::len).sum::<u64>() <= FEW_MEMBERS;
+    let few = is_few.then(|| {
+        let people = sets.iter().flat_map(|set| set.iter_from(first));
+        Arc::new(FewPeople::new(people.map(oneid).collect()))
+    });
+    let wanted = few.as_ref().map_or(Wanted::Range(&range), Wanted::These);
+    Ok(IdentityReader::open(snapshot, blocks, wanted).await?)
+}
+
 impl Sending {
     /// The next people, ascending; none at the end.
     fn next_ordinals(&mut self) -> Vec<u32> {
-        let mut ordinals = Vec::with_capacity(BATCH_PEOPLE);
-        let first = match self.of.after {
-            None => Some(0),
-            Some(after) => after.ordinal().checked_add(1),
+        let is_plain = self.schema.fields().len() == 1;
+        let size = if is_plain {
+            PLAIN_BATCH_PEOPLE
+        } else {
+            BATCH_PEOPLE
         };
-        let Some(first) = first else {
-            return ordinals;
-        };
-        while ordinals.len() < BATCH_PEOPLE {
-            let current = self.current.take();
-            let Some((set, start)) = current.or_else(|| Some((self.sets.next()?, first))) else {
+        let (mut ordinals, mut len) = (vec![0; size], 0);
+        while let Some(set) = self.sets.front() {
+            len += set.read_from(self.next, &mut ordinals[len..]);
+            if len == size {
                 break;
-            };
-            let room = BATCH_PEOPLE - ordinals.len();
-            ordinals.extend(set.iter_from(start).take(room));
-            let next = ordinals.last().and_then(|last| last.checked_add(1));
-            if ordinals.len() == BATCH_PEOPLE
-                && let Some(next) = next
-            {
-                self.current = Some((set, next));
             }
+            self.sets.pop_front();
+        }
+        ordinals.truncate(len);
+        match ordinals.last().and_then(|last| last.checked_add(1)) {
+            Some(next) => self.next = next,
+            None => self.sets.clear(),
         }
         ordinals
     }
 
+    /// Starts to compute the batch of these people. Dropping the handle cancels it.
+    fn spawn(mut self, ordinals: Vec<u32>) -> AbortOnDropHandle<Result<(Bytes, Self)>> {
+        AbortOnDropHandle::new(tokio::spawn(async move {
+            let batch = self.batch(ordinals).await?;
+            Ok((batch, self))
+        }))
+    }
+
     async fn batch(&mut self, ordinals: Vec<u32>) -> Result<Bytes> {
-        let shard = self.target.snapshot().shard;
-        let ordinals: Arc<[u32]> = ordinals.into();
-        let oneids: Vec<i64> = ordinals
-            .iter()
-            .map(|ordinal| OneId::new(shard, *ordinal).get())
-            .collect();
-        let identifiers = match (&mut self.identities, oneids.last()) {
-            (Some(reader), Some(last)) => reader.through(*last).await?,
-            _ => Identifiers::new(),
-        };
-        let (target, slots, people) = (
-            Arc::clone(&self.target),
-            self.of.slots.clone(),
-            Arc::clone(&ordinals),
-        );
-        let tags = self
-            .pool
-            .run_one(move || tag_columns(&target, &slots, &people))
-            .await??;
-        let lists = self.of.identifiers.iter();
-        let lists = lists.map(|kind| identifier_column(&oneids, kind, &identifiers));
-        let lists: Vec<ArrayRef> = lists.collect();
-        let oneid: ArrayRef = Arc::new(Int64Array::from(oneids));
-        let columns: Vec<ArrayRef> = [oneid].into_iter().chain(tags).chain(lists).collect();
+        let base = self.base;
+        let oneids = ordinals.iter().map(|ordinal| base | i64::from(*ordinal));
+        let oneids = Int64Array::from(oneids.collect::<Vec<i64>>());
+        let mut columns: Vec<ArrayRef> = vec![Arc::new(oneids.clone())];
+        if !self.tags.is_empty() {
+            let (tags, schema) = (Arc::clone(&self.tags), Arc::clone(&self.schema));
+            let read = move || tag_columns(&tags, &schema, &ordinals);
+            columns.extend(self.pool.run_one(read).await??);
+        }
+        if let Some(reader) = self.identities.take() {
+            let read = identifier_columns(reader, Arc::clone(&self.identifier_types), oneids);
+            let (lists, reader) = self.threads.run(read).await??;
+            self.identities = Some(reader);
+            columns.extend(lists);
+        }
         let batch = RecordBatch::try_new(Arc::clone(&self.schema), columns)?;
-        let mut writer = StreamWriter::try_new(Vec::new(), &self.schema)?;
+        let bytes = Vec::with_capacity(batch.get_array_memory_size() + FRAMING_BYTES);
+        let mut writer = StreamWriter::try_new(bytes, &self.schema)?;
         writer.write(&batch)?;
         Ok(Bytes::from(writer.into_inner()?))
     }
 }
 
-fn tag_columns(target: &Target, slots: &[usize], ordinals: &[u32]) -> Result<Vec<ArrayRef>> {
-    let mut columns = Vec::with_capacity(slots.len());
-    for slot in slots {
-        let section = target.sections().get(*slot).and_then(Option::as_ref);
-        let kind = target.plan().tags[*slot].kind;
-        let mut values = Vec::with_capacity(ordinals.len());
-        for people in ordinals.chunk_by(|a, b| split(*a).0 == split(*b).0) {
-            match section {
-                Some(section) => {
-                    let positions: Vec<u16> = people.iter().map(|o| split(*o).1).collect();
-                    let read = section.values(split(people[0]).0, &positions, &mut values);
-                    read.map_err(tagma_engine::eval::Error::from)?;
-                }
-                None => values.resize(values.len() + people.len(), Value::Null),
-            }
-        }
-        columns.push(tag_array(kind, &values)?);
-    }
-    Ok(columns)
+fn tag_columns(tags: &TagReaders, schema: &Schema, ordinals: &[u32]) -> Result<Vec<ArrayRef>> {
+    let columns = tags.iter().zip(&schema.fields()[1..]);
+    let columns = columns.map(|(reader, field)| match reader {
+        Some(reader) if !ordinals.is_empty() => Ok(reader.read(ordinals)?),
+        _ => Ok(new_null_array(field.data_type(), ordinals.len())),
+    });
+    columns.collect()
 }
 
-fn identifier_column(oneids: &[i64], kind: &str, identifiers: &Identifiers) -> ArrayRef {
-    let mut lists = ListBuilder::new(StringBuilder::new());
+/// One column per type, and the reader for the next batch.
+async fn identifier_columns(
+    mut reader: IdentityReader,
+    types: Arc<[String]>,
+    oneids: Int64Array,
+) -> Result<(Vec<ArrayRef>, IdentityReader)> {
+    let oneids: &[i64] = oneids.values();
+    let identifiers = reader.read(oneids).await?;
+    let column = |kind: &String| identifier_column(oneids, kind, &identifiers);
+    Ok((types.iter().map(column).collect(), reader))
+}
+
+/// `identifiers` are those of `oneids`, in the same order.
+fn identifier_column(oneids: &[i64], kind: &str, identifiers: &[Identifier]) -> ArrayRef {
+    let mut lists = ListBuilder::with_capacity(StringBuilder::new(), oneids.len());
+    let mut rows = identifiers.iter().filter(|row| row.kind == kind).peekable();
     for oneid in oneids {
-        for (of_kind, value) in identifiers.get(oneid).into_iter().flatten() {
-            if of_kind == kind {
-                lists.values().append_value(value);
-            }
+        while let Some(row) = rows.next_if(|row| row.oneid == *oneid) {
+            lists.values().append_value(&row.value);
         }
         lists.append(true);
     }

@@ -34,7 +34,7 @@ mod unsettled;
 pub use self::count::{Counts, count};
 pub use self::dead_letters::{FoundLetters, Letters, dead_letters};
 pub use self::error::{Error, Result};
-pub use self::identities::{Identifiers, IdentityReader};
+pub use self::identities::identifiers;
 pub use self::live::keep_up_live;
 pub use self::members::{BATCH_PEOPLE, MemberStream, MembersOf, members};
 pub use self::moving::{Collect, Leaver, Moving, collect_rows};

@@ -1,7 +1,7 @@
 //! A section of a run, read in OneID order as far as wanted.
 //!
-//! Owns the skipping of row groups without anybody wanted, and of rows between those of a few. Must
-//! not judge which rows are visible.
+//! Owns the skipping of pages without anybody wanted, and of rows between those of a few. Must not
+//! judge which rows are visible.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -11,11 +11,14 @@ use arrow::buffer::{BooleanBuffer, ScalarBuffer};
 use arrow::datatypes::Int64Type;
 use arrow::error::ArrowError;
 use futures::StreamExt;
-use parquet::arrow::arrow_reader::{ArrowPredicateFn, ArrowReaderOptions, RowFilter};
+use parquet::arrow::arrow_reader::{
+    ArrowPredicateFn, ArrowReaderMetadata, RowFilter, RowSelection,
+};
 use parquet::arrow::async_reader::ParquetRecordBatchStream;
 use parquet::arrow::{ParquetRecordBatchStreamBuilder, ProjectionMask};
 use parquet::errors::ParquetError;
-use parquet::file::metadata::{PageIndexPolicy, RowGroupMetaData};
+use parquet::file::metadata::{ParquetMetaData, RowGroupMetaData};
+use parquet::file::page_index::column_index::ColumnIndexMetaData;
 use parquet::file::statistics::Statistics;
 use parquet::schema::types::SchemaDescriptor;
 use tagma_core::ErrorKind;
@@ -108,7 +111,7 @@ impl Cursor {
     /// # Errors
     /// As [`Cursor::open`].
     pub(super) async fn open_columns(
-        file: SectionFile,
+        mut file: SectionFile,
         wanted: Wanted<'_>,
         columns: Option<&[&str]>,
     ) -> Result<Self, Error> {
@@ -117,18 +120,13 @@ impl Cursor {
             key: key.clone(),
             source,
         };
-        // Where pages lie: those without a row of a few people are not even fetched.
-        let pages = match wanted {
-            Wanted::These(_) => PageIndexPolicy::Optional,
-            Wanted::Range(_) | Wanted::NobodyAfter(_) => PageIndexPolicy::Skip,
+        let footer = file.metadata().await.map_err(failed)?;
+        let (groups, rows) = pages(&footer, wanted);
+        let builder = ParquetRecordBatchStreamBuilder::new_with_metadata(file, footer);
+        let builder = match rows {
+            Some(rows) => builder.with_row_selection(rows),
+            None => builder,
         };
-        let options = ArrowReaderOptions::new().with_offset_index_policy(pages);
-        let builder = ParquetRecordBatchStreamBuilder::new_with_options(file, options)
-            .await
-            .map_err(failed)?;
-        let groups = builder.metadata().row_groups().iter().enumerate();
-        let groups = groups.filter(|(_, group)| may_hold(group, wanted));
-        let groups = groups.map(|(number, _)| number).collect();
         let read = match columns {
             Some(names) => ProjectionMask::columns(builder.parquet_schema(), names.iter().copied()),
             None => ProjectionMask::all(),
@@ -173,17 +171,23 @@ impl Cursor {
     /// # Errors
     /// As [`Cursor::open`].
     pub(super) async fn through(&mut self, last: i64) -> Result<Vec<RecordBatch>, Error> {
-        let last = last.min(self.end - 1);
         let mut rows = Vec::new();
-        while let Some(oneids) = self.oneids().await? {
-            let taken = oneids.partition_point(|oneid| *oneid <= last);
-            let done = taken < oneids.len();
-            rows.extend(self.take(taken));
-            if done {
-                break;
-            }
+        while let Some(batch) = self.next_through(last).await? {
+            rows.push(batch);
         }
         Ok(rows)
+    }
+
+    /// The next of those rows; `None` after the last ones.
+    ///
+    /// # Errors
+    /// As [`Cursor::open`].
+    pub(super) async fn next_through(&mut self, last: i64) -> Result<Option<RecordBatch>, Error> {
+        let Some(oneids) = self.oneids().await? else {
+            return Ok(None);
+        };
+        let wanted = oneids.partition_point(|oneid| *oneid <= last && *oneid < self.end);
+        Ok((wanted > 0).then(|| self.take(wanted)).flatten())
     }
 
     /// The next rows wanted that were not given out before; `None` after the last ones.
@@ -191,21 +195,17 @@ impl Cursor {
     /// # Errors
     /// As [`Cursor::open`].
     pub(super) async fn next(&mut self) -> Result<Option<RecordBatch>, Error> {
-        let Some(oneids) = self.oneids().await? else {
-            return Ok(None);
-        };
-        let wanted = oneids.partition_point(|oneid| *oneid < self.end);
-        Ok((wanted > 0).then(|| self.take(wanted)).flatten())
+        self.next_through(i64::MAX).await
     }
 
     /// The OneIDs of the rows at hand, ascending; `None` at the end.
     async fn oneids(&mut self) -> Result<Option<ScalarBuffer<i64>>, Error> {
-        if self.batch.is_none() {
+        while self.batch.is_none() {
             let Some(batch) = self.stream.next().await else {
                 return Ok(None);
             };
             let batch = batch.map_err(|source| self.failed(source))?;
-            self.batch = Some((batch, 0));
+            self.batch = (batch.num_rows() > 0).then_some((batch, 0));
         }
         let Some((batch, start)) = &self.batch else {
             return Ok(None);
@@ -246,6 +246,54 @@ fn only(people: &Arc<FewPeople>, columns: &SchemaDescriptor) -> RowFilter {
     RowFilter::new(vec![Box::new(ArrowPredicateFn::new(oneid, theirs))])
 }
 
+/// The row groups that may hold wanted people, and their rows in such pages; `None`: all rows.
+fn pages(footer: &ArrowReaderMetadata, wanted: Wanted<'_>) -> (Vec<usize>, Option<RowSelection>) {
+    let (parquet, mut columns) = (footer.metadata(), footer.parquet_schema().columns().iter());
+    let column = columns.position(|column| column.name() == "oneid");
+    let (mut groups, mut kept, mut total) = (Vec::new(), Vec::new(), 0);
+    for (number, group) in parquet.row_groups().iter().enumerate() {
+        if !may_hold(group, wanted) {
+            continue;
+        }
+        let rows = group.num_rows() as usize;
+        match column.and_then(|column| wanted_pages(parquet, number, column, wanted)) {
+            Some(pages) if pages.is_empty() => continue,
+            Some(pages) => kept.extend(pages.iter().map(|at| total + at.start..total + at.end)),
+            None => kept.push(total..total + rows),
+        }
+        groups.push(number);
+        total += rows;
+    }
+    let is_partial = kept.iter().map(Range::len).sum::<usize>() < total;
+    let rows = is_partial.then(|| RowSelection::from_consecutive_ranges(kept.into_iter(), total));
+    (groups, rows)
+}
+
+/// The rows of a row group's pages that may hold wanted people; `None` without a page index.
+fn wanted_pages(
+    parquet: &ParquetMetaData,
+    group: usize,
+    column: usize,
+    wanted: Wanted<'_>,
+) -> Option<Vec<Range<usize>>> {
+    let ColumnIndexMetaData::INT64(index) = parquet.column_index()?.get(group)?.get(column)? else {
+        return None;
+    };
+    let pages = parquet.offset_index()?.get(group)?.get(column)?;
+    let pages = pages.page_locations();
+    let start = |page: usize| match pages.get(page) {
+        Some(page) => page.first_row_index as usize,
+        None => parquet.row_group(group).num_rows() as usize,
+    };
+    let mut kept = Vec::new();
+    for page in 0..pages.len() {
+        if wanted.any_within(*index.min_value(page)?, *index.max_value(page)?) {
+            kept.push(start(page)..start(page + 1));
+        }
+    }
+    Some(kept)
+}
+
 fn may_hold(group: &RowGroupMetaData, wanted: Wanted<'_>) -> bool {
     let people = bounds(group, "oneid");
     let holds_people = people.is_none_or(|(least, most)| wanted.any_within(least, most));
@@ -260,7 +308,7 @@ fn may_hold(group: &RowGroupMetaData, wanted: Wanted<'_>) -> bool {
 /// The least and the greatest value of a column of whole numbers, where they are known.
 fn bounds(group: &RowGroupMetaData, name: &str) -> Option<(i64, i64)> {
     let mut columns = group.columns().iter();
-    let column = columns.find(|column| column.column_path().string() == name)?;
+    let column = columns.find(|column| column.column_descr().name() == name)?;
     match column.statistics()? {
         Statistics::Int64(values) => Some((
             values.min_opt().copied().unwrap_or(i64::MIN),

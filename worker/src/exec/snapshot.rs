@@ -15,7 +15,7 @@ use tagma_sql::TableAt;
 use super::error::{Error, Result};
 use super::live::live_section;
 use crate::shard::ShardState;
-use crate::tags::Tags;
+use crate::tags::{Access, Tags};
 
 /// Why a table cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -65,12 +65,35 @@ impl Snapshot {
         slots: &[TagSlot],
         manifests: &[String],
     ) -> Result<Sections> {
+        self.sections_for(tags, slots, manifests, Access::Loaded)
+            .await
+    }
+
+    /// The same for a given kind of access.
+    ///
+    /// # Errors
+    /// As [`Self::sections`].
+    pub(crate) async fn sections_for(
+        &self,
+        tags: &Tags,
+        slots: &[TagSlot],
+        manifests: &[String],
+        access: Access,
+    ) -> Result<Sections> {
         if slots.len() != manifests.len() {
             return Err(Error::Request("each tag must have exactly one manifest"));
         }
-        let sections = slots.iter().zip(manifests);
-        let sections = sections.map(|(slot, key)| self.section(tags, slot, key));
-        join_all(sections).await.into_iter().collect()
+        let cached = slots.iter().zip(manifests);
+        let cached = cached.map(|(slot, key)| tags.cached(key, &slot.name, self.shard, access));
+        let mut sections: Sections = cached.collect();
+        let missing = (0..slots.len()).filter(|slot| sections[*slot].is_none());
+        let missing: Vec<usize> = missing.collect();
+        let load = |slot: &usize| self.section_for(tags, &slots[*slot], &manifests[*slot], access);
+        let loading: Vec<_> = missing.iter().map(load).collect();
+        for (slot, section) in missing.into_iter().zip(join_all(loading).await) {
+            sections[slot] = section?;
+        }
+        Ok(sections)
     }
 
     /// The section of one tag; `manifest` is empty for one that was never published. That of a live
@@ -84,6 +107,16 @@ impl Snapshot {
         slot: &TagSlot,
         manifest: &str,
     ) -> Result<Option<Arc<TagSection>>> {
+        self.section_for(tags, slot, manifest, Access::Loaded).await
+    }
+
+    async fn section_for(
+        &self,
+        tags: &Tags,
+        slot: &TagSlot,
+        manifest: &str,
+        access: Access,
+    ) -> Result<Option<Arc<TagSection>>> {
         if manifest.is_empty() {
             return Ok(None);
         }
@@ -91,7 +124,9 @@ impl Snapshot {
             Some(base) => live_section(self, tags, (slot, manifest), base)
                 .await
                 .map(Some),
-            None => Ok(tags.section(manifest, &slot.name, self.shard).await?),
+            None => Ok(tags
+                .section_for(manifest, &slot.name, self.shard, access)
+                .await?),
         }
     }
 

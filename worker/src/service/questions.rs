@@ -10,6 +10,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use tagma_core::catalog::codec;
 use tagma_core::insight::TallySpec;
 use tagma_core::job::ShardPlan;
+use tagma_core::journal::{IDENTITIES, MERGES};
 use tagma_core::segment::KeyCuts;
 use tagma_core::{ErrorKind, OneId, ShardEpoch, ShardId};
 use tagma_engine::OrdinalSet;
@@ -18,12 +19,17 @@ use super::Service;
 use super::admission::Address;
 use super::error::{Error, Result};
 use crate::exec::{
-    self, Collect, Counts, FoundLetters, IdentityReader, Letters, MemberStream, MembersOf, Moving,
-    PersonAnswer, PersonSets, Recent, RecentRow, Tallied, Target, UndoneLoad, Unsettled,
+    self, Collect, Counts, FoundLetters, Letters, MemberStream, MembersOf, Moving, PersonAnswer,
+    PersonSets, Recent, RecentRow, Tallied, Target, UndoneLoad, Unsettled,
 };
+use crate::tags::Access;
 
 /// People whose rows are read at the same time.
 const PEOPLE_AT_ONCE: usize = 32;
+
+/// A plan with more tags maps their sections: together they may not fit into memory, and they would
+/// evict the sections that counts use.
+const LOADED_TAGS_MAX: usize = 64;
 
 /// A plan over shards.
 #[derive(Debug, Clone)]
@@ -53,7 +59,7 @@ impl Service {
     /// # Errors
     /// See [`Error`].
     pub async fn count(&self, read: Read) -> Result<Counts> {
-        let targets = self.targets(&read).await?;
+        let targets = self.targets(&read, Access::Loaded).await?;
         let _place = self.gates.counts.enter().await?;
         let targets = self.answered(&read, targets, None).await?;
         Ok(exec::count(&self.quick, &targets).await?)
@@ -66,10 +72,10 @@ impl Service {
     /// See [`Error`].
     pub async fn tally(&self, read: Read, spec: &[u8]) -> Result<Tallied> {
         let spec: TallySpec = codec::decode(spec, "tally").map_err(exec::Error::from)?;
-        let targets = self.targets(&read).await?;
+        let targets = self.targets(&read, Access::Loaded).await?;
         let _place = self.gates.insights.enter().await?;
         let targets = self.answered(&read, targets, spec.keys.as_ref()).await?;
-        Ok(exec::tally(&self.pool, &targets, &spec).await?)
+        Ok(exec::tally(&self.pool, &self.tags, &targets, &read.tag_manifests, spec).await?)
     }
 
     /// Streams the members of one shard.
@@ -77,17 +83,17 @@ impl Service {
     /// # Errors
     /// See [`Error`].
     pub async fn members(&self, read: Read, of: MembersOf) -> Result<MemberStream> {
-        let targets = self.targets(&read).await?;
+        let targets = self.targets(&read, Access::Loaded).await?;
         // Free again once the first can come: the rest comes as slowly as it is read.
         let _place = self.gates.insights.enter().await?;
         let target = only(self.answered(&read, targets, None).await?)?;
-        let pool = Arc::clone(&self.pool);
-        Ok(exec::members(pool, self.threads.sql().reader(), target, of).await?)
+        let (pool, threads) = (Arc::clone(&self.pool), Arc::clone(&self.threads));
+        Ok(exec::members(pool, threads, target, of).await?)
     }
 
     /// The people of one shard who are in a row scope, which is the plan's one predicate.
     pub(super) async fn ordinals(&self, read: Read) -> Result<OrdinalSet> {
-        let target = only(self.targets(&read).await?)?;
+        let target = only(self.targets(&read, Access::Loaded).await?)?;
         self.row_scope(&read, target).await
     }
 
@@ -113,7 +119,7 @@ impl Service {
     /// # Errors
     /// See [`Error`].
     pub async fn person(&self, read: Read, person: OneId) -> Result<PersonAnswer> {
-        let target = only(self.targets(&read).await?)?;
+        let target = only(self.targets(&read, Access::Mapped).await?)?;
         let _place = self.gates.counts.enter().await?;
         check_shard(target.snapshot().shard, person)?;
         let rows = exec::person_rows(&self.threads, &target, person.ordinal());
@@ -136,7 +142,11 @@ impl Service {
         people: &[OneId],
         with_values: bool,
     ) -> Result<Vec<PersonSets>> {
-        let targets = self.targets(&read).await?.into_iter().map(Arc::new);
+        let targets = self
+            .targets(&read, Access::Mapped)
+            .await?
+            .into_iter()
+            .map(Arc::new);
         let _place = self.gates.counts.enter().await?;
         let by_shard = targets.map(|target| (target.snapshot().shard, target));
         let by_shard: BTreeMap<ShardId, Arc<Target>> = by_shard.collect();
@@ -198,13 +208,11 @@ impl Service {
         if !alive.contains(person.ordinal()) {
             return Ok(IdentifiersAnswer::default());
         }
-        let (oneid, blocks) = (person.get(), self.threads.sql().reader());
-        let reader = IdentityReader::open(&snapshot, blocks, oneid..oneid + 1).await;
-        let mut reader = reader.map_err(exec::Error::from)?;
-        let mut people = reader.through(oneid).await.map_err(exec::Error::from)?;
+        let blocks = self.threads.sql().reader();
+        let identifiers = exec::identifiers(&snapshot, blocks, person.get()).await;
         Ok(IdentifiersAnswer {
             alive: true,
-            identifiers: people.remove(&oneid).unwrap_or_default(),
+            identifiers: identifiers.map_err(exec::Error::from)?,
         })
     }
 
@@ -227,8 +235,17 @@ impl Service {
         }
         let snapshot = self.admit(&address, shard).await?;
         let blocks = self.threads.sql().reader().clone();
-        let permit = self.gates.collections.acquire().await;
-        let _permit = permit.expect("the semaphore is never closed");
+        // One person's identity rows are a profile's point read, which must not wait for merges.
+        let is_built_in = |table: &String| [IDENTITIES, MERGES].contains(&table.as_str());
+        let is_point_read = collect.leavers.len() == 1
+            && !collect.tables.is_empty()
+            && collect.tables.iter().all(is_built_in);
+        let _permit = if is_point_read {
+            None
+        } else {
+            let permit = self.gates.collections.acquire().await;
+            Some(permit.expect("the semaphore is never closed"))
+        };
         // Seconds of decoding: not where requests are answered, and beside that of other shards.
         let moving = async move { exec::collect_rows(&snapshot, &blocks, &collect).await };
         let moving = self.threads.run(moving).await.map_err(exec::Error::from)?;
@@ -297,18 +314,23 @@ impl Service {
         };
         let answered = targets.into_iter().map(|target| async {
             let _span = reads_rows.then(|| exec::shard_span("shard.rows", target.snapshot().shard));
-            let found = exec::find_people(&self.threads, &target, keys).await?;
+            let found = exec::find_people(&self.threads, &target, keys, read.shards.len()).await?;
             Ok::<_, exec::Error>(Arc::new(target.with_rows(found)))
         });
         let answered = in_time(&read.address, join_all(answered)).await?;
         Ok(answered.into_iter().collect::<Result<_, _>>()?)
     }
 
-    async fn targets(&self, read: &Read) -> Result<Vec<Target>> {
+    async fn targets(&self, read: &Read, access: Access) -> Result<Vec<Target>> {
         let plan: ShardPlan = codec::decode(&read.plan, "shard plan").map_err(exec::Error::from)?;
         if plan.predicates.is_empty() {
             return Err(Error::Request("the plan has no predicate"));
         }
+        let access = if plan.tags.len() > LOADED_TAGS_MAX {
+            Access::Mapped
+        } else {
+            access
+        };
         let predicates = self.people.put_into(plan.predicates)?;
         let within = self.people.put_into(Vec::from_iter(plan.within))?.pop();
         let plan = Arc::new(ShardPlan {
@@ -319,7 +341,7 @@ impl Service {
         let targets = read
             .shards
             .iter()
-            .map(|shard| self.target(read, &plan, *shard));
+            .map(|shard| self.target(read, &plan, *shard, access));
         // All at once; the error told is that of the first shard in order.
         join_all(targets).await.into_iter().collect()
     }
@@ -329,11 +351,12 @@ impl Service {
         read: &Read,
         plan: &Arc<ShardPlan>,
         shard: (ShardId, ShardEpoch),
+        access: Access,
     ) -> Result<Target> {
         let _span = exec::shard_span("shard.open", shard.0);
         let snapshot = self.admit(&read.address, shard).await?;
         // Live tags may have many rows to take in.
-        let sections = snapshot.sections(&self.tags, &plan.tags, &read.tag_manifests);
+        let sections = snapshot.sections_for(&self.tags, &plan.tags, &read.tag_manifests, access);
         let sections = in_time(&read.address, sections).await??;
         Ok(Target::new(snapshot, Arc::clone(plan), sections))
     }

@@ -3,23 +3,49 @@
 //! Owns the way from (manifest object, tag, shard) to a section, and every check on it. Objects
 //! are immutable, so what is held never goes stale.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use tagma_core::catalog::{self, codec};
+use tagma_core::insight::raw_deciles;
 use tagma_core::job::{PackSection, TagManifest, TagManifestEntry};
 use tagma_core::live::LiveBase;
 use tagma_core::schema::Name;
 use tagma_core::{ErrorKind, ShardId};
 use tagma_engine::section::{self, TagSection};
 use tagma_store::{ObjectKind, SectionRef, Store, decode_single};
+use tokio::sync::Mutex;
 
+use super::baselines::Baselines;
 use super::live::LiveTags;
+use super::mapped::MappedSections;
 use crate::exec::SqlThreads;
 use crate::lru::Lru;
 use crate::metrics;
 
 /// Maximum size of the manifest cache, which is otherwise an eighth of the section cache.
 const MANIFEST_BYTES: usize = 64 * 1024 * 1024;
+
+/// Maximum size of the baseline cache, which is otherwise a sixteenth of the section cache.
+const BASELINE_BYTES: usize = 64 * 1024 * 1024;
+
+/// Manifests that are loaded concurrently.
+const MANIFEST_LOCKS: usize = 64;
+
+/// A section's pack, and its offset there.
+pub(super) type SectionKey = (String, u64);
+
+/// How a section is opened if it is not in the section cache.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    /// It is read whole into the cache.
+    Loaded,
+    /// It is mapped if the store allows that, and otherwise loaded.
+    Mapped,
+}
+
+/// The entries of a manifest by tag.
+type Manifest = HashMap<Name, TagManifestEntry>;
 
 /// Why a tag version cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -79,8 +105,12 @@ impl Error {
 /// Sections and manifests of tag versions.
 pub struct Tags {
     store: Store,
-    manifests: Lru<String, Arc<TagManifest>>,
-    sections: Lru<(String, u64), Arc<TagSection>>,
+    manifests: Lru<String, Arc<Manifest>>,
+    /// By the checksum of a key. The tags of a request share manifests, which are decoded once.
+    manifest_locks: [Mutex<()>; MANIFEST_LOCKS],
+    sections: Lru<SectionKey, Arc<TagSection>>,
+    mapped: MappedSections,
+    baselines: Baselines,
     live: LiveTags,
 }
 
@@ -88,8 +118,11 @@ impl Tags {
     /// Holds at most `bytes` bytes of sections, and as many of live tags, which `threads` compute.
     pub fn new(store: Store, bytes: usize, threads: Arc<SqlThreads>) -> Self {
         Self {
+            mapped: MappedSections::new(store.folder(), bytes / 8),
+            baselines: Baselines::new(BASELINE_BYTES.min(bytes / 16)),
             store,
             manifests: Lru::new(MANIFEST_BYTES.min(bytes / 8)),
+            manifest_locks: std::array::from_fn(|_| Mutex::new(())),
             sections: Lru::new(bytes),
             live: LiveTags::new(threads, bytes),
         }
@@ -106,10 +139,53 @@ impl Tags {
         tag: &Name,
         shard: ShardId,
     ) -> Result<Option<Arc<TagSection>>, Error> {
+        self.section_for(key, tag, shard, Access::Loaded).await
+    }
+
+    /// The same for a given kind of access.
+    ///
+    /// # Errors
+    /// As [`Self::section`].
+    pub(crate) async fn section_for(
+        &self,
+        key: &str,
+        tag: &Name,
+        shard: ShardId,
+        access: Access,
+    ) -> Result<Option<Arc<TagSection>>, Error> {
         match self.place(key, tag, shard).await? {
             None => Ok(None),
-            Some(at) => self.load(tag, &at.pack, at.section).await.map(Some),
+            Some(at) => self.load(tag, &at.pack, at.section, access).await.map(Some),
         }
+    }
+
+    /// That section if it is ready without I/O. Always `None` for a live tag.
+    pub(crate) fn cached(
+        &self,
+        key: &str,
+        tag: &Name,
+        shard: ShardId,
+        access: Access,
+    ) -> Option<Arc<TagSection>> {
+        let manifest = self.manifests.get(key)?;
+        let entry = manifest.get(tag).filter(|entry| entry.live.is_none())?;
+        let at = entry.shards.iter().find(|at| at.shard == shard)?;
+        self.cached_section(&(at.pack.clone(), at.section.offset), access)
+    }
+
+    fn cached_section(&self, key: &SectionKey, access: Access) -> Option<Arc<TagSection>> {
+        let mapped = || (access == Access::Mapped).then(|| self.mapped.get(key))?;
+        self.sections.get(key).or_else(mapped)
+    }
+
+    /// The raw deciles of a version at its publication, if its manifest is cached.
+    pub(crate) fn deciles(&self, key: &str, tag: &Name) -> Option<Vec<i64>> {
+        Some(raw_deciles(&self.manifests.get(key)?.get(tag)?.stats))
+    }
+
+    /// The baseline counts of sections.
+    pub(crate) fn baselines(&self) -> &Baselines {
+        &self.baselines
     }
 
     /// The moments of the values of that section, of a live tag of first or last values.
@@ -125,7 +201,10 @@ impl Tags {
         let at = self.place(key, tag, shard).await?;
         match at.and_then(|at| Some((at.pack, at.moments?))) {
             None => Ok(None),
-            Some((pack, section)) => self.load(tag, &pack, section).await.map(Some),
+            Some((pack, section)) => self
+                .load(tag, &pack, section, Access::Loaded)
+                .await
+                .map(Some),
         }
     }
 
@@ -135,7 +214,8 @@ impl Tags {
     /// As [`Self::section`].
     pub(crate) async fn live_base(&self, key: &str, tag: &Name) -> Result<Option<LiveBase>, Error> {
         let manifest = self.manifest(key, tag).await?;
-        Ok(entry(&manifest, tag)
+        Ok(manifest
+            .get(tag)
             .ok_or_else(|| missing(key, tag))?
             .live
             .clone())
@@ -153,14 +233,17 @@ impl Tags {
         shard: ShardId,
     ) -> Result<Option<PackSection>, Error> {
         let manifest = self.manifest(key, tag).await?;
-        let shards = &entry(&manifest, tag)
-            .ok_or_else(|| missing(key, tag))?
-            .shards;
+        let shards = &manifest.get(tag).ok_or_else(|| missing(key, tag))?.shards;
         Ok(shards.iter().find(|at| at.shard == shard).cloned())
     }
 
-    async fn manifest(&self, key: &str, tag: &Name) -> Result<Arc<TagManifest>, Error> {
-        if let Some(manifest) = self.manifests.get(&key.to_owned()) {
+    async fn manifest(&self, key: &str, tag: &Name) -> Result<Arc<Manifest>, Error> {
+        if let Some(manifest) = self.manifests.get(key) {
+            return Ok(manifest);
+        }
+        let lock = crc32c::crc32c(key.as_bytes()) as usize % MANIFEST_LOCKS;
+        let _loading = self.manifest_locks[lock].lock().await;
+        if let Some(manifest) = self.manifests.get(key) {
             return Ok(manifest);
         }
         let load = |source| Error::Load {
@@ -170,11 +253,13 @@ impl Tags {
         let object = self.store.read(key).await.map_err(load)?;
         let weight = object.len();
         let (_, content) = decode_single(ObjectKind::TagManifest, object, key).map_err(load)?;
-        let manifest =
+        let manifest: TagManifest =
             codec::decode(&content, "tag manifest").map_err(|source| Error::Manifest {
                 key: key.to_owned(),
                 source,
             })?;
+        let entries = manifest.tags.into_iter();
+        let manifest: Manifest = entries.map(|entry| (entry.name.clone(), entry)).collect();
         let manifest = Arc::new(manifest);
         self.manifests
             .insert(key.to_owned(), Arc::clone(&manifest), weight);
@@ -186,9 +271,16 @@ impl Tags {
         tag: &Name,
         pack: &str,
         at: catalog::SectionRef,
+        access: Access,
     ) -> Result<Arc<TagSection>, Error> {
         let key = (pack.to_owned(), at.offset);
-        if let Some(section) = self.sections.get(&key) {
+        if let Some(section) = self.cached_section(&key, access) {
+            return Ok(section);
+        }
+        let name = format!("object {pack}, tag {tag}");
+        if access == Access::Mapped
+            && let Some(section) = self.mapped.open(pack, at, &name).await
+        {
             return Ok(section);
         }
         let place = SectionRef {
@@ -201,7 +293,6 @@ impl Tags {
             tag: tag.clone(),
             source,
         })?;
-        let name = format!("object {pack}, tag {tag}");
         let section = TagSection::parse(bytes, &name).map_err(|source| Error::Section {
             tag: tag.clone(),
             source,
@@ -212,11 +303,6 @@ impl Tags {
         metrics::tag_loaded(self.sections.weight());
         Ok(section)
     }
-}
-
-/// What a manifest says of a tag.
-fn entry<'m>(manifest: &'m TagManifest, tag: &Name) -> Option<&'m TagManifestEntry> {
-    manifest.tags.iter().find(|entry| entry.name == *tag)
 }
 
 fn missing(key: &str, tag: &Name) -> Error {

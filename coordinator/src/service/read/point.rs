@@ -1,6 +1,6 @@
 //! The snapshot that a read uses: its log index, its `as_of` time and its time zone.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use tagma_core::{
     AsOf, ErrorKind, LogIndex,
@@ -8,7 +8,8 @@ use tagma_core::{
     job::ShardPlan,
     schema::TableSchema,
     segment::{
-        BindError, Bound, Expr, RowScope, Scope, Warning, bind_within, nearest, parse, print,
+        BindError, Bound, Expr, RowScope, Scope, TagSlot, Warning, bind_within, nearest, parse,
+        print,
     },
 };
 
@@ -198,15 +199,15 @@ impl ReadPoint {
     ) -> Result<Vec<u32>> {
         let scope = CatalogScope::new(&self.catalog, self.index, &self.cluster_zone);
         let mut slots = Vec::with_capacity(names.len());
+        let mut positions: HashMap<TagSlot, usize> = bound.tags.iter().cloned().zip(0..).collect();
         for name in names {
             let Some(slot) = scope.tag(&name.to_lowercase()) else {
                 let known = scope.tag_names();
                 let near = nearest(name, known.iter().map(String::as_str));
                 return Err(Error::unknown("tag", name, near));
             };
-            let known = bound.tags.iter().position(|tag| *tag == slot);
-            let position = known.unwrap_or_else(|| {
-                bound.tags.push(slot);
+            let position = *positions.entry(slot).or_insert_with_key(|slot| {
+                bound.tags.push(slot.clone());
                 bound.tags.len() - 1
             });
             slots.push(position as u32);

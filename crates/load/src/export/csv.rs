@@ -9,7 +9,7 @@
 //! | list of text | its values joined by `;` |
 //! | text that a spreadsheet would evaluate | with a leading `'`, unless [`CsvOptions::raw`] |
 
-use std::{borrow::Cow, io::Write};
+use std::{borrow::Cow, fmt::Write as _, io::Write};
 
 use arrow::{
     array::{Array, AsArray, RecordBatch},
@@ -84,7 +84,8 @@ impl<W: Write> CsvMembers<W> {
     pub fn write(&mut self, batch: &RecordBatch) -> Result<(), Failure> {
         for row in 0..batch.num_rows() {
             for (cell, column) in self.cells.iter_mut().zip(batch.columns()) {
-                *cell = text_of(column.as_ref(), row)?;
+                cell.clear();
+                append_text(column.as_ref(), row, cell)?;
             }
             self.write_cells()?;
         }
@@ -114,14 +115,41 @@ fn failure(error: &csv::Error) -> Failure {
 /// # Errors
 /// The column has a type that cannot be written.
 pub fn text_of(column: &dyn Array, row: usize) -> Result<String, Failure> {
+    let mut text = String::new();
+    append_text(column, row, &mut text)?;
+    Ok(text)
+}
+
+/// Appends [`text_of`] a value, without an allocation for the most common types.
+fn append_text(column: &dyn Array, row: usize, text: &mut String) -> Result<(), Failure> {
     if column.is_null(row) {
-        return Ok(String::new());
+        return Ok(());
     }
+    match column.data_type() {
+        DataType::Utf8 => text.push_str(column.as_string::<i32>().value(row)),
+        DataType::Int64 => {
+            let number = column.as_primitive::<Int64Type>().value(row);
+            write!(text, "{number}").expect("a string accepts every write");
+        }
+        DataType::List(_) => {
+            let lists = column.as_list::<i32>();
+            let [start, end] = [row, row + 1].map(|at| lists.value_offsets()[at] as usize);
+            for item in start..end {
+                if item > start {
+                    text.push(';');
+                }
+                append_text(lists.values().as_ref(), item, text)?;
+            }
+        }
+        _ => text.push_str(&formatted(column, row)?),
+    }
+    Ok(())
+}
+
+fn formatted(column: &dyn Array, row: usize) -> Result<String, Failure> {
     Ok(match column.data_type() {
         DataType::Boolean => column.as_boolean().value(row).to_string(),
-        DataType::Int64 => column.as_primitive::<Int64Type>().value(row).to_string(),
         DataType::Float64 => column.as_primitive::<Float64Type>().value(row).to_string(),
-        DataType::Utf8 => column.as_string::<i32>().value(row).to_owned(),
         DataType::Date32 => print_date(column.as_primitive::<Date32Type>().value(row)),
         DataType::Timestamp(TimeUnit::Microsecond, _) => {
             print_timestamp(column.as_primitive::<TimestampMicrosecondType>().value(row))
@@ -133,7 +161,6 @@ pub fn text_of(column: &dyn Array, row: usize) -> Result<String, Failure> {
                 .map_err(|e| Failure::internal("cannot format a decimal value", e))?
                 .to_string()
         }
-        DataType::List(_) => joined(column.as_list::<i32>().value(row).as_ref())?,
         _ => {
             let shown = ArrayFormatter::try_new(column, &FormatOptions::default());
             let shown =
@@ -141,13 +168,6 @@ pub fn text_of(column: &dyn Array, row: usize) -> Result<String, Failure> {
             shown.value(row).to_string()
         }
     })
-}
-
-fn joined(values: &dyn Array) -> Result<String, Failure> {
-    let texts: Result<Vec<String>, Failure> = (0..values.len())
-        .map(|position| text_of(values, position))
-        .collect();
-    Ok(texts?.join(";"))
 }
 
 /// CSV on a stream that is not ours to close.

@@ -14,6 +14,11 @@ const OTHER_SEPARATORS: [char; 2] = [';', '\t'];
 /// `text` with an apostrophe wherever a spreadsheet would start a formula.
 pub(super) fn neutralized(text: &str) -> Cow<'_, str> {
     let starts_hidden = text.starts_with(['\t', '\r']);
+    // The full-width forms start with this byte.
+    let may_start_formula = |byte: &u8| matches!(byte, b'=' | b'+' | b'-' | b'@' | 0xef);
+    if !starts_hidden && !text.as_bytes().iter().any(may_start_formula) {
+        return Cow::Borrowed(text);
+    }
     let parts = text.split_inclusive(OTHER_SEPARATORS);
     if !starts_hidden && !parts.clone().any(is_formula) {
         return Cow::Borrowed(text);

@@ -53,9 +53,12 @@ pub async fn recent_rows(
     before: Option<RowPosition>,
 ) -> Result<Vec<RecentRow>, Error> {
     let own = table.of_person(person)?;
+    if !own.may_have_rows() {
+        return Ok(Vec::new());
+    }
     let schema = TableSchema::clone(&own.schema);
     let zone = own.zone;
-    let state = scan_state(runtime, std::slice::from_ref(&own))?;
+    let state = scan_state(runtime)?;
     let names: Vec<&str> = schema.columns.iter().map(|c| c.name.as_str()).collect();
     let streams = ShardTable::new(own, Zone::UTC).streams(&state, &names, &[of_person(person)])?;
     let mut newest: Vec<Ordered> = Vec::new();

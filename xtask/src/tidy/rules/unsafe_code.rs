@@ -1,5 +1,5 @@
-//! `unsafe` stands in the engine's kernels and in the file mapping of identity, nowhere else,
-//! tests included.
+//! `unsafe` stands in the engine's kernels and in the file mappings of identity and tags,
+//! nowhere else, tests included.
 
 use proc_macro2::{TokenStream, TokenTree};
 
@@ -7,7 +7,11 @@ use crate::tidy::finding::Finding;
 use crate::tidy::source::SourceFile;
 
 pub(crate) const RULE: &str = "unsafe-code";
-const ALLOWED: &[&str] = &["crates/engine/src/kernel/", "crates/identity/src/file/"];
+const ALLOWED: &[&str] = &[
+    "crates/engine/src/kernel/",
+    "crates/identity/src/file/",
+    "worker/src/tags/mapped.rs",
+];
 
 pub(crate) fn check(file: &SourceFile) -> Vec<Finding> {
     if ALLOWED.iter().any(|folder| file.path.starts_with(folder)) {

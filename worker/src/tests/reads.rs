@@ -1,0 +1,197 @@
+//! Reads over enough people for several chunks, pages and batches, against the rows themselves.
+
+use tagma_core::insight::{GroupTally, Grouping, TallySpec};
+use tagma_core::segment::{Amount, Order as RankOrder, Ranking, Selection};
+
+use super::*;
+
+const PEOPLE: u32 = 70_000;
+
+/// Created by the first entry; the others follow at index 20.
+const EARLY_PEOPLE: u32 = 40_000;
+
+/// Has more rows than a point read takes into memory.
+const BUSY: u32 = 7;
+const BUSY_ROWS: i64 = 3_000;
+
+/// Spread over 32 bits, with ties.
+fn total(ordinal: u32) -> i64 {
+    i64::from((ordinal % 30_011).wrapping_mul(2_654_435_761)) + 3
+}
+
+fn id(ordinal: u32) -> OneId {
+    OneId::new(shard_id(1), ordinal)
+}
+
+fn large_world() -> World {
+    let world = World {
+        home: FakeHome::new(),
+        ..World::new()
+    };
+    world.home.give(shard_id(1), 1);
+    for (index, people) in [(10, 0..EARLY_PEOPLE), (20, EARLY_PEOPLE..PEOPLE)] {
+        let created = (people.start, people.len() as u32);
+        let orders = people.clone().map(|one| (one, 0, "pay", total(one)));
+        let views = (0..BUSY_ROWS).map(|row| (BUSY, index * BUSY_ROWS + row, "view", 0));
+        let orders: Vec<Order> = orders.chain(views).collect();
+        let phones: Vec<(u32, String)> = people.map(|one| (one, one.to_string())).collect();
+        let phones = phones.iter().map(|(one, text)| (*one, "phone", &**text));
+        let phones: Vec<_> = phones.collect();
+        let entry = entry(shard_id(1), index as u64, created, &orders, &phones);
+        world.home.append(shard_id(1), entry);
+    }
+    world
+}
+
+/// A worker whose rows are all in runs.
+async fn flushed(world: &World) -> WorkerHandle {
+    let mut settings = world.settings();
+    settings.upkeep.rows = 1;
+    let worker = world.start(settings);
+    world.home.flushed(shard_id(1), 20).await;
+    world.home.served(shard_id(1), 1, 20).await;
+    worker
+}
+
+async fn oneids(worker: &WorkerHandle, read: Read, of: MembersOf) -> Vec<i64> {
+    let stream = worker.service().members(read, of).await.expect("streams");
+    let mut oneids = Vec::new();
+    for part in stream.try_collect::<Vec<Bytes>>().await.expect("batches") {
+        let batch = tagma_sql::from_ipc(part).expect("a batch");
+        let people = batch["oneid"].as_primitive::<Int64Type>().values();
+        oneids.extend_from_slice(people);
+        if let Some(phones) = batch.column_by_name("phone") {
+            let phones = phones.as_list::<i32>().values().as_string::<i32>();
+            let expected = people.iter().map(|oneid| (*oneid as u32).to_string());
+            assert!(phones.iter().flatten().eq(expected));
+        }
+    }
+    oneids
+}
+
+async fn check_members(worker: &WorkerHandle, manifest: &str) {
+    let member = |one| (id(one).get(), Some(total(one)), vec![one.to_string()]);
+    let expected: Vec<Member> = (0..PEOPLE).map(member).collect();
+    assert!(members(worker, manifest, None).await == expected);
+    let rest = members(worker, manifest, Some(id(65_535))).await;
+    assert!(rest == expected[65_536..]);
+    assert_eq!(members(worker, manifest, Some(id(u32::MAX))).await, []);
+    // Everybody, a quarter, a few and nobody.
+    for low in [0, 3_000_000_000, 4_290_000_000, i64::MAX] {
+        let expected = (0..PEOPLE).filter(|one| total(*one) >= low);
+        let expected: Vec<i64> = expected.map(|one| id(one).get()).collect();
+        for identifiers in [Vec::new(), vec!["phone".to_owned()]] {
+            let read = read(20, vec![at_least(low.into())], manifest);
+            let of = MembersOf {
+                identifiers,
+                ..MembersOf::default()
+            };
+            assert!(oneids(worker, read, of).await == expected, "from {low}");
+        }
+    }
+}
+
+async fn newest_rows(worker: &WorkerHandle) -> Vec<Vec<RecentRow>> {
+    let mut found = Vec::new();
+    for index in [10, 20] {
+        for person in [0, BUSY, 8_191, 8_192, EARLY_PEOPLE, PEOPLE - 1, PEOPLE] {
+            let recent = Recent {
+                person: id(person),
+                tables: vec![orders()],
+                limit: 3,
+                before: None,
+            };
+            let shard = (shard_id(1), ShardEpoch(1));
+            let rows = worker.service().recent_rows(address(index), shard, recent);
+            found.push(rows.await.expect("rows").concat());
+        }
+    }
+    found
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn members_and_newest_rows_are_the_same_in_memory_and_in_runs() {
+    let world = large_world();
+    let worker = world.started().await;
+    let manifest = published(&world, &worker, 20).await;
+    check_members(&worker, &manifest).await;
+    let rows = newest_rows(&worker).await;
+    let counts: Vec<usize> = rows.iter().map(Vec::len).collect();
+    assert_eq!(counts, [1, 3, 1, 1, 0, 0, 0, 1, 3, 1, 1, 1, 1, 0]);
+    worker.shutdown().await;
+
+    let worker = flushed(&world).await;
+    check_members(&worker, &manifest).await;
+    assert_eq!(newest_rows(&worker).await, rows);
+    worker.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn baselines_and_rankings_follow_the_people_of_the_index() {
+    let world = large_world();
+    let worker = world.started().await;
+    let manifest = published(&world, &worker, 20).await;
+    let tally = async |index, first: Predicate, spec: &TallySpec| {
+        let read = read(index, vec![first, Predicate::All], &manifest);
+        let tallied = worker.service().tally(read, &codec::encode(spec)).await;
+        tallied.expect("counts").tally
+    };
+    let top = Selection {
+        by: RankOrder::Greatest(Node {
+            value_type: ValueType::Int,
+            kind: NodeKind::Tag(0),
+        }),
+        amount: Amount::People(100),
+        within: Predicate::All,
+    };
+    // The baseline is counted at index 10, and then used for more people and for fewer.
+    for (index, people) in [(10, EARLY_PEOPLE), (20, PEOPLE), (10, EARLY_PEOPLE)] {
+        for cut in [1 << 31, 1 << 20] {
+            let spec = TallySpec {
+                tags: vec![(0, Grouping::Cuts(vec![cut])), (1, Grouping::Values)],
+                overlaps: false,
+                keys: top.ranking_keys(),
+            };
+            let found = tally(index, Predicate::All, &spec).await;
+            let without_baselines = tally(index, at_least(0), &spec).await;
+            assert_eq!(found.tags, without_baselines.tags);
+            let below = (0..people).filter(|one| total(*one) < cut).count() as u64;
+            let groups = vec![vec![below, u64::from(people) - below]];
+            assert_eq!(found.tags[0].groups, GroupTally::Cuts(groups));
+            let all = (0..people).map(|one| (total(one), id(one))).collect();
+            assert_eq!(found.ranking, Some(Ranking::new(100, all)));
+        }
+    }
+    worker.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_point_read_verifies_its_own_pages_and_reads_no_others() {
+    let world = large_world();
+    let worker = world.started().await;
+    let tags = vec![
+        tag("total", TagKind::Int, TOTAL),
+        tag("last", TagKind::Category, LAST),
+    ];
+    let run = run(20, &spec(tags, Vec::new()), Vec::new());
+    let pack = worker.service().run_tags(run).await.expect("runs");
+    let kinds = [TagKind::Int, TagKind::Category];
+    let manifest = world.publish(&pack, &kinds).await;
+    // A code has four bytes, so this is in the page of person 40,000.
+    let path = world.directory.path().join("objects").join(&pack.key);
+    let mut bytes = std::fs::read(&path).expect("the pack");
+    bytes[pack.result.tags[0].section.offset as usize + 160_000] ^= 1;
+    std::fs::write(&path, bytes).expect("written");
+
+    let (service, read) = (worker.service(), || read(20, vec![at_least(3)], &manifest));
+    for person in [0, PEOPLE - 1, 0] {
+        let found = service.people(read(), &[id(person)], true).await;
+        let values = found.expect("its pages are intact").remove(0).values;
+        assert_eq!(values[0], Some(total(person).to_string()));
+    }
+    let corrupt = service.person(read(), id(40_000)).await;
+    assert_eq!(corrupt.expect_err("corrupt").kind(), ErrorKind::Corrupt);
+    let corrupt = service.count(read()).await;
+    assert_eq!(corrupt.expect_err("corrupt").kind(), ErrorKind::Corrupt);
+    worker.shutdown().await;
+}
