@@ -5,6 +5,7 @@
 //! - [`tables`]: what a query can read, at one index;
 //! - [`columns`]: columns of stored rows by name and type;
 //! - [`session`]: what SQL may use and what it means;
+//! - `dense`: aggregation by `oneid` without a merge or a hash table;
 //! - [`guard`]: which texts become queries at all;
 //! - [`analyse`]: whether a shard can answer a query alone;
 //! - [`everybody`]: queries whose answer takes all shards;
@@ -21,6 +22,7 @@
 pub mod analyse;
 mod arrow_types;
 pub mod columns;
+mod dense;
 pub mod everybody;
 pub mod guard;
 mod ipc;
@@ -39,4 +41,4 @@ pub use ipc::{from_ipc, ipc_batches, to_ipc};
 pub use run::{EncodedRun, RunMeta, RunOptions, encode_run, merge_runs};
 pub use session::{BrokenOff, Late, SqlRuntime, SqlRuntimeOptions, SqlThreads, Stop};
 pub use tables::{PeopleSource, TableAt, TagReader, tag_array};
-pub use tag_run::{GivenRows, RunReport, ShardAt, TagPart, TagSpec, check_tag, run_tag, take_tag};
+pub use tag_run::{RunReport, ShardAt, TagPart, TagSpec, check_tag, run_tag};

@@ -84,8 +84,8 @@ impl Error {
 
 /// The error of this module in the chain of sources of `error`, if there is one.
 ///
-/// DataFusion, Parquet and the object store wrap errors of [`super::VerifiedStore`]; this finds
-/// them again, so that damage is reported as damage.
+/// DataFusion and Parquet wrap errors of [`super::BlockReader`]; this finds them again,
+/// so that damage is reported as damage.
 pub fn find<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option<&'a Error> {
     let mut next = Some(error);
     while let Some(error) = next {

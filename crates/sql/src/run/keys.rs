@@ -10,10 +10,10 @@ use super::order::column;
 use crate::arrow_types::{ONEID, SEQ};
 
 /// (oneid, rank and value of the time, _seq).
-pub(super) type Key = (i64, (u8, i64), i64);
+pub(crate) type Key = (i64, (u8, i64), i64);
 
 /// The keys of all rows of a batch.
-pub(super) struct Keys {
+pub(crate) struct Keys {
     oneid: Int64Array,
     time: Option<Int64Array>,
     /// Ranks of null and of the rest.
@@ -26,7 +26,7 @@ impl Keys {
     ///
     /// # Errors
     /// `Shape` where one of the columns that order the table is missing.
-    pub(super) fn new(table: &TableSchema, batch: &RecordBatch) -> Result<Self, Error> {
+    pub(crate) fn new(table: &TableSchema, batch: &RecordBatch) -> Result<Self, Error> {
         let numbers = |name: &str| -> Result<Int64Array, Error> {
             let array = column(table, batch, name)?;
             let array = match array.data_type() {
@@ -49,7 +49,7 @@ impl Keys {
     }
 
     /// The key of a row.
-    pub(super) fn at(&self, row: usize) -> Key {
+    pub(crate) fn at(&self, row: usize) -> Key {
         let time = match &self.time {
             Some(time) if time.is_null(row) => (self.ranks.0, 0),
             Some(time) => (self.ranks.1, time.value(row)),

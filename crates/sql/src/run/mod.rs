@@ -7,8 +7,8 @@
 //!
 //! | bytes | content |
 //! | --- | --- |
-//! | 0 to `data_bytes` | the sections, one after the other, each a complete Parquet file |
-//! | `data_bytes` to `bytes` | CRC-32C (u32, little-endian) of each 64 KiB of the sections |
+//! | 0 to `data_bytes` | the sections, each a complete Parquet file; then their timeline indexes |
+//! | `data_bytes` to `bytes` | CRC-32C (u32, little-endian) of each 64 KiB of those |
 //!
 //! The checksums exist because Parquet notices few flipped bits; their own checksum is in
 //! [`RunMeta`]. A section holds rows of one event (if that is frequent in the run, see `split`)
@@ -29,15 +29,24 @@ mod section_writer;
 mod split;
 #[cfg(test)]
 mod tests;
+mod timeline_columns;
+mod timeline_directory;
+mod timeline_reader;
+mod timeline_writer;
 mod verified;
 
 pub(crate) use self::encode::as_read;
 pub use self::encode::encode_run;
 pub use self::error::{Error, find};
+pub(crate) use self::keys::{Key, Keys};
 pub use self::merge::{RunMerger, merge_runs, rows_staying};
-pub use self::meta::{Bounds, Partition, RunMeta, SectionMeta};
+pub use self::meta::{Bounds, Partition, RunMeta, SectionMeta, TimelineMeta};
 pub use self::order::sort_columns;
 pub(crate) use self::order::sorted;
 pub use self::run_writer::{EncodedRun, RunOptions};
 pub use self::section_file::SectionFile;
-pub use self::verified::{BlockReader, VerifiedStore, section_path};
+pub(crate) use self::timeline_columns::ColumnCursor;
+pub(crate) use self::timeline_directory::EventCode;
+pub(crate) use self::timeline_reader::{StoredBlock, TimelineReader};
+pub(crate) use self::timeline_writer::has_timeline;
+pub use self::verified::BlockReader;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::{FutureExt, TryFutureExt};
-use parquet::arrow::arrow_reader::ArrowReaderOptions;
+use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
 use parquet::arrow::async_reader::AsyncFileReader;
 use parquet::errors::{ParquetError, Result};
 use parquet::file::metadata::{PageIndexPolicy, ParquetMetaData, ParquetMetaDataReader};
@@ -36,6 +36,23 @@ impl SectionFile {
     /// Key of the object that it lies in.
     pub fn key(&self) -> &str {
         &self.run.key
+    }
+
+    /// The footer with its column and offset indexes, from the reader's cache if it is there.
+    ///
+    /// # Errors
+    /// The section cannot be read, or is corrupt.
+    pub async fn metadata(&mut self) -> Result<ArrowReaderMetadata> {
+        if let Some(footer) = self.reader.footer(&self.run, self.section) {
+            return Ok(footer);
+        }
+        let length = self.run.sections[self.section].length;
+        let loader = ParquetMetaDataReader::new().with_page_index_policy(PageIndexPolicy::Optional);
+        let parquet = loader.load_and_finish(&mut *self, length).await?;
+        let footer = ArrowReaderMetadata::try_new(Arc::new(parquet), ArrowReaderOptions::new())?;
+        self.reader
+            .cache_footer(&self.run, self.section, footer.clone());
+        Ok(footer)
     }
 
     /// Where bytes of the section lie in its run.

@@ -29,14 +29,13 @@ use super::runtime::SqlRuntime;
 use super::stop::Stop;
 use super::types::LocalTypes;
 use super::variables::Variables;
-use crate::tables::{PEOPLE, PeopleSource, PeopleTable, ShardTable, TableAt};
+use crate::dense::DenseAggregation;
+use crate::tables::{BATCH_ROWS, PEOPLE, PeopleSource, PeopleTable, ShardTable, TableAt};
 
 /// The one catalog; tools write it before the name of a table.
 pub const CATALOG: &str = "tagma";
 /// Its one schema.
 pub const SCHEMA: &str = "public";
-
-const BATCH_ROWS: usize = 8_192;
 
 /// What a session sees.
 #[derive(Debug, Clone)]
@@ -56,27 +55,30 @@ pub(crate) fn build_session(
     spec: &SessionSpec,
     stop: &Stop,
 ) -> Result<SessionContext> {
-    let runs = spec
-        .tables
-        .iter()
-        .flat_map(|t| t.runs.iter().map(Arc::clone));
-    session(runtime.over(runs)?, spec, stop)
+    session(runtime.env(), reading_config(runtime), spec, stop)
 }
 
 /// A session that only plans, for checks without a server.
 pub(crate) fn planning_session(spec: &SessionSpec) -> Result<SessionContext> {
-    session(Arc::default(), spec, &Stop::after(Duration::MAX))
+    session(Arc::default(), config(), spec, &Stop::after(Duration::MAX))
 }
 
-fn session(env: Arc<RuntimeEnv>, spec: &SessionSpec, stop: &Stop) -> Result<SessionContext> {
+fn session(
+    env: Arc<RuntimeEnv>,
+    config: SessionConfig,
+    spec: &SessionSpec,
+    stop: &Stop,
+) -> Result<SessionContext> {
     let zone = spec.zone;
     let allowance = Allowance {
         stop: stop.clone(),
         memory: Arc::clone(&env.memory_pool),
     };
+    let dense = DenseAggregation::new(env.memory_pool.as_ref());
     let state = SessionStateBuilder::new()
-        .with_config(config())
+        .with_config(config)
         .with_runtime_env(env)
+        .with_physical_optimizer_rule(Arc::new(dense))
         .with_execution_props(execution_props(spec))
         .with_optimizer_rules(optimiser_rules(stop))
         .with_scalar_functions(scalars(spec.as_of, zone, &allowance)?)
@@ -98,13 +100,17 @@ fn session(env: Arc<RuntimeEnv>, spec: &SessionSpec, stop: &Stop) -> Result<Sess
     Ok(context)
 }
 
-/// A state that scans the runs of `tables` and knows no function: for questions that are not SQL.
-pub(crate) fn scan_state(runtime: &SqlRuntime, tables: &[TableAt]) -> Result<SessionState> {
-    let runs = tables.iter().flat_map(|t| t.runs.iter().map(Arc::clone));
+/// A state that scans runs and knows no function: for queries that are not SQL.
+pub(crate) fn scan_state(runtime: &SqlRuntime) -> Result<SessionState> {
     let state = SessionStateBuilder::new()
-        .with_config(config())
-        .with_runtime_env(runtime.over(runs)?);
+        .with_config(reading_config(runtime))
+        .with_runtime_env(runtime.env());
     Ok(state.build())
+}
+
+/// The configuration of a session that reads runs: scans take the verified reader from it.
+fn reading_config(runtime: &SqlRuntime) -> SessionConfig {
+    config().with_extension(Arc::new(runtime.reader().clone()))
 }
 
 /// A reference that is not taken apart at dots nor folded.

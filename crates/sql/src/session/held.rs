@@ -7,7 +7,7 @@ use std::fmt;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use arrow::array::{Array, RecordBatch};
+use arrow::array::RecordBatch;
 use datafusion::common::Result;
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
@@ -17,6 +17,8 @@ use datafusion::physical_plan::{
     DisplayAs, DisplayFormatType, ExecutionPlan, PhysicalExpr, PlanProperties,
 };
 use futures::StreamExt;
+
+use crate::tables::slice_bytes;
 
 /// An operator that holds rows makes one batch of them before it computes.
 const COPIES: usize = 2;
@@ -66,7 +68,7 @@ impl Run {
 
     fn goes_in(&self, batch: &RecordBatch) -> Result<()> {
         self.rows.fetch_add(batch.num_rows(), Ordering::Relaxed);
-        self.memory.try_grow(COPIES * bytes_of(batch))
+        self.memory.try_grow(COPIES * slice_bytes(batch))
     }
 
     /// Input and output are the same thread's: nothing comes in meanwhile.
@@ -80,16 +82,6 @@ impl Run {
         self.rows
             .store(held.saturating_sub(rows), Ordering::Relaxed);
     }
-}
-
-/// Of its own rows alone, where it is a slice of more.
-fn bytes_of(batch: &RecordBatch) -> usize {
-    let columns = batch.columns().iter();
-    let bytes = columns.map(|column| {
-        let own = column.to_data().get_slice_memory_size();
-        own.unwrap_or_else(|_| column.get_array_memory_size())
-    });
-    bytes.sum()
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

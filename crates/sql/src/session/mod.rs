@@ -4,9 +4,7 @@
 //! something else than Tagma. Must not know tag runs; nobody else builds a `SessionContext`.
 //!
 //! Traps of DataFusion that are handled here:
-//! - `file://` is registered by default, and a runtime has one registry of stores for all: each
-//!   session has a registry of its own with the verified store in it and nothing else
-//!   (`stores`);
+//! - `file://` is registered by default: the registry of object stores is empty (`stores`);
 //! - every `SQLOptions` flag defaults to *allowed*: statements, DDL and DML are switched off, and
 //!   [`crate::guard`] has refused them before;
 //! - literals with a point are Float64 by default: read as decimals here;
@@ -49,7 +47,7 @@ pub(crate) use self::messages::{
     in_sql_terms, planning_diagnostic, reason_of, reworded, type_list,
 };
 pub(crate) use self::operators::{Family, family};
-pub(crate) use self::planning::{on_deep_stack, written_plan};
+pub(crate) use self::planning::{on_deep_stack, written_plan, written_plan_in};
 pub use self::runtime::{SqlRuntime, SqlRuntimeOptions};
 pub use self::stop::{Late, Stop};
 pub(crate) use self::stop::{spelled, stopping};

@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use datafusion::common::DataFusionError;
-use datafusion::execution::memory_pool::{FairSpillPool, TrackConsumersPool};
+use datafusion::execution::memory_pool::{FairSpillPool, MemoryLimit, TrackConsumersPool};
 use datafusion::execution::runtime_env::{RuntimeEnv, RuntimeEnvBuilder};
 use object_store::ObjectStore;
 
 use super::stop::Stop;
-use super::stores::only_runs;
+use super::stores::no_stores;
 use crate::metrics;
-use crate::run::{BlockReader, RunMeta, VerifiedStore};
+use crate::run::BlockReader;
 
 /// Consumers of memory that an error of exhaustion names.
 const NAMED_CONSUMERS: NonZeroUsize = NonZeroUsize::new(5).expect("5 is not zero");
@@ -56,6 +56,7 @@ impl SqlRuntime {
         let pool = FairSpillPool::new(options.memory_bytes);
         let env = RuntimeEnvBuilder::new()
             .with_memory_pool(Arc::new(TrackConsumersPool::new(pool, NAMED_CONSUMERS)))
+            .with_object_store_registry(no_stores()?)
             .with_temp_file_path(&options.spill_dir)
             .with_max_temp_directory_size(options.spill_bytes)
             .build_arc()?;
@@ -87,6 +88,14 @@ impl SqlRuntime {
         self.time_limit
     }
 
+    /// Bytes that all queries together may hold in memory.
+    pub fn memory_bytes(&self) -> usize {
+        match self.env.memory_pool.memory_limit() {
+            MemoryLimit::Finite(bytes) => bytes,
+            MemoryLimit::Infinite | MemoryLimit::Unknown => usize::MAX,
+        }
+    }
+
     /// Bytes that queries hold at the moment: in memory, and in the spill folder.
     pub fn held_bytes(&self) -> (usize, u64) {
         (
@@ -100,19 +109,18 @@ impl SqlRuntime {
         metrics::held(self.held_bytes());
     }
 
+    /// The memory pool that all queries share.
+    pub(crate) fn memory_pool(&self) -> &Arc<dyn datafusion::execution::memory_pool::MemoryPool> {
+        &self.env.memory_pool
+    }
+
     /// The verified reader of runs, for compaction.
     pub fn reader(&self) -> &BlockReader {
         &self.reader
     }
 
-    /// The same memory and caches, with `runs` as the only thing that can be read.
-    pub(super) fn over(
-        &self,
-        runs: impl IntoIterator<Item = Arc<RunMeta>>,
-    ) -> Result<Arc<RuntimeEnv>, DataFusionError> {
-        let store = VerifiedStore::new(self.reader.clone(), runs);
-        RuntimeEnvBuilder::from_runtime_env(&self.env)
-            .with_object_store_registry(only_runs(store)?)
-            .build_arc()
+    /// The memory pool and the spill directory.
+    pub(super) fn env(&self) -> Arc<RuntimeEnv> {
+        Arc::clone(&self.env)
     }
 }

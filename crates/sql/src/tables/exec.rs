@@ -1,7 +1,7 @@
 //! `ShardScanExec`: the leaf of a plan that reads a table of a shard.
 //!
-//! Owns what the scan promises: one partition, ordered by (oneid, ts). It hides the plan beneath
-//! it on purpose, so that no optimiser rule replaces its merge or reads its partitions.
+//! Owns what the scan promises: one partition, ordered by (oneid, ts), unless its consumer
+//! has requested windows of ordinals instead.
 
 use std::fmt;
 use std::sync::Arc;
@@ -23,14 +23,17 @@ use futures::TryStreamExt;
 
 use super::combine::{Absent, Combine};
 use super::exposure::{Exposure, TS};
+use super::scan::StoredRows;
+use super::windows::WindowSize;
 use crate::arrow_types::ONEID;
 
 /// What a scan reads and how it shows it.
 #[derive(Debug)]
 pub(super) struct ShardScan {
     pub(super) table: String,
-    /// Visible stored rows in order, one partition.
-    pub(super) stored: Arc<dyn ExecutionPlan>,
+    pub(super) stored: Arc<StoredRows>,
+    /// The stored columns to read, apart from those that only order the rows.
+    pub(super) columns: Vec<usize>,
     /// Rows among them that are not there.
     pub(super) absent: Absent,
     pub(super) exposure: Exposure,
@@ -45,8 +48,10 @@ pub(super) struct ShardScan {
 
 /// The leaf.
 #[derive(Debug)]
-pub(super) struct ShardScanExec {
+pub(crate) struct ShardScanExec {
     scan: Arc<ShardScan>,
+    /// If set, rows are ordered only by their window of this size.
+    windows: Option<WindowSize>,
     properties: Arc<PlanProperties>,
 }
 
@@ -54,18 +59,38 @@ impl ShardScanExec {
     pub(super) fn new(scan: ShardScan) -> Result<Self> {
         let schema = Arc::new(scan.exposure.schema.project(&scan.projection)?);
         let ordering = ordering(&scan, &schema);
-        let equivalences = EquivalenceProperties::new_with_orderings(schema, ordering);
-        let properties = PlanProperties::new(
-            equivalences,
-            Partitioning::UnknownPartitioning(1),
-            EmissionType::Incremental,
-            Boundedness::Bounded,
-        );
         Ok(Self {
             scan: Arc::new(scan),
-            properties: Arc::new(properties),
+            windows: None,
+            properties: properties(EquivalenceProperties::new_with_orderings(schema, ordering)),
         })
     }
+
+    /// The position of `oneid` among the output columns.
+    pub(crate) fn oneid_column(&self) -> Option<usize> {
+        let columns = &self.scan.exposure.columns;
+        let mut projection = self.scan.projection.iter();
+        projection.position(|number| columns[*number].source == ONEID)
+    }
+
+    /// The same rows, ordered only by their window of `size`, which needs no merge. A table whose
+    /// rows replace each other is merged all the same.
+    pub(crate) fn in_windows(&self, size: WindowSize) -> Self {
+        Self {
+            scan: Arc::clone(&self.scan),
+            windows: Some(size).filter(|_| self.scan.combine == Combine::Each),
+            properties: properties(EquivalenceProperties::new(self.schema())),
+        }
+    }
+}
+
+fn properties(equivalences: EquivalenceProperties) -> Arc<PlanProperties> {
+    Arc::new(PlanProperties::new(
+        equivalences,
+        Partitioning::UnknownPartitioning(1),
+        EmissionType::Incremental,
+        Boundedness::Bounded,
+    ))
 }
 
 fn ordering(scan: &ShardScan, schema: &SchemaRef) -> Option<Vec<PhysicalSortExpr>> {
@@ -96,8 +121,8 @@ impl DisplayAs for ShardScanExec {
     fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "ShardScanExec: table={}, combine={:?}",
-            self.scan.table, self.scan.combine
+            "ShardScanExec: table={}, combine={:?}, windows={:?}",
+            self.scan.table, self.scan.combine, self.windows
         )
     }
 }
@@ -139,9 +164,13 @@ impl ExecutionPlan for ShardScanExec {
                 "partition {partition} does not exist"
             )));
         }
-        let pool = Arc::clone(context.memory_pool());
-        let rows = self.scan.stored.execute(0, context)?;
-        let rows = self.scan.combine.counting(rows, &self.scan.absent, &pool)?;
+        let (stored, columns) = (&self.scan.stored, &self.scan.columns);
+        let rows = match self.windows {
+            Some(size) => stored.in_windows(columns, size, &context)?,
+            None => stored.merged(columns, &context)?,
+        };
+        let pool = context.memory_pool();
+        let rows = self.scan.combine.counting(rows, &self.scan.absent, pool)?;
         let (scan, schema) = (Arc::clone(&self.scan), self.schema());
         let exposed = rows.and_then(move |batch| {
             let batch = scan.exposure.apply(&batch, &scan.projection, &schema);

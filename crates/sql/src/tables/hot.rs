@@ -1,34 +1,53 @@
 //! The visible rows in memory, in order.
 
 use arrow::array::{BooleanArray, RecordBatch};
-use arrow::compute::{concat_batches, filter_record_batch};
+use arrow::compute::{and, concat_batches, filter_record_batch};
 use tagma_core::schema::TableSchema;
 
 use super::table_at::TableAt;
-use crate::arrow_types::{FROM, SEQ, stored_schema};
+use crate::arrow_types::{FROM, ONEID, SEQ, stored_schema};
 use crate::columns;
-use crate::run::{Error, as_read, sorted};
+use crate::run::{Bounds, Error, as_read, sort_columns, sorted};
 
-/// The visible hot rows, as `table` (the table's reading schema) has them, sorted as sections are;
-/// `None` where there are none.
-pub(super) fn visible_hot(at: &TableAt, table: &TableSchema) -> Result<Option<RecordBatch>, Error> {
+/// Stored columns `columns` of the visible hot rows within `oneids`, as `table` (the table's
+/// reading schema) has them, sorted as sections are; `None` where there are none.
+pub(super) fn visible_hot(
+    at: &TableAt,
+    table: &TableSchema,
+    columns: &[usize],
+    oneids: Option<Bounds>,
+) -> Result<Option<RecordBatch>, Error> {
+    let schema = stored_schema(table);
+    let mut with_keys = columns.to_vec();
+    for (name, _) in sort_columns(table) {
+        let key = schema.index_of(&name)?;
+        with_keys.extend(Some(key).filter(|key| !columns.contains(key)));
+    }
     let mut visible = Vec::with_capacity(at.hot.len());
     for batch in &at.hot {
-        let shown = visible_rows(at, batch)?;
+        let mut shown = visible_rows(at, batch)?;
+        if let Some(Bounds { min, max }) = oneids {
+            let is_within = |oneid| min <= oneid && oneid <= max;
+            let within = BooleanArray::from_unary(columns::numbers(batch, ONEID)?, is_within);
+            shown = and(&shown, &within)?;
+        }
         // What is visible was written by a schema up to the index, and fits: the rest may not.
-        visible.push(match shown.true_count() == batch.num_rows() {
-            true => as_read(table, batch)?,
-            false => as_read(table, &filter_record_batch(batch, &shown)?)?,
-        });
+        let rows = match shown.true_count() {
+            0 => continue,
+            all if all == batch.num_rows() => as_read(table, batch)?,
+            _ => as_read(table, &filter_record_batch(batch, &shown)?)?,
+        };
+        visible.push(rows.project(&with_keys)?);
     }
-    let batch = concat_batches(&stored_schema(table), &visible)?;
-    if batch.num_rows() == 0 {
+    let Some(first) = visible.first() else {
         return Ok(None);
-    }
-    sorted(table, &batch).map(Some)
+    };
+    let batch = sorted(table, &concat_batches(first.schema_ref(), &visible)?)?;
+    Ok(Some(batch.project(&Vec::from_iter(0..columns.len()))?))
 }
 
-fn visible_rows(at: &TableAt, batch: &RecordBatch) -> Result<BooleanArray, Error> {
+/// Which rows of `batch` exist at the table's index; it needs `_seq` and `_from`.
+pub(super) fn visible_rows(at: &TableAt, batch: &RecordBatch) -> Result<BooleanArray, Error> {
     let column = |name: &str| {
         columns::numbers(batch, name).map_err(|error| Error::Shape {
             table: at.schema.name.to_string(),

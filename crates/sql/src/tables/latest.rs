@@ -76,6 +76,12 @@ fn people_of(rows: &RecordBatch) -> Result<Vec<(usize, usize)>> {
 }
 
 fn collapse(rows: &RecordBatch, people: &[(usize, usize)]) -> Result<RecordBatch, ArrowError> {
+    if let (Some((start, _)), Some((_, end))) = (people.first(), people.last())
+        && end - start == people.len()
+    {
+        // Each person has one row.
+        return Ok(rows.slice(*start, people.len()));
+    }
     let cleared = Cleared::of(rows);
     let columns = rows.columns().iter().zip(rows.schema_ref().fields());
     let columns = columns.map(|(column, field)| {

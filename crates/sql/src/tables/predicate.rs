@@ -1,18 +1,22 @@
 //! Conditions of a query on an events table, as conditions on its stored columns.
 //!
-//! Owns which sections a condition on the event makes superfluous, and which conditions Parquet
-//! statistics may be asked about. Everything here only skips rows that cannot match: the query
-//! applies its conditions again.
+//! Owns which sections a condition on the event makes superfluous, and the ranges of values by
+//! which sections and pages are skipped. Everything here only skips rows that cannot match: the
+//! query applies its conditions again.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
-use datafusion::common::{Column, DataFusionError, Result, ScalarValue};
+use arrow::datatypes::DataType;
+use datafusion::common::ScalarValue;
 use datafusion::logical_expr::expr::InList;
 use datafusion::logical_expr::{BinaryExpr, Expr, Operator};
 
 use super::exposure::{Exposure, How};
-use crate::arrow_types::UTC;
+use crate::run::Bounds;
+
+/// Stored integer, date and timestamp columns, each with the bounds of its value in matching rows.
+/// A row with NULL in one of them does not match.
+pub(super) type ColumnRanges = BTreeMap<String, Bounds>;
 
 /// The events that rows may have under all `filters`; `None`: any.
 pub(super) fn events_wanted(
@@ -65,56 +69,81 @@ fn text(expr: &Expr) -> Option<String> {
     }
 }
 
-/// `filter` over stored columns; `None` where it says nothing that statistics can answer.
-pub(super) fn stored_filter(filter: &Expr, exposure: &Exposure) -> Result<Option<Expr>> {
-    let mut simple = true;
-    filter.apply(|node| {
-        simple &= is_simple(node, exposure);
-        Ok(if simple {
-            TreeNodeRecursion::Continue
-        } else {
-            TreeNodeRecursion::Stop
-        })
-    })?;
-    if !simple {
-        return Ok(None);
-    }
-    let stored = filter.clone().transform(|node| translate(node, exposure))?;
-    Ok(Some(stored.data))
+/// The ranges of the rows for which all `filters` are true.
+pub(super) fn column_ranges(filters: &[Expr], exposure: &Exposure) -> ColumnRanges {
+    let each = filters.iter().map(|filter| ranges_of(filter, exposure));
+    each.fold(ColumnRanges::new(), intersection)
 }
 
-fn is_simple(node: &Expr, exposure: &Exposure) -> bool {
-    match node {
-        Expr::Column(column) => {
-            let exposed = exposure.column(&column.name);
-            exposed.is_some_and(|c| c.how != How::Midnight)
+fn ranges_of(filter: &Expr, exposure: &Exposure) -> ColumnRanges {
+    let compared = |left: &Expr, op: Operator, right: &Expr| {
+        let range = comparison(left, op, right, exposure)
+            .or_else(|| comparison(right, op.swap()?, left, exposure));
+        ColumnRanges::from_iter(range)
+    };
+    match filter {
+        Expr::BinaryExpr(BinaryExpr { left, op, right }) => match op {
+            Operator::And => intersection(ranges_of(left, exposure), ranges_of(right, exposure)),
+            Operator::Or => hull(ranges_of(left, exposure), ranges_of(right, exposure)),
+            _ => compared(left, *op, right),
+        },
+        Expr::Between(between) if !between.negated => intersection(
+            compared(&between.expr, Operator::GtEq, &between.low),
+            compared(&between.expr, Operator::LtEq, &between.high),
+        ),
+        Expr::InList(list) if !list.negated => {
+            let values = list.list.iter();
+            let each = values.map(|value| compared(&list.expr, Operator::Eq, value));
+            each.reduce(hull).unwrap_or_default()
         }
-        Expr::BinaryExpr(binary) => {
-            binary.op.supports_propagation() || matches!(binary.op, Operator::And | Operator::Or)
-        }
-        Expr::Literal(..)
-        | Expr::InList(_)
-        | Expr::Between(_)
-        | Expr::Not(_)
-        | Expr::IsNull(_)
-        | Expr::IsNotNull(_) => true,
-        _ => false,
+        _ => ColumnRanges::new(),
     }
 }
 
-fn translate(node: Expr, exposure: &Exposure) -> Result<Transformed<Expr>> {
-    match node {
-        Expr::Column(column) => {
-            let exposed = exposure.column(&column.name).ok_or_else(|| {
-                DataFusionError::Internal(format!("column `{}` is not exposed", column.name))
-            })?;
-            let stored = Column::new_unqualified(exposed.source.clone());
-            Ok(Transformed::yes(Expr::Column(stored)))
-        }
-        Expr::Literal(ScalarValue::TimestampMicrosecond(instant, Some(_)), metadata) => {
-            let stored = ScalarValue::TimestampMicrosecond(instant, Some(UTC.into()));
-            Ok(Transformed::yes(Expr::Literal(stored, metadata)))
-        }
-        other => Ok(Transformed::no(other)),
+/// The stored column and its bounds under `column op literal`.
+fn comparison(
+    column: &Expr,
+    op: Operator,
+    literal: &Expr,
+    exposure: &Exposure,
+) -> Option<(String, Bounds)> {
+    let (Expr::Column(column), Expr::Literal(value, _)) = (column, literal) else {
+        return None;
+    };
+    let exposed = exposure.column(&column.name);
+    let exposed = exposed.filter(|exposed| exposed.how != How::Midnight)?;
+    let (_, field) = exposure.schema.column_with_name(&column.name)?;
+    let value = match (field.data_type(), value) {
+        (DataType::Int64, ScalarValue::Int64(value))
+        | (DataType::Timestamp(..), ScalarValue::TimestampMicrosecond(value, Some(_))) => (*value)?,
+        (DataType::Date32, ScalarValue::Date32(days)) => i64::from((*days)?),
+        _ => return None,
+    };
+    let (min, max) = match op {
+        Operator::Eq => (value, value),
+        Operator::Lt => (i64::MIN, value.saturating_sub(1)),
+        Operator::LtEq => (i64::MIN, value),
+        Operator::Gt => (value.saturating_add(1), i64::MAX),
+        Operator::GtEq => (value, i64::MAX),
+        _ => return None,
+    };
+    Some((exposed.source.clone(), Bounds { min, max }))
+}
+
+fn intersection(mut left: ColumnRanges, right: ColumnRanges) -> ColumnRanges {
+    for (column, bounds) in right {
+        let both = left.entry(column).or_insert(bounds);
+        both.min = both.min.max(bounds.min);
+        both.max = both.max.min(bounds.max);
     }
+    left
+}
+
+/// Ranges that contain the rows of both sides.
+fn hull(left: ColumnRanges, right: ColumnRanges) -> ColumnRanges {
+    let both = left.into_iter().filter_map(|(column, bounds)| {
+        let either = bounds.union(*right.get(&column)?);
+        Some((column, either))
+    });
+    both.collect()
 }

@@ -1,169 +1,143 @@
-//! The stored rows of a table that are visible at its index, as one ordered stream.
+//! The stored rows of a table that are visible at its index: as separate ordered streams, merged
+//! into one, or window by window.
 
 use std::sync::Arc;
 
-use arrow::datatypes::{Schema, SchemaRef};
-use datafusion::catalog::Session;
-use datafusion::common::{DFSchema, DataFusionError, Result};
-use datafusion::datasource::memory::MemorySourceConfig;
-use datafusion::datasource::source::DataSourceExec;
-use datafusion::logical_expr::utils::conjunction;
-use datafusion::logical_expr::{Expr, col, lit};
-use datafusion::physical_expr::expressions::Column;
-use datafusion::physical_expr::{LexOrdering, PhysicalSortExpr};
-use datafusion::physical_plan::ExecutionPlan;
-use datafusion::physical_plan::empty::EmptyExec;
-use datafusion::physical_plan::filter::FilterExecBuilder;
-use datafusion::physical_plan::sorts::sort_preserving_merge::SortPreservingMergeExec;
-use datafusion::physical_plan::union::UnionExec;
-use tagma_core::LogIndex;
+use arrow::array::RecordBatch;
+use arrow::datatypes::SchemaRef;
+use datafusion::common::{DataFusionError, Result};
+use datafusion::execution::{SendableRecordBatchStream, TaskContext};
+use datafusion::logical_expr::Expr;
+use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
+use futures::{Stream, stream};
 use tagma_core::schema::TableSchema;
 
 use super::exposure::Exposure;
+use super::feed::Feeds;
 use super::hot::visible_hot;
-use super::predicate::{events_wanted, stored_filter};
-use super::sections::{SectionScan, needed_sections};
+use super::merge::merge;
+use super::predicate::{ColumnRanges, column_ranges, events_wanted};
+use super::section_rows::SectionScan;
+use super::sections::{Section, needed_sections};
 use super::table_at::TableAt;
-use crate::arrow_types::{FROM, SEQ, stored_schema};
-use crate::run::sort_columns;
+use super::windows::{WindowSize, by_window};
+use crate::arrow_types::{ONEID, stored_schema};
+use crate::run::{BlockReader, sort_columns};
 
-/// A plan with one partition: what [`scan_parts`] gives, merged into the table's order.
-pub(super) fn scan_stored(
-    state: &dyn Session,
-    at: &TableAt,
-    exposure: &Exposure,
-    columns: &[usize],
-    filters: &[Expr],
-) -> Result<Arc<dyn ExecutionPlan>> {
-    let parts = scan_parts(state, at, exposure, columns, filters)?;
-    let table = at.reading_schema();
-    let schema = stored_schema(&table).project(columns)?;
-    merged(&table, parts, Arc::new(schema))
+/// The maximum number of rows in a batch.
+pub(crate) const BATCH_ROWS: usize = 8_192;
+
+/// What a scan of one table reads. Columns are given by their position in the stored schema, and
+/// must include `oneid`.
+#[derive(Debug)]
+pub(super) struct StoredRows {
+    pub(super) at: TableAt,
+    /// The table's reading schema.
+    table: Arc<TableSchema>,
+    /// Its stored columns.
+    pub(super) schema: SchemaRef,
+    sections: Vec<Section>,
+    pub(super) ranges: ColumnRanges,
 }
 
-/// Plans whose partitions are each in the table's order: the visible rows, columns `columns` of the
-/// stored schema (which include those that order the table). `filters` may skip rows.
-pub(super) fn scan_parts(
-    state: &dyn Session,
-    at: &TableAt,
-    exposure: &Exposure,
-    columns: &[usize],
-    filters: &[Expr],
-) -> Result<Vec<Arc<dyn ExecutionPlan>>> {
-    let table = at.reading_schema();
-    let schema = stored_schema(&table);
-    let event = at.schema.event.as_ref().map(|e| e.as_str());
-    let events = events_wanted(filters, exposure, event);
-    let (whole, partial) = needed_sections(at, events.as_ref());
-    let sections = SectionScan {
-        state,
-        schema: Arc::clone(&schema),
-        ordering: ordering(&table, &schema)?,
-        predicate: None,
-    };
-    let sections = SectionScan {
-        predicate: stored_predicate(state, at, exposure, &schema, filters)?,
-        ..sections
-    };
-    let mut inputs: Vec<Arc<dyn ExecutionPlan>> = Vec::new();
-    if !whole.is_empty() {
-        inputs.push(sections.plan(whole, columns.to_vec())?);
-    }
-    if !partial.is_empty() {
-        let from = schema.index_of(FROM)?;
-        let missing = Some(from).filter(|from| !columns.contains(from));
-        let with_from: Vec<usize> = columns.iter().copied().chain(missing).collect();
-        let rows = sections.plan(partial, with_from)?;
-        inputs.push(visible_only(state, at, rows, columns.len())?);
-    }
-    if let Some(hot) =
-        visible_hot(at, &table).map_err(|e| DataFusionError::External(Box::new(e)))?
-    {
-        let memory =
-            MemorySourceConfig::try_new(&[vec![hot]], Arc::clone(&schema), Some(columns.to_vec()))?;
-        let memory = memory.try_with_sort_information(vec![ordering(&table, &schema)?])?;
-        inputs.push(DataSourceExec::from_data_source(memory));
-    }
-    Ok(inputs)
-}
-
-/// Conditions on stored columns by which row groups and pages are skipped.
-fn stored_predicate(
-    state: &dyn Session,
-    at: &TableAt,
-    exposure: &Exposure,
-    schema: &SchemaRef,
-    filters: &[Expr],
-) -> Result<Option<Arc<dyn datafusion::physical_expr::PhysicalExpr>>> {
-    // The types that conditions were planned with.
-    let planned = stored_schema(&at.schema);
-    let is_as_planned = |filter: &Expr| {
-        filter.column_refs().into_iter().all(|column| {
-            let exposed = exposure.column(&column.name).map(|c| c.source.as_str());
-            let type_in = |schema: &Schema| {
-                let field = schema.field_with_name(exposed?).ok()?;
-                Some(field.data_type().clone())
-            };
-            type_in(&planned) == type_in(schema)
+impl StoredRows {
+    /// The visible rows of `at`. Rows for which one of `filters` is not true may be skipped.
+    pub(super) fn new(at: &TableAt, exposure: &Exposure, filters: &[Expr]) -> Arc<Self> {
+        let event = at.schema.event.as_ref().map(|event| event.as_str());
+        let events = events_wanted(filters, exposure, event);
+        let ranges = column_ranges(filters, exposure);
+        let table = at.reading_schema();
+        Arc::new(Self {
+            at: at.clone(),
+            schema: stored_schema(&table),
+            table: Arc::new(table),
+            sections: needed_sections(at, events.as_ref(), &ranges),
+            ranges,
         })
-    };
-    let mut stored = Vec::with_capacity(filters.len());
-    for filter in filters.iter().filter(|filter| is_as_planned(filter)) {
-        stored.extend(stored_filter(filter, exposure)?);
     }
-    let df_schema = DFSchema::try_from(Arc::clone(schema))?;
-    let predicate = conjunction(stored);
-    predicate
-        .map(|p| state.create_physical_expr(p, &df_schema))
-        .transpose()
+
+    /// `columns`, followed by those of the table's sort columns that are not among them.
+    pub(super) fn with_sort_columns(&self, columns: &[usize]) -> Result<Vec<usize>> {
+        let mut all = columns.to_vec();
+        for (name, _) in sort_columns(&self.table) {
+            let key = self.schema.index_of(&name)?;
+            all.extend(Some(key).filter(|key| !columns.contains(key)));
+        }
+        Ok(all)
+    }
+
+    /// One stream for each section and one for the hot rows, each in the table's order.
+    pub(super) fn parts(
+        self: &Arc<Self>,
+        columns: &[usize],
+        context: &TaskContext,
+    ) -> Result<Vec<SendableRecordBatchStream>> {
+        let schema = self.projected(columns)?;
+        let reader = context.session_config().get_extension::<BlockReader>();
+        let mut parts = Vec::with_capacity(self.sections.len() + 1);
+        for (run, section) in &self.sections {
+            let Some(reader) = &reader else {
+                let reason = "this session cannot read runs";
+                return Err(DataFusionError::Internal(reason.into()));
+            };
+            let scan = SectionScan {
+                stored: Arc::clone(self),
+                run: Arc::clone(run),
+                section: *section,
+                schema: Arc::clone(&schema),
+            };
+            parts.push(with_schema(&schema, scan.rows(BlockReader::clone(reader))));
+        }
+        let oneids = self.ranges.get(ONEID).copied();
+        let hot = visible_hot(&self.at, &self.table, columns, oneids);
+        if let Some(hot) = hot.map_err(|error| DataFusionError::External(Box::new(error)))? {
+            let rows = hot.num_rows();
+            let starts = (0..rows).step_by(BATCH_ROWS);
+            let batches = starts.map(move |at| Ok(hot.slice(at, BATCH_ROWS.min(rows - at))));
+            parts.push(with_schema(&schema, stream::iter(batches)));
+        }
+        Ok(parts)
+    }
+
+    /// All rows in the table's order, with the sort columns.
+    pub(super) fn merged(
+        self: &Arc<Self>,
+        columns: &[usize],
+        context: &TaskContext,
+    ) -> Result<SendableRecordBatchStream> {
+        let columns = self.with_sort_columns(columns)?;
+        let mut parts = self.parts(&columns, context)?;
+        if parts.len() == 1 {
+            return Ok(parts.remove(0));
+        }
+        let feeds = Feeds::new(parts, context.memory_pool());
+        let rows = merge(feeds, Arc::clone(&self.table));
+        Ok(with_schema(&self.projected(&columns)?, rows))
+    }
+
+    /// All rows, ordered only by their window of `size`.
+    pub(super) fn in_windows(
+        self: &Arc<Self>,
+        columns: &[usize],
+        size: WindowSize,
+        context: &TaskContext,
+    ) -> Result<SendableRecordBatchStream> {
+        let mut parts = self.parts(columns, context)?;
+        if parts.len() == 1 {
+            return Ok(parts.remove(0));
+        }
+        let rows = by_window(Feeds::new(parts, context.memory_pool()), size);
+        Ok(with_schema(&self.projected(columns)?, rows))
+    }
+
+    fn projected(&self, columns: &[usize]) -> Result<SchemaRef> {
+        Ok(Arc::new(self.schema.project(columns)?))
+    }
 }
 
-/// `_seq < end AND (_from IS NULL OR _from <= index)`, without what came too
-/// early; keeps the first `columns` columns.
-fn visible_only(
-    state: &dyn Session,
-    at: &TableAt,
-    rows: Arc<dyn ExecutionPlan>,
-    columns: usize,
-) -> Result<Arc<dyn ExecutionPlan>> {
-    let arrived = col(SEQ).lt(lit(at.end().0));
-    let here = col(FROM).is_null().or(col(FROM).lt_eq(lit(at.last_from())));
-    let df_schema = DFSchema::try_from(rows.schema())?;
-    let mut visible = arrived.and(here);
-    if at.since > LogIndex::ZERO {
-        let is_new = col(SEQ).gt_eq(lit(at.start().0));
-        visible = visible.and(is_new.or(col(FROM).gt(lit(at.before_from()))));
-    }
-    let visible = state.create_physical_expr(visible, &df_schema)?;
-    let filter = FilterExecBuilder::new(visible, rows);
-    let filter = filter.apply_projection(Some((0..columns).collect()))?;
-    Ok(Arc::new(filter.build()?))
-}
-
-fn merged(
-    table: &TableSchema,
-    mut inputs: Vec<Arc<dyn ExecutionPlan>>,
-    schema: SchemaRef,
-) -> Result<Arc<dyn ExecutionPlan>> {
-    let all = match inputs.len() {
-        0 => return Ok(Arc::new(EmptyExec::new(schema))),
-        1 => inputs.remove(0),
-        _ => UnionExec::try_new(inputs)?,
-    };
-    if all.properties().output_partitioning().partition_count() == 1 {
-        return Ok(all);
-    }
-    let ordering = ordering(table, &all.schema())?;
-    Ok(Arc::new(SortPreservingMergeExec::new(ordering, all)))
-}
-
-/// The order of the table over the columns of `schema`.
-fn ordering(table: &TableSchema, schema: &Schema) -> Result<LexOrdering> {
-    let mut keys = Vec::new();
-    for (name, options) in sort_columns(table) {
-        let expr = Arc::new(Column::new_with_schema(&name, schema)?);
-        keys.push(PhysicalSortExpr { expr, options });
-    }
-    LexOrdering::new(keys)
-        .ok_or_else(|| DataFusionError::Internal("the table has no sort order".into()))
+fn with_schema(
+    schema: &SchemaRef,
+    rows: impl Stream<Item = Result<RecordBatch>> + Send + 'static,
+) -> SendableRecordBatchStream {
+    Box::pin(RecordBatchStreamAdapter::new(Arc::clone(schema), rows))
 }

@@ -1,104 +1,40 @@
-//! The sections of runs that a scan needs, as plans over Parquet.
+//! The sections of runs that a scan needs.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use arrow::datatypes::SchemaRef;
-use datafusion::catalog::Session;
-use datafusion::common::Result;
-use datafusion::common::config::TableParquetOptions;
-use datafusion::datasource::listing::PartitionedFile;
-use datafusion::datasource::object_store::ObjectStoreUrl;
-use datafusion::datasource::physical_plan::{FileGroup, FileScanConfigBuilder, ParquetSource};
-use datafusion::datasource::source::DataSourceExec;
-use datafusion::physical_expr::{LexOrdering, PhysicalExpr};
-use datafusion::physical_plan::ExecutionPlan;
-use object_store::ObjectMeta;
-
-use super::section_reader::SectionReaders;
+use super::predicate::ColumnRanges;
 use super::table_at::TableAt;
-use crate::run::{RunMeta, section_path};
-
-/// The one URL that sessions know: the verified store.
-pub(crate) const RUNS_URL: &str = "tagma://runs";
+use crate::arrow_types::ONEID;
+use crate::run::{Bounds, RunMeta, SectionMeta};
 
 /// A section: a run and a number in it.
 pub(super) type Section = (Arc<RunMeta>, usize);
 
-/// The sections that may hold visible rows with a wanted event: those that are visible as a
-/// whole, and those of which each row must be looked at.
+/// The sections that may hold visible rows with one of `events` and values within `ranges`.
 pub(super) fn needed_sections(
     at: &TableAt,
     events: Option<&BTreeSet<String>>,
-) -> (Vec<Section>, Vec<Section>) {
+    ranges: &ColumnRanges,
+) -> Vec<Section> {
+    let oneids = ranges.get(ONEID);
+    let time = at.schema.time.as_ref();
+    let times = time.and_then(|time| ranges.get(time.as_str()));
+    let may_overlap = |wanted: Option<&Bounds>, found: Option<Bounds>| {
+        let both = wanted.zip(found);
+        both.is_none_or(|(wanted, found)| wanted.overlaps(found))
+    };
+    let is_needed = |section: &SectionMeta| {
+        let event = section.event.as_ref().zip(events);
+        event.is_none_or(|(event, wanted)| wanted.contains(event))
+            && may_overlap(oneids, Some(section.oneid))
+            && may_overlap(times, section.time)
+            && at.may_show(section)
+    };
     let mut needed = Vec::new();
     for run in &at.runs {
-        for (number, section) in run.sections.iter().enumerate() {
-            let pure = section.event.as_ref();
-            let wanted = pure.is_none_or(|e| events.is_none_or(|wanted| wanted.contains(e)));
-            if wanted && at.may_show(section) {
-                needed.push((Arc::clone(run), number));
-            }
-        }
+        let numbers = (0..run.sections.len()).filter(|number| is_needed(&run.sections[*number]));
+        needed.extend(numbers.map(|number| (Arc::clone(run), number)));
     }
     needed
-        .into_iter()
-        .partition(|(run, number)| at.shows_all(&run.sections[*number]))
-}
-
-/// What all sections of a scan share.
-pub(super) struct SectionScan<'a> {
-    pub(super) state: &'a dyn Session,
-    /// The stored schema.
-    pub(super) schema: SchemaRef,
-    /// Over the stored schema.
-    pub(super) ordering: LexOrdering,
-    /// Rows for which it is not true may be skipped.
-    pub(super) predicate: Option<Arc<dyn PhysicalExpr>>,
-}
-
-impl SectionScan<'_> {
-    /// A plan with one partition per section, each in order.
-    pub(super) fn plan(
-        &self,
-        sections: Vec<Section>,
-        projection: Vec<usize>,
-    ) -> Result<Arc<dyn ExecutionPlan>> {
-        let url = ObjectStoreUrl::parse(RUNS_URL)?;
-        let env = self.state.runtime_env();
-        let readers = SectionReaders {
-            store: env.object_store(&url)?,
-            footers: env.cache_manager.get_file_metadata_cache(),
-        };
-        let mut options = TableParquetOptions::default();
-        options.global.schema_force_view_types = false;
-        options.global.enable_page_index = true;
-        let mut source = ParquetSource::new(Arc::clone(&self.schema))
-            .with_table_parquet_options(options)
-            .with_parquet_file_reader_factory(Arc::new(readers));
-        if let Some(predicate) = &self.predicate {
-            source = source.with_predicate(Arc::clone(predicate));
-        }
-        let groups = sections
-            .iter()
-            .map(|(run, number)| file_group(run, *number))
-            .collect();
-        let config = FileScanConfigBuilder::new(url, Arc::new(source))
-            .with_file_groups(groups)
-            .with_output_ordering(vec![self.ordering.clone()])
-            .with_projection_indices(Some(projection))?
-            .build();
-        Ok(DataSourceExec::from_data_source(config))
-    }
-}
-
-fn file_group(run: &RunMeta, number: usize) -> FileGroup {
-    let meta = ObjectMeta {
-        location: section_path(run, number),
-        last_modified: chrono::DateTime::<chrono::Utc>::UNIX_EPOCH,
-        size: run.sections[number].length,
-        e_tag: None,
-        version: None,
-    };
-    FileGroup::new(vec![PartitionedFile::new_from_meta(meta)])
 }

@@ -17,9 +17,9 @@ use tagma_engine::OrdinalSet;
 use super::combine::{Absent, Combine, Counting};
 use super::exec::{ShardScan, ShardScanExec};
 use super::exposure::Exposure;
-use super::scan::{scan_parts, scan_stored};
+use super::scan::StoredRows;
 use super::table_at::TableAt;
-use crate::arrow_types::{FROM, ONEID, ORIGIN, stored_schema};
+use crate::arrow_types::{FROM, ONEID, ORIGIN, SEQ, stored_schema};
 use crate::run::sort_columns;
 
 /// A table of a shard: `oneid` (but for a reference table), the declared columns, and `ts` and
@@ -68,7 +68,7 @@ impl ShardTable {
         }
     }
 
-    /// The stored columns that `projection` and the order of rows need.
+    /// The stored columns that `projection` and the choice of the rows that count need.
     fn stored_columns(&self, projection: &[usize]) -> Result<Vec<usize>> {
         let schema = stored_schema(&self.at.schema);
         let mut columns = Vec::new();
@@ -79,8 +79,9 @@ impl ShardTable {
             }
             Ok(())
         };
-        for (name, _) in sort_columns(&self.at.schema) {
-            need(&name)?;
+        need(ONEID)?;
+        if !self.at.departed.is_empty() || !self.at.retracted.is_empty() {
+            need(SEQ)?;
         }
         if !self.at.departed.is_empty() {
             need(FROM)?;
@@ -119,23 +120,15 @@ impl ShardTable {
         let filters = filters.iter().filter(|filter| self.may_skip_by(filter));
         let filters: Vec<Expr> = filters.cloned().collect();
         let combine = self.combine();
-        let plans = match combine {
-            Combine::Each => scan_parts(state, &self.at, &self.exposure, &columns, &filters)?,
-            _ => {
-                let merged = scan_stored(state, &self.at, &self.exposure, &columns, &filters)?;
-                vec![merged]
-            }
-        };
+        let stored = StoredRows::new(&self.at, &self.exposure, &filters);
         let context = state.task_ctx();
+        let parts = match combine {
+            Combine::Each => stored.parts(&stored.with_sort_columns(&columns)?, &context)?,
+            _ => vec![stored.merged(&columns, &context)?],
+        };
         let absent = Absent::of(&self.at, self.row_scope.clone());
-        let mut streams = Vec::new();
-        for plan in plans {
-            for partition in 0..plan.properties().output_partitioning().partition_count() {
-                let rows = plan.execute(partition, Arc::clone(&context))?;
-                streams.push(combine.counting(rows, &absent, context.memory_pool())?);
-            }
-        }
-        Ok(streams)
+        let counting = |rows| combine.counting(rows, &absent, context.memory_pool());
+        parts.into_iter().map(counting).collect()
     }
 
     fn time_options(&self) -> SortOptions {
@@ -177,7 +170,7 @@ impl TableProvider for ShardTable {
 
     async fn scan(
         &self,
-        state: &dyn Session,
+        _state: &dyn Session,
         projection: Option<&Vec<usize>>,
         filters: &[Expr],
         _limit: Option<usize>,
@@ -188,10 +181,10 @@ impl TableProvider for ShardTable {
         // A filter must not see rows outside the row scope: its errors could quote their values.
         let is_pushed = |filter: &&Expr| self.row_scope.is_none() && self.may_skip_by(filter);
         let filters: Vec<Expr> = filters.iter().filter(is_pushed).cloned().collect();
-        let stored = scan_stored(state, &self.at, &self.exposure, &columns, &filters)?;
         let scan = ShardScan {
             table: self.at.schema.name.to_string(),
-            stored,
+            stored: StoredRows::new(&self.at, &self.exposure, &filters),
+            columns,
             absent: Absent::of(&self.at, self.row_scope.clone()),
             exposure: self.exposure.clone(),
             projection,

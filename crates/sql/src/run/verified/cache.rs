@@ -1,71 +1,107 @@
-//! A small cache of verified blocks, least recently used out first.
+//! A cache with a limit in bytes, which evicts the least recently used entry first.
 //!
-//! Owns nothing but bytes that were verified when they came in. Forgets them again, so a block
-//! that rots on disk is noticed when it is next read from there.
+//! Holds only what was verified when it was read. Entries are evicted again, so a block that
+//! becomes corrupt on disk is noticed when it is next read from there.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::Mutex;
 
-use bytes::Bytes;
+/// Entries that [`Cache::find`] looks at.
+const CANDIDATES: usize = 8;
 
-/// What a block is known by: object, start of the run in it, number of the block.
-pub(super) type BlockKey = (String, u64, u64);
+/// Bytes that an entry takes beside its value.
+const ENTRY_BYTES: usize = 256;
 
-/// The number under which the checksums of a run are kept.
-pub(super) const CHECKS: u64 = u64::MAX;
+struct Entry<V> {
+    value: V,
+    bytes: usize,
+    last_use: u64,
+}
 
-#[derive(Debug, Default)]
-struct Blocks {
-    by_key: HashMap<BlockKey, (u64, Bytes)>,
-    by_age: BTreeMap<u64, BlockKey>,
+struct Entries<K, V> {
+    by_key: BTreeMap<K, Entry<V>>,
+    by_use: BTreeMap<u64, K>,
     clock: u64,
+    bytes: usize,
 }
 
-/// At most `capacity` blocks.
-#[derive(Debug)]
-pub(super) struct BlockCache {
-    capacity: usize,
-    blocks: Mutex<Blocks>,
+/// Values by key, at most `capacity_bytes` of them.
+pub(super) struct Cache<K, V> {
+    capacity_bytes: usize,
+    entries: Mutex<Entries<K, V>>,
 }
 
-impl BlockCache {
-    pub(super) fn new(capacity: usize) -> Self {
+impl<K, V> fmt::Debug for Cache<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Cache({} bytes)", self.capacity_bytes)
+    }
+}
+
+impl<K: Ord + Clone, V: Clone> Cache<K, V> {
+    pub(super) fn new(capacity_bytes: usize) -> Self {
         Self {
-            capacity,
-            blocks: Mutex::default(),
+            capacity_bytes,
+            entries: Mutex::new(Entries {
+                by_key: BTreeMap::new(),
+                by_use: BTreeMap::new(),
+                clock: 0,
+                bytes: 0,
+            }),
         }
     }
 
-    pub(super) fn get(&self, key: &BlockKey) -> Option<Bytes> {
-        let mut blocks = self.blocks.lock().ok()?;
-        blocks.clock += 1;
-        let now = blocks.clock;
-        let (age, bytes) = blocks.by_key.get_mut(key)?;
-        let (was, bytes) = (std::mem::replace(age, now), bytes.clone());
-        if let Some(key) = blocks.by_age.remove(&was) {
-            blocks.by_age.insert(now, key);
-        }
-        Some(bytes)
+    pub(super) fn get(&self, key: &K) -> Option<V> {
+        self.find(key, key, |_, value| Some(value.clone()))
     }
 
-    pub(super) fn insert(&self, key: BlockKey, bytes: Bytes) {
-        let Ok(mut blocks) = self.blocks.lock() else {
+    /// The first result of `select` among the last few entries from `first` to `last`.
+    pub(super) fn find<T>(
+        &self,
+        first: &K,
+        last: &K,
+        select: impl Fn(&K, &V) -> Option<T>,
+    ) -> Option<T> {
+        let mut guard = self.entries.lock().ok()?;
+        let entries = &mut *guard;
+        let candidates = entries.by_key.range_mut::<K, _>(first..=last).rev();
+        let (found, entry) = candidates
+            .take(CANDIDATES)
+            .find_map(|(key, entry)| Some((select(key, &entry.value)?, entry)))?;
+        entries.clock += 1;
+        let previous = std::mem::replace(&mut entry.last_use, entries.clock);
+        if let Some(key) = entries.by_use.remove(&previous) {
+            entries.by_use.insert(entries.clock, key);
+        }
+        Some(found)
+    }
+
+    /// Adds a value of `bytes` bytes, unless it is larger than the cache.
+    pub(super) fn insert(&self, key: K, value: V, bytes: usize) {
+        if bytes > self.capacity_bytes {
+            return;
+        }
+        let Ok(mut entries) = self.entries.lock() else {
             return;
         };
-        if self.capacity == 0 {
-            return;
+        entries.clock += 1;
+        let (last_use, bytes) = (entries.clock, bytes.max(ENTRY_BYTES));
+        let entry = Entry {
+            value,
+            bytes,
+            last_use,
+        };
+        if let Some(replaced) = entries.by_key.insert(key.clone(), entry) {
+            entries.by_use.remove(&replaced.last_use);
+            entries.bytes -= replaced.bytes;
         }
-        blocks.clock += 1;
-        let now = blocks.clock;
-        if let Some((was, _)) = blocks.by_key.insert(key.clone(), (now, bytes)) {
-            blocks.by_age.remove(&was);
-        }
-        blocks.by_age.insert(now, key);
-        while blocks.by_key.len() > self.capacity {
-            let Some((_, oldest)) = blocks.by_age.pop_first() else {
-                return;
-            };
-            blocks.by_key.remove(&oldest);
+        entries.by_use.insert(last_use, key);
+        entries.bytes += bytes;
+        while entries.bytes > self.capacity_bytes
+            && let Some((_, oldest)) = entries.by_use.pop_first()
+        {
+            let evicted = entries.by_key.remove(&oldest);
+            entries.bytes -= evicted.map_or(0, |entry| entry.bytes);
         }
     }
 }
@@ -75,15 +111,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_least_recently_used_block_leaves_first() {
-        let cache = BlockCache::new(2);
-        let key = |n| ("run".to_string(), 0, n);
-        cache.insert(key(1), Bytes::from_static(b"1"));
-        cache.insert(key(2), Bytes::from_static(b"2"));
-        assert!(cache.get(&key(1)).is_some());
-        cache.insert(key(3), Bytes::from_static(b"3"));
-        assert!(cache.get(&key(2)).is_none());
-        assert_eq!(cache.get(&key(1)).as_deref(), Some(&b"1"[..]));
-        assert_eq!(cache.get(&key(3)).as_deref(), Some(&b"3"[..]));
+    fn the_least_recently_used_entries_are_evicted_first() {
+        let cache = Cache::new(2_000);
+        cache.insert(1, 'a', 1_000);
+        cache.insert(2, 'b', 1_000);
+        assert_eq!(cache.get(&1), Some('a'));
+        cache.insert(3, 'c', 1_000);
+        cache.insert(4, 'd', 2_001);
+        let found = [1, 2, 3, 4].map(|key| cache.get(&key));
+        assert_eq!(found, [Some('a'), None, Some('c'), None]);
+        cache.insert(5, 'e', 1_500);
+        let found = [1, 3, 5].map(|key| cache.get(&key));
+        assert_eq!(found, [None, None, Some('e')]);
     }
 }

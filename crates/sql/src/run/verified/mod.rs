@@ -2,7 +2,5 @@
 
 mod cache;
 mod reader;
-mod store;
 
 pub use self::reader::BlockReader;
-pub use self::store::{VerifiedStore, section_path};

@@ -1,30 +1,48 @@
 //! `BlockReader`: ranges of a run, verified block by block.
+//!
+//! An extent is a sequence of whole blocks that were read together. It is cached as it came from
+//! the store, so a range is never copied.
 
 use std::ops::Range;
 use std::sync::Arc;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt, coalesce_ranges};
+use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 
-use super::cache::{BlockCache, BlockKey, CHECKS};
+use super::cache::Cache;
 use crate::run::checks::{BLOCK_BYTES, check_of};
 use crate::run::error::Error;
 use crate::run::meta::RunMeta;
 
-/// Reads runs from an object store; clones share the store and the cache.
+/// Bytes of decoded Parquet footers that are cached.
+const FOOTER_CACHE_BYTES: usize = 48 << 20;
+
+/// The position under which the checksums of a run are cached.
+const CHECKS: u64 = u64::MAX;
+
+/// The key of the object, the offset of the run in it, and a position in the run.
+type CacheKey = (String, u64, u64);
+
+/// Reads runs from an object store; clones share the store and the caches.
 #[derive(Debug, Clone)]
 pub struct BlockReader {
     inner: Arc<dyn ObjectStore>,
-    cache: Arc<BlockCache>,
+    /// By their first byte.
+    extents: Arc<Cache<CacheKey, Bytes>>,
+    /// By the number of their section.
+    footers: Arc<Cache<CacheKey, ArrowReaderMetadata>>,
 }
 
 impl BlockReader {
-    /// Reads from `inner` and remembers the last `cached_blocks` blocks of 64 KiB.
+    /// Reads from `inner` and caches up to `cached_blocks` blocks of 64 KiB.
     pub fn new(inner: Arc<dyn ObjectStore>, cached_blocks: usize) -> Self {
+        let extent_bytes = cached_blocks.saturating_mul(BLOCK_BYTES as usize);
         Self {
             inner,
-            cache: Arc::new(BlockCache::new(cached_blocks)),
+            extents: Arc::new(Cache::new(extent_bytes)),
+            footers: Arc::new(Cache::new(FOOTER_CACHE_BYTES)),
         }
     }
 
@@ -43,19 +61,13 @@ impl BlockReader {
         if range.is_empty() {
             return Ok(Bytes::new());
         }
-        let first = range.start / BLOCK_BYTES;
-        let last = (range.end - 1) / BLOCK_BYTES;
-        let blocks = self.blocks(run, first, last).await?;
-        let skip = (range.start - first * BLOCK_BYTES) as usize;
-        let length = (range.end - range.start) as usize;
-        if let [block] = blocks.as_slice() {
-            return Ok(block.slice(skip..skip + length));
+        if let Some(bytes) = self.cached(run, &range) {
+            return Ok(bytes);
         }
-        let mut joined = BytesMut::with_capacity(blocks.iter().map(Bytes::len).sum());
-        for block in &blocks {
-            joined.extend_from_slice(block);
-        }
-        Ok(joined.freeze().slice(skip..skip + length))
+        let start = range.start - range.start % BLOCK_BYTES;
+        let end = range.end.next_multiple_of(BLOCK_BYTES).min(run.data_bytes);
+        let extent = self.load(run, start..end).await?;
+        Ok(extent.slice((range.start - start) as usize..(range.end - start) as usize))
     }
 
     /// [`BlockReader::read`] of several ranges; those with less than a block between them are read
@@ -68,57 +80,78 @@ impl BlockReader {
         run: &RunMeta,
         ranges: &[Range<u64>],
     ) -> Result<Vec<Bytes>, Error> {
-        coalesce_ranges(ranges, |range| self.read(run, range), BLOCK_BYTES).await
+        let cached: Vec<_> = ranges.iter().map(|range| self.cached(run, range)).collect();
+        let missing = ranges.iter().zip(&cached);
+        let missing: Vec<Range<u64>> = missing
+            .filter(|(_, bytes)| bytes.is_none())
+            .map(|(range, _)| range.clone())
+            .collect();
+        let loaded = coalesce_ranges(&missing, |range| self.read(run, range), BLOCK_BYTES).await?;
+        let mut loaded = loaded.into_iter();
+        let all = cached.into_iter();
+        Ok(all
+            .filter_map(|bytes| bytes.or_else(|| loaded.next()))
+            .collect())
     }
 
-    /// The verified blocks `first..=last`; missing ones that lie together are read as one piece.
-    async fn blocks(&self, run: &RunMeta, first: u64, last: u64) -> Result<Vec<Bytes>, Error> {
+    /// The footer of a section, if it is cached.
+    pub(in crate::run) fn footer(
+        &self,
+        run: &RunMeta,
+        section: usize,
+    ) -> Option<ArrowReaderMetadata> {
+        self.footers.get(&key(run, section as u64))
+    }
+
+    /// Caches the footer of a section.
+    pub(in crate::run) fn cache_footer(
+        &self,
+        run: &RunMeta,
+        section: usize,
+        footer: ArrowReaderMetadata,
+    ) {
+        let bytes = footer.metadata().memory_size();
+        self.footers.insert(key(run, section as u64), footer, bytes);
+    }
+
+    /// `range`, if one cached extent contains it.
+    fn cached(&self, run: &RunMeta, range: &Range<u64>) -> Option<Bytes> {
+        if range.start > range.end || range.end > run.data_bytes {
+            return None;
+        }
+        let (first, last) = (key(run, 0), key(run, range.start));
+        self.extents.find(&first, &last, |(_, _, start), extent| {
+            let within = (range.start - start) as usize..(range.end - start) as usize;
+            (within.end <= extent.len()).then(|| extent.slice(within))
+        })
+    }
+
+    /// Reads, verifies and caches an extent.
+    async fn load(&self, run: &RunMeta, extent: Range<u64>) -> Result<Bytes, Error> {
         let checks = self.checks(run).await?;
-        let mut blocks = Vec::with_capacity((last - first + 1) as usize);
-        let mut at = first;
-        while at <= last {
-            if let Some(block) = self.cache.get(&key(run, at)) {
-                blocks.push(block);
-                at += 1;
-                continue;
+        let bytes = self.fetch(run, extent.clone()).await?;
+        let numbers = extent.start / BLOCK_BYTES..;
+        for (number, block) in numbers.zip(bytes.chunks(BLOCK_BYTES as usize)) {
+            if check_of(&checks, number) != Some(crc32c::crc32c(block)) {
+                let from = number * BLOCK_BYTES;
+                return Err(damaged(run, from..from + block.len() as u64));
             }
-            let mut end = at + 1;
-            while end <= last && self.cache.get(&key(run, end)).is_none() {
-                end += 1;
-            }
-            blocks.push(self.load(run, &checks, at..end).await?);
-            at = end;
         }
-        Ok(blocks)
-    }
-
-    async fn load(&self, run: &RunMeta, checks: &[u8], wanted: Range<u64>) -> Result<Bytes, Error> {
-        let start = wanted.start * BLOCK_BYTES;
-        let end = (wanted.end * BLOCK_BYTES).min(run.data_bytes);
-        let bytes = self.fetch(run, start..end).await?;
-        for number in wanted {
-            let from = number * BLOCK_BYTES;
-            let to = (from + BLOCK_BYTES).min(run.data_bytes);
-            let block = bytes.slice((from - start) as usize..(to - start) as usize);
-            if check_of(checks, number) != Some(crc32c::crc32c(&block)) {
-                return Err(damaged(run, from..to));
-            }
-            // A copy of its own, so that a kept block does not keep its neighbours.
-            self.cache
-                .insert(key(run, number), Bytes::copy_from_slice(&block));
-        }
+        self.extents
+            .insert(key(run, extent.start), bytes.clone(), bytes.len());
         Ok(bytes)
     }
 
     async fn checks(&self, run: &RunMeta) -> Result<Bytes, Error> {
-        if let Some(checks) = self.cache.get(&key(run, CHECKS)) {
+        if let Some(checks) = self.extents.get(&key(run, CHECKS)) {
             return Ok(checks);
         }
         let checks = self.fetch(run, run.checks()).await?;
         if crc32c::crc32c(&checks) != run.checks_crc {
             return Err(damaged(run, run.checks()));
         }
-        self.cache.insert(key(run, CHECKS), checks.clone());
+        self.extents
+            .insert(key(run, CHECKS), checks.clone(), checks.len());
         Ok(checks)
     }
 
@@ -140,8 +173,8 @@ impl BlockReader {
     }
 }
 
-fn key(run: &RunMeta, block: u64) -> BlockKey {
-    (run.key.clone(), run.offset, block)
+fn key(run: &RunMeta, position: u64) -> CacheKey {
+    (run.key.clone(), run.offset, position)
 }
 
 fn damaged(run: &RunMeta, range: Range<u64>) -> Error {

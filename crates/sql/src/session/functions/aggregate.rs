@@ -92,10 +92,20 @@ impl Outcome {
         Ok(result.map(Decimal::unscaled))
     }
 
+    /// Whether `sums` are the results as they are.
+    pub(super) fn is_plain_sum(&self, sums: &[i128]) -> bool {
+        const LIMIT: u128 = 10_u128.pow(DIGITS as u32);
+        self.which == Which::Sum && sums.iter().all(|sum| sum.unsigned_abs() < LIMIT)
+    }
+
     /// `sum + value`.
     pub(super) fn add(&self, sum: i128, value: i128) -> Result<i128> {
-        sum.checked_add(value)
-            .ok_or_else(|| number_error(number::NumberError::Overflow, &self.expression))
+        sum.checked_add(value).ok_or_else(|| self.overflow())
+    }
+
+    /// The error of a sum that does not fit.
+    pub(super) fn overflow(&self) -> DataFusionError {
+        number_error(number::NumberError::Overflow, &self.expression)
     }
 }
 

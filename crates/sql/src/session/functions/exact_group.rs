@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, Decimal128Array, UInt64Array};
+use arrow::buffer::{BooleanBuffer, NullBuffer};
 use arrow::datatypes::{Decimal128Type, UInt64Type};
 use datafusion::common::Result;
 use datafusion::logical_expr::{EmitTo, GroupsAccumulator};
@@ -51,23 +52,31 @@ impl GroupsAccumulator for ExactGroups {
     ) -> Result<()> {
         self.grow(total_num_groups);
         let values = unscaled(&values[0], &self.outcome.expression)?;
-        for (row, group) in group_indices.iter().enumerate() {
-            if values.is_valid(row) && kept(opt_filter, row) {
-                self.sums[*group] = self.outcome.add(self.sums[*group], values.value(row))?;
-                self.counts[*group] += 1;
+        let is_complete = values.null_count() == 0 && opt_filter.is_none();
+        let (sums, counts) = (self.sums.as_mut_slice(), self.counts.as_mut_slice());
+        let numbers = &values.values()[..group_indices.len()];
+        for (row, &group) in group_indices.iter().enumerate() {
+            if is_complete || (values.is_valid(row) && kept(opt_filter, row)) {
+                sums[group] = match sums[group].checked_add(numbers[row]) {
+                    Some(sum) => sum,
+                    None => return Err(self.outcome.overflow()),
+                };
+                counts[group] += 1;
             }
         }
         Ok(())
     }
 
     fn evaluate(&mut self, emit_to: EmitTo) -> Result<ArrayRef> {
-        let sums = emit_to.take_needed(&mut self.sums);
+        let mut sums = emit_to.take_needed(&mut self.sums);
         let counts = emit_to.take_needed(&mut self.counts);
-        let results = sums
-            .iter()
-            .zip(&counts)
-            .map(|(s, c)| self.outcome.of(*s, *c));
-        let results = results.collect::<Result<Decimal128Array>>()?;
+        if !self.outcome.is_plain_sum(&sums) {
+            for (sum, count) in sums.iter_mut().zip(&counts) {
+                *sum = self.outcome.of(*sum, *count)?.unwrap_or(0);
+            }
+        }
+        let valid = BooleanBuffer::collect_bool(counts.len(), |group| counts[group] > 0);
+        let results = Decimal128Array::new(sums.into(), Some(NullBuffer::new(valid)));
         decimals(results, DIGITS, self.outcome.result_scale())
     }
 

@@ -1,0 +1,21 @@
+//! `GROUP BY oneid` without a merge or a hash table.
+//!
+//! The scan returns its rows one window of consecutive OneIDs at a time. Within a window, arrays
+//! indexed by ordinal assign the groups, and the aggregates' own `GroupsAccumulator`s compute the
+//! values. Each window is returned when it is complete, so memory does not depend on the number of
+//! people.
+//!
+//! Aggregates with the same filter form a *selection*. A selection's arguments are evaluated only
+//! on its rows, and its accumulators hold only the people who have such rows.
+
+mod exec;
+mod expressions;
+mod program;
+mod router;
+mod rule;
+mod spread;
+#[cfg(test)]
+mod tests;
+mod window;
+
+pub(crate) use self::rule::DenseAggregation;

@@ -1,0 +1,220 @@
+//! The physical optimizer rule that chooses [`DenseAggregateExec`].
+
+use std::sync::Arc;
+
+use arrow::datatypes::DataType;
+use datafusion::common::Result;
+use datafusion::common::config::ConfigOptions;
+use datafusion::common::tree_node::{Transformed, TreeNode};
+use datafusion::execution::memory_pool::{MemoryLimit, MemoryPool};
+use datafusion::physical_expr::aggregate::AggregateFunctionExpr;
+use datafusion::physical_expr::expressions::{CaseExpr, Column};
+use datafusion::physical_optimizer::PhysicalOptimizerRule;
+use datafusion::physical_plan::aggregates::{AggregateExec, AggregateMode};
+use datafusion::physical_plan::coop::CooperativeExec;
+use datafusion::physical_plan::filter::FilterExec;
+use datafusion::physical_plan::projection::ProjectionExec;
+use datafusion::physical_plan::{ChildrenPropertiesMode, ExecutionPlan, ReplaceChildrenOptions};
+
+use super::exec::DenseAggregateExec;
+use super::expressions::{Expression, column_index, has_lambda, node_count, substituted};
+use super::program::{Call, Program};
+use super::spread::is_spreadable;
+use crate::tables::{ShardScanExec, WindowSize};
+
+type Plan = Arc<dyn ExecutionPlan>;
+
+/// Aggregates that ignore NULL arguments and have a fixed number of values per person.
+const FUNCTIONS: &str = "avg bit_and bit_or bit_xor bool_and bool_or count max min sum";
+
+/// The prefix of the columns that DataFusion adds for common subexpressions.
+const COMMON_PREFIX: &str = "__common_expr";
+
+/// Limits on putting such columns back. A query can use the prefix itself, and each projection can
+/// double the size of an expression.
+const INLINED_PROJECTIONS_MAX: usize = 4;
+const INLINED_NODES_MAX: usize = 200_000;
+
+/// A window is sized to use at most one part in so many of the memory pool.
+const POOL_PARTS: usize = 16;
+const WINDOW_BYTES_MAX: usize = 64 << 20;
+const WINDOW_PEOPLE_MIN: usize = 64;
+const WINDOW_PEOPLE_MAX: usize = 32_768;
+
+/// Replaces an aggregation by `oneid` over filters and projections of a table scan. An aggregation
+/// without groups keeps its operator, but its scan is not merged either.
+///
+/// It must be the last rule: no other rule knows what the order of such a scan means.
+#[derive(Debug)]
+pub(crate) struct DenseAggregation {
+    window_bytes: usize,
+}
+
+impl DenseAggregation {
+    /// The rule for queries that use `pool`.
+    pub(crate) fn new(pool: &dyn MemoryPool) -> Self {
+        let window_bytes = match pool.memory_limit() {
+            MemoryLimit::Finite(bytes) => WINDOW_BYTES_MAX.min(bytes / POOL_PARTS),
+            MemoryLimit::Infinite | MemoryLimit::Unknown => WINDOW_BYTES_MAX,
+        };
+        Self { window_bytes }
+    }
+
+    fn rewrite(&self, plan: &Plan) -> Result<Option<Plan>> {
+        let Some(aggregate) = plan.downcast_ref::<AggregateExec>() else {
+            return Ok(None);
+        };
+        let functions = aggregate.aggr_expr();
+        if *aggregate.mode() != AggregateMode::Single
+            || aggregate.limit_options().is_some()
+            || !functions.iter().all(|function| is_supported(function))
+        {
+            return Ok(None);
+        }
+        let keeps_order = functions.iter().any(|function| depends_on_order(function));
+        let groups = aggregate.group_expr();
+        if groups.is_true_no_grouping() && !keeps_order {
+            let input = in_windows(aggregate.input(), WindowSize(WINDOW_PEOPLE_MAX as u32))?;
+            return input.map(|input| with_input(plan, input)).transpose();
+        }
+        let ([(key, _)], false) = (groups.expr(), groups.has_grouping_set()) else {
+            return Ok(None);
+        };
+        let calls = functions.iter().zip(aggregate.filter_expr());
+        let calls = calls.filter_map(|(function, filter)| Call::new(function, filter.clone()));
+        let mut calls: Vec<Call> = calls.collect();
+        if calls.len() < functions.len() {
+            return Ok(None);
+        }
+        let (mut key, mut input) = (Arc::clone(key), aggregate.input());
+        for _ in 0..INLINED_PROJECTIONS_MAX {
+            let projection = common_conditions(input).filter(|own| fits_inlined(&calls, own));
+            let Some(projection) = projection.filter(|_| key.is::<Column>()) else {
+                break;
+            };
+            key = substituted(&key, projection.expr())?;
+            for call in &mut calls {
+                call.substitute(projection.expr())?;
+            }
+            input = projection.input();
+        }
+        let Some(key) = column_index(&key).filter(|key| is_oneid(input, *key)) else {
+            return Ok(None);
+        };
+        let program = Program::new(key, calls, &input.schema())?;
+        let people = self.window_bytes / program.bytes_per_person();
+        let size = WindowSize(people.clamp(WINDOW_PEOPLE_MIN, WINDOW_PEOPLE_MAX) as u32);
+        let unmerged = in_windows(input, size)?.filter(|_| !keeps_order);
+        Ok(Some(Arc::new(DenseAggregateExec {
+            input: unmerged.unwrap_or_else(|| Arc::clone(input)),
+            program: Arc::new(program),
+            size,
+            properties: Arc::clone(plan.properties()),
+        })))
+    }
+}
+
+impl PhysicalOptimizerRule for DenseAggregation {
+    fn optimize(&self, plan: Plan, _config: &ConfigOptions) -> Result<Plan> {
+        let optimized = plan.transform_up(|node| {
+            Ok(match self.rewrite(&node)? {
+                Some(dense) => Transformed::yes(dense),
+                None => Transformed::no(node),
+            })
+        });
+        optimized.map(|optimized| optimized.data)
+    }
+
+    fn name(&self) -> &str {
+        "dense_aggregation"
+    }
+
+    fn schema_check(&self) -> bool {
+        true
+    }
+}
+
+fn is_supported(function: &AggregateFunctionExpr) -> bool {
+    let name = function.fun().name();
+    FUNCTIONS.split(' ').any(|supported| supported == name)
+        && !function.is_distinct()
+        && function.order_bys().is_empty()
+        && is_spreadable(function.field().data_type())
+        && function.groups_accumulator_supported()
+}
+
+/// The minimum and maximum of floats depend on the order in which NaN, 0.0 and -0.0 arrive.
+fn depends_on_order(function: &AggregateFunctionExpr) -> bool {
+    function.field().data_type().is_floating()
+}
+
+/// `plan`, if it only adds common subexpressions of which one is a condition. Those are put back
+/// into the filters, where conditions on the same columns cost one lookup together.
+fn common_conditions(plan: &Plan) -> Option<&ProjectionExec> {
+    let projection = plan.downcast_ref::<ProjectionExec>()?;
+    let schema = plan.schema();
+    let mut has_condition = false;
+    for (column, field) in projection.expr().iter().zip(schema.fields()) {
+        let expression: &Expression = &column.expr;
+        let is_common = column.alias.starts_with(COMMON_PREFIX);
+        if !(is_common || expression.is::<Column>()) || has_lambda(expression) {
+            return None;
+        }
+        let is_condition = *field.data_type() == DataType::Boolean || expression.is::<CaseExpr>();
+        has_condition |= is_common && is_condition;
+    }
+    has_condition.then_some(projection)
+}
+
+/// Whether `calls` stay within [`INLINED_NODES_MAX`] if `projection` is put into them.
+fn fits_inlined(calls: &[Call], projection: &ProjectionExec) -> bool {
+    let columns = projection.expr().iter();
+    let sizes: Vec<usize> = columns
+        .map(|column| node_count(&column.expr, &[]))
+        .collect();
+    let expressions = calls.iter().flat_map(Call::expressions);
+    let nodes = expressions.map(|expression| node_count(expression, &sizes));
+    nodes.sum::<usize>() <= INLINED_NODES_MAX
+}
+
+/// The input of `plan`, if `plan` maps or filters each row by itself and keeps their order.
+fn rowwise_input(plan: &Plan) -> Option<&Plan> {
+    let is_rowwise =
+        plan.is::<FilterExec>() || plan.is::<ProjectionExec>() || plan.is::<CooperativeExec>();
+    let input = plan.children().first().copied();
+    input.filter(|_| is_rowwise && plan.fetch().is_none())
+}
+
+/// Whether column `column` of `plan` is the `oneid` of a table scan under rowwise operators.
+fn is_oneid(plan: &Plan, column: usize) -> bool {
+    if let Some(scan) = plan.downcast_ref::<ShardScanExec>() {
+        return scan.oneid_column() == Some(column);
+    }
+    let mut source = Some(column);
+    if let Some(projection) = plan.downcast_ref::<ProjectionExec>() {
+        source = column_index(&projection.expr()[column].expr);
+    } else if let Some(filter) = plan.downcast_ref::<FilterExec>()
+        && let Some(columns) = filter.projection()
+    {
+        source = Some(columns[column]);
+    }
+    let below = rowwise_input(plan).zip(source);
+    below.is_some_and(|(input, column)| is_oneid(input, column))
+}
+
+/// `plan` over a scan in windows of `size`, if it is a table scan under rowwise operators.
+fn in_windows(plan: &Plan, size: WindowSize) -> Result<Option<Plan>> {
+    if let Some(scan) = plan.downcast_ref::<ShardScanExec>() {
+        return Ok(Some(Arc::new(scan.in_windows(size))));
+    }
+    let Some(input) = rowwise_input(plan) else {
+        return Ok(None);
+    };
+    let input = in_windows(input, size)?;
+    input.map(|input| with_input(plan, input)).transpose()
+}
+
+fn with_input(plan: &Plan, input: Plan) -> Result<Plan> {
+    let options = ReplaceChildrenOptions::new(ChildrenPropertiesMode::Recompute);
+    Arc::clone(plan).replace_children(vec![input], options)
+}

@@ -1,0 +1,89 @@
+//! The row groups and pages of a section that may hold values within given ranges.
+
+use std::ops::Range;
+
+use arrow::datatypes::DataType;
+use parquet::arrow::arrow_reader::{ArrowReaderMetadata, RowSelection};
+use parquet::file::metadata::ParquetMetaData;
+use parquet::file::page_index::column_index::ColumnIndexMetaData;
+
+use super::predicate::ColumnRanges;
+use crate::run::Bounds;
+
+/// What is read of a section.
+pub(super) struct Pages {
+    pub(super) row_groups: Vec<usize>,
+    /// Rows of those row groups; `None`: all.
+    pub(super) rows: Option<RowSelection>,
+}
+
+/// The pages that the column index does not rule out for `ranges`.
+pub(super) fn needed_pages(footer: &ArrowReaderMetadata, ranges: &ColumnRanges) -> Pages {
+    let columns = ranges.iter().filter_map(|(name, bounds)| {
+        let (column, field) = footer.schema().column_with_name(name)?;
+        // A later schema may have stored an integer column as decimals.
+        let is_integer = matches!(
+            field.data_type(),
+            DataType::Int64 | DataType::Date32 | DataType::Timestamp(..)
+        );
+        is_integer.then_some((column, *bounds))
+    });
+    let columns: Vec<(usize, Bounds)> = columns.collect();
+    let parquet = footer.metadata();
+    let (mut row_groups, mut kept, mut total) = (Vec::new(), Vec::new(), 0);
+    for (group, meta) in parquet.row_groups().iter().enumerate() {
+        let rows = meta.num_rows() as usize;
+        let mut skipped = Vec::new();
+        for (column, bounds) in &columns {
+            skipped.extend(skipped_rows(parquet, group, *column, *bounds).unwrap_or_default());
+        }
+        skipped.sort_unstable_by_key(|range| range.start);
+        skipped.push(rows..rows);
+        let (before, mut next) = (kept.len(), 0);
+        for range in skipped {
+            if next < range.start {
+                kept.push(total + next..total + range.start);
+            }
+            next = next.max(range.end);
+        }
+        if kept.len() > before {
+            row_groups.push(group);
+            total += rows;
+        }
+    }
+    let is_partial = kept.iter().map(Range::len).sum::<usize>() < total;
+    let rows = is_partial.then(|| RowSelection::from_consecutive_ranges(kept.into_iter(), total));
+    Pages { row_groups, rows }
+}
+
+/// The rows of the pages in which `column` has no value within `wanted`; `None` without an index.
+fn skipped_rows(
+    parquet: &ParquetMetaData,
+    group: usize,
+    column: usize,
+    wanted: Bounds,
+) -> Option<Vec<Range<usize>>> {
+    let index = parquet.column_index()?.get(group)?.get(column)?;
+    let offsets = parquet.offset_index()?.get(group)?.get(column)?;
+    let pages = offsets.page_locations();
+    let bounds_of = |page: usize| {
+        let (min, max) = match index {
+            ColumnIndexMetaData::INT64(index) => (*index.min_value(page)?, *index.max_value(page)?),
+            ColumnIndexMetaData::INT32(index) => (
+                i64::from(*index.min_value(page)?),
+                i64::from(*index.max_value(page)?),
+            ),
+            _ => (i64::MIN, i64::MAX),
+        };
+        Some(Bounds { min, max })
+    };
+    let start_of = |page: usize| match pages.get(page) {
+        Some(page) => page.first_row_index as usize,
+        None => parquet.row_group(group).num_rows() as usize,
+    };
+    // A page without bounds holds only NULLs.
+    let skipped = (0..pages.len())
+        .filter(|page| bounds_of(*page).is_none_or(|found| !found.overlaps(wanted)))
+        .map(|page| start_of(page)..start_of(page + 1));
+    Some(skipped.collect())
+}

@@ -1,0 +1,124 @@
+//! Scans of large sections against a plain list of rows, and errors of the store.
+
+use std::sync::Arc;
+
+use arrow::array::RecordBatch;
+use arrow::compute::concat_batches;
+use datafusion::logical_expr::{Expr, col, lit};
+use futures::TryStreamExt;
+use object_store::ObjectStore;
+use object_store::local::LocalFileSystem;
+use object_store::memory::InMemory;
+use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
+use tagma_core::ErrorKind;
+use tagma_core::schema::{TableKind, TagKind};
+use tagma_core::time::Zone;
+
+use super::exposure::Exposure;
+use super::scan::{BATCH_ROWS, StoredRows};
+use crate::columns::numbers;
+use crate::session::scan_state;
+use crate::test_world::{MARCH, Row, World, block_on, person, row, table};
+
+/// `qty` of the merged rows that a scan with `filter` returns.
+fn scanned(world: &World, filter: Expr) -> Vec<i64> {
+    let at = &world.tables[0];
+    let stored = StoredRows::new(
+        at,
+        &Exposure::new(&at.schema, at.zone, Zone::UTC),
+        &[filter],
+    );
+    let columns = ["oneid", "qty"].map(|name| stored.schema.index_of(name).expect("a column"));
+    let state = scan_state(&world.runtime).expect("a state");
+    let rows = stored.merged(&columns, &state.task_ctx()).expect("opens");
+    let schema = rows.schema();
+    let batches: Vec<RecordBatch> = block_on(rows.try_collect()).expect("reads");
+    assert!(batches.iter().all(|batch| batch.num_rows() <= BATCH_ROWS));
+    let all = concat_batches(&schema, &batches).expect("one schema");
+    numbers(&all, "qty").expect("a column").values().to_vec()
+}
+
+#[test]
+fn merged_rows_are_in_order_and_only_pages_without_a_match_are_skipped() {
+    let mut random = StdRng::seed_from_u64(1);
+    let one = |number: u32| {
+        // One person has more rows than a batch in each run.
+        let ordinal = if number.is_multiple_of(3) {
+            500
+        } else {
+            random.random_range(0..40_000)
+        };
+        Row {
+            row: number % 1_000,
+            qty: Some(number.into()),
+            at: random
+                .random_bool(0.9)
+                .then(|| MARCH + random.random_range(0..99)),
+            day: (ordinal > 20_000).then_some(ordinal as i32),
+            ..row(ordinal, 1 + u64::from(number / 1_000), "pay")
+        }
+    };
+    let mut rows: Vec<Row> = (0..170_000).map(one).collect();
+    let mut world = World::new();
+    // The first run has two row groups, and the second has rows after the index.
+    let runs = [&rows[1_000..140_000], &rows[140_000..]];
+    world.add(table("t", TableKind::Events), 168, &rows[..1_000], &runs);
+    rows.retain(|row| row.index <= 168);
+    rows.sort_by_key(|row| (row.ordinal, row.at.is_none(), row.at, row.qty));
+    let all: Vec<i64> = rows.iter().filter_map(|row| row.qty).collect();
+    assert!(scanned(&world, lit(true)) == all);
+
+    let oneid = |ordinal| lit(person(ordinal).get());
+    let day = |day| lit(datafusion::common::ScalarValue::Date32(Some(day)));
+    type Matches = fn(&Row) -> bool;
+    let cases: [(Expr, Matches); 5] = [
+        (col("oneid").eq(oneid(39_999)), |row| row.ordinal == 39_999),
+        (oneid(500).gt(col("oneid")), |row| row.ordinal < 500),
+        (col("oneid").between(oneid(35_000), oneid(38_000)), |row| {
+            (35_000..=38_000).contains(&row.ordinal)
+        }),
+        (col("day").lt_eq(day(21_000)), |row| {
+            row.day.is_some_and(|day| day <= 21_000)
+        }),
+        (
+            col("day")
+                .eq(day(30_000))
+                .or(col("day").in_list(vec![day(31_000)], false)),
+            |row| matches!(row.day, Some(30_000 | 31_000)),
+        ),
+    ];
+    for (filter, matches) in cases {
+        let matching = rows.iter().filter(|row| matches(row));
+        let expected: Vec<i64> = matching.filter_map(|row| row.qty).collect();
+        let mut found = scanned(&world, filter.clone());
+        assert!(
+            found.len() < all.len() / 3,
+            "{filter}: {} rows",
+            found.len()
+        );
+        let wanted = std::collections::BTreeSet::from_iter(&expected);
+        found.retain(|qty| wanted.contains(qty));
+        assert!(found == expected, "{filter}");
+    }
+    let either = col("oneid").eq(oneid(7)).or(col("day").eq(day(30_000)));
+    assert!(scanned(&world, either) == all);
+}
+
+#[test]
+fn an_unavailable_store_is_not_reported_as_corrupt() {
+    let mut world = World::new();
+    let rows = [row(1, 1, "pay")];
+    world.add(table("t", TableKind::Events), 9, &[], &[&rows]);
+    let runtime = world.runtime.clone();
+    let mut kind_with = |store: Arc<dyn ObjectStore>| {
+        world.runtime = runtime.beside(store, 4);
+        let sql = "SELECT oneid, count(*) AS value FROM t GROUP BY oneid";
+        world.run(TagKind::Int, sql).expect_err("no rows").kind()
+    };
+    // Any path below a file is an error of the operating system.
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    let broken = LocalFileSystem::new_with_prefix(file.path()).expect("it is there");
+    assert_eq!(kind_with(Arc::new(broken)), ErrorKind::Unavailable);
+    assert_eq!(kind_with(Arc::new(InMemory::new())), ErrorKind::Corrupt);
+}

@@ -1,0 +1,196 @@
+//! Decodes the visible rows of one section.
+//!
+//! The next row group is fetched while the current one is decoded. The event column of a section
+//! with a single event is not read.
+
+use std::sync::Arc;
+
+use arrow::array::{ArrayRef, RecordBatch, StringArray, new_null_array};
+use arrow::compute::{CastOptions, cast_with_options, filter_record_batch};
+use arrow::datatypes::{Field, Schema, SchemaRef};
+use datafusion::common::runtime::SpawnedTask;
+use datafusion::common::{DataFusionError, Result};
+use futures::future::BoxFuture;
+use futures::{FutureExt, Stream, TryStreamExt, stream};
+use parquet::arrow::ProjectionMask;
+use parquet::arrow::arrow_reader::{ParquetRecordBatchReader, RowSelectionPolicy};
+use parquet::arrow::async_reader::{ParquetRecordBatchStream, ParquetRecordBatchStreamBuilder};
+use parquet::errors::ParquetError;
+
+use super::hot::visible_rows;
+use super::pages::needed_pages;
+use super::scan::{BATCH_ROWS, StoredRows};
+use crate::arrow_types::{FROM, SEQ};
+use crate::run::{BlockReader, Error, RunMeta, SectionFile};
+
+type RowGroups = Box<ParquetRecordBatchStream<SectionFile>>;
+
+/// A fetched row group, and the stream that has the following ones.
+type Fetched = Result<(Option<ParquetRecordBatchReader>, RowGroups), ParquetError>;
+
+/// A scan of one section.
+pub(super) struct SectionScan {
+    pub(super) stored: Arc<StoredRows>,
+    pub(super) run: Arc<RunMeta>,
+    pub(super) section: usize,
+    /// The columns to return.
+    pub(super) schema: SchemaRef,
+}
+
+/// A section that is being decoded.
+struct OpenSection {
+    scan: SectionScan,
+    /// The scan's columns, followed by `_seq` and `_from` if visibility depends on them.
+    decoded: SchemaRef,
+    is_all_visible: bool,
+    /// The name of the event column and a full batch of it, if the section has a single event.
+    event: Option<(String, ArrayRef)>,
+    current: Option<ParquetRecordBatchReader>,
+    next: Option<BoxFuture<'static, Fetched>>,
+    /// Row groups after the next one.
+    remaining: usize,
+}
+
+impl SectionScan {
+    /// The rows, in the table's order. Nothing is read before the stream is polled.
+    pub(super) fn rows(
+        self,
+        reader: BlockReader,
+    ) -> impl Stream<Item = Result<RecordBatch>> + Send {
+        let batches = |section: OpenSection| {
+            stream::try_unfold(section, |mut section| async move {
+                let batch = section.next_batch().await?;
+                Ok::<_, DataFusionError>(batch.map(|batch| (batch, section)))
+            })
+        };
+        let opened = stream::once(self.open(reader).boxed());
+        opened.map_ok(batches).try_flatten()
+    }
+
+    async fn open(self, reader: BlockReader) -> Result<OpenSection> {
+        let mut file = SectionFile::new(reader, Arc::clone(&self.run), self.section);
+        let footer = file.metadata().await.map_err(|error| self.failed(error))?;
+        let is_all_visible = self.stored.at.shows_all(&self.run.sections[self.section]);
+        let mut fields = self.schema.fields().to_vec();
+        for name in [SEQ, FROM] {
+            if !is_all_visible && self.schema.column_with_name(name).is_none() {
+                fields.push(Arc::new(self.stored.schema.field_with_name(name)?.clone()));
+            }
+        }
+        let event = self.constant_event();
+        let read = fields.iter().map(|field| field.name());
+        let read = read.filter(|name| event.as_ref().is_none_or(|(event, _)| event != *name));
+        let read = read.filter_map(|name| Some(footer.schema().column_with_name(name)?.0));
+        let mask = ProjectionMask::roots(footer.parquet_schema(), read);
+        let pages = needed_pages(&footer, &self.stored.ranges);
+        let remaining = pages.row_groups.len().saturating_sub(1);
+        let mut builder = ParquetRecordBatchStreamBuilder::new_with_metadata(file, footer)
+            .with_batch_size(BATCH_ROWS)
+            .with_projection(mask)
+            .with_row_groups(pages.row_groups)
+            .with_row_selection_policy(RowSelectionPolicy::Selectors);
+        if let Some(rows) = pages.rows {
+            builder = builder.with_row_selection(rows);
+        }
+        let row_groups = builder.build().map_err(|error| self.failed(error))?;
+        Ok(OpenSection {
+            scan: self,
+            decoded: Arc::new(Schema::new(fields)),
+            is_all_visible,
+            event,
+            current: None,
+            next: Some(fetch(Box::new(row_groups)).boxed()),
+            remaining,
+        })
+    }
+
+    fn constant_event(&self) -> Option<(String, ArrayRef)> {
+        let meta = &self.run.sections[self.section];
+        let name = self.stored.at.schema.event.as_ref()?.as_str();
+        self.schema.column_with_name(name)?;
+        let rows = BATCH_ROWS.min(meta.rows as usize);
+        let column: ArrayRef = Arc::new(StringArray::new_repeated(meta.event.as_ref()?, rows));
+        Some((name.to_owned(), column))
+    }
+
+    /// Keeps the reader's own error, which distinguishes an unavailable store from a corrupt
+    /// object.
+    fn failed(&self, error: ParquetError) -> DataFusionError {
+        DataFusionError::External(match error {
+            ParquetError::External(source) if source.is::<Error>() => source,
+            source => Box::new(Error::Decode {
+                key: self.run.key.clone(),
+                section: self.section,
+                source,
+            }),
+        })
+    }
+}
+
+async fn fetch(mut row_groups: RowGroups) -> Fetched {
+    let reader = row_groups.next_row_group().await?;
+    Ok((reader, row_groups))
+}
+
+/// Starts to fetch the next row group now. Dropping the future cancels it.
+fn read_ahead(row_groups: RowGroups) -> BoxFuture<'static, Fetched> {
+    let task = SpawnedTask::spawn(fetch(row_groups));
+    let cancelled = |error| ParquetError::External(Box::new(error));
+    async move { task.join_unwind().await.map_err(cancelled)? }.boxed()
+}
+
+impl OpenSection {
+    async fn next_batch(&mut self) -> Result<Option<RecordBatch>> {
+        loop {
+            if let Some(batch) = self.current.as_mut().and_then(Iterator::next) {
+                let batch = batch.map_err(|error| self.scan.failed(error.into()))?;
+                return self.visible(&batch).map(Some);
+            }
+            self.current = None;
+            let Some(next) = self.next.take() else {
+                return Ok(None);
+            };
+            let fetched = next.await;
+            let (reader, row_groups) = fetched.map_err(|error| self.scan.failed(error))?;
+            self.current = reader;
+            if self.remaining > 0 {
+                self.remaining -= 1;
+                self.next = Some(read_ahead(row_groups));
+            }
+        }
+    }
+
+    /// The scan's columns of the visible rows of `stored`.
+    fn visible(&self, stored: &RecordBatch) -> Result<RecordBatch> {
+        let fields = self.decoded.fields().iter();
+        let columns = fields.map(|field| self.column(stored, field));
+        let columns = columns.collect::<Result<Vec<_>>>()?;
+        let batch = RecordBatch::try_new(Arc::clone(&self.decoded), columns)?;
+        if self.is_all_visible {
+            return Ok(batch);
+        }
+        let visible = visible_rows(&self.scan.stored.at, &batch);
+        let visible = visible.map_err(|error| DataFusionError::External(Box::new(error)))?;
+        let columns = batch.columns()[..self.scan.schema.fields().len()].to_vec();
+        let batch = RecordBatch::try_new(Arc::clone(&self.scan.schema), columns)?;
+        Ok(filter_record_batch(&batch, &visible)?)
+    }
+
+    /// A column as the table has it now: an earlier schema may have lacked it, or been narrower.
+    fn column(&self, stored: &RecordBatch, field: &Field) -> Result<ArrayRef> {
+        if let Some((name, event)) = &self.event
+            && name == field.name()
+        {
+            return Ok(event.slice(0, stored.num_rows()));
+        }
+        let strict = CastOptions {
+            safe: false,
+            ..CastOptions::default()
+        };
+        Ok(match stored.column_by_name(field.name()) {
+            Some(column) if column.data_type() == field.data_type() => Arc::clone(column),
+            Some(column) => cast_with_options(column, field.data_type(), &strict)?,
+            None => new_null_array(field.data_type(), stored.num_rows()),
+        })
+    }
+}
