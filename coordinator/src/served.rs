@@ -11,7 +11,7 @@ use std::{
 use parking_lot::Mutex;
 use tagma_core::{
     LogIndex, NodeId, ShardEpoch, ShardId,
-    catalog::{Assignment, Catalog, Seen},
+    catalog::{Assignment, Catalog, Seen, WORKER_FORMATS_LEVEL, WorkerState},
 };
 use tokio::{sync::watch, time::Instant};
 
@@ -32,6 +32,8 @@ pub(crate) struct Served {
 #[derive(Debug, Default)]
 struct Reports {
     workers: BTreeMap<NodeId, Report>,
+    /// Highest feature level that each worker supports.
+    levels: BTreeMap<NodeId, u32>,
 }
 
 /// What a worker has told last.
@@ -98,6 +100,23 @@ impl Served {
             *current = served.max(*current);
             moved
         });
+    }
+
+    /// Records the highest feature level that a worker supports.
+    pub(crate) fn report_level(&self, node: NodeId, level: u32) {
+        self.reports.lock().levels.insert(node, level);
+    }
+
+    /// The highest feature level that the registered workers allow. A worker that has not reported
+    /// one may run an older version.
+    pub(crate) fn worker_level(&self, catalog: &Catalog) -> u32 {
+        let reports = self.reports.lock();
+        let workers = catalog.workers.iter();
+        let levels = workers
+            .filter(|(_, worker)| worker.state != WorkerState::Removed)
+            .map(|(node, _)| reports.levels.get(node).copied().unwrap_or(0));
+        let lowest = levels.min().unwrap_or(u32::MAX);
+        lowest.max(WORKER_FORMATS_LEVEL - 1)
     }
 
     /// The served index, to read or to wait on; it never goes back.
@@ -257,6 +276,33 @@ mod tests {
             catalog.shards.insert(shard(number), assignment);
         }
         catalog
+    }
+
+    #[test]
+    fn every_worker_that_is_not_removed_limits_the_feature_level() {
+        let (served, mut catalog) = (Served::new(), Catalog::default());
+        assert_eq!(served.worker_level(&catalog), u32::MAX);
+        let states = [
+            WorkerState::Member,
+            WorkerState::Member,
+            WorkerState::Removed,
+        ];
+        for (node, state) in (1..).zip(states) {
+            let worker = tagma_core::catalog::Worker {
+                name: format!("w{node}"),
+                address: String::new(),
+                zone: String::new(),
+                capacity: 1,
+                state,
+            };
+            catalog.workers.insert(NodeId(node), worker);
+        }
+        served.report_level(NodeId(1), WORKER_FORMATS_LEVEL);
+        assert_eq!(served.worker_level(&catalog), WORKER_FORMATS_LEVEL - 1);
+        served.report_level(NodeId(2), 0);
+        assert_eq!(served.worker_level(&catalog), WORKER_FORMATS_LEVEL - 1);
+        served.report_level(NodeId(2), WORKER_FORMATS_LEVEL);
+        assert_eq!(served.worker_level(&catalog), WORKER_FORMATS_LEVEL);
     }
 
     fn at(number: u16, applied: u64) -> (ShardId, Progress) {

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use rand::{Rng, rngs::StdRng};
 use tagma_core::{
     ErrorKind, LogIndex, NodeId, ShardId,
-    catalog::{CommitManifest, ManifestRef, ObjectRef},
+    catalog::{CommitManifest, FEATURE_LEVEL, ManifestRef, ObjectRef},
 };
 use tokio::time::{Instant, sleep, timeout};
 
@@ -63,6 +63,7 @@ pub(super) async fn work(client: Client) {
         zone: zone.to_owned(),
         capacity: 1,
         auto_join: false,
+        feature_level: FEATURE_LEVEL,
     };
     let register = move |context| register(context, announced.clone());
     let node = client.ask(register).await;
@@ -167,6 +168,7 @@ impl Worker {
             node: self.node,
             is_leaving: false,
             auto_join: false,
+            feature_level: FEATURE_LEVEL,
             shards: shards.collect(),
         }
     }

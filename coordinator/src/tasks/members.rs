@@ -67,7 +67,8 @@ pub(crate) async fn keep_members(context: Context, stop: CancellationToken) {
 /// The next step, if there is one.
 async fn step(context: &Context) -> Result<()> {
     let (catalog, members) = (context.catalog(), context.raft.members());
-    if let Some(command) = next_entry(&catalog, &members) {
+    let worker_level = context.served.worker_level(&catalog);
+    if let Some(command) = next_entry(&catalog, &members, worker_level) {
         return take(context, command).await;
     }
     // One that is removed leads on until another one has a vote: that is a step, too.
@@ -128,14 +129,14 @@ async fn take(context: &Context, command: Command) -> Result<()> {
 }
 
 /// What members have told and the log does not say yet: first the level that all of them know, then
-/// who has which folder.
-fn next_entry(catalog: &Catalog, members: &[MemberState]) -> Option<Command> {
+/// who has which folder. The level does not rise above `worker_level`.
+fn next_entry(catalog: &Catalog, members: &[MemberState], worker_level: u32) -> Option<Command> {
     let levels = members.iter().map(|member| {
         // One that has told nothing may be of an older version.
         member.introduction.map_or(0, |told| told.feature_level)
     });
-    let level = levels.min().filter(|level| *level > catalog.level);
-    if let Some(level) = level {
+    let level = levels.min().map(|level| level.min(worker_level));
+    if let Some(level) = level.filter(|level| *level > catalog.level) {
         return Some(Command::RaiseLevel { level });
     }
     let told = members.iter().filter_map(|member| {
@@ -180,14 +181,25 @@ mod tests {
         let mut catalog = Catalog::default();
         let raise = |level| Some(Command::RaiseLevel { level });
         let older = members(&[Some((1, 0)), Some((0, 0))]);
-        assert_eq!(next_entry(&catalog, &older), None);
+        assert_eq!(next_entry(&catalog, &older, 3), None);
         let silent = members(&[Some((1, 0)), None]);
-        assert_eq!(next_entry(&catalog, &silent), None, "it may be an old one");
+        assert_eq!(
+            next_entry(&catalog, &silent, 3),
+            None,
+            "it may be an old one"
+        );
         let all = members(&[Some((1, 0)), Some((1, 0))]);
-        assert_eq!(next_entry(&catalog, &all), raise(1));
+        assert_eq!(next_entry(&catalog, &all, 3), raise(1));
         catalog.level = 1;
         let newer = members(&[Some((3, 0)), Some((2, 0))]);
-        assert_eq!(next_entry(&catalog, &newer), raise(2));
+        assert_eq!(next_entry(&catalog, &newer, 3), raise(2));
+        let newest = members(&[Some((4, 0)), Some((4, 0))]);
+        assert_eq!(
+            next_entry(&catalog, &newest, 3),
+            raise(3),
+            "a worker is older"
+        );
+        assert_eq!(next_entry(&catalog, &newest, 4), raise(4));
     }
 
     #[test]
@@ -203,9 +215,9 @@ mod tests {
                 address: format!("http://{node}"),
                 incarnation,
             };
-            assert_eq!(next_entry(&catalog, &told), Some(seat));
+            assert_eq!(next_entry(&catalog, &told, 3), Some(seat));
             catalog.coordinators.insert(node, Coordinator::default());
         }
-        assert_eq!(next_entry(&catalog, &told), None);
+        assert_eq!(next_entry(&catalog, &told, 3), None);
     }
 }

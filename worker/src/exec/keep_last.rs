@@ -60,7 +60,7 @@ fn fill(
     (alive, ordinals): &(AliveView, u32),
 ) -> Result<EncodedSection, section::Error> {
     let new = TagSection::parse(new.bytes.clone(), name)?;
-    let mut builder = SectionBuilder::new(new.kind(), *ordinals);
+    let mut builder = SectionBuilder::new(new.kind(), *ordinals).with_format(new.format());
     let (mut values, mut kept) = (Vec::new(), Vec::new());
     for chunk in 0..chunk_count(*ordinals) {
         let people = (0..=u16::MAX).take(chunk_len(*ordinals, chunk) as usize);

@@ -390,6 +390,7 @@ async fn a_shard_whose_owner_is_lost_after_a_long_time_at_a_tag_run_is_run_again
         shard: (shard, epoch),
         spec: Bytes::new(),
         tag_manifests: Vec::new(),
+        feature_level: 0,
     };
     let ran = world.router.run_tags(&call, &|| {}).await;
     assert_eq!(ran.expect("run again").len(), 2);
