@@ -34,7 +34,11 @@ impl ChunkSet {
         match other {
             Container::Prefix(len) => self.truncate(*len),
             _ if self.prefix == Some(0) => {}
-            Container::Array(values) => keep_listed(self.words_mut(), values),
+            Container::Array(values) => {
+                let mut listed: Words = [0; super::CHUNK_WORDS];
+                kernel::or_array(&mut listed, values);
+                kernel::and_words(self.words_mut(), &listed);
+            }
             Container::Bitmap(bytes) => match self.prefix {
                 Some(len) => {
                     self.load(bytes);
@@ -59,13 +63,7 @@ impl ChunkSet {
     pub fn or_container(&mut self, other: &Container<'_>) {
         match other {
             Container::Prefix(len) => self.insert_range(0, *len),
-            Container::Array(values) => {
-                let words = self.words_mut();
-                for value in *values {
-                    let value = usize::from(u16::from_le_bytes(*value));
-                    words[value / 64] |= 1 << (value % 64);
-                }
-            }
+            Container::Array(values) => kernel::or_array(self.words_mut(), values),
             Container::Bitmap(bytes) => match self.prefix {
                 Some(0) => self.load(bytes),
                 _ => kernel::or_bytes(self.words_mut(), bytes),
@@ -85,13 +83,7 @@ impl ChunkSet {
         match other {
             _ if self.prefix == Some(0) => {}
             Container::Prefix(len) => self.remove_range(0, *len),
-            Container::Array(values) => {
-                let words = self.words_mut();
-                for value in *values {
-                    let value = usize::from(u16::from_le_bytes(*value));
-                    words[value / 64] &= !(1 << (value % 64));
-                }
-            }
+            Container::Array(values) => kernel::and_not_array(self.words_mut(), values),
             Container::Bitmap(bytes) => kernel::and_not_bytes(self.words_mut(), bytes),
             Container::Runs(runs) => {
                 let words = self.words_mut();
@@ -116,20 +108,4 @@ impl ChunkSet {
         self.clear();
         self.or_container(other);
     }
-}
-
-/// Keeps only the listed positions, one pass over list and words together.
-fn keep_listed(words: &mut Words, values: &[[u8; 2]]) {
-    let (mut current, mut mask) = (0_usize, 0_u64);
-    for value in values {
-        let value = usize::from(u16::from_le_bytes(*value));
-        if value / 64 > current {
-            words[current] &= mask;
-            words[current + 1..value / 64].fill(0);
-            (current, mask) = (value / 64, 0);
-        }
-        mask |= 1 << (value % 64);
-    }
-    words[current] &= mask;
-    words[current + 1..].fill(0);
 }

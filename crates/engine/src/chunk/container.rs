@@ -3,8 +3,8 @@
 //! Payloads are those of the portable Roaring format: sorted u16 array, 1,024 u64 words, or runs.
 //! Owns their checking; must not own where they lie in a file.
 
-use super::{ContainerForm, apply};
-use crate::kernel::BITMAP_BYTES;
+use super::{ContainerForm, apply, rank::ones};
+use crate::kernel::{self, BITMAP_BYTES};
 
 /// A stored set of positions of one chunk.
 #[derive(Debug, Clone, Copy)]
@@ -68,11 +68,27 @@ impl<'a> Container<'a> {
         let mut total = 0_u32;
         let mut next = 0_u32;
         let mut ordered = true;
-        self.for_each_run(|start, end| {
+        let mut add = |(start, end): (u32, u32)| {
             ordered &= start >= next && end > start;
             next = end.max(next);
             total = total.saturating_add(end.saturating_sub(start));
-        });
+        };
+        match self {
+            Self::Prefix(0) => {}
+            Self::Prefix(len) => add((0, *len)),
+            Self::Array(values) => {
+                for value in *values {
+                    let value = u32::from(u16::from_le_bytes(*value));
+                    add((value, value + 1));
+                }
+            }
+            Self::Bitmap(bytes) => {
+                total = ones(*bytes);
+                let last = bytes.iter().rposition(|byte| *byte != 0);
+                next = last.map_or(0, |at| at as u32 * 8 + 8 - bytes[at].leading_zeros());
+            }
+            Self::Runs(runs) => runs.iter().for_each(|run| add(apply::run_bounds(*run))),
+        }
         match () {
             () if !ordered => Err(Malformed("positions out of order")),
             () if next > len => Err(Malformed("position beyond the chunk")),
@@ -81,29 +97,13 @@ impl<'a> Container<'a> {
         }
     }
 
-    /// Calls `visit(start, end)` for stretches that together are the set (an array's or bitmap's
-    /// stretches are not joined).
-    fn for_each_run(&self, mut visit: impl FnMut(u32, u32)) {
+    /// Starts loading the payload into the cache.
+    pub(crate) fn prefetch(&self) {
         match self {
-            Self::Prefix(0) => {}
-            Self::Prefix(len) => visit(0, *len),
-            Self::Array(values) => {
-                for value in *values {
-                    let value = u32::from(u16::from_le_bytes(*value));
-                    visit(value, value + 1);
-                }
-            }
-            Self::Bitmap(bytes) => {
-                for (index, word) in bytes.as_chunks::<8>().0.iter().enumerate() {
-                    apply::runs_of_word(u64::from_le_bytes(*word), index as u32 * 64, &mut visit);
-                }
-            }
-            Self::Runs(runs) => {
-                for run in *runs {
-                    let (start, end) = apply::run_bounds(*run);
-                    visit(start, end);
-                }
-            }
+            Self::Array(values) => kernel::prefetch(values.as_flattened()),
+            Self::Runs(runs) => kernel::prefetch(runs.as_flattened()),
+            // The hardware prefetcher follows a bitmap.
+            Self::Prefix(_) | Self::Bitmap(_) => {}
         }
     }
 

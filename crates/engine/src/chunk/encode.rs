@@ -65,6 +65,48 @@ pub fn encode_words(set: &ChunkSet, len: u32, out: &mut Vec<u8>) -> ContainerFor
     ContainerForm::Bitmap
 }
 
+/// An array of more positions than this is larger than a bitmap.
+pub(crate) const ARRAY_POSITIONS_MAX: usize = BITMAP_BYTES / 2;
+
+/// As [`encode_words`], for strictly ascending positions. An array holds at most `array_max`.
+pub(crate) fn encode_positions(
+    positions: &[u16],
+    len: u32,
+    array_max: usize,
+    out: &mut Vec<u8>,
+) -> ContainerForm {
+    if positions.is_empty() {
+        return ContainerForm::Empty;
+    }
+    if positions.len() == len as usize {
+        return ContainerForm::Full;
+    }
+    let is_adjacent = |a: &u16, b: &u16| a.wrapping_add(1) == *b;
+    let pairs = positions.iter().zip(&positions[1..]);
+    let runs = pairs.fold(1_u16, |runs, (a, b)| {
+        runs.wrapping_add(u16::from(!is_adjacent(a, b)))
+    });
+    let run_bytes = 2 + usize::from(runs) * 4;
+    if positions.len() <= array_max && positions.len() * 2 <= run_bytes {
+        out.extend(positions.iter().flat_map(|position| position.to_le_bytes()));
+        return ContainerForm::Array;
+    }
+    if run_bytes < BITMAP_BYTES.min(positions.len() * 2) {
+        out.extend_from_slice(&runs.to_le_bytes());
+        for run in positions.chunk_by(is_adjacent) {
+            out.extend_from_slice(&run[0].to_le_bytes());
+            out.extend_from_slice(&((run.len() - 1) as u16).to_le_bytes());
+        }
+        return ContainerForm::Runs;
+    }
+    let mut bitmap = [0_u8; BITMAP_BYTES];
+    for position in positions {
+        bitmap[usize::from(*position) / 8] |= 1 << (position % 8);
+    }
+    out.extend_from_slice(&bitmap);
+    ContainerForm::Bitmap
+}
+
 /// The set's stretches of consecutive positions, joined across words.
 fn runs(set: &ChunkSet) -> Vec<(u32, u32)> {
     let mut runs: Vec<(u32, u32)> = Vec::new();

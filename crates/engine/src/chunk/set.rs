@@ -107,6 +107,18 @@ impl ChunkSet {
         }
     }
 
+    /// Replaces the set with the ranks, within it, of its positions that are also in `other`.
+    pub(crate) fn rank_common(&mut self, other: &Self) {
+        match (self.prefix, other.prefix) {
+            (Some(_), _) => self.and(other),
+            (None, Some(len)) => {
+                self.truncate(len);
+                self.fill(self.count());
+            }
+            (None, None) => kernel::extract(&mut self.words, &other.words),
+        }
+    }
+
     /// Removes the positions from `len` on.
     pub fn truncate(&mut self, len: u32) {
         match &mut self.prefix {

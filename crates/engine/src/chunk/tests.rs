@@ -174,3 +174,22 @@ fn chunks_divide_ordinals() {
     assert_eq!((split(65_537), join(1, 1)), ((1, 1), 65_537));
     assert_eq!(chunk_count(u32::MAX), 65_536);
 }
+
+#[test]
+fn positions_encode_like_sets_and_have_their_rank() {
+    for_seeds(60, |random| {
+        let len = *random.pick(&LENS);
+        let (set, model) = random_set(random, len);
+        let positions: Vec<u16> = model.into_iter().collect();
+        let (mut found, mut wanted) = (Vec::new(), Vec::new());
+        let form = encode_positions(&positions, len, ARRAY_POSITIONS_MAX, &mut found);
+        assert_eq!(form, encode_words(&set, len, &mut wanted));
+        assert_eq!(found, wanted);
+        let container = Container::view(form, &found, len).expect("own bytes");
+        let index = RankIndex::new(&container);
+        for position in 0..=u16::MAX {
+            let rank = positions.binary_search(&position).ok();
+            assert_eq!(index.rank(&container, position), rank);
+        }
+    });
+}

@@ -1,6 +1,6 @@
 //! From a bound plan to a program: the shape of the set expression.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use tagma_core::segment::{Node, Plan, Predicate, TagSlot};
 
@@ -49,23 +49,14 @@ impl Program {
             .iter()
             .map(|step| compiler.predicate(step))
             .collect::<Result<_, _>>()?;
-        let mut program = Self {
-            order: (0..conjuncts.len()).collect(),
+        Ok(Self {
+            ordered: cheapest_first(conjuncts.clone(), sections),
             conjuncts,
             computed: compiler.computed,
             predicates: steps.to_vec(),
             sections: sections.to_vec(),
             rows: Arc::new(compiler.rows),
-        };
-        let ranks: Vec<f64> = program
-            .conjuncts
-            .iter()
-            .map(|step| Estimate::of(step, sections).rank())
-            .collect();
-        program
-            .order
-            .sort_by(|a, b| ranks[*a].total_cmp(&ranks[*b]));
-        Ok(program)
+        })
     }
 }
 
@@ -102,7 +93,9 @@ impl Compiler<'_> {
         Ok(match predicate {
             Predicate::All => Step::All,
             Predicate::Nothing => Step::Nothing,
-            Predicate::And(parts) => intersection(self.ordered(parts)?),
+            Predicate::And(parts) => {
+                intersection(cheapest_first(self.all(parts)?, self.leaves.sections))
+            }
             Predicate::Or(parts) => union(self.all(parts)?),
             Predicate::Not(inner) => complement(self.predicate(inner)?),
             Predicate::Below(end) => Step::Below { end: *end },
@@ -137,18 +130,6 @@ impl Compiler<'_> {
         parts.iter().map(|part| self.predicate(part)).collect()
     }
 
-    /// The parts of an intersection, cheapest and most selective first.
-    fn ordered(&mut self, parts: &[Predicate]) -> Result<Vec<Step>, Error> {
-        let sections = self.leaves.sections;
-        let mut ranked: Vec<(f64, Step)> = self
-            .all(parts)?
-            .into_iter()
-            .map(|step| (Estimate::of(&step, sections).rank(), step))
-            .collect();
-        ranked.sort_by(|a, b| a.0.total_cmp(&b.0));
-        Ok(ranked.into_iter().map(|(_, step)| step).collect())
-    }
-
     fn computed_leaf(&mut self, node: &Node, slots: Vec<usize>) -> Step {
         let sections = self.leaves.sections;
         let memo = match slots.as_slice() {
@@ -167,6 +148,27 @@ impl Compiler<'_> {
             leaf: self.computed.len() - 1,
         }
     }
+}
+
+/// The parts of an intersection, cheapest and most selective first. Conditions on the values of one
+/// tag are merged, so that `x >= 1 AND x <= 9` scans the codes once.
+fn cheapest_first(steps: Vec<Step>, sections: &[Option<Arc<TagSection>>]) -> Vec<Step> {
+    let mut merged: Vec<Step> = Vec::with_capacity(steps.len());
+    let mut by_slot = BTreeMap::new();
+    for step in steps {
+        if let Step::Values { slot, set, .. } = &step {
+            let index = *by_slot.entry(*slot).or_insert(merged.len());
+            if let Some(Step::Values { set: earlier, .. }) = merged.get(index) {
+                merged[index] = Step::values(*slot, earlier.intersection(set));
+                continue;
+            }
+        }
+        merged.push(step);
+    }
+    let rank = |step| (Estimate::of(&step, sections).rank(), step);
+    let mut ranked: Vec<(f64, Step)> = merged.into_iter().map(rank).collect();
+    ranked.sort_by(|a, b| a.0.total_cmp(&b.0));
+    ranked.into_iter().map(|(_, step)| step).collect()
 }
 
 /// Steps are dropped only where they cannot have an error: computed leaves always stay registered.

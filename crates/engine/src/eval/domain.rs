@@ -54,7 +54,7 @@ impl ValueSet {
         }
     }
 
-    fn intersection(&self, other: &Self) -> Self {
+    pub(super) fn intersection(&self, other: &Self) -> Self {
         Self {
             raws: self.raws.intersection(&other.raws),
             null: self.null && other.null,

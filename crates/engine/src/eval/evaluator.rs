@@ -120,15 +120,14 @@ impl<'a> Evaluator<'a> {
         })
     }
 
-    fn each_member_set(
+    pub(crate) fn each_member_set(
         &mut self,
         chunks: Range<u32>,
         mut visit: impl FnMut(u32, &ChunkSet),
     ) -> Result<(), Error> {
         let program: &Program = &self.view.program;
         self.each_chunk(chunks, |narrower, set| {
-            let ordered = program.order.iter().map(|index| &program.conjuncts[*index]);
-            narrower.narrow_all(ordered, set)?;
+            narrower.narrow_all(program.ordered.iter(), set)?;
             visit(narrower.chunk, set);
             Ok(())
         })

@@ -18,8 +18,8 @@ pub type Sections = Vec<Option<Arc<TagSection>>>;
 pub struct Program {
     /// The parts of the top-level intersection, in written order.
     pub(super) conjuncts: Vec<Step>,
-    /// Their numbers, in the order in which they are cheapest to evaluate.
-    pub(super) order: Vec<usize>,
+    /// The same intersection, in the form and order in which it is cheapest to evaluate.
+    pub(super) ordered: Vec<Step>,
     /// Leaves that are computed person by person.
     pub(super) computed: Vec<ComputedLeaf>,
     /// The conjuncts as bound, for questions about one person.

@@ -11,8 +11,8 @@ use crate::{
 const RANGES_SCANNED_MAX: usize = 12;
 
 /// Ors into `out` the numbers of the codes whose raw value lies in `ranges`, which are ascending
-/// and meet `min..=max`, the bounds of the raw values. Where a code stands for no value, what
-/// comes out for it means nothing.
+/// and meet `min..=max`, the bounds of the raw values. A position without a value has
+/// code 0, so it matches if `min` does.
 pub(super) fn scan(
     codes: &Codes<'_>,
     ranges: Ranges<'_>,
@@ -20,10 +20,9 @@ pub(super) fn scan(
     out: &mut Words,
     arena: &mut Arena,
 ) {
-    let code = |raw: i64| raw.wrapping_sub(codes.frame()).cast_unsigned();
     let coded = ranges
         .iter()
-        .map(|(low, high)| (code((*low).max(min)), code((*high).min(max))));
+        .filter_map(|(low, high)| codes.code_range((*low).max(min), (*high).min(max)));
     let bytes = codes.bytes();
     match (codes.width(), ranges.len()) {
         (0, _) => kernel::positions_where(codes.count() as usize, out, |_| !ranges.is_empty()),

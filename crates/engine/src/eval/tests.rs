@@ -6,6 +6,7 @@ mod plans;
 mod row_numbers;
 mod world;
 
+use tagma_core::schema::TagKind;
 use tagma_core::segment::{
     Predicate,
     scalar::{self, Input},
@@ -73,6 +74,25 @@ fn lists_of_people_answer_as_codes_do() {
             let set = random_set(random, &world, 1);
             check(random, &world, &set);
         }
+    });
+}
+
+#[test]
+fn conditions_on_one_tag_are_merged_without_changing_the_result() {
+    for_seeds(30, |random| {
+        let kind = *random.pick(&[TagKind::Int, TagKind::Timestamp]);
+        let world = world::world_of_one(random, kind);
+        let mut leaf = || {
+            let leaf = Predicate::Leaf(plans::between(random, &world, 0));
+            if random.one_in(2) {
+                leaf
+            } else {
+                Predicate::Not(Box::new(leaf))
+            }
+        };
+        let (set, other) = (Predicate::And(vec![leaf(), leaf(), leaf()]), leaf());
+        check(random, &world, &set);
+        check(random, &world, &Predicate::Or(vec![set, other]));
     });
 }
 

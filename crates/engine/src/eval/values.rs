@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     chunk::{ChunkSet, Container},
+    kernel,
     section::{ChunkBounds, Column, ColumnData, TagSection},
 };
 
@@ -107,17 +108,22 @@ impl Narrower<'_> {
         match &column.data {
             ColumnData::Dense(codes) if set.count() > LOOKED_UP_MAX => {
                 scan(codes, ranges, bounds, people.words_mut(), arena);
-                return Ok(Found::InsideOrAbsent);
+                // People without a value have the code of the minimum.
+                if is_within(bounds.0, ranges) {
+                    return Ok(Found::InsideOrAbsent);
+                }
             }
-            ColumnData::Sparse(codes) => {
+            ColumnData::Sparse(codes) if set.count() > LOOKED_UP_MAX.min(codes.count() / 64) => {
                 let mut ranks = arena.lend();
                 scan(codes, ranges, bounds, ranks.words_mut(), arena);
-                // Bit planes end in whole words: what lies behind the last code is nobody.
-                ranks.truncate(codes.count());
                 if let Container::Array(positions) = column.presence {
-                    for rank in ranks.iter() {
-                        people.insert(u16::from_le_bytes(positions[usize::from(rank)]));
-                    }
+                    // Bit planes end in whole words: what lies behind the last code is nobody.
+                    ranks.truncate(codes.count());
+                    let position = |rank: usize| u16::from_le_bytes(positions[rank]);
+                    ranks.for_each(|rank| people.insert(position(rank)));
+                } else {
+                    people.assign_container(&column.presence);
+                    kernel::deposit(people.words_mut(), ranks.words_mut());
                 }
                 arena.give_back(ranks);
             }
@@ -157,6 +163,8 @@ impl Narrower<'_> {
         if people > LISTED_PER_RANGE * (ranges.len() as u32).min(RANGES_PAID_MAX) {
             return Ok(false);
         }
+        // The lists are far apart, so their cache misses would otherwise come one after another.
+        lists().for_each(|(_, list)| list.prefetch());
         lists().for_each(|(_, list)| hits.or_container(&list));
         Ok(true)
     }

@@ -1,25 +1,25 @@
 //! The forms for CPUs with AVX2: word loops are the portable bodies built with more features; the
 //! compare loops are written out, since no compiler finds `movemask` by itself.
 //!
-//! Every function here may only be called where AVX2, POPCNT and BMI1 are present.
+//! Every function here may only be called where AVX2, POPCNT, BMI1 and BMI2 are present.
 
 use std::arch::x86_64::{
-    __m256i, _mm_loadu_si128, _mm256_and_si256, _mm256_blendv_epi8, _mm256_castsi256_pd,
-    _mm256_castsi256_ps, _mm256_cmpeq_epi8, _mm256_cmpeq_epi16, _mm256_cmpeq_epi32,
-    _mm256_cmpgt_epi64, _mm256_loadu_si256, _mm256_min_epu8, _mm256_min_epu16, _mm256_min_epu32,
-    _mm256_movemask_epi8, _mm256_movemask_pd, _mm256_movemask_ps, _mm256_or_si256,
-    _mm256_packs_epi16, _mm256_permute4x64_epi64, _mm256_set_m128i, _mm256_set1_epi8,
-    _mm256_set1_epi16, _mm256_set1_epi32, _mm256_set1_epi64x, _mm256_shuffle_epi8,
-    _mm256_srli_epi16, _mm256_sub_epi8, _mm256_sub_epi16, _mm256_sub_epi32, _mm256_sub_epi64,
-    _mm256_xor_si256,
+    __m256i, _MM_HINT_T0, _mm_loadu_si128, _mm_prefetch, _mm256_and_si256, _mm256_blendv_epi8,
+    _mm256_castsi256_pd, _mm256_castsi256_ps, _mm256_cmpeq_epi8, _mm256_cmpeq_epi16,
+    _mm256_cmpeq_epi32, _mm256_cmpgt_epi64, _mm256_loadu_si256, _mm256_min_epu8, _mm256_min_epu16,
+    _mm256_min_epu32, _mm256_movemask_epi8, _mm256_movemask_pd, _mm256_movemask_ps,
+    _mm256_or_si256, _mm256_packs_epi16, _mm256_permute4x64_epi64, _mm256_set_m128i,
+    _mm256_set1_epi8, _mm256_set1_epi16, _mm256_set1_epi32, _mm256_set1_epi64x,
+    _mm256_shuffle_epi8, _mm256_srli_epi16, _mm256_sub_epi8, _mm256_sub_epi16, _mm256_sub_epi32,
+    _mm256_sub_epi64, _mm256_xor_si256, _pdep_u64, _pext_u64,
 };
 
-use super::{BITMAP_BYTES, ByteTable, PlaneTable, Words, portable};
+use super::{BITMAP_BYTES, ByteTable, PlaneTable, Words, bits, portable};
 
 /// Builds a portable body with the features of this file.
 macro_rules! rebuilt {
     ($($name:ident($($arg:ident: $ty:ty),*) $(-> $ret:ty)?;)*) => {$(
-        #[target_feature(enable = "avx2,popcnt,bmi1")]
+        #[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
         pub(super) fn $name($($arg: $ty),*) $(-> $ret)? {
             portable::$name($($arg),*)
         }
@@ -33,9 +33,39 @@ rebuilt! {
     or_bytes(into: &mut Words, from: &[u8; BITMAP_BYTES]);
     and_not_bytes(into: &mut Words, from: &[u8; BITMAP_BYTES]);
     count_words(words: &Words) -> u32;
+    or_array(into: &mut Words, positions: &[[u8; 2]]);
+    and_not_array(into: &mut Words, positions: &[[u8; 2]]);
     members_1(planes: &[u8], words: usize, table: &PlaneTable, out: &mut Words);
     members_2(planes: &[u8], words: usize, table: &PlaneTable, out: &mut Words);
     members_4(planes: &[u8], words: usize, table: &PlaneTable, out: &mut Words);
+}
+
+#[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
+pub(super) fn deposit(mask: &mut Words, ranks: &Words) {
+    bits::deposit(mask, ranks, |bits, mask| _pdep_u64(bits, mask));
+}
+
+#[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
+pub(super) fn extract(mask: &mut Words, positions: &Words) {
+    bits::extract(mask, positions, |bits, mask| _pext_u64(bits, mask));
+}
+
+#[target_feature(enable = "avx2")]
+pub(super) fn prefetch(bytes: &[u8]) {
+    for line in bytes.chunks(64) {
+        _mm_prefetch::<_MM_HINT_T0>(line.as_ptr().cast());
+    }
+}
+
+/// Prefetches the bytes one page after `block`, because the hardware prefetcher stops at every page
+/// boundary. A prefetch beyond the allocation has no effect.
+#[inline]
+#[target_feature(enable = "avx2")]
+pub(super) fn read_ahead<const N: usize>(block: &[u8; N]) {
+    let ahead = block.as_ptr().wrapping_add(4096);
+    for line in 0..N / 64 {
+        _mm_prefetch::<_MM_HINT_T0>(ahead.wrapping_add(line * 64).cast());
+    }
 }
 
 /// The `index`-th 32 bytes of a block.
@@ -53,12 +83,13 @@ fn low_bits_8(mask: __m256i) -> u64 {
     u64::from(_mm256_movemask_epi8(mask).cast_unsigned())
 }
 
-#[target_feature(enable = "avx2,popcnt,bmi1")]
+#[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
 pub(super) fn range_8(codes: &[u8], low: u8, high: u8, out: &mut Words) {
     let floor = _mm256_set1_epi8(low.cast_signed());
     let span = _mm256_set1_epi8((high - low).cast_signed());
     let (blocks, rest) = codes.as_chunks::<64>();
     for (block, word) in blocks.iter().zip(out.iter_mut()) {
+        read_ahead(block);
         for half in 0..2 {
             let distance = _mm256_sub_epi8(load(block, half), floor);
             let hit = _mm256_cmpeq_epi8(_mm256_min_epu8(distance, span), distance);
@@ -70,7 +101,7 @@ pub(super) fn range_8(codes: &[u8], low: u8, high: u8, out: &mut Words) {
     }
 }
 
-#[target_feature(enable = "avx2,popcnt,bmi1")]
+#[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
 pub(super) fn range_16(codes: &[u8], low: u16, high: u16, out: &mut Words) {
     let floor = _mm256_set1_epi16(low.cast_signed());
     let span = _mm256_set1_epi16((high - low).cast_signed());
@@ -80,6 +111,7 @@ pub(super) fn range_16(codes: &[u8], low: u16, high: u16, out: &mut Words) {
     };
     let (blocks, rest) = codes.as_chunks::<128>();
     for (block, word) in blocks.iter().zip(out.iter_mut()) {
+        read_ahead(block);
         for half in 0..2 {
             let first = within(load(block, half * 2));
             let second = within(load(block, half * 2 + 1));
@@ -123,18 +155,19 @@ fn spread_order<const N: usize, const M: usize>() -> __m256i {
     load(&order, 0)
 }
 
-#[target_feature(enable = "avx2,popcnt,bmi1")]
+#[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
 pub(super) fn range_24(codes: &[u8], low: u32, high: u32, out: &mut Words) {
     let floor = _mm256_set1_epi32(low.cast_signed());
     let span = _mm256_set1_epi32((high - low).cast_signed());
     let order = spread_order::<3, 4>();
     for (index, word) in out.iter_mut().enumerate().take(codes.len().div_ceil(192)) {
         let block = &codes[index * 192..];
-        if block.len() < 192 + 4 {
+        let Some(block) = block.first_chunk::<{ 192 + 4 }>() else {
             let block = &block[..block.len().min(192)];
             *word |= portable::range_word_24(block, low, high - low);
             continue;
-        }
+        };
+        read_ahead(block);
         for part in 0..8 {
             let distance = _mm256_sub_epi32(load_spread(block, part * 24, order), floor);
             let hit = _mm256_cmpeq_epi32(_mm256_min_epu32(distance, span), distance);
@@ -144,7 +177,7 @@ pub(super) fn range_24(codes: &[u8], low: u32, high: u32, out: &mut Words) {
     }
 }
 
-#[target_feature(enable = "avx2,popcnt,bmi1")]
+#[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
 pub(super) fn range_48(codes: &[u8], low: u64, high: u64, out: &mut Words) {
     // Codes of 48 bits have no sign, so comparing with sign is right.
     let (floor, ceiling) = (low.cast_signed(), high.cast_signed());
@@ -152,11 +185,12 @@ pub(super) fn range_48(codes: &[u8], low: u64, high: u64, out: &mut Words) {
     let order = spread_order::<6, 8>();
     for (index, word) in out.iter_mut().enumerate().take(codes.len().div_ceil(384)) {
         let block = &codes[index * 384..];
-        if block.len() < 384 + 4 {
+        let Some(block) = block.first_chunk::<{ 384 + 4 }>() else {
             let block = &block[..block.len().min(384)];
             *word |= portable::range_word_48(block, low, high - low);
             continue;
-        }
+        };
+        read_ahead(block);
         for part in 0..16 {
             let codes = load_spread(block, part * 24, order);
             let below = _mm256_cmpgt_epi64(floor, codes);
@@ -168,12 +202,13 @@ pub(super) fn range_48(codes: &[u8], low: u64, high: u64, out: &mut Words) {
     }
 }
 
-#[target_feature(enable = "avx2,popcnt,bmi1")]
+#[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
 pub(super) fn range_32(codes: &[u8], low: u32, high: u32, out: &mut Words) {
     let floor = _mm256_set1_epi32(low.cast_signed());
     let span = _mm256_set1_epi32((high - low).cast_signed());
     let (blocks, rest) = codes.as_chunks::<256>();
     for (block, word) in blocks.iter().zip(out.iter_mut()) {
+        read_ahead(block);
         for part in 0..8 {
             let distance = _mm256_sub_epi32(load(block, part), floor);
             let hit = _mm256_cmpeq_epi32(_mm256_min_epu32(distance, span), distance);
@@ -186,7 +221,7 @@ pub(super) fn range_32(codes: &[u8], low: u32, high: u32, out: &mut Words) {
     }
 }
 
-#[target_feature(enable = "avx2,popcnt,bmi1")]
+#[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
 pub(super) fn range_64(codes: &[u8], low: u64, high: u64, out: &mut Words) {
     // AVX2 compares 64 bits with sign only: flipping the top bit of both sides makes that right.
     let flip = _mm256_set1_epi64x(i64::MIN);
@@ -194,6 +229,7 @@ pub(super) fn range_64(codes: &[u8], low: u64, high: u64, out: &mut Words) {
     let span = _mm256_xor_si256(_mm256_set1_epi64x((high - low).cast_signed()), flip);
     let (blocks, rest) = codes.as_chunks::<512>();
     for (block, word) in blocks.iter().zip(out.iter_mut()) {
+        read_ahead(block);
         for part in 0..16 {
             let distance = _mm256_xor_si256(_mm256_sub_epi64(load(block, part), floor), flip);
             let miss = _mm256_castsi256_pd(_mm256_cmpgt_epi64(distance, span));
@@ -219,7 +255,7 @@ fn nibble_rows(table: &ByteTable) -> [[u8; 32]; 2] {
     rows
 }
 
-#[target_feature(enable = "avx2,popcnt,bmi1")]
+#[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
 pub(super) fn members_8(codes: &[u8], table: &ByteTable, out: &mut Words) {
     let rows = nibble_rows(table);
     let (lower, upper) = (load(&rows[0], 0), load(&rows[1], 0));
@@ -231,6 +267,7 @@ pub(super) fn members_8(codes: &[u8], table: &ByteTable, out: &mut Words) {
     let nibble = _mm256_set1_epi8(15);
     let (blocks, rest) = codes.as_chunks::<64>();
     for (block, word) in blocks.iter().zip(out.iter_mut()) {
+        read_ahead(block);
         for half in 0..2 {
             let codes = load(block, half);
             let low = _mm256_and_si256(codes, nibble);

@@ -2,9 +2,9 @@
 //!
 //! Must not hold loops of its own, but for the one that takes a closure.
 
-#[cfg(target_arch = "x86_64")]
-use super::avx2;
 use super::portable;
+#[cfg(target_arch = "x86_64")]
+use super::{avx2, avx512};
 use crate::chunk::CHUNK_WORDS;
 
 /// The bitmap of a chunk; bit `i % 64` of word `i / 64` is ordinal `i`.
@@ -20,14 +20,40 @@ pub(crate) type ByteTable = [u8; 256];
 pub(crate) type PlaneTable = [u64; 16];
 
 #[cfg(target_arch = "x86_64")]
-fn has_avx2() -> bool {
+pub(super) fn has_avx2() -> bool {
     std::arch::is_x86_feature_detected!("avx2")
         && std::arch::is_x86_feature_detected!("popcnt")
         && std::arch::is_x86_feature_detected!("bmi1")
+        && std::arch::is_x86_feature_detected!("bmi2")
 }
 
-/// One public kernel: the AVX2 form where the CPU has it, else the portable one.
+#[cfg(target_arch = "x86_64")]
+fn has_avx512() -> bool {
+    has_avx2()
+        && std::arch::is_x86_feature_detected!("avx512f")
+        && std::arch::is_x86_feature_detected!("avx512bw")
+        && std::arch::is_x86_feature_detected!("avx512vbmi")
+        && std::arch::is_x86_feature_detected!("avx512vpopcntdq")
+}
+
+/// One public kernel: the AVX2 form where the CPU has it, else the portable one. With `wide`, the
+/// kernel also has an AVX-512 form, which is preferred.
 macro_rules! kernel {
+    ($(#[$doc:meta])* wide $name:ident($($arg:ident: $ty:ty),*) $(-> $ret:ty)?) => {
+        $(#[$doc])*
+        #[allow(unsafe_code, reason = "the calls are behind the feature checks")]
+        pub(crate) fn $name($($arg: $ty),*) $(-> $ret)? {
+            #[cfg(target_arch = "x86_64")]
+            if has_avx512() {
+                // SAFETY: the line above has found every feature that the callee is built with.
+                return unsafe { avx512::$name($($arg),*) };
+            } else if has_avx2() {
+                // SAFETY: as above.
+                return unsafe { avx2::$name($($arg),*) };
+            }
+            portable::$name($($arg),*)
+        }
+    };
     ($(#[$doc:meta])* $name:ident($($arg:ident: $ty:ty),*) $(-> $ret:ty)?) => {
         $(#[$doc])*
         #[allow(unsafe_code, reason = "the call is behind the feature check")]
@@ -67,24 +93,44 @@ kernel! {
     and_not_bytes(into: &mut Words, from: &[u8; BITMAP_BYTES])
 }
 kernel! {
+    /// Adds the positions of a stored array.
+    or_array(into: &mut Words, positions: &[[u8; 2]])
+}
+kernel! {
+    /// Removes the positions of a stored array.
+    and_not_array(into: &mut Words, positions: &[[u8; 2]])
+}
+kernel! {
+    /// Keeps the ones of `mask` whose rank among them is in `ranks`.
+    deposit(mask: &mut Words, ranks: &Words)
+}
+kernel! {
+    /// Replaces `mask` with the ranks of its ones that are also in `positions`.
+    extract(mask: &mut Words, positions: &Words)
+}
+kernel! {
+    /// Starts loading bytes that are about to be read into the cache.
+    prefetch(bytes: &[u8])
+}
+kernel! {
     /// Number of ones.
-    count_words(words: &Words) -> u32
+    wide count_words(words: &Words) -> u32
 }
 kernel! {
     /// Ors into `out` the positions whose 8-bit code is within `low..=high`.
-    range_8(codes: &[u8], low: u8, high: u8, out: &mut Words)
+    wide range_8(codes: &[u8], low: u8, high: u8, out: &mut Words)
 }
 kernel! {
     /// Ors into `out` the positions whose 16-bit code is within `low..=high`.
-    range_16(codes: &[u8], low: u16, high: u16, out: &mut Words)
+    wide range_16(codes: &[u8], low: u16, high: u16, out: &mut Words)
 }
 kernel! {
     /// Ors into `out` the positions whose 24-bit code is within `low..=high`.
-    range_24(codes: &[u8], low: u32, high: u32, out: &mut Words)
+    wide range_24(codes: &[u8], low: u32, high: u32, out: &mut Words)
 }
 kernel! {
     /// Ors into `out` the positions whose 32-bit code is within `low..=high`.
-    range_32(codes: &[u8], low: u32, high: u32, out: &mut Words)
+    wide range_32(codes: &[u8], low: u32, high: u32, out: &mut Words)
 }
 kernel! {
     /// Ors into `out` the positions whose 48-bit code is within `low..=high`.
@@ -96,7 +142,7 @@ kernel! {
 }
 kernel! {
     /// Ors into `out` the positions whose 8-bit code is a member.
-    members_8(codes: &[u8], table: &ByteTable, out: &mut Words)
+    wide members_8(codes: &[u8], table: &ByteTable, out: &mut Words)
 }
 kernel! {
     /// Ors into `out` the positions whose code, stored as one bit plane, is a member.

@@ -3,7 +3,7 @@
 //! The bodies are `inline(always)`, so that the AVX2 forms are the same code built with more
 //! features. Must not use `unsafe`.
 
-use super::{BITMAP_BYTES, ByteTable, PlaneTable, Words, planes};
+use super::{BITMAP_BYTES, ByteTable, PlaneTable, Words, bits, planes};
 
 /// `into[i] = op(into[i], from(i))` for every word.
 #[inline(always)]
@@ -53,8 +53,39 @@ pub(super) fn and_not_bytes(into: &mut Words, from: &[u8; BITMAP_BYTES]) {
 
 #[inline(always)]
 pub(super) fn count_words(words: &Words) -> u32 {
-    words.iter().map(|word| word.count_ones()).sum()
+    // Wrapping, because overflow checks would prevent vectorization.
+    let add = |sum: u64, word: &u64| sum.wrapping_add(u64::from(word.count_ones()));
+    words.iter().fold(0, add) as u32
 }
+
+#[inline(always)]
+pub(super) fn or_array(into: &mut Words, positions: &[[u8; 2]]) {
+    for position in positions {
+        let position = usize::from(u16::from_le_bytes(*position));
+        into[position / 64] |= 1 << (position % 64);
+    }
+}
+
+#[inline(always)]
+pub(super) fn and_not_array(into: &mut Words, positions: &[[u8; 2]]) {
+    for position in positions {
+        let position = usize::from(u16::from_le_bytes(*position));
+        into[position / 64] &= !(1 << (position % 64));
+    }
+}
+
+#[inline(always)]
+pub(super) fn deposit(mask: &mut Words, ranks: &Words) {
+    bits::deposit(mask, ranks, bits::pdep);
+}
+
+#[inline(always)]
+pub(super) fn extract(mask: &mut Words, positions: &Words) {
+    bits::extract(mask, positions, bits::pext);
+}
+
+#[inline(always)]
+pub(super) fn prefetch(_bytes: &[u8]) {}
 
 /// An unsigned code of `N` bytes.
 pub(super) trait Code<const N: usize>: Copy {
@@ -82,7 +113,7 @@ code!(u8, 1; u16, 2; u32, 4; u64, 8);
 
 /// 64 bytes of 0 or 1 as 64 bits.
 #[inline(always)]
-fn pack(flags: &[u8; 64]) -> u64 {
+pub(crate) fn pack(flags: &[u8; 64]) -> u64 {
     let (eights, _) = flags.as_chunks::<8>();
     let mut word = 0;
     for (index, eight) in eights.iter().enumerate() {

@@ -199,3 +199,63 @@ fn kernels_add_to_what_is_there() {
     positions_where(3, &mut out, |index| index == 2);
     assert_eq!(out[0], 0b111);
 }
+
+#[test]
+fn ranks_and_positions_convert_into_each_other() {
+    for_seeds(20, |random| {
+        let (mut mask, other) = (words(random), words(random));
+        let (start, fill) = (random.below(2) as usize * 500, random.below(2) * u64::MAX);
+        mask[start..]
+            .iter_mut()
+            .take(random.below(2_000) as usize)
+            .for_each(|word| *word = fill);
+        let has = |words: &Words, bit: usize| words[bit / 64] >> (bit % 64) & 1;
+        let (mut deposited, mut extracted) = ([0; CHUNK_WORDS], [0; CHUNK_WORDS]);
+        for (rank, position) in (0..65_536).filter(|bit| has(&mask, *bit) == 1).enumerate() {
+            deposited[position / 64] |= has(&other, rank) << (position % 64);
+            extracted[rank / 64] |= has(&other, position) << (rank % 64);
+        }
+        type Case<'a> = (fn(&mut Words, &Words), &'a Words);
+        let cases: [Case<'_>; 4] = [
+            (deposit, &deposited),
+            (portable::deposit, &deposited),
+            (extract, &extracted),
+            (portable::extract, &extracted),
+        ];
+        for (kernel, wanted) in cases {
+            let mut out = mask;
+            kernel(&mut out, &other);
+            assert_eq!(&out, wanted);
+        }
+    });
+}
+
+/// On a CPU with AVX-512, the other tests do not reach these forms.
+#[cfg(target_arch = "x86_64")]
+#[test]
+#[allow(unsafe_code, reason = "the calls are behind the feature check")]
+fn avx2_scans_equal_the_portable_ones() {
+    if !dispatch::has_avx2() {
+        return;
+    }
+    for_seeds(4, |random| {
+        for count in COUNTS {
+            let bytes: Vec<u8> = (0..count * 4).map(|_| random.next() as u8).collect();
+            let table: ByteTable = std::array::from_fn(|_| random.below(2) as u8);
+            macro_rules! compare {
+                ($name:ident, $width:literal, $($arg:expr),*) => {
+                    let (mut found, mut wanted) = ([0; CHUNK_WORDS], [0; CHUNK_WORDS]);
+                    // SAFETY: `has_avx2` has found every feature that the callee is built with.
+                    unsafe { avx2::$name(&bytes[..count * $width], $($arg),*, &mut found) };
+                    portable::$name(&bytes[..count * $width], $($arg),*, &mut wanted);
+                    assert_eq!(found, wanted, "{} of {count}", stringify!($name));
+                };
+            }
+            compare!(members_8, 1, &table);
+            compare!(range_8, 1, 50, 200);
+            compare!(range_16, 2, 9_000, 50_000);
+            compare!(range_24, 3, 1 << 20, 3 << 22);
+            compare!(range_32, 4, 1 << 28, 3 << 30);
+        }
+    });
+}

@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 use tagma_core::{
-    Value,
+    Value, ValueType,
     limits::{PACK_BYTES_MAX, SET_TEXTS_MAX},
     schema::TagKind,
 };
@@ -14,7 +14,7 @@ use super::{
     Error, SectionStats, TagSection,
     chunk_writer::ChunkWriter,
     dictionary::{self, DictionaryBuilder, TEXT_BYTES_MAX},
-    format::{Block, Entry, HEADER_BYTES, Header, align},
+    format::{Block, Entry, HEADER_BYTES, Header, SectionFormat, align},
     kind::{self, NoRaw},
     stats,
     text_dictionary::{COLLECTED_BYTES_MAX, TextCollector},
@@ -46,7 +46,7 @@ pub struct SectionBuilder {
 }
 
 impl SectionBuilder {
-    /// Starts a section over the ordinals below `population`.
+    /// Starts a section over the ordinals below `population`, in [`SectionFormat::Original`].
     pub fn new(kind: TagKind, population: u32) -> Self {
         Self {
             kind,
@@ -62,9 +62,17 @@ impl SectionBuilder {
         }
     }
 
+    /// Selects the format. Call it before adding values.
+    #[must_use]
+    pub fn with_format(mut self, format: SectionFormat) -> Self {
+        debug_assert!(self.rows == 0, "the format is selected first");
+        self.chunk.format = format;
+        self
+    }
+
     /// Goes on from the texts of `section`, so that chunks of it can be taken over.
     pub(super) fn after(section: &TagSection, population: u32) -> Result<Self, Error> {
-        let mut builder = Self::new(section.kind(), population);
+        let mut builder = Self::new(section.kind(), population).with_format(section.format());
         builder.dictionary = DictionaryBuilder::after(section.dictionary()?);
         builder.out.reserve(section.bytes.len());
         Ok(builder)
@@ -114,11 +122,7 @@ impl SectionBuilder {
         match (self.kind, value) {
             (TagKind::Set, Value::Set(texts)) if texts.is_empty() => return Ok(()),
             (TagKind::Set, Value::Set(texts)) => self.push_set(ordinal, texts)?,
-            (TagKind::Text, Value::Text(text)) => {
-                let limit_bytes = COLLECTED_BYTES_MAX;
-                let taken = self.texts.push(ordinal, &text);
-                taken.ok_or(Error::DictionaryFull { limit_bytes })?;
-            }
+            (_, Value::Text(text)) => return self.push_str(ordinal, &text),
             (_, value) => {
                 let raw = self.raw(ordinal, value)?;
                 self.push_raw(ordinal, raw);
@@ -127,6 +131,105 @@ impl SectionBuilder {
         self.rows += 1;
         self.last = Some(ordinal);
         Ok(())
+    }
+
+    /// As [`Self::push`], for a string of a category or a text tag.
+    ///
+    /// # Errors
+    /// Those of [`Self::push`].
+    pub fn push_str(&mut self, ordinal: u32, text: &str) -> Result<(), Error> {
+        self.check_ordinal(ordinal)?;
+        match self.kind {
+            TagKind::Category => {
+                let raw = self.code(text)?;
+                self.push_raw(ordinal, raw);
+            }
+            TagKind::Text => {
+                let limit_bytes = COLLECTED_BYTES_MAX;
+                let added = self.texts.push(ordinal, text);
+                added.ok_or(Error::DictionaryFull { limit_bytes })?;
+            }
+            _ => return Err(self.wrong_type(ordinal, ValueType::Text)),
+        }
+        self.rows += 1;
+        self.last = Some(ordinal);
+        Ok(())
+    }
+
+    /// The raw value of a category's string for [`Self::push_raws`]. The string is stored even if
+    /// no person gets it.
+    ///
+    /// # Errors
+    /// [`Error::DictionaryFull`].
+    pub fn string_code(&mut self, text: &str) -> Result<u32, Error> {
+        debug_assert!(matches!(self.kind, TagKind::Category | TagKind::Set));
+        let limit_bytes = TEXT_BYTES_MAX;
+        let code = self.dictionary.code(text);
+        code.ok_or(Error::DictionaryFull { limit_bytes })
+    }
+
+    /// Adds one raw value per ordinal, as `docs/formats/tag-section.md` defines them. For a
+    /// category, they come from [`Self::string_code`]. Set and text tags have no such form.
+    ///
+    /// # Errors
+    /// Those of [`Self::push`], for the first ordinal that has one.
+    ///
+    /// # Panics
+    /// If the slices differ in length.
+    pub fn push_raws(&mut self, mut ordinals: &[u32], mut raws: &[i64]) -> Result<(), Error> {
+        assert_eq!(ordinals.len(), raws.len(), "one value per ordinal");
+        self.check_batch(ordinals, raws)?;
+        self.last = ordinals.last().copied().or(self.last);
+        self.rows += raws.len() as u64;
+        if self.kind == TagKind::Category {
+            for raw in raws {
+                self.dictionary.count(*raw as u32);
+            }
+        }
+        while let Some(first) = ordinals.first() {
+            let (chunk, _) = split(*first);
+            let count = ordinals.partition_point(|ordinal| split(*ordinal).0 == chunk);
+            self.write_chunks_below(chunk);
+            self.chunk.extend(&ordinals[..count], &raws[..count]);
+            (ordinals, raws) = (&ordinals[count..], &raws[count..]);
+        }
+        Ok(())
+    }
+
+    fn check_batch(&mut self, ordinals: &[u32], raws: &[i64]) -> Result<(), Error> {
+        let (Some(first), Some(last)) = (ordinals.first(), ordinals.last()) else {
+            return Ok(());
+        };
+        self.check_ordinal(*first)?;
+        let kind = self.kind;
+        if matches!(kind, TagKind::Set | TagKind::Text) {
+            return Err(self.wrong_type(*first, ValueType::Int));
+        }
+        let (min, max) = kind::raw_limits(kind, self.dictionary.len() as u32);
+        let fits = |raw: &i64| (min <= *raw) & (*raw <= max);
+        // No early exit, so that the loops have no branches.
+        let pairs = ordinals.iter().zip(&ordinals[1..]);
+        let ascend = pairs.fold(true, |all, (a, b)| all & (a < b));
+        let all_fit = raws.iter().fold(true, |all, raw| all & fits(raw));
+        if ascend && all_fit && *last < self.population {
+            return Ok(());
+        }
+        for (&ordinal, raw) in ordinals.iter().zip(raws) {
+            self.check_ordinal(ordinal)?;
+            if !fits(raw) {
+                return Err(Error::DoesNotFit { ordinal, kind });
+            }
+            self.last = Some(ordinal);
+        }
+        Ok(())
+    }
+
+    fn wrong_type(&self, ordinal: u32, found: ValueType) -> Error {
+        Error::WrongType {
+            ordinal,
+            kind: self.kind,
+            found,
+        }
     }
 
     fn push_raw(&mut self, ordinal: u32, raw: i64) {
@@ -150,7 +253,7 @@ impl SectionBuilder {
             let limit_bytes = PACK_BYTES_MAX as u64;
             return Err(Error::DictionaryFull { limit_bytes });
         }
-        let codes = texts.into_iter().map(|text| self.code(text));
+        let codes = texts.iter().map(|text| self.code(text));
         let mut codes = codes.collect::<Result<Vec<i64>, Error>>()?;
         codes.sort_unstable();
         codes
@@ -159,12 +262,11 @@ impl SectionBuilder {
         Ok(())
     }
 
-    /// The number of a text of a category or a set.
-    fn code(&mut self, text: String) -> Result<i64, Error> {
-        let limit_bytes = TEXT_BYTES_MAX;
-        let code = self.dictionary.code(text);
-        code.map(i64::from)
-            .ok_or(Error::DictionaryFull { limit_bytes })
+    /// The raw value of a string of a category or a set, counted for one more person.
+    fn code(&mut self, text: &str) -> Result<i64, Error> {
+        let code = self.string_code(text)?;
+        self.dictionary.count(code);
+        Ok(i64::from(code))
     }
 
     fn check_ordinal(&self, ordinal: u32) -> Result<(), Error> {
@@ -183,13 +285,9 @@ impl SectionBuilder {
     pub(super) fn raw(&mut self, ordinal: u32, value: Value) -> Result<i64, Error> {
         let kind = self.kind;
         match (kind, value) {
-            (TagKind::Category, Value::Text(text)) => self.code(text),
+            (TagKind::Category, Value::Text(text)) => self.code(&text),
             (_, value) => kind::to_raw(kind, &value).map_err(|error| match error {
-                NoRaw::WrongType => Error::WrongType {
-                    ordinal,
-                    kind,
-                    found: value.value_type(),
-                },
+                NoRaw::WrongType => self.wrong_type(ordinal, value.value_type()),
                 NoRaw::DoesNotFit => Error::DoesNotFit { ordinal, kind },
             }),
         }
@@ -204,6 +302,12 @@ impl SectionBuilder {
                 .write(self.kind, len, &mut self.out, &mut self.pages);
             self.entries.push(entry);
         }
+    }
+
+    /// The approximate memory that the unfinished section uses, in bytes.
+    pub fn memory_bytes(&self) -> usize {
+        let buffers = self.chunk.memory_bytes() + self.texts.memory_bytes();
+        self.out.len() + buffers + self.dictionary.memory_bytes()
     }
 
     /// Ends the section.
@@ -221,13 +325,15 @@ impl SectionBuilder {
         });
         let texts = counted.len() as u32 + ranked.texts;
         let (entries, pages) = (std::mem::take(&mut self.entries), &self.pages.clone());
+        let format = self.chunk.format;
         let directory = self.end_block(|out| {
-            entries.iter().for_each(|entry| entry.encode(out));
+            entries.iter().for_each(|entry| entry.encode(format, out));
             pages
                 .iter()
                 .for_each(|crc| out.extend_from_slice(&crc.to_le_bytes()));
         });
         let header = Header {
+            format,
             kind: self.kind,
             population: self.population,
             rows: self.rows,
@@ -236,6 +342,7 @@ impl SectionBuilder {
             directory,
         };
         self.out[..HEADER_BYTES].copy_from_slice(&header.encode());
+        self.out.shrink_to_fit();
         EncodedSection {
             stats: self.stats(&entries, texts, counted),
             bytes: Bytes::from(self.out),

@@ -1,28 +1,36 @@
-//! Collects the values of one chunk and writes its parts.
+//! Collects the values of one chunk, chooses its layout and writes its parts.
 
 use tagma_core::schema::TagKind;
 
 use super::{
     codes::{pack, width_for},
-    format::{CodeLayout, Entry, PAGE_BYTES, SPARSE_FRACTION, align},
+    format::{CodeLayout, Entry, PAGE_BYTES, SectionFormat, align},
+    kind,
+    step::Step,
     value_index,
 };
-use crate::chunk::{ChunkSet, ContainerForm, encode_words};
+use crate::chunk::{ARRAY_POSITIONS_MAX, ContainerForm, encode_positions};
 
 /// Codes of fewer bits are scanned as fast as an index is read.
 const INDEXED_WIDTH_MIN: u8 = 16;
 
+/// A compact chunk stores more `true` values than this as a bitmap, which is faster to combine.
+const TRUE_ARRAY_MAX: usize = 1_024;
+
 /// The values of the chunk being written.
 #[derive(Debug, Default)]
 pub(super) struct ChunkWriter {
-    presence: ChunkSet,
+    pub(super) format: SectionFormat,
     /// Ascending; of a set the same one for every text of a person.
     positions: Vec<u16>,
     raws: Vec<i64>,
-    codes: Vec<u64>,
 }
 
 impl ChunkWriter {
+    pub(super) fn memory_bytes(&self) -> usize {
+        2 * self.positions.capacity() + 8 * self.raws.capacity()
+    }
+
     /// Number of values at hand, of a set of its texts.
     pub(super) fn held(&self) -> usize {
         self.raws.len()
@@ -31,6 +39,13 @@ impl ChunkWriter {
     pub(super) fn push(&mut self, position: u16, raw: i64) {
         self.positions.push(position);
         self.raws.push(raw);
+    }
+
+    /// Adds values whose ordinals are all in this chunk.
+    pub(super) fn extend(&mut self, ordinals: &[u32], raws: &[i64]) {
+        let positions = ordinals.iter().map(|ordinal| *ordinal as u16);
+        self.positions.extend(positions);
+        self.raws.extend_from_slice(raws);
     }
 
     /// Appends the chunk's parts, each aligned, and the checksums of their pages; starts anew.
@@ -47,127 +62,130 @@ impl ChunkWriter {
         if self.raws.is_empty() {
             return entry;
         }
-        self.summarise(&mut entry);
-        self.presence.clear();
-        for position in &self.positions {
-            self.presence.insert(*position);
-        }
-        entry.presence = encode_words(&self.presence, len, out);
-        entry.presence_len = end_part(entry.offset as usize, out, pages);
+        self.summarize(&mut entry);
+        self.write_presence(kind, &mut entry, len, out);
+        entry.presence_len = end_part(entry.parts()[0], out, pages);
         match kind {
-            TagKind::Bool => self.write_truth(&mut entry, len, out, pages),
-            TagKind::Set => self.write_lists(&mut entry, out, pages),
-            _ => self.write_codes(&mut entry, len, out, pages),
+            TagKind::Bool => {}
+            TagKind::Set => self.write_lists(&mut entry, out),
+            _ => self.write_codes(kind, &mut entry, len, out),
         }
-        self.write_index(kind, &mut entry, len, out, pages);
-        out.resize(align(out.len()), 0);
+        entry.codes_len = end_part(entry.parts()[1], out, pages);
+        entry.extra = match kind {
+            TagKind::Bool => self.write_truth(len, out) as u8,
+            _ => u8::from(self.write_index(kind, &entry, len, out)),
+        };
+        entry.extra_len = end_part(entry.parts()[2], out, pages);
         self.positions.clear();
         self.raws.clear();
         entry
     }
 
-    fn summarise(&self, entry: &mut Entry) {
-        let people = self.positions.chunk_by(|a, b| a == b);
-        entry.rows = people.count() as u32;
-        entry.min = self.raws.iter().copied().min().unwrap_or_default();
-        entry.max = self.raws.iter().copied().max().unwrap_or_default();
-        entry.sum = self.raws.iter().copied().map(i128::from).sum();
+    fn summarize(&self, entry: &mut Entry) {
+        let (mut min, mut max, mut sum) = (i64::MAX, i64::MIN, 0_i128);
+        for raw in &self.raws {
+            (min, max) = (min.min(*raw), max.max(*raw));
+            sum = sum.wrapping_add(i128::from(*raw));
+        }
+        (entry.min, entry.max, entry.sum) = (min, max, sum);
     }
 
-    fn write_truth(
-        &mut self,
-        entry: &mut Entry,
-        len: u32,
-        out: &mut Vec<u8>,
-        pages: &mut Vec<u32>,
-    ) {
-        self.presence.clear();
-        for (position, raw) in self.positions.iter().zip(&self.raws) {
-            if *raw != 0 {
-                self.presence.insert(*position);
-            }
+    fn write_presence(&self, kind: TagKind, entry: &mut Entry, len: u32, out: &mut Vec<u8>) {
+        let mut distinct;
+        let mut people = &self.positions;
+        if kind == TagKind::Set {
+            distinct = people.clone();
+            distinct.dedup();
+            people = &distinct;
         }
-        let [_, _, start, _] = entry.parts();
-        out.resize(start, 0);
-        entry.extra = encode_words(&self.presence, len, out) as u8;
-        entry.extra_len = end_part(start, out, pages);
+        entry.rows = people.len() as u32;
+        entry.presence = encode_positions(people, len, ARRAY_POSITIONS_MAX, out);
+    }
+
+    fn write_truth(&mut self, len: u32, out: &mut Vec<u8>) -> ContainerForm {
+        let mut trues = 0;
+        for (index, raw) in self.raws.iter().enumerate() {
+            self.positions[trues] = self.positions[index];
+            trues += usize::from(*raw != 0);
+        }
+        let array_max = match self.format {
+            SectionFormat::Original => ARRAY_POSITIONS_MAX,
+            SectionFormat::Compact => TRUE_ARRAY_MAX,
+        };
+        encode_positions(&self.positions[..trues], len, array_max, out)
     }
 
     /// The texts of every person: positions, then codes.
-    fn write_lists(&mut self, entry: &mut Entry, out: &mut Vec<u8>, pages: &mut Vec<u32>) {
-        let [_, start, ..] = entry.parts();
-        out.resize(start, 0);
+    fn write_lists(&self, entry: &mut Entry, out: &mut Vec<u8>) {
         entry.layout = CodeLayout::Lists;
         // Not the sum of numbers that mean nothing, but how many there are.
         entry.sum = self.raws.len() as i128;
-        for position in &self.positions {
-            out.extend_from_slice(&position.to_le_bytes());
-        }
-        self.codes.clear();
-        let code = |raw: &i64| raw.wrapping_sub(entry.min).cast_unsigned();
-        self.codes.extend(self.raws.iter().map(code));
-        entry.width = width_for(entry.max.wrapping_sub(entry.min).cast_unsigned());
-        pack(&self.codes, entry.width, out);
-        entry.codes_len = end_part(start, out, pages);
+        entry.width = width_for(entry.max.abs_diff(entry.min));
+        let positions = self.positions.iter();
+        out.extend(positions.flat_map(|position| position.to_le_bytes()));
+        let codes = self.raws.iter().map(|raw| raw.abs_diff(entry.min));
+        pack(codes.enumerate(), self.raws.len(), entry.width, out);
     }
 
-    fn write_codes(
-        &mut self,
-        entry: &mut Entry,
-        len: u32,
-        out: &mut Vec<u8>,
-        pages: &mut Vec<u32>,
-    ) {
-        let [_, start, ..] = entry.parts();
-        out.resize(start, 0);
-        let code = |raw: &i64| raw.wrapping_sub(entry.min).cast_unsigned();
-        self.codes.clear();
-        let sparse = entry.rows.saturating_mul(SPARSE_FRACTION) < len;
-        if sparse && entry.presence == ContainerForm::Array {
-            entry.layout = CodeLayout::Sparse;
-            self.codes.extend(self.raws.iter().map(code));
-        } else {
-            entry.layout = CodeLayout::Dense;
-            self.codes.resize(len as usize, 0);
-            for (position, raw) in self.positions.iter().zip(&self.raws) {
-                self.codes[usize::from(*position)] = code(raw);
+    fn write_codes(&self, kind: TagKind, entry: &mut Entry, len: u32, out: &mut Vec<u8>) {
+        let (min, span) = (entry.min, entry.max.abs_diff(entry.min));
+        let mut step = Step::new(1);
+        if self.format == SectionFormat::Compact && kind::is_quantity(kind) {
+            let common = Step::common(&self.raws, min, span);
+            if width_for(common.divide(span)) < width_for(span) {
+                step = common;
             }
         }
-        entry.width = width_for(entry.max.wrapping_sub(entry.min).cast_unsigned());
-        pack(&self.codes, entry.width, out);
-        entry.codes_len = end_part(start, out, pages);
+        entry.step = step.value();
+        entry.width = width_for(step.divide(span));
+        let code = move |raw: &i64| step.divide(raw.wrapping_sub(min).cast_unsigned());
+        let codes = self.raws.iter().map(code);
+        if self.is_sparse(entry, len) {
+            entry.layout = CodeLayout::Sparse;
+            pack(codes.enumerate(), self.raws.len(), entry.width, out);
+        } else {
+            entry.layout = CodeLayout::Dense;
+            let indexes = self.positions.iter().map(|position| usize::from(*position));
+            pack(indexes.zip(codes), len as usize, entry.width, out);
+        }
     }
 
-    fn write_index(
-        &mut self,
-        kind: TagKind,
-        entry: &mut Entry,
-        len: u32,
-        out: &mut Vec<u8>,
-        pages: &mut Vec<u32>,
-    ) {
-        let wide = entry.layout == CodeLayout::Dense && entry.width >= INDEXED_WIDTH_MIN;
-        if kind != TagKind::Set && (kind != TagKind::Category || !wide) {
-            return;
+    /// Whether codes are stored only for the people who have a value.
+    fn is_sparse(&self, entry: &Entry, len: u32) -> bool {
+        let is_rare = entry.rows * 16 < len && entry.presence == ContainerForm::Array;
+        // Mapping ranks to positions costs about as much as scanning 1.5 bits per position, so
+        // sparse codes must save that much, and a quarter of the dense size.
+        let absent = len - entry.rows;
+        let is_smaller = absent * 4 >= len && absent * u32::from(entry.width) * 2 >= len * 3;
+        is_rare || (is_smaller && self.format == SectionFormat::Compact)
+    }
+
+    /// Writes a value index if the chunk should have one, and returns whether it did.
+    fn write_index(&self, kind: TagKind, entry: &Entry, len: u32, out: &mut Vec<u8>) -> bool {
+        let is_scan_slow = entry.width >= INDEXED_WIDTH_MIN
+            && match self.format {
+                SectionFormat::Original => entry.layout == CodeLayout::Dense,
+                SectionFormat::Compact => entry.rows * 4 >= len,
+            };
+        if kind != TagKind::Set && (kind != TagKind::Category || !is_scan_slow) {
+            return false;
         }
         let codes = self.raws.iter().map(|raw| *raw as u32);
-        let mut pairs: Vec<_> = codes.zip(self.positions.iter().copied()).collect();
-        pairs.sort_unstable();
+        let pairs = codes.zip(self.positions.iter().copied()).collect();
+        let pairs = value_index::sort_by_code(pairs, entry.max as u32);
         let values = pairs.chunk_by(|a, b| a.0 == b.0).count();
         if kind == TagKind::Category && pairs.len() < values * value_index::PEOPLE_PER_VALUE_MIN {
-            return;
+            return false;
         }
-        let [_, _, start, _] = entry.parts();
-        out.resize(start, 0);
         value_index::encode(&pairs, len, out);
-        entry.extra = 1;
-        entry.extra_len = end_part(start, out, pages);
+        true
     }
 }
 
-/// Adds the checksums of the part that began at `start`; returns its length.
-fn end_part(start: usize, out: &[u8], pages: &mut Vec<u32>) -> u32 {
-    let part = &out[start..];
-    pages.extend(part.chunks(PAGE_BYTES).map(crc32c::crc32c));
-    part.len() as u32
+/// Adds the checksums of the part that began at `start`, and pads it. Returns its length.
+fn end_part(start: usize, out: &mut Vec<u8>, pages: &mut Vec<u32>) -> u32 {
+    let len = out.len() - start;
+    pages.extend(out[start..].chunks(PAGE_BYTES).map(crc32c::crc32c));
+    out.resize(align(out.len()), 0);
+    len as u32
 }

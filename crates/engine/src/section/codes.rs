@@ -1,8 +1,12 @@
 //! Fixed-width codes: packing, and reading in place.
 //!
-//! A code is `raw − frame`, unsigned. Widths 1, 2 and 4 bits lie as bit planes (plane `j` holds bit
-//! `j` of every code, in whole 64-bit words), so that any set of codes is a few word operations;
-//! widths of whole bytes lie as little-endian arrays. Width 0: every code is 0, nothing is stored.
+//! A code is `(raw − base) / step`, unsigned. Widths of 1, 2 and 4 bits are stored as bit planes
+//! (plane `j` holds bit `j` of every code, in whole 64-bit words), so that matching any set of
+//! codes takes a few word operations. Widths of whole bytes are little-endian arrays. With width 0,
+//! every code is 0 and nothing is stored.
+
+use super::format::Entry;
+use crate::{chunk::ChunkSet, kernel::pack_flags};
 
 /// Widths that the format has, in bits.
 pub(super) const WIDTHS: [u8; 10] = [0, 1, 2, 4, 8, 16, 24, 32, 48, 64];
@@ -28,24 +32,67 @@ pub(super) fn packed_len(count: u32, width: u8) -> Option<usize> {
     })
 }
 
-/// Appends the codes in `width` bits each.
-pub(super) fn pack(codes: &[u64], width: u8, out: &mut Vec<u8>) {
-    if width > 4 {
-        let bytes = usize::from(width / 8);
-        for code in codes {
-            out.extend_from_slice(&code.to_le_bytes()[..bytes]);
+/// Appends `count` codes of `width` bits, given as (index, code). The other codes are 0.
+pub(super) fn pack(
+    codes: impl Iterator<Item = (usize, u64)>,
+    count: usize,
+    width: u8,
+    out: &mut Vec<u8>,
+) {
+    match width {
+        0 => {}
+        8 => pack_bytes::<1>(codes, count, out),
+        16 => pack_bytes::<2>(codes, count, out),
+        24 => pack_bytes::<3>(codes, count, out),
+        32 => pack_bytes::<4>(codes, count, out),
+        48 => pack_bytes::<6>(codes, count, out),
+        64 => pack_bytes::<8>(codes, count, out),
+        planes => {
+            let mut bytes = Vec::new();
+            pack_bytes::<1>(codes, count.next_multiple_of(64), &mut bytes);
+            for plane in 0..planes {
+                for block in bytes.as_chunks::<64>().0 {
+                    let word = pack_flags(&block.map(|code| code >> plane & 1));
+                    out.extend_from_slice(&word.to_le_bytes());
+                }
+            }
         }
-        return;
     }
-    for plane in 0..width {
-        for block in codes.chunks(64) {
-            let word = block
-                .iter()
-                .enumerate()
-                .fold(0_u64, |word, (bit, code)| word | (code >> plane & 1) << bit);
-            out.extend_from_slice(&word.to_le_bytes());
-        }
+}
+
+fn pack_bytes<const N: usize>(
+    codes: impl Iterator<Item = (usize, u64)>,
+    count: usize,
+    out: &mut Vec<u8>,
+) {
+    let start = out.len();
+    out.resize(start + count * N, 0);
+    let (slots, _) = out[start..].as_chunks_mut::<N>();
+    for (index, code) in codes {
+        slots[index].copy_from_slice(&code.to_le_bytes()[..N]);
     }
+}
+
+/// Appends `raw(code)` for the codes of `block`, 1 to 64 of them, whose bit is set in `word`.
+#[inline(always)]
+fn pick<T>(block: &[T], word: u64, out: &mut Vec<i64>, raw: impl Fn(&T) -> i64) {
+    let all = u64::MAX >> (64 - block.len());
+    let mut word = word & all;
+    if word == all {
+        return out.extend(block.iter().map(raw));
+    }
+    out.extend((0..word.count_ones()).map(|_| {
+        let index = word.trailing_zeros() as usize;
+        word &= word.wrapping_sub(1);
+        raw(&block[index])
+    }));
+}
+
+/// Moves bit `i` of `byte` to the lowest bit of byte `i`.
+fn spread(byte: u8) -> u64 {
+    const LOW_BITS: u64 = 0x0101_0101_0101_0101;
+    let isolated = u64::from(byte).wrapping_mul(LOW_BITS) & 0x8040_2010_0804_0201;
+    isolated.wrapping_add(0x7f * LOW_BITS) >> 7 & LOW_BITS
 }
 
 /// Codes of one chunk, read in place.
@@ -54,18 +101,20 @@ pub struct Codes<'a> {
     bytes: &'a [u8],
     width: u8,
     count: u32,
-    frame: i64,
+    base: i64,
+    step: u64,
 }
 
 impl<'a> Codes<'a> {
-    /// `bytes` has exactly the length that `count` and `width` ask for.
-    pub(super) fn new(bytes: &'a [u8], width: u8, count: u32, frame: i64) -> Self {
-        debug_assert_eq!(packed_len(count, width), Some(bytes.len()));
+    /// `bytes` holds exactly `count` codes of the entry's width.
+    pub(super) fn new(bytes: &'a [u8], count: u32, entry: &Entry) -> Self {
+        debug_assert_eq!(packed_len(count, entry.width), Some(bytes.len()));
         Self {
             bytes,
-            width,
+            width: entry.width,
             count,
-            frame,
+            base: entry.min,
+            step: entry.step,
         }
     }
 
@@ -85,8 +134,31 @@ impl<'a> Codes<'a> {
     }
 
     /// The raw value whose code is 0.
-    pub fn frame(&self) -> i64 {
-        self.frame
+    pub fn base(&self) -> i64 {
+        self.base
+    }
+
+    /// The difference between the raw values of consecutive codes; 1 for dictionary codes.
+    pub fn step(&self) -> u64 {
+        self.step
+    }
+
+    /// The raw value of a code.
+    #[inline]
+    pub fn raw_of(&self, code: u64) -> i64 {
+        let distance = code.wrapping_mul(self.step);
+        self.base.wrapping_add(distance.cast_signed())
+    }
+
+    /// The first and last code whose raw value is in `low..=high`, if there is one. Both bounds
+    /// must be at least [`Self::base`].
+    pub(crate) fn code_range(&self, low: i64, high: i64) -> Option<(u64, u64)> {
+        let distance = |raw: i64| raw.wrapping_sub(self.base).cast_unsigned();
+        let (first, last) = (
+            distance(low).div_ceil(self.step),
+            distance(high) / self.step,
+        );
+        (first <= last).then_some((first, last))
     }
 
     /// Words of one bit plane.
@@ -118,7 +190,52 @@ impl<'a> Codes<'a> {
 
     /// The raw value at `index`, which is below [`Self::count`].
     pub fn raw(&self, index: usize) -> i64 {
-        self.frame.wrapping_add(self.code(index).cast_signed())
+        self.raw_of(self.code(index))
+    }
+
+    /// Appends the raw values at `indexes`, in order. Indexes from [`Self::count`] on are ignored.
+    pub fn gather(&self, indexes: &ChunkSet, out: &mut Vec<i64>) {
+        match self.width {
+            8 => self.gather_bytes::<1>(indexes, out),
+            16 => self.gather_bytes::<2>(indexes, out),
+            24 => self.gather_bytes::<3>(indexes, out),
+            32 => self.gather_bytes::<4>(indexes, out),
+            48 => self.gather_bytes::<6>(indexes, out),
+            64 => self.gather_bytes::<8>(indexes, out),
+            _ => self.gather_planes(indexes, out),
+        }
+    }
+
+    fn gather_bytes<const N: usize>(self, indexes: &ChunkSet, out: &mut Vec<i64>) {
+        let (codes, _) = self.bytes.as_chunks::<N>();
+        for (index, block) in codes.chunks(64).enumerate() {
+            pick(block, indexes.word(index), out, move |code| {
+                let mut wide = [0; 8];
+                wide[..N].copy_from_slice(code);
+                self.raw_of(u64::from_le_bytes(wide))
+            });
+        }
+    }
+
+    fn gather_planes(self, indexes: &ChunkSet, out: &mut Vec<i64>) {
+        let (words, _) = self.bytes.as_chunks::<8>();
+        let raws: [i64; 16] = std::array::from_fn(|code| self.raw_of(code as u64));
+        for index in 0..self.plane_words() {
+            let wanted = indexes.word(index);
+            if wanted == 0 {
+                continue;
+            }
+            let mut eights = [0_u64; 8];
+            for plane in 0..usize::from(self.width) {
+                let word = words[plane * self.plane_words() + index];
+                for (eight, byte) in eights.iter_mut().zip(word) {
+                    *eight |= spread(byte) << plane;
+                }
+            }
+            let block = eights.map(u64::to_le_bytes);
+            let block = &block.as_flattened()[..(self.count as usize - index * 64).min(64)];
+            pick(block, wanted, out, |code| raws[usize::from(code & 15)]);
+        }
     }
 
     /// The bytes of the packed form in which code `index` lies.

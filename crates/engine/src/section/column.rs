@@ -1,7 +1,9 @@
 //! The values of one chunk, ready to be asked by position or scanned by a kernel.
 
+use std::sync::OnceLock;
+
 use super::{codes::Codes, lists::Lists};
-use crate::chunk::Container;
+use crate::chunk::{ChunkSet, Container, RankIndex};
 
 /// The values of one chunk, as raw Int64: bool as 0 and 1, texts as their numbers, the others as
 /// themselves.
@@ -11,6 +13,8 @@ pub struct Column<'a> {
     pub presence: Container<'a>,
     /// The values.
     pub data: ColumnData<'a>,
+    /// The index of `presence`, built at the first lookup in sparse codes.
+    pub(super) ranks: Option<&'a OnceLock<RankIndex>>,
 }
 
 /// How the values of a chunk lie.
@@ -20,9 +24,9 @@ pub enum ColumnData<'a> {
     Empty,
     /// Who has `true`.
     Bool(Container<'a>),
-    /// A code for every ordinal of the chunk; without meaning where there is no value.
+    /// A code for every ordinal of the chunk; 0 where there is no value.
     Dense(Codes<'a>),
-    /// A code for every value, in the order of the presence array.
+    /// A code for every value, in the order of positions.
     Sparse(Codes<'a>),
     /// The texts of every person, of a set.
     Lists(Lists<'a>),
@@ -33,16 +37,33 @@ impl Column<'_> {
     pub const EMPTY: Self = Self {
         presence: Container::EMPTY,
         data: ColumnData::Empty,
+        ranks: None,
     };
 
     /// The raw value at a position; `None` for a set, which has several.
     pub fn raw(&self, position: u16) -> Option<i64> {
         match &self.data {
             ColumnData::Empty | ColumnData::Lists(_) => None,
-            ColumnData::Sparse(codes) => self.presence.rank(position).map(|rank| codes.raw(rank)),
+            ColumnData::Sparse(codes) => self.rank(position).map(|rank| codes.raw(rank)),
             _ if !self.presence.contains(position) => None,
             ColumnData::Bool(truth) => Some(i64::from(truth.contains(position))),
             ColumnData::Dense(codes) => Some(codes.raw(usize::from(position))),
         }
+    }
+
+    /// Sets `out` to the indexes, among dense or sparse codes, of those of `people` who have a
+    /// value. For other data, these are their positions.
+    pub fn code_indexes(&self, people: &ChunkSet, out: &mut ChunkSet) {
+        out.assign_container(&self.presence);
+        match self.data {
+            ColumnData::Sparse(_) => out.rank_common(people),
+            _ => out.and(people),
+        }
+    }
+
+    /// The number of people with a value before `position`; `None` if that person has no value.
+    pub(super) fn rank(&self, position: u16) -> Option<usize> {
+        let ranks = self.ranks?.get_or_init(|| RankIndex::new(&self.presence));
+        ranks.rank(&self.presence, position)
     }
 }

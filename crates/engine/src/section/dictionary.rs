@@ -14,12 +14,37 @@ pub(super) struct DictionaryBuilder {
     codes: BTreeMap<String, u32>,
     counts: Vec<u64>,
     bytes: u64,
+    /// A direct-mapped cache of `codes`, allocated on first use.
+    recent: Vec<Option<(String, u32)>>,
+}
+
+/// The cache of recent strings has 2 to this power slots.
+const RECENT_BITS: u32 = 11;
+
+/// Longer strings are not cached, which bounds the memory of the cache.
+const RECENT_BYTES_MAX: usize = 128;
+
+/// The slot of a string in the cache.
+fn recent_slot(text: &str) -> usize {
+    let mix =
+        |hash: u64, word: u64| (hash.rotate_left(26) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    let (words, rest) = text.as_bytes().as_chunks::<8>();
+    let last = rest
+        .iter()
+        .fold(1, |word, byte| word << 8 | u64::from(*byte));
+    let words = words.iter().map(|word| u64::from_le_bytes(*word));
+    (mix(words.fold(0, mix), last) >> (64 - RECENT_BITS)) as usize
 }
 
 /// Bytes of text that a dictionary holds at most.
 pub(super) const TEXT_BYTES_MAX: u64 = u32::MAX as u64;
 
 impl DictionaryBuilder {
+    /// Assumes 64 bytes of bookkeeping per string.
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.bytes as usize + 64 * self.counts.len()
+    }
+
     /// Goes on from the texts of a section, whose codes stay what they are.
     pub(super) fn after(dictionary: &Dictionary) -> Self {
         let codes = dictionary
@@ -30,6 +55,7 @@ impl DictionaryBuilder {
             codes: codes.collect(),
             counts: (0..dictionary.len() as u32).map(people).collect(),
             bytes: dictionary.texts.len() as u64,
+            recent: Vec::new(),
         }
     }
 
@@ -40,10 +66,39 @@ impl DictionaryBuilder {
         }
     }
 
-    /// The text's code, counted once more; `None` if the dictionary is full.
-    pub(super) fn code(&mut self, text: String) -> Option<u32> {
-        if let Some(code) = self.codes.get(&text) {
-            self.counts[*code as usize] += 1;
+    /// Number of strings.
+    pub(super) fn len(&self) -> usize {
+        self.counts.len()
+    }
+
+    /// Counts one more person for the string of `code`, which is below [`Self::len`].
+    pub(super) fn count(&mut self, code: u32) {
+        self.counts[code as usize] += 1;
+    }
+
+    /// The code of a string, which is added if it is new; `None` if the dictionary is full.
+    pub(super) fn code(&mut self, text: &str) -> Option<u32> {
+        if text.len() > RECENT_BYTES_MAX {
+            return self.find_or_add(text);
+        }
+        if self.recent.is_empty() {
+            self.recent.resize(1 << RECENT_BITS, None);
+        }
+        let slot = recent_slot(text);
+        if let Some((cached, code)) = &self.recent[slot]
+            && cached == text
+        {
+            return Some(*code);
+        }
+        let code = self.find_or_add(text)?;
+        let cached = self.recent[slot].get_or_insert_default();
+        text.clone_into(&mut cached.0);
+        cached.1 = code;
+        Some(code)
+    }
+
+    fn find_or_add(&mut self, text: &str) -> Option<u32> {
+        if let Some(code) = self.codes.get(text) {
             return Some(*code);
         }
         self.bytes += text.len() as u64;
@@ -51,8 +106,8 @@ impl DictionaryBuilder {
             return None;
         }
         let code = self.counts.len() as u32;
-        self.counts.push(1);
-        self.codes.insert(text, code);
+        self.counts.push(0);
+        self.codes.insert(text.to_owned(), code);
         Some(code)
     }
 

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::format::{Block, ENTRY_BYTES, Entry, HEADER_BYTES, Header, align};
+use super::format::{Block, Entry, HEADER_BYTES, Header, align};
 use crate::chunk::chunk_count;
 
 /// The entries, after checking that directory, chunks and dictionary fill the bytes exactly.
@@ -19,19 +19,16 @@ pub(super) fn parse_directory(bytes: &Bytes, header: &Header) -> Result<Vec<Entr
         return Err("checksum mismatch");
     }
     let chunks = chunk_count(header.population) as usize;
-    let table = chunks * ENTRY_BYTES;
+    let entry_bytes = header.format.entry_bytes();
+    let table = chunks * entry_bytes;
     if block.len() < table {
         return Err("too short for its chunks");
     }
     let mut entries = Vec::with_capacity(chunks);
     let (mut start, mut page, mut rows) = (align(HEADER_BYTES), 0, 0_u64);
-    for (chunk, entry) in block[..table]
-        .as_chunks::<ENTRY_BYTES>()
-        .0
-        .iter()
-        .enumerate()
-    {
-        let entry = Entry::decode(entry).ok_or("unknown container type or layout")?;
+    for (chunk, entry) in block[..table].chunks_exact(entry_bytes).enumerate() {
+        let entry =
+            Entry::decode(entry, header.format).ok_or("unknown container type or layout")?;
         entry.check(header, chunk as u32)?;
         if entry.offset != start as u64 || entry.first_page as usize != page {
             return Err("chunks are not contiguous");

@@ -2,7 +2,7 @@
 //!
 //! Documented with tables in `docs/formats/tag-section.md`. Must not hold data of chunks.
 
-use tagma_core::schema::TagKind;
+use tagma_core::{catalog::COMPACT_SECTIONS_LEVEL, schema::TagKind};
 
 use super::{codes::packed_len, kind};
 use crate::chunk::{ContainerForm, chunk_count, chunk_len};
@@ -10,24 +10,46 @@ use crate::chunk::{ContainerForm, chunk_count, chunk_len};
 /// First eight bytes of every tag section.
 pub const MAGIC: [u8; 8] = *b"TAGMATAG";
 
-/// Newest version of the format that this build reads; a section is written in the first one that
-/// has its kind.
-pub const FORMAT_VERSION: u16 = 2;
+/// Newest version of the format that this build reads.
+pub const FORMAT_VERSION: u16 = 3;
+
+/// The format in which a section is written.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum SectionFormat {
+    /// Version 1, or 2 for a set or a text tag. Every release reads it.
+    #[default]
+    Original,
+    /// Version 3: the layout of a chunk is chosen by size, and codes count in a common step.
+    Compact,
+}
+
+impl SectionFormat {
+    /// The newest format that every node of a cluster at this feature level reads.
+    pub fn at_level(level: u32) -> Self {
+        if level >= COMPACT_SECTIONS_LEVEL {
+            Self::Compact
+        } else {
+            Self::Original
+        }
+    }
+
+    /// Bytes of a chunk's entry in the directory.
+    pub(super) fn entry_bytes(self) -> usize {
+        match self {
+            Self::Original => 64,
+            Self::Compact => 72,
+        }
+    }
+}
 
 /// Bytes of the header.
 pub(super) const HEADER_BYTES: usize = 80;
-
-/// Bytes of a chunk's entry in the directory.
-pub(super) const ENTRY_BYTES: usize = 64;
 
 /// Bytes that share a checksum, counted from the start of a chunk's part.
 pub(super) const PAGE_BYTES: usize = 64 * 1024;
 
 /// Every part starts at a multiple of this: a cache line.
 pub(super) const ALIGNMENT: usize = 64;
-
-/// A chunk with fewer values than its ordinals divided by this is stored sparse.
-pub(super) const SPARSE_FRACTION: u32 = 16;
 
 /// The next multiple of [`ALIGNMENT`].
 pub(super) fn align(offset: usize) -> usize {
@@ -37,6 +59,7 @@ pub(super) fn align(offset: usize) -> usize {
 /// What the first bytes of a section say.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Header {
+    pub(super) format: SectionFormat,
     pub(super) kind: TagKind,
     pub(super) population: u32,
     pub(super) rows: u64,
@@ -64,7 +87,11 @@ impl Header {
     pub(super) fn encode(&self) -> [u8; HEADER_BYTES] {
         let mut out = Vec::with_capacity(HEADER_BYTES);
         out.extend_from_slice(&MAGIC);
-        out.extend_from_slice(&kind::format_version(self.kind).to_le_bytes());
+        let version = match self.format {
+            SectionFormat::Original => kind::format_version(self.kind),
+            SectionFormat::Compact => 3,
+        };
+        out.extend_from_slice(&version.to_le_bytes());
         out.extend_from_slice(&kind::to_bytes(self.kind));
         out.extend_from_slice(&[0; 3]);
         out.extend_from_slice(&self.population.to_le_bytes());
@@ -105,6 +132,10 @@ impl Header {
             return Err(Damaged("wrong number of chunks"));
         }
         Ok(Self {
+            format: match version {
+                3 => SectionFormat::Compact,
+                _ => SectionFormat::Original,
+            },
             kind,
             population,
             rows: u64::from_le_bytes(read(header, 24)),
@@ -138,7 +169,7 @@ pub(super) enum CodeLayout {
     None = 0,
     /// One for every ordinal of the chunk; 0 where there is no value.
     Dense = 1,
-    /// One for every value, in the order of the presence array.
+    /// One for every value, in the order of positions.
     Sparse = 2,
     /// Of a set: one for every text of every person, behind the positions of the people.
     Lists = 3,
@@ -162,6 +193,8 @@ pub(super) struct Entry {
     pub(super) min: i64,
     pub(super) max: i64,
     pub(super) sum: i128,
+    /// A raw value is `min + code × step`. At least 1.
+    pub(super) step: u64,
 }
 
 impl Entry {
@@ -181,6 +214,7 @@ impl Entry {
             min: 0,
             max: 0,
             sum: 0,
+            step: 1,
         }
     }
 
@@ -206,7 +240,7 @@ impl Entry {
         [presence, codes, extra, extra + pages(self.extra_len)]
     }
 
-    pub(super) fn encode(&self, out: &mut Vec<u8>) {
+    pub(super) fn encode(&self, format: SectionFormat, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.rows.to_le_bytes());
         out.extend_from_slice(&[
             self.presence as u8,
@@ -226,10 +260,13 @@ impl Entry {
         out.extend_from_slice(&self.min.to_le_bytes());
         out.extend_from_slice(&self.max.to_le_bytes());
         out.extend_from_slice(&self.sum.to_le_bytes());
+        if format == SectionFormat::Compact {
+            out.extend_from_slice(&(self.step - 1).to_le_bytes());
+        }
     }
 
-    /// Reads an entry; only its own fields are checked.
-    pub(super) fn decode(bytes: &[u8; ENTRY_BYTES]) -> Option<Self> {
+    /// Reads an entry of [`SectionFormat::entry_bytes`] bytes; only its own fields are checked.
+    pub(super) fn decode(bytes: &[u8], format: SectionFormat) -> Option<Self> {
         let number = |at| u32::from_le_bytes(read(bytes, at));
         Some(Self {
             rows: number(0),
@@ -251,6 +288,10 @@ impl Entry {
             min: i64::from_le_bytes(read(bytes, 32)),
             max: i64::from_le_bytes(read(bytes, 40)),
             sum: i128::from_le_bytes(read(bytes, 48)),
+            step: match format {
+                SectionFormat::Original => 1,
+                SectionFormat::Compact => u64::from_le_bytes(read(bytes, 64)).checked_add(1)?,
+            },
         })
     }
 
@@ -278,10 +319,13 @@ impl Entry {
         if self.min > self.max || self.min < floor || self.max > ceiling {
             return Err("minimum or maximum is out of range for the tag kind");
         }
+        if self.step != 1 && !kind::is_quantity(header.kind) {
+            return Err("the tag kind has no step");
+        }
         match header.kind {
             TagKind::Bool => self.check_truth(),
             TagKind::Set => self.check_lists(),
-            kind => self.check_codes(kind, len),
+            _ => self.check_codes(header, len),
         }
     }
 
@@ -317,16 +361,23 @@ impl Entry {
 
     fn check_span(&self) -> Result<(), &'static str> {
         let span = self.max.wrapping_sub(self.min).cast_unsigned();
-        if self.width < 64 && span >> self.width != 0 {
+        if !span.is_multiple_of(self.step) {
+            return Err("the value range is not a multiple of the step");
+        }
+        if self.width < 64 && (span / self.step) >> self.width != 0 {
             return Err("the value range exceeds the code width");
         }
         Ok(())
     }
 
-    fn check_codes(&self, kind: TagKind, len: u32) -> Result<(), &'static str> {
+    fn check_codes(&self, header: &Header, len: u32) -> Result<(), &'static str> {
+        let may_be_sparse = match header.format {
+            SectionFormat::Original => self.presence == ContainerForm::Array,
+            SectionFormat::Compact => self.rows < len,
+        };
         let count = match self.layout {
             CodeLayout::Dense => len,
-            CodeLayout::Sparse if self.presence == ContainerForm::Array => self.rows,
+            CodeLayout::Sparse if may_be_sparse => self.rows,
             _ => return Err("invalid code layout"),
         };
         let codes_len = packed_len(count, self.width).ok_or("invalid code width")?;
@@ -334,7 +385,7 @@ impl Entry {
             return Err("wrong length of the codes");
         }
         self.check_span()?;
-        let indexed = kind == TagKind::Category && self.extra == 1;
+        let indexed = header.kind == TagKind::Category && self.extra == 1;
         if indexed == (self.extra_len == 0) || (!indexed && self.extra != 0) {
             return Err("invalid value index");
         }

@@ -26,12 +26,20 @@ pub(super) fn to_bytes(kind: TagKind) -> [u8; 3] {
     }
 }
 
-/// The first version of the format that has the kind: what sections of it are written in.
+/// The first version of the format that has the kind.
 pub(super) fn format_version(kind: TagKind) -> u16 {
     match kind {
         TagKind::Set | TagKind::Text => 2,
         _ => 1,
     }
+}
+
+/// Whether raw values are numbers, dates or times, as opposed to flags and dictionary codes.
+pub(super) fn is_quantity(kind: TagKind) -> bool {
+    matches!(
+        kind,
+        TagKind::Int | TagKind::Decimal { .. } | TagKind::Date | TagKind::Timestamp
+    )
 }
 
 /// The kind of stored bytes.

@@ -86,6 +86,11 @@ impl TagSection {
         else {
             return Ok(Column::EMPTY);
         };
+        let column = Column {
+            presence,
+            data: ColumnData::Empty,
+            ranks: self.ranks.get(chunk as usize),
+        };
         let data = match entry.layout {
             CodeLayout::None => ColumnData::Bool(self.truth(chunk, entry)?),
             CodeLayout::Dense => {
@@ -94,7 +99,7 @@ impl TagSection {
             }
             CodeLayout::Sparse => {
                 let rank = match position {
-                    Some(position) => match presence.rank(position) {
+                    Some(position) => match column.rank(position) {
                         None => return Ok(Column::EMPTY),
                         rank => rank,
                     },
@@ -104,7 +109,7 @@ impl TagSection {
             }
             CodeLayout::Lists => ColumnData::Lists(self.lists(chunk, entry, &presence)?),
         };
-        Ok(Column { presence, data })
+        Ok(Column { data, ..column })
     }
 
     /// The people of a bool whose value is `true`.
@@ -125,7 +130,7 @@ impl TagSection {
         // `Entry::check` has seen that the part holds so many positions and codes.
         let texts = entry.sum as u32;
         let (positions, codes) = bytes.split_at(texts as usize * 2);
-        let codes = Codes::new(codes, entry.width, texts, entry.min);
+        let codes = Codes::new(codes, texts, entry);
         let lists = Lists::new(positions.as_chunks().0, codes);
         if !self.checks.knows(chunk, Whole::Codes) {
             let damaged = || self.corrupt(Part::Chunk(chunk), "invalid string lists");
@@ -149,7 +154,7 @@ impl TagSection {
         if needed == whole {
             self.checks.remember(chunk, Whole::Codes);
         }
-        Ok(Codes::new(bytes, entry.width, count, entry.min))
+        Ok(Codes::new(bytes, count, entry))
     }
 
     /// A container of `count` people, checked in full when it is first read.
@@ -173,7 +178,8 @@ impl TagSection {
     /// A part, after checking all its pages.
     pub(super) fn whole_part(&self, chunk: u32, whole: Whole) -> Result<&[u8], Error> {
         let place = self.entries[chunk as usize].place(whole);
-        self.part(chunk, place, 0..place.len)
+        let is_checked = self.checks.knows(chunk, whole);
+        self.part(chunk, place, 0..if is_checked { 0 } else { place.len })
     }
 
     /// A part, after checking the pages that hold `needed`.

@@ -12,11 +12,11 @@ use tagma_core::{Value, schema::TagKind};
 use super::{
     Column, ColumnData, Dictionary, Error, FORMAT_VERSION, Lists, Part, TextDictionary, ValueIndex,
     directory::parse_directory,
-    format::{BadHeader, Block, ENTRY_BYTES, Entry, Header},
+    format::{BadHeader, Block, Entry, Header, SectionFormat},
     kind,
     parts::{Checks, Whole},
 };
-use crate::chunk::{Container, chunk_count, chunk_len, split};
+use crate::chunk::{Container, RankIndex, chunk_count, chunk_len, split};
 
 /// Bounds of the raw values of a chunk, or of all chunks, where there are some.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,6 +39,8 @@ pub struct TagSection {
     /// Where the checksums of pages start.
     pub(super) crcs: usize,
     pub(super) checks: Checks,
+    /// Per chunk, the index of its presence container.
+    pub(super) ranks: Vec<OnceLock<RankIndex>>,
     dictionary: OnceLock<Dictionary>,
     texts: OnceLock<TextDictionary>,
 }
@@ -68,8 +70,9 @@ impl TagSection {
         let page_count = entries.last().map_or(0, |entry| entry.pages()[3]);
         Ok(Self {
             name: name.into(),
-            crcs: header.directory.offset as usize + entries.len() * ENTRY_BYTES,
+            crcs: header.directory.offset as usize + entries.len() * header.format.entry_bytes(),
             checks: Checks::new(entries.len(), page_count),
+            ranks: entries.iter().map(|_| OnceLock::new()).collect(),
             dictionary: OnceLock::new(),
             texts: OnceLock::new(),
             bytes,
@@ -81,6 +84,11 @@ impl TagSection {
     /// The tag's kind.
     pub fn kind(&self) -> TagKind {
         self.header.kind
+    }
+
+    /// The format in which it was written.
+    pub fn format(&self) -> SectionFormat {
+        self.header.format
     }
 
     /// Ordinals of the section are below this; later people have no value.

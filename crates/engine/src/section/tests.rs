@@ -1,5 +1,7 @@
 //! Sections against their models, whole and damaged.
 
+mod batches;
+mod compact;
 mod damage;
 mod errors;
 mod golden;
@@ -13,7 +15,7 @@ use super::*;
 use crate::{
     chunk::{ChunkSet, chunk_count, chunk_len, join},
     testing::{
-        column::{KINDS, Model, POPULATIONS, encode, random_model},
+        column::{FORMATS, KINDS, Model, POPULATIONS, encode, encode_in, random_model},
         for_seeds,
     },
 };
@@ -88,7 +90,7 @@ fn sections_read_back_whatever_their_kind_and_population() {
         for kind in KINDS {
             for population in POPULATIONS {
                 let model = random_model(random, kind, population);
-                let encoded = encode(kind, population, &model);
+                let encoded = encode_in(*random.pick(&FORMATS), kind, population, &model);
                 check_stats(&encoded.stats, kind, &model);
                 let section = TagSection::parse(encoded.bytes, "test").expect("own bytes");
                 assert_eq!(section.kind(), kind);
@@ -182,7 +184,7 @@ fn sparse_chunks_are_stored_sparse() {
             .collect()
     };
     for (step, sparse) in [(17, true), (16, false)] {
-        let bytes = encode(TagKind::Int, 65_536, &model(step)).bytes;
+        let bytes = encode_in(SectionFormat::Original, TagKind::Int, 65_536, &model(step)).bytes;
         let section = TagSection::parse(bytes, "test").expect("own bytes");
         let column = section.column(0).expect("own bytes");
         assert_eq!(

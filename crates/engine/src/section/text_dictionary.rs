@@ -35,6 +35,10 @@ pub(super) struct Ranked {
 }
 
 impl TextCollector {
+    pub(super) fn memory_bytes(&self) -> usize {
+        8 * self.ordinals.len() + self.bytes.len()
+    }
+
     /// Takes a person's text; `None` if the texts are too many.
     pub(super) fn push(&mut self, ordinal: u32, text: &str) -> Option<()> {
         let end = self.bytes.len() as u64 + text.len() as u64;

@@ -1,14 +1,14 @@
 //! The next section of a tag, where only some people's values are others: how a live tag goes on.
 //!
 //! Chunks that nobody's change is in are copied as they lie, so the work is that of the changed
-//! ones. What comes out is an ordinary section: of numbers and times, byte for byte the one that
+//! ones. The result is an ordinary section: of numbers and times, byte for byte the one that
 //! [`super::SectionBuilder`] would have written; of texts, one that also knows texts which nobody
 //! has any more.
 
 use tagma_core::{Value, live::Joining, schema::TagKind};
 
 use super::{
-    EncodedSection, Error, SectionBuilder, TagSection,
+    DecodedChunk, EncodedSection, Error, SectionBuilder, TagSection,
     kind::{raw_limits, to_raw},
 };
 use crate::chunk::{CHUNK_ORDINALS, ChunkSet, chunk_count, chunk_len, join, split};
@@ -138,11 +138,11 @@ impl<'a> SectionUpdate<'a> {
 
     fn read(&self, chunk: u32) -> Result<Vec<Option<i64>>, Error> {
         let mut values = vec![None; CHUNK_ORDINALS as usize];
-        let column = self.base.column(chunk)?;
-        let mut present = ChunkSet::default();
-        present.assign_container(&column.presence);
-        for position in present.iter() {
-            values[usize::from(position)] = column.raw(position);
+        let (mut present, mut decoded) = (ChunkSet::default(), DecodedChunk::default());
+        present.assign_container(&self.base.presence(chunk)?);
+        self.base.decode_present(chunk, &present, &mut decoded)?;
+        for (position, raw) in present.iter().zip(decoded.raws) {
+            values[usize::from(position)] = Some(raw);
         }
         Ok(values)
     }
@@ -163,7 +163,7 @@ mod tests {
     use super::*;
     use crate::testing::{
         Random,
-        column::{KINDS, Model, encode, random_model, random_value},
+        column::{FORMATS, KINDS, Model, encode, encode_in, random_model, random_value},
         for_seeds,
     };
 
@@ -196,7 +196,8 @@ mod tests {
             let before = *random.pick(&[0, 1, 65_536, 70_000, 140_000]);
             let population = before + *random.pick(&[0, 1, 70_000]);
             let mut model = random_model(random, kind, before);
-            let mut section = parsed(&encode(kind, before, &model));
+            let format = *random.pick(&FORMATS);
+            let mut section = parsed(&encode_in(format, kind, before, &model));
             for _ in 0..2 {
                 let Some(mut update) = SectionUpdate::new(&section, population).expect("readable")
                 else {
@@ -215,7 +216,7 @@ mod tests {
                     }
                 }
                 let updated = update.finish().expect("readable");
-                let anew = encode(kind, population, &model);
+                let anew = encode_in(format, kind, population, &model);
                 assert_eq!(updated.stats.rows, anew.stats.rows);
                 if kind == TagKind::Category {
                     assert_eq!(updated.stats.top, anew.stats.top);
@@ -223,6 +224,7 @@ mod tests {
                     assert!(updated.bytes == anew.bytes, "{kind} of {population}");
                 }
                 section = parsed(&updated);
+                assert_eq!(section.format(), format);
                 assert!(values(&section) == model, "{kind} of {population}");
             }
         });

@@ -9,25 +9,47 @@
 //! u16 people − 1, u32 end of its payload); then the payloads.
 
 use super::format::read;
-use crate::chunk::{ChunkSet, Container, ContainerForm, encode_words};
+use crate::chunk::{ARRAY_POSITIONS_MAX, Container, ContainerForm, encode_positions};
 
 const ENTRY_BYTES: usize = 12;
 
 /// Values per chunk must have this many people on average for an index to be written.
 pub(super) const PEOPLE_PER_VALUE_MIN: usize = 32;
 
+/// Bits of a code that one pass of the radix sort orders.
+const RADIX_BITS: u32 = 11;
+
+/// Sorts `(code, position)` pairs by code, which is at most `max`. The sort is stable.
+pub(super) fn sort_by_code(mut pairs: Vec<(u32, u16)>, max: u32) -> Vec<(u32, u16)> {
+    let mut sorted = vec![(0, 0); pairs.len()];
+    for shift in (0..u32::BITS - max.leading_zeros()).step_by(RADIX_BITS as usize) {
+        let digit = |code: u32| (code >> shift) as usize % (1 << RADIX_BITS);
+        let mut starts = [0_usize; 1 << RADIX_BITS];
+        pairs.iter().for_each(|(code, _)| starts[digit(*code)] += 1);
+        let mut total = 0;
+        for start in &mut starts {
+            total += std::mem::replace(start, total);
+        }
+        for pair in &pairs {
+            let start = &mut starts[digit(pair.0)];
+            sorted[*start] = *pair;
+            *start += 1;
+        }
+        std::mem::swap(&mut pairs, &mut sorted);
+    }
+    pairs
+}
+
 /// Appends the index of `(code, position)` pairs, sorted, of a chunk of `len` ordinals.
 pub(super) fn encode(pairs: &[(u32, u16)], len: u32, out: &mut Vec<u8>) {
     let mut entries = Vec::new();
     let mut payloads = Vec::new();
-    let mut set = ChunkSet::default();
+    let mut positions = Vec::new();
     let mut values = 0_u32;
     for group in pairs.chunk_by(|a, b| a.0 == b.0) {
-        set.clear();
-        for (_, position) in group {
-            set.insert(*position);
-        }
-        let form = encode_words(&set, len, &mut payloads);
+        positions.clear();
+        positions.extend(group.iter().map(|(_, position)| *position));
+        let form = encode_positions(&positions, len, ARRAY_POSITIONS_MAX, &mut payloads);
         entries.extend_from_slice(&group[0].0.to_le_bytes());
         entries.extend_from_slice(&[form as u8, 0]);
         entries.extend_from_slice(&((group.len() - 1) as u16).to_le_bytes());
@@ -101,9 +123,15 @@ impl<'a> ValueIndex<'a> {
     /// Number of people and their list, for the values whose code lies in `low..=high`.
     pub fn lists(&self, low: u32, high: u32) -> impl Iterator<Item = (u32, Container<'a>)> + '_ {
         let code = |entry: &[u8; ENTRY_BYTES]| u32::from_le_bytes(read(entry, 0));
-        let first = self.entries.partition_point(|entry| code(entry) < low);
+        // If the chunk has every code up to `low`, no search is needed.
+        let guess = low.saturating_sub(self.entries.first().map_or(0, code)) as usize;
+        let first = match self.entries.get(guess) {
+            Some(entry) if code(entry) == low => guess,
+            _ => self.entries.partition_point(|entry| code(entry) < low),
+        };
         (first..self.entries.len())
-            .map_while(move |index| self.entry(index).filter(|(code, ..)| *code <= high))
+            .take_while(move |index| code(&self.entries[*index]) <= high)
+            .map_while(move |index| self.entry(index))
             .map(|(_, people, container)| (people, container))
     }
 }

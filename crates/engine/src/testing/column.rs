@@ -10,7 +10,7 @@ use tagma_core::{Value, schema::TagKind};
 use super::Random;
 use crate::{
     chunk::{CHUNK_ORDINALS, chunk_count},
-    section::{EncodedSection, SectionBuilder, TagSection},
+    section::{EncodedSection, SectionBuilder, SectionFormat, TagSection},
 };
 
 /// Values by ordinal: the naive model of a section.
@@ -34,29 +34,45 @@ pub(crate) const KINDS: [TagKind; 9] = [
     TagKind::Text,
 ];
 
+pub(crate) const FORMATS: [SectionFormat; 2] = [SectionFormat::Original, SectionFormat::Compact];
+
 /// Populations at the edges of chunks.
 pub(crate) const POPULATIONS: [u32; 6] = [0, 1, 65_535, 65_536, 65_537, 200_000];
 
-/// A random model: each chunk is empty, very sparse, sparse, half or full; the values of a tag
-/// need few or many bits.
+/// A random model: each chunk is empty, very sparse, sparse, half or full, perhaps with long gaps.
+/// The values of a tag need few or many bits, and numbers may have a common divisor.
 pub(crate) fn random_model(random: &mut Random, kind: TagKind, population: u32) -> Model {
     let span = *random.pick(&[0, 1, 3, 15, 200, 255, 256, 5_000, 70_000, i64::MAX]);
     let low = random.between(-span.min(1 << 40), 1_000);
+    let step = *random.pick(&[1, 1, 6, 100, 1_000_000]);
     let mut model = Model::new();
     for chunk in 0..chunk_count(population) {
-        let one_in = *random.pick(&[0, 3_000, 20, 2, 1]);
+        let one_in = *random.pick(&[0, 3_000, 20, 10, 2, 1]);
         if one_in == 0 {
             continue;
         }
         let first = chunk * CHUNK_ORDINALS;
         let end = population.min(first.saturating_add(CHUNK_ORDINALS));
-        for ordinal in first..end {
+        let has_gaps = random.one_in(3);
+        for ordinal in (first..end).filter(|ordinal| !has_gaps || ordinal % 250 < 90) {
             if random.one_in(one_in) {
-                model.insert(ordinal, random_value(random, kind, low, span));
+                let value = random_value(random, kind, low, span);
+                model.insert(ordinal, rounded(value, step));
             }
         }
     }
     model
+}
+
+/// A number or a time, rounded towards zero to a multiple of `step`.
+fn rounded(mut value: Value, step: i32) -> Value {
+    match &mut value {
+        Value::Int(raw) | Value::Decimal { unscaled: raw, .. } => *raw -= *raw % i128::from(step),
+        Value::Date(days) => *days -= *days % step,
+        Value::Timestamp(micros) => *micros -= *micros % i64::from(step),
+        _ => {}
+    }
+    value
 }
 
 /// A value whose raw form is about `low` to `low + span`.
@@ -83,9 +99,19 @@ pub(crate) fn random_value(random: &mut Random, kind: TagKind, low: i64, span: i
     }
 }
 
-/// The section of a model.
+/// The section of a model, in the newest format.
 pub(crate) fn encode(kind: TagKind, population: u32, model: &Model) -> EncodedSection {
-    let mut builder = SectionBuilder::new(kind, population);
+    encode_in(SectionFormat::Compact, kind, population, model)
+}
+
+/// The section of a model.
+pub(crate) fn encode_in(
+    format: SectionFormat,
+    kind: TagKind,
+    population: u32,
+    model: &Model,
+) -> EncodedSection {
+    let mut builder = SectionBuilder::new(kind, population).with_format(format);
     for (ordinal, value) in model {
         builder
             .push(*ordinal, value.clone())
@@ -101,7 +127,7 @@ pub(crate) fn random_tag(
     population: u32,
 ) -> (Arc<TagSection>, Model) {
     let model = random_model(random, kind, population);
-    let bytes = encode(kind, population, &model).bytes;
+    let bytes = encode_in(*random.pick(&FORMATS), kind, population, &model).bytes;
     let section = TagSection::parse(bytes, "test").expect("own bytes");
     (Arc::new(section), model)
 }

@@ -225,7 +225,7 @@ fn one_of(random: &mut Random, world: &World, slot: usize) -> Node {
     node(ValueType::Bool, kind)
 }
 
-fn between(random: &mut Random, world: &World, slot: usize) -> Node {
+pub(super) fn between(random: &mut Random, world: &World, slot: usize) -> Node {
     let own = tag(world, slot);
     if own.value_type == ValueType::Bool {
         return constant_compare(random, world, slot);

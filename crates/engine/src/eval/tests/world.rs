@@ -121,6 +121,15 @@ pub(super) fn random_world(random: &mut Random) -> World {
     world
 }
 
+/// One random tag over one whole chunk and a short one.
+pub(super) fn world_of_one(random: &mut Random, kind: TagKind) -> World {
+    let mut world = World::new(70_000);
+    let (section, model) = random_tag(random, kind, 70_000);
+    world.add_tag(kind, Some(section), model);
+    populate(random, &mut world);
+    world
+}
+
 /// Two categories of many common values, for which lists of people are stored.
 pub(super) fn listed_world(random: &mut Random) -> World {
     let mut world = World::new(70_000);

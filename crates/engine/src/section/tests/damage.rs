@@ -5,7 +5,7 @@ use tagma_core::{ErrorKind, schema::TagKind};
 
 use super::*;
 use crate::{
-    section::format::{ENTRY_BYTES, Entry, HEADER_BYTES, Header, PAGE_BYTES},
+    section::format::{Entry, HEADER_BYTES, Header, PAGE_BYTES},
     testing::{Random, column::random_tag},
 };
 
@@ -29,7 +29,7 @@ fn a_flipped_bit_is_an_error_or_changes_nothing() {
         for kind in KINDS {
             let population = 66_000;
             let model = random_model(random, kind, population);
-            let bytes = encode(kind, population, &model).bytes;
+            let bytes = encode_in(*random.pick(&FORMATS), kind, population, &model).bytes;
             let mut found = 0;
             for _ in 0..120 {
                 let damaged = flipped(&bytes, random.below(bytes.len() as u64 * 8));
@@ -53,9 +53,11 @@ fn a_flipped_bit_is_an_error_or_changes_nothing() {
 fn every_bit_of_a_small_section_is_covered() {
     for kind in KINDS {
         let model = random_model(&mut Random::new(5), kind, 300);
-        let bytes = encode(kind, 300, &model).bytes;
-        for bit in 0..bytes.len() as u64 * 8 {
-            let _ = read_all(flipped(&bytes, bit), &model);
+        for format in FORMATS {
+            let bytes = encode_in(format, kind, 300, &model).bytes;
+            for bit in 0..bytes.len() as u64 * 8 {
+                let _ = read_all(flipped(&bytes, bit), &model);
+            }
         }
     }
 }
@@ -98,15 +100,16 @@ fn every_cut_is_an_error() {
 #[test]
 fn another_version_is_incompatible() {
     let mut bytes = encode(TagKind::Bool, 0, &Model::new()).bytes.to_vec();
-    bytes[8] = 3;
+    bytes[8] = 4;
     seal_header(&mut bytes);
-    let error = TagSection::parse(bytes.into(), "t").expect_err("version 3");
+    let error = TagSection::parse(bytes.into(), "t").expect_err("version 4");
     assert_eq!(error.kind(), ErrorKind::Incompatible);
     assert_eq!(
         error.to_string(),
-        "t: the tag section has format version 3, but this build supports 1 to 2"
+        "t: the tag section has format version 4, but this build supports 1 to 3"
     );
-    let mut bytes = encode(TagKind::Set, 0, &Model::new()).bytes.to_vec();
+    let set = encode_in(SectionFormat::Original, TagKind::Set, 0, &Model::new());
+    let mut bytes = set.bytes.to_vec();
     assert_eq!(bytes[8], 2);
     bytes[8] = 1;
     seal_header(&mut bytes);
@@ -125,11 +128,11 @@ fn seal(bytes: &mut [u8]) -> Option<()> {
     let header = Header::decode(bytes).ok()?;
     let directory = header.directory.offset as usize;
     let chunks = chunk_count(header.population) as usize;
-    let crcs = directory.checked_add(chunks * ENTRY_BYTES)?;
+    let entry_bytes = header.format.entry_bytes();
+    let crcs = directory.checked_add(chunks * entry_bytes)?;
     for chunk in 0..chunks {
-        let at = directory.checked_add(chunk * ENTRY_BYTES)?;
-        let entry = bytes.get(at..at + ENTRY_BYTES)?.try_into().ok()?;
-        let entry = Entry::decode(entry)?;
+        let at = directory.checked_add(chunk * entry_bytes)?;
+        let entry = Entry::decode(bytes.get(at..at + entry_bytes)?, header.format)?;
         let lens = [entry.presence_len, entry.codes_len, entry.extra_len];
         for ((start, page), len) in entry.parts().into_iter().zip(entry.pages()).zip(lens) {
             let part = bytes.get(start..start.checked_add(len as usize)?)?;
@@ -159,7 +162,8 @@ fn made_up_bytes_with_right_checksums_never_panic() {
         for kind in KINDS {
             let population = *random.pick(&[0, 1, 300, 65_537]);
             let (_, model) = random_tag(random, kind, population);
-            let mut bytes = encode(kind, population, &model).bytes.to_vec();
+            let format = *random.pick(&FORMATS);
+            let mut bytes = encode_in(format, kind, population, &model).bytes.to_vec();
             for _ in 0..random.below(4) + 1 {
                 let near_an_end = random.one_in(2);
                 let len = bytes.len() as u64;
@@ -179,7 +183,28 @@ fn made_up_bytes_with_right_checksums_never_panic() {
                 let _ = section.value_index(chunk);
                 let positions: Vec<u16> = (0..=u16::MAX).step_by(97).collect();
                 let _ = section.values(chunk, &positions, &mut Vec::new());
+                let mut mask = ChunkSet::default();
+                mask.insert_range(3, 60_000);
+                let _ = section.decode(chunk, &mask, &mut DecodedChunk::default());
             }
         }
     });
+}
+
+#[test]
+fn a_step_must_fit_the_kind_and_the_bounds() {
+    let numbers: Model = [(0, Value::Int(0)), (1, Value::Int(1_000))].into();
+    let flags: Model = [(0, Value::Bool(true))].into();
+    for (kind, model, step, what) in [
+        (TagKind::Int, &numbers, 7, "not a multiple of the step"),
+        (TagKind::Int, &numbers, 500, "exceeds the code width"),
+        (TagKind::Bool, &flags, 2, "has no step"),
+    ] {
+        let mut bytes = encode(kind, 2, model).bytes.to_vec();
+        let at = Header::decode(&bytes).expect("own bytes").directory.offset as usize + 64;
+        bytes[at..at + 8].copy_from_slice(&(step - 1_u64).to_le_bytes());
+        seal(&mut bytes).expect("sealed");
+        let error = TagSection::parse(bytes.into(), "t").expect_err("a wrong step");
+        assert!(error.to_string().ends_with(what), "{error}");
+    }
 }

@@ -6,8 +6,8 @@ use tagma_core::{Value, schema::TagKind};
 
 use super::{Model, check};
 use crate::{
-    section::TagSection,
-    testing::column::{KINDS, encode},
+    section::{SectionFormat, TagSection},
+    testing::column::{KINDS, encode, encode_in},
 };
 
 /// By kind, in order of [`KINDS`]: the number in the name is the version.
@@ -53,6 +53,38 @@ fn sections_read_and_are_written_as_ever() {
         let section = TagSection::parse(Bytes::from_static(file), "golden").expect("reads");
         check(&section, &model).expect("reads");
         assert_eq!(section.kind(), kind);
-        assert_eq!(encode(kind, 65_540, &model).bytes, file, "{kind}");
+        let written = encode_in(SectionFormat::Original, kind, 65_540, &model);
+        assert_eq!(written.bytes, file, "{kind}");
+    }
+}
+
+/// Sparse codes behind a bitmap, in days, and behind runs, in seconds.
+fn sparse_timestamps() -> Model {
+    let at = |seconds: u32| Value::Timestamp((1_700_000_000 + i64::from(seconds)) * 1_000_000);
+    let days = (0..65_536).step_by(15).map(|n| (n, at(n % 16 * 86_400)));
+    let runs = (10..60).chain(200..250);
+    let seconds = runs.map(|n| (65_536 + n, at((n - 10) * 1_000 + u32::from(n == 11))));
+    days.chain(seconds).collect()
+}
+
+#[test]
+fn version_3_reads_and_is_written_as_ever() {
+    let flags = (0..3_300).map(|n| (n, Value::Bool(n % 3 == 0))).collect();
+    let files: [&[u8]; 4] = [
+        include_bytes!("golden/3-timestamp.section"),
+        include_bytes!("golden/3-bool.section"),
+        include_bytes!("golden/3-category.section"),
+        include_bytes!("golden/3-set.section"),
+    ];
+    let cases = [
+        (TagKind::Timestamp, 65_836, sparse_timestamps()),
+        (TagKind::Bool, 3_300, flags),
+        (TagKind::Category, 65_540, model(TagKind::Category)),
+        (TagKind::Set, 65_540, model(TagKind::Set)),
+    ];
+    for ((kind, population, model), file) in cases.into_iter().zip(files) {
+        let section = TagSection::parse(Bytes::from_static(file), "golden").expect("reads");
+        check(&section, &model).expect("reads");
+        assert!(encode(kind, population, &model).bytes == file, "{kind}");
     }
 }
