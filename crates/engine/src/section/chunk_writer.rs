@@ -153,10 +153,10 @@ impl ChunkWriter {
     /// Whether codes are stored only for the people who have a value.
     fn is_sparse(&self, entry: &Entry, len: u32) -> bool {
         let is_rare = entry.rows * 16 < len && entry.presence == ContainerForm::Array;
-        // Mapping ranks to positions costs about as much as scanning 1.5 bits per position, so
-        // sparse codes must save that much, and a quarter of the dense size.
+        // Mapping ranks to positions has a fixed cost that only wider codes repay, so sparse codes
+        // must save 2 bits per position, and a quarter of the dense size.
         let absent = len - entry.rows;
-        let is_smaller = absent * 4 >= len && absent * u32::from(entry.width) * 2 >= len * 3;
+        let is_smaller = absent * 4 >= len && absent * u32::from(entry.width) >= len * 2;
         is_rare || (is_smaller && self.format == SectionFormat::Compact)
     }
 

@@ -69,8 +69,17 @@ fn pack_bytes<const N: usize>(
     out.resize(start + count * N, 0);
     let (slots, _) = out[start..].as_chunks_mut::<N>();
     for (index, code) in codes {
-        slots[index].copy_from_slice(&code.to_le_bytes()[..N]);
+        let bytes = code.to_le_bytes();
+        slots[index] = std::array::from_fn(|byte| bytes[byte]);
     }
+}
+
+/// A code of `N` bytes. With debug assertions, `copy_from_slice` would go through the stack, where
+/// the wide load stalls on the narrow stores.
+#[inline(always)]
+fn widen<const N: usize>(code: &[u8; N]) -> u64 {
+    let byte = |index: usize| if index < N { code[index] } else { 0 };
+    u64::from_le_bytes(std::array::from_fn(byte))
 }
 
 /// Appends `raw(code)` for the codes of `block`, 1 to 64 of them, whose bit is set in `word`.
@@ -168,19 +177,14 @@ impl<'a> Codes<'a> {
 
     /// The code at `index`, which is below [`Self::count`].
     pub fn code(&self, index: usize) -> u64 {
-        let wide = |bytes: usize| {
-            let mut code = [0; 8];
-            code[..bytes].copy_from_slice(&self.bytes[index * bytes..][..bytes]);
-            u64::from_le_bytes(code)
-        };
         match self.width {
             0 => 0,
             8 => u64::from(self.bytes[index]),
-            16 => wide(2),
-            24 => wide(3),
-            32 => wide(4),
-            48 => wide(6),
-            64 => wide(8),
+            16 => widen(&self.bytes.as_chunks::<2>().0[index]),
+            24 => widen(&self.bytes.as_chunks::<3>().0[index]),
+            32 => widen(&self.bytes.as_chunks::<4>().0[index]),
+            48 => widen(&self.bytes.as_chunks::<6>().0[index]),
+            64 => widen(&self.bytes.as_chunks::<8>().0[index]),
             planes => (0..usize::from(planes)).fold(0, |code, plane| {
                 let byte = self.bytes[plane * self.plane_words() * 8 + index / 8];
                 code | u64::from(byte >> (index % 8) & 1) << plane
@@ -210,9 +214,7 @@ impl<'a> Codes<'a> {
         let (codes, _) = self.bytes.as_chunks::<N>();
         for (index, block) in codes.chunks(64).enumerate() {
             pick(block, indexes.word(index), out, move |code| {
-                let mut wide = [0; 8];
-                wide[..N].copy_from_slice(code);
-                self.raw_of(u64::from_le_bytes(wide))
+                self.raw_of(widen(code))
             });
         }
     }

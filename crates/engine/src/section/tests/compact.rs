@@ -38,8 +38,8 @@ fn only_the_new_level_writes_version_3() {
 fn codes_are_sparse_where_that_saves_enough() {
     for (percent, bits, is_sparse) in [
         (7, 24, true),
-        (7, 2, true),
-        (7, 1, false),
+        (7, 4, true),
+        (7, 2, false),
         (70, 8, true),
         (70, 4, false),
         (80, 32, false),

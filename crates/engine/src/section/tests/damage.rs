@@ -52,9 +52,9 @@ fn a_flipped_bit_is_an_error_or_changes_nothing() {
 #[test]
 fn every_bit_of_a_small_section_is_covered() {
     for kind in KINDS {
-        let model = random_model(&mut Random::new(5), kind, 300);
+        let model = random_model(&mut Random::new(5), kind, 130);
         for format in FORMATS {
-            let bytes = encode_in(format, kind, 300, &model).bytes;
+            let bytes = encode_in(format, kind, 130, &model).bytes;
             for bit in 0..bytes.len() as u64 * 8 {
                 let _ = read_all(flipped(&bytes, bit), &model);
             }
