@@ -357,6 +357,7 @@ impl ShardCalls for ShardClients {
             part: call.part.number,
             checksum: call.part.checksum,
             answers_ipc: answers.unwrap_or_default(),
+            people_aggregate: call.part.people_aggregate,
         };
         let rows = self
             .client(address)?
@@ -379,6 +380,7 @@ impl ShardCalls for ShardClients {
             shard: Some(to_epoch(call.shard)),
             job_spec: call.spec,
             tag_manifests: call.tag_manifests,
+            feature_level: call.feature_level,
         };
         let answer = self
             .client(address)?

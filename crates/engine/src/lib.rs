@@ -8,11 +8,14 @@
 pub mod aggregate;
 pub mod alive;
 pub mod chunk;
+pub mod deciles;
 pub mod eval;
+pub mod group;
 mod kernel;
 pub mod section;
 mod set;
 #[cfg(test)]
 mod testing;
+pub mod timeline;
 
 pub use set::{InvalidSet, OrdinalSet};

@@ -143,6 +143,7 @@ pub(super) fn part_of(request: pb::SqlPartRequest) -> Result<PartOf, Status> {
             of_people: true,
             reads_tags: BTreeSet::new(),
             scalars: answers,
+            people_aggregate: request.people_aggregate,
         },
     })
 }

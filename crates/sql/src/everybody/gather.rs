@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use arrow::array::{RecordBatch, RecordBatchOptions};
 use arrow::datatypes::SchemaRef;
+use bytes::Bytes;
 use datafusion::common::DataFusionError;
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
@@ -29,6 +30,9 @@ pub struct PartRef {
     pub reads_tags: BTreeSet<String>,
     /// The answers of the subqueries, a column each.
     pub scalars: Option<RecordBatch>,
+    /// The part as a filter and aggregates of tags, which a shard can run without planning the
+    /// SQL. Empty if the part has another form.
+    pub people_aggregate: Bytes,
 }
 
 /// Rows of a part, those of one shard together.

@@ -3,7 +3,8 @@
 //! Owns how such a query is taken apart. Its plan is optimised; the largest parts of it that each
 //! shard can answer for its own people run there, and one node runs the **rest** over their rows.
 //! Nobody sends plans: who asks and who answers plan the same text, and the number of a part with
-//! a checksum of what it says is all that is told.
+//! a checksum of what it says is all that is told. The exception is a part that only filters and
+//! aggregates tags: it is also sent in the engine's terms, and needs no planning (`pushdown`).
 //!
 //! Why the number of shards never shows: a part gives the same rows over all shards as over one,
 //! only in another order, and nothing in the rest depends on the order of rows. Where SQL leaves
@@ -20,6 +21,7 @@ mod nobody;
 mod ordered;
 mod part;
 mod plan;
+mod pushdown;
 mod question;
 mod ranked;
 mod scalars;

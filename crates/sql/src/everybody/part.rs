@@ -11,6 +11,7 @@ use futures::stream::BoxStream;
 use super::error::Error;
 use super::gather::PartRef;
 use super::plan::{optimised, physical};
+use super::pushdown::{TagAggregate, with_filtered_scans};
 use super::question::Question;
 use super::scalars::{answered, subqueries};
 use super::split::{Part, Splitter};
@@ -34,6 +35,12 @@ pub async fn answer_part(
     shard: &ShardAt,
     stop: Stop,
 ) -> Result<PartRows, Error> {
+    if let Some(aggregate) = TagAggregate::decode(&part.people_aggregate) {
+        let rows = aggregate.rows(runtime, shard, question.zone, &stop);
+        if let Some(rows) = rows.map_err(Error::running)? {
+            return Ok(rows);
+        }
+    }
     let session = SessionSpec {
         shard: shard.shard,
         as_of: question.as_of,
@@ -41,14 +48,15 @@ pub async fn answer_part(
         tables: shard.tables.clone(),
         people: Arc::clone(&shard.people),
     };
-    let (runtime, question) = (runtime.clone(), question.clone());
+    let (runtime, question, shard) = (runtime.clone(), question.clone(), shard.clone());
     let planning = on_deep_stack(async move {
         let context = build_session(&runtime, &session, &stop);
         let context = context.map_err(Error::planning)?;
         let plan = optimised(&context, &question).await?;
         let found = find(plan, &part).map_err(Error::planning)?;
         let found = found.ok_or(Error::OtherVersion)?;
-        let plan = physical(&context, found.plan, &stop).await;
+        let plan = with_filtered_scans(found.plan, &shard, &stop).map_err(Error::running)?;
+        let plan = physical(&context, plan, &stop).await;
         let rows = execute_stream(plan.map_err(Error::planning)?, context.task_ctx());
         rows.map_err(Error::running)
     });

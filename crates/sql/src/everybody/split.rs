@@ -17,6 +17,7 @@ use datafusion::physical_plan::streaming::PartitionStream;
 
 use super::gather::{Gather, PartRef, PartTable};
 use super::ordered::is_sorted;
+use super::pushdown::TagAggregate;
 use super::ranked::ranked;
 use super::two_steps::{TwoSteps, renamed};
 use crate::analyse::{Rows, rows_of};
@@ -107,6 +108,7 @@ impl Splitter {
             Field::new(format!("column_{column}"), field.data_type().clone(), true)
         });
         let schema = Arc::new(Schema::new(fields.collect::<Vec<_>>()));
+        let aggregate = self.gather.as_ref().and_then(|_| TagAggregate::of(&plan));
         let name = PartRef {
             query: self.query,
             number: u32::try_from(number).unwrap_or(u32::MAX),
@@ -114,6 +116,7 @@ impl Splitter {
             of_people,
             reads_tags: reads_tags(&plan)?,
             scalars: self.scalars.clone(),
+            people_aggregate: aggregate.map(|own| own.encode()).unwrap_or_default(),
         };
         let rows = PartTable {
             schema: Arc::clone(&schema),

@@ -3,5 +3,6 @@
 mod cluster;
 mod dialects;
 mod limits;
+mod pushdown;
 mod ranks;
 mod same;

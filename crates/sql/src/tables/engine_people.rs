@@ -2,17 +2,22 @@
 
 use std::sync::Arc;
 
-use arrow::array::ArrayRef;
+use arrow::array::{ArrayRef, BooleanBufferBuilder, Int64Array};
+use arrow::buffer::NullBuffer;
+use arrow::datatypes::ToByteSlice;
 use tagma_core::schema::{Name, TagKind};
-use tagma_core::{ErrorKind, Ordinal, Value};
+use tagma_core::segment::{Predicate, TagSlot};
+use tagma_core::{ErrorKind, Ordinal, ShardId, Value};
 use tagma_engine::OrdinalSet;
 use tagma_engine::alive::AliveView;
-use tagma_engine::chunk::{ChunkSet, join, split};
-use tagma_engine::section::TagSection;
+use tagma_engine::chunk::{CHUNK_ORDINALS, ChunkSet, join, split};
+use tagma_engine::eval::{Program, Sections, ShardView};
+use tagma_engine::section::{DecodedChunk, TagSection};
 
 use super::error::PeopleError;
 use super::people::{PeopleSource, TagReader};
-use super::tag_array::tag_array;
+use super::tag_array::{raw_array, tag_array};
+use crate::arrow_types::UTC;
 
 /// A declared tag and its newest version at the index, if one is published.
 #[derive(Debug, Clone)]
@@ -57,6 +62,54 @@ impl EnginePeople {
         let row_scope = row_scope.map(Arc::new);
         Self { row_scope, ..self }
     }
+
+    /// The people within the row scope who match `filter`, which reads `tags` by slot.
+    pub(crate) fn view(
+        &self,
+        shard: ShardId,
+        tags: &[TagSlot],
+        filter: &Predicate,
+    ) -> Result<ShardView, PeopleError> {
+        let conjuncts = match filter {
+            Predicate::And(parts) => parts.as_slice(),
+            filter => std::slice::from_ref(filter),
+        };
+        let program = Program::compile_steps(conjuncts, tags, &self.sections(tags)?)?;
+        let alive = match &self.row_scope {
+            Some(people) => self.alive.clone().within(Some(Arc::clone(people))),
+            None => self.alive.clone(),
+        };
+        Ok(ShardView {
+            shard,
+            alive,
+            population: self.chunks.saturating_mul(CHUNK_ORDINALS),
+            program: Arc::new(program),
+        })
+    }
+
+    /// The section of each of `tags`; `None` for a tag without a version.
+    pub(crate) fn sections(&self, tags: &[TagSlot]) -> Result<Sections, PeopleError> {
+        let sections = tags.iter().map(|tag| self.section(tag.name.as_str()));
+        sections.collect()
+    }
+
+    fn section(&self, name: &str) -> Result<Option<Arc<TagSection>>, PeopleError> {
+        let tag = self.tags.iter().find(|tag| tag.name.as_str() == name);
+        let Some((section, kind)) = tag.and_then(|t| Some((t.section.clone()?, t.kind))) else {
+            return Ok(None);
+        };
+        if section.kind() != kind {
+            return Err(PeopleError {
+                kind: ErrorKind::Invalid,
+                reason: format!(
+                    "tag `{name}` is declared as {kind}, but its latest version is {}: run the \
+                     tag again",
+                    section.kind()
+                ),
+            });
+        }
+        Ok(Some(section))
+    }
 }
 
 impl PeopleSource for EnginePeople {
@@ -67,7 +120,10 @@ impl PeopleSource for EnginePeople {
         out: &mut Vec<Ordinal>,
     ) -> Result<(), PeopleError> {
         if let Some(people) = &self.row_scope {
-            out.extend(people.iter_from(from).take(limit));
+            let start = out.len();
+            out.resize(start + limit.min(people.len() as usize), 0);
+            let read = people.read_from(from, &mut out[start..]);
+            out.truncate(start + read);
             return Ok(());
         }
         let end = out.len() + limit;
@@ -77,8 +133,15 @@ impl PeopleSource for EnginePeople {
                 continue;
             }
             self.alive.chunk(chunk, &mut people);
-            let ordinals = people.iter().map(|position| join(chunk, position));
-            out.extend(ordinals.skip_while(|o| *o < from).take(end - out.len()));
+            let (first, wanted) = (join(chunk, 0), end - out.len());
+            let skipped = from.saturating_sub(first);
+            if let Some(len) = people.prefix() {
+                let len = len.min(skipped.saturating_add(wanted.try_into().unwrap_or(u32::MAX)));
+                out.extend((skipped..len).map(|position| first + position));
+            } else {
+                people.remove_range(0, skipped);
+                out.extend(people.iter().take(wanted).map(|at| first + u32::from(at)));
+            }
             if out.len() >= end {
                 break;
             }
@@ -97,6 +160,10 @@ impl PeopleSource for EnginePeople {
         self.row_scope.clone()
     }
 
+    fn engine(&self) -> Option<&EnginePeople> {
+        Some(self)
+    }
+
     fn tags(&self) -> Vec<(Name, TagKind)> {
         self.tags
             .iter()
@@ -105,21 +172,8 @@ impl PeopleSource for EnginePeople {
     }
 
     fn tag(&self, name: &str) -> Result<Option<Arc<dyn TagReader>>, PeopleError> {
-        let tag = self.tags.iter().find(|tag| tag.name.as_str() == name);
-        let Some((section, kind)) = tag.and_then(|t| Some((t.section.clone()?, t.kind))) else {
-            return Ok(None);
-        };
-        if section.kind() != kind {
-            return Err(PeopleError {
-                kind: ErrorKind::Invalid,
-                reason: format!(
-                    "tag `{name}` is declared as {kind}, but its latest version is {}: run the \
-                     tag again",
-                    section.kind()
-                ),
-            });
-        }
-        Ok(Some(Arc::new(SectionReader { section })))
+        let reader = |section| Arc::new(SectionReader { section }) as Arc<dyn TagReader>;
+        Ok(self.section(name)?.map(reader))
     }
 }
 
@@ -130,23 +184,56 @@ struct SectionReader {
 
 impl TagReader for SectionReader {
     fn read(&self, ordinals: &[Ordinal]) -> Result<ArrayRef, PeopleError> {
+        let kind = self.section.kind();
+        if kind == TagKind::Set {
+            return self.read_sets(ordinals);
+        }
+        let mut raws = Vec::with_capacity(ordinals.len());
+        let mut validity = BooleanBufferBuilder::new(ordinals.len());
+        let (mut mask, mut decoded) = (ChunkSet::default(), DecodedChunk::default());
+        for (chunk, people) in by_chunk(ordinals) {
+            let [first, last] = [0, people.len() - 1].map(|at| u32::from(split(people[at]).1));
+            mask.clear();
+            if (last - first) as usize == people.len() - 1 {
+                mask.insert_range(first, last + 1);
+            } else {
+                people.iter().for_each(|person| mask.insert(*person as u16));
+            }
+            self.section.decode(chunk, &mask, &mut decoded)?;
+            raws.extend_from_slice(&decoded.raws);
+            validity.append_packed_range(0..decoded.raws.len(), decoded.validity.to_byte_slice());
+        }
+        let nulls = Some(NullBuffer::new(validity.finish())).filter(|own| own.null_count() > 0);
+        let raws = Int64Array::new(raws.into(), nulls);
+        raw_array(kind, Some(&self.section), raws, UTC)
+    }
+}
+
+impl SectionReader {
+    fn read_sets(&self, ordinals: &[Ordinal]) -> Result<ArrayRef, PeopleError> {
         let mut values = Vec::with_capacity(ordinals.len());
-        for people in ordinals.chunk_by(|a, b| split(*a).0 == split(*b).0) {
-            let chunk = people.first().map_or(0, |first| split(*first).0);
+        for (chunk, people) in by_chunk(ordinals) {
             if chunk >= self.section.chunks() {
                 // People who are newer than the version.
                 values.resize(values.len() + people.len(), Value::Null);
                 continue;
             }
             let positions: Vec<u16> = people.iter().map(|o| split(*o).1).collect();
-            let read = self.section.values(chunk, &positions, &mut values);
-            read.map_err(|e| PeopleError {
-                kind: e.kind(),
-                reason: e.to_string(),
-            })?;
+            self.section.values(chunk, &positions, &mut values)?;
         }
-        tag_array(self.section.kind(), &values)
+        tag_array(TagKind::Set, &values)
     }
+}
+
+/// Splits ascending ordinals into the non-empty slices of each chunk.
+fn by_chunk(mut ordinals: &[Ordinal]) -> impl Iterator<Item = (u32, &[Ordinal])> {
+    std::iter::from_fn(move || {
+        let chunk = split(*ordinals.first()?).0;
+        let end = ordinals.partition_point(|ordinal| split(*ordinal).0 == chunk);
+        let (own, rest) = ordinals.split_at(end);
+        ordinals = rest;
+        Some((chunk, own))
+    })
 }
 
 #[cfg(test)]

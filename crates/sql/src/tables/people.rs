@@ -17,6 +17,7 @@ use tagma_core::time::Zone;
 use tagma_core::{Ordinal, ShardId};
 use tagma_engine::OrdinalSet;
 
+use super::engine_people::EnginePeople;
 use super::error::PeopleError;
 use super::people_exec::PeopleExec;
 use crate::arrow_types::{ONEID, tag_data_type};
@@ -45,6 +46,11 @@ pub trait PeopleSource: fmt::Debug + Send + Sync {
         None
     }
 
+    /// The same people in the engine's form, to which filters and aggregates can be pushed down.
+    fn engine(&self) -> Option<&EnginePeople> {
+        None
+    }
+
     /// The declared tags, in the order of their columns.
     fn tags(&self) -> Vec<(Name, TagKind)>;
 
@@ -66,10 +72,12 @@ pub trait TagReader: fmt::Debug + Send + Sync {
 }
 
 /// The table `people` of a shard.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct PeopleTable {
     shard: ShardId,
     source: Arc<dyn PeopleSource>,
+    /// The columns after `oneid`.
+    tags: Arc<[(Name, TagKind)]>,
     schema: SchemaRef,
     zone: Zone,
 }
@@ -78,19 +86,31 @@ impl PeopleTable {
     /// The people of `shard` as `source` has them; timestamps are labelled `zone`.
     pub fn new(shard: ShardId, source: Arc<dyn PeopleSource>, zone: Zone) -> Self {
         let mut fields = vec![Field::new(ONEID, DataType::Int64, false)];
-        for (name, kind) in source.tags() {
+        let tags = source.tags();
+        for (name, kind) in &tags {
             fields.push(Field::new(
                 name.as_str(),
-                tag_data_type(kind, zone.name()),
+                tag_data_type(*kind, zone.name()),
                 true,
             ));
         }
         Self {
             shard,
             source,
+            tags: tags.into(),
             schema: Arc::new(Schema::new(fields)),
             zone,
         }
+    }
+
+    /// The tag of a column; `None` for `oneid`.
+    pub(crate) fn tag_at(&self, column: usize) -> Option<&(Name, TagKind)> {
+        self.tags.get(column.checked_sub(1)?)
+    }
+
+    /// The same table over another source with the same tags.
+    pub(crate) fn with_source(self, source: Arc<dyn PeopleSource>) -> Self {
+        Self { source, ..self }
     }
 }
 

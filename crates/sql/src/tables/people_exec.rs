@@ -115,7 +115,7 @@ impl ExecutionPlan for PeopleExec {
     ) -> Result<SendableRecordBatchStream> {
         let reading = Reading {
             people: Arc::clone(&self.people),
-            columns: self.people.open().map_err(external)?,
+            columns: self.people.open()?,
             next: Some(0),
             batch_rows: context.session_config().batch_size(),
         };
@@ -125,10 +125,6 @@ impl ExecutionPlan for PeopleExec {
         });
         Ok(Box::pin(RecordBatchStreamAdapter::new(self.schema(), rows)))
     }
-}
-
-fn external(error: PeopleError) -> DataFusionError {
-    DataFusionError::External(Box::new(error))
 }
 
 /// How one projected column is filled.
@@ -170,9 +166,7 @@ impl Reading {
         };
         let mut ordinals = Vec::with_capacity(self.batch_rows);
         let source = &self.people.source;
-        source
-            .alive(from, self.batch_rows, &mut ordinals)
-            .map_err(external)?;
+        source.alive(from, self.batch_rows, &mut ordinals)?;
         self.next = ordinals.last().and_then(|last| last.checked_add(1));
         if ordinals.is_empty() {
             return Ok(None);
@@ -196,7 +190,7 @@ impl Reading {
             }
             ColumnReader::Null(field) => Ok(new_null_array(field.data_type(), ordinals.len())),
             ColumnReader::Tag(field, reader) => {
-                let values = labelled(&reader.read(ordinals).map_err(external)?, self.people.zone);
+                let values = labelled(&reader.read(ordinals)?, self.people.zone);
                 if values.data_type() != field.data_type() || values.len() != ordinals.len() {
                     return Err(DataFusionError::Internal(format!(
                         "tag `{}` was read as {} values of {}",

@@ -3,14 +3,18 @@
 use std::sync::Arc;
 
 use arrow::array::{
-    ArrayRef, BooleanArray, Date32Array, Decimal128Array, Int64Array, ListBuilder, StringArray,
-    StringBuilder, TimestampMicrosecondArray,
+    Array, ArrayRef, BooleanArray, Date32Array, Decimal128Array, Int64Array, ListBuilder,
+    StringArray, StringBuilder, TimestampMicrosecondArray, new_null_array,
 };
+use arrow::buffer::BooleanBuffer;
+use arrow::compute::{TakeOptions, take};
+use arrow::datatypes::{Date32Type, Decimal128Type, TimestampMicrosecondType};
 use tagma_core::schema::TagKind;
 use tagma_core::{ErrorKind, Value};
+use tagma_engine::section::TagSection;
 
 use super::error::PeopleError;
-use crate::arrow_types::UTC;
+use crate::arrow_types::{UTC, tag_data_type};
 
 /// `values` of a tag of `kind` as the array that [`super::TagReader::read`] returns: Boolean,
 /// Utf8, List(Utf8) of a set, Int64, Decimal128 of the kind's precision and scale, Date32,
@@ -59,6 +63,76 @@ pub fn tag_array(kind: TagKind, values: &[Value]) -> Result<ArrayRef, PeopleErro
             Arc::new(TimestampMicrosecondArray::from(micros).with_timezone(UTC))
         }
     })
+}
+
+/// Raw values of `section` as the column of a tag of `kind`, with timestamps labelled `zone`.
+/// Not for sets.
+///
+/// # Errors
+/// `Corrupt` if the dictionary cannot be read or lacks a code.
+pub(crate) fn raw_array(
+    kind: TagKind,
+    section: Option<&TagSection>,
+    raws: Int64Array,
+    zone: &str,
+) -> Result<ArrayRef, PeopleError> {
+    let data_type = tag_data_type(kind, zone);
+    let Some(section) = section.filter(|_| raws.null_count() < raws.len()) else {
+        return Ok(new_null_array(&data_type, raws.len()));
+    };
+    Ok(match kind {
+        TagKind::Bool => {
+            let values: &[i64] = raws.values();
+            let values = BooleanBuffer::collect_bool(values.len(), |row| values[row] != 0);
+            Arc::new(BooleanArray::new(values, raws.nulls().cloned()))
+        }
+        TagKind::Int => Arc::new(raws),
+        TagKind::Decimal { .. } => {
+            let unscaled = raws.unary::<_, Decimal128Type>(i128::from);
+            Arc::new(unscaled.with_data_type(data_type))
+        }
+        TagKind::Date => Arc::new(raws.unary::<_, Date32Type>(|days| days as i32)),
+        TagKind::Timestamp => {
+            let micros = raws.reinterpret_cast::<TimestampMicrosecondType>();
+            Arc::new(micros.with_timezone(zone))
+        }
+        TagKind::Category => categories(section, &raws)?,
+        TagKind::Text => {
+            let texts = section.texts()?;
+            strings(&raws, |code| texts.text(code))?
+        }
+        TagKind::Set => return Err(misfit(kind, &Value::Int(0))),
+    })
+}
+
+fn categories(section: &TagSection, codes: &Int64Array) -> Result<ArrayRef, PeopleError> {
+    let dictionary = section.dictionary()?;
+    if dictionary.len() > codes.len() / 2 {
+        return strings(codes, |code| dictionary.text(code));
+    }
+    let by_code = (0..dictionary.len() as u32).map(|code| dictionary.text(code));
+    let by_code: StringArray = by_code.collect();
+    let options = TakeOptions { check_bounds: true };
+    take(&by_code, codes, Some(options)).map_err(|_| unknown_code())
+}
+
+fn strings<T: AsRef<str>>(
+    codes: &Int64Array,
+    text: impl Fn(u32) -> Option<T>,
+) -> Result<ArrayRef, PeopleError> {
+    let mut strings = StringBuilder::with_capacity(codes.len(), 0);
+    for code in codes {
+        let found = code.map(|code| u32::try_from(code).ok().and_then(&text));
+        strings.append_option(found.map(|own| own.ok_or_else(unknown_code)).transpose()?);
+    }
+    Ok(Arc::new(strings.finish()))
+}
+
+fn unknown_code() -> PeopleError {
+    PeopleError {
+        kind: ErrorKind::Corrupt,
+        reason: "a code of a tag has no dictionary entry".into(),
+    }
 }
 
 fn lists(values: &[Value]) -> Result<ArrayRef, PeopleError> {

@@ -167,7 +167,13 @@ pub(super) fn asked_of(
         shards,
         sent: Arc::default(),
     };
-    block_on(async {
+    // Several threads, so that a shard's aggregation is split into tasks.
+    let threads = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(3)
+        .thread_stack_size(16 << 20)
+        .enable_all()
+        .build();
+    threads.expect("a runtime").block_on(async {
         let stop = runtime.stop_after(Duration::from_secs(60));
         let answer = ask(runtime, &question, Arc::new(cluster), stop).await?;
         answer.rows.try_collect().await
