@@ -63,6 +63,11 @@ impl EnginePeople {
         Self { row_scope, ..self }
     }
 
+    /// The living people, if there is no row scope.
+    pub(crate) fn unscoped(&self) -> Option<&AliveView> {
+        self.row_scope.is_none().then_some(&self.alive)
+    }
+
     /// The people within the row scope who match `filter`, which reads `tags` by slot.
     pub(crate) fn view(
         &self,

@@ -7,6 +7,7 @@ use arrow::array::{Array, AsArray, Int64Array, RecordBatch};
 use arrow::datatypes::Int64Type;
 use tagma_core::schema::TagKind;
 use tagma_core::{OneId, Value};
+use tagma_engine::chunk::{ChunkSet, chunk_count, split};
 use tagma_engine::section::{self, EncodedSection, SectionBuilder, SectionFormat};
 
 use super::error::Error;
@@ -16,9 +17,7 @@ use super::values::ValueReader;
 use crate::analyse::{TagQuery, VALUE};
 use crate::arrow_types::ONEID;
 use crate::session::SqlRuntime;
-
-/// People who are listed in one call.
-const ALIVE_BATCH: usize = 65_536;
+use crate::tables::EnginePeople;
 
 /// The section to write.
 #[derive(Debug, Clone, Copy)]
@@ -63,7 +62,7 @@ pub fn section_of_rows(
 
 /// The living people of a shard as a bitmap.
 pub(super) struct AlivePeople {
-    words: Vec<u64>,
+    chunks: Vec<ChunkSet>,
     population: u32,
     /// Whether every ordinal below `population` is alive.
     is_full: bool,
@@ -71,26 +70,31 @@ pub(super) struct AlivePeople {
 
 impl AlivePeople {
     pub(super) fn of(shard: &ShardAt, population: u32) -> Result<Self, Error> {
-        let mut words = vec![0_u64; population.div_ceil(64) as usize];
-        let (mut listed, mut count, mut from) = (Vec::new(), 0, 0);
-        while from < population {
-            listed.clear();
-            shard.people.alive(from, ALIVE_BATCH, &mut listed)?;
-            from = listed.last().map_or(population, |last| last + 1);
-            for ordinal in listed.iter().take_while(|ordinal| **ordinal < population) {
-                words[(ordinal / 64) as usize] |= 1 << (ordinal % 64);
-                count += 1;
+        let mut chunks = Vec::new();
+        chunks.resize_with(chunk_count(population) as usize, ChunkSet::default);
+        if let Some(alive) = shard.people.engine().and_then(EnginePeople::unscoped) {
+            for (chunk, people) in (0..).zip(&mut chunks) {
+                alive.chunk(chunk, people);
+            }
+        } else {
+            let mut listed = Vec::new();
+            shard.people.alive(0, population as usize, &mut listed)?;
+            for ordinal in listed.into_iter().filter(|ordinal| *ordinal < population) {
+                let (chunk, position) = split(ordinal);
+                chunks[chunk as usize].insert(position);
             }
         }
+        let count: u32 = chunks.iter().map(ChunkSet::count).sum();
         Ok(Self {
-            words,
-            population,
             is_full: count == population,
+            chunks,
+            population,
         })
     }
 
     fn contains(&self, ordinal: u32) -> bool {
-        self.words[(ordinal / 64) as usize] >> (ordinal % 64) & 1 == 1
+        let (chunk, position) = split(ordinal);
+        self.chunks[chunk as usize].contains(position)
     }
 }
 
