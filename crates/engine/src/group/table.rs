@@ -156,11 +156,17 @@ impl GroupTable {
 }
 
 /// Counts `people` by cell, and appends to `occupied` the cells that were empty.
+///
+/// Not inlined, so that the slices stay in registers.
+#[inline(never)]
 fn count_cells(people: &ChunkSet, cells: &[u32], counts: &mut [u32], occupied: &mut Vec<u32>) {
     for (block, mut word) in cells.as_chunks::<64>().0.iter().zip(people.word_values()) {
         if word == u64::MAX {
-            for cell in block {
-                count_cell(*cell, counts, occupied);
+            for [a, b, c, d] in block.as_chunks::<4>().0 {
+                count_cell(*a, counts, occupied);
+                count_cell(*b, counts, occupied);
+                count_cell(*c, counts, occupied);
+                count_cell(*d, counts, occupied);
             }
             continue;
         }
