@@ -15,6 +15,9 @@ use crate::chunk::ChunkSet;
 /// Rows that are searched together, unless they belong to one person.
 const RANGE_ROWS: usize = 65_536;
 
+/// People who are searched together, so that the arrays by person stay in the cache.
+const RANGE_PEOPLE: u32 = 8_192;
+
 /// Scanned rows whose memory is kept for the next chunk.
 const KEPT_ROWS: usize = 1 << 20;
 
@@ -175,7 +178,8 @@ impl TimelineSearch {
             let of_blocks = indexed.iter().map(|rows| rows.block.rows_of(start..end));
             let parts = of_blocks.chain(self.scanned_of(start..end));
             let rows: usize = parts.map(|rows| rows.len()).sum();
-            if rows > RANGE_ROWS && end - start > 1 {
+            let max_people = if rows > RANGE_ROWS { 1 } else { RANGE_PEOPLE };
+            if rows > 0 && end - start > max_people {
                 let middle = start.midpoint(end);
                 open.extend([(middle, end), (start, middle)]);
             } else if rows > 0 {
