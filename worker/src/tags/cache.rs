@@ -19,7 +19,7 @@ use tokio::sync::Mutex;
 use super::baselines::Baselines;
 use super::live::LiveTags;
 use super::mapped::MappedSections;
-use crate::exec::SqlThreads;
+use crate::exec::{OutlineCache, SqlThreads};
 use crate::lru::Lru;
 use crate::metrics;
 
@@ -112,6 +112,7 @@ pub struct Tags {
     mapped: MappedSections,
     baselines: Baselines,
     live: LiveTags,
+    outlines: OutlineCache,
 }
 
 impl Tags {
@@ -125,6 +126,7 @@ impl Tags {
             manifest_locks: std::array::from_fn(|_| Mutex::new(())),
             sections: Lru::new(bytes),
             live: LiveTags::new(threads, bytes),
+            outlines: OutlineCache::default(),
         }
     }
 
@@ -219,6 +221,11 @@ impl Tags {
             .ok_or_else(|| missing(key, tag))?
             .live
             .clone())
+    }
+
+    /// What the tags of the runs in progress read.
+    pub(crate) fn outlines(&self) -> &OutlineCache {
+        &self.outlines
     }
 
     /// Live tags in memory.

@@ -6,6 +6,7 @@
 mod error;
 mod inputs;
 mod job;
+mod outlines;
 mod plan;
 mod run;
 mod sql;
@@ -15,5 +16,6 @@ pub(super) use self::job::Computed;
 #[cfg(test)]
 pub(crate) use self::job::tables;
 pub use self::job::{JobOf, Pack};
+pub(crate) use self::outlines::OutlineCache;
 pub use self::run::run_tags;
 pub(super) use self::sql::compute;

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::job::{GivenTag, RulePlan, TagJobSpec};
 use tagma_core::schema::{Name, TagDefinition};
-use tagma_sql::tag_run::{ScanKey, outline_tags};
+use tagma_sql::tag_run::ScanKey;
 use tagma_sql::{SqlThreads, TagSpec};
 
 use super::error::Error;
+use super::outlines::JobOutlines;
 use crate::exec::error::Result;
 use crate::exec::tag_order::in_stages;
 
@@ -38,7 +39,11 @@ pub(super) struct RunPlan<'j> {
 }
 
 impl<'j> RunPlan<'j> {
-    pub(super) async fn of(threads: &SqlThreads, job: &'j TagJobSpec) -> Result<Self> {
+    pub(super) async fn of(
+        threads: &SqlThreads,
+        job: &'j TagJobSpec,
+        outlines: &JobOutlines,
+    ) -> Result<Self> {
         let mut methods = Vec::with_capacity(job.tags.len());
         let mut specs = Vec::new();
         for tag in &job.tags {
@@ -48,22 +53,14 @@ impl<'j> RunPlan<'j> {
             }
             methods.push(method);
         }
-        let (sql, whole) = (threads.sql().clone(), job.clone());
-        let outlines = threads.run(async move {
-            let columns = |reader: &Name| whole.people_columns(reader);
-            outline_tags(&sql, &specs, &whole.tables, &columns).await
-        });
-        let mut outlines = outlines.await?.into_iter();
+        let mut outlines = outlines.get(threads, specs).await?.into_iter();
         let mut reads = vec![BTreeSet::new(); methods.len()];
         for (method, reads) in methods.iter_mut().zip(&mut reads) {
             match method {
                 Method::Sql {
-                    spec,
-                    reads_people,
-                    scan,
+                    reads_people, scan, ..
                 } => {
                     let outline = outlines.next().expect("each SQL tag has an outline");
-                    let outline = outline.map_err(|error| Error::of_sql(&spec.name, error))?;
                     (*reads_people, *scan) = (outline.reads_tags.is_some(), outline.scan);
                     *reads = outline.reads_tags.unwrap_or_default();
                 }

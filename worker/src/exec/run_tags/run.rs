@@ -52,7 +52,8 @@ pub async fn run_tags(
 ) -> Result<Pack> {
     let zone = time::zone(&job.spec.zone).map_err(Error::Zone)?;
     let tables = tables(snapshot, &job.spec, zone)?;
-    let plan = RunPlan::of(threads, &job.spec).await?;
+    let outlines = tags.outlines().of(&job.spec);
+    let plan = RunPlan::of(threads, &job.spec, &outlines).await?;
     let shards = job.local_shards.max(1);
     let parallelism = threads.threads().div_ceil(shards);
     let mut run = ShardRun {
