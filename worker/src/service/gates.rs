@@ -26,6 +26,8 @@ pub struct Gates {
     pub(super) collections: Semaphore,
     /// Permits to compute the tags of one shard.
     pub(super) tag_runs: Semaphore,
+    /// The number of those permits.
+    pub(super) tag_runs_max: usize,
 }
 
 impl Gates {
@@ -43,6 +45,7 @@ impl Gates {
             rows: gate("rows", 4),
             collections: Semaphore::new(shards),
             tag_runs: Semaphore::new(shards),
+            tag_runs_max: shards,
         }
     }
 }

@@ -278,6 +278,8 @@ impl Life {
                 ..self.job()
             },
             manifests: Vec::new(),
+            format: tagma_engine::section::SectionFormat::Compact,
+            local_shards: 1,
         };
         let snapshot = self.snapshot(self.index);
         let (threads, store) = (&self.sql.threads, &self.world.store);
