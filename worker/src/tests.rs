@@ -748,7 +748,9 @@ async fn a_damaged_pack_is_named_and_never_counted() {
     let packs = world.store.list("tag/20").await.expect("listed");
     let path = world.directory.path().join("objects").join(&packs[0].0);
     let mut bytes = std::fs::read(&path).expect("the pack");
-    bytes[4_096 + 100] ^= 1;
+    let magic = tagma_engine::section::MAGIC;
+    let section = bytes.windows(8).position(|window| window == magic);
+    bytes[section.expect("a section") + 100] ^= 1;
     std::fs::write(&path, bytes).expect("damaged");
     let worker = world.started().await;
     let error = refusal(&worker, read(20, vec![at_least(4)], &manifest)).await;
