@@ -123,6 +123,8 @@ pub(crate) struct RunTagsCall {
     pub(crate) spec: Bytes,
     /// Per published tag of the spec its manifest object.
     pub(crate) tag_manifests: Vec<String>,
+    /// Feature level of the log, which selects the format of the sections.
+    pub(crate) feature_level: u32,
 }
 
 /// People of one shard who lose rows.

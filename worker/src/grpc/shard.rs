@@ -330,6 +330,7 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
             as_of: AsOf(request.as_of_unix_us),
             spec: request.job_spec,
             tag_manifests: request.tag_manifests,
+            feature_level: request.feature_level,
         };
         let span = shard_span("shard.run_tags", run.shard.0);
         let pack = self.service.run_tags(run).in_span(span).await;
