@@ -266,6 +266,12 @@ export const en = {
   "words.clauses": ", ",
   "missing.some_one": "{{count}} person has no value for this tag.",
   "missing.some_other": "{{count}} people have no value for this tag.",
+  "version.label": "Version",
+  "version.current": "now",
+  "version.previous": "previous run",
+  "version.back": "{{number}} runs ago",
+  "version.version": "version {{number}}",
+  "words.inVersion": "{{tag}} ({{version}})",
   "missing.include": "Include them",
 
   emptied: "No people are left after this condition.",

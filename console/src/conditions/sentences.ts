@@ -12,6 +12,7 @@ import type {
   RowSelection,
   SequenceCard,
   SpanUnit,
+  TagCard,
   Test,
   TimeUnit,
   TimeWindow,
@@ -196,11 +197,21 @@ function portionWords({ t, f }: Vocabulary, { amount, unit }: Portion): string {
   return unit === "percent" ? `${amount}%` : `${f.number(amount)} ${t("unit.people")}`;
 }
 
+export function versionWords({ t }: Vocabulary, version: TagCard["version"]): string {
+  if (!version) return t("version.current");
+  if (version.case === "back" && version.value === 1) return t("version.previous");
+  return t(`version.${version.case}`, { number: version.value });
+}
+
 function ownWords(v: Vocabulary, card: Card, printed: Printed): string {
   const { t } = v;
   switch (card.kind) {
     case "tag": {
-      const words = testWords(v, tagName(v, card.tag) || BLANK, card.test);
+      const tag = tagName(v, card.tag) || BLANK;
+      const subject = card.version
+        ? t("words.inVersion", { tag, version: versionWords(v, card.version) })
+        : tag;
+      const words = testWords(v, subject, card.test);
       return card.includeMissing && POSITIVE[card.test.op]
         ? t("words.orMissing", { words })
         : words;

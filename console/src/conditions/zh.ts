@@ -260,6 +260,12 @@ export const zh: Translation<typeof en> = {
   "words.orMissing": "{{words}}（含无值）",
   "words.clauses": "，",
   "missing.some_other": "有 {{count}} 人没有此标签的值。",
+  "version.label": "版本",
+  "version.current": "当前值",
+  "version.previous": "上一版本",
+  "version.back": "{{number}} 个版本前",
+  "version.version": "版本 {{number}}",
+  "words.inVersion": "{{tag}}（{{version}}）",
   "missing.include": "包含他们",
 
   emptied: "加上此条件后，人数变为 0。",

@@ -27,15 +27,12 @@ pub(crate) struct Question {
 impl Question {
     /// A question by `plan`, whose tags are read at `index` of `catalog`.
     pub(crate) fn new(catalog: &Catalog, index: LogIndex, plan: &ShardPlan) -> Self {
-        let read = match known_bug("bug.reads_newest_versions") {
-            true => catalog.applied,
-            false => index,
-        };
         let manifests = plan.tags.iter().map(|slot| {
-            let version = catalog.version_at(slot.name.as_str(), read);
-            version
-                .map(|published| published.manifest.key.clone())
-                .unwrap_or_default()
+            if known_bug("bug.reads_newest_versions") {
+                let newest = catalog.version_at(slot.name.as_str(), catalog.applied);
+                return newest.map_or_else(String::new, |newest| newest.manifest.key.clone());
+            }
+            catalog.manifest_of(slot, index)
         });
         Self {
             cluster_id: catalog.cluster_id().to_owned(),

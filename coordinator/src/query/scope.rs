@@ -1,10 +1,10 @@
 //! Names at one index, as the binder asks for them.
 
 use tagma_core::{
-    LogIndex,
+    LogIndex, TagVersion,
     catalog::Catalog,
     schema::{TableSchema, TagDefinition},
-    segment::{SavedSegment, Scope, TagSlot},
+    segment::{SavedSegment, Scope, TagSlot, VersionChoice, VersionLookup},
 };
 
 /// A catalog seen at an index.
@@ -82,6 +82,27 @@ impl Scope for CatalogScope<'_> {
             kind: computed.or(there).unwrap_or(definition).kind,
             version: version.map(|published| published.version),
         })
+    }
+
+    fn tag_version(&self, newest: &TagSlot, choice: VersionChoice) -> VersionLookup {
+        let version = match choice.resolve(newest.version) {
+            Some(version) => version,
+            // The negation of a condition on it would be all people.
+            None if self.is_row_scope => return VersionLookup::Missing(TagVersion(0)),
+            None => return VersionLookup::BeforeFirst,
+        };
+        let tag = self.catalog.tags.get(&newest.name);
+        match tag.and_then(|tag| {
+            tag.versions_at(self.index)
+                .find(|one| one.version == version)
+        }) {
+            Some(published) => VersionLookup::Found(TagSlot {
+                name: newest.name.clone(),
+                kind: published.definition.kind,
+                version: Some(version),
+            }),
+            None => VersionLookup::Missing(version),
+        }
     }
 
     fn tag_names(&self) -> Vec<String> {

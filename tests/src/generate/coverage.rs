@@ -362,6 +362,8 @@ fn name_of(world: &World, scalar: &Scalar) -> &'static str {
         Scalar::Exists(_) => "exists",
         Scalar::Sequence(_) => "sequence",
         Scalar::FunnelStep(_) => "funnel_step",
+        Scalar::PathStep(_) => "path_step",
+        Scalar::VersionedTag(..) => "tag version",
         Scalar::Column(_) => "column",
         Scalar::Growth { .. } => "growth",
         Scalar::Literal(literal) => literal_name(literal),

@@ -101,7 +101,11 @@ pub(super) fn why(
 /// What a leaf asks about rows, each once.
 fn subqueries_of(scalar: &Scalar) -> Vec<&Scalar> {
     match scalar {
-        Scalar::Subquery(_) | Scalar::Exists(_) | Scalar::Sequence(_) | Scalar::FunnelStep(_) => {
+        Scalar::Subquery(_)
+        | Scalar::Exists(_)
+        | Scalar::Sequence(_)
+        | Scalar::FunnelStep(_)
+        | Scalar::PathStep(_) => {
             vec![scalar]
         }
         _ => {

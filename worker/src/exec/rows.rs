@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use futures::future::join_all;
+use tagma_core::insight::{TagTally, Tally};
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::segment::{KeyCuts, RowPlan, RowSource};
 use tagma_core::time::Zone;
@@ -12,8 +14,11 @@ use tagma_sql::SqlThreads;
 use tagma_sql::person_rows::{self, ShardRows};
 
 use super::error::Result;
+use super::pool::Pool;
 use super::snapshot::Snapshot;
-use super::units::Target;
+use super::tally::Tallied;
+use super::units::{Target, spread};
+use super::unknown::unknown_values;
 
 /// Typical memory of one part of a shard while its rows are read, and for each subquery in it.
 const PART_BYTES: usize = 6 << 20;
@@ -91,6 +96,56 @@ fn parts(threads: &SqlThreads, plan: &RowPlan, shards: usize) -> u32 {
     let part_bytes = PART_BYTES + plan.queries.len() * QUERY_BYTES;
     let affordable = threads.sql().memory_bytes() / 4 / part_bytes;
     (affordable.min(2 * threads.threads()) / shards.max(1)).max(1) as u32
+}
+
+/// Counts the people of the targets' one set by their paths: see [`KeyCuts::paths`].
+///
+/// # Errors
+/// See [`super::Error`].
+pub async fn count_paths(
+    pool: &Pool,
+    threads: &SqlThreads,
+    targets: &[Arc<Target>],
+    steps: &RowPlan,
+) -> Result<Tallied> {
+    let shards = targets
+        .iter()
+        .map(|target| shard_paths(pool, threads, target, steps));
+    let shards: Vec<_> = shards.collect();
+    let mut tally = Tally::default();
+    for shard in join_all(shards).await {
+        tally.add(shard?);
+    }
+    let warnings = unknown_values(targets)?;
+    Ok(Tallied { tally, warnings })
+}
+
+async fn shard_paths(
+    pool: &Pool,
+    threads: &SqlThreads,
+    target: &Arc<Target>,
+    steps: &RowPlan,
+) -> Result<Tally> {
+    let parts = spread(pool, std::slice::from_ref(target), |sets, chunks| {
+        sets.members(chunks)
+    });
+    let mut members = OrdinalSet::new();
+    parts.await?.iter().for_each(|part| members.or(part));
+    let snapshot = target.snapshot();
+    let people = snapshot.state.people.at(snapshot.index)?;
+    let people = people.within(Some(Arc::new(members)));
+    let (sizes, rows) = (vec![people.len()], shard_rows(snapshot, steps)?);
+    let (sql, steps) = (threads.sql().clone(), steps.clone());
+    let counted = async move { person_rows::count_paths(&sql, &rows, &steps, &people).await };
+    let groups = threads.run(counted).await??;
+    Ok(Tally {
+        sizes,
+        tags: vec![TagTally {
+            present: Vec::new(),
+            groups,
+        }],
+        ..Tally::default()
+    })
 }
 
 /// What the rows of one person answer, by number of the plan's question.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures::future::join_all;
-use tagma_core::job::ShardPlan;
+use tagma_core::job::{EARLIER_VERSION_PREFIX, ShardPlan};
 use tagma_core::schema::{Name, TableSchema};
 use tagma_core::segment::{Plan, TagSlot};
 use tagma_core::time::{self, TimeError, Zone};
@@ -119,6 +119,10 @@ impl Snapshot {
     ) -> Result<Option<Arc<TagSection>>> {
         if manifest.is_empty() {
             return Ok(None);
+        }
+        if let Some(key) = manifest.strip_prefix(EARLIER_VERSION_PREFIX) {
+            let section = tags.section_for(key, &slot.name, self.shard, access);
+            return Ok(section.await?);
         }
         match tags.live_base(manifest, &slot.name).await? {
             Some(base) => live_section(self, tags, (slot, manifest), base)

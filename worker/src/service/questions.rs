@@ -74,6 +74,12 @@ impl Service {
         let spec: TallySpec = codec::decode(spec, "tally").map_err(exec::Error::from)?;
         let targets = self.targets(&read, Access::Loaded).await?;
         let _place = self.gates.insights.enter().await?;
+        if let Some(steps) = spec.keys.as_ref().and_then(|keys| keys.paths.as_deref()) {
+            let targets = self.answered(&read, targets, None).await?;
+            let _permit = in_time(&read.address, self.gates.rows.enter()).await??;
+            let counted = exec::count_paths(&self.pool, &self.threads, &targets, steps);
+            return Ok(in_time(&read.address, counted).await??);
+        }
         let targets = self.answered(&read, targets, spec.keys.as_ref()).await?;
         Ok(exec::tally(&self.pool, &self.tags, &targets, &read.tag_manifests, spec).await?)
     }

@@ -33,10 +33,16 @@ function numberOf(node: Scalar | undefined): string {
 }
 
 function tagCards(condition: Scalar): Card[] {
-  const subject = descendants(condition).find((node) => node.kind.case === "tag");
-  if (subject?.kind.case !== "tag") return [];
-  const test = testFromScalar(condition, subject);
-  return test ? [{ id: nodeId(), kind: "tag", tag: subject.kind.value, test }] : [];
+  const subject = descendants(condition).find(
+    (node) => node.kind.case === "tag" || node.kind.case === "versionedTag",
+  );
+  const test = subject && testFromScalar(condition, subject);
+  if (!subject || !test) return [];
+  const { kind } = subject;
+  if (kind.case === "tag") return [{ id: nodeId(), kind: "tag", tag: kind.value, test }];
+  if (kind.case !== "versionedTag" || !kind.value.choice.case) return [];
+  const version = { case: kind.value.choice.case, value: Number(kind.value.choice.value) };
+  return [{ id: nodeId(), kind: "tag", tag: kind.value.tag, version, test }];
 }
 
 function rowsInWindow(table: string, filter: Scalar | undefined) {

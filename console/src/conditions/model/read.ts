@@ -70,7 +70,12 @@ const node: Check = (value) => group(value) || (common(value) && card(value));
 const group: Check = (value) =>
   common(value) && byKind({ group: { op: junction, items: listOf(node) } })(value);
 const card = byKind({
-  tag: { tag: string, test, includeMissing: flag },
+  tag: {
+    tag: string,
+    test,
+    version: optional(shape({ case: oneOf(["back", "version"]), value: integer })),
+    includeMissing: flag,
+  },
   event: { did: boolean, rows, window, having: optional(shape({ ...measure, test })) },
   sequence: {
     steps: listOf(shape({ id: string, rows })),

@@ -78,9 +78,18 @@ export function join(op: Junction, sets: Expression[]): Expression | undefined {
     : sets[0];
 }
 
-function tagTree({ tag, test, includeMissing }: TagCard): Expression {
+/** The value that a tag card tests. */
+export function tagSubject({ tag, version }: Pick<TagCard, "tag" | "version">): Scalar {
+  if (!version) return tagRef(tag);
+  const choice = { case: version.case, value: BigInt(version.value) };
+  return scalar({ case: "versionedTag", value: { tag, choice } });
+}
+
+function tagTree({ test, includeMissing, ...card }: TagCard): Expression {
   const positive = includeMissing && POSITIVE[test.op];
-  const condition = leaf(testToScalar(tagRef(tag), positive ? { ...test, op: positive } : test));
+  const condition = leaf(
+    testToScalar(tagSubject(card), positive ? { ...test, op: positive } : test),
+  );
   return positive ? complement(condition) : condition;
 }
 

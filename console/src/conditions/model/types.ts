@@ -111,6 +111,8 @@ export interface Group extends NodeBase {
 export interface TagCard extends NodeBase {
   kind: "tag";
   tag: string;
+  /** Reads the tag some versions back, or in a numbered version. Absent: its current value. */
+  version?: { case: "back" | "version"; value: number };
   test: Test;
   /** With a negative operator: also match people who have no value. */
   includeMissing?: boolean;

@@ -25,7 +25,7 @@ function openParentheses(tokens: Token[]): number[] {
 }
 
 const takesTable = (tokens: Token[], open: number) =>
-  ["sequence", "funnel_step"].includes(word(tokens[open - 1]));
+  ["sequence", "funnel_step", "path_step"].includes(word(tokens[open - 1]));
 const firstComma = (tokens: Token[], open: number) =>
   tokens.findIndex((token, index) => index > open && token.text === ",");
 

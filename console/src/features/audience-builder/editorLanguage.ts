@@ -44,6 +44,9 @@ const FUNCTIONS = [
   "bucket(0, 10, 1)",
   "growth(#{current}, #{base})",
   "sequence('(?1).*(?2)', #{table}, #{first}, #{second})",
+  "previous(#{tag})",
+  "at_version(#{tag}, #{version})",
+  "path_step(1, #{table}, #{start})",
   "funnel_step(INTERVAL '7 days', #{table}, #{first}, #{second}, mode => 'once')",
   "EXISTS (SELECT 1 FROM #{table} WHERE #{})",
 ];

@@ -1,6 +1,8 @@
 // The number of people, and their layers by one category tag.
-import { Group, Select, Text } from "@mantine/core";
+
+import { Box, Button, Group, Select, Text } from "@mantine/core";
 import { useLocalStorage } from "@mantine/hooks";
+import { lazy, Suspense } from "react";
 import { useRead, useReadPoint } from "@/api";
 import { useSegments } from "@/api/catalog";
 import {
@@ -10,6 +12,7 @@ import {
 import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { allOf, everybody, hasValue, not, tagIs } from "@/api/people";
 import { useSession } from "@/api/session";
+import { useFragment } from "@/app/navigation";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { Loaded } from "@/ui/Loaded";
@@ -17,6 +20,9 @@ import { PeopleCount } from "@/ui/PeopleCount";
 import { Section } from "@/ui/Section";
 import classes from "./Overview.module.css";
 import { useT } from "./texts";
+
+// On demand, because the chart library would exceed the start page's size budget.
+const Trend = lazy(async () => ({ default: (await import("@/features/trend/Trend")).Trend }));
 
 /** One for each series colour. */
 const LAYERS_MAX = 8;
@@ -81,6 +87,7 @@ function Layers({ tag, response }: { tag: Tag; response: DistributionResponse })
 export function Population({ tags }: { tags: Tag[] }) {
   const [t, common, f, { scope }] = [useT(), useCommon(), useFormat(), useSession()];
   const population = useReadPoint()?.population;
+  const [trend, setTrend] = useFragment("trend");
   const audiences = useSegments().data?.segments.length;
   const [chosen, choose] = useLocalStorage<string | null>({
     key: "tagma.overview.layers",
@@ -118,6 +125,16 @@ export function Population({ tags }: { tags: Tag[] }) {
             <Text span c="dimmed">
               {t("counts", { tags: f.number(tags.length), audiences: f.number(audiences) })}
             </Text>
+            {!scope && (
+              <Button
+                variant="subtle"
+                size="compact-sm"
+                aria-expanded={Boolean(trend)}
+                onClick={() => setTrend(trend ? "" : "1")}
+              >
+                {t("trend")}
+              </Button>
+            )}
           </Group>
         </div>
         {tag && (
@@ -144,6 +161,13 @@ export function Population({ tags }: { tags: Tag[] }) {
         </Loaded>
       ) : (
         none
+      )}
+      {trend && (
+        <Box mt="md">
+          <Suspense>
+            <Trend />
+          </Suspense>
+        </Box>
       )}
     </Section>
   );

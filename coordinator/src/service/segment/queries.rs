@@ -308,7 +308,7 @@ impl SegmentService {
         let is_visible = |slot: &&TagSlot| point.catalog.tags.contains_key(&slot.name);
         let tags = bound.tags.iter().filter(is_visible).map(|slot| {
             (
-                slot.name.to_string(),
+                slot_label(&point, slot),
                 slot.version.map_or(0, |version| version.0),
             )
         });
@@ -334,7 +334,7 @@ impl SegmentService {
             .map(|(leaf, (set, holds))| LeafResult {
                 expr: print(leaf),
                 holds: *holds,
-                values: values_of(leaf, &bound, &answer.values),
+                values: values_of(&point, leaf, &bound, &answer.values),
                 subqueries: subqueries_of(leaf, set, &bound, &answer.row_values),
             })
             .collect();
@@ -401,8 +401,24 @@ fn subqueries_of(
     answered.collect()
 }
 
+/// The name of a slot's tag, with the version unless that is the newest.
+fn slot_label(point: &ReadPoint, slot: &TagSlot) -> String {
+    let newest = point.catalog.version_at(slot.name.as_str(), point.index);
+    match (slot.version, newest) {
+        (Some(version), Some(newest)) if version != newest.version => {
+            format!("at_version({}, {version})", slot.name)
+        }
+        _ => slot.name.to_string(),
+    }
+}
+
 /// The person's values of the tags that a leaf names.
-fn values_of(leaf: &Expr, bound: &Bound, values: &[String]) -> Vec<(String, String)> {
+fn values_of(
+    point: &ReadPoint,
+    leaf: &Expr,
+    bound: &Bound,
+    values: &[String],
+) -> Vec<(String, String)> {
     let (Expr::Leaf(scalar) | Expr::Top { metric: scalar, .. }) = leaf else {
         return Vec::new();
     };
@@ -410,6 +426,6 @@ fn values_of(leaf: &Expr, bound: &Bound, values: &[String]) -> Vec<(String, Stri
     let slots = bound.tags.iter().zip(values);
     let shown = slots.filter(|(slot, _)| named.contains(&&slot.name));
     shown
-        .map(|(slot, value)| (slot.name.to_string(), value.clone()))
+        .map(|(slot, value)| (slot_label(point, slot), value.clone()))
         .collect()
 }

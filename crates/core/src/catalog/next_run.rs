@@ -10,7 +10,7 @@ use crate::{
     schema::{ColumnType, Name, OnMissing, TableSchema, TagDefinition, TagKind, TagSource},
     segment::{
         Aggregate, ColumnRef, CompareOp, Expr, Literal, Rows, SavedSegment, Scalar, Scope, StandIn,
-        Subquery, TagSlot, references,
+        Subquery, TagSlot, VersionChoice, VersionLookup, references,
     },
 };
 
@@ -155,6 +155,10 @@ impl AfterRun<'_> {
 impl Scope for AfterRun<'_> {
     fn tag(&self, name: &str) -> Option<TagSlot> {
         self.scope.tag(name)
+    }
+
+    fn tag_version(&self, newest: &TagSlot, choice: VersionChoice) -> VersionLookup {
+        self.scope.tag_version(newest, choice)
     }
 
     fn tag_names(&self) -> Vec<String> {

@@ -3,11 +3,21 @@
 //! Owns which versions and failed runs are those of the tag that has the name at an index, and how
 //! long they are kept. Whether a tag may be deleted is `apply`'s.
 
+use std::collections::BTreeMap;
+
 use super::{
     history::History,
     state::{Catalog, Published, TagFailure, TagState},
 };
-use crate::{id::LogIndex, schema::Name};
+use crate::{
+    id::LogIndex,
+    job::EARLIER_VERSION_PREFIX,
+    schema::Name,
+    segment::{TagSlot, VersionChoice},
+};
+
+/// By tag, the versions that definitions read with `previous()` and `at_version()`.
+pub(super) type VersionsInUse = BTreeMap<Name, Vec<VersionChoice>>;
 
 impl TagState {
     /// Kept versions of the tag that has the name at `index`, published until then, oldest first.
@@ -39,9 +49,9 @@ impl TagState {
         definitions.any(|(from, tag)| tag.is_none() && from > index)
     }
 
-    /// Drops versions beyond the tag's history that no readable index needs, and all that a deleted
-    /// tag has left once nobody can read it.
-    pub(super) fn forget(&mut self, floor: LogIndex) {
+    /// Drops versions beyond the tag's history that no readable index or definition needs,
+    /// and all that a deleted tag has left once it cannot be read.
+    pub(super) fn forget(&mut self, floor: LogIndex, in_use: &[VersionChoice]) {
         // Before the mark of the deletion goes: it alone tells whose versions these are.
         let begun = self.deleted_by(floor);
         while self.versions.front().is_some_and(|v| v.index <= begun) {
@@ -51,10 +61,24 @@ impl TagState {
             self.failures.pop_front();
         }
         let keep = self.definitions.current().map_or(1, |d| d.history.max(1)) as usize;
-        while self.versions.len() > keep
-            && self.versions.get(1).is_some_and(|next| next.index <= floor)
+        let at_floor = self.versions_at(floor).next_back().map(|one| one.version);
+        let mut oldest = 0;
+        while self.versions.len() > oldest + keep
+            && self
+                .versions
+                .get(oldest + 1)
+                .is_some_and(|next| next.index <= floor)
         {
-            self.versions.pop_front();
+            let version = self.versions[oldest].version;
+            let is_read = in_use.iter().any(|choice| match choice {
+                VersionChoice::Back(_) => choice.resolve(at_floor) <= Some(version),
+                VersionChoice::Number(number) => *number == version.0,
+            });
+            if is_read {
+                oldest += 1;
+            } else {
+                self.versions.remove(oldest);
+            }
         }
         History::forget_below(&mut self.definitions, floor);
     }
@@ -66,6 +90,42 @@ impl TagState {
 }
 
 impl Catalog {
+    /// The manifest by which workers read a slot at `index`; empty if the tag has no version.
+    pub fn manifest_of(&self, slot: &TagSlot, index: LogIndex) -> String {
+        let tag = self.tags.get(&slot.name).into_iter();
+        let mut versions = tag.flat_map(|tag| tag.versions_at(index).rev());
+        let Some(newest) = versions.next() else {
+            return String::new();
+        };
+        let earlier = slot.version.filter(|version| *version != newest.version);
+        match earlier.and_then(|version| versions.find(|one| one.version == version)) {
+            Some(earlier) => format!("{EARLIER_VERSION_PREFIX}{}", earlier.manifest.key),
+            None => newest.manifest.key.clone(),
+        }
+    }
+
+    /// The versions that saved segments and profile templates select, which do not expire.
+    pub(super) fn versions_in_use(&self) -> VersionsInUse {
+        let segments = self
+            .segments
+            .values()
+            .filter_map(|one| Some(&one.current()?.expr));
+        let templates = self
+            .templates
+            .values()
+            .filter_map(|one| Some(&one.current()?.expr));
+        let mut in_use = VersionsInUse::new();
+        for (name, choice) in segments
+            .chain(templates)
+            .flat_map(|expr| expr.tag_versions())
+        {
+            if let Some(tag) = self.tag_called(name.as_str(), self.applied) {
+                in_use.entry(tag.name.clone()).or_default().push(choice);
+            }
+        }
+        in_use
+    }
+
     /// Whether the tag that had a name at `index` still has it. `index` must be kept.
     pub fn is_same_tag_since(&self, name: &Name, index: LogIndex) -> bool {
         let tag = self.tags.get(name);

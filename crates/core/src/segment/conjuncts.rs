@@ -1,9 +1,16 @@
 //! Parts of a segment: steps of the waterfall, leaves of an explanation, what is named in it.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::LazyLock};
 
-use super::tree::{Expr, Scalar};
+use super::{
+    tree::{Expr, Scalar},
+    version::VersionChoice,
+};
 use crate::schema::Name;
+
+/// The alias of a table's event column, which labels the steps of a path by default.
+pub(super) static EVENT: LazyLock<Name> =
+    LazyLock::new(|| Name::new("event").expect("a valid name"));
 
 /// The conjuncts of the top-level AND in written order; of anything else the expression itself.
 pub fn conjuncts(expr: &Expr) -> Vec<&Expr> {
@@ -68,7 +75,7 @@ impl Expr {
     pub fn tags(&self) -> BTreeSet<&Name> {
         let mut found = BTreeSet::new();
         self.each_value(&mut |value| {
-            if let Scalar::Tag(name) = value {
+            if let Scalar::Tag(name) | Scalar::VersionedTag(name, _) = value {
                 found.insert(name);
             }
         });
@@ -83,6 +90,26 @@ impl Expr {
                 value,
                 Scalar::DatePart { .. } | Scalar::DaysUntilAnniversary(_)
             );
+        });
+        found
+    }
+
+    /// The tag versions that the expression selects with `previous()` and `at_version()`.
+    pub fn tag_versions(&self) -> Vec<(&Name, VersionChoice)> {
+        let mut found = Vec::new();
+        self.each_value(&mut |value| {
+            if let Scalar::VersionedTag(name, choice) = value {
+                found.push((name, *choice));
+            }
+        });
+        found
+    }
+
+    /// Whether it selects a tag version or uses `path_step()`, which need feature level 5.
+    pub fn uses_history(&self) -> bool {
+        let mut found = false;
+        self.each_value(&mut |value| {
+            found |= matches!(value, Scalar::VersionedTag(..) | Scalar::PathStep(_));
         });
         found
     }
@@ -109,6 +136,7 @@ impl Expr {
                 Scalar::Exists(rows) => (&rows.table, &rows.join),
                 Scalar::Sequence(sequence) => (&sequence.table, &None),
                 Scalar::FunnelStep(funnel) => (&funnel.table, &None),
+                Scalar::PathStep(path) => (&path.table, &None),
                 _ => return,
             };
             found.insert(table);
@@ -125,6 +153,7 @@ impl Expr {
                 Scalar::Column(column) => return found.extend([&column.name]),
                 Scalar::Subquery(query) => &query.rows.join,
                 Scalar::Exists(rows) => &rows.join,
+                Scalar::PathStep(path) if path.label.is_none() => return found.extend([&*EVENT]),
                 _ => return,
             };
             let pairs = join.iter().flat_map(|join| &join.on);
@@ -140,7 +169,7 @@ impl Scalar {
         let mut found: Vec<&Name> = Vec::new();
         let mut open = vec![self];
         while let Some(scalar) = open.pop() {
-            if let Self::Tag(name) = scalar
+            if let Self::Tag(name) | Self::VersionedTag(name, _) = scalar
                 && !found.contains(&name)
             {
                 found.push(name);

@@ -183,7 +183,11 @@ impl Scalar {
     fn asks_about_rows(&self) -> bool {
         matches!(
             self,
-            Self::Subquery(_) | Self::Exists(_) | Self::Sequence(_) | Self::FunnelStep(_)
+            Self::Subquery(_)
+                | Self::Exists(_)
+                | Self::Sequence(_)
+                | Self::FunnelStep(_)
+                | Self::PathStep(_)
         )
     }
 
@@ -196,6 +200,8 @@ impl Scalar {
     pub(super) fn each_child<'a>(&'a self, visit: &mut dyn FnMut(&'a Self)) {
         match self {
             Self::Tag(_) | Self::Literal(_) | Self::Now | Self::Today | Self::Column(_) => {}
+            Self::VersionedTag(..) => {}
+            Self::PathStep(path) => path.operands().for_each(visit),
             Self::Subquery(query) => {
                 query.argument.iter().for_each(&mut *visit);
                 query.rows.filter.iter().for_each(visit);
@@ -262,7 +268,9 @@ impl Scalar {
 fn misplaced(scalar: &Scalar, place: Place) -> Option<&'static str> {
     match (scalar, place) {
         (Scalar::Column(_), Place::Leaf) => Some("columns can be used only inside a subquery"),
-        (Scalar::Tag(_), Place::Subquery) => Some("tags cannot be used inside a subquery"),
+        (Scalar::Tag(_) | Scalar::VersionedTag(..), Place::Subquery) => {
+            Some("tags cannot be used inside a subquery")
+        }
         (scalar, Place::Subquery) if scalar.asks_about_rows() => {
             Some("subqueries cannot be nested")
         }
@@ -300,6 +308,8 @@ fn scalar_problem(scalar: &Scalar) -> Option<&'static str> {
         Scalar::Exists(rows) => rows_problem(rows),
         Scalar::Sequence(sequence) => sequence.problem(),
         Scalar::FunnelStep(funnel) => funnel.problem(),
+        Scalar::PathStep(path) => path.problem(),
+        Scalar::VersionedTag(_, choice) => choice.problem(),
         Scalar::Literal(literal) => literal_problem(literal),
         Scalar::In { list, .. } if list.is_empty() => Some("an IN list must not be empty"),
         Scalar::In { list, .. } => list.iter().find_map(literal_problem),

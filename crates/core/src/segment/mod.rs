@@ -26,6 +26,7 @@ mod selection;
 mod stand_in;
 mod timeline;
 mod tree;
+mod version;
 mod warning;
 
 pub use self::bind::{
@@ -42,7 +43,7 @@ pub use self::plan::{Node, NodeKind, Plan, Predicate, TagSlot};
 pub use self::position::Position;
 pub use self::print::{print, print_scalar};
 pub use self::row_plan::{
-    JoinedTable, RowColumn, RowCondition, RowFigure, RowPlan, RowQuery, RowSource,
+    JoinedTable, RowColumn, RowCondition, RowFigure, RowPath, RowPlan, RowQuery, RowSource,
 };
 pub use self::rows::{Aggregate, ColumnRef, Join, Rows, Subquery};
 pub use self::selection::{
@@ -51,9 +52,11 @@ pub use self::selection::{
 pub use self::stand_in::StandIn;
 pub use self::timeline::{
     Anchor, CONDITIONS_MAX, FunnelMode, FunnelRule, FunnelSearch, FunnelStep, InvalidPattern,
-    Moment, PatternItem, Sequence, SequencePattern, SequenceSearch,
+    Moment, PATH_STEPS_MAX, PathRule, PathStep, PatternItem, Sequence, SequencePattern,
+    SequenceSearch,
 };
 pub use self::tree::{ArithmeticOp, CompareOp, DateUnit, Expr, Interval, Literal, Scalar};
+pub use self::version::{VersionChoice, VersionLookup};
 pub use self::warning::Warning;
 
 #[cfg(test)]

@@ -142,6 +142,8 @@ impl Scalar {
     pub(super) fn each_child_mut(&mut self, visit: &mut dyn FnMut(&mut Self)) {
         match self {
             Self::Tag(_) | Self::Literal(_) | Self::Now | Self::Today | Self::Column(_) => {}
+            Self::VersionedTag(..) => {}
+            Self::PathStep(path) => path.operands_mut().for_each(visit),
             Self::Subquery(query) => {
                 query.argument.iter_mut().for_each(&mut *visit);
                 query.rows.filter.iter_mut().for_each(visit);

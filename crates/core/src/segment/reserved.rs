@@ -67,7 +67,7 @@ const CLAUSES: [&str; 25] = [
 ];
 
 /// Functions of the language.
-pub(super) const FUNCTIONS: [&str; 27] = [
+pub(super) const FUNCTIONS: [&str; 30] = [
     "segment",
     "list",
     "now",
@@ -92,6 +92,9 @@ pub(super) const FUNCTIONS: [&str; 27] = [
     "growth",
     "sequence",
     "funnel_step",
+    "path_step",
+    "previous",
+    "at_version",
     "top",
     "sample",
     "bucket",

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     plan::Node,
     rows::Aggregate,
-    timeline::{FunnelRule, SequencePattern},
+    timeline::{FunnelRule, PathRule, SequencePattern},
 };
 use crate::{
     schema::{ColumnType, Name, TableSchema},
@@ -101,6 +101,19 @@ pub enum RowFigure {
         /// Rows that part two steps.
         exclusion: Option<RowCondition>,
     },
+    /// The label of the step at an offset from the start of a path.
+    PathStep(i32, Box<RowPath>),
+}
+
+/// A path through the rows of each person, in order of time and arrival.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RowPath {
+    /// The rows at which it can start.
+    pub start: RowCondition,
+    /// The text that names a row's step. Rows for which it is NULL are ignored.
+    pub label: Node,
+    /// How it is followed.
+    pub rule: PathRule,
 }
 
 impl RowQuery {

@@ -10,7 +10,8 @@ use super::{
     calendar_field::DatePart,
     rows::{ColumnRef, Rows, Subquery},
     selection::Amount,
-    timeline::{FunnelStep, Sequence},
+    timeline::{FunnelStep, PathStep, Sequence},
+    version::VersionChoice,
 };
 use crate::schema::Name;
 
@@ -219,6 +220,10 @@ pub enum Scalar {
     /// `days_until_anniversary(value)`: days from `today()` to the next date with the month and
     /// day of a date or timestamp.
     DaysUntilAnniversary(Box<Scalar>),
+    /// `previous(tag [, n])` or `at_version(tag, n)`: a tag's value in one of its versions.
+    VersionedTag(Name, VersionChoice),
+    /// `path_step(offset, table, start, …)`: the label of a step of the person's path, or NULL.
+    PathStep(Box<PathStep>),
 }
 
 /// A constant as spelled.

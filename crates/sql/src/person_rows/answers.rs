@@ -109,6 +109,21 @@ impl<'p> ChunkAnswers<'p> {
         }
     }
 
+    /// If the queries are the steps of a path: the labels after its start, or `None` without one.
+    pub(super) fn path(&self, place: usize) -> Result<Option<Vec<String>>, EvalError> {
+        let mut labels: Option<Vec<String>> = None;
+        for (query, answer) in self.plan.queries.iter().zip(&self.answers) {
+            let Value::Text(label) = answer.of(query, place)? else {
+                break;
+            };
+            match &mut labels {
+                Some(labels) => labels.push(label),
+                None => labels = Some(Vec::new()),
+            }
+        }
+        Ok(labels)
+    }
+
     pub(super) fn bytes(&self) -> usize {
         let tallies = self.answers.iter().map(|answer| answer.tally.bytes());
         tallies.sum()

@@ -1,5 +1,6 @@
 //! The questions of a plan over one shard: about everybody, or about one person.
 
+use std::collections::BTreeMap;
 use std::ops;
 use std::panic::resume_unwind;
 
@@ -7,6 +8,7 @@ use datafusion::common::DataFusionError;
 use datafusion::execution::SessionState;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::logical_expr::Expr;
+use tagma_core::insight::{GroupTally, VALUES_MAX};
 use tagma_core::segment::RowPlan;
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::{ErrorKind, OneId, Ordinal, ShardId, Value};
@@ -155,6 +157,56 @@ async fn find_in_chunks(
         tokio::task::yield_now().await;
     }
     Ok(leaves)
+}
+
+/// Counts `people` by their paths. The queries of `plan` are the steps of one path, from its start
+/// on. Each counted value lists the labels after the start; people without a start are not counted.
+///
+/// # Errors
+/// See [`Error`]; also if a step cannot be evaluated for one of the people.
+pub async fn count_paths(
+    runtime: &SqlRuntime,
+    rows: &ShardRows,
+    plan: &RowPlan,
+    people: &AliveView,
+) -> Result<GroupTally, Error> {
+    let state = scan_state(runtime)?;
+    let mut readers = open(&state, rows, plan, None, None).await?;
+    let (memory, counted) = (reserve(&state), reserve(&state));
+    let mut paths: BTreeMap<Value, Vec<u64>> = BTreeMap::new();
+    let mut members = ChunkSet::default();
+    for chunk in 0..chunk_count(rows.ordinals) {
+        let range = Range {
+            shard: rows.shard,
+            first: join(chunk, 0),
+            people: chunk_len(rows.ordinals, chunk),
+        };
+        people.chunk(chunk, &mut members);
+        members.truncate(range.people);
+        if members.is_empty() {
+            continue;
+        }
+        let mut answers = ChunkAnswers::new(plan, range.people, &memory)?;
+        for reader in &mut readers {
+            reader.read(range, &mut answers, &memory).await?;
+        }
+        for place in members.iter() {
+            let Some(labels) = answers.path(place.into()).map_err(Error::Path)? else {
+                continue;
+            };
+            let bytes = size_of_val(&*labels) + labels.iter().map(String::len).sum::<usize>();
+            let count = paths.entry(Value::Set(labels)).or_insert_with(|| vec![0]);
+            if count[0] == 0 {
+                counted.try_grow(bytes)?;
+            }
+            count[0] += 1;
+        }
+        if paths.len() > VALUES_MAX {
+            return Ok(GroupTally::TooMany);
+        }
+        tokio::task::yield_now().await;
+    }
+    Ok(GroupTally::Values(paths))
 }
 
 /// The answers about one person, by number of the question. Only that person's rows are read.

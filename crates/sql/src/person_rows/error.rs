@@ -4,6 +4,7 @@ use arrow::error::ArrowError;
 use datafusion::common::DataFusionError;
 use tagma_core::ErrorKind;
 use tagma_core::schema::Name;
+use tagma_core::segment::scalar::EvalError;
 use tagma_engine::eval;
 
 use crate::run;
@@ -24,6 +25,9 @@ pub enum Error {
     /// A condition has no value for somebody.
     #[error("a row condition cannot be evaluated")]
     Evaluate(#[from] eval::Error),
+    /// A step of a path has no value for a person.
+    #[error("a path cannot be evaluated")]
+    Path(#[source] EvalError),
 }
 
 impl From<ArrowError> for Error {
@@ -45,6 +49,7 @@ impl Error {
             Self::Read(source) => kind_of(source),
             Self::NoTable(_) | Self::Shape(_) => ErrorKind::Internal,
             Self::Evaluate(source) => source.kind(),
+            Self::Path(source) => source.kind(),
         }
     }
 }

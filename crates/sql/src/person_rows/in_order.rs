@@ -62,7 +62,7 @@ pub(super) fn ordered_conditions(figure: &RowFigure) -> Option<(Vec<(u64, &RowCo
             let conditions = bits.zip(steps).chain(excluded);
             Some((conditions.collect(), rule.sees_others()))
         }
-        RowFigure::Exists | RowFigure::Aggregate(..) => None,
+        RowFigure::Exists | RowFigure::Aggregate(..) | RowFigure::PathStep(..) => None,
     }
 }
 
@@ -82,7 +82,7 @@ impl<'p> InOrder<'p> {
                 let max = funnel.max_level();
                 (funnel, leaves.map_or(1, |all| all.min_level(number, max)))
             }
-            RowFigure::Exists | RowFigure::Aggregate(..) => return None,
+            RowFigure::Exists | RowFigure::Aggregate(..) | RowFigure::PathStep(..) => return None,
         };
         Some(Self {
             number,
@@ -209,7 +209,7 @@ impl<'p> InOrder<'p> {
 
 /// When rows were: a declared time that is a date is its midnight. Of the rows that are `seen`
 /// those without a time are left out; a day without a midnight in any year is told to `fail`.
-fn instants(
+pub(super) fn instants(
     batch: &RowBatch,
     zone: Zone,
     seen: &mut Vec<u32>,

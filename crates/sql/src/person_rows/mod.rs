@@ -32,6 +32,7 @@ mod indexed;
 mod lookup;
 #[cfg(test)]
 mod order_tests;
+mod paths;
 mod pruning;
 mod reader;
 mod recent;
@@ -42,6 +43,6 @@ mod tally;
 mod tests;
 mod uniform;
 
-pub use self::ask::{ShardRows, ask_person, find_people, find_people_in_parts};
+pub use self::ask::{ShardRows, ask_person, count_paths, find_people, find_people_in_parts};
 pub use self::error::Error;
 pub use self::recent::{RecentRow, RowPosition, recent_rows};

@@ -23,6 +23,7 @@ use super::in_order::{InOrder, SearchMemory};
 use super::index_plan::IndexPlan;
 use super::indexed::SourceIndex;
 use super::lookup::Lookup;
+use super::paths::PathRows;
 use super::pruning::needed;
 use crate::run::BlockReader;
 use crate::tables::{ShardTable, TableAt};
@@ -61,7 +62,8 @@ pub(super) struct Reader<'p> {
     /// With their numbers; those about the order of rows apart.
     queries: Vec<(usize, &'p RowQuery)>,
     in_order: Vec<InOrder<'p>>,
-    /// What the latter hold.
+    paths: Vec<PathRows<'p>>,
+    /// The rows that `in_order` and `paths` hold.
     memory: MemoryReservation,
     search_memory: SearchMemory,
     /// Of the table's dates.
@@ -91,8 +93,10 @@ impl<'p> Reader<'p> {
                 None => queries.push((number, query)),
             }
         }
+        let paths = PathRows::take_from(&mut queries);
         let mut asked: Vec<&RowQuery> = queries.iter().map(|(_, query)| *query).collect();
         asked.extend(in_order.iter().map(|ordered| ordered.query));
+        asked.extend(paths.iter().map(|path| path.query));
         let lookup = match &source.join {
             Some(join) => {
                 let at = table(tables, &join.table)?;
@@ -104,6 +108,7 @@ impl<'p> Reader<'p> {
         let memory = memory.register(&state.runtime_env().memory_pool);
         let (mut at, mut index) = (table(tables, &source.table)?, None);
         if let Some(pass) = pass
+            && paths.is_empty()
             && let Some(plan) = IndexPlan::of(source, &asked)
             && !pass.has_split_people(&at)
         {
@@ -128,6 +133,7 @@ impl<'p> Reader<'p> {
             source,
             queries,
             in_order,
+            paths,
             search_memory: SearchMemory {
                 space: Workspace::default(),
                 reserved: memory.new_empty(),
@@ -171,8 +177,12 @@ impl<'p> Reader<'p> {
                 for in_order in &mut self.in_order {
                     in_order.note(&batch, &places, self.zone, answers)?;
                 }
+                for path in &mut self.paths {
+                    path.collect(&batch, &places, self.zone, answers)?;
+                }
+                let collected: usize = self.paths.iter().map(PathRows::bytes).sum();
                 let noted = self.in_order.iter().map(InOrder::bytes);
-                self.memory.try_resize(noted.sum())?;
+                self.memory.try_resize(noted.sum::<usize>() + collected)?;
                 memory.try_resize(answers.bytes())?;
                 // A question may be given up between any two batches.
                 tokio::task::yield_now().await;
@@ -181,6 +191,10 @@ impl<'p> Reader<'p> {
         for in_order in &mut self.in_order {
             let (index, memory) = (self.index.as_ref(), &mut self.search_memory);
             in_order.finish(index, memory, answers).await?;
+        }
+        for path in &mut self.paths {
+            path.finish(answers);
+            memory.try_resize(answers.bytes())?;
         }
         Ok(())
     }

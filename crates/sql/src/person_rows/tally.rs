@@ -35,6 +35,7 @@ impl Tally {
     pub(super) fn new(figure: &RowFigure, people: usize) -> Self {
         let (aggregate, argument) = match figure {
             RowFigure::Aggregate(aggregate, argument) => (aggregate, argument),
+            RowFigure::PathStep(..) => return Self::Edge(Edges::new(Ordering::Less, people)),
             RowFigure::Exists => return Self::Exists(ChunkSet::default()),
             RowFigure::Sequence(..) | RowFigure::FunnelStep { .. } => {
                 return Self::Steps(vec![0; people]);

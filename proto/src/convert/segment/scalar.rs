@@ -1,6 +1,6 @@
 //! Wire → tree: values.
 
-use tagma_core::segment::Scalar;
+use tagma_core::segment::{Scalar, VersionChoice};
 
 use super::{
     enums::{arithmetic_from, compare_from, part_from, refused, unit_from},
@@ -9,9 +9,11 @@ use super::{
     literal::{interval_from, literal_from},
     place::Place,
     rows::{column_from, exists_from, subquery_from},
-    timeline::{funnel_step_from, sequence_from},
+    timeline::{funnel_step_from, path_step_from, sequence_from},
 };
-use crate::pb::segment::v1::{self as pb, Function, LogicOperator, scalar::Kind};
+use crate::pb::segment::v1::{
+    self as pb, Function, LogicOperator, scalar::Kind, versioned_tag::Choice,
+};
 
 /// The value of a message that is within the limits.
 pub(super) fn scalar_from(value: pb::Scalar, place: Place<'_>) -> Result<Scalar> {
@@ -24,7 +26,9 @@ pub(super) fn scalar_from(value: pb::Scalar, place: Place<'_>) -> Result<Scalar>
     };
     match value.kind {
         None => Err(place.says_nothing("kind")),
-        Some(kind @ (Kind::Tag(_) | Kind::Literal(_) | Kind::Column(_))) => single(kind, operands),
+        Some(
+            kind @ (Kind::Tag(_) | Kind::VersionedTag(_) | Kind::Literal(_) | Kind::Column(_)),
+        ) => single(kind, operands),
         Some(Kind::Function(number)) => function(number, operands),
         Some(Kind::Logic(number)) => logic(number, operands),
         Some(Kind::InList(list)) => in_list(list, operands),
@@ -32,6 +36,7 @@ pub(super) fn scalar_from(value: pb::Scalar, place: Place<'_>) -> Result<Scalar>
         Some(Kind::Exists(rows)) => exists_from(rows, operands.all, place),
         Some(Kind::Sequence(sequence)) => sequence_from(&sequence, operands.all, place),
         Some(Kind::FunnelStep(funnel)) => funnel_step_from(&funnel, operands.all, place),
+        Some(Kind::PathStep(path)) => path_step_from(&path, operands.all, place),
         Some(
             kind @ (Kind::Prefix(_)
             | Kind::Contains(_)
@@ -72,6 +77,14 @@ fn single(kind: Kind, operands: Operands<'_>) -> Result<Scalar> {
     let place = operands.place;
     let value = match kind {
         Kind::Tag(name) => Scalar::Tag(name_from(&name, place)?),
+        Kind::VersionedTag(versioned) => {
+            let choice = match versioned.choice {
+                Some(Choice::Back(versions)) => VersionChoice::Back(versions),
+                Some(Choice::Version(number)) => VersionChoice::Number(number),
+                None => return Err(Place::Field(&place, "versioned_tag").says_nothing("choice")),
+            };
+            Scalar::VersionedTag(name_from(&versioned.tag, place)?, choice)
+        }
         Kind::Literal(literal) => {
             Scalar::Literal(literal_from(literal, Place::Field(&place, "literal"))?)
         }

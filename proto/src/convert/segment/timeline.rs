@@ -1,13 +1,15 @@
-//! `sequence` and `funnel_step`, both ways.
+//! `sequence`, `funnel_step` and `path_step`, both ways.
 
 use std::collections::BTreeSet;
 
-use tagma_core::segment::{FunnelMode, FunnelRule, FunnelStep, Scalar, Sequence, SequencePattern};
+use tagma_core::segment::{
+    FunnelMode, FunnelRule, FunnelStep, PathRule, PathStep, Scalar, Sequence, SequencePattern,
+};
 
 use super::{
     enums::{mode_from, mode_to},
     error::Result,
-    from_wire::name_from,
+    from_wire::{name_from, wrong_count},
     place::Place,
 };
 use crate::pb::segment::v1 as pb;
@@ -55,6 +57,43 @@ pub(super) fn funnel_step_from(
         exclusion,
         filter,
     })))
+}
+
+/// `path_step(offset, table, start, …)`.
+pub(super) fn path_step_from(
+    path: &pb::PathStep,
+    mut operands: Vec<Scalar>,
+    place: Place<'_>,
+) -> Result<Scalar> {
+    let filter = last(&mut operands, path.has_where);
+    let label = last(&mut operands, path.has_label);
+    let [start] = <[Scalar; 1]>::try_from(operands)
+        .map_err(|rest| wrong_count(place, "path_step", &["start"], rest.len()))?;
+    Ok(Scalar::PathStep(Box::new(PathStep {
+        offset: path.offset,
+        table: name_from(&path.table, Place::Field(&place, "path_step"))?,
+        start,
+        label,
+        filter,
+        rule: PathRule {
+            gap: path.gap_s.map(seconds),
+            from_last: path.from_last,
+            merges_repeats: path.merge_repeats,
+        },
+    })))
+}
+
+/// The message of a path's step, without its operands.
+pub(super) fn path_step_to(path: &PathStep) -> pb::PathStep {
+    pb::PathStep {
+        table: path.table.to_string(),
+        offset: path.offset,
+        gap_s: path.rule.gap.map(i64::unsigned_abs),
+        from_last: path.rule.from_last,
+        merge_repeats: path.rule.merges_repeats,
+        has_label: path.label.is_some(),
+        has_where: path.filter.is_some(),
+    }
 }
 
 /// What is out of range stays so, and is refused with the whole tree.

@@ -1,15 +1,16 @@
 //! Tree → wire.
 
-use tagma_core::segment::{Amount, Expr, Scalar};
+use tagma_core::segment::{Amount, Expr, Scalar, VersionChoice};
 
 use super::{
     enums::{arithmetic_to, compare_to, part_to, unit_to},
     literal::{interval_to, literal_to},
     rows::{column_to, rows_to, subquery_to},
-    timeline::{funnel_step_to, sequence_to},
+    timeline::{funnel_step_to, path_step_to, sequence_to},
 };
 use crate::pb::segment::v1::{
     self as pb, Function, LogicOperator, SetOperator, amount, expression, scalar::Kind,
+    versioned_tag::Choice,
 };
 
 /// The message of a tree; depth must be within the limits, as every tree that was checked is.
@@ -91,6 +92,7 @@ fn scalar_to(value: &Scalar) -> pb::Scalar {
 fn parts(value: &Scalar) -> (Kind, Vec<&Scalar>) {
     match value {
         Scalar::Tag(name) => (Kind::Tag(name.to_string()), vec![]),
+        Scalar::VersionedTag(name, choice) => (versioned(name.to_string(), *choice), vec![]),
         Scalar::Literal(literal) => (Kind::Literal(literal_to(literal)), vec![]),
         Scalar::Compare { op, left, right } => (Kind::Compare(compare_to(*op)), vec![left, right]),
         Scalar::Arithmetic { op, left, right } => {
@@ -135,15 +137,8 @@ fn parts(value: &Scalar) -> (Kind, Vec<&Scalar>) {
         | Scalar::Exists(_)
         | Scalar::Sequence(_)
         | Scalar::FunnelStep(_)
+        | Scalar::PathStep(_)
         | Scalar::Column(_) => row_parts(value),
-        Scalar::Growth {
-            current,
-            base,
-            infinite,
-        } => {
-            let infinite = *infinite;
-            (Kind::Growth(pb::Growth { infinite }), vec![current, base])
-        }
         Scalar::Has { value, texts, all } => {
             let (texts, all) = (texts.clone(), *all);
             (Kind::HasTexts(pb::HasTexts { texts, all }), vec![value])
@@ -156,9 +151,18 @@ fn parts(value: &Scalar) -> (Kind, Vec<&Scalar>) {
         | Scalar::Lower(_)
         | Scalar::DaysBetween { .. }
         | Scalar::DaysUntilAnniversary(_)
+        | Scalar::Growth { .. }
         | Scalar::Coalesce(_)
         | Scalar::Case { .. } => function_parts(value),
     }
+}
+
+fn versioned(tag: String, choice: VersionChoice) -> Kind {
+    let choice = Some(match choice {
+        VersionChoice::Back(versions) => Choice::Back(versions),
+        VersionChoice::Number(number) => Choice::Version(number),
+    });
+    Kind::VersionedTag(pb::VersionedTag { tag, choice })
 }
 
 /// The same for what speaks of rows.
@@ -177,14 +181,26 @@ fn row_parts(value: &Scalar) -> (Kind, Vec<&Scalar>) {
             let (funnel, operands) = funnel_step_to(funnel);
             (Kind::FunnelStep(funnel), operands)
         }
+        Scalar::PathStep(path) => (
+            Kind::PathStep(path_step_to(path)),
+            path.operands().collect(),
+        ),
         Scalar::Column(column) => (Kind::Column(column_to(column)), vec![]),
         _ => function_parts(value),
     }
 }
 
-/// The same for functions without constants of their own.
+/// The same for functions.
 fn function_parts(value: &Scalar) -> (Kind, Vec<&Scalar>) {
     let (function, operands): (Function, Vec<&Scalar>) = match value {
+        Scalar::Growth {
+            current,
+            base,
+            infinite,
+        } => {
+            let infinite = *infinite;
+            return (Kind::Growth(pb::Growth { infinite }), vec![current, base]);
+        }
         Scalar::Now => (Function::Now, vec![]),
         Scalar::Today => (Function::Today, vec![]),
         Scalar::Lower(text) => (Function::Lower, vec![text]),

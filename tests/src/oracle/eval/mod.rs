@@ -7,6 +7,7 @@ mod calendar;
 mod choice;
 mod chosen;
 mod growth;
+mod history;
 mod number;
 mod order;
 mod predicate;

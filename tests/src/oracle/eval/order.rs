@@ -98,7 +98,11 @@ impl Evaluator<'_> {
     }
 
     /// Of which rows a condition is TRUE.
-    fn truths(&self, condition: &Scalar, rows: &[OneId]) -> Result<Vec<bool>, OracleError> {
+    pub(super) fn truths(
+        &self,
+        condition: &Scalar,
+        rows: &[OneId],
+    ) -> Result<Vec<bool>, OracleError> {
         let asked = Self {
             people: rows.to_vec(),
             ..self.clone()
@@ -108,7 +112,7 @@ impl Evaluator<'_> {
     }
 
     /// The declared time under the name that every table has for it.
-    fn time_of(&self, table: &Name) -> Result<ColumnRef, OracleError> {
+    pub(super) fn time_of(&self, table: &Name) -> Result<ColumnRef, OracleError> {
         let declared = &self.world.tables[table].time;
         let timeless = || OracleError::Mismatch(format!("rows of `{table}` have no time"));
         declared.as_ref().ok_or_else(timeless)?;

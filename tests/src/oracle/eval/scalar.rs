@@ -22,6 +22,8 @@ impl Evaluator<'_> {
                 let value = |person: &OneId| self.world.value(name, *person, self.index);
                 people.iter().map(value).collect()
             }
+            Scalar::VersionedTag(name, choice) => self.versioned_tag(name, *choice, people)?,
+            Scalar::PathStep(path) => self.path_step(path, people)?,
             Scalar::Column(column) => self.column_values(column, people)?,
             Scalar::Subquery(query) => self.subquery(query, people)?,
             Scalar::Exists(rows) => self.exists(rows, people)?,

@@ -16,10 +16,12 @@ impl Evaluator<'_> {
     /// The scale of a number; of anything else 0.
     pub(super) fn scale_of(&self, scalar: &Scalar) -> Result<u8, OracleError> {
         Ok(match scalar {
-            Scalar::Tag(name) => match self.world.tags.get(name).map(|tag| tag.kind) {
-                Some(TagKind::Decimal { scale, .. }) => scale,
-                _ => 0,
-            },
+            Scalar::Tag(name) | Scalar::VersionedTag(name, _) => {
+                match self.world.tags.get(name).map(|tag| tag.kind) {
+                    Some(TagKind::Decimal { scale, .. }) => scale,
+                    _ => 0,
+                }
+            }
             Scalar::Column(column) => self.column_scale(column)?,
             Scalar::Subquery(query) => self.subquery_scale(query)?,
             Scalar::Growth { .. } => number::QUOTIENT_SCALE,

@@ -9,7 +9,7 @@ use super::Evaluator;
 impl Evaluator<'_> {
     /// Adds the tags that `scalar` reads.
     pub(in crate::oracle) fn tags_of(&self, scalar: &Scalar, tags: &mut BTreeSet<Name>) {
-        if let Scalar::Tag(name) = scalar {
+        if let Scalar::Tag(name) | Scalar::VersionedTag(name, _) = scalar {
             tags.insert(name.clone());
         }
         for part in scalar_parts(scalar) {
@@ -21,9 +21,12 @@ impl Evaluator<'_> {
 /// The direct parts of a scalar in written order; literals of IN are none.
 pub fn scalar_parts(scalar: &Scalar) -> Vec<&Scalar> {
     match scalar {
-        Scalar::Tag(_) | Scalar::Literal(_) | Scalar::Now | Scalar::Today | Scalar::Column(_) => {
-            Vec::new()
-        }
+        Scalar::Tag(_)
+        | Scalar::VersionedTag(..)
+        | Scalar::Literal(_)
+        | Scalar::Now
+        | Scalar::Today
+        | Scalar::Column(_) => Vec::new(),
         Scalar::Subquery(query) => query.argument.iter().chain(&query.rows.filter).collect(),
         Scalar::Exists(rows) => rows.filter.iter().collect(),
         Scalar::Sequence(sequence) => sequence.conditions.iter().chain(&sequence.filter).collect(),
@@ -31,6 +34,7 @@ pub fn scalar_parts(scalar: &Scalar) -> Vec<&Scalar> {
             let conditions = funnel.steps.iter().chain(&funnel.exclusion);
             conditions.chain(&funnel.filter).collect()
         }
+        Scalar::PathStep(path) => path.operands().collect(),
         Scalar::Growth { current, base, .. } => vec![current, base],
         Scalar::Compare { left, right, .. } | Scalar::Arithmetic { left, right, .. } => {
             vec![left, right]

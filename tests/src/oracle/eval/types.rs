@@ -48,7 +48,7 @@ impl Type {
 impl Evaluator<'_> {
     pub(super) fn type_of(&self, scalar: &Scalar) -> Result<Type, OracleError> {
         Ok(match scalar {
-            Scalar::Tag(name) => {
+            Scalar::Tag(name) | Scalar::VersionedTag(name, _) => {
                 let unknown = || OracleError::UnknownTag(name.clone());
                 kind_type(self.world.tags.get(name).ok_or_else(unknown)?.kind)
             }
@@ -76,7 +76,7 @@ impl Evaluator<'_> {
             | Scalar::DatePart { .. }
             | Scalar::DaysUntilAnniversary(_)
             | Scalar::Growth { .. } => Type::Number,
-            Scalar::Lower(_) => Type::Text,
+            Scalar::Lower(_) | Scalar::PathStep(_) => Type::Text,
             Scalar::Shift { value, by } => match self.type_of(value)? {
                 Type::Date if by.micros == 0 => Type::Date,
                 Type::Date | Type::Timestamp => Type::Timestamp,

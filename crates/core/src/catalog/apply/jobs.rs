@@ -6,6 +6,7 @@ use super::super::{
     command::{FailedTag, JobEnd, PublishTags},
     outcome::{Outcome, Refusal},
     state::{Catalog, EndedRun, FailureReason, Job, JobId, Published, RunEnd, TagFailure},
+    tag_lives::VersionsInUse,
 };
 use crate::{
     error::ErrorKind,
@@ -83,6 +84,7 @@ impl Catalog {
         self.end_due(publish.job, &job.tags);
         let not_taken = u32::try_from(failed.len()).unwrap_or(u32::MAX);
         self.remember_run(index, (publish.job, &job), RunEnd::Published { not_taken });
+        let in_use = self.versions_in_use();
         let mut versions = Vec::new();
         for definition in tags {
             if let Some(failed) = failed.iter().find(|f| f.name == definition.name) {
@@ -90,7 +92,7 @@ impl Catalog {
                 continue;
             }
             let published = self.new_version(index, &job, definition, publish);
-            versions.push(self.add_version(published));
+            versions.push(self.add_version(published, &in_use));
         }
         Outcome::Published(versions)
     }
@@ -217,7 +219,8 @@ impl Catalog {
             rolled_back_to: Some(version),
             ..old
         };
-        Outcome::Published(vec![self.add_version(again)])
+        let in_use = self.versions_in_use();
+        Outcome::Published(vec![self.add_version(again, &in_use)])
     }
 
     pub(super) fn current_tag(&self, name: &Name) -> Result<&TagDefinition, Refusal> {
@@ -261,7 +264,7 @@ impl Catalog {
         }
     }
 
-    fn add_version(&mut self, published: Published) -> (Name, TagVersion) {
+    fn add_version(&mut self, published: Published, in_use: &VersionsInUse) -> (Name, TagVersion) {
         let name = published.definition.name.clone();
         let floor = self.oldest_kept();
         let tag = self.tags.entry(name.clone()).or_default();
@@ -271,7 +274,7 @@ impl Catalog {
             version,
             ..published
         });
-        tag.forget(floor);
+        tag.forget(floor, in_use.get(&name).map_or(&[], Vec::as_slice));
         (name, version)
     }
 }

@@ -21,11 +21,12 @@ impl Catalog {
         self.forget_stamps(kept);
         self.forget_lists(kept);
         let names: Vec<_> = self.tags.keys().cloned().collect();
+        let in_use = self.versions_in_use();
         for name in names {
             let Some(tag) = self.tags.get_mut(&name) else {
                 continue;
             };
-            tag.forget(kept);
+            tag.forget(kept, in_use.get(&name).map_or(&[], Vec::as_slice));
             if tag.is_gone() {
                 self.tags.remove(&name);
             }

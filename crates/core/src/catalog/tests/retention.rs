@@ -146,3 +146,53 @@ fn the_floor_keeps_its_own_commit_time() {
     );
     assert_eq!(log.catalog.commit_time(LogIndex(1)), None);
 }
+
+#[test]
+fn history_that_a_saved_segment_reads_does_not_expire() {
+    let mut log = Log::new();
+    let expr = crate::segment::parse("at_version(t, 2) = previous(t, 2)").expect("valid");
+    let documents = ApplyDocuments {
+        chain: 1,
+        tags: vec![TagDefinition {
+            history: 1,
+            ..tag("t")
+        }],
+        segments: vec![segment("s", expr)],
+        ..Default::default()
+    };
+    assert_eq!(documents.level(), crate::catalog::GOVERNANCE_LEVEL);
+    log.catalog.level = documents.level();
+    log.apply(Command::Apply(Box::new(documents)));
+    let retained = |log: &mut Log| {
+        log.apply(Command::AdvanceFloor {
+            to: LogIndex(log.index),
+        });
+        Vec::from_iter(
+            log.catalog.tags[&name("t")]
+                .versions
+                .iter()
+                .map(|one| one.version.0),
+        )
+    };
+    for _ in 0..7 {
+        retained(&mut log);
+        log.apply(Command::OpenJob {
+            tags: vec![name("t")],
+            as_of: 7,
+        });
+        log.apply(Command::PublishTags(PublishTags {
+            job: JobId(log.index),
+            manifest: object("m"),
+            tags: vec![PublishedTag {
+                name: name("t"),
+                rows: 1,
+            }],
+            failed: Vec::new(),
+            reads: Default::default(),
+            skipped: Default::default(),
+        }));
+    }
+    assert_eq!(retained(&mut log), [2, 5, 6, 7]);
+    log.apply(Command::DeleteSegment { name: name("s") });
+    assert_eq!(retained(&mut log), [7]);
+}

@@ -4,6 +4,7 @@ use super::place;
 use crate::{
     diagnostic::Diagnostic,
     error::ErrorKind,
+    id::TagVersion,
     limits::{SEGMENT_DEPTH_MAX, SEGMENT_NODES_MAX, SEGMENT_SELECTIONS_MAX},
     schema::Name,
     segment::{Position, measure::TreeError},
@@ -38,6 +39,17 @@ pub enum BindError {
         name: Name,
         /// The nearest known name.
         nearest: Option<String>,
+    },
+    /// The tag has no such version any more, or not yet.
+    #[error(
+        "version {version} of tag `{name}` has expired or was never published: `tagma tag history` \
+         lists the retained versions"
+    )]
+    UnknownVersion {
+        /// The tag.
+        name: Name,
+        /// The requested version.
+        version: TagVersion,
     },
     /// No such segment.
     #[error("segment `{name}` does not exist{}", hint(nearest.as_deref()))]
@@ -152,6 +164,9 @@ impl BindError {
             Self::UnknownTag { name, nearest } => {
                 Diagnostic::unknown("tag", name, nearest.as_ref())
             }
+            Self::UnknownVersion { name, version } => Diagnostic::new("unknown_tag_version")
+                .with("tag", name)
+                .with("version", version),
             Self::UnknownSegment { name, nearest } => {
                 Diagnostic::unknown("segment", name, nearest.as_ref())
             }
@@ -193,6 +208,7 @@ impl BindError {
     pub fn position(&self, text: &str) -> Option<Position> {
         match self {
             Self::UnknownTag { name, .. }
+            | Self::UnknownVersion { name, .. }
             | Self::UnknownTable { name, .. }
             | Self::UnknownColumn { name, .. } => place::of_name(text, name.as_str()),
             Self::UnknownSegment { name, .. }

@@ -50,6 +50,7 @@ impl Binder<'_> {
             Scalar::Exists(rows) => Cow::Borrowed(&**rows),
             Scalar::Sequence(sequence) => Cow::Owned(sequence.rows()),
             Scalar::FunnelStep(funnel) => Cow::Owned(funnel.rows()),
+            Scalar::PathStep(path) => Cow::Owned(path.rows()),
             _ => return Err(Self::misfit(scalar, "expected a subquery", "")),
         };
         let source = self.source(&rows, scalar)?;
@@ -81,6 +82,7 @@ impl Binder<'_> {
             Scalar::Subquery(query) => self.figure(query, source, part)?,
             Scalar::Sequence(sequence) => self.sequence(sequence, source, part)?,
             Scalar::FunnelStep(funnel) => self.funnel_step(funnel, source, part)?,
+            Scalar::PathStep(path) => self.path_step(path, source, part)?,
             _ => (RowFigure::Exists, ValueType::Bool),
         };
         self.rows.open = None;

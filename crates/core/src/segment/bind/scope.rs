@@ -2,7 +2,11 @@
 
 use crate::{
     schema::TableSchema,
-    segment::{plan::TagSlot, tree::Expr},
+    segment::{
+        plan::TagSlot,
+        tree::Expr,
+        version::{VersionChoice, VersionLookup},
+    },
 };
 
 /// A saved segment as the binder needs it.
@@ -19,6 +23,11 @@ pub struct SavedSegment {
 pub trait Scope {
     /// The tag of that name, else the one whose display name it uniquely is.
     fn tag(&self, name: &str) -> Option<TagSlot>;
+    /// A version of the tag whose newest version is `newest`. The default suits scopes that only
+    /// check types; a scope whose plans are evaluated must override it.
+    fn tag_version(&self, newest: &TagSlot, _choice: VersionChoice) -> VersionLookup {
+        VersionLookup::Found(newest.clone())
+    }
     /// All tag names, for hints.
     fn tag_names(&self) -> Vec<String>;
     /// The saved segment of that name.

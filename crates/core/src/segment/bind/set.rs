@@ -4,23 +4,26 @@ use std::collections::BTreeMap;
 
 use super::{
     error::BindError,
+    fold::literal,
     rows::RowBinding,
     scope::{SavedSegment, Scope},
     simplify,
 };
 use crate::{
-    id::AsOf,
+    id::{AsOf, TagVersion},
     limits::{SEGMENT_DEPTH_MAX, SEGMENT_NODES_MAX},
     schema::Name,
     segment::{
         nearest,
-        plan::{Predicate, TagSlot},
+        plan::{Node, NodeKind, Predicate, TagSlot},
         row_plan::RowPlan,
         selection::{Order, bucket_lots},
         tree::{Expr, Scalar},
+        version::{VersionChoice, VersionLookup},
         warning::Warning,
     },
     time::{Zone, local_date, zone},
+    value::Value,
 };
 
 /// The state of one binding.
@@ -35,7 +38,8 @@ pub(super) struct Binder<'a> {
     /// Warnings so far, without duplicates.
     pub(super) warnings: Vec<Warning>,
     slots: Vec<TagSlot>,
-    places: BTreeMap<Name, usize>,
+    /// Positions in `slots`, by tag and by its version unless that is the newest.
+    places: BTreeMap<(Name, Option<TagVersion>), usize>,
     nodes: usize,
     /// Uses of `top` and `sample` so far.
     pub(super) selections: usize,
@@ -181,24 +185,54 @@ impl<'a> Binder<'a> {
         set
     }
 
-    /// The slot of a tag, found or made.
-    pub(super) fn slot(&mut self, name: &Name) -> Result<(usize, &TagSlot), BindError> {
-        let Some(tag) = self.scope.tag(name.as_str()) else {
+    /// The value of a tag in its newest version.
+    pub(super) fn tag(&mut self, name: &Name) -> Result<Node, BindError> {
+        let newest = self.newest(name)?;
+        Ok(self.slot(newest, None))
+    }
+
+    /// The value of a tag in the chosen version.
+    pub(super) fn versioned_tag(
+        &mut self,
+        name: &Name,
+        choice: VersionChoice,
+    ) -> Result<Node, BindError> {
+        let newest = self.newest(name)?;
+        match self.scope.tag_version(&newest, choice) {
+            VersionLookup::Found(tag) => {
+                let earlier = tag.version.filter(|_| tag.version != newest.version);
+                Ok(self.slot(tag, earlier))
+            }
+            VersionLookup::BeforeFirst => Ok(literal(newest.kind.value_type(), Value::Null)),
+            VersionLookup::Missing(version) => Err(BindError::UnknownVersion {
+                name: newest.name,
+                version,
+            }),
+        }
+    }
+
+    fn newest(&self, name: &Name) -> Result<TagSlot, BindError> {
+        self.scope.tag(name.as_str()).ok_or_else(|| {
             let known = self.scope.tag_names();
             let near = nearest(name.as_str(), known.iter().map(String::as_str));
-            return Err(BindError::UnknownTag {
+            BindError::UnknownTag {
                 name: name.clone(),
                 nearest: near.map(str::to_owned),
-            });
-        };
-        let place = *self
-            .places
-            .entry(tag.name.clone())
-            .or_insert(self.slots.len());
+            }
+        })
+    }
+
+    /// Reads the slot of a tag version, which is added on first use.
+    fn slot(&mut self, tag: TagSlot, earlier: Option<TagVersion>) -> Node {
+        let key = (tag.name.clone(), earlier);
+        let place = *self.places.entry(key).or_insert(self.slots.len());
         if place == self.slots.len() {
             self.slots.push(tag);
         }
-        Ok((place, &self.slots[place]))
+        Node {
+            value_type: self.slots[place].kind.value_type(),
+            kind: NodeKind::Tag(place),
+        }
     }
 
     /// An error about a part of the expression.

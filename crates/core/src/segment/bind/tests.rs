@@ -2,6 +2,7 @@
 
 mod date_parts;
 mod growth;
+mod history;
 mod overlap;
 mod random;
 mod rows;

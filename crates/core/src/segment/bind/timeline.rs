@@ -3,8 +3,10 @@
 use super::{disjoint::are_disjoint, error::BindError, set::Binder};
 use crate::{
     segment::{
-        row_plan::{RowCondition, RowFigure},
-        timeline::{FunnelMode, FunnelStep, Sequence},
+        conjuncts::EVENT,
+        row_plan::{RowCondition, RowFigure, RowPath},
+        rows::ColumnRef,
+        timeline::{FunnelMode, FunnelStep, PathStep, Sequence},
         tree::Scalar,
         warning::Warning,
     },
@@ -42,6 +44,37 @@ impl Binder<'_> {
                 .transpose()?,
         };
         Ok((figure, ValueType::Int))
+    }
+
+    pub(super) fn path_step(
+        &mut self,
+        path: &PathStep,
+        source: usize,
+        part: &Scalar,
+    ) -> Result<(RowFigure, ValueType), BindError> {
+        self.refuse_without_time("path_step()", source, part)?;
+        let table = &self.rows.plan.sources[source].table;
+        if path.label.is_none() && table.event.is_none() && table.column("event").is_none() {
+            let problem = format!("table `{}` has no event column", table.name);
+            return Err(Self::misfit(
+                part,
+                problem,
+                "name the steps with label => column",
+            ));
+        }
+        let event = Scalar::Column(ColumnRef {
+            table: None,
+            name: EVENT.clone(),
+        });
+        let bound = RowPath {
+            start: self.row_condition(&path.start)?,
+            label: self.text_operand(path.label.as_ref().unwrap_or(&event), part)?,
+            rule: path.rule,
+        };
+        Ok((
+            RowFigure::PathStep(path.offset, Box::new(bound)),
+            ValueType::Text,
+        ))
     }
 
     /// Only consecutive steps matter: a row that fills two steps also fills those between them.

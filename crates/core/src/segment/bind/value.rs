@@ -56,15 +56,11 @@ impl Binder<'_> {
             | Scalar::Subquery(_)
             | Scalar::Exists(_)
             | Scalar::Sequence(_)
-            | Scalar::FunnelStep(_) => self.of_rows(scalar),
+            | Scalar::FunnelStep(_)
+            | Scalar::PathStep(_) => self.of_rows(scalar),
             Scalar::Growth { .. } => self.growth(scalar),
-            Scalar::Tag(name) => {
-                let (slot, tag) = self.slot(name)?;
-                Ok(Node {
-                    value_type: tag.kind.value_type(),
-                    kind: NodeKind::Tag(slot),
-                })
-            }
+            Scalar::Tag(name) => self.tag(name),
+            Scalar::VersionedTag(name, choice) => self.versioned_tag(name, *choice),
             Scalar::Literal(constant) => self.literal(constant, wanted, scalar),
             Scalar::Now => {
                 let now = Value::Timestamp(self.as_of.0);

@@ -2,7 +2,8 @@
 
 use super::{
     scalar::scalar,
-    timeline::{funnel_step, sequence},
+    timeline::{funnel_step, path_step, sequence},
+    version::{at_version, previous},
 };
 use crate::{
     schema::Name,
@@ -90,6 +91,9 @@ pub(super) fn call(at: usize, name: &str, arguments: &[Ast]) -> Parsed<Scalar> {
         "growth" => growth(at, arguments),
         "sequence" => sequence(at, arguments),
         "funnel_step" => funnel_step(at, arguments),
+        "path_step" => path_step(at, arguments),
+        "previous" => previous(at, arguments),
+        "at_version" => at_version(at, arguments),
         "segment" | "list" | "top" | "sample" | "bucket" => {
             let problem = Problem::new(format!("{name}() is a set of people, not a value"));
             let hint = "it can be combined with other conditions only by AND, OR and NOT";

@@ -12,6 +12,7 @@ mod scalar;
 mod set;
 mod subquery;
 mod timeline;
+mod version;
 
 pub(super) use self::call::unit_name;
 pub(super) use self::set::lower;

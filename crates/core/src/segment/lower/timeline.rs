@@ -1,21 +1,30 @@
-//! `sequence` and `funnel_step`.
+//! `sequence`, `funnel_step` and `path_step`.
 
 use std::collections::BTreeSet;
 
-use super::{call::text, options::Options, subquery::of_row};
+use super::{
+    call::{take, text},
+    options::Options,
+    subquery::of_row,
+};
 use crate::{
     schema::Name,
     segment::{
         nearest,
         parse::{Ast, AstKind, Parsed, Placed, Problem},
-        timeline::{CONDITIONS_MAX, FunnelMode, FunnelRule, FunnelStep, Sequence, SequencePattern},
-        tree::{Interval, Scalar},
+        timeline::{
+            CONDITIONS_MAX, FunnelMode, FunnelRule, FunnelStep, PathRule, PathStep, Sequence,
+            SequencePattern,
+        },
+        tree::{Interval, Literal, Scalar},
     },
 };
 
 const SEQUENCE: &str = "sequence('(?1)(?2)', table, condition, condition [, where => condition])";
 const FUNNEL: &str = "funnel_step(INTERVAL '7 days', table, step, step [, gap => INTERVAL '1 day'] \
                       [, mode => 'once'] [, exclude => condition] [, where => condition])";
+const PATH: &str = "path_step(1, table, start [, label => text] [, gap => INTERVAL '30 minutes'] \
+                    [, occurrence => 'last'] [, repeats => 'merge'] [, where => condition])";
 
 /// `sequence(pattern, table, condition, …)`.
 pub(super) fn sequence(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
@@ -70,6 +79,45 @@ pub(super) fn funnel_step(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
         exclusion: options.find("exclude").map(of_row).transpose()?,
         filter: options.find("where").map(of_row).transpose()?,
     })))
+}
+
+/// `path_step(offset, table, start, …)`.
+pub(super) fn path_step(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
+    let (positional, named) = parted(arguments);
+    let [offset, table, start] = take(at, PATH, positional)?;
+    let known = &["label", "gap", "occurrence", "repeats", "where"];
+    let options = Options::read(at, (PATH, known), named)?;
+    let Scalar::Literal(Literal::Int(steps)) = of_row(offset)? else {
+        return Err(Problem::new("expected a whole number of steps").at(offset.at));
+    };
+    let path = PathStep {
+        offset: i32::try_from(steps).unwrap_or(i32::MAX),
+        table: table_name(table)?,
+        start: of_row(start)?,
+        label: options.find("label").map(of_row).transpose()?,
+        filter: options.find("where").map(of_row).transpose()?,
+        rule: PathRule {
+            gap: options.find("gap").map(seconds).transpose()?,
+            from_last: switch(&options, "occurrence", "first", "last")?,
+            merges_repeats: switch(&options, "repeats", "keep", "merge")?,
+        },
+    };
+    match path.problem() {
+        Some(problem) => Err(Problem::new(problem).at(at)),
+        None => Ok(Scalar::PathStep(Box::new(path))),
+    }
+}
+
+/// Whether an option with two values is `on`. Its default is `off`.
+fn switch(options: &Options<'_>, name: &str, off: &str, on: &str) -> Parsed<bool> {
+    let Some(ast) = options.find(name) else {
+        return Ok(false);
+    };
+    let value = text(options.form, ast)?;
+    if value != off && value != on {
+        return Err(Problem::new(format!("{name} must be '{off}' or '{on}'")).at(ast.at));
+    }
+    Ok(value == on)
 }
 
 /// Arguments without a name, and from the first one that has one on.

@@ -148,7 +148,7 @@ impl Grammar {
         if is_reserved(word) {
             return Err(self.reserved(word));
         }
-        let asks_about_rows = word == "sequence" || word == "funnel_step";
+        let asks_about_rows = matches!(word, "sequence" | "funnel_step" | "path_step");
         if asks_about_rows && self.in_rows {
             let problem = Problem::new(format!(
                 "{word}() cannot be used in an expression on a single row"

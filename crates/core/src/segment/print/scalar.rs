@@ -7,11 +7,13 @@ use super::{
     literal::{write_literal, write_shift, write_text},
     name::write_name,
     rows::{write_column, write_exists, write_subquery},
-    timeline::{write_funnel_step, write_sequence},
+    timeline::{write_funnel_step, write_path_step, write_sequence},
 };
+use crate::schema::Name;
 use crate::segment::{
     lower::unit_name,
     tree::{ArithmeticOp, CompareOp, Scalar},
+    version::VersionChoice,
 };
 
 pub(super) fn write_scalar(out: &mut String, scalar: &Scalar, place: Level) -> fmt::Result {
@@ -98,9 +100,24 @@ fn write_bare(out: &mut String, scalar: &Scalar) -> fmt::Result {
         Scalar::Exists(rows) => write_exists(out, rows),
         Scalar::Sequence(sequence) => write_sequence(out, sequence),
         Scalar::FunnelStep(funnel) => write_funnel_step(out, funnel),
+        Scalar::PathStep(path) => write_path_step(out, path),
+        Scalar::VersionedTag(name, choice) => write_versioned(out, name, *choice),
         Scalar::Column(column) => write_column(out, column),
         _ => write_call(out, scalar),
     }
+}
+
+fn write_versioned(out: &mut String, tag: &Name, choice: VersionChoice) -> fmt::Result {
+    let (function, number) = match choice {
+        VersionChoice::Back(versions) => ("previous", versions),
+        VersionChoice::Number(number) => ("at_version", number),
+    };
+    write!(out, "{function}(")?;
+    write_name(out, tag)?;
+    if choice != VersionChoice::Back(1) {
+        write!(out, ", {number}")?;
+    }
+    out.write_char(')')
 }
 
 fn write_logic(out: &mut String, scalar: &Scalar) -> fmt::Result {

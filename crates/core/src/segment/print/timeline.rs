@@ -1,10 +1,10 @@
-//! `sequence` and `funnel_step` as text.
+//! `sequence`, `funnel_step` and `path_step` as text.
 
 use std::fmt::{self, Write};
 
 use super::{layout::Level, rows::write_name, scalar::write_scalar};
 use crate::segment::{
-    timeline::{FunnelStep, Sequence},
+    timeline::{FunnelStep, PathStep, Sequence},
     tree::Scalar,
 };
 
@@ -38,6 +38,28 @@ pub(super) fn write_funnel_step(out: &mut String, funnel: &FunnelStep) -> fmt::R
         write_argument(out, "exclude => ", exclusion)?;
     }
     if let Some(filter) = &funnel.filter {
+        write_argument(out, "where => ", filter)?;
+    }
+    out.write_char(')')
+}
+
+pub(super) fn write_path_step(out: &mut String, path: &PathStep) -> fmt::Result {
+    write!(out, "path_step({}, ", path.offset)?;
+    write_name(out, &path.table)?;
+    write_argument(out, "", &path.start)?;
+    if let Some(label) = &path.label {
+        write_argument(out, "label => ", label)?;
+    }
+    if let Some(gap) = path.rule.gap {
+        write!(out, ", gap => {gap}")?;
+    }
+    if path.rule.from_last {
+        out.write_str(", occurrence => 'last'")?;
+    }
+    if path.rule.merges_repeats {
+        out.write_str(", repeats => 'merge'")?;
+    }
+    if let Some(filter) = &path.filter {
         write_argument(out, "where => ", filter)?;
     }
     out.write_char(')')

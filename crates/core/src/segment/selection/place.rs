@@ -7,6 +7,7 @@ use crate::{
     places::Span,
     segment::{
         plan::{Node, NodeKind, Predicate},
+        row_plan::RowPlan,
         tree::CompareOp,
     },
     value::{Value, ValueType},
@@ -43,6 +44,10 @@ pub struct KeyCuts {
     /// counts. Older workers ignore it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ranked: Option<u32>,
+    /// If set, count the first set by path instead. The queries are the steps of one path, from
+    /// its start on. The response has one tag, whose values list each path's labels in order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub paths: Option<Box<RowPlan>>,
 }
 
 /// A number of each person.
@@ -59,8 +64,12 @@ pub enum Key {
 impl KeyCuts {
     /// Counts people by `key` between ascending `cuts`.
     pub fn new(key: Key, cuts: Vec<i128>) -> Self {
-        let ranked = None;
-        Self { key, cuts, ranked }
+        Self {
+            key,
+            cuts,
+            ranked: None,
+            paths: None,
+        }
     }
 
     /// Between which cuts a value lies, from 0 on; `None` for what is no number and no time.

@@ -1,0 +1,201 @@
+//! HistoryService.
+
+use tagma_core::{AsOf, TagVersion, Value, time::print_date};
+use tagma_proto::{
+    MESSAGE_BYTES_MAX, SEGMENT_MESSAGE_BYTES_MAX,
+    pb::insight::v1::{
+        self as pb,
+        history_service_client::HistoryServiceClient,
+        history_service_server::{HistoryService, HistoryServiceServer},
+        trend_request::Subject,
+    },
+};
+use tonic::{Request, Response, Status, service::Routes};
+
+use super::{
+    catalog::parse_name,
+    convert::{read_request, status, warning_details, warning_texts},
+    expression::written,
+    forward::Forwarder,
+    guard::PerCaller,
+};
+use crate::service::{
+    Context, ExpressionInput, InsightService, LeaderService,
+    history::{Branch, BranchKind, TrendPoint, TrendSubject},
+};
+
+const DEFAULT_DAYS: u32 = 30;
+const DEFAULT_BRANCHES: u32 = 5;
+
+pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
+    let history = History {
+        service: PerCaller::new(context, InsightService::new),
+        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+    };
+    let server = HistoryServiceServer::new(history)
+        .max_decoding_message_size(2 * SEGMENT_MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(MESSAGE_BYTES_MAX);
+    routes.add_service(server)
+}
+
+struct History {
+    service: PerCaller<InsightService>,
+    forwarder: Forwarder,
+}
+
+#[tagma_macros::async_impl]
+impl HistoryService for History {
+    async fn trend(
+        &self,
+        request: Request<pb::TrendRequest>,
+    ) -> Result<Response<pb::TrendResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let request = request.into_inner();
+        let subject = match request.subject {
+            None => TrendSubject::Population,
+            Some(Subject::Segment(name)) => TrendSubject::Segment(parse_name(&name)?),
+            Some(Subject::Tag(name)) => TrendSubject::Tag(name),
+        };
+        let (days, read) = (
+            or_default(request.days, DEFAULT_DAYS),
+            read_request(request.at),
+        );
+        let trend = service.trend(subject, days, &read).await.map_err(status)?;
+        Ok(Response::new(pb::TrendResponse {
+            points: trend.points.into_iter().map(trend_point).collect(),
+            history_withheld: trend.history_withheld,
+            log_index: trend.index.0,
+            as_of_unix_us: trend.as_of.0,
+        }))
+    }
+
+    async fn record_trends(
+        &self,
+        request: Request<pb::RecordTrendsRequest>,
+    ) -> Result<Response<pb::RecordTrendsResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let here = |request| record_here(&service, request);
+        let there = |leader, request: Request<pb::RecordTrendsRequest>| async move {
+            HistoryServiceClient::new(leader)
+                .record_trends(request)
+                .await
+        };
+        self.forwarder.led(request, here, there).await
+    }
+
+    async fn transitions(
+        &self,
+        request: Request<pb::TransitionsRequest>,
+    ) -> Result<Response<pb::TransitionsResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let request = request.into_inner();
+        let versions = [request.from_version, request.to_version];
+        let [from, to] = versions.map(|number| (number > 0).then_some(TagVersion(number)));
+        let (audience, read) = (audience(request.audience)?, read_request(request.at));
+        let matrix = service.transitions(&request.tag, from, to, audience, &read);
+        let matrix = matrix.await.map_err(status)?;
+        let text = |value: Value| (!value.is_null()).then(|| value.to_text());
+        let cells = matrix.cells.into_iter().map(|cell| pb::TransitionCell {
+            from_value: text(cell.from),
+            to_value: text(cell.to),
+            count: cell.people,
+            segment: cell.segment,
+        });
+        Ok(Response::new(pb::TransitionsResponse {
+            count: matrix.people,
+            from_version: matrix.from.0,
+            to_version: matrix.to.0,
+            values: matrix.values.iter().map(Value::to_text).collect(),
+            cells: cells.collect(),
+            log_index: matrix.index.0,
+            as_of_unix_us: matrix.as_of.0,
+            warnings: warning_texts(&matrix.warnings),
+            warning_details: warning_details(&matrix.warnings),
+        }))
+    }
+
+    async fn paths(
+        &self,
+        request: Request<pb::PathsRequest>,
+    ) -> Result<Response<pb::PathsResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let request = request.into_inner();
+        let path = written(request.path.and_then(|path| path.expression))?;
+        let (audience, read) = (audience(request.audience)?, read_request(request.at));
+        let branches = or_default(request.branches, DEFAULT_BRANCHES) as usize;
+        let paths = service.paths(path, audience, branches, &read);
+        let paths = paths.await.map_err(status)?;
+        Ok(Response::new(pb::PathsResponse {
+            branches: paths.branches.into_iter().map(path_branch).collect(),
+            steps: paths.steps,
+            log_index: paths.index.0,
+            as_of_unix_us: paths.as_of.0,
+            warnings: warning_texts(&paths.warnings),
+            warning_details: warning_details(&paths.warnings),
+        }))
+    }
+}
+
+async fn record_here(
+    service: &InsightService,
+    request: pb::RecordTrendsRequest,
+) -> Result<pb::RecordTrendsResponse, Status> {
+    let recorded = Box::pin(service.record_trends(request.as_of_unix_us.map(AsOf)));
+    let (day, index) = recorded.await.map_err(status)?;
+    Ok(pb::RecordTrendsResponse {
+        day: print_date(day),
+        log_index: index.0,
+    })
+}
+
+fn or_default(number: u32, default: u32) -> u32 {
+    if number == 0 { default } else { number }
+}
+
+#[allow(clippy::result_large_err, reason = "tonic's own error type")]
+fn audience(audience: Option<pb::Audience>) -> Result<Option<ExpressionInput>, Status> {
+    audience.map(|one| written(one.expression)).transpose()
+}
+
+fn trend_point(point: TrendPoint) -> pb::TrendPoint {
+    let groups = point.figures.groups.into_iter().map(|group| {
+        let values = Some(match group.high {
+            None => pb::group::Values::Value(group.value),
+            Some((high, closed)) => pb::group::Values::Bin(pb::Bin {
+                low: group.value,
+                high,
+                closed,
+            }),
+        });
+        pb::TrendGroup {
+            group: Some(pb::Group { values }),
+            count: group.people,
+        }
+    });
+    pb::TrendPoint {
+        day: print_date(point.day),
+        count: point.figures.people,
+        population: point.population,
+        groups: groups.collect(),
+        truncated: point.figures.truncated,
+        version: point.figures.version,
+        redefined: point.redefined,
+    }
+}
+
+fn path_branch(branch: Branch) -> pb::PathBranch {
+    let (kind, label) = match branch.kind {
+        BranchKind::Start => (pb::PathBranchKind::Start, String::new()),
+        BranchKind::Event(label) => (pb::PathBranchKind::Event, label),
+        BranchKind::Other => (pb::PathBranchKind::Other, String::new()),
+        BranchKind::End => (pb::PathBranchKind::End, String::new()),
+    };
+    pb::PathBranch {
+        parent: branch.parent.map(|parent| parent as u32),
+        step: branch.step,
+        kind: kind.into(),
+        label,
+        count: branch.people,
+        segment: branch.segment,
+    }
+}

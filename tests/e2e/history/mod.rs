@@ -1,0 +1,6 @@
+//! Trends, transitions and paths.
+
+mod paths;
+mod site;
+mod transitions;
+mod trends;
