@@ -9,8 +9,8 @@ use arrow_flight::{
     FlightInfo,
     error::FlightError,
     sql::{
-        CommandGetDbSchemas, CommandGetPrimaryKeys, CommandGetTables, SqlInfo,
-        client::FlightSqlServiceClient,
+        CommandGetCrossReference, CommandGetDbSchemas, CommandGetPrimaryKeys, CommandGetTables,
+        CommandGetXdbcTypeInfo, SqlInfo, client::FlightSqlServiceClient,
     },
 };
 use futures::TryStreamExt;
@@ -149,7 +149,93 @@ async fn drivers_find_tables_and_columns() -> Result<()> {
     let info = driver.get_sql_info(wanted).await?;
     let told = fetched(&mut driver, info).await?;
     assert_eq!(told.iter().map(RecordBatch::num_rows).sum::<usize>(), 2);
+    jdbc_metadata(&mut driver).await?;
+    information_schema(&mut driver).await
+}
+
+async fn jdbc_metadata(driver: &mut Driver) -> Result<()> {
+    let info = driver
+        .get_cross_reference(CommandGetCrossReference::default())
+        .await?;
+    assert!(shown(driver, info).await?.is_empty());
+    for (data_type, count) in [(None, 7), (Some(-5), 1)] {
+        let info = driver
+            .get_xdbc_type_info(CommandGetXdbcTypeInfo { data_type })
+            .await?;
+        let types = shown(driver, info).await?;
+        assert_eq!(types.len(), count);
+        for row in types {
+            driver
+                .execute(format!("SELECT CAST(NULL AS {})", row[0]), None)
+                .await?;
+        }
+    }
+    // The JDBC driver reads all properties, and casts each to a fixed Java type.
+    let info = driver.get_sql_info(Vec::new()).await?;
+    let properties = shown(driver, info).await?;
+    for code in 500..=576 {
+        let expected = match code {
+            504 | 513 | 514 | 529..=531 => "string_value",
+            508..=512 => "string_list",
+            517 => "int32_to_int32_list_map",
+            541..=555 | 557..=562 => "bigint_value",
+            503 | 505 | 507 | 522 | 525 | 526 | 528 | 533..=535 | 538 | 540 | 564 | 567..=571 => {
+                "int32_bitmask"
+            }
+            _ => "bool_value",
+        };
+        let row = properties.iter().find(|row| row[0] == code.to_string());
+        assert!(
+            row.is_some_and(|row| row[1].contains(expected)),
+            "{code}: {row:?}"
+        );
+    }
     Ok(())
+}
+
+async fn information_schema(driver: &mut Driver) -> Result<()> {
+    for (sql, expected) in [
+        (
+            "SELECT version()",
+            concat!("Tagma ", env!("CARGO_PKG_VERSION")),
+        ),
+        (
+            "SELECT * FROM tagma.INFORMATION_SCHEMA.SCHEMATA",
+            "tagma|public",
+        ),
+        (
+            "SELECT information_schema.tables.table_name FROM information_schema.tables \
+             WHERE table_schema = current_schema() AND table_name LIKE '%o%' ORDER BY 1",
+            "orders|people",
+        ),
+        (
+            "SELECT c.column_name, data_type, numeric_precision, is_nullable \
+             FROM information_schema.columns c JOIN information_schema.tables t \
+             USING (table_name) WHERE t.table_name = 'people' AND ordinal_position = 1",
+            "oneid|BIGINT|64|NO",
+        ),
+        (
+            "SELECT count(*) FROM information_schema.key_column_usage",
+            "0",
+        ),
+        (
+            "SELECT DISTINCT schema_name FROM orders, information_schema.schemata",
+            "public",
+        ),
+    ] {
+        let info = driver.execute(sql.to_owned(), None).await.context(sql)?;
+        assert_eq!(
+            shown(driver, info).await?.concat().join("|"),
+            expected,
+            "{sql}"
+        );
+    }
+    refused(
+        driver,
+        "SELECT * FROM information_schema.df_settings",
+        "has schemata",
+    )
+    .await
 }
 
 async fn fetched(driver: &mut Driver, info: FlightInfo) -> Result<Vec<RecordBatch>> {

@@ -1,12 +1,13 @@
 //! Reads whose answers are torn, short, late or missing.
 
 use anyhow::Result;
+use futures::TryStreamExt;
 use hyper::Method;
 use tagma_core::ErrorKind;
-use tagma_store::{ObjectKind, ObjectReader, decode_single};
+use tagma_store::{ObjectKind, ObjectReader, Store, decode_single};
 use tagma_tests::bucket::{Dialect, Fault};
 
-use crate::site::{ATTEMPTS, LONG, Object, SHORT, Site};
+use crate::site::{ATTEMPTS, LONG, Object, SHORT, Site, options};
 
 const CONTENT: &str = "content that is long enough to be cut in several places";
 
@@ -33,6 +34,32 @@ async fn an_answer_that_is_cut_off_is_fetched_again() -> Result<()> {
         assert_eq!(range, object.bytes.slice(8..90), "cut at {length}");
     }
     site.holds(&object).await
+}
+
+#[tokio::test]
+async fn a_download_outlasts_its_timeout_while_it_makes_progress() -> Result<()> {
+    let object = Object::new(CONTENT);
+    let site = site_with(&object, LONG).await?;
+    let mut options = options(&site.server, SHORT);
+    options.patience.retries = 0;
+    let store = Store::open_bucket(&"s3://tagma/folder".parse()?, &options)?;
+    site.faults().next(&Method::GET, [Fault::Stalls(20); 2]);
+    assert_eq!(
+        store.read_range("a/b", 8..90).await?,
+        object.bytes.slice(8..90)
+    );
+    site.faults().next(&Method::GET, [Fault::Stalls(0)]);
+    store.read("a/b").await.expect_err("no progress");
+    // Parts of two versions are never joined.
+    site.faults().next(&Method::GET, [Fault::Stalls(20)]);
+    let mut pieces = store.read_stream("a/b").await?;
+    pieces.try_next().await?;
+    site.store
+        .write_file("a/b", Object::new(CONTENT).bytes)
+        .await?;
+    let error = pieces.try_collect::<Vec<_>>().await.expect_err("replaced");
+    assert!(format!("{error:?}").contains("was replaced"), "{error:?}");
+    Ok(())
 }
 
 #[tokio::test]

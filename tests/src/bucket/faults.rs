@@ -28,6 +28,8 @@ pub enum Fault {
     Conflict,
     /// The answer's body is cut after so many bytes, and the connection with it.
     Torn(usize),
+    /// The body stops after so many bytes, and the connection stays open.
+    Stalls(usize),
     /// The answer's body has only so many bytes, and says so.
     Short(usize),
     /// A put replaces what is there, whatever it asks for.

@@ -1,7 +1,7 @@
 //! Replies that the service itself would not give.
 
 use bytes::Bytes;
-use futures::stream;
+use futures::{StreamExt, stream};
 use http_body_util::combinators::UnsyncBoxBody;
 use http_body_util::{BodyExt, Full, StreamBody};
 use hyper::body::Frame;
@@ -36,6 +36,14 @@ pub(super) fn torn(response: &mut Response<Body>, bytes: &Bytes, length: usize) 
     set_length(response, bytes.len());
     let start = Frame::data(bytes.slice(..length.min(bytes.len())));
     let frames = stream::iter([Ok(start), Err(Lost)]);
+    *response.body_mut() = BodyExt::boxed_unsync(StreamBody::new(frames));
+}
+
+/// `response` with the first bytes of its body; the rest never follows.
+pub(super) fn stalled(response: &mut Response<Body>, bytes: &Bytes, length: usize) {
+    set_length(response, bytes.len());
+    let start = Frame::data(bytes.slice(..length.min(bytes.len())));
+    let frames = stream::iter([Ok::<_, Lost>(start)]).chain(stream::pending());
     *response.body_mut() = BodyExt::boxed_unsync(StreamBody::new(frames));
 }
 

@@ -131,6 +131,7 @@ async fn spoil(response: Response<Body>, fault: Fault) -> Result<Response<Body>,
         Fault::DoneButCut => return Err(Lost),
         Fault::DoneButSilent => return pending().await,
         Fault::Torn(length) => reply::torn(&mut response, &bytes, length),
+        Fault::Stalls(length) => reply::stalled(&mut response, &bytes, length),
         Fault::Short(length) => reply::short(&mut response, &bytes, length),
         _ => {}
     }

@@ -6,5 +6,6 @@
 mod abilities;
 mod service;
 mod state;
+mod types;
 
 pub(super) use self::service::FlightSql;

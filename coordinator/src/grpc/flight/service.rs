@@ -9,11 +9,11 @@ use arrow_flight::{
     flight_service_server::FlightService,
     sql::{
         ActionClosePreparedStatementRequest, ActionCreatePreparedStatementRequest,
-        ActionCreatePreparedStatementResult, CommandGetCatalogs, CommandGetDbSchemas,
-        CommandGetExportedKeys, CommandGetImportedKeys, CommandGetPrimaryKeys, CommandGetSqlInfo,
-        CommandGetTableTypes, CommandGetTables, CommandPreparedStatementQuery,
-        CommandStatementQuery, ProstMessageExt, SqlInfo, TicketStatementQuery,
-        metadata::SqlInfoData, server::FlightSqlService,
+        ActionCreatePreparedStatementResult, CommandGetCatalogs, CommandGetCrossReference,
+        CommandGetDbSchemas, CommandGetExportedKeys, CommandGetImportedKeys, CommandGetPrimaryKeys,
+        CommandGetSqlInfo, CommandGetTableTypes, CommandGetTables, CommandGetXdbcTypeInfo,
+        CommandPreparedStatementQuery, CommandStatementQuery, ProstMessageExt, SqlInfo,
+        TicketStatementQuery, metadata::SqlInfoData, server::FlightSqlService,
     },
 };
 use futures::{
@@ -33,6 +33,7 @@ use super::{
     },
     abilities::abilities,
     state::{asked, columns},
+    types::types,
 };
 use crate::service::{CATALOG, SCHEMA, SqlService};
 
@@ -308,6 +309,30 @@ impl FlightSqlService for FlightSql {
         request: Request<FlightDescriptor>,
     ) -> Result<Response<FlightInfo>, Status> {
         Ok(no_keys(request))
+    }
+
+    async fn get_flight_info_cross_reference(
+        &self,
+        _: CommandGetCrossReference,
+        request: Request<FlightDescriptor>,
+    ) -> Result<Response<FlightInfo>, Status> {
+        Ok(no_keys(request))
+    }
+
+    async fn get_flight_info_xdbc_type_info(
+        &self,
+        command: CommandGetXdbcTypeInfo,
+        request: Request<FlightDescriptor>,
+    ) -> Result<Response<FlightInfo>, Status> {
+        info(&types().schema(), &command, request)
+    }
+
+    async fn do_get_xdbc_type_info(
+        &self,
+        command: CommandGetXdbcTypeInfo,
+        _: Request<Ticket>,
+    ) -> Result<Response<Rows>, Status> {
+        at_once(types().record_batch(command.data_type))
     }
 
     async fn get_flight_info_sql_info(

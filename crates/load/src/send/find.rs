@@ -67,6 +67,10 @@ impl Run<'_> {
                     self.note_passed_over(argument, found.passed_over());
                     self.look_at(found, &mut known, &mut sources).await?;
                 }
+                // An invalid URL may contain a password.
+                Err(failure) if as_database(argument).is_some() => {
+                    self.fail(Path::new("database URL"), failure)?;
+                }
                 Err(failure) => self.fail(argument, failure)?,
             }
         }
@@ -159,9 +163,9 @@ impl Run<'_> {
             .progress
             .start(LoadStep::Download, format!("querying {}", address.shown));
         let asked = fetch(address, &query, &mut output, &progress);
-        let types = self.unless_stopped(asked).await;
+        let fetched = self.unless_stopped(asked).await;
         progress.done();
-        Ok(Source::of_query(&name, &copy, types?)?)
+        Ok(Source::of_query(&name, &copy, fetched?.types)?)
     }
 
     /// Looks at the file `path`, whose bytes are in `content`. A workbook becomes text first.

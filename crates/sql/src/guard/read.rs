@@ -5,6 +5,7 @@ use sqlparser::parser::Parser;
 
 use super::dialect::TagmaDialect;
 use super::error::{self, Error};
+use super::metadata::{self, TableList};
 use super::{allowed, rewrite, tables, tokens};
 
 /// Levels of the parser's own recursion: a parenthesis takes a few of them.
@@ -27,6 +28,23 @@ pub fn check_text(sql: &str) -> Result<(), Error> {
 /// # Errors
 /// [`Error`] says what is not allowed, where, and what to write instead.
 pub(crate) fn read_query(sql: &str) -> Result<Box<Query>, Error> {
+    let query = rewritten(sql)?;
+    allowed::check(&query)?;
+    tables::check(&query)?;
+    Ok(query)
+}
+
+/// As [`read_query`], and also allows `version()` and an `information_schema` that lists `visible`.
+pub(crate) fn read_ad_hoc_query(sql: &str, visible: &TableList<'_>) -> Result<Box<Query>, Error> {
+    let mut query = rewritten(sql)?;
+    // Views count as tables, which bounds their expansion.
+    tables::check(&query)?;
+    metadata::expand(&mut query, visible)?;
+    allowed::check(&query)?;
+    Ok(query)
+}
+
+fn rewritten(sql: &str) -> Result<Box<Query>, Error> {
     let tokens = tokens::tokens(sql)?;
     let mut parser = Parser::new(&TagmaDialect)
         .with_recursion_limit(PARSER_DEPTH)
@@ -39,7 +57,5 @@ pub(crate) fn read_query(sql: &str) -> Result<Box<Query>, Error> {
         None => return Err(Error::NotOneQuery),
     };
     rewrite::rewrite(&mut query)?;
-    allowed::check(&query)?;
-    tables::check(&query)?;
     Ok(query)
 }

@@ -14,7 +14,7 @@ use object_store::{BackoffConfig, ClientOptions, ObjectStore, RetryConfig};
 
 use super::forbidding::Bucket;
 use super::options::{BucketOptions, Credentials, Patience};
-use super::url::{BucketUrl, Provider};
+use super::url::{BucketUrl, Provider, aws_endpoint};
 use crate::error::{Error, Result};
 
 /// Pauses between repetitions grow to this.
@@ -71,7 +71,11 @@ impl Address {
         url: &BucketUrl,
         options: &BucketOptions,
     ) -> AmazonS3Builder {
+        // Where a web identity, such as a Kubernetes service account, gets its credentials.
+        let sts = base.get_config_value(&AmazonS3ConfigKey::StsEndpoint);
+        let sts = sts.unwrap_or_else(|| aws_endpoint("sts", &self.region));
         base.with_bucket_name(&url.bucket)
+            .with_config(AmazonS3ConfigKey::StsEndpoint, sts)
             .with_region(&self.region)
             .with_config(AmazonS3ConfigKey::S3Endpoint, &self.endpoint)
             .with_virtual_hosted_style_request(!options.path_style)
@@ -193,6 +197,20 @@ mod tests {
             let found = endpoint_of(url, &options(None, Some(region)));
             assert_eq!(found.as_deref(), Ok(expected));
         }
+    }
+
+    #[test]
+    fn aws_china_has_its_own_domain_for_objects_and_credentials() {
+        let url: BucketUrl = "s3://b".parse().expect("a bucket");
+        let (options, base) = (options(None, Some("cn-north-1")), AmazonS3Builder::new());
+        let address = address(&url, &options, &base).expect("an address");
+        assert_eq!(address.endpoint, "https://b.s3.cn-north-1.amazonaws.com.cn");
+        let builder = address.apply(base, &url, &options);
+        let sts = builder.get_config_value(&AmazonS3ConfigKey::StsEndpoint);
+        assert_eq!(
+            sts.as_deref(),
+            Some("https://sts.cn-north-1.amazonaws.com.cn")
+        );
     }
 
     #[test]

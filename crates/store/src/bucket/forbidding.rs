@@ -8,6 +8,7 @@
 //! is honoured is for the probe at start to show.
 
 use std::fmt;
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use futures::stream::BoxStream;
@@ -19,13 +20,14 @@ use object_store::{
     ObjectStore, PutMode, PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
 };
 
+use super::download;
 use super::url::BucketUrl;
 
 /// A folder of a bucket.
 #[derive(Debug)]
 pub(super) struct Bucket {
     url: BucketUrl,
-    plain: PrefixStore<AmazonS3>,
+    plain: Arc<dyn ObjectStore>,
     /// For create-only puts.
     forbidding: PrefixStore<AmazonS3>,
 }
@@ -38,7 +40,7 @@ impl Bucket {
     ) -> Self {
         Self {
             url,
-            plain,
+            plain: Arc::new(plain),
             forbidding,
         }
     }
@@ -77,7 +79,7 @@ impl ObjectStore for Bucket {
     }
 
     async fn get_opts(&self, location: &Path, options: GetOptions) -> Result<GetResult> {
-        self.plain.get_opts(location, options).await
+        download::get(Arc::clone(&self.plain), location, options).await
     }
 
     fn delete_stream(

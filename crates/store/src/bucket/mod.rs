@@ -10,6 +10,7 @@
 //! after a lost answer finds its own object, which `store/create.rs` knows how to tell.
 
 mod client;
+mod download;
 mod forbidding;
 mod options;
 mod refusal;

@@ -55,7 +55,7 @@ impl fmt::Debug for Credentials {
 pub struct Patience {
     /// For a connection.
     pub connect: Duration,
-    /// For a whole request; the largest objects have 256 MiB.
+    /// For a whole request. A download that is making progress continues with another one.
     pub request: Duration,
     /// Repetitions of a request, at most.
     pub retries: usize,

@@ -42,11 +42,17 @@ impl Provider {
     /// Where buckets of a region are, unless an endpoint is given.
     pub(super) fn endpoint(self, region: &str) -> String {
         match self {
-            Self::S3 => format!("https://s3.{region}.amazonaws.com"),
+            Self::S3 => aws_endpoint("s3", region),
             Self::Oss => format!("https://s3.oss-{region}.aliyuncs.com"),
             Self::Cos => format!("https://cos.{region}.myqcloud.com"),
         }
     }
+}
+
+/// The URL of an AWS service. The regions in China have a domain of their own.
+pub(super) fn aws_endpoint(service: &str, region: &str) -> String {
+    let suffix = if region.starts_with("cn-") { ".cn" } else { "" };
+    format!("https://{service}.{region}.amazonaws.com{suffix}")
 }
 
 /// A bucket and a folder in it, which may be empty.

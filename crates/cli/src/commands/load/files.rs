@@ -22,7 +22,7 @@ use crate::{
     output::{Bars, Grid},
 };
 
-/// Load CSV, NDJSON, Parquet or Excel files, or a PostgreSQL query, into a table
+/// Load CSV, NDJSON, Parquet or Excel files, or a database query, into a table
 ///
 ///     tagma load orders/ --table orders --kind events --create \
 ///         --id phone=mobile --id crm_id --time paid_at --timezone Asia/Shanghai
@@ -36,6 +36,7 @@ use crate::{
 ///     tagma load stores.csv --table stores --kind reference --create --key store_id
 ///     tagma load 's3://exports/2026-*/part-*.parquet' --table purchases --s3-region eu-west-1
 ///     tagma load postgres://reader@db/shop --query 'SELECT * FROM orders' --table orders
+///     tagma load mysql://reader@db/crm --query members --table members
 ///
 /// The encoding, the header row, total rows, and the notation of numbers and dates are detected and
 /// reported; flags override them.
@@ -54,8 +55,8 @@ pub(crate) struct LoadArgs {
     #[command(subcommand)]
     pub(crate) verb: Option<LoadVerb>,
     /// Sources to load, in order: files, directories, glob patterns, objects (s3://BUCKET/KEY,
-    /// oss://…, cos://…) or a database (postgres://USER@HOST/DATABASE, with the password in
-    /// PGPASSWORD or ~/.pgpass)
+    /// oss://…, cos://…) or a database (postgres://USER@HOST/DATABASE or mysql://…, with the
+    /// password in PGPASSWORD, ~/.pgpass or MYSQL_PWD)
     #[arg(required = true, value_name = "FILES")]
     files: Vec<PathBuf>,
     /// Destination table

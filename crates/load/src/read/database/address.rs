@@ -1,155 +1,159 @@
-//! `postgres://user@host/db`: where a database is, and how it is shown.
+//! A database URL: which server it means, and how it is shown.
 
-use std::{
-    env,
-    path::{Path, PathBuf},
-};
+use std::{env, fmt, path::Path, sync::Arc, time::Duration};
 
 use tagma_client::Failure;
-use tokio_postgres::{
-    Config,
-    config::{Host, SslMode},
-};
+use tagma_core::ErrorKind;
 
 use super::{
-    password,
-    tls_settings::{TlsSettings, Variables},
+    Secrets, mysql, postgres,
+    settings::{Settings, Variables},
 };
 
-const SCHEMES: [&str; 2] = ["postgres://", "postgresql://"];
+const POSTGRES: &str = "postgres";
 
-const APPLICATION: &str = "tagma load";
+/// Settings that name a local file, or an address that an allow-list of hosts would not see.
+const LOCAL_SETTINGS: &str =
+    "sslrootcert sslcert sslkey passfile service hostaddr ssl-ca ssl-cert ssl-key socket";
 
-/// A database and how it is reached.
-#[derive(Debug, Clone)]
+/// A database and how to connect to it.
+#[derive(Clone)]
 pub(crate) struct Address {
-    /// The password included.
-    pub(super) config: Config,
-    /// Certificates that the server's may be signed by, beside those that the system trusts.
-    pub(super) roots: Option<PathBuf>,
-    /// Without a password.
+    pub(super) driver: Driver,
+    hosts: Vec<(String, u16)>,
+    has_url_password: bool,
+    /// The URL without its password and parameters.
     pub(crate) shown: String,
 }
 
-/// The argument, if it means a database.
+#[derive(Clone)]
+pub(super) enum Driver {
+    Postgres(Arc<postgres::Connector>),
+    MySql(Arc<mysql::Connector>),
+}
+
+/// The argument, if it is a database URL.
 pub(crate) fn as_database(argument: &Path) -> Option<&str> {
-    let text = argument.to_str()?;
-    let is_meant = SCHEMES.iter().any(|scheme| text.starts_with(scheme));
-    is_meant.then_some(text)
+    argument.to_str().filter(|url| scheme(url).is_ok())
+}
+
+/// The canonical scheme and the default port.
+fn scheme(url: &str) -> Result<(&'static str, u16), Failure> {
+    match url.split_once("://") {
+        Some(("postgres" | "postgresql", _)) => Ok((POSTGRES, 5432)),
+        Some(("mysql" | "mariadb", _)) => Ok(("mysql", 3306)),
+        _ => Err(Failure::Usage(
+            "a database URL must start with postgres:// or mysql://".to_owned(),
+        )),
+    }
 }
 
 impl Address {
-    /// Reads a URL as `libpq` does. TLS settings that it omits come from the environment, and the
-    /// password from `PGPASSWORD` or `~/.pgpass`.
+    /// Parses a URL, and completes it from the user's environment variables and files.
     ///
     /// # Errors
-    /// An invalid URL, variable or password file.
+    /// An invalid or unsupported setting, or an unreadable file.
     pub(crate) fn parse(url: &str) -> Result<Self, Failure> {
-        let variable = |name: &str| Some(env::var_os(name)?.to_string_lossy().into_owned());
+        let variable = |name: &str| {
+            let value = match name {
+                "HOME" => env::home_dir()?.into_os_string(),
+                _ => env::var_os(name)?,
+            };
+            Some(value.to_string_lossy().into_owned())
+        };
         Self::parse_with(url, &variable)
     }
 
-    /// As [`Self::parse`], with the TLS variables that `variable` returns.
+    /// As [`Self::parse`], with the environment that `variable` returns.
     pub(super) fn parse_with(url: &str, variable: &Variables<'_>) -> Result<Self, Failure> {
-        let (place, parameters) = url.split_once('?').unwrap_or((url, ""));
-        let mut kept: Vec<&str> = parameters.split('&').filter(|p| !p.is_empty()).collect();
-        let tls = TlsSettings::take(&mut kept, variable)?;
-        let url = match kept.is_empty() {
-            true => place.to_owned(),
-            false => format!("{place}?{}", kept.join("&")),
-        };
-        let config = url.parse::<Config>();
-        let mut config = config.map_err(|error| {
-            let why = std::error::Error::source(&error).map(ToString::to_string);
-            let why = why.unwrap_or_else(|| error.to_string());
-            Failure::Usage(format!(
-                "invalid database URL, expected postgres://USER@HOST:PORT/DATABASE: {why}"
-            ))
-        })?;
-        config.ssl_mode(tls.mode);
-        config.channel_binding(tls.channel_binding);
-        if config.get_hosts().is_empty() {
-            config.host("localhost");
-        }
-        if config.get_user().is_none()
-            && let Ok(user) = env::var("PGUSER").or_else(|_| env::var("USER"))
-        {
-            config.user(user);
-        }
-        let is_socket = |host: &Host| matches!(host, Host::Unix(_));
-        if config.get_hosts().iter().all(is_socket) {
-            // No certificate could say whose it is.
-            config.ssl_mode(SslMode::Disable);
-        }
-        config.application_name(APPLICATION);
-        if config.get_password().is_none()
-            && let Some(password) = password::find(&config)?
-        {
-            config.password(password);
-        }
-        Ok(Self {
-            shown: shown(&config),
-            config,
-            roots: tls.roots,
+        Self::build(url, &|settings, scheme| match scheme {
+            POSTGRES => postgres::read_environment(settings, variable),
+            _ => mysql::read_environment(settings, variable),
         })
     }
-}
 
-/// Host as text: a name, or the folder of a socket.
-pub(super) fn host(config: &Config) -> String {
-    match config.get_hosts().first() {
-        Some(Host::Tcp(name)) => name.clone(),
-        Some(Host::Unix(folder)) => folder.display().to_string(),
-        None => "localhost".to_owned(),
+    /// Parses a URL for use in a server, whose variables, files and sockets it must not reach.
+    ///
+    /// # Errors
+    /// An invalid setting, or one that refers to the local machine.
+    pub(crate) fn isolated(url: &str, secrets: &Secrets) -> Result<Self, Failure> {
+        Self::build(url, &|settings, _| {
+            for name in LOCAL_SETTINGS.split(' ') {
+                let value = settings.get(name);
+                if value.is_some_and(|value| (name, value) != ("sslrootcert", "system")) {
+                    return Err(settings.invalid(name, "is not allowed in a connector"));
+                }
+            }
+            let mut hosts = settings.get("host").unwrap_or_default().split(',');
+            if hosts.any(|host| host.is_empty() || host.starts_with('/')) {
+                return Err(settings.invalid("host", "must be a host name or an IP address"));
+            }
+            if settings.get("user").is_none() {
+                return Err(settings.invalid("user", "is required"));
+            }
+            Ok(secrets.clone())
+        })
+    }
+
+    fn build(url: &str, complete: &Completion<'_>) -> Result<Self, Failure> {
+        let (scheme, default_port) = scheme(url)?;
+        let mut settings = Settings::from_url(url, scheme)?;
+        let has_url_password = settings.get("password").is_some();
+        let mut secrets = complete(&mut settings, scheme)?;
+        secrets.password = settings.take("password").or(secrets.password);
+        let hosts = settings.take_hosts(default_port)?;
+        let user = settings.get("user");
+        let database = settings
+            .get("dbname")
+            .or(user.filter(|_| scheme == POSTGRES));
+        let user = user.map(|user| format!("{user}@")).unwrap_or_default();
+        let host = match &hosts[0] {
+            (host, port) if *port == default_port => host.clone(),
+            (host, port) => format!("{host}:{port}"),
+        };
+        let shown = format!("{scheme}://{user}{host}/{}", database.unwrap_or_default());
+        let driver = if scheme == POSTGRES {
+            Driver::Postgres(postgres::Connector::new(&mut settings, &hosts, &secrets)?.into())
+        } else {
+            Driver::MySql(mysql::Connector::new(&mut settings, &hosts, &secrets)?.into())
+        };
+        settings.finish()?;
+        Ok(Self {
+            driver,
+            hosts,
+            has_url_password,
+            shown,
+        })
+    }
+
+    /// Every host and port that an [isolated](Self::isolated) address may connect to.
+    pub(crate) fn hosts(&self) -> &[(String, u16)] {
+        &self.hosts
+    }
+
+    pub(crate) fn has_url_password(&self) -> bool {
+        self.has_url_password
     }
 }
 
-pub(super) fn port(config: &Config) -> u16 {
-    config.get_ports().first().copied().unwrap_or(5432)
+/// Completes the settings of a URL that has the given scheme.
+type Completion<'a> = dyn Fn(&mut Settings, &str) -> Result<Secrets, Failure> + 'a;
+
+impl fmt::Debug for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.shown)
+    }
 }
 
-fn shown(config: &Config) -> String {
-    let user = config.get_user().map(|user| format!("{user}@"));
-    let port = match port(config) {
-        5432 => String::new(),
-        port => format!(":{port}"),
-    };
-    let database = config.get_dbname().or(config.get_user());
-    format!(
-        "postgres://{}{}{port}/{}",
-        user.unwrap_or_default(),
-        host(config),
-        database.unwrap_or_default()
-    )
+/// The error for a server that did not complete a connection in time.
+pub(super) fn timed_out(timeout: Duration, setting: &str) -> Failure {
+    let message = format!(
+        "no connection within {} s: check the host and port, or raise `{setting}` in the URL",
+        timeout.as_secs()
+    );
+    Failure::local(ErrorKind::Unavailable, message)
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_password_is_never_shown() {
-        let address = |url: &str| Address::parse_with(url, &|_| None).expect(url);
-        let with = address("postgres://shop:secret@db.internal:5433/orders?sslmode=verify-full");
-        assert_eq!(with.shown, "postgres://shop@db.internal:5433/orders");
-        assert_eq!(with.config.get_ssl_mode(), SslMode::Require);
-        let roots = address("postgres://shop:x@db/orders?sslrootcert=/etc/ca.pem");
-        assert_eq!(roots.roots.as_deref(), Some(Path::new("/etc/ca.pem")));
-        assert_eq!(roots.config.get_ssl_mode(), SslMode::Prefer);
-        let socket = address("postgres://shop:x@%2Fvar%2Frun/orders?sslmode=require");
-        assert_eq!(socket.config.get_ssl_mode(), SslMode::Disable);
-        for bad in ["postgres://db/x?sslmode=maybe", "postgres://db:port/x"] {
-            let error = Address::parse(bad).expect_err(bad).to_string();
-            assert!(
-                error.starts_with("invalid database URL, expected postgres://"),
-                "{error}"
-            );
-        }
-    }
-
-    #[test]
-    fn files_are_no_databases() {
-        assert!(as_database(Path::new("postgresql://a/b")).is_some());
-        assert!(as_database(Path::new("postgres.csv")).is_none());
-    }
-}
+#[path = "address_tests.rs"]
+mod tests;

@@ -1,18 +1,17 @@
-//! Rows of a database: what a query answers, as a text file that is loaded like any other.
+//! Exports the result of a PostgreSQL or MySQL query as a CSV file, which is loaded like any other.
 //!
-//! Owns how a database is reached, how its values are written, and that the same rows make the same
-//! text: a load is known by it. Changes nothing there: every query runs in a transaction that may
-//! only read.
+//! Owns how a database is reached and how its values are written. Equal rows give equal text,
+//! because the text identifies the load. Every query runs in a read-only transaction.
 
 mod address;
-mod columns;
-mod password;
+mod export;
+mod mysql;
+mod postgres;
 mod query;
-mod session;
-mod tls;
-mod tls_settings;
+mod settings;
+mod trust;
 
 pub(crate) use self::address::{Address, as_database};
-pub(crate) use self::columns::NULL;
-pub(crate) use self::query::Query;
-pub(crate) use self::session::fetch;
+pub(crate) use self::export::{Fetched, NULL, fetch};
+pub(crate) use self::query::{Cursor, Query};
+pub(crate) use self::settings::Secrets;

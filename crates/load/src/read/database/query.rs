@@ -1,10 +1,13 @@
 //! What is asked of a database: a query, or the name of a table.
 
+use std::time::Duration;
+
 use sqlparser::{
-    dialect::PostgreSqlDialect,
+    dialect::Dialect,
     keywords::Keyword,
     tokenizer::{Token, Tokenizer},
 };
+use tagma_client::Failure;
 
 /// Characters of a query in the name of its load.
 const SHOWN: usize = 60;
@@ -17,10 +20,43 @@ const DIGITS: usize = 8;
 pub(crate) struct Query {
     /// One `SELECT`, or what stands for one.
     pub(super) text: String,
-    /// Whether it says in which order its rows come.
-    pub(super) is_ordered: bool,
+    is_table: bool,
+    pub(super) cursor: Option<Cursor>,
     /// What it is called beside its database.
     pub(crate) name: String,
+}
+
+/// Limits a query to its next page, in the order of one column.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Cursor {
+    /// Rows in which this column is NULL are never read.
+    pub(crate) column: String,
+    /// Where the previous page ended; `None` for the first page.
+    pub(crate) after: Option<String>,
+    /// A page is longer if it would otherwise end between equal values.
+    pub(crate) page_rows: u64,
+    /// For dates and timestamps: newer rows are left for later, because others may yet commit.
+    pub(crate) delay: Duration,
+}
+
+impl Cursor {
+    /// The position of the column in a result.
+    pub(super) fn position(&self, names: &[String]) -> Result<usize, Failure> {
+        let column = &self.column;
+        let found = names.iter().position(|n| n.eq_ignore_ascii_case(column));
+        found.ok_or_else(|| {
+            Failure::invalid(format!(
+                "the cursor column `{column}` is not in the query's result, which has {}",
+                names.join(", ")
+            ))
+        })
+    }
+}
+
+/// The error for a statement that has parameters or no result.
+pub(super) fn not_a_select() -> Failure {
+    let message = "the query must be a single SELECT without parameters, or a table name";
+    Failure::Usage(message.to_owned())
 }
 
 impl Query {
@@ -30,7 +66,8 @@ impl Query {
         if !written.contains(char::is_whitespace) {
             return Self {
                 text: format!("SELECT * FROM {written}"),
-                is_ordered: false,
+                is_table: true,
+                cursor: None,
                 name: written.to_owned(),
             };
         }
@@ -39,36 +76,58 @@ impl Query {
         let digest = blake3::hash(written.as_bytes()).to_hex();
         Self {
             text: written.to_owned(),
-            is_ordered: is_ordered(written),
+            is_table: false,
+            cursor: None,
             name: format!("{start} [{}]", &digest[..DIGITS]),
         }
     }
-}
 
-/// Whether `ORDER BY` stands outside of all brackets.
-fn is_ordered(query: &str) -> bool {
-    let Ok(tokens) = Tokenizer::new(&PostgreSqlDialect {}, query).tokenize() else {
-        // The database will say what is wrong.
-        return true;
-    };
-    let mut depth = 0_i32;
-    let mut words = tokens.iter().filter_map(|token| match token {
-        Token::LParen => {
-            depth += 1;
-            None
+    pub(crate) fn with_cursor(self, cursor: Cursor) -> Self {
+        Self {
+            cursor: Some(cursor),
+            ..self
         }
-        Token::RParen => {
-            depth -= 1;
-            None
+    }
+
+    /// The query in a `FROM` clause.
+    pub(super) fn relation(&self) -> String {
+        if self.is_table {
+            return self.name.clone();
         }
-        Token::Word(word) if depth == 0 => Some(word.keyword),
-        _ => None,
-    });
-    words.any(|keyword| keyword == Keyword::ORDER)
+        format!("(\n{}\n)", self.text)
+    }
+
+    /// Whether the query has the keyword `clause` outside all parentheses.
+    pub(super) fn has_clause(&self, clause: Keyword, dialect: &dyn Dialect) -> bool {
+        let Ok(tokens) = Tokenizer::new(dialect, &self.text).tokenize() else {
+            // The database will say what is wrong.
+            return true;
+        };
+        let mut depth = 0_i32;
+        let previous = [&Token::EOF].into_iter().chain(&tokens);
+        let mut words = tokens
+            .iter()
+            .zip(previous)
+            .filter_map(|(token, previous)| match token {
+                Token::LParen => {
+                    depth += 1;
+                    None
+                }
+                Token::RParen => {
+                    depth -= 1;
+                    None
+                }
+                Token::Word(word) if depth == 0 && *previous != Token::Period => Some(word.keyword),
+                _ => None,
+            });
+        words.any(|keyword| keyword == clause)
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use sqlparser::dialect::{MySqlDialect, PostgreSqlDialect};
+
     use super::*;
 
     #[test]
@@ -77,8 +136,13 @@ mod tests {
         assert_eq!(table.text, "SELECT * FROM public.orders");
         assert_eq!(table.name, "public.orders");
         let within = "SELECT rank() OVER (ORDER BY a), 'order by' FROM t -- order by";
-        assert!(!Query::parse(within).is_ordered);
-        assert!(Query::parse("SELECT a FROM t\norder  by a").is_ordered);
+        assert!(!Query::parse(within).has_clause(Keyword::ORDER, &PostgreSqlDialect {}));
+        assert!(
+            Query::parse("SELECT a FROM t\norder  by a")
+                .has_clause(Keyword::ORDER, &PostgreSqlDialect {})
+        );
+        let names = Query::parse("SELECT `order` FROM shop.order # order by");
+        assert!(!names.has_clause(Keyword::ORDER, &MySqlDialect {}));
         let one = Query::parse("SELECT a\n  FROM t");
         assert!(one.name.starts_with("SELECT a FROM t ["), "{}", one.name);
         assert_ne!(one.name, Query::parse("SELECT a FROM  t").name);

@@ -25,8 +25,8 @@ pub(super) fn open(source: &Source) -> Result<ParquetRecordBatchReaderBuilder<Fi
         .row_groups()
         .iter()
         .flat_map(|group| group.columns());
-    if chunks.any(|c| matches!(c.compression(), Compression::BROTLI(_) | Compression::LZO)) {
-        let reason = "Brotli and LZO are not supported: write it with Snappy, zstd, gzip or LZ4";
+    if chunks.any(|c| c.compression() == Compression::LZO) {
+        let reason = "LZO is not supported: write it with Snappy, zstd, gzip, Brotli or LZ4";
         return Err(corrupt(source, reason));
     }
     let leaves = metadata.file_metadata().schema_descr().columns().iter();

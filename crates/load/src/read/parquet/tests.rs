@@ -11,7 +11,7 @@ use arrow::{
     buffer::OffsetBuffer,
     datatypes::{Field, Float32Type},
 };
-use parquet::arrow::ArrowWriter;
+use parquet::{arrow::ArrowWriter, file::properties::WriterProperties};
 use tagma_core::schema::Name;
 
 use crate::{
@@ -46,6 +46,24 @@ fn int96_is_utc_in_every_year_and_uuids_are_text() {
     ];
     assert_eq!(loaded.rows, expected);
     assert_eq!(loaded.decisions, ["read INT96 timestamps as UTC"]);
+}
+
+#[test]
+fn every_documented_compression_is_read() {
+    let ids: ArrayRef = Arc::new(Int64Array::from(vec![1, 2]));
+    let batch = RecordBatch::try_from_iter([("id", ids)]).expect("a batch");
+    for codec in ["snappy", "zstd(1)", "gzip(1)", "brotli(1)", "lz4_raw"] {
+        let properties = WriterProperties::builder().set_compression(codec.parse().expect(codec));
+        let writer = ArrowWriter::try_new(Vec::new(), batch.schema(), Some(properties.build()));
+        let mut writer = writer.expect("a writer");
+        writer.write(&batch).expect("written");
+        let loaded = load(
+            "a.parquet",
+            &writer.into_inner().expect("closed"),
+            &options(),
+        );
+        assert_eq!(loaded.expect(codec).rows, ["1", "2"]);
+    }
 }
 
 #[test]

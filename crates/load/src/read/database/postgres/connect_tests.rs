@@ -12,12 +12,14 @@ use rustls::{
     crypto::ring,
     pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
 };
+use tagma_client::{Failure, Progress};
+use tagma_core::ErrorKind;
 
-use super::{Address, connect};
+use crate::read::database::{Address, Query, fetch};
 
 /// Signed by itself, for 127.0.0.1: nobody trusts it.
-const CERTIFICATE: &[u8] = include_bytes!("fixtures/server.crt");
-const KEY: &[u8] = include_bytes!("fixtures/server.key");
+const CERTIFICATE: &[u8] = include_bytes!("../fixtures/server.crt");
+const KEY: &[u8] = include_bytes!("../fixtures/server.key");
 
 /// How a message begins: its length, and what is wanted.
 type Start = [u8; 8];
@@ -27,6 +29,12 @@ const WISH: Start = [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f];
 
 /// What is wanted by a message that names user and database: version 3.0.
 const PLAIN: [u8; 4] = [0, 3, 0, 0];
+
+async fn connect(address: &Address) -> Result<(), Failure> {
+    let mut file = tempfile::tempfile().expect("a file");
+    let (query, progress) = (Query::parse("orders"), Progress::hidden());
+    fetch(address, &query, &mut file, &progress).await.map(drop)
+}
 
 /// Listens for ever, grants TLS or not, and says how every message that it can read begins.
 fn server(tls: Option<Arc<ServerConfig>>) -> (Address, mpsc::Receiver<Start>) {
@@ -70,7 +78,7 @@ async fn a_certificate_that_is_not_trusted_is_told_and_no_password_goes_in_the_c
     let config = config.expect("versions").with_no_client_auth();
     let config = config.with_single_cert(vec![certificate], key);
     let (address, seen) = server(Some(Arc::new(config.expect("it fits"))));
-    let refused = connect(&address).await.map(drop).expect_err("not trusted");
+    let refused = connect(&address).await.expect_err("not trusted");
     let said = refused.to_string();
     for expected in ["certificate", "sslrootcert=FILE", "sslmode=disable"] {
         assert!(said.contains(expected), "no {expected} in {said}");
@@ -81,7 +89,7 @@ async fn a_certificate_that_is_not_trusted_is_told_and_no_password_goes_in_the_c
 #[tokio::test]
 async fn a_server_without_tls_is_spoken_to_without_it() {
     let (address, seen) = server(None);
-    let refused = connect(&address).await.map(drop).expect_err("it hangs up");
+    let refused = connect(&address).await.expect_err("it hangs up");
     assert!(!refused.to_string().contains("secret"), "{refused}");
     let seen: Vec<Start> = seen.try_iter().collect();
     assert_eq!(seen[0], WISH);
@@ -89,13 +97,35 @@ async fn a_server_without_tls_is_spoken_to_without_it() {
 }
 
 #[tokio::test]
-async fn pgsslmode_keeps_a_connection_from_falling_back_to_clear_text() {
-    let (address, seen) = server(None);
-    let url = address.shown.replace("shop@", "shop:secret@");
-    let variable = |name: &str| (name == "PGSSLMODE").then(|| "verify-full".to_owned());
-    let address = Address::parse_with(&url, &variable).expect("an address");
-    let rejected = connect(&address).await.map(drop).expect_err("no TLS");
-    let message = rejected.to_string();
-    assert!(message.contains("does not support TLS"), "{message}");
-    assert_eq!(seen.try_iter().collect::<Vec<_>>(), [WISH]);
+async fn variables_keep_a_connection_from_falling_back_to_clear_text() {
+    for (set, value) in [
+        ("PGSSLMODE", "verify-full"),
+        ("PGSSLMODE", "verify-ca"),
+        ("PGREQUIRESSL", "1"),
+        ("PGSSLROOTCERT", "system"),
+    ] {
+        let (address, seen) = server(None);
+        let url = address.shown.replace("shop@", "shop:secret@");
+        let variable = |name: &str| (name == set).then(|| value.to_owned());
+        let address = Address::parse_with(&url, &variable).expect("an address");
+        let message = connect(&address).await.expect_err("no TLS").to_string();
+        assert!(message.contains("does not support TLS"), "{message}");
+        assert_eq!(seen.try_iter().collect::<Vec<_>>(), [WISH]);
+    }
+}
+
+#[tokio::test]
+async fn a_server_that_never_responds_times_out() {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let place = listener.local_addr().expect("bound");
+    for (scheme, setting) in [
+        ("postgres", "connect_timeout"),
+        ("mysql", "connect-timeout"),
+    ] {
+        let url = format!("{scheme}://shop@{place}/shop?{setting}=1");
+        let address = Address::parse_with(&url, &|_| None).expect("an address");
+        let error = connect(&address).await.expect_err("no response");
+        assert_eq!(error.kind(), ErrorKind::Unavailable);
+        assert!(error.to_string().contains(setting), "{error}");
+    }
 }

@@ -1,45 +1,21 @@
-//! A password that is not in the URL, where everybody who lists processes could read it.
+//! libpq's password file, `~/.pgpass`.
 
-use std::{
-    env, fs, io,
-    path::{Path, PathBuf},
-};
+use std::{fs, io, path::Path};
 
 use tagma_client::Failure;
-use tokio_postgres::Config;
 
-use super::address::{host, port};
-
-/// `PGPASSWORD`, else the line of the password file that fits; `None`: there is none.
+/// The password of the first line that matches the host, port, database and user.
 ///
 /// # Errors
-/// Where the file cannot be read, or others can.
-pub(super) fn find(config: &Config) -> Result<Option<String>, Failure> {
-    if let Ok(password) = env::var("PGPASSWORD") {
-        return Ok(Some(password));
-    }
-    let named = env::var_os("PGPASSFILE").map(PathBuf::from);
-    let home = || env::home_dir().map(|home| home.join(".pgpass"));
-    let Some(path) = named.or_else(home) else {
-        return Ok(None);
-    };
-    let text = match fs::read_to_string(&path) {
+/// A file that is unreadable, or accessible to other users.
+pub(super) fn find(path: &Path, wanted: &[String; 4]) -> Result<Option<String>, Failure> {
+    let text = match fs::read_to_string(path) {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(Failure::file("cannot read", &path, &error)),
+        Err(error) => return Err(Failure::file("cannot read", path, &error)),
     };
-    refuse_readable(&path)?;
-    let wanted = [
-        host(config),
-        port(config).to_string(),
-        config
-            .get_dbname()
-            .or(config.get_user())
-            .unwrap_or_default()
-            .to_owned(),
-        config.get_user().unwrap_or_default().to_owned(),
-    ];
-    Ok(text.lines().find_map(|line| of_line(line, &wanted)))
+    refuse_readable(path)?;
+    Ok(text.lines().find_map(|line| of_line(line, wanted)))
 }
 
 #[cfg(unix)]
