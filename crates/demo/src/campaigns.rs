@@ -19,7 +19,7 @@ use crate::{
     random::{Purpose, Random},
 };
 
-const DOCUMENTS: &str = include_str!("../../../docs/examples/campaigns/clinic.yaml");
+pub(crate) const DOCUMENTS: &str = include_str!("../../../docs/examples/campaigns/clinic.yaml");
 const TABLE: &str = "simulated_responses";
 const IDENTIFIERS: [&str; 4] = ["crm_id", "unionid", "openid", "external_userid"];
 

@@ -6,7 +6,11 @@ use std::{
 };
 
 use tagma_client::{Connection, Failure, Progress, request_id, thousands};
-use tagma_core::{ErrorKind, schema::Name};
+use tagma_core::{
+    ErrorKind,
+    schema::Name,
+    time::{local_date, zone},
+};
 use tagma_load::{LoadEvent, LoadOptions, NamedFile, NoProgress, Session, load_named};
 use tagma_proto::pb::{
     catalog::v1::{ApplyRequest, ListIdentifierTypesRequest, ListTablesRequest, SourceFile},
@@ -18,7 +22,7 @@ use crate::{FileFormat, Settings, campaigns, generate, source::Source};
 /// The time zone of the clinics.
 pub const ZONE: &str = "Asia/Shanghai";
 
-const REFERENCE_TABLES: [&str; 2] = ["stores", "projects"];
+pub(crate) const REFERENCE_TABLES: [&str; 2] = ["stores", "projects"];
 
 macro_rules! example_files {
     ($($name:literal),+ $(,)?) => {
@@ -27,7 +31,7 @@ macro_rules! example_files {
 }
 
 /// The example's definitions, by file name.
-const DEFINITIONS: &[(&str, &str)] = example_files![
+pub(crate) const DEFINITIONS: &[(&str, &str)] = example_files![
     "identifiers.yaml",
     "segments.yaml",
     "tables.yaml",
@@ -73,13 +77,7 @@ pub async fn install(
         name: format!("clinic/{name}"),
         text: (*text).to_owned(),
     });
-    let request = ApplyRequest {
-        files: files.collect(),
-        request_id: request_id(),
-        ..ApplyRequest::default()
-    };
-    let log_index = connection.apply(request).await?.log_index;
-    connection.wait_served(log_index).await?;
+    apply(connection, files.collect()).await?;
     for table in REFERENCE_TABLES {
         let name = PathBuf::from(format!("reference/{table}.csv"));
         load(connection, table, root, vec![name]).await?;
@@ -91,17 +89,59 @@ pub async fn install(
         load(connection, table, root, names).await?;
     }
     report("computing the demo tags");
-    let run = connection.run_tags(RunRequest::default()).await?;
-    if let Some(failure) = run.failures.first() {
-        let what = format!("cannot compute the demo tag `{}`", failure.tag);
-        return Err(Failure::internal(&what, &failure.error));
-    }
-    connection.wait_served(run.log_index).await?;
+    run_tags(connection, Vec::new()).await?;
     Box::pin(campaigns::run(connection, settings.seed, root, report)).await
 }
 
+/// Whether the cluster has the source tables of the clinic example.
+///
+/// # Errors
+/// Those of the cluster.
+pub async fn has_clinic(connection: &Connection) -> Result<bool, Failure> {
+    let tables = connection.list_tables(ListTablesRequest { for_writing: true });
+    let tables = tables.await?.tables;
+    let exists = |source: &Source| tables.iter().any(|table| table.name == source.table());
+    Ok(Source::ALL.iter().all(exists))
+}
+
+/// The date of an instant in [`ZONE`], in days since 1970.
+///
+/// # Errors
+/// An instant outside the calendar.
+pub fn today_at(unix_us: i64) -> Result<i32, Failure> {
+    let today = zone(ZONE).and_then(|zone| local_date(unix_us, zone));
+    today.map_err(|error| Failure::internal("cannot determine the date", error))
+}
+
+/// Applies documents, and waits until queries see them.
+pub(crate) async fn apply(connection: &Connection, files: Vec<SourceFile>) -> Result<(), Failure> {
+    let request = ApplyRequest {
+        files,
+        request_id: request_id(),
+        ..ApplyRequest::default()
+    };
+    let log_index = connection.apply(request).await?.log_index;
+    connection.wait_served(log_index).await?;
+    Ok(())
+}
+
+/// Computes the named tags, or all, and waits until queries see them.
+pub(crate) async fn run_tags(connection: &Connection, names: Vec<String>) -> Result<(), Failure> {
+    let request = RunRequest {
+        names,
+        ..RunRequest::default()
+    };
+    let run = connection.run_tags(request).await?;
+    if let Some(failure) = run.failures.first() {
+        let what = format!("cannot compute the tag `{}`", failure.tag);
+        return Err(Failure::internal(&what, &failure.error));
+    }
+    connection.wait_served(run.log_index).await?;
+    Ok(())
+}
+
 /// The files of a source, relative to `root`, in the order in which to load them.
-fn files_in(root: &Path, source: &str) -> io::Result<Vec<PathBuf>> {
+pub(crate) fn files_in(root: &Path, source: &str) -> io::Result<Vec<PathBuf>> {
     let mut names = Vec::new();
     for entry in fs::read_dir(root.join(source))? {
         names.push(Path::new(source).join(entry?.file_name()));

@@ -15,6 +15,8 @@
 //! | `generate` | all blocks, written in order |
 //! | `install` | the example in a cluster: definitions, rows and tags |
 //! | `campaigns` | four campaigns on a sandbox channel, with simulated responses |
+//! | `tag_catalog` | up to a thousand further tags |
+//! | `template` | the projects of `tagma init`: the clinic and three smaller ones |
 //! | `score` | precision and recall of an assignment against the truth |
 
 mod block;
@@ -39,13 +41,17 @@ mod source;
 mod sources;
 mod spelling;
 mod tables;
+mod tag_catalog;
+mod template;
 mod truth;
 #[cfg(test)]
 mod world_tests;
 
 pub use self::generate::{PeopleCounts, Summary, World, generate};
-pub use self::install::{ZONE, install, require_empty};
+pub use self::install::{ZONE, has_clinic, install, require_empty, today_at};
 pub use self::noise::{NoiseCounts, Share};
 pub use self::plan::Settings;
 pub use self::score::{Pairs, Score, score};
 pub use self::tables::FileFormat;
+pub use self::tag_catalog::grow_tags;
+pub use self::template::{Project, ProjectTemplate, SampleTable};

@@ -23,6 +23,7 @@ pub(crate) enum Purpose {
     Visits,
     Contact,
     Response,
+    Template,
 }
 
 /// SplitMix64 (Steele, Lea, Flood 2014).

@@ -15,8 +15,13 @@ export function FirstSteps({ hasRows }: { hasRows: boolean }) {
     { id: "tag", to: paths.tagBuilder(), done: false, possible: hasRows && mayCreateTags(session) },
     { id: "count", to: paths.audienceBuilder(), done: false, possible: hasRows },
   ] as const;
+  const template = !hasRows && session.can("define") && (
+    <Button component={Link} to={paths.templates()} variant="default">
+      {t("start.template")}
+    </Button>
+  );
   return (
-    <Section title={t("start")} description={t("start.description")}>
+    <Section title={t("start")} description={t("start.description")} actions={template}>
       <ol className={classes.steps}>
         {steps.map(({ id, to, done, possible }, index) => (
           <li key={id}>

@@ -307,7 +307,7 @@ fn search_sql(search: &Search<'_>, rows: &SearchedRows<'_>) -> String {
 }
 
 /// The tags of these names, which the response is about to show.
-fn tag_slots(point: &ReadPoint, names: &[String]) -> Result<Vec<TagSlot>> {
+pub(super) fn tag_slots(point: &ReadPoint, names: &[String]) -> Result<Vec<TagSlot>> {
     let mut bound = point.bind_saved(&[&Expr::All])?;
     let slots = point.add_tags(&mut bound, names)?.into_iter();
     let tags = slots.filter_map(|slot| bound.tags.get(slot as usize).cloned());
@@ -315,7 +315,7 @@ fn tag_slots(point: &ReadPoint, names: &[String]) -> Result<Vec<TagSlot>> {
 }
 
 /// The stored column of a name, which can be one of the aliases `ts` and `event`.
-fn column_named<'a>(table: &'a TableSchema, name: &str) -> Result<&'a Name> {
+pub(super) fn column_named<'a>(table: &'a TableSchema, name: &str) -> Result<&'a Name> {
     let folded = name.to_lowercase();
     let aliased = match folded.as_str() {
         "ts" => table.time.as_ref(),

@@ -1,4 +1,4 @@
-//! The keys `aggregate`, `first`, `last`, `preference` and `rfm` of a `tag:` document.
+//! The keys of a `tag:` document that hold a form, such as `aggregate` and `rfm`.
 
 use super::{fields::Fields, value::value_of};
 use crate::{
@@ -7,17 +7,25 @@ use crate::{
     number::Decimal,
     schema::{
         AggregateForm, AggregateFunction, Bin, Computation, EventValue, PreferenceForm,
-        RFM_CLASSES, RfmForm, RowSelection, TagForm, TagKind, Threshold,
+        RFM_CLASSES, RfmForm, RowForm, RowSelection, TagForm, TagKind, Threshold,
     },
 };
 
 /// The keys that hold a form.
-pub(super) const FORM_KEYS: [&str; 5] = ["aggregate", "first", "last", "preference", "rfm"];
+pub(super) const FORM_KEYS: [&str; 7] = [
+    "aggregate",
+    "first",
+    "last",
+    "preference",
+    "rfm",
+    "recommend",
+    "lookalike",
+];
 
 /// The longest window: a century.
 const DAYS_MAX: u32 = 36_600;
 
-const TOP_MAX: u32 = 100;
+pub(super) const TOP_MAX: u32 = 100;
 
 const BINS_MAX: usize = 100;
 
@@ -26,23 +34,35 @@ const BINS_HINT: &str = "for example [{below: 100, value: low}, {value: high}]";
 impl Fields<'_> {
     /// Reads every form key, and returns the first valid form.
     pub(super) fn form(&mut self) -> Option<TagForm> {
-        let forms = FORM_KEYS.map(|key| {
-            self.record(key, "for example {table: orders, …}", |fields| {
-                let rows = fields.row_selection();
-                let computation = match key {
-                    "aggregate" => fields.aggregate().map(Computation::Aggregate),
-                    "first" => fields.event_value().map(Computation::First),
-                    "last" => fields.event_value().map(Computation::Last),
-                    "preference" => fields.preference().map(Computation::Preference),
-                    _ => fields.rfm().map(Box::new).map(Computation::Rfm),
-                };
-                Some(TagForm {
-                    rows: rows?,
-                    computation: computation?,
-                })
-            })
-        });
+        let forms = FORM_KEYS.map(|key| self.form_under(key));
         forms.into_iter().flatten().next()
+    }
+
+    fn form_under(&mut self, key: &'static str) -> Option<TagForm> {
+        if key == "lookalike" {
+            let hint = "for example {source: is_vip, tags: [age, city]}";
+            return self.record(key, hint, |fields| {
+                fields.lookalike().map(TagForm::Lookalike)
+            });
+        }
+        let hint = "for example {table: orders, …}";
+        self.record(key, hint, |fields| fields.row_form(key).map(TagForm::Rows))
+    }
+
+    fn row_form(&mut self, key: &str) -> Option<RowForm> {
+        let rows = self.row_selection();
+        let computation = match key {
+            "aggregate" => self.aggregate().map(Computation::Aggregate),
+            "first" => self.event_value().map(Computation::First),
+            "last" => self.event_value().map(Computation::Last),
+            "preference" => self.preference().map(Computation::Preference),
+            "recommend" => self.recommend().map(Box::new).map(Computation::Recommend),
+            _ => self.rfm().map(Box::new).map(Computation::Rfm),
+        };
+        Some(RowForm {
+            rows: rows?,
+            computation: computation?,
+        })
     }
 
     fn row_selection(&mut self) -> Option<RowSelection> {

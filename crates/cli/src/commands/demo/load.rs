@@ -4,8 +4,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde::Serialize;
 use tagma_client::{Connection, Failure, thousands};
-use tagma_core::time::{local_date, print_date, zone};
-use tagma_demo::{Settings, ZONE, install, require_empty};
+use tagma_core::time::print_date;
+use tagma_demo::{Settings, grow_tags, has_clinic, install, require_empty, today_at};
 
 use crate::console::Console;
 
@@ -15,7 +15,7 @@ pub(crate) const PEOPLE_DEFAULT: u32 = 20_000;
 /// Load the clinic example into an empty cluster, with data that ends yesterday
 ///
 ///     tagma demo load
-///     tagma demo load --people 200000
+///     tagma demo load --people 200000 --tags 800
 ///
 /// Applies the example's definitions, loads its generated sources and computes its tags.
 /// `tagma up --demo` starts a server and does the same.
@@ -25,25 +25,34 @@ pub(crate) struct DemoLoadArgs {
     /// Number of people
     #[arg(long, value_name = "N", default_value_t = PEOPLE_DEFAULT,
         value_parser = clap::value_parser!(u32).range(1_000..=20_000_000))]
-    people: u32,
+    pub(super) people: u32,
+    /// Grow the example to this number of tags, up to 1000. If it is already loaded, only adds tags
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    pub(super) tags: Option<u32>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 struct Answer {
-    people: u32,
+    /// `None` if no data was loaded.
+    people: Option<u32>,
     /// The first day that is not in the data.
-    today: String,
+    today: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tags: Option<usize>,
 }
 
-/// The settings of a demo whose data ends yesterday, by the calendar of its clinics.
-pub(crate) fn until_yesterday(people: u32) -> Result<Settings, Failure> {
+/// The current date, by the calendar of the examples.
+pub(crate) fn today() -> Result<i32, Failure> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
-    let now = i64::try_from(now.unwrap_or_default().as_micros()).unwrap_or(i64::MAX);
-    let today = zone(ZONE).and_then(|zone| local_date(now, zone));
+    today_at(i64::try_from(now.unwrap_or_default().as_micros()).unwrap_or(i64::MAX))
+}
+
+/// The settings of a demo whose data ends yesterday.
+pub(crate) fn until_yesterday(people: u32) -> Result<Settings, Failure> {
     Ok(Settings {
         people,
         seed: 1,
-        today: today.map_err(|error| Failure::internal("cannot determine the date", error))?,
+        today: today()?,
     })
 }
 
@@ -52,19 +61,27 @@ pub(crate) async fn run(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
-    require_empty(connection).await?;
-    let settings = until_yesterday(args.people)?;
-    install(connection, settings, &mut |step: &str| console.note(step)).await?;
-    let answer = Answer {
-        people: args.people,
-        today: print_date(settings.today),
-    };
-    if !console.json(&answer)? {
-        console.note(&format!(
+    let (mut answer, mut notes) = (Answer::default(), Vec::new());
+    let mut report = |step: &str| console.note(step);
+    if args.tags.is_none() || !has_clinic(connection).await? {
+        require_empty(connection).await?;
+        let settings = until_yesterday(args.people)?;
+        install(connection, settings, &mut report).await?;
+        answer.people = Some(args.people);
+        answer.today = Some(print_date(settings.today));
+        notes.push(format!(
             "loaded the demo: {} people, with data until {}",
             thousands(args.people.into()),
             print_date(settings.today - 1)
         ));
+    }
+    if let Some(wanted) = args.tags {
+        let tags = grow_tags(connection, wanted as usize, &mut report).await?;
+        answer.tags = Some(tags);
+        notes.push(format!("the demo has {tags} tags"));
+    }
+    if !console.json(&answer)? {
+        console.note(&notes.join("\n"));
     }
     Ok(())
 }

@@ -7,13 +7,6 @@ pub(crate) mod load;
 pub(crate) mod score;
 #[cfg(test)]
 mod tests;
+mod verb;
 
-use clap::Subcommand;
-
-/// Generate or load demo data, and score identity resolution against its ground truth
-#[derive(Debug, Subcommand)]
-pub(crate) enum DemoVerb {
-    Generate(generate::GenerateArgs),
-    Load(load::DemoLoadArgs),
-    Score(score::ScoreArgs),
-}
+pub(crate) use self::verb::{DemoArgs, run};

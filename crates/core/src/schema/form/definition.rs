@@ -6,6 +6,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::recommend::RecommendForm;
 use crate::{
     schema::Name,
     segment::{Expr, Rows, Scalar, parse},
@@ -23,9 +24,9 @@ pub const RFM_CLASSES: [&str; 8] = [
     "一般挽留客户",
 ];
 
-/// A tag's computation, from which its SQL is derived.
+/// A computation over the rows of one table.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TagForm {
+pub struct RowForm {
     /// The rows that count.
     pub rows: RowSelection,
     /// How a person's rows become a value.
@@ -59,6 +60,8 @@ pub enum Computation {
     Preference(PreferenceForm),
     /// A class by recency, frequency and monetary value.
     Rfm(Box<RfmForm>),
+    /// The values of a column that a person is most likely to add.
+    Recommend(Box<RecommendForm>),
 }
 
 /// The keys of `aggregate`.
@@ -164,6 +167,7 @@ impl Computation {
             Self::Last(_) => "last",
             Self::Preference(_) => "preference",
             Self::Rfm(_) => "rfm",
+            Self::Recommend(_) => "recommend",
         }
     }
 }

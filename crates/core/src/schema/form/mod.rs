@@ -1,11 +1,17 @@
-//! Tags that need no SQL: a computation over the rows of one table, stored as structure.
+//! Tags that need no SQL: a computation that is stored as structure.
 
 mod condition_sql;
 mod definition;
+mod lookalike;
+mod recommend;
 mod sql;
+mod tag_form;
 mod typing;
 
 pub use self::definition::{
     AggregateForm, AggregateFunction, Bin, Computation, EventValue, PreferenceForm, RFM_CLASSES,
-    RfmForm, RowSelection, TagForm, Threshold,
+    RfmForm, RowForm, RowSelection, Threshold,
 };
+pub use self::lookalike::{LookalikeForm, LookalikeModel};
+pub use self::recommend::{ReasonTexts, RecommendForm, RecommendOptions};
+pub use self::tag_form::TagForm;

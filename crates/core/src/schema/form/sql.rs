@@ -1,4 +1,4 @@
-//! The SQL that computes a [`TagForm`].
+//! The SQL that computes a [`RowForm`].
 //!
 //! The SQL is stored with the tag, so a change here shows as a change of every such tag in the next
 //! plan.
@@ -7,7 +7,7 @@ use super::{
     condition_sql::{operand, quoted, string},
     definition::{
         AggregateForm, AggregateFunction, Computation, EventValue, PreferenceForm, RfmForm,
-        RowSelection, TagForm, Threshold,
+        RowForm, RowSelection, Threshold,
     },
 };
 use crate::schema::{Name, TagKind};
@@ -28,7 +28,7 @@ const CLASS_CONDITIONS: [&str; 7] = [
     "f",
 ];
 
-impl TagForm {
+impl RowForm {
     /// The SQL of a tag of this kind.
     ///
     /// # Errors
@@ -41,6 +41,7 @@ impl TagForm {
             Computation::Last(value) => event_sql(rows, value, "max", kind),
             Computation::Preference(form) => form.sql(rows),
             Computation::Rfm(form) => form.sql(rows),
+            Computation::Recommend(form) => form.sql(rows, kind),
         }
     }
 }
@@ -55,7 +56,11 @@ impl RowSelection {
     }
 
     /// `FROM … WHERE …`. With `until_now`, later rows are excluded even without a window.
-    fn source(&self, until_now: bool, not_null: Option<&Name>) -> Result<String, String> {
+    pub(super) fn source(
+        &self,
+        until_now: bool,
+        not_null: Option<&Name>,
+    ) -> Result<String, String> {
         let mut conditions = Vec::new();
         if !self.events.is_empty() {
             let events: Vec<String> = self.events.iter().map(|event| string(event)).collect();
@@ -271,7 +276,7 @@ fn converted(value: &str, kind: TagKind) -> String {
 }
 
 /// A query in parentheses, indented. Line breaks inside string literals stay as they are.
-fn nested(query: &str) -> String {
+pub(super) fn nested(query: &str) -> String {
     let mut sql = "(\n  ".to_owned();
     let mut is_in_string = false;
     for letter in query.chars() {

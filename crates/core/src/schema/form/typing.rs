@@ -1,6 +1,6 @@
-//! What a [`TagForm`] requires of its table, and the kinds that its tag can have.
+//! What a [`RowForm`] requires of its table, and the kinds that its tag can have.
 
-use super::definition::{AggregateFunction, Computation, EventValue, TagForm};
+use super::definition::{AggregateFunction, Computation, EventValue, RowForm};
 use crate::{
     catalog::Refusal,
     diagnostic::Diagnostic,
@@ -56,7 +56,7 @@ impl TableSchema {
     }
 }
 
-impl TagForm {
+impl RowForm {
     /// The kind of a tag whose document has none.
     ///
     /// # Errors
@@ -91,6 +91,7 @@ impl TagForm {
             },
             Computation::Preference(form) if form.top > 1 => TagKind::Set,
             Computation::Preference(_) | Computation::Rfm(_) => TagKind::Category,
+            Computation::Recommend(form) => form.inferred_kind(),
         })
     }
 
@@ -113,6 +114,7 @@ impl TagForm {
             },
             Computation::Preference(form) if form.top > 1 => (kind == TagKind::Set, "set"),
             Computation::Preference(_) => (is_string || kind == TagKind::Set, "category or set"),
+            Computation::Recommend(form) => form.fits(kind),
         };
         if fits { Ok(()) } else { Err(expected) }
     }
@@ -138,6 +140,7 @@ impl TagForm {
             Computation::First(_) | Computation::Last(_) => (true, None, None),
             Computation::Preference(form) => (false, Some(&form.column), form.amount.as_ref()),
             Computation::Rfm(form) => (true, None, Some(&form.amount)),
+            Computation::Recommend(form) => (true, Some(&form.column), None),
         };
         if table.time.is_none() && (needs_time || self.rows.days.is_some()) {
             return Err(invalid(

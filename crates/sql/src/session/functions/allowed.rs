@@ -17,6 +17,7 @@ use super::library::{LIBRARY, OWN};
 use super::mean::Mean;
 use super::native::{Native, native_names};
 use super::quantile::Quantile;
+use super::recommend::{Recommend, TrainModel};
 use super::rounding::{Rounding, RoundingFunction};
 use super::sorted::SortedAggregate;
 use super::summary::Summary;
@@ -29,7 +30,13 @@ const AGGREGATES: &str =
     "bit_and bit_or bit_xor bool_and bool_or count first_value grouping max min";
 
 /// Tagma's aggregates that do not sort their input.
-const OWN_AGGREGATES: [&str; 4] = ["sum", "avg", "last_value", "quantile"];
+const OWN_AGGREGATES: [&str; 5] = [
+    "sum",
+    "avg",
+    "last_value",
+    "quantile",
+    "recommendation_model",
+];
 
 /// A call of the native or library function `name`, or of `to_array`.
 pub(in crate::session) fn call(
@@ -69,6 +76,7 @@ pub(in crate::session) fn scalars(
         DateTrunc::new(zone).into(),
         Has::new(false).into(),
         Has::new(true).into(),
+        Recommend::new(allowance.clone()).into(),
     ];
     own.extend(Rounding::ALL.map(|which| ScalarUDF::from(RoundingFunction::new(which))));
     let library = LIBRARY
@@ -124,6 +132,7 @@ pub(in crate::session) fn aggregates(stop: &Stop) -> Vec<Arc<AggregateUDF>> {
         ExactAggregate::avg().into(),
         LastValue::new().into(),
         Quantile::new(stop.clone()).into(),
+        TrainModel::new(stop.clone()).into(),
     ];
     for (name, summary) in summaries() {
         own.push(SortedAggregate::new(&name, summary, stop.clone()).into());

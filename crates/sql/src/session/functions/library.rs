@@ -21,7 +21,7 @@ use crate::session::unnest::UNNEST_ELEMENT;
 
 /// Tagma's scalar functions that are not in the tables of native functions.
 pub(super) const OWN: &str = "now current_timestamp today current_date days_between date_trunc \
-    abs ceil floor round trunc has_any has_all to_array";
+    abs ceil floor round trunc has_any has_all to_array recommend";
 
 /// Library functions that the guard replaces with other SQL.
 const REPLACED: &str = "if mod pmod negative signum pow base64 unbase64 map array date_diff \

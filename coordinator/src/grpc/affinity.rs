@@ -1,0 +1,87 @@
+//! AffinityService.
+
+use tagma_proto::pb::insight::v1::{
+    AffinityItem, AffinityRequest, AffinityResponse, AffinityRule,
+    affinity_service_server::{AffinityService, AffinityServiceServer},
+};
+use tonic::{Request, Response, Status, service::Routes};
+
+use super::{
+    convert::{invalid, read_request, status, warning_details, warning_texts},
+    expression::written,
+    guard::PerCaller,
+};
+use crate::service::{AffinityQuery, Context, InsightService, ItemSource};
+
+const ITEMS_DEFAULT: u32 = 50;
+const PEOPLE_MIN_DEFAULT: u64 = 10;
+
+pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
+    let service = PerCaller::new(context, InsightService::new);
+    routes.add_service(AffinityServiceServer::new(Affinities { service }))
+}
+
+struct Affinities {
+    service: PerCaller<InsightService>,
+}
+
+#[tagma_macros::async_impl]
+impl AffinityService for Affinities {
+    async fn affinity(
+        &self,
+        request: Request<AffinityRequest>,
+    ) -> Result<Response<AffinityResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let request = request.into_inner();
+        let limit = request.limit.unwrap_or(u32::MAX) as usize;
+        let found = service.affinity(query(request)?).await.map_err(status)?;
+        let items = found.items.into_iter().map(|item| AffinityItem {
+            value: item.value,
+            people: item.people,
+            segment: item.segment,
+        });
+        let rules = found.rules.iter().take(limit).map(|rule| AffinityRule {
+            item: rule.item as u32,
+            also: rule.also as u32,
+            people: rule.people,
+            support: rule.support,
+            confidence: rule.confidence,
+            lift: rule.lift,
+        });
+        Ok(Response::new(AffinityResponse {
+            buyers: found.buyers,
+            items: items.collect(),
+            has_more_items: found.has_more_items,
+            rules: rules.collect(),
+            log_index: found.index.0,
+            as_of_unix_us: found.as_of.0,
+            warnings: warning_texts(&found.warnings),
+            warning_details: warning_details(&found.warnings),
+        }))
+    }
+}
+
+#[allow(clippy::result_large_err, reason = "tonic's own error type")]
+fn query(request: AffinityRequest) -> Result<AffinityQuery, Status> {
+    let source = match (
+        request.rows,
+        request.column.is_empty(),
+        request.tag.is_empty(),
+    ) {
+        (Some(rows), false, true) => ItemSource::Column {
+            rows: written(rows.expression)?,
+            name: request.column,
+        },
+        (None, true, false) => ItemSource::Tag(request.tag),
+        _ => return Err(invalid("set either `rows` and `column`, or `tag`")),
+    };
+    let audience = request.audience.map(|people| written(people.expression));
+    Ok(AffinityQuery {
+        source,
+        audience: audience.transpose()?,
+        item: Some(request.item).filter(|item| !item.is_empty()),
+        items_max: request.items_max.unwrap_or(ITEMS_DEFAULT) as usize,
+        people_min: request.people_min.unwrap_or(PEOPLE_MIN_DEFAULT),
+        read: read_request(request.at),
+    })
+}

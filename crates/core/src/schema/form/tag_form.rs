@@ -1,0 +1,89 @@
+//! [`TagForm`]: every way to define a tag as structure, from which its SQL is derived.
+
+use serde::{Deserialize, Serialize};
+
+use super::definition::{Computation, RowForm};
+use super::lookalike::LookalikeForm;
+use crate::{
+    catalog::GOVERNANCE_LEVEL,
+    schema::{Name, TableSchema, TagKind, TagSource},
+};
+
+/// A tag's computation, from which its SQL is derived.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TagForm {
+    /// A score of similarity to an audience.
+    Lookalike(LookalikeForm),
+    /// A computation over the rows of one table. It is stored without the variant's name.
+    #[serde(untagged)]
+    Rows(RowForm),
+}
+
+impl TagForm {
+    /// Its key in a document.
+    pub fn key(&self) -> &'static str {
+        match self {
+            Self::Lookalike(_) => "lookalike",
+            Self::Rows(form) => form.computation.key(),
+        }
+    }
+
+    /// The form, if it computes over the rows of one table.
+    pub fn over_rows(&self) -> Option<&RowForm> {
+        match self {
+            Self::Rows(form) => Some(form),
+            Self::Lookalike(_) => None,
+        }
+    }
+
+    /// The feature level from which nodes can read it.
+    pub fn level(&self) -> u32 {
+        match self.over_rows().map(|form| &form.computation) {
+            None | Some(Computation::Recommend(_)) => GOVERNANCE_LEVEL,
+            Some(_) => 2,
+        }
+    }
+
+    /// The SQL of a tag of this kind.
+    ///
+    /// # Errors
+    /// What is wrong with the row filter.
+    pub fn sql(&self, kind: TagKind) -> Result<String, String> {
+        match self {
+            Self::Lookalike(form) => Ok(form.sql(kind)),
+            Self::Rows(form) => form.sql(kind),
+        }
+    }
+
+    /// Checks a kind that the document gives.
+    ///
+    /// # Errors
+    /// The kinds that the tag can have.
+    pub fn check_kind(&self, kind: TagKind) -> Result<(), &'static str> {
+        match self {
+            Self::Lookalike(_) => LookalikeForm::check_kind(kind),
+            Self::Rows(form) => form.check_kind(kind),
+        }
+    }
+
+    /// The kind of a tag whose document has none.
+    ///
+    /// # Errors
+    /// The column that the kind depends on, if `tables` do not have it.
+    pub fn inferred_kind(&self, tables: &[TableSchema]) -> Result<TagKind, TagSource> {
+        match self {
+            Self::Lookalike(_) => Ok(LookalikeForm::KIND),
+            Self::Rows(form) => kind_of_rows(form, tables),
+        }
+    }
+}
+
+fn kind_of_rows(form: &RowForm, tables: &[TableSchema]) -> Result<TagKind, TagSource> {
+    let table = form.rows.table.clone();
+    let kind = form.inferred_kind(|column: &Name| {
+        let mut named = tables.iter().filter(|known| known.name == table);
+        named.find_map(|known| known.queried_type(column))
+    });
+    kind.map_err(|column| TagSource { table, column })
+}

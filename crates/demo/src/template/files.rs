@@ -1,0 +1,141 @@
+//! [`ProjectTemplate`]: the files of each template.
+
+use std::{fs, io, path::Path, str::FromStr};
+
+use tagma_client::{Failure, Progress};
+use tagma_proto::pb::catalog::v1::SourceFile;
+
+use super::{
+    beauty, health, retail,
+    sample::{PEOPLE, SampleTable},
+};
+use crate::{
+    FileFormat, Settings, campaigns, generate,
+    install::{DEFINITIONS, REFERENCE_TABLES, files_in},
+    source::Source,
+};
+
+/// A starting point for one industry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ProjectTemplate {
+    /// The demo's chain of clinics.
+    Clinic,
+    /// A cosmetics brand.
+    Beauty,
+    /// Stores with an online shop.
+    Retail,
+    /// A provider of health check-ups.
+    Health,
+}
+
+macro_rules! files {
+    ($template:literal) => {
+        files!($template: "tables.yaml", "tags.yaml", "segments.yaml", "profiles.yaml")
+    };
+    ($template:literal: $($name:literal),+) => {
+        vec![$(($name, include_str!(concat!("../../templates/", $template, "/", $name)))),+]
+    };
+}
+
+impl ProjectTemplate {
+    /// All templates.
+    pub const ALL: [Self; 4] = [Self::Clinic, Self::Beauty, Self::Retail, Self::Health];
+
+    /// Its name in commands and requests.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Clinic => "clinic",
+            Self::Beauty => "beauty",
+            Self::Retail => "retail",
+            Self::Health => "health",
+        }
+    }
+
+    /// The identifier types, tables, tags, segments and profile templates.
+    pub fn definitions(self) -> Vec<SourceFile> {
+        let files = match self {
+            Self::Clinic => {
+                let own = files!("clinic": "member_classes.yaml", "recommendations.yaml");
+                [DEFINITIONS, own.as_slice()].concat()
+            }
+            Self::Beauty => files!("beauty"),
+            Self::Retail => files!("retail"),
+            Self::Health => files!("health"),
+        };
+        let files = files.into_iter().map(|(name, text)| SourceFile {
+            name: format!("definitions/{name}"),
+            text: text.to_owned(),
+        });
+        files.collect()
+    }
+
+    /// A sandbox channel and the campaigns.
+    pub fn campaigns(self) -> Vec<SourceFile> {
+        let text = match self {
+            Self::Clinic => campaigns::DOCUMENTS,
+            Self::Beauty => include_str!("../../templates/beauty/campaigns.yaml"),
+            Self::Retail => include_str!("../../templates/retail/campaigns.yaml"),
+            Self::Health => include_str!("../../templates/health/campaigns.yaml"),
+        };
+        vec![SourceFile {
+            name: "campaigns.yaml".to_owned(),
+            text: text.to_owned(),
+        }]
+    }
+
+    /// Sample data that ends the day before `today`, in the order in which to load it.
+    ///
+    /// # Errors
+    /// Those of the temporary directory that the clinic's generator needs.
+    pub async fn samples(self, today: i32) -> Result<Vec<SampleTable>, Failure> {
+        match self {
+            Self::Clinic => Box::pin(clinic_samples(today)).await,
+            Self::Beauty => Ok(beauty::samples(today)),
+            Self::Retail => Ok(retail::samples(today)),
+            Self::Health => Ok(health::samples(today)),
+        }
+    }
+}
+
+impl FromStr for ProjectTemplate {
+    type Err = String;
+
+    fn from_str(name: &str) -> Result<Self, String> {
+        let found = Self::ALL.into_iter().find(|known| known.name() == name);
+        let names = Self::ALL.map(Self::name).join(", ");
+        found.ok_or_else(|| format!("unknown project template: expected one of {names}"))
+    }
+}
+
+async fn clinic_samples(today: i32) -> Result<Vec<SampleTable>, Failure> {
+    let unusable = |error| Failure::file("cannot use", &std::env::temp_dir(), &error);
+    let directory = tempfile::tempdir().map_err(unusable)?;
+    let (root, settings) = (
+        directory.path(),
+        Settings {
+            people: PEOPLE,
+            seed: 1,
+            today,
+        },
+    );
+    generate(settings, FileFormat::Csv, root, false, &Progress::hidden()).await?;
+    one_file_per_table(root).map_err(unusable)
+}
+
+fn one_file_per_table(root: &Path) -> io::Result<Vec<SampleTable>> {
+    let mut samples = Vec::new();
+    for table in REFERENCE_TABLES {
+        let csv = fs::read_to_string(root.join(format!("reference/{table}.csv")))?;
+        samples.push(SampleTable { table, csv });
+    }
+    for source in Source::ALL {
+        let (table, mut csv) = (source.table(), String::new());
+        for name in files_in(root, table)? {
+            let text = fs::read_to_string(root.join(name))?;
+            let header_rows = usize::from(!csv.is_empty());
+            csv.extend(text.split_inclusive('\n').skip(header_rows));
+        }
+        samples.push(SampleTable { table, csv });
+    }
+    Ok(samples)
+}

@@ -1,0 +1,137 @@
+# From skin type and preferences to recommendations and a lookalike score.
+tag: marketing_consent
+display: {zh: 营销授权, en: Marketing consent}
+description: 是否同意接收营销信息。Whether the member accepts marketing messages.
+level: base
+category: 会员
+owner: data
+schedule: '0 3 * * *'
+source: members.consent
+---
+tag: age
+display: {zh: 年龄, en: Age}
+description: 会员档案中的年龄。The age in the member record.
+level: base
+category: 会员
+owner: data
+schedule: '0 3 * * *'
+source: members.age
+---
+tag: city
+display: {zh: 城市, en: City}
+description: 常住城市。The city of residence.
+level: base
+category: 会员
+owner: data
+schedule: '0 3 * * *'
+source: members.city
+---
+tag: signup_channel
+display: {zh: 入会渠道, en: Sign-up channel}
+description: 在哪里入会。Where the member signed up.
+level: base
+category: 会员
+owner: data
+schedule: '0 3 * * *'
+source: members.channel
+---
+tag: skin_type
+display: {zh: 肤质, en: Skin type}
+description: 最近一次测试的结果。The result of the latest skin test.
+level: derived
+category: 肌肤
+owner: data
+schedule: '0 3 * * *'
+last: {table: skin_tests, column: skin_type}
+tests:
+  - accepted: [干性, 油性, 敏感性, 混合性]
+---
+tag: skin_concern
+display: {zh: 护肤诉求, en: Skin concern}
+description: 最近一次测试中的首要诉求。The main concern in the latest skin test.
+level: derived
+category: 肌肤
+owner: data
+schedule: '0 3 * * *'
+last: {table: skin_tests, column: concern}
+---
+tag: favorite_category
+display: {zh: 偏好品类, en: Favorite category}
+description: 消费金额最高的品类。The category with the highest spend.
+level: derived
+category: 偏好
+owner: data
+schedule: '0 3 * * *'
+preference: {table: orders, column: category, amount: amount}
+---
+tag: viewed_products
+display: {zh: 常看商品, en: Viewed products}
+description: 近 60 天浏览最多的三件商品。The three products viewed most in 60 days.
+level: derived
+category: 偏好
+owner: data
+schedule: '0 3 * * *'
+preference: {table: product_views, days: 60, column: product, top: 3}
+---
+tag: views_60d
+display: {zh: 近60天浏览次数, en: Views in 60 days}
+description: 商品页的浏览次数。The number of product page views.
+level: derived
+category: 偏好
+owner: data
+schedule: '0 3 * * *'
+aggregate: {table: product_views, days: 60, function: count, include_zero: true}
+---
+tag: spend_365d
+display: {zh: 近一年消费, en: Spend in 365 days}
+description: 订单金额之和。The sum of order amounts.
+level: derived
+category: 消费
+owner: data
+schedule: '0 3 * * *'
+aggregate: {table: orders, days: 365, function: sum, column: amount, include_zero: true}
+---
+tag: days_since_order
+display: {zh: 距上次下单天数, en: Days since last order}
+description: 没有订单的人没有值。People without an order have no value.
+level: derived
+category: 消费
+owner: data
+schedule: '0 3 * * *'
+last: {table: orders, value: days_since}
+---
+tag: next_products
+display: {zh: 推荐商品, en: Next best products}
+description: 最可能购买的三件未购商品。The three most likely products that were not bought yet.
+level: business
+category: 推荐
+owner: marketing
+schedule: '0 3 * * *'
+recommend: {table: orders, column: product, top: 3, tags: [skin_type, skin_concern]}
+---
+tag: next_product_pitch
+display: {zh: 推荐语, en: Recommendation text}
+description: 首选商品及理由，用于消息。The best product with its reason, for messages.
+level: business
+category: 推荐
+owner: marketing
+schedule: '0 3 * * *'
+recommend:
+  table: orders
+  column: product
+  tags: [skin_type, skin_concern]
+  reasons:
+    purchase: 用过{because}的会员也常选{item}
+    tag: 测试结果同为「{because}」的会员常选{item}
+    default: 为您推荐{item}
+---
+tag: vip_similarity
+display: {zh: 高价值相似度, en: Similarity to VIPs}
+description: 分数越高，越像高价值会员。A higher score means more like the VIP members.
+level: business
+category: 推荐
+owner: marketing
+schedule: '0 3 * * *'
+lookalike:
+  source: segment('vip')
+  tags: [age, city, signup_channel, skin_type, skin_concern, views_60d]

@@ -1,0 +1,220 @@
+# Latest values, trends and thresholds, and the recommendation and risk level that follow from them.
+# The thresholds are examples, not medical advice. Have a clinician set your own.
+tag: marketing_consent
+display: {zh: 营销授权, en: Marketing consent}
+description: 是否同意接收营销信息。Whether the member accepts marketing messages.
+level: base
+category: 会员
+owner: data
+schedule: '0 3 * * *'
+source: members.consent
+---
+tag: birthday
+display: {zh: 生日, en: Birthday}
+description: 出生日期。The date of birth.
+level: base
+category: 会员
+owner: data
+schedule: '0 3 * * *'
+source: members.birthday
+---
+tag: health_manager
+display: {zh: 健康管理师, en: Health manager}
+description: 负责跟进的用户。The user who looks after the member.
+level: base
+category: 会员
+owner: data
+schedule: '0 3 * * *'
+source: members.manager
+---
+tag: days_since_checkup
+display: {zh: 距上次体检天数, en: Days since last check-up}
+description: 按自然日计算。Counted in calendar days.
+level: derived
+category: 体检
+owner: data
+schedule: '0 3 * * *'
+last: {table: checkups, value: days_since}
+---
+tag: systolic
+display: {zh: 收缩压, en: Systolic pressure}
+description: 最近一次测量值（mmHg）。The latest measurement in mmHg.
+level: derived
+category: 体检/最新值
+owner: data
+schedule: '0 3 * * *'
+last: {table: checkups, column: systolic}
+---
+tag: diastolic
+display: {zh: 舒张压, en: Diastolic pressure}
+description: 最近一次测量值（mmHg）。The latest measurement in mmHg.
+level: derived
+category: 体检/最新值
+owner: data
+schedule: '0 3 * * *'
+last: {table: checkups, column: diastolic}
+---
+tag: glucose
+display: {zh: 空腹血糖, en: Fasting glucose}
+description: 最近一次测量值（mmol/L）。The latest measurement in mmol/L.
+level: derived
+category: 体检/最新值
+owner: data
+schedule: '0 3 * * *'
+last: {table: checkups, column: glucose}
+---
+tag: bmi
+display: {zh: 体重指数, en: BMI}
+description: 最近一次测量值（kg/m²）。The latest measurement in kg/m².
+level: derived
+category: 体检/最新值
+owner: data
+schedule: '0 3 * * *'
+last: {table: checkups, column: bmi}
+---
+tag: systolic_trend
+display: {zh: 血压趋势, en: Pressure trend}
+description: 最近两次测量相差 8 或以上为上升或下降。A change of 8 or more between the last two measurements.
+level: derived
+category: 体检/趋势
+owner: data
+schedule: '0 3 * * *'
+kind: category
+sql: |
+  SELECT oneid, CASE WHEN delta >= 8 THEN '上升' WHEN delta <= -8 THEN '下降' ELSE '平稳' END AS value
+  FROM (
+    SELECT oneid, systolic - lead(systolic) OVER (PARTITION BY oneid ORDER BY ts DESC) AS delta,
+      row_number() OVER (PARTITION BY oneid ORDER BY ts DESC) AS place
+    FROM checkups WHERE systolic IS NOT NULL
+  ) WHERE place = 1 AND delta IS NOT NULL
+---
+tag: glucose_trend
+display: {zh: 血糖趋势, en: Glucose trend}
+description: 最近两次测量相差 0.5 或以上为上升或下降。A change of 0.5 or more between the last two measurements.
+level: derived
+category: 体检/趋势
+owner: data
+schedule: '0 3 * * *'
+kind: category
+sql: |
+  SELECT oneid, CASE WHEN delta >= 0.5 THEN '上升' WHEN delta <= -0.5 THEN '下降' ELSE '平稳' END AS value
+  FROM (
+    SELECT oneid, glucose - lead(glucose) OVER (PARTITION BY oneid ORDER BY ts DESC) AS delta,
+      row_number() OVER (PARTITION BY oneid ORDER BY ts DESC) AS place
+    FROM checkups WHERE glucose IS NOT NULL
+  ) WHERE place = 1 AND delta IS NOT NULL
+---
+tag: smokes
+display: {zh: 吸烟, en: Smokes}
+description: 最近一份问卷的回答。The answer in the latest questionnaire.
+level: derived
+category: 生活方式
+owner: data
+schedule: '0 3 * * *'
+last: {table: questionnaires, column: smokes}
+---
+tag: sleep_hours
+display: {zh: 睡眠时长, en: Hours of sleep}
+description: 最近一份问卷中的每晚小时数。Hours per night in the latest questionnaire.
+level: derived
+category: 生活方式
+owner: data
+schedule: '0 3 * * *'
+last: {table: questionnaires, column: sleep_hours}
+---
+tag: activity_level
+display: {zh: 运动水平, en: Activity level}
+description: 按近 30 天的日均步数分级。By average daily steps in 30 days.
+level: derived
+category: 生活方式
+owner: data
+schedule: '0 3 * * *'
+aggregate:
+  table: activity
+  days: 30
+  function: avg
+  column: steps
+  bins: [{below: 5000, value: 久坐}, {below: 8000, value: 一般}, {value: 活跃}]
+---
+tag: pressure_band
+display: {zh: 血压分级, en: Pressure band}
+description: 最新血压与阈值的比较。The latest pressure against its thresholds.
+level: business
+category: 体检/分级
+owner: marketing
+schedule: '0 3 * * *'
+kind: category
+rules:
+  - when: systolic >= 140 OR diastolic >= 90
+    value: 偏高
+  - when: systolic >= 130 OR diastolic >= 85
+    value: 临界
+  - when: systolic IS NOT NULL
+    value: 正常
+---
+tag: glucose_band
+display: {zh: 血糖分级, en: Glucose band}
+description: 最新血糖与阈值的比较。The latest glucose against its thresholds.
+level: business
+category: 体检/分级
+owner: marketing
+schedule: '0 3 * * *'
+kind: category
+rules:
+  - when: glucose >= 7.0
+    value: 偏高
+  - when: glucose >= 6.1
+    value: 临界
+  - when: glucose < 3.9
+    value: 偏低
+  - when: glucose IS NOT NULL
+    value: 正常
+---
+tag: weight_band
+display: {zh: 体重分级, en: Weight band}
+description: 最新体重指数与阈值的比较。The latest BMI against its thresholds.
+level: business
+category: 体检/分级
+owner: marketing
+schedule: '0 3 * * *'
+kind: category
+rules:
+  - when: bmi >= 28
+    value: 肥胖
+  - when: bmi >= 24
+    value: 超重
+  - when: bmi >= 18.5
+    value: 正常
+  - when: bmi IS NOT NULL
+    value: 偏瘦
+---
+tag: risk_level
+display: {zh: 风险等级, en: Risk level}
+description: 指标超限为高；临界且上升，或生活方式欠佳为中。High beyond a threshold; medium if borderline and rising, or by lifestyle.
+level: business
+category: 风险
+owner: marketing
+schedule: '0 3 * * *'
+kind: category
+rules:
+  - when: pressure_band = '偏高' OR glucose_band IN ('偏高', '偏低')
+    value: 高
+  - when: (pressure_band = '临界' AND systolic_trend = '上升') OR (glucose_band = '临界' AND glucose_trend = '上升')
+    value: 中
+  - when: weight_band = '肥胖' OR (smokes AND (activity_level = '久坐' OR sleep_hours < 6))
+    value: 中
+  - when: days_since_checkup IS NOT NULL
+    value: 低
+---
+tag: next_package
+display: {zh: 推荐套餐, en: Next best package}
+description: 指标相近的会员最常选的套餐。The package that members with similar results choose.
+level: business
+category: 推荐
+owner: marketing
+schedule: '0 3 * * *'
+recommend:
+  table: orders
+  column: package
+  include_bought: true
+  tags: [pressure_band, glucose_band, weight_band, activity_level]

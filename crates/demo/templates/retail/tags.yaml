@@ -1,0 +1,140 @@
+# Store and online behavior, combined into one view of each member.
+tag: marketing_consent
+display: {zh: 营销授权, en: Marketing consent}
+description: 是否同意接收营销信息。Whether the member accepts marketing messages.
+level: base
+category: 会员
+owner: data
+schedule: '0 3 * * *'
+source: members.consent
+---
+tag: home_store
+display: {zh: 归属门店, en: Home store}
+description: 负责跟进的门店。The store that looks after the member.
+level: base
+category: 会员
+owner: data
+schedule: '0 3 * * *'
+source: members.store
+---
+tag: joined_on
+display: {zh: 入会日期, en: Joined on}
+description: 成为会员的日期。The first day of the membership.
+level: base
+category: 会员
+owner: data
+schedule: '0 3 * * *'
+source: members.joined_on
+---
+tag: store_spend
+display: {zh: 门店消费, en: Store spend}
+description: 近一年的门店消费。Spend in stores in 365 days.
+level: derived
+category: 门店
+owner: data
+schedule: '0 3 * * *'
+aggregate: {table: store_sales, days: 365, function: sum, column: amount, include_zero: true}
+---
+tag: store_rfm
+display: {zh: 门店RFM, en: Store RFM}
+description: 按门店消费划分的八类客户。The RFM class by store purchases.
+level: business
+category: 门店
+owner: marketing
+schedule: '0 3 * * *'
+rfm: {table: store_sales, days: 365, amount: amount}
+---
+tag: online_spend
+display: {zh: 线上消费, en: Online spend}
+description: 近一年的线上订单金额。Online orders in 365 days.
+level: derived
+category: 线上
+owner: data
+schedule: '0 3 * * *'
+aggregate: {table: online_events, event: order, days: 365, function: sum, column: amount, include_zero: true}
+---
+tag: online_interest
+display: {zh: 线上兴趣, en: Online interest}
+description: 近 30 天浏览或加购最多的品类。The category viewed or added most in 30 days.
+level: derived
+category: 线上
+owner: data
+schedule: '0 3 * * *'
+preference: {table: online_events, event: [view, cart], days: 30, column: category}
+---
+tag: total_spend
+display: {zh: 全渠道消费, en: Total spend}
+description: 门店与线上消费之和。Store spend plus online spend.
+level: derived
+category: 全渠道
+owner: data
+schedule: '0 3 * * *'
+kind: decimal(18,2)
+sql: SELECT oneid, store_spend + online_spend AS value FROM people
+---
+tag: days_since_purchase
+display: {zh: 距上次购买天数, en: Days since last purchase}
+description: 门店和线上都算。Counts both store and online purchases.
+level: derived
+category: 全渠道
+owner: data
+schedule: '0 3 * * *'
+kind: int
+sql: |
+  SELECT oneid, days_between(max(ts), now()) AS value FROM (
+    SELECT oneid, ts FROM store_sales
+    UNION ALL SELECT oneid, ts FROM online_events WHERE event = 'order'
+  ) GROUP BY oneid
+---
+tag: categories_bought
+display: {zh: 已购品类, en: Categories bought}
+description: 在任一渠道买过的品类。The categories bought in any channel.
+level: derived
+category: 全渠道
+owner: data
+schedule: '0 3 * * *'
+kind: set
+sql: |
+  SELECT oneid, category AS value FROM store_sales
+  UNION ALL SELECT oneid, category FROM online_events WHERE event = 'order'
+---
+tag: shopping_channel
+display: {zh: 购物渠道, en: Shopping channel}
+description: 近一年在哪里购物。Where the member shopped in 365 days.
+level: business
+category: 全渠道
+owner: marketing
+schedule: '0 3 * * *'
+kind: category
+rules:
+  - when: store_spend > 0 AND online_spend > 0
+    value: 全渠道
+  - when: store_spend > 0
+    value: 仅门店
+  - when: online_spend > 0
+    value: 仅线上
+---
+tag: value_tier
+display: {zh: 价值等级, en: Value tier}
+description: 按全渠道消费分级。The tier by total spend.
+level: business
+category: 全渠道
+owner: marketing
+schedule: '0 3 * * *'
+kind: category
+rules:
+  - when: total_spend >= 2500
+    value: 高价值
+  - when: total_spend >= 800
+    value: 成长
+  - when: 'TRUE'
+    value: 普通
+---
+tag: next_store_category
+display: {zh: 到店推荐品类, en: Next store category}
+description: 最可能在门店首次购买的品类。The most likely new category in a store.
+level: business
+category: 门店
+owner: marketing
+schedule: '0 3 * * *'
+recommend: {table: store_sales, column: category, tags: [online_interest]}
