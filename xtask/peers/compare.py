@@ -27,6 +27,7 @@ PACKAGES = [
 
 def main() -> None:
     # These need the packages of the environment.
+    import lookalike
     import shop
     import wide
     from session import Session, report
@@ -48,6 +49,8 @@ def main() -> None:
             shop.measure(session)
         with session.part("800 tags"):
             wide.measure(session)
+        with session.part("lookalike"):
+            lookalike.measure(session)
     if session.failures:
         what = f"errors or different results ({', '.join(session.failures)})"
         report(what, len(session.failures), "parts", {}, at_most=0)

@@ -26,6 +26,7 @@ METHODS = {
     "Count": "tagma.segment.v1.SegmentService",
     "Members": "tagma.segment.v1.SegmentService",
     "Tgi": "tagma.insight.v1.InsightService",
+    "Lookalike": "tagma.insight.v1.LookalikeService",
     "Query": "tagma.sql.v1.SqlService",
     "Profile": "tagma.profile.v1.ProfileService",
     "Run": "tagma.tag.v1.TagService",
@@ -66,9 +67,13 @@ class Client:
             ("grpc.enable_http_proxy", 0),
         ]
         self.channel = grpc.insecure_channel(address, options)
-        pool = DescriptorPool(ProtoReflectionDescriptorDatabase(self.channel))
+        database = ProtoReflectionDescriptorDatabase(self.channel)
+        pool, served = DescriptorPool(database), set(database.get_services())
         self._methods: dict[str, tuple[Any, Any]] = {}
         for name, service in METHODS.items():
+            # A baseline may be older than a service.
+            if service not in served:
+                continue
             method = pool.FindServiceByName(service).methods_by_name[name]
             request, response = map(GetMessageClass, (method.input_type, method.output_type))
             kind = (

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     catalog::SectionRef,
     id::{AsOf, ShardId, TagVersion},
+    insight::lookalike::Model,
     limits::{TOP_VALUES_MAX, TOP_VALUES_PER_SHARD},
     live::LiveBase,
     schema::{Name, TableSchema, TagDefinition, TagKind},
@@ -107,13 +108,20 @@ pub struct SqlRowScope {
     pub tag_manifests: Vec<String>,
 }
 
-/// The conditions of a tag of rules.
+/// Marks the manifest key of a version that is not the newest. Workers read its values as they
+/// were published, even if the tag is live.
+pub const EARLIER_VERSION_PREFIX: &str = "earlier:";
+
+/// The conditions of a tag of rules, or of a lookalike tag.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RulePlan {
     /// The tag.
     pub tag: Name,
     /// A predicate per rule.
     pub conditions: ShardPlan,
+    /// The trained model of a lookalike tag. The first predicate then has the people to score.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub model: Option<Model>,
 }
 
 /// What a worker made of a job for one shard: one result per tag, in the spec's order.

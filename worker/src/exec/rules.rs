@@ -1,9 +1,10 @@
 //! Tags of rules: conditions in the segment language, of which the first that holds gives the
-//! value.
+//! value. A lookalike tag has one such condition, whose people get their scores.
 
 use std::sync::Arc;
 
 use tagma_core::Value;
+use tagma_core::insight::lookalike::Model;
 use tagma_core::job::{RulePlan, RuleStats, ShardPlan};
 use tagma_core::schema::{Name, TagDefinition, TagKind};
 use tagma_engine::eval::{Evaluator, RowLeaves, Sections, ShardView};
@@ -27,7 +28,7 @@ pub(super) async fn by_rules(
     format: SectionFormat,
 ) -> Result<Computed> {
     let conditions = &plan.conditions;
-    if conditions.predicates.len() != tag.rules.len() {
+    if plan.model.is_none() && conditions.predicates.len() != tag.rules.len() {
         return Err(Error::Request("each rule must have exactly one condition"));
     }
     // Rows are read once for all rules.
@@ -40,6 +41,12 @@ pub(super) async fn by_rules(
         None,
     )
     .await?;
+    if let Some(model) = plan.model.clone() {
+        let view = snapshot.view(conditions, sections, &Arc::new(known))?;
+        return threads
+            .run(async move { score(&view, &model, format) })
+            .await?;
+    }
     let mut rules = Vec::with_capacity(tag.rules.len());
     for (predicate, rule) in conditions.predicates.iter().zip(&tag.rules) {
         let one = ShardPlan {
@@ -56,6 +63,12 @@ pub(super) async fn by_rules(
     threads
         .run(async move { decide((name, kind), &rules, population, format) })
         .await?
+}
+
+fn score(view: &ShardView, model: &Model, format: SectionFormat) -> Result<Computed> {
+    let mut builder = SectionBuilder::new(TagKind::Int, view.population).with_format(format);
+    Evaluator::new(view).write_scores(model, &mut builder)?;
+    Ok(Computed::from(builder.finish()))
 }
 
 /// The first rule of a person for whom none has held yet.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tagma_core::ShardId;
+use tagma_core::insight::lookalike::{ScoreSpec, Scores};
 use tagma_core::insight::{Grouping, Tally, TallySpec};
 use tagma_core::segment::{Predicate, Warning};
 use tagma_engine::aggregate::{Baseline, Counts, Tallier};
@@ -12,7 +13,7 @@ use tagma_engine::section::TagSection;
 
 use super::error::{Error, Result};
 use super::pool::Pool;
-use super::units::{Target, spread_apart};
+use super::units::{Target, spread, spread_apart};
 use super::unknown::unknown_values;
 use crate::tags::{HashedGrouping, Tags};
 
@@ -54,6 +55,9 @@ pub async fn tally(
     {
         return Err(Error::Request("a tally requires at least two sets"));
     }
+    if let Some(spec) = spec.scores {
+        return score(pool, targets, spec).await;
+    }
     let query = Arc::new(Query::new(spec, tags, targets));
     let shared = Arc::clone(&query);
     let counted = spread_apart(pool, targets, move |evaluator, chunks| {
@@ -74,6 +78,20 @@ pub async fn tally(
     }
     answer.warnings = unknown_values(targets)?;
     Ok(answer)
+}
+
+async fn score(pool: &Pool, targets: &[Arc<Target>], spec: ScoreSpec) -> Result<Tallied> {
+    let spec = Arc::new(spec);
+    let units = spread(pool, targets, move |sets, chunks| {
+        sets.scores(&spec, chunks)
+    });
+    let mut scores = Scores::default();
+    for unit in units.await? {
+        scores.merge(unit);
+    }
+    let mut tallied = Tallied::default();
+    tallied.tally.scores = Some(scores);
+    Ok(tallied)
 }
 
 impl Query {

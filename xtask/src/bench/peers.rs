@@ -23,7 +23,7 @@ const PEOPLE: f64 = 20_000_000.0;
 const TAG_PEOPLE: f64 = 1_000_000.0;
 
 /// Values of `--only`. `table` selects the queries that follow it, and `800` every `800-…`.
-const PARTS: [&str; 26] = [
+const PARTS: [&str; 27] = [
     "table",
     "count",
     "city-age",
@@ -50,6 +50,7 @@ const PARTS: [&str; 26] = [
     "800-tgi",
     "800-profile",
     "800-count",
+    "lookalike",
 ];
 
 /// The flags that only this benchmark has.

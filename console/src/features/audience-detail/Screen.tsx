@@ -7,11 +7,13 @@ import { Link, useFragment } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { SaveAudienceDialog } from "@/features/audience-builder/SaveAudienceDialog";
 import { DeliverButton } from "@/features/delivery-wizard/DeliverButton";
+import { Lookalike } from "@/features/lookalike/Lookalike";
 import { Nobody } from "@/features/people-panel/AudienceSize";
 import { ExportButton } from "@/features/people-panel/ExportButton";
 import { Members } from "@/features/people-panel/Members";
 import { Profile } from "@/features/people-panel/Profile";
 import { type Audience, useAudience } from "@/features/people-panel/queries";
+import { Trend } from "@/features/trend/Trend";
 import { useCommon } from "@/i18n";
 import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
@@ -26,7 +28,7 @@ import { Summary } from "./Summary";
 import { type Subject, useSubject } from "./subject";
 import { useT } from "./texts";
 
-const TABS = ["profile", "compare", "overlap", "members"] as const;
+const TABS = ["profile", "compare", "overlap", "trend", "lookalike", "members"] as const;
 
 export default function Screen() {
   const t = useT();
@@ -56,7 +58,9 @@ function SubjectPage({ subject }: { subject: Subject }) {
   const t = useT();
   const { can } = useSession();
   const query = useAudience(subject.people, subject.title);
-  const tabs = TABS.filter((tab) => tab !== "members" || can("list_members"));
+  const tabs = TABS.filter((tab) =>
+    tab === "trend" ? subject.kind === "segment" : tab !== "members" || can("list_members"),
+  );
   const [asked, setTab] = useFragment("tab", "profile");
   const tab = tabs.find((each) => each === asked) ?? "profile";
   return (
@@ -79,7 +83,7 @@ function SubjectPage({ subject }: { subject: Subject }) {
           <Stack gap="md">
             <Summary subject={subject} counted={counted} />
             <Warnings of={counted} />
-            {audience.count || tab === "members" ? (
+            {audience.count || tab === "members" || tab === "trend" ? (
               <Tab tab={tab} subject={subject} audience={audience} />
             ) : (
               <Nobody />
@@ -119,6 +123,10 @@ function Tab({
       return <Comparison audience={audience} ownKey={subject.key} />;
     case "overlap":
       return <Overlap audience={audience} ownKey={subject.key} />;
+    case "lookalike":
+      return <Lookalike people={subject.people} />;
+    case "trend":
+      return <Trend segment={subject.name} />;
     case "members":
       return (
         <Members audience={audience} pageSize={50}>

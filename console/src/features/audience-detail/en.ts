@@ -21,7 +21,11 @@ export const en = {
   "missing.action": "Go to audiences",
   "tab.profile": "Profile",
   "tab.compare": "Compare",
+  "tab.lookalike": "Lookalike",
+  lookalikeOf: "The people most similar to the audience below",
+  partnerMatch: "The people who matched a partner's list",
   "tab.overlap": "Overlap",
+  "tab.trend": "Trend",
   "tab.members": "Members",
 
   baseline: "Baseline",

@@ -40,6 +40,15 @@ export function useSubject(): { name?: string; subject?: Subject; query: UseQuer
     segment && { kind: "segment", names: [segment.name], metadataOnly: true },
   );
 
+  /** A saved lookalike or a partner audience has a description in place of an expression. */
+  function originOf(text: string) {
+    if (text.startsWith("partner audience by ")) return { description: t("partnerMatch") };
+    const expr = text.replace(/^lookalike of /, "");
+    return {
+      definition: expr ? { expr } : undefined,
+      description: expr === text ? undefined : t("lookalikeOf"),
+    };
+  }
   function subject(): Subject | undefined {
     if (segment) {
       const { name, description, owner, timezone, tree } = segment;
@@ -64,7 +73,7 @@ export function useSubject(): { name?: string; subject?: Subject; query: UseQuer
         key: `list:${name}`,
         title: name,
         people: { tree: inList(name) },
-        definition: frozen?.expr ? { expr: frozen.expr } : undefined,
+        ...originOf(frozen?.expr ?? ""),
         list,
       };
     }

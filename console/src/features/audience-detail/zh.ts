@@ -24,7 +24,11 @@ export const zh: Translation<typeof en> = {
   "missing.action": "前往人群列表",
   "tab.profile": "画像",
   "tab.compare": "对比",
+  "tab.lookalike": "相似人群",
+  lookalikeOf: "与以下人群最相似的客户",
+  partnerMatch: "与合作方名单匹配的客户",
   "tab.overlap": "重叠",
+  "tab.trend": "趋势",
   "tab.members": "成员",
 
   baseline: "对照",

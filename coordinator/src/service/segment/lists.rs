@@ -138,6 +138,7 @@ impl ListService {
             index: point.index,
             as_of: point.as_of,
             expr: print(&expr),
+            partner: None,
         };
         let entries = Entries::new(Vec::new(), people);
         self.keep(name, None, (&entries, Some(frozen)), request)
@@ -210,7 +211,7 @@ impl ListService {
 
     /// Stores entries, then names them in the log. Their object is this term's, and so is the
     /// entry: what a later term finds unnamed nobody will name.
-    async fn keep(
+    pub(in crate::service) async fn keep(
         &self,
         name: Name,
         mut replaces: Option<String>,
@@ -253,7 +254,7 @@ impl ListService {
 ///
 /// # Errors
 /// Those of asking the shards.
-pub(super) async fn members_of(
+pub(in crate::service) async fn members_of(
     context: &Context,
     point: &ReadPoint,
     bound: &Bound,

@@ -1,4 +1,4 @@
-//! Tags of a run whose SQL takes everybody (ranks, thresholds by an average).
+//! Tags of a run whose SQL takes everybody (ranks, thresholds by an average), and lookalike tags.
 //!
 //! Owns their order: each is computed after the tags of the run that it reads, whose new values
 //! are computed for it in a **step**, a run over some tags that publishes nothing. Then the shards
@@ -7,14 +7,17 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     time::Duration,
 };
 
 use tagma_core::{
-    ErrorKind,
-    catalog::{JobId, codec},
-    job::{GivenTag, ShardJobResult, TagJobSpec, TagManifest},
-    schema::{Name, TagDefinition},
+    ErrorKind, TagVersion,
+    catalog::{Catalog, FailureReason, JobId, ObjectRef, Published, codec},
+    insight::lookalike::Model,
+    job::{GivenTag, RulePlan, ShardJobResult, TagJobSpec, TagManifest},
+    schema::{LookalikeForm, Name, TagDefinition},
+    segment::Predicate,
 };
 use tagma_store::{Nonce, ObjectKind, encode_single};
 
@@ -22,7 +25,11 @@ use super::{super::Context, global_rows::RowWriter, inputs::RunReads, values::em
 use crate::{
     error::{Error, Result},
     query::RunTagsCall,
-    service::read::global_sql::SqlSnapshot,
+    service::{
+        authz::View,
+        lookalike::scoring_plan,
+        read::{global_sql::SqlSnapshot, point::ReadPoint},
+    },
 };
 
 /// How often a tag is computed where a worker goes away meanwhile.
@@ -32,6 +39,10 @@ const ATTEMPTS: u32 = 3;
 #[derive(Debug, Default)]
 pub(super) struct GlobalTags {
     pub(super) tags: Vec<GivenTag>,
+    /// The job's rule plans, with the trained models of lookalike tags.
+    pub(super) rules: Vec<RulePlan>,
+    /// Lookalike tags that could not be trained. They get no values and must not be published.
+    pub(super) failed: BTreeMap<Name, FailureReason>,
     objects: Vec<String>,
 }
 
@@ -52,6 +63,7 @@ impl GlobalTags {
 /// Those of their SQL; Invalid where tags read each other in a circle.
 pub(super) async fn given_tags(
     context: &Context,
+    catalog: &Catalog,
     job: JobId,
     seen: SqlSnapshot,
     spec: &TagJobSpec,
@@ -59,14 +71,20 @@ pub(super) async fn given_tags(
 ) -> Result<GlobalTags> {
     let found = reads_within(spec, reads);
     let mut open: Vec<&TagDefinition> = spec.tags.iter().collect();
-    open.retain(|tag| reads.get(&tag.name).is_some_and(|reads| reads.is_global));
+    open.retain(|tag| {
+        tag.lookalike().is_some() || reads.get(&tag.name).is_some_and(|reads| reads.is_global)
+    });
     let mut run = Run {
         context,
         job,
         base: seen.manifests.clone(),
         seen,
         spec,
-        given: GlobalTags::default(),
+        catalog: catalog.clone(),
+        given: GlobalTags {
+            rules: spec.rules.clone(),
+            ..GlobalTags::default()
+        },
     };
     while !open.is_empty() {
         let names: BTreeSet<&Name> = open.iter().map(|tag| &tag.name).collect();
@@ -83,7 +101,10 @@ pub(super) async fn given_tags(
         run.step(&needed.collect()).await?;
         for tag in ready {
             run.tell(Some(&tag.name));
-            run.compute(tag).await?;
+            match tag.lookalike() {
+                Some(form) => run.train(tag, form).await?,
+                None => run.compute(tag).await?,
+            }
             run.tell(None);
         }
         open = later;
@@ -122,6 +143,8 @@ struct Run<'a> {
     job: JobId,
     /// With the new values of those tags that a step has computed.
     seen: SqlSnapshot,
+    /// With those new values as if they were published.
+    catalog: Catalog,
     /// Manifests as they were published before the run.
     base: Vec<String>,
     spec: &'a TagJobSpec,
@@ -144,7 +167,7 @@ impl Run<'_> {
         let (spec, is_needed) = (self.spec, |name: &Name| needed.contains(name));
         let tags = spec.tags.iter().filter(|tag| is_needed(&tag.name));
         let tags: Vec<TagDefinition> = tags.cloned().collect();
-        let rules = spec.rules.iter().filter(|plan| is_needed(&plan.tag));
+        let rules = self.given.rules.iter().filter(|plan| is_needed(&plan.tag));
         let given = self.given.tags.iter().filter(|given| is_needed(&given.tag));
         let step = TagJobSpec {
             tags: tags.clone(),
@@ -184,11 +207,65 @@ impl Run<'_> {
         self.given.objects.push(key.clone());
         self.context.store.create(&key, object, nonce).await?;
         for tag in &tags {
+            self.stage(tag, &key);
             let slots = self.seen.published.iter_mut().zip(&mut self.seen.manifests);
             for (slot, manifest) in slots.filter(|(slot, _)| slot.name == tag.name) {
                 slot.kind = tag.kind;
                 manifest.clone_from(&key);
             }
+        }
+        Ok(())
+    }
+
+    /// Makes a step's values the tag's newest version in this run's own copy of the catalog.
+    fn stage(&mut self, tag: &TagDefinition, manifest: &str) {
+        let Some(state) = self.catalog.tags.get_mut(&tag.name) else {
+            return;
+        };
+        let last = state.versions.last().map_or(0, |last| last.version.0);
+        state.versions.push_back(Published {
+            version: TagVersion(last + 1),
+            index: self.seen.index,
+            source_index: self.seen.index,
+            as_of: self.seen.as_of,
+            manifest: ObjectRef {
+                key: manifest.to_owned(),
+                bytes: 0,
+            },
+            definition: tag.clone(),
+            rows: 0,
+            rolled_back_to: None,
+            reused: None,
+        });
+    }
+
+    /// Trains a lookalike tag. A source that has become too small fails only that tag.
+    async fn train(&mut self, tag: &TagDefinition, form: &LookalikeForm) -> Result<()> {
+        let (context, seen) = (self.context.unrestricted(), &self.seen);
+        let view = View::hiding(Arc::new(self.catalog.clone()), Arc::default());
+        let point = ReadPoint::at(
+            &context,
+            &view,
+            (seen.index, seen.as_of),
+            &seen.cluster_zone,
+        );
+        let point = point.in_zone(tag.timezone.as_ref().unwrap_or(&seen.cluster_zone).clone());
+        let trained = Box::pin(scoring_plan(&context, point, &tag.name, form)).await;
+        let plan = self
+            .given
+            .rules
+            .iter_mut()
+            .find(|plan| plan.tag == tag.name);
+        let plan = plan.expect("each tag with conditions has a plan");
+        match trained {
+            Ok(trained) => *plan = trained,
+            Err(error) if error.kind() == ErrorKind::Invalid => {
+                plan.conditions.predicates = vec![Predicate::Nothing, Predicate::All];
+                plan.model = Some(Model::default());
+                let reason = FailureReason::Error(error.to_string());
+                self.given.failed.insert(tag.name.clone(), reason);
+            }
+            Err(error) => return Err(error),
         }
         Ok(())
     }

@@ -63,7 +63,7 @@ pub(super) fn job_spec(
 /// Internal if the planner panicked.
 pub(super) async fn run_reads(threads: &SqlThreads, job: &TagJobSpec) -> Result<RunReads> {
     let mut reads: RunReads = job.rules.iter().map(of_rules).collect();
-    let sql_tags = job.tags.iter().filter(|tag| tag.rules.is_empty());
+    let sql_tags = job.tags.iter().filter(|tag| !tag.has_conditions());
     let specs = sql_tags.filter_map(|tag| TagSpec::of(tag, &job.zone).ok());
     let specs: Vec<TagSpec> = specs.collect();
     let names: Vec<Name> = specs.iter().map(|spec| spec.name.clone()).collect();

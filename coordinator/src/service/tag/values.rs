@@ -77,6 +77,8 @@ struct PreparedRun {
     /// Per tag of `spec`.
     inputs: Vec<TagInputs>,
     skipped: BTreeSet<Name>,
+    /// Lookalike tags whose training failed.
+    untrained: BTreeMap<Name, FailureReason>,
 }
 
 /// The first pack and the encoded result of each shard, in ascending order of shards.
@@ -167,8 +169,8 @@ impl TagService {
     }
 
     async fn compute_and_publish(&self, run: &OpenRun) -> Result<()> {
-        let prepared = self.prepare(run).await?;
-        let results = self.compute(run, &prepared).await?;
+        let mut prepared = self.prepare(run).await?;
+        let results = self.compute(run, &mut prepared).await?;
         let (mut manifest, shards) = manifest_of(run, &prepared, results)?;
         let draft = self.put_manifest(run, &manifest).await?;
         let checks = PublicationChecks {
@@ -179,8 +181,7 @@ impl TagService {
             draft: &draft.key,
         };
         checks.add_deciles(&mut manifest.tags, &shards).await?;
-        let computed = &prepared.spec.tags;
-        let failed = self.judge(run, computed, &manifest, &checks).await?;
+        let failed = self.judge(run, &prepared, &manifest, &checks).await?;
         let is_whole = manifest.tags.iter().all(|tag| tag.stats.deciles.is_empty());
         let object = match is_whole {
             true => draft,
@@ -214,17 +215,19 @@ impl TagService {
     async fn judge(
         &self,
         run: &OpenRun,
-        computed: &[TagDefinition],
+        prepared: &PreparedRun,
         manifest: &TagManifest,
         checks: &PublicationChecks<'_>,
     ) -> Result<BTreeMap<Name, FailureReason>> {
-        let mut failed = BTreeMap::new();
+        let (computed, mut failed) = (&prepared.spec.tags, prepared.untrained.clone());
         let mut manifests = ManifestReader::new(&self.context.store);
         for (tag, entry) in computed.iter().zip(&manifest.tags) {
             let last = drift_baseline(run, tag, &mut manifests).await?;
             let tests = checks.failed_tests(tag, entry, last.as_ref()).await?;
             if !tests.is_empty() {
-                failed.insert(tag.name.clone(), FailureReason::Tests(tests));
+                failed
+                    .entry(tag.name.clone())
+                    .or_insert(FailureReason::Tests(tests));
             }
         }
         let names = computed.iter().map(|tag| tag.name.clone());
@@ -300,10 +303,11 @@ impl TagService {
             reads,
             inputs,
             skipped,
+            untrained: BTreeMap::new(),
         })
     }
 
-    async fn compute(&self, run: &OpenRun, prepared: &PreparedRun) -> Result<ShardResults> {
+    async fn compute(&self, run: &OpenRun, prepared: &mut PreparedRun) -> Result<ShardResults> {
         if prepared.spec.tags.is_empty() {
             return Ok(Vec::new());
         }
@@ -317,7 +321,10 @@ impl TagService {
         });
         let manifests: Vec<String> = manifests.collect();
         let seen = SqlSnapshot::at(catalog, (run.index, run.as_of), &cluster.zone);
-        let given = given_tags(&self.context, run.job, seen, &spec, &prepared.reads).await?;
+        let (context, reads) = (&self.context, &prepared.reads);
+        let mut given = given_tags(context, catalog, run.job, seen, &spec, reads).await?;
+        prepared.untrained = std::mem::take(&mut given.failed);
+        spec.rules = std::mem::take(&mut given.rules);
         spec.given = given.tags.clone();
         let spec = bytes::Bytes::from(codec::encode(&spec));
         let call = |shard, epoch| RunTagsCall {

@@ -32,11 +32,32 @@ pub struct Frozen {
     pub index: LogIndex,
     /// What `now()` meant.
     pub as_of: AsOf,
-    /// The expression.
+    /// The expression, or a description of a lookalike or partner audience.
     pub expr: String,
     /// The label of what the expression read at that time; `None` on an open server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<Label>,
+    /// Set if the people are those who matched a partner's hashes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partner: Option<PartnerImport>,
+}
+
+/// How a partner audience was imported.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PartnerImport {
+    /// The identifier type that was matched.
+    pub identifier_type: String,
+    /// The number of distinct hashes.
+    pub hashes: u64,
+    /// Results about fewer people are withheld.
+    pub min_group_size: u64,
+}
+
+impl KeptList {
+    /// Its import, if it is a partner audience.
+    pub fn partner(&self) -> Option<&PartnerImport> {
+        self.frozen.as_ref()?.partner.as_ref()
+    }
 }
 
 /// Makes or changes a list.

@@ -135,6 +135,7 @@ impl Inquiry {
             tags: tags.collect(),
             overlaps: is_first && self.wants_overlaps,
             keys: None,
+            scores: None,
         })
     }
 

@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::numbers::raw;
+use super::{
+    lookalike::{ScoreSpec, Scores},
+    numbers::raw,
+};
 use crate::{
     job::TagStats,
     segment::{KeyCuts, Ranking},
@@ -28,7 +31,7 @@ pub enum Grouping {
 
 /// What to count of the predicates of a plan: sets of their own, of which the last is the
 /// population and counted by nothing.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TallySpec {
     /// Slots of the plan's tags, each with the groups of its values.
     pub tags: Vec<(usize, Grouping)>,
@@ -36,6 +39,9 @@ pub struct TallySpec {
     pub overlaps: bool,
     /// Also the people of the first set by a number of theirs.
     pub keys: Option<KeyCuts>,
+    /// Score the people of the sets instead of counting anything else.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scores: Option<ScoreSpec>,
 }
 
 /// People counted over some shards. Shards are disjoint: tallies add up.
@@ -56,6 +62,9 @@ pub struct Tally {
     /// suggest where to cut next, and may be missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deciles: Vec<Vec<i64>>,
+    /// The scores, if requested. An older worker returns none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scores: Option<Scores>,
 }
 
 /// The deciles of a tag version as in [`Tally::deciles`].
@@ -90,8 +99,12 @@ pub enum GroupTally {
 
 impl Tally {
     /// Adds what other shards have counted for the same question.
-    pub fn add(&mut self, other: Self) {
+    pub fn add(&mut self, mut other: Self) {
+        if let Some(scores) = other.scores.take() {
+            self.scores.get_or_insert_default().merge(scores);
+        }
         if self.sizes.is_empty() {
+            other.scores = self.scores.take();
             *self = other;
             return;
         }

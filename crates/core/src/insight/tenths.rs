@@ -105,6 +105,7 @@ impl Tenths {
             tags,
             overlaps: false,
             keys: None,
+            scores: None,
         })
     }
 

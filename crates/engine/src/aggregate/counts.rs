@@ -177,6 +177,7 @@ impl Counts {
                 .candidates
                 .map(|found| Ranking::new(found.limit, found.people)),
             deciles: Vec::new(),
+            scores: None,
         })
     }
 }

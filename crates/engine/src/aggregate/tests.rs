@@ -223,6 +223,7 @@ fn counts_are_those_of_people_one_by_one() {
             tags: tags.collect(),
             overlaps: false,
             keys: None,
+            scores: None,
         };
         let found = tally(&world, &spec);
         for ((slot, grouping), found) in spec.tags.iter().zip(found.tags) {
@@ -253,6 +254,7 @@ fn baselines_are_corrected_for_who_is_alive() {
             tags: tags.collect(),
             overlaps: false,
             keys: None,
+            scores: None,
         };
         let mut baselines = vec![None; spec.tags.len()];
         for dead in [world.dead, 0, world.population * 3 / 4, world.population] {
@@ -285,6 +287,7 @@ fn a_ranking_is_the_start_of_the_sorted_people() {
                 tags: Vec::new(),
                 overlaps: false,
                 keys: Some(keys),
+                scores: None,
             };
             let people = world.alive().filter(|one| world.holds(0, *one));
             let people = people.filter_map(|one| Some((raw(model.get(&one)?), one)));
@@ -331,6 +334,7 @@ fn overlaps_are_those_of_people_one_by_one() {
             tags: Vec::new(),
             overlaps: true,
             keys: None,
+            scores: None,
         };
         let found = tally(&world, &spec).overlaps;
         let expected = cells(sets - 1).into_iter().map(|cell| {

@@ -3,7 +3,7 @@
 use serde::Serialize;
 use tagma_client::{Connection, Failure, thousands};
 use tagma_proto::pb::insight::v1::{
-    Audience, Ratio, TgiRequest, TgiResponse, ValueTgi, tgi_request::Against,
+    Audience, Ratio, TagInfo, TgiRequest, TgiResponse, ValueTgi, tgi_request::Against,
 };
 
 use super::{
@@ -67,7 +67,7 @@ struct Answer {
 }
 
 #[derive(Debug, Serialize)]
-struct ValueAnswer {
+pub(super) struct ValueAnswer {
     tag: String,
     #[serde(flatten)]
     group: GroupAnswer,
@@ -119,7 +119,7 @@ pub(crate) async fn run(
     for warning in &found.warnings {
         console.note(&format!("warning: {warning}"));
     }
-    console.grid(&grid(&found, lines))?;
+    console.grid(&grid(&found.tags, &found.values, lines))?;
     note_cut(
         console,
         "",
@@ -160,7 +160,7 @@ fn answer(found: &TgiResponse, lines: usize) -> Answer {
     }
 }
 
-fn value_answer(value: &ValueTgi) -> ValueAnswer {
+pub(super) fn value_answer(value: &ValueTgi) -> ValueAnswer {
     ValueAnswer {
         tag: value.tag.clone(),
         group: GroupAnswer::new(value.group.as_ref()),
@@ -183,7 +183,7 @@ fn value_answer(value: &ValueTgi) -> ValueAnswer {
     }
 }
 
-fn grid(found: &TgiResponse, lines: usize) -> Grid {
+pub(super) fn grid(tags: &[TagInfo], values: &[ValueTgi], lines: usize) -> Grid {
     let mut grid = Grid::new(&[
         "tag",
         "value",
@@ -194,8 +194,8 @@ fn grid(found: &TgiResponse, lines: usize) -> Grid {
         "ratio to rest",
         "q",
     ]);
-    for value in found.values.iter().take(lines) {
-        let tag = found.tags.iter().find(|tag| tag.name == value.tag);
+    for value in values.iter().take(lines) {
+        let tag = tags.iter().find(|tag| tag.name == value.tag);
         grid.row([
             label(tag),
             GroupAnswer::new(value.group.as_ref()).value,

@@ -1,0 +1,57 @@
+// Finds the people who resemble an audience or a partner audience.
+import { Checkbox, Group, Stack } from "@mantine/core";
+import { useRead } from "@/api";
+import { LookalikeService } from "@/api/gen/tagma/insight/v1/lookalike_service_pb";
+import { expressionOf, type People } from "@/api/people";
+import { useFragment } from "@/app/navigation";
+import { Loaded } from "@/ui/Loaded";
+import { ModelSelect, TagsSelect } from "./inputs";
+import { ModelReport } from "./ModelReport";
+import { modelOf, type Spec } from "./model";
+import { SizeCurve } from "./SizeCurve";
+import { useT } from "./texts";
+
+export function Lookalike({ people, partner = "" }: { people?: People; partner?: string }) {
+  const t = useT();
+  const [model, setModel] = useFragment("model");
+  const [excluded, setExcluded] = useFragment("exclude");
+  const [included, setIncluded] = useFragment("withSource");
+  const exclude = excluded.split(",").filter(Boolean);
+  const spec: Spec = {
+    source: people
+      ? { case: "audience", value: { expression: expressionOf(people) } }
+      : { case: "partner", value: partner },
+    model: modelOf(model),
+    exclude,
+    includeSource: Boolean(included),
+  };
+  const query = useRead(LookalikeService.method.lookalike, { spec });
+  return (
+    <Stack>
+      <Group align="flex-end">
+        {people && <ModelSelect value={model} onChange={setModel} />}
+        <TagsSelect
+          label={t("exclude")}
+          value={exclude}
+          onChange={(next) => setExcluded(next.join(","))}
+        />
+        {people && (
+          <Checkbox
+            pb={6}
+            label={t("includeSource")}
+            checked={Boolean(included)}
+            onChange={(event) => setIncluded(event.currentTarget.checked ? "1" : "")}
+          />
+        )}
+      </Group>
+      <Loaded query={query} height={400}>
+        {(found) => (
+          <Stack>
+            <SizeCurve spec={spec} found={found} people={people} stale={query.isPlaceholderData} />
+            <ModelReport title={t("quality")} spec={spec} found={found} />
+          </Stack>
+        )}
+      </Loaded>
+    </Stack>
+  );
+}

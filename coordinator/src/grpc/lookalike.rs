@@ -1,0 +1,163 @@
+//! LookalikeService.
+
+use std::time::Instant;
+
+use tagma_core::schema::LookalikeModel;
+use tagma_proto::{
+    MESSAGE_BYTES_MAX,
+    pb::{
+        insight::v1::{
+            self as pb,
+            lookalike_service_client::LookalikeServiceClient,
+            lookalike_service_server::{self as server, LookalikeServiceServer},
+            lookalike_spec::Source,
+        },
+        segment::v1::ReadAt,
+    },
+};
+use tonic::{Request, Response, Status, service::Routes};
+
+use super::{
+    convert::{invalid, read_request, request_id, status},
+    expression::written,
+    forward::Forwarder,
+    guard::PerCaller,
+    insight::tag_info,
+};
+use crate::service::{
+    Context, LeaderService,
+    lookalike::{LookalikeQuery, LookalikeService, LookalikeSource, Report, WeightedValue},
+};
+
+const FEATURES_DEFAULT: usize = 20;
+
+pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
+    let server = LookalikeServiceServer::new(Lookalikes {
+        service: PerCaller::new(context, LookalikeService::new),
+        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+    });
+    routes.add_service(server.max_encoding_message_size(MESSAGE_BYTES_MAX))
+}
+
+struct Lookalikes {
+    service: PerCaller<LookalikeService>,
+    forwarder: Forwarder,
+}
+
+#[tagma_macros::async_impl]
+impl server::LookalikeService for Lookalikes {
+    async fn lookalike(
+        &self,
+        request: Request<pb::LookalikeRequest>,
+    ) -> Result<Response<pb::LookalikeResponse>, Status> {
+        let (service, started) = (self.service.of(&request)?, Instant::now());
+        let request = request.into_inner();
+        let features = match request.features {
+            0 => FEATURES_DEFAULT,
+            limit => limit as usize,
+        };
+        let query = query(request.spec, request.at)?;
+        let report = service.report(query, features, &request.person).await;
+        Ok(Response::new(response(report.map_err(status)?, started)))
+    }
+
+    async fn save_lookalike(
+        &self,
+        request: Request<pb::SaveLookalikeRequest>,
+    ) -> Result<Response<pb::SaveLookalikeResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let here = |request| save_here(&service, request);
+        let there = |leader, request: Request<pb::SaveLookalikeRequest>| async move {
+            LookalikeServiceClient::new(leader)
+                .save_lookalike(request)
+                .await
+        };
+        self.forwarder.led(request, here, there).await
+    }
+}
+
+async fn save_here(
+    service: &LookalikeService,
+    request: pb::SaveLookalikeRequest,
+) -> Result<pb::SaveLookalikeResponse, Status> {
+    let (query, id) = (
+        query(request.spec, request.at)?,
+        request_id(request.request_id),
+    );
+    let saved = Box::pin(service.save(query, request.size, &request.name, id));
+    let (index, count) = saved.await.map_err(status)?;
+    Ok(pb::SaveLookalikeResponse {
+        log_index: index.0,
+        count,
+    })
+}
+
+#[allow(clippy::result_large_err, reason = "tonic's own error type")]
+fn query(spec: Option<pb::LookalikeSpec>, at: Option<ReadAt>) -> Result<LookalikeQuery, Status> {
+    let spec = spec.unwrap_or_default();
+    let mut models = LookalikeModel::ALL.into_iter();
+    let model = match models.find(|model| model.name() == spec.model) {
+        Some(model) => model,
+        None if spec.model.is_empty() => LookalikeModel::default(),
+        None => return Err(invalid("`model` must be `naive_bayes` or `boosted`")),
+    };
+    let source = match spec.source {
+        Some(Source::Audience(given)) => LookalikeSource::Audience(written(given.expression)?),
+        Some(Source::Partner(name)) => LookalikeSource::Partner(name),
+        Some(Source::ScoreTag(name)) => LookalikeSource::ScoreTag(name),
+        None => return Err(invalid("`spec` needs `audience`, `partner` or `score_tag`")),
+    };
+    Ok(LookalikeQuery {
+        source,
+        tags: spec.tags,
+        exclude: spec.exclude,
+        model,
+        include_source: spec.include_source,
+        read: read_request(at),
+    })
+}
+
+fn response(report: Report, started: Instant) -> pb::LookalikeResponse {
+    let curve = report.curve.into_iter();
+    let curve = curve.map(|(point, recall)| pb::LookalikePoint {
+        size: point.size,
+        score: point.score,
+        recall,
+    });
+    let left_out = report.left_out.iter();
+    let left_out = left_out.map(|(tag, reason)| (tag.to_string(), reason.name().to_owned()));
+    let explanation = report
+        .explanation
+        .map(|(person, terms)| pb::LookalikeExplanation {
+            oneid: person.get(),
+            score: terms.iter().map(|term| i64::from(term.weight)).sum(),
+            features: terms.into_iter().map(feature).collect(),
+        });
+    pb::LookalikeResponse {
+        source: report.source,
+        held_out: report.held_out,
+        candidates: report.candidates,
+        includes_source: report.includes_source,
+        auc: report.auc,
+        tags: report.tags.iter().map(tag_info).collect(),
+        features: report.features.into_iter().map(feature).collect(),
+        curve: curve.collect(),
+        left_out: left_out.collect(),
+        explanation,
+        log_index: report.index.0,
+        as_of_unix_us: report.as_of.0,
+        elapsed_us: started.elapsed().as_micros() as u64,
+    }
+}
+
+fn feature(feature: WeightedValue) -> pb::LookalikeFeature {
+    pb::LookalikeFeature {
+        tag: feature.tag.to_string(),
+        value: feature.value.map(|value| value.to_text()),
+        above: feature.above.map(|value| value.to_text()),
+        at_most: feature.at_most.map(|value| value.to_text()),
+        weight: feature.weight,
+        source_share: feature.source_share,
+        rest_share: feature.rest_share,
+    }
+}

@@ -1,0 +1,275 @@
+//! Trains one model at one snapshot, and sends it to the shards for scoring.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::TryStreamExt;
+use tagma_core::{
+    Diagnostic, ErrorKind, Value,
+    insight::{
+        TallySpec,
+        lookalike::{Feature, FeatureCounts, Model, Omission, Sample, ScoreSpec, Scores, Trainer},
+        withheld,
+    },
+    schema::{LookalikeForm, LookalikeModel, Name},
+    segment::{Bound, Expr, Predicate, bucket_lots},
+};
+use tagma_sql::from_ipc;
+
+use super::features::{leaking, requested};
+use crate::{
+    error::{Error, Result},
+    lists::HeldPeople,
+    query::Question,
+    service::{
+        Context,
+        delivery::values::{cell, malformed},
+        read::{point::ReadPoint, selections},
+    },
+};
+
+/// The minimum number of people in the source audience, and outside it.
+const PEOPLE_MIN: u64 = 50;
+
+/// `bucket(0, 5, HOLDOUT_SEED)` is held out. With a common seed, a source that is itself a sample
+/// would be held out entirely.
+const HOLDOUT_SEED: u32 = 1_000_003;
+const HOLDOUT_BUCKETS: u32 = 5;
+
+/// Boosting reads about this many people of the source, and of the rest, at most.
+const SAMPLE_PEOPLE: u64 = 8_000;
+
+/// What to train, with all names resolved.
+pub(super) struct TrainingSpec {
+    pub(super) source: Expr,
+    /// Has `source` as its only predicate.
+    pub(super) bound: Bound,
+    pub(super) tags: BTreeSet<Name>,
+    pub(super) method: LookalikeModel,
+    pub(super) include_source: bool,
+    /// Set for a partner audience: smaller groups get no weight.
+    pub(super) min_group_size: Option<u64>,
+}
+
+impl TrainingSpec {
+    pub(super) fn of_form(point: &ReadPoint, form: &LookalikeForm) -> Result<Self> {
+        let tags: Vec<String> = form.tags.iter().map(Name::to_string).collect();
+        Ok(Self {
+            source: form.source_expr.clone(),
+            bound: point.bind_saved(&[&form.source_expr])?,
+            tags: requested(point, &tags, &[])?,
+            method: form.model,
+            include_source: form.include_source,
+            min_group_size: None,
+        })
+    }
+}
+
+/// A model with the snapshot that it was trained on.
+pub(super) struct TrainedModel {
+    pub(super) context: Context,
+    pub(super) point: ReadPoint,
+    /// Its `bound` has the model's tags too, and its lists and rankings are resolved.
+    pub(super) spec: TrainingSpec,
+    pub(super) lists: Vec<HeldPeople>,
+    pub(super) source_size: u64,
+    pub(super) rest_size: u64,
+    /// In the order of the model's features.
+    pub(super) counts: Vec<FeatureCounts>,
+    pub(super) model: Model,
+    pub(super) left_out: BTreeMap<Name, Omission>,
+}
+
+impl TrainedModel {
+    /// # Errors
+    /// Invalid if there are too few people or no usable tags; those of counting.
+    pub(super) async fn train(
+        context: &Context,
+        point: ReadPoint,
+        mut spec: TrainingSpec,
+    ) -> Result<Self> {
+        let lineage = context.lineage_of(&context.catalog()).await;
+        let left_out = leaking(&lineage, &spec.source, &spec.tags);
+        let usable = spec.tags.iter().filter(|tag| !left_out.contains_key(*tag));
+        let usable: Vec<String> = usable.map(Name::to_string).collect();
+        let (bound, lists) = selections::resolved(context, &point, &spec.bound, &[]).await?;
+        spec.bound = bound;
+        let slots = point.add_tags(&mut spec.bound, &usable)?;
+        let mut trained = Self {
+            context: context.clone(),
+            point,
+            spec,
+            lists,
+            source_size: 0,
+            rest_size: 0,
+            counts: Vec::new(),
+            model: Model::default(),
+            left_out,
+        };
+        trained.count(&slots).await?;
+        if trained.counts.is_empty() {
+            let message = "no usable tag is left: a lookalike needs published tags other than \
+                           those that define the source audience or are derived from them";
+            let diagnostic = Diagnostic::new("lookalike_without_tags");
+            return Err(Error::new(ErrorKind::Invalid, message).with_diagnostic(diagnostic));
+        }
+        trained.model = trained.weighted(FeatureCounts::naive_bayes);
+        if trained.spec.method == LookalikeModel::Boosted {
+            trained.model = trained.boosted().await?;
+        }
+        Ok(trained)
+    }
+
+    async fn count(&mut self, slots: &[u32]) -> Result<()> {
+        let slots = slots.iter().map(|slot| *slot as usize);
+        let tags = Vec::from_iter(slots.map(|slot| (slot, self.spec.bound.tags[slot].kind)));
+        let (trained, held) = (sampled(self.source(), u64::MAX), held_out(self.source()));
+        let sets = vec![Predicate::All, trained, held, Predicate::All];
+        let question = self.question(sets).await?;
+        let mut trainer = Trainer::new(&tags);
+        while let Some(request) = trainer.request() {
+            let tally = self.context.router.tally(&question, &request).await?.tally;
+            if let [all, trained, held, _] = tally.sizes[..] {
+                (self.source_size, self.rest_size) = (trained + held, all - trained - held);
+            }
+            let minimum = self.spec.min_group_size.unwrap_or(PEOPLE_MIN);
+            if self.source_size.min(self.rest_size) < minimum {
+                let message = format!(
+                    "a lookalike needs at least {minimum} people in the source audience, and as \
+                     many outside it"
+                );
+                let diagnostic = Diagnostic::new("lookalike_too_small").with("minimum", minimum);
+                return Err(Error::new(ErrorKind::Invalid, message).with_diagnostic(diagnostic));
+            }
+            trainer.accept(tally);
+        }
+        for (slot, result) in trainer.finish() {
+            let name = self.spec.bound.tags[slot].name.clone();
+            match result {
+                Ok(counts) => self.counts.push(counts),
+                Err(reason) => self.left_out.extend([(name, reason)]),
+            }
+        }
+        Ok(())
+    }
+
+    /// The model that `weights` derives from the counts. Withheld groups get 0.
+    pub(super) fn weighted(&self, weights: fn(&FeatureCounts) -> Feature) -> Model {
+        let features = self.counts.iter().map(|counts| {
+            let mut feature = weights(counts);
+            let hidden = withheld(&counts.people, self.spec.min_group_size.unwrap_or(0));
+            for (weight, _) in feature.weights.iter_mut().zip(hidden).filter(|one| one.1) {
+                *weight = 0;
+            }
+            feature
+        });
+        Model {
+            features: features.collect(),
+        }
+    }
+
+    async fn boosted(&self) -> Result<Model> {
+        let mut sample = Sample::new(self.model.clone());
+        let sides = [
+            (self.source(), self.source_size, true),
+            (self.rest(), self.rest_size, false),
+        ];
+        for (people, size, is_source) in sides {
+            let people = sampled(people, (u64::MAX / size).saturating_mul(SAMPLE_PEOPLE));
+            let mut push = |values: &[Value]| sample.push(values, is_source);
+            self.read_values(people, &mut push).await?;
+        }
+        let fitted = tokio::task::spawn_blocking(move || sample.fit()).await;
+        fitted.map_err(|error| Error::wrap(ErrorKind::Internal, &error))
+    }
+
+    /// Calls `visit` with each person's values for the model's tags, in the order of OneIDs.
+    pub(super) async fn read_values(
+        &self,
+        people: Predicate,
+        visit: &mut (dyn FnMut(&[Value]) + Send),
+    ) -> Result<()> {
+        let question = self.question(vec![people]).await?;
+        let slots = self.counts.iter().map(|one| one.slot as u32).collect();
+        let mut parts = self
+            .context
+            .router
+            .members(question, slots, Vec::new(), None);
+        while let Some(part) = parts.try_next().await? {
+            let batch = from_ipc(part).map_err(malformed)?;
+            for row in 0..batch.num_rows() {
+                let values = batch.columns().iter().skip(1).map(|tag| cell(tag, row));
+                visit(&values.collect::<Result<Vec<Value>>>()?);
+            }
+        }
+        Ok(())
+    }
+
+    /// Scores each of `sets`, which get one histogram each.
+    pub(super) async fn score(&self, mut sets: Vec<Predicate>, spec: ScoreSpec) -> Result<Scores> {
+        let count = sets.len();
+        sets.push(Predicate::All);
+        let question = self.question(sets).await?;
+        let request = TallySpec {
+            scores: Some(spec),
+            ..TallySpec::default()
+        };
+        let tally = self.context.router.tally(&question, &request).await?.tally;
+        // An older worker ignores the model, and returns the sizes of the sets instead.
+        let scores = tally.scores.filter(|_| tally.sizes.is_empty());
+        scores
+            .filter(|all| all.histograms.len() == count)
+            .ok_or_else(|| {
+                let message = "a worker is too old to score lookalikes: finish the upgrade first";
+                Error::new(ErrorKind::Conflict, message)
+            })
+    }
+
+    pub(super) fn score_spec(&self, select: Option<(i64, i64)>) -> ScoreSpec {
+        let model = self.model.clone();
+        ScoreSpec { model, select }
+    }
+
+    async fn question(&self, sets: Vec<Predicate>) -> Result<Question> {
+        let bound = self.spec.bound.asking(sets);
+        Box::pin(selections::question_naming(
+            &self.context,
+            &self.point,
+            &bound,
+            &self.lists,
+        ))
+        .await
+    }
+
+    pub(super) fn source(&self) -> Predicate {
+        self.spec.bound.predicates[0].clone()
+    }
+
+    pub(super) fn rest(&self) -> Predicate {
+        Predicate::Not(Box::new(self.source()))
+    }
+
+    /// The people who can be chosen.
+    pub(super) fn candidates(&self) -> Predicate {
+        if self.spec.include_source {
+            Predicate::All
+        } else {
+            self.rest()
+        }
+    }
+}
+
+/// Those of `people` on whom a model is evaluated.
+pub(super) fn held_out(people: Predicate) -> Predicate {
+    with_hashes(people, 0, *bucket_lots(0, HOLDOUT_BUCKETS).end())
+}
+
+/// Those of `people` whose sampling hash is among the first `hashes` that are not held out.
+fn sampled(people: Predicate, hashes: u64) -> Predicate {
+    let first = *bucket_lots(1, HOLDOUT_BUCKETS).start();
+    with_hashes(people, first, first.saturating_add(hashes))
+}
+
+fn with_hashes(people: Predicate, first: u64, last: u64) -> Predicate {
+    let seed = HOLDOUT_SEED;
+    Predicate::And(vec![people, Predicate::Lots { seed, first, last }])
+}

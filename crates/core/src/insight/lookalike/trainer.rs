@@ -1,0 +1,230 @@
+//! Counts the source audience and the rest by tag value, and derives naive Bayes weights.
+
+use std::collections::BTreeMap;
+
+use super::model::{Feature, FeatureGroups, weight};
+use crate::{
+    insight::{
+        GroupTally, Grouping, TagTally, Tally, TallySpec, decile_ranks,
+        inquiry::{CUTS_MAX, CUTS_PER_TAG_MAX},
+        numbers::cuts_at_deciles,
+    },
+    places::{Ranks, Span, cuts_through},
+    schema::TagKind,
+    value::Value,
+};
+
+/// A tag with more distinct values than this mostly identifies people instead of describing them.
+const DISTINCT_MAX: usize = 4_096;
+
+/// Why a tag is not in a model.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Omission {
+    /// The source audience reads it, directly or indirectly.
+    DefinesSource,
+    /// It is computed from a tag that defines the source audience.
+    DerivedFromSource,
+    /// It has too many distinct values.
+    TooManyValues,
+    /// The source audience or the rest has no value for it.
+    NoValues,
+}
+
+impl Omission {
+    /// The stable name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::DefinesSource => "defines_source",
+            Self::DerivedFromSource => "derived_from_source",
+            Self::TooManyValues => "too_many_values",
+            Self::NoValues => "no_values",
+        }
+    }
+}
+
+/// The training part of the source audience, and the rest, by the groups of one tag.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FeatureCounts {
+    /// The tag's position among the plan's tags.
+    pub slot: usize,
+    /// How its values are grouped.
+    pub groups: FeatureGroups,
+    /// Per group: people of the source and of the rest.
+    pub people: Vec<(u64, u64)>,
+    /// People of the source and of the rest who have any value.
+    pub present: (u64, u64),
+}
+
+impl FeatureCounts {
+    /// Naive Bayes weights with add-one smoothing.
+    pub fn naive_bayes(&self) -> Feature {
+        self.weights(0)
+    }
+
+    /// The weights that a person of the rest would get if training had not counted that person.
+    pub fn leave_one_out(&self) -> Feature {
+        self.weights(1)
+    }
+
+    fn weights(&self, removed: u64) -> Feature {
+        let groups = self.people.len() as u64;
+        let share = |people: u64, present: u64| (people + 1) as f64 / (present + groups) as f64;
+        let rest_present = self.present.1.saturating_sub(removed);
+        let weights = self.people.iter().map(|(source, rest)| {
+            let rest = share(rest.saturating_sub(removed), rest_present);
+            weight(libm::log(share(*source, self.present.0) / rest))
+        });
+        Feature {
+            slot: self.slot,
+            groups: self.groups.clone(),
+            weights: weights.collect(),
+        }
+    }
+}
+
+/// Drives the rounds of counting. The plan's sets are all people, the training part of the source,
+/// its held-out part, and all people again.
+///
+/// The rest is found by subtraction, because workers cache their counts of all people.
+#[derive(Debug)]
+pub struct Trainer {
+    open: Vec<OpenTag>,
+    done: BTreeMap<usize, Result<FeatureCounts, Omission>>,
+}
+
+#[derive(Debug)]
+struct OpenTag {
+    slot: usize,
+    is_ordered: bool,
+    bounds: Option<Span>,
+    /// The published deciles, which suggest where to cut first.
+    hints: Vec<i64>,
+    deciles: Option<Ranks>,
+    /// Those of the last round.
+    cuts: Vec<i128>,
+}
+
+impl Trainer {
+    /// A trainer for the tags in these slots.
+    pub fn new(tags: &[(usize, TagKind)]) -> Self {
+        let open = tags.iter().map(|(slot, kind)| OpenTag {
+            slot: *slot,
+            is_ordered: kind.is_ordered(),
+            bounds: None,
+            hints: Vec::new(),
+            deciles: None,
+            cuts: Vec::new(),
+        });
+        Self {
+            open: open.collect(),
+            done: BTreeMap::new(),
+        }
+    }
+
+    /// What the shards count next; `None` when every tag is finished.
+    pub fn request(&mut self) -> Option<TallySpec> {
+        let cuts_max = CUTS_PER_TAG_MAX.min(CUTS_MAX.checked_div(self.open.len())?);
+        let tags = self.open.iter_mut();
+        Some(TallySpec {
+            tags: tags.map(|tag| (tag.slot, tag.grouping(cuts_max))).collect(),
+            ..TallySpec::default()
+        })
+    }
+
+    /// Accepts the response of all shards to the last request.
+    pub fn accept(&mut self, tally: Tally) {
+        let (mut counts, mut hints) = (tally.tags.into_iter(), tally.deciles.into_iter());
+        for mut tag in std::mem::take(&mut self.open) {
+            tag.hints = hints.next().unwrap_or_default();
+            let counts = counts.next().ok_or(Omission::NoValues);
+            match counts.and_then(|counts| tag.accept(counts)).transpose() {
+                Some(result) => drop(self.done.insert(tag.slot, result)),
+                None => self.open.push(tag),
+            }
+        }
+    }
+
+    /// The result of each slot.
+    pub fn finish(self) -> BTreeMap<usize, Result<FeatureCounts, Omission>> {
+        self.done
+    }
+}
+
+impl OpenTag {
+    fn grouping(&mut self, cuts_max: usize) -> Grouping {
+        self.cuts = match (self.bounds, &self.deciles) {
+            _ if !self.is_ordered => return Grouping::Values,
+            (None, _) => return Grouping::Bounds,
+            (_, Some(deciles)) => cuts_through(&deciles.spans(), cuts_max),
+            (Some(bounds), None) if self.hints.is_empty() => cuts_through(&[bounds], cuts_max),
+            (Some(bounds), None) => cuts_at_deciles(bounds, &self.hints, cuts_max),
+        };
+        self.cuts.retain(|cut| i64::try_from(*cut).is_ok());
+        Grouping::Cuts(self.cuts.iter().map(|cut| *cut as i64).collect())
+    }
+
+    /// `Ok(None)`: another round is needed.
+    fn accept(&mut self, tally: TagTally) -> Result<Option<FeatureCounts>, Omission> {
+        let present = sides(&tally.present);
+        let (groups, people) = match tally.groups {
+            GroupTally::Bounds(bounds) => {
+                let (low, high) = bounds.ok_or(Omission::NoValues)?;
+                let (low, high) = (low.into(), high.into());
+                self.bounds = Some(Span { low, high });
+                return Ok(None);
+            }
+            GroupTally::TooMany => return Err(Omission::TooManyValues),
+            _ if present.0 == 0 || present.1 == 0 => return Err(Omission::NoValues),
+            GroupTally::Values(all) if all.len() > DISTINCT_MAX => {
+                return Err(Omission::TooManyValues);
+            }
+            GroupTally::Values(all) => {
+                let people: Vec<(u64, u64)> = all.values().map(|sets| sides(sets)).collect();
+                let values: Vec<Value> = all.into_keys().collect();
+                (FeatureGroups::Values(values), people)
+            }
+            GroupTally::Cuts(sets) => {
+                let ([all, trained, held], Some(bounds)) = (&sets[..], self.bounds) else {
+                    return Err(Omission::NoValues);
+                };
+                let fine = all.iter().zip(trained).zip(held);
+                let fine = fine.map(|((all, trained), held)| sides(&[*all, *trained, *held]));
+                let (source, rest): (Vec<u64>, Vec<u64>) = fine.unzip();
+                let start = || Ranks::new(decile_ranks(present.1), bounds);
+                let deciles = self.deciles.get_or_insert_with(start);
+                deciles.narrow(&self.cuts, &rest);
+                let Some(ends) = deciles.found() else {
+                    return Ok(None);
+                };
+                let people = self.sums(&ends, &source).into_iter();
+                let people = people.zip(self.sums(&ends, &rest)).collect();
+                let ends = ends.iter().map(|end| *end as i64).collect();
+                (FeatureGroups::Ranges(ends), people)
+            }
+        };
+        Ok(Some(FeatureCounts {
+            slot: self.slot,
+            groups,
+            people,
+            present,
+        }))
+    }
+
+    /// Adds up the counts between the last cuts by range. There is a cut after each of `ends`.
+    fn sums(&self, ends: &[i128], counts: &[u64]) -> Vec<u64> {
+        let mut sums = vec![0; ends.len() + 1];
+        let starts = [i128::MIN].into_iter().chain(self.cuts.iter().copied());
+        for (start, count) in starts.zip(counts) {
+            sums[ends.partition_point(|end| *end < start)] += count;
+        }
+        sums
+    }
+}
+
+/// The training part of the source, and the rest, from a count per set.
+fn sides(sets: &[u64]) -> (u64, u64) {
+    match sets {
+        [all, trained, held] => (*trained, all.saturating_sub(trained + held)),
+        _ => (0, 0),
+    }
+}

@@ -1,0 +1,84 @@
+//! The structure of a `lookalike` tag, whose model is trained again in every run.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    schema::{Name, TagDefinition, TagForm, TagKind},
+    segment::Expr,
+};
+
+/// The keys of `lookalike`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LookalikeForm {
+    /// The source audience, as written.
+    pub source: String,
+    /// The tree of `source`.
+    pub source_expr: Expr,
+    /// The tags that the model may use.
+    pub tags: Vec<Name>,
+    /// An expression that names each of `tags`, through which lineage finds them.
+    pub tags_expr: Expr,
+    /// How the weights are fitted.
+    pub model: LookalikeModel,
+    /// Whether the people of the source audience get a score.
+    pub include_source: bool,
+}
+
+/// How the weights of a lookalike model are fitted.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum LookalikeModel {
+    /// Each tag on its own, from exact counts.
+    #[default]
+    NaiveBayes,
+    /// All tags together, by gradient boosting on a sample.
+    Boosted,
+}
+
+impl LookalikeModel {
+    /// All models.
+    pub const ALL: [Self; 2] = [Self::NaiveBayes, Self::Boosted];
+
+    /// The name in documents and in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::NaiveBayes => "naive_bayes",
+            Self::Boosted => "boosted",
+        }
+    }
+}
+
+impl LookalikeForm {
+    pub(super) const KIND: TagKind = TagKind::Int;
+
+    pub(super) fn check_kind(kind: TagKind) -> Result<(), &'static str> {
+        (kind == Self::KIND).then_some(()).ok_or("int")
+    }
+
+    /// The engine computes the scores, so there is no SQL.
+    pub(super) fn sql(&self, _kind: TagKind) -> String {
+        String::new()
+    }
+}
+
+impl TagDefinition {
+    /// Its form, if it is a `lookalike` tag.
+    pub fn lookalike(&self) -> Option<&LookalikeForm> {
+        let TagForm::Lookalike(form) = self.form.as_deref()? else {
+            return None;
+        };
+        Some(form)
+    }
+
+    /// Whether the engine computes it from segment expressions, so that it has no SQL.
+    pub fn has_conditions(&self) -> bool {
+        self.conditions().next().is_some()
+    }
+
+    /// The segment expressions that it reads: its rules, or a lookalike's source and tags.
+    pub fn conditions(&self) -> impl Iterator<Item = &Expr> {
+        let lookalike = self.lookalike().into_iter();
+        let rules = self.rules.iter().map(|rule| &rule.expr);
+        rules.chain(lookalike.flat_map(|form| [&form.source_expr, &form.tags_expr]))
+    }
+}

@@ -1,0 +1,47 @@
+"""The part `lookalike`: a lookalike beside TGI, for the same audiences and the same 100 tags."""
+
+import statistics
+import time
+from typing import Any
+
+from data import WIDE_ATTRIBUTES
+from server import Client
+from session import Session, heading, report
+
+FULL_SIZE = 5_000_000
+TAGS = {name: f"source: customers.{name}" for name in WIDE_ATTRIBUTES}
+
+
+def timed(client: Client, method: str, **fields: Any) -> tuple[float, Any]:
+    started = time.perf_counter()
+    response = client.call(method, **fields)
+    return (time.perf_counter() - started) * 1000, response
+
+
+def both(client: Client, seed: int) -> tuple[float, float]:
+    """The milliseconds of TGI and of a lookalike. The audience reads no tag, so all are used."""
+    audience = {"expr": f"bucket(0, 20, {seed})"}
+    tgi_ms, tgi = timed(client, "Tgi", target=audience)
+    ms, found = timed(client, "Lookalike", spec={"audience": audience})
+    if (found.source, found.candidates, len(found.tags)) != (tgi.target, tgi.rest, len(TAGS)):
+        raise RuntimeError("the lookalike did not score all people by all tags")
+    return tgi_ms, ms
+
+
+def measure(session: Session) -> None:
+    if not session.selects("lookalike"):
+        return
+    people = session.people // 4
+    heading(f"{people:,} people with {len(TAGS)} tags")
+    server = session.servers(session.dataset(people, 0, is_wide=True))[0]
+    server.prepare(TAGS, session.reload)
+    server.publish()
+    with server.running():
+        both(server.client, 0)
+        # Workers cache their counts of all people, which only helps if the deciles are the same.
+        cases = {"the same": [0] * session.runs, "a new": list(range(1, session.runs + 1))}
+        for case, seeds in cases.items():
+            rounds = [both(server.client, seed) for seed in seeds]
+            tgi_ms, ms = (statistics.median(times) for times in zip(*rounds, strict=True))
+            what, beside = f"lookalike, {case} audience each call", {"ms": ms, "TGI ms": tgi_ms}
+            report(what, ms / tgi_ms, "times TGI", beside, at_most=3, judged=people == FULL_SIZE)
