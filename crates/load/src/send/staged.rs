@@ -3,12 +3,17 @@
 use std::path::PathBuf;
 
 use tagma_client::Failure;
-use tagma_core::schema::Column;
+use tagma_core::schema::{Column, TableSchema};
 
 use super::{load_files::Run, one_file::open_chunks};
 use crate::{
     LoadEvent, LoadOptions, LoadOutcome, Session,
-    table::{declare, plan, schema, target},
+    read::{scan::Scan, source::Source},
+    table::{
+        declare,
+        plan::{self, FilePlan},
+        schema, target,
+    },
     upload::{InvalidRows, StagedFile},
 };
 
@@ -87,4 +92,41 @@ pub(crate) async fn check_staged(
         invalid.add(&read.rejected);
     }
     Ok(invalid)
+}
+
+/// A source whose columns are mapped to its table.
+pub(crate) struct PlannedSource {
+    pub(crate) source: Source,
+    pub(crate) scan: Scan,
+    pub(crate) plan: FilePlan,
+    pub(crate) table: TableSchema,
+}
+
+/// Does what a load does before it sends rows: scans the source, adds its new columns if the table
+/// allows that, and maps it to the table.
+///
+/// # Errors
+/// Whatever would make that load fail; a source without rows.
+pub(crate) async fn plan_source(
+    session: &Session<'_>,
+    source: Source,
+    options: &LoadOptions,
+) -> Result<PlannedSource, Failure> {
+    let mut ignore = |_: LoadEvent<'_>| {};
+    let mut run = Run::new(session, options, &mut ignore);
+    run.is_one = true;
+    let (mut scanned, target) = run.scan_for_table(vec![source]).await?;
+    let (Some(file), Some(mut target)) = (scanned.pop(), target) else {
+        return Err(Failure::invalid("the source has no rows"));
+    };
+    if target.table.add_columns {
+        target = run.extend(std::slice::from_ref(&file), target).await?;
+    }
+    let zone = target::zone(session.connection, &target.table).await?;
+    Ok(PlannedSource {
+        plan: plan::plan(&file.scan, options, &target.table, zone)?,
+        source: file.source,
+        scan: file.scan,
+        table: target.table,
+    })
 }

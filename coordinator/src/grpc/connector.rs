@@ -1,0 +1,122 @@
+//! ConnectorService. The leader serves every call, because it runs the connectors.
+
+use serde_json::Value as Json;
+use tagma_core::LogIndex;
+use tagma_proto::pb::ingest::v1::{
+    self as pb,
+    connector_service_client::ConnectorServiceClient,
+    connector_service_server::{ConnectorService, ConnectorServiceServer},
+};
+use tonic::{Request, Response, Status, service::Routes};
+
+use super::{convert::status, forward::Forwarder, guard::PerCaller};
+use crate::{
+    clock::now_micros,
+    error::Result,
+    service::{
+        Context, LeaderService,
+        connector::{self, StoredConnector},
+    },
+};
+
+pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
+    routes.add_service(ConnectorServiceServer::new(Connectors {
+        context: PerCaller::new(context, |context| context),
+        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+    }))
+}
+
+struct Connectors {
+    context: PerCaller<Context>,
+    forwarder: Forwarder,
+}
+
+/// Implements each call by the function of the same name, on the leader.
+macro_rules! served_by_leader {
+    ($($method:ident($request:ident) -> $response:ident;)+) => {
+        #[tagma_macros::async_impl]
+        impl ConnectorService for Connectors {$(
+            async fn $method(
+                &self,
+                request: Request<pb::$request>,
+            ) -> Result<Response<pb::$response>, Status> {
+                let context = self.context.of(&request)?;
+                let context = &context;
+                let here = |request: pb::$request| async move {
+                    context.in_touch().map_err(status)?;
+                    $method(context, request).await.map_err(status)
+                };
+                let there = |leader, request: Request<pb::$request>| async move {
+                    ConnectorServiceClient::new(leader).$method(request).await
+                };
+                self.forwarder.led(request, here, there).await
+            }
+        )+}
+    };
+}
+
+served_by_leader! {
+    list_connectors(ListConnectorsRequest) -> ListConnectorsResponse;
+    save_connector(SaveConnectorRequest) -> SaveConnectorResponse;
+    control_connector(ControlConnectorRequest) -> ControlConnectorResponse;
+    delete_connector(DeleteConnectorRequest) -> DeleteConnectorResponse;
+}
+
+async fn list_connectors(
+    context: &Context,
+    _request: pb::ListConnectorsRequest,
+) -> Result<pb::ListConnectorsResponse> {
+    let stored = StoredConnector::all(&context.catalog())?.into_iter();
+    let connectors = stored.map(|one| message(context, one)).collect();
+    Ok(pb::ListConnectorsResponse { connectors })
+}
+
+async fn save_connector(
+    context: &Context,
+    request: pb::SaveConnectorRequest,
+) -> Result<pb::SaveConnectorResponse> {
+    let index = connector::save(context, &request.json, LogIndex(request.revision)).await?;
+    Ok(pb::SaveConnectorResponse { log_index: index.0 })
+}
+
+async fn control_connector(
+    context: &Context,
+    request: pb::ControlConnectorRequest,
+) -> Result<pb::ControlConnectorResponse> {
+    connector::control(context, &request.name, &request.action).await?;
+    Ok(pb::ControlConnectorResponse {})
+}
+
+async fn delete_connector(
+    context: &Context,
+    request: pb::DeleteConnectorRequest,
+) -> Result<pb::DeleteConnectorResponse> {
+    let index = connector::delete(context, &request.name).await?;
+    Ok(pb::DeleteConnectorResponse { log_index: index.0 })
+}
+
+fn message(context: &Context, stored: StoredConnector) -> pb::Connector {
+    let now = connector::status(context, &stored);
+    let document = stored.document;
+    let totals = document.totals(&context.catalog());
+    let (last_error_unix_us, last_error) = now.last_error.unzip();
+    let lag_ms = |synced: i64| u64::try_from((now_micros() - synced) / 1_000).unwrap_or(0);
+    pb::Connector {
+        name: document.name.to_string(),
+        kind: document.kind().to_owned(),
+        table: document.table.to_string(),
+        source: document.location().to_owned(),
+        json: Json::Object(document.keys).to_string(),
+        revision: stored.revision.0,
+        from_repository: stored.from_repository,
+        state: now.state.name().to_owned(),
+        rows: totals.rows,
+        rejected: totals.rejected,
+        position: totals.position,
+        backlog: now.backlog,
+        lag_ms: now.synced.map(lag_ms),
+        next_run_unix_us: now.next_run,
+        last_error: last_error.unwrap_or_default(),
+        last_error_unix_us,
+    }
+}

@@ -1,0 +1,109 @@
+//! ManualTagService.
+
+use tagma_core::schema::TagDefinition;
+use tagma_proto::pb::tag::v1::{
+    self as pb,
+    manual_tag_service_client::ManualTagServiceClient,
+    manual_tag_service_server::{ManualTagService, ManualTagServiceServer},
+};
+use tonic::{Request, Response, Status, service::Routes};
+
+use super::{
+    convert::{invalid, status},
+    forward::Forwarder,
+    guard::PerCaller,
+};
+use crate::service::{
+    Context, LeaderService,
+    manual::{self, ManualTarget, ManualUpdate, PersonChange},
+};
+
+pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
+    routes.add_service(ManualTagServiceServer::new(ManualTags {
+        context: PerCaller::new(context, |context| context),
+        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+    }))
+}
+
+struct ManualTags {
+    context: PerCaller<Context>,
+    forwarder: Forwarder,
+}
+
+#[tagma_macros::async_impl]
+impl ManualTagService for ManualTags {
+    async fn set_manual_value(
+        &self,
+        request: Request<pb::SetManualValueRequest>,
+    ) -> Result<Response<pb::SetManualValueResponse>, Status> {
+        let context = self.context.of(&request)?;
+        let audience = &request.get_ref().audience;
+        if !audience.is_empty() {
+            context.caller.note_query(|| audience.clone());
+        }
+        let here = |request| set_value(&context, request);
+        let there = |leader, request: Request<pb::SetManualValueRequest>| async move {
+            let mut client = ManualTagServiceClient::new(leader);
+            client.set_manual_value(request).await
+        };
+        self.forwarder.led(request, here, there).await
+    }
+
+    async fn list_manual_tags(
+        &self,
+        request: Request<pb::ListManualTagsRequest>,
+    ) -> Result<Response<pb::ListManualTagsResponse>, Status> {
+        let context = self.context.of(&request)?;
+        let person = Some(request.into_inner().person).filter(|person| !person.is_empty());
+        let listed = manual::list_tags(&context, person.as_deref()).await;
+        let tags = listed.map_err(status)?.into_iter();
+        let tags = tags.filter_map(|(tag, changes)| tag_message(&tag, changes));
+        let tags = tags.collect();
+        Ok(Response::new(pb::ListManualTagsResponse { tags }))
+    }
+}
+
+async fn set_value(
+    context: &Context,
+    request: pb::SetManualValueRequest,
+) -> Result<pb::SetManualValueResponse, Status> {
+    let target = match (request.person.is_empty(), request.audience.is_empty()) {
+        (false, true) => ManualTarget::Person(request.person),
+        (true, false) => ManualTarget::Audience(request.audience),
+        _ => return Err(invalid("set exactly one of `person` and `audience`")),
+    };
+    let update = ManualUpdate {
+        tag: request.tag,
+        target,
+        values: request.values,
+        remove: request.remove,
+        expires: request.expires,
+        note: request.note,
+    };
+    let stored = manual::set_value(context, update).await.map_err(status)?;
+    Ok(pb::SetManualValueResponse {
+        people: stored.people,
+        log_index: stored.index.0,
+        unpublished: stored.unpublished.unwrap_or_default(),
+    })
+}
+
+fn tag_message(tag: &TagDefinition, changes: Vec<PersonChange>) -> Option<pb::ManualTag> {
+    let form = tag.manual()?;
+    let changes = changes.into_iter().map(|change| pb::ManualChange {
+        value: change.value,
+        state: change.state.to_owned(),
+        author: change.author,
+        time_unix_us: change.time,
+        expires_unix_us: change.expires,
+        note: change.note,
+    });
+    Some(pb::ManualTag {
+        name: tag.name.to_string(),
+        kind: tag.kind.to_string(),
+        display: tag.display.clone().into_iter().collect(),
+        values: form.values.clone(),
+        days: form.days.unwrap_or(0),
+        changes: changes.collect(),
+    })
+}

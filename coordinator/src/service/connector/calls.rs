@@ -1,0 +1,108 @@
+//! Saving, controlling and deleting connectors, and their status. Only the leader serves these.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use parking_lot::Mutex;
+use tagma_core::{
+    Diagnostic, ErrorKind, LogIndex,
+    catalog::{Command, GOVERNANCE_LEVEL, RecordChange},
+    schema::Name,
+};
+use tagma_load::connector::{ConnectorDocument, ConnectorMonitor, ConnectorState, ConnectorStatus};
+
+use super::{StoredConnector, documents::check_change};
+use crate::{
+    error::{Error, Result},
+    proposal::propose_accepted,
+    service::Context,
+};
+
+/// The monitors of the connectors that run here. Each revision of a document gets a new one.
+#[derive(Default)]
+pub(crate) struct ConnectorMonitors(Mutex<BTreeMap<(Name, LogIndex), Arc<ConnectorMonitor>>>);
+
+impl ConnectorMonitors {
+    pub(crate) fn of(&self, connector: &StoredConnector) -> Arc<ConnectorMonitor> {
+        let key = (connector.document.name.clone(), connector.revision);
+        Arc::clone(self.0.lock().entry(key).or_default())
+    }
+
+    /// Keeps only the monitors of `connectors`, and of revisions after `index`.
+    pub(crate) fn retain(&self, connectors: &[StoredConnector], index: LogIndex) {
+        self.0.lock().retain(|(name, revision), _| {
+            let mut current = connectors
+                .iter()
+                .map(|one| (&one.document.name, &one.revision));
+            *revision > index || current.any(|key| key == (name, revision))
+        });
+    }
+}
+
+/// What a connector reports, together with what its records say.
+pub(crate) fn status(context: &Context, connector: &StoredConnector) -> ConnectorStatus {
+    let mut status = context.connectors.of(connector).status();
+    status.synced = status.synced.max(connector.last_run.map(|run| run.started));
+    if connector.is_paused {
+        (status.state, status.next_run, status.backlog) = (ConnectorState::Paused, None, None);
+    }
+    status
+}
+
+/// Creates a connector, or changes one that is not maintained in a repository.
+///
+/// # Errors
+/// Invalid; NotFound for its table; Conflict if `revision` is not the current one.
+pub(crate) async fn save(context: &Context, json: &str, revision: LogIndex) -> Result<LogIndex> {
+    let new = ConnectorDocument::from_json(json);
+    let new = new.map_err(|error| Error::new(error.kind(), error.to_string()))?;
+    let (catalog, name) = (context.catalog(), &new.name);
+    let known = StoredConnector::all(&catalog)?;
+    let old = known.iter().find(|one| one.document.name == *name);
+    if old.is_some_and(|old| old.from_repository) {
+        let message = format!("connector `{name}` is maintained in a repository: change its file");
+        let diagnostic = Diagnostic::about("maintained_in_repository", "connector", name);
+        return Err(Error::new(ErrorKind::Conflict, message).with_diagnostic(diagnostic));
+    }
+    let others = known.iter().map(|one| one.document.clone());
+    let others: Vec<_> = others.filter(|other| other.name != *name).collect();
+    check_change(&catalog, &[], &new, old, &others)?;
+    context.reaches(GOVERNANCE_LEVEL).await;
+    commit(context, vec![StoredConnector::put(&new, false, revision)]).await
+}
+
+/// Pauses, resumes or runs a connector.
+///
+/// # Errors
+/// NotFound; Invalid for another action; Conflict for running a paused connector.
+pub(crate) async fn control(context: &Context, name: &str, action: &str) -> Result<()> {
+    let connector = StoredConnector::named(&context.catalog(), name)?;
+    match action {
+        "pause" | "resume" => {
+            commit(context, vec![connector.set_paused(action == "pause")]).await?;
+        }
+        "run" if connector.is_paused => {
+            let message = format!("connector `{name}` is paused: resume it first");
+            return Err(Error::new(ErrorKind::Conflict, message));
+        }
+        "run" => context.connectors.of(&connector).request_run(),
+        _ => {
+            let message = "`action` must be pause, resume or run";
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+    }
+    Ok(())
+}
+
+/// Deletes a connector, but not its rows or its position.
+///
+/// # Errors
+/// NotFound; those of proposing.
+pub(crate) async fn delete(context: &Context, name: &str) -> Result<LogIndex> {
+    let connector = StoredConnector::named(&context.catalog(), name)?;
+    commit(context, connector.delete().to_vec()).await
+}
+
+async fn commit(context: &Context, changes: Vec<RecordChange>) -> Result<LogIndex> {
+    let command = Command::ChangeRecords(changes);
+    Ok(propose_accepted(&context.raft, command, None).await?.index)
+}

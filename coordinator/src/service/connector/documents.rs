@@ -1,0 +1,134 @@
+//! Connector documents in `plan` and `apply`. Only one that changes needs `manage_connectors`.
+
+use serde_json::Value as Json;
+use tagma_core::{
+    ErrorKind, LogIndex,
+    access::Permission,
+    catalog::{ApplyDocuments, Catalog},
+    document::{KeyChange, OpaqueDocument},
+    schema::{Name, TableKind, TableSchema},
+    segment::nearest,
+};
+use tagma_load::connector::ConnectorDocument;
+
+use super::StoredConnector;
+use crate::{
+    error::{Error, Result},
+    service::{Context, catalog::origins::takeover_warning},
+};
+
+/// Adds the changes of connectors to `documents`, and returns warnings.
+///
+/// # Errors
+/// Invalid; PermissionDenied; those of [`check_change`].
+pub(in crate::service) fn stage(
+    context: &Context,
+    written: &[OpaqueDocument],
+    documents: &mut ApplyDocuments,
+    prunes: bool,
+) -> Result<Vec<String>> {
+    let catalog = context.catalog();
+    let known = StoredConnector::all(&catalog)?;
+    let (mut others, mut warnings) = (Vec::new(), Vec::new());
+    for stored in &known {
+        if written.iter().any(|new| new.name == stored.document.name) {
+            continue;
+        }
+        if prunes && stored.from_repository {
+            context.caller.require(Permission::ManageConnectors)?;
+            documents.records.extend(stored.delete());
+            documents.planned = documents.planned.or(Some(catalog.defined));
+        } else {
+            others.push(stored.document.clone());
+        }
+    }
+    for OpaqueDocument { name, json } in written {
+        let new = ConnectorDocument::from_json(json)
+            .map_err(|error| Error::new(error.kind(), format!("connector `{name}`: {error}")))?;
+        let old = known.iter().find(|one| one.document.name == *name);
+        if !old.is_some_and(|old| old.from_repository && old.document.keys == new.keys) {
+            context.caller.require(Permission::ManageConnectors)?;
+        }
+        if old.is_some_and(|old| !old.from_repository) {
+            warnings.push(takeover_warning("connector", name.as_str()));
+        }
+        check_change(&catalog, &documents.tables, &new, old, &others)?;
+        let revision = old.map_or(LogIndex::ZERO, |old| old.revision);
+        documents
+            .records
+            .push(StoredConnector::put(&new, true, revision));
+        others.push(new);
+    }
+    Ok(warnings)
+}
+
+/// Checks a connector against its table, its earlier version and the other connectors.
+///
+/// # Errors
+/// NotFound for an unknown table; Conflict if it would load rows twice.
+pub(super) fn check_change(
+    catalog: &Catalog,
+    new_tables: &[TableSchema],
+    new: &ConnectorDocument,
+    old: Option<&StoredConnector>,
+    others: &[ConnectorDocument],
+) -> Result<()> {
+    let (name, table) = (&new.name, new.table.as_str());
+    catalog.check_user_table(&new.table)?;
+    let staged = new_tables.iter().find(|one| one.name == new.table);
+    let Some(schema) = staged.or(catalog.table_at(table, catalog.applied)) else {
+        let known = catalog.table_names_at(catalog.applied).into_iter();
+        let near = nearest(table, known.map(Name::as_str));
+        return Err(Error::unknown("table", table, near));
+    };
+    let conflict = |problem: String| {
+        Err(Error::new(
+            ErrorKind::Conflict,
+            format!("connector `{name}` {problem}"),
+        ))
+    };
+    if others.iter().any(|other| other.name == *name) {
+        return conflict("is defined more than once".to_owned());
+    }
+    if let Some(other) = others.iter().find(|other| other.shares_position_with(new)) {
+        return conflict(format!(
+            "has the same source and table as `{}`: keep one of them, or give each Kafka cluster \
+             its own `cluster` name",
+            other.name
+        ));
+    }
+    let restarts = old.map(|old| &old.document).is_some_and(|old| {
+        old.table == new.table && !old.shares_position_with(new) && old.totals(catalog).rows > 0
+    });
+    if restarts && new.kind() == "database" && schema.kind == TableKind::Events {
+        return conflict(format!(
+            "would load all rows into `{table}` again, because its `cursor` has changed: if that \
+             is intended, give the connector a new name"
+        ));
+    }
+    Ok(())
+}
+
+/// The keys of a connector that differ between two catalogs.
+///
+/// # Errors
+/// NotFound if either has no such connector.
+pub(in crate::service) fn key_changes(
+    before: &Catalog,
+    after: &Catalog,
+    name: &str,
+) -> Result<Vec<KeyChange>> {
+    let old = StoredConnector::named(before, name)?.document.keys;
+    let new = StoredConnector::named(after, name)?.document.keys;
+    let text = |value: &Json| {
+        value
+            .as_str()
+            .map_or_else(|| value.to_string(), str::to_owned)
+    };
+    let changes = ConnectorDocument::KEYS.into_iter().map(|key| KeyChange {
+        key,
+        before: old.get(key).map(text),
+        after: new.get(key).map(text),
+    });
+    Ok(changes.filter(|key| key.before != key.after).collect())
+}

@@ -1,0 +1,36 @@
+//! Connectors have the same allow-lists for secrets and hosts as channels.
+
+use tagma_channels::Environment;
+use tagma_load::connector::ConnectorEnvironment;
+
+/// The `--channel-…` settings of this coordinator.
+pub(crate) struct OperatorLimits(pub(crate) Environment);
+
+impl ConnectorEnvironment for OperatorLimits {
+    fn secret(&self, reference: &str) -> Result<String, String> {
+        let secret = self
+            .0
+            .secret(reference)
+            .map_err(|error| error.to_string())?;
+        Ok(secret.expose().to_owned())
+    }
+
+    fn check_host(&self, host: &str, port: u16) -> Result<(), String> {
+        let checked = if host.contains(':') && !host.starts_with('[') {
+            self.0.check_host(&format!("[{host}]"), port)
+        } else {
+            self.0.check_host(host, port)
+        };
+        checked.map_err(|error| error.to_string())
+    }
+
+    fn check_endpoint(&self, url: &str, subdomain: Option<&str>) -> Result<String, String> {
+        let url = self.0.check_url(url).map_err(|error| error.to_string())?;
+        if let Some(subdomain) = subdomain {
+            let host = format!("{subdomain}.{}", url.host_str().unwrap_or_default());
+            let checked = self.check_host(&host, url.port_or_known_default().unwrap_or_default());
+            checked.map_err(|problem| format!("{problem}; or set `path_style: true`"))?;
+        }
+        Ok(url.into())
+    }
+}

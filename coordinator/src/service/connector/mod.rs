@@ -1,0 +1,13 @@
+//! Connectors: their records in the catalog, and the calls that manage them.
+//!
+//! `tagma_load::connector` reads the sources, and `tasks::connectors` runs it on the leader.
+
+mod calls;
+mod documents;
+mod environment;
+mod records;
+
+pub(crate) use self::calls::{ConnectorMonitors, control, delete, save, status};
+pub(super) use self::documents::{key_changes, stage};
+pub(crate) use self::environment::OperatorLimits;
+pub(crate) use self::records::StoredConnector;

@@ -1,0 +1,125 @@
+//! The records of a connector.
+//!
+//! | Key | Body |
+//! | --- | --- |
+//! | `connector/NAME` | The document and its origin |
+//! | `connector-paused/NAME` | Exists while it is paused |
+//! | `connector-run/NAME` | The last complete scheduled run |
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value as Json, json};
+use tagma_core::{
+    ErrorKind, LogIndex,
+    catalog::{Catalog, Expected, RecordChange},
+    segment::nearest,
+};
+use tagma_load::connector::ConnectorDocument;
+
+use crate::error::{Error, Result};
+
+const DOCUMENT: &str = "connector/";
+const PAUSED: &str = "connector-paused/";
+const RUN: &str = "connector-run/";
+
+#[derive(Deserialize)]
+struct Body {
+    document: Map<String, Json>,
+    from_repository: bool,
+}
+
+/// A run that read all of the source.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct CompleteRun {
+    /// The revision of the document that ran.
+    pub(crate) revision: LogIndex,
+    /// Microseconds since the Unix epoch.
+    pub(crate) started: i64,
+}
+
+/// A connector as the catalog has it.
+pub(crate) struct StoredConnector {
+    pub(crate) document: ConnectorDocument,
+    pub(crate) revision: LogIndex,
+    pub(crate) from_repository: bool,
+    pub(crate) is_paused: bool,
+    pub(crate) last_run: Option<CompleteRun>,
+}
+
+impl StoredConnector {
+    /// All connectors, by name.
+    ///
+    /// # Errors
+    /// Corrupt if a record cannot be read.
+    pub(crate) fn all(catalog: &Catalog) -> Result<Vec<Self>> {
+        let (records, mut all) = (&catalog.records, Vec::new());
+        for (key, record) in records.range(DOCUMENT.to_owned()..) {
+            let Some(name) = key.strip_prefix(DOCUMENT) else {
+                break;
+            };
+            let corrupt = |error: &dyn std::error::Error| {
+                Error::new(ErrorKind::Corrupt, format!("cannot read `{key}`: {error}"))
+            };
+            let body: Body = serde_json::from_str(&record.body).map_err(|error| corrupt(&error))?;
+            let document = ConnectorDocument::from_keys(body.document);
+            let run = records.get(&format!("{RUN}{name}"));
+            all.push(Self {
+                document: document.map_err(|error| corrupt(&error))?,
+                revision: record.revision,
+                from_repository: body.from_repository,
+                is_paused: records.contains_key(&format!("{PAUSED}{name}")),
+                last_run: run.and_then(|run| serde_json::from_str(&run.body).ok()),
+            });
+        }
+        Ok(all)
+    }
+
+    pub(super) fn named(catalog: &Catalog, name: &str) -> Result<Self> {
+        let (mut all, name) = (Self::all(catalog)?, name.to_lowercase());
+        let names = all.iter().map(|one| one.document.name.as_str());
+        let Some(found) = names.clone().position(|known| known == name) else {
+            return Err(Error::unknown("connector", &name, nearest(&name, names)));
+        };
+        Ok(all.swap_remove(found))
+    }
+
+    /// Stores a document in place of the one with `revision`, which is 0 for none.
+    pub(super) fn put(
+        document: &ConnectorDocument,
+        from_repository: bool,
+        revision: LogIndex,
+    ) -> RecordChange {
+        let expected = match revision.0 {
+            0 => Expected::Absent,
+            _ => Expected::Revision(revision),
+        };
+        let mut body = json!({"document": document.keys, "from_repository": from_repository});
+        body.sort_all_objects();
+        RecordChange::put(
+            format!("{DOCUMENT}{}", document.name),
+            expected,
+            body.to_string(),
+        )
+    }
+
+    pub(super) fn set_paused(&self, is_paused: bool) -> RecordChange {
+        if is_paused {
+            RecordChange::put(self.key(PAUSED), Expected::Any, "{}".to_owned())
+        } else {
+            RecordChange::delete(self.key(PAUSED), Expected::Any)
+        }
+    }
+
+    pub(crate) fn record_run(&self, started: i64) -> RecordChange {
+        let revision = self.revision;
+        let body = json!(CompleteRun { revision, started });
+        RecordChange::put(self.key(RUN), Expected::Any, body.to_string())
+    }
+
+    pub(super) fn delete(&self) -> [RecordChange; 3] {
+        [DOCUMENT, PAUSED, RUN].map(|prefix| RecordChange::delete(self.key(prefix), Expected::Any))
+    }
+
+    fn key(&self, prefix: &str) -> String {
+        format!("{prefix}{}", self.document.name)
+    }
+}

@@ -1,0 +1,202 @@
+//! `tagma connector`.
+
+use std::time::Duration;
+
+use clap::Subcommand;
+use serde_json::{Value as Json, json};
+use tagma_client::{Connection, Failure, thousands};
+use tagma_core::{ErrorKind, schema::Name};
+use tagma_proto::pb::ingest::v1::{
+    Connector, ControlConnectorRequest, DeleteConnectorRequest, ListConnectorsRequest,
+};
+
+use crate::{
+    console::Console,
+    output::{Grid, Instant, text},
+};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Manage the sources that the cluster reads by itself; define them with `tagma apply`
+#[derive(Debug, Subcommand)]
+pub(crate) enum ConnectorVerb {
+    /// List the connectors with their state, lag and current error
+    List,
+    /// Show a connector's state, position, last error and document
+    Show(NameArgs),
+    /// Read a connector's source now, and wait until it has caught up or has an error
+    Run(NameArgs),
+    /// Stop a connector until it is resumed
+    Pause(NameArgs),
+    /// Continue a paused connector from its position
+    Resume(NameArgs),
+    /// Delete a connector; its rows and its position are kept
+    Delete(NameArgs),
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct NameArgs {
+    /// Connector name
+    #[arg(value_parser = Name::new)]
+    name: Name,
+}
+
+pub(crate) async fn run(
+    verb: &ConnectorVerb,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let connector = match verb {
+        ConnectorVerb::List => return list(connection, console).await,
+        ConnectorVerb::Show(args) => find(&args.name, connection).await?,
+        ConnectorVerb::Run(args) => catch_up(&args.name, connection).await?,
+        ConnectorVerb::Pause(args) => control(&args.name, "pause", connection).await?,
+        ConnectorVerb::Resume(args) => control(&args.name, "resume", connection).await?,
+        ConnectorVerb::Delete(args) => {
+            let name = args.name.to_string();
+            connection
+                .delete_connector(DeleteConnectorRequest { name })
+                .await?;
+            console.note(&format!("deleted connector {}", args.name));
+            return console.json(&json!({"connector": args.name})).map(drop);
+        }
+    };
+    if console.json(&answer(&connector))? {
+        return Ok(());
+    }
+    if !matches!(verb, ConnectorVerb::Show(_)) {
+        return console.grid(&grid(&[connector]));
+    }
+    for (key, value) in fields(&connector) {
+        match value {
+            Json::Null => {}
+            Json::String(value) => console.line(&format!("{key:16}{value}"))?,
+            value => console.line(&format!("{key:16}{value}"))?,
+        }
+    }
+    Ok(())
+}
+
+async fn list(connection: &Connection, console: &mut Console) -> Result<(), Failure> {
+    let all = connection
+        .list_connectors(ListConnectorsRequest {})
+        .await?
+        .connectors;
+    let answers: Vec<Json> = all.iter().map(answer).collect();
+    if console.json(&json!({ "connectors": answers }))? {
+        return Ok(());
+    }
+    console.grid(&grid(&all))?;
+    for error in all.iter().filter_map(current_error) {
+        console.note(&error.to_string());
+    }
+    Ok(())
+}
+
+async fn find(name: &Name, connection: &Connection) -> Result<Connector, Failure> {
+    let all = connection
+        .list_connectors(ListConnectorsRequest {})
+        .await?
+        .connectors;
+    let found = all.into_iter().find(|one| one.name == name.as_str());
+    let message = format!("connector `{name}` does not exist");
+    found.ok_or_else(|| Failure::local(ErrorKind::NotFound, message))
+}
+
+async fn control(name: &Name, action: &str, connection: &Connection) -> Result<Connector, Failure> {
+    let request = ControlConnectorRequest {
+        name: name.to_string(),
+        action: action.to_owned(),
+    };
+    connection.control_connector(request).await?;
+    find(name, connection).await
+}
+
+async fn catch_up(name: &Name, connection: &Connection) -> Result<Connector, Failure> {
+    let started = std::time::Instant::now();
+    let mut connector = control(name, "run", connection).await?;
+    loop {
+        if let Some(error) = current_error(&connector) {
+            return Err(error);
+        }
+        let lag = connector.lag_ms.map(Duration::from_millis);
+        let is_recent = lag.is_some_and(|lag| lag <= started.elapsed());
+        if is_recent && (connector.state == "waiting" || connector.kind == "kafka") {
+            return Ok(connector);
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+        connector = match connector.state.as_str() {
+            "running" => find(name, connection).await?,
+            // A new leader does not know of the request.
+            _ => control(name, "run", connection).await?,
+        };
+    }
+}
+
+fn current_error(connector: &Connector) -> Option<Failure> {
+    let kind = match connector.state.as_str() {
+        "retrying" => ErrorKind::Unavailable,
+        "failed" => ErrorKind::Invalid,
+        _ => return None,
+    };
+    let message = format!("connector `{}`: {}", connector.name, connector.last_error);
+    Some(Failure::local(kind, message))
+}
+
+fn fields(one: &Connector) -> [(&'static str, Json); 14] {
+    let time = |at: Option<i64>| json!(at.map(Instant::new));
+    [
+        ("connector", json!(one.name)),
+        ("kind", json!(one.kind)),
+        ("source", json!(one.source)),
+        ("table", json!(one.table)),
+        ("state", json!(one.state)),
+        ("rows", json!(one.rows)),
+        ("rejected", json!(one.rejected)),
+        ("position", json!(text(&one.position))),
+        ("backlog", json!(one.backlog)),
+        ("lag_seconds", json!(one.lag_ms.map(|ms| ms as f64 / 1e3))),
+        ("next_run", time(one.next_run_unix_us)),
+        ("last_error", json!(text(&one.last_error))),
+        ("last_error_at", time(one.last_error_unix_us)),
+        (
+            "document",
+            serde_json::from_str(&one.json).unwrap_or_default(),
+        ),
+    ]
+}
+
+fn answer(connector: &Connector) -> Json {
+    Json::from_iter(fields(connector))
+}
+
+fn grid(connectors: &[Connector]) -> Grid {
+    let mut grid = Grid::new(&[
+        "connector",
+        "kind",
+        "table",
+        "state",
+        "rows",
+        "rejected",
+        "backlog",
+        "lag",
+    ]);
+    let lag = |ms: u64| match ms / 1_000 {
+        seconds @ ..120 => format!("{seconds}s"),
+        seconds @ 120..7_200 => format!("{}m", seconds / 60),
+        seconds => format!("{}h", seconds / 3_600),
+    };
+    for one in connectors {
+        grid.row([
+            one.name.clone(),
+            one.kind.clone(),
+            one.table.clone(),
+            one.state.clone(),
+            thousands(one.rows),
+            thousands(one.rejected),
+            one.backlog.map_or("-".to_owned(), thousands),
+            one.lag_ms.map_or("-".to_owned(), lag),
+        ]);
+    }
+    grid
+}

@@ -1,0 +1,106 @@
+//! Manual tags: each change is a row of a built-in table, and the tag is SQL over that table.
+//!
+//! Every coordinator derives the table's schema from this code, so changing it needs a feature
+//! level.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::schema::{
+    Column, ColumnType, Name, TableKind, TableLabels, TableSchema, TagDefinition, TagForm, TagKind,
+};
+
+/// The keys of `manual`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ManualForm {
+    /// The table of its changes.
+    pub table: Name,
+    /// The allowed values in their canonical spelling; empty: any.
+    pub values: Vec<String>,
+    /// Days after which a value expires, unless its author sets another time.
+    pub days: Option<u32>,
+}
+
+impl ManualForm {
+    /// What precedes the tag's name in the name of its table.
+    pub const TABLE_PREFIX: &str = "manual_";
+
+    /// The newest change of a person, or of each element of a set, decides.
+    pub(crate) fn sql(&self, kind: TagKind) -> String {
+        let element = if kind == TagKind::Set { ", value" } else { "" };
+        format!(
+            "SELECT oneid, value FROM (\n  SELECT oneid, value, event, expires,\n    \
+             row_number() OVER (PARTITION BY oneid{element} ORDER BY ts DESC) AS place\n  \
+             FROM \"{}\"\n) WHERE place = 1 AND event = 'set' \
+             AND (expires IS NULL OR expires > now())",
+            self.table
+        )
+    }
+}
+
+impl TagDefinition {
+    /// Its `manual` key.
+    pub fn manual(&self) -> Option<&ManualForm> {
+        match self.form.as_deref() {
+            Some(TagForm::Manual(form)) => Some(form),
+            _ => None,
+        }
+    }
+
+    /// The table of a manual tag's changes. It is as sensitive as the tag.
+    pub fn manual_table(&self) -> Option<TableSchema> {
+        let table = self.manual()?.table.clone();
+        let value = match self.kind {
+            TagKind::Bool => ColumnType::Bool,
+            TagKind::Category | TagKind::Set | TagKind::Text => ColumnType::Text,
+            TagKind::Int => ColumnType::Int,
+            TagKind::Decimal { precision, scale } => ColumnType::Decimal { precision, scale },
+            TagKind::Date => ColumnType::Date,
+            TagKind::Timestamp => ColumnType::Timestamp,
+        };
+        let name = |text: &str| Name::new(text).expect("built-in names are valid");
+        let columns = [
+            ("ts", ColumnType::Timestamp),
+            ("event", ColumnType::Text),
+            ("value", value),
+            ("expires", ColumnType::Timestamp),
+            ("author", ColumnType::Text),
+            ("note", ColumnType::Text),
+        ];
+        let sensitivity = columns.map(|(column, _)| (name(column), self.sensitivity));
+        let columns = columns.map(|(column, column_type)| Column {
+            name: name(column),
+            column_type,
+        });
+        Some(TableSchema {
+            name: table,
+            kind: TableKind::Events,
+            columns: columns.to_vec(),
+            time: Some(name("ts")),
+            event: Some(name("event")),
+            timezone: None,
+            identifiers: Vec::new(),
+            keep_ids: false,
+            key: Vec::new(),
+            version: None,
+            patterns: Vec::new(),
+            sensitivity: sensitivity.to_vec(),
+            display_names: BTreeMap::new(),
+            labels: TableLabels {
+                display: self.display.clone(),
+                ..TableLabels::default()
+            },
+            add_columns: false,
+        })
+    }
+}
+
+impl TableSchema {
+    /// Whether it holds the changes of a manual tag. A declared events table has identifiers.
+    pub fn is_manual(&self) -> bool {
+        self.kind == TableKind::Events
+            && self.identifiers.is_empty()
+            && self.name.as_str().starts_with(ManualForm::TABLE_PREFIX)
+    }
+}

@@ -1,0 +1,243 @@
+//! The `connector:` document.
+
+use serde::{Deserialize, de::DeserializeOwned};
+use serde_json::{Map, Value as Json};
+use tagma_client::Failure;
+use tagma_core::{
+    LogIndex,
+    catalog::Catalog,
+    schedule::Schedule,
+    schema::Name,
+    time::{self, Zone},
+};
+
+use super::{
+    ConnectorEnvironment, Totals,
+    bucket::BucketSource,
+    database::DatabaseSource,
+    environment::{SyntaxCheck, invalid_setting},
+    kafka::KafkaSource,
+};
+
+const DOCUMENT_BYTES_MAX: usize = 64 << 10;
+
+/// A valid connector.
+#[derive(Debug, Clone)]
+pub struct ConnectorDocument {
+    /// Its name.
+    pub name: Name,
+    /// The destination table.
+    pub table: Name,
+    /// The document as it was written.
+    pub keys: Map<String, Json>,
+    pub(super) source: SourceSettings,
+    schedule: Option<String>,
+    timezone: Option<String>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) enum SourceSettings {
+    Kafka(KafkaSource),
+    Database(DatabaseSource),
+    Bucket(BucketSource),
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct TopLevel {
+    connector: Name,
+    table: Name,
+    schedule: Option<String>,
+    timezone: Option<String>,
+    kafka: Option<Json>,
+    database: Option<Json>,
+    bucket: Option<Json>,
+}
+
+impl ConnectorDocument {
+    /// The keys of a document besides its name.
+    pub const KEYS: [&str; 6] = [
+        "table", "schedule", "timezone", "kafka", "database", "bucket",
+    ];
+
+    /// Reads and validates a document without using the network or a secret.
+    ///
+    /// # Errors
+    /// Invalid, naming the setting.
+    pub fn from_json(json: &str) -> Result<Self, Failure> {
+        if json.len() > DOCUMENT_BYTES_MAX {
+            return Err(Failure::invalid("a connector must be at most 64 KiB"));
+        }
+        let keys = serde_json::from_str(json);
+        let keys = keys.map_err(|error| Failure::invalid(format!("invalid JSON: {error}")))?;
+        let document = Self::from_keys(keys)?;
+        match (document.is_continuous(), document.schedule(Zone::UTC)?) {
+            (true, Some(_)) => Err(invalid_setting("schedule", "a topic is read continuously")),
+            (false, None) => Err(Failure::invalid(
+                "the key `schedule` is missing: for example, '*/5 * * * *' is every five minutes",
+            )),
+            _ => document.check(&SyntaxCheck).map(|()| document),
+        }
+    }
+
+    /// Reads a document that was validated when it was stored.
+    ///
+    /// # Errors
+    /// Invalid for missing or unknown keys.
+    pub fn from_keys(keys: Map<String, Json>) -> Result<Self, Failure> {
+        let top: TopLevel = serde_json::from_value(Json::Object(keys.clone()))
+            .map_err(|error| Failure::invalid(error.to_string()))?;
+        let source = match (top.kafka, top.database, top.bucket) {
+            (Some(keys), None, None) => SourceSettings::Kafka(settings("kafka", keys)?),
+            (None, Some(keys), None) => SourceSettings::Database(settings("database", keys)?),
+            (None, None, Some(keys)) => SourceSettings::Bucket(settings("bucket", keys)?),
+            _ => {
+                let rule = "exactly one of `kafka`, `database` and `bucket` is required";
+                return Err(Failure::invalid(rule));
+            }
+        };
+        Ok(Self {
+            name: top.connector,
+            table: top.table,
+            keys,
+            source,
+            schedule: top.schedule,
+            timezone: top.timezone,
+        })
+    }
+
+    /// Checks the settings, and that the environment provides their secrets and allows their hosts.
+    ///
+    /// # Errors
+    /// Invalid, naming the setting.
+    fn check(&self, environment: &dyn ConnectorEnvironment) -> Result<(), Failure> {
+        match &self.source {
+            SourceSettings::Kafka(source) => source.config(environment).map(drop),
+            SourceSettings::Database(source) => source.secrets(environment).map(drop),
+            SourceSettings::Bucket(source) => source.options(&self.table, environment).map(drop),
+        }
+    }
+
+    /// `kafka`, `database` or `bucket`.
+    pub fn kind(&self) -> &'static str {
+        match &self.source {
+            SourceSettings::Kafka(_) => "kafka",
+            SourceSettings::Database(_) => "database",
+            SourceSettings::Bucket(_) => "bucket",
+        }
+    }
+
+    /// Whether it has no schedule.
+    pub fn is_continuous(&self) -> bool {
+        matches!(self.source, SourceSettings::Kafka(_))
+    }
+
+    /// The topic or URL.
+    pub fn location(&self) -> &str {
+        match &self.source {
+            SourceSettings::Kafka(source) => &source.topic,
+            SourceSettings::Database(source) => &source.url,
+            SourceSettings::Bucket(source) => &source.url,
+        }
+    }
+
+    /// Whether two connectors continue from the same stored position.
+    pub fn shares_position_with(&self, other: &Self) -> bool {
+        let name = |one: &Self| one.position_name(LogIndex::ZERO);
+        self.table == other.table && name(self) == name(other)
+    }
+
+    /// What it has committed so far.
+    pub fn totals(&self, catalog: &Catalog) -> Totals {
+        let name = self.position_name(catalog.table_generation(&self.table, catalog.applied));
+        match &self.source {
+            SourceSettings::Kafka(_) => KafkaSource::totals(catalog, &name, &self.table),
+            SourceSettings::Database(_) => DatabaseSource::totals(catalog, &name),
+            SourceSettings::Bucket(source) => source.totals(catalog, &self.table),
+        }
+    }
+
+    /// The name under which its position is stored. A table that was deleted and created again has
+    /// another `generation`, and is filled from the start.
+    pub(super) fn position_name(&self, generation: LogIndex) -> String {
+        let name = match &self.source {
+            SourceSettings::Kafka(source) => source.log_name(),
+            SourceSettings::Database(source) => {
+                format!("connector/{}/{}/{}", self.name, source.cursor, self.table)
+            }
+            SourceSettings::Bucket(source) => source.url.clone(),
+        };
+        match generation.0 {
+            0 => name,
+            generation => format!("{name}@{generation}"),
+        }
+    }
+
+    pub(super) fn schedule(&self, default_zone: Zone) -> Result<Option<Schedule>, Failure> {
+        let zone = self
+            .timezone
+            .as_deref()
+            .map_or(Ok(default_zone), time::zone);
+        let zone = zone.map_err(|error| invalid_setting("timezone", error))?;
+        let schedule = self.schedule.as_ref().map(|text| Schedule::new(text, zone));
+        let schedule = schedule.transpose();
+        schedule.map_err(|problem| invalid_setting("schedule", problem))
+    }
+}
+
+/// No setting is a number, but YAML reads an unquoted topic or user name of digits as one.
+fn settings<T: DeserializeOwned>(key: &str, mut keys: Json) -> Result<T, Failure> {
+    let map = keys.as_object_mut();
+    let map = map.ok_or_else(|| invalid_setting(key, "expected a map of settings"))?;
+    for value in map.values_mut().filter(|value| value.is_number()) {
+        *value = Json::String(value.to_string());
+    }
+    serde_json::from_value(keys).map_err(|error| invalid_setting(key, error))
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::document::yaml_to_json;
+
+    use super::*;
+
+    const KAFKA: &str = "kafka:\n  brokers: ['127.0.0.1:1']\n  topic: t\n";
+    const DATABASE: &str = "schedule: '@daily'\ndatabase:\n  url: mysql://u@127.0.0.1/d\n  \
+                            query: orders\n  cursor: id\n";
+    const BUCKET: &str = "schedule: '@daily'\nbucket:\n  url: s3://b/p/\n  region: r\n  \
+                          access_key_id: env:A\n  secret_access_key: env:B\n";
+
+    fn read(keys: &str) -> Result<ConnectorDocument, Failure> {
+        let text = format!("connector: c\ntable: orders\n{keys}");
+        ConnectorDocument::from_json(&yaml_to_json(&text, "a.yaml").unwrap())
+    }
+
+    #[test]
+    fn an_error_names_the_setting_and_never_shows_a_password() {
+        for (keys, expected) in [
+            (String::new(), "exactly one of"),
+            (format!("{KAFKA}schedule: '@daily'"), "`schedule`"),
+            (format!("{KAFKA}  username: u"), "`sasl_mechanism`"),
+            (format!("{KAFKA}  tls_ca: env:A"), "`tls`"),
+            (format!("{KAFKA}  topik: t"), "unknown field `topik`"),
+            (KAFKA.replace(":1'", "'"), "`brokers`"),
+            (format!("{DATABASE}  password: 864209"), "`password`"),
+            (format!("{DATABASE}  delay: soon"), "`delay`"),
+            (DATABASE.replace("u@", "u:864209@"), "`url`"),
+            (DATABASE.replace("@daily", "often"), "`schedule`"),
+            (BUCKET.replace("region: r", "region: a/b"), "`region`"),
+            (BUCKET.replace("s3://b/p/", "/data"), "`url`"),
+        ] {
+            let error = read(&keys).unwrap_err().to_string();
+            assert!(error.contains(expected), "{keys}: {error}");
+            assert!(!error.contains("864209"), "{error}");
+        }
+    }
+
+    #[test]
+    fn stored_positions_keep_their_names() {
+        let name = |keys, generation| read(keys).unwrap().position_name(LogIndex(generation));
+        assert_eq!(name(KAFKA, 0), "kafka/main/t");
+        assert_eq!(name(DATABASE, 7), "connector/c/id/orders@7");
+    }
+}

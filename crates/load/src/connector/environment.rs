@@ -1,0 +1,58 @@
+//! The operator's limits on what a connector may use.
+
+use tagma_client::Failure;
+
+/// Resolves secrets and checks hosts. Each error says what the operator would have to allow.
+pub trait ConnectorEnvironment: Send + Sync {
+    /// The value of `env:NAME` or `file:PATH`.
+    fn secret(&self, reference: &str) -> Result<String, String>;
+
+    /// Checks a host by its name, without connecting.
+    fn check_host(&self, host: &str, port: u16) -> Result<(), String>;
+
+    /// Checks an HTTP endpoint, and also its `subdomain` if requests go there. Returns the URL in
+    /// the form that was checked.
+    fn check_endpoint(&self, url: &str, subdomain: Option<&str>) -> Result<String, String>;
+}
+
+/// An error that names the setting to correct.
+pub(super) fn invalid_setting(key: &str, problem: impl std::fmt::Display) -> Failure {
+    Failure::invalid(format!("`{key}`: {problem}"))
+}
+
+/// Reads the secret of an optional setting.
+pub(super) fn secret(
+    environment: &dyn ConnectorEnvironment,
+    key: &str,
+    reference: Option<&String>,
+) -> Result<Option<String>, Failure> {
+    let value = reference.map(|reference| environment.secret(reference));
+    value
+        .transpose()
+        .map_err(|problem| invalid_setting(key, problem))
+}
+
+/// Checks only that secrets are references, for validating a document on any machine.
+pub(super) struct SyntaxCheck;
+
+impl ConnectorEnvironment for SyntaxCheck {
+    fn secret(&self, reference: &str) -> Result<String, String> {
+        let name = reference.strip_prefix("env:");
+        match name.or(reference.strip_prefix("file:/")) {
+            Some(name) if !name.is_empty() => Ok(String::new()),
+            _ => Err("a secret must be env:NAME or file:/ABSOLUTE/PATH".to_owned()),
+        }
+    }
+
+    fn check_host(&self, _host: &str, _port: u16) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn check_endpoint(&self, url: &str, _subdomain: Option<&str>) -> Result<String, String> {
+        let has_scheme = url.starts_with("https://") || url.starts_with("http://");
+        if has_scheme && !url.contains('@') {
+            return Ok(url.to_owned());
+        }
+        Err("expected an https:// or http:// URL without credentials".to_owned())
+    }
+}

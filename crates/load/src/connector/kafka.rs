@@ -1,0 +1,223 @@
+//! A Kafka topic as a connector's source. It shares its offsets with `tagma stream kafka`.
+
+use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
+
+use serde::Deserialize;
+use tagma_client::Failure;
+use tagma_core::{
+    ErrorKind,
+    catalog::Catalog,
+    schema::{Name, TableSchema},
+};
+
+use super::{
+    ConnectorEnvironment, ConnectorJob, ConnectorState, ConnectorStatus, Totals,
+    environment::{invalid_setting, secret},
+    monitor::now,
+};
+use crate::{
+    stream::{
+        HostCheck, KafkaConfig, KafkaLog, KafkaSasl, KafkaTls, SaslMechanism, StartFrom,
+        StreamOptions, StreamProgress, StreamReport, Streaming, stream_with_progress,
+    },
+    table_zone,
+};
+
+const REPORT_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The settings under `kafka`.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct KafkaSource {
+    brokers: Vec<String>,
+    pub(super) topic: String,
+    cluster: Option<String>,
+    from: Option<String>,
+    ignore_unknown: bool,
+    skip_deleted: bool,
+    tls: bool,
+    tls_ca: Option<String>,
+    tls_certificate: Option<String>,
+    tls_key: Option<String>,
+    sasl_mechanism: Option<String>,
+    username: Option<String>,
+    password: Option<String>,
+}
+
+impl KafkaSource {
+    fn cluster(&self) -> &str {
+        self.cluster.as_deref().unwrap_or("main")
+    }
+
+    pub(super) fn log_name(&self) -> String {
+        format!("kafka/{}/{}", self.cluster(), self.topic)
+    }
+
+    fn start(&self) -> Result<StartFrom, Failure> {
+        match self.from.as_deref() {
+            None | Some("earliest") => Ok(StartFrom::Earliest),
+            Some("latest") => Ok(StartFrom::Latest),
+            Some(_) => Err(invalid_setting("from", "expected earliest or latest")),
+        }
+    }
+
+    pub(super) fn config(
+        &self,
+        environment: &dyn ConnectorEnvironment,
+    ) -> Result<KafkaConfig, Failure> {
+        self.start()?;
+        for (key, name) in [("topic", self.topic.as_str()), ("cluster", self.cluster())] {
+            if name.is_empty() || name.contains('/') {
+                return Err(invalid_setting(key, "a name without `/` is required"));
+            }
+        }
+        let malformed = || invalid_setting("brokers", "expected a list of HOST:PORT");
+        if self.brokers.is_empty() {
+            return Err(malformed());
+        }
+        for broker in &self.brokers {
+            let (host, port) = broker.rsplit_once(':').ok_or_else(malformed)?;
+            let allowed = environment.check_host(host, port.parse().map_err(|_| malformed())?);
+            allowed.map_err(|problem| invalid_setting("brokers", problem))?;
+        }
+        let tls = KafkaTls {
+            ca: secret(environment, "tls_ca", self.tls_ca.as_ref())?,
+            certificate: secret(
+                environment,
+                "tls_certificate",
+                self.tls_certificate.as_ref(),
+            )?,
+            key: secret(environment, "tls_key", self.tls_key.as_ref())?,
+        };
+        if !self.tls && (tls.ca.is_some() || tls.certificate.is_some() || tls.key.is_some()) {
+            return Err(invalid_setting("tls", "certificates require `tls: true`"));
+        }
+        let password = secret(environment, "password", self.password.as_ref())?;
+        let sasl = match (&self.sasl_mechanism, self.username.clone(), password) {
+            (None, None, None) => None,
+            (Some(mechanism), Some(username), Some(password)) => Some(KafkaSasl {
+                mechanism: mechanism
+                    .parse::<SaslMechanism>()
+                    .map_err(|problem| invalid_setting("sasl_mechanism", problem))?,
+                username,
+                password,
+            }),
+            _ => {
+                let rule = "set all of `sasl_mechanism`, `username` and `password`, or none";
+                return Err(Failure::invalid(rule));
+            }
+        };
+        Ok(KafkaConfig {
+            brokers: self.brokers.clone(),
+            tls: self.tls.then_some(tls),
+            sasl,
+            host_check: None,
+        })
+    }
+
+    /// Streams until an error ends it.
+    pub(super) async fn run(&self, job: &ConnectorJob, table: &TableSchema) -> Result<(), Failure> {
+        let environment = Arc::clone(&job.environment);
+        let mut config = self.config(environment.as_ref())?;
+        let check = move |host: &str, port: u16| environment.check_host(host, port);
+        config.host_check = Some(HostCheck::new(check));
+        let log = KafkaLog::new(config, &self.topic);
+        let streaming = Streaming {
+            source: Arc::new(log.map_err(|error| invalid_setting("kafka", error))?),
+            connection: Arc::clone(&job.connection),
+            options: Arc::new(StreamOptions {
+                log_name: job.document.position_name(job.generation),
+                table: table.clone(),
+                zone: table_zone(&job.connection, table).await?,
+                ignores_unknown: self.ignore_unknown,
+                from: self.start()?,
+                skips_deleted: self.skip_deleted,
+                until_end: false,
+                linger: Duration::from_millis(100),
+                discover_every: Duration::from_secs(30),
+            }),
+            stop: job.stop.clone(),
+        };
+        let progress = Arc::new(StreamProgress::default());
+        let mut stream = pin!(stream_with_progress(streaming, Arc::clone(&progress)));
+        let mut tracker = StreamTracker::default();
+        loop {
+            match tokio::time::timeout(REPORT_INTERVAL, &mut stream).await {
+                Ok(ended) => return ended.map_err(|failure| reworded(&failure)),
+                Err(_) => job
+                    .monitor
+                    .update(|status| tracker.observe(progress.report(), status)),
+            }
+        }
+    }
+
+    pub(super) fn totals(catalog: &Catalog, log_name: &str, table: &Name) -> Totals {
+        let (prefix, suffix) = (format!("{log_name}/"), format!("/{table}"));
+        let partition = |name: &str| -> Option<u32> {
+            name.strip_prefix(&prefix)?
+                .strip_suffix(&suffix)?
+                .parse()
+                .ok()
+        };
+        let (mut totals, mut offsets) = (Totals::default(), BTreeMap::new());
+        for producer in catalog.producers.values() {
+            if let Some(number) = producer.stream_name().and_then(partition)
+                && !producer.position.is_empty()
+            {
+                totals.add(producer);
+                offsets.insert(number, format!("{number}:{}", producer.position));
+            }
+        }
+        totals.position = Vec::from_iter(offsets.into_values()).join(" ");
+        totals
+    }
+}
+
+/// Names settings instead of the flags of `tagma stream kafka`.
+fn reworded(failure: &Failure) -> Failure {
+    let message = failure.to_string().replace("--cluster", "`cluster`");
+    let message = message.replace("--skip-deleted", "`skip_deleted: true`");
+    match failure.kind() {
+        // A former leader may have fenced this stream.
+        ErrorKind::Conflict => Failure::local(ErrorKind::Unavailable, message),
+        kind => Failure::local(kind, message),
+    }
+}
+
+/// Turns a stream's reports into a status.
+#[derive(Default)]
+struct StreamTracker {
+    errors: u64,
+    /// A time and each partition's end offset then. A busy topic never has a backlog of 0.
+    target: Option<(i64, BTreeMap<i32, i64>)>,
+}
+
+impl StreamTracker {
+    fn observe(&mut self, report: StreamReport, status: &mut ConnectorStatus) {
+        status.start();
+        status.errors += report.errors.saturating_sub(self.errors);
+        self.errors = report.errors;
+        if let Some(error) = report.error {
+            status.state = ConnectorState::Retrying;
+            status.last_error = Some((now(), error));
+            status.backlog = None;
+            return;
+        }
+        if report.partitions.is_empty() {
+            return;
+        }
+        status.state = ConnectorState::Running;
+        status.backlog = Some(report.lag());
+        let mut partitions = report.partitions.iter();
+        let (time, ends) = self.target.get_or_insert_with(|| {
+            // The end offsets come from responses of the last interval.
+            let known_at = now() - REPORT_INTERVAL.as_micros() as i64;
+            let ends = partitions.clone().map(|one| (one.partition, one.end));
+            (known_at, ends.collect())
+        });
+        if partitions.all(|one| one.position >= *ends.get(&one.partition).unwrap_or(&one.end)) {
+            status.synced = Some(*time);
+            self.target = None;
+        }
+    }
+}

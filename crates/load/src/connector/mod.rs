@@ -1,0 +1,18 @@
+//! Connectors: sources that a server keeps reading, as a `connector:` document describes them.
+//!
+//! A connector is an ordinary client of the ingestion API. Its position is committed with its rows,
+//! so a [`ConnectorJob`] can be dropped at any time and started again on any node.
+
+mod bucket;
+mod database;
+mod document;
+mod environment;
+mod job;
+mod kafka;
+mod monitor;
+mod page;
+
+pub use self::document::ConnectorDocument;
+pub use self::environment::ConnectorEnvironment;
+pub use self::job::ConnectorJob;
+pub use self::monitor::{ConnectorMonitor, ConnectorState, ConnectorStatus, Totals};

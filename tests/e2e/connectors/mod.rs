@@ -1,0 +1,5 @@
+//! Connectors: sources that the cluster reads by itself.
+
+mod bucket;
+mod faults;
+mod project;
