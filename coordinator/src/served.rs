@@ -303,6 +303,11 @@ mod tests {
         assert_eq!(served.worker_level(&catalog), WORKER_FORMATS_LEVEL - 1);
         served.report_level(NodeId(2), WORKER_FORMATS_LEVEL);
         assert_eq!(served.worker_level(&catalog), WORKER_FORMATS_LEVEL);
+        let newest = tagma_core::catalog::FEATURE_LEVEL;
+        served.report_level(NodeId(1), newest);
+        assert_eq!(served.worker_level(&catalog), WORKER_FORMATS_LEVEL);
+        served.report_level(NodeId(2), newest);
+        assert_eq!(served.worker_level(&catalog), newest);
     }
 
     fn at(number: u16, applied: u64) -> (ShardId, Progress) {

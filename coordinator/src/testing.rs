@@ -157,7 +157,10 @@ pub(crate) fn documents(yaml: &str) -> ApplyDocuments {
             Document::Segment(segment) => documents.segments.push(segment),
             Document::Template(template) => documents.templates.push(template),
             Document::View(view) => documents.views.push(*view),
-            Document::Channel(_) | Document::Campaign(_) => panic!("not a definition"),
+            Document::Channel(_)
+            | Document::Campaign(_)
+            | Document::Policy(_)
+            | Document::Connector(_) => panic!("not a definition"),
         }
     }
     documents

@@ -26,6 +26,11 @@ export type Permission =
   | "audit"
   | "deliver"
   | "manage_channels"
+  | "manage_policy"
+  | "approve"
+  | "set_tags"
+  | "collect"
+  | "manage_connectors"
   | "tasks";
 
 export interface Session {

@@ -4,6 +4,7 @@ import type { Diagnostic, ErrorDetail } from "@/api/gen/tagma/common/v1/error_pb
 import { problemOf } from "@/api/problem";
 import { reasons, translateDiagnostic } from "./diagnostics";
 import { type Language, useLanguage } from "./language";
+import { sentenceIn } from "./sentences";
 import { defineTexts } from "./texts";
 
 const en = {
@@ -69,11 +70,15 @@ export interface WithWarnings {
 }
 
 export function useWarningTexts(): (response: WithWarnings | undefined) => string[] {
-  const text = useErrorText();
+  const [text, language] = [useErrorText(), useLanguage()];
   return useCallback(
     (response) =>
-      response?.warnings.map((warning, index) => text(warning, response.warningDetails?.[index])) ??
-      [],
-    [text],
+      response?.warnings.map((warning, index) =>
+        text(
+          language === "zh" ? sentenceIn(language, warning) : warning,
+          response.warningDetails?.[index],
+        ),
+      ) ?? [],
+    [text, language],
   );
 }

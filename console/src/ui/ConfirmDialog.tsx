@@ -3,7 +3,7 @@ import { Button, Group, Modal, Stack } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { useCommon } from "@/i18n";
-import { ErrorNotice } from "./ErrorNotice";
+import { approvalRules, ChangeError, type Proposal } from "./ChangeError";
 
 interface Props {
   opened: boolean;
@@ -14,6 +14,8 @@ interface Props {
   disabled?: boolean;
   /** The dialog closes when this resolves. */
   onConfirm(): unknown;
+  /** What to request if the action needs approval. */
+  proposal?: Proposal;
   children?: ReactNode;
 }
 
@@ -25,6 +27,7 @@ export function ConfirmDialog({
   danger,
   disabled,
   onConfirm,
+  proposal,
   children,
 }: Props) {
   const common = useCommon();
@@ -37,14 +40,14 @@ export function ConfirmDialog({
     <Modal opened={opened} onClose={close} title={title}>
       <Stack>
         {children && <div>{children}</div>}
-        <ErrorNotice error={action.error} />
+        <ChangeError error={action.error} proposal={proposal} />
         <Group gap="xs" justify="flex-end">
           <Button variant="default" onClick={close}>
             {common("cancel")}
           </Button>
           <Button
             color={danger ? "red" : undefined}
-            disabled={disabled}
+            disabled={disabled || Boolean(approvalRules(action.error))}
             loading={action.isPending}
             onClick={() => action.mutate(undefined, { onSuccess: close })}
           >

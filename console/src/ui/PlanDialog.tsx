@@ -10,7 +10,7 @@ import {
   type PlanRequestSchema,
 } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { useCommon } from "@/i18n";
-import { ErrorNotice } from "./ErrorNotice";
+import { approvalRules, ChangeError } from "./ChangeError";
 import { Loaded } from "./Loaded";
 import { PlanSummary } from "./PlanSummary";
 import { useFocusRestore } from "./useFocusRestore";
@@ -22,6 +22,8 @@ interface Props {
   request: PlanInput | undefined;
   title: ReactNode;
   confirmLabel?: string;
+  /** The draft that a request for approval replaces. */
+  draftId?: bigint;
   onClose(): void;
   onApplied(response: ApplyResponse): void;
   children?: ReactNode;
@@ -32,6 +34,7 @@ const EXAMPLE_PEOPLE = 3;
 function Review({
   request,
   confirmLabel,
+  draftId,
   onClose,
   onApplied,
   children,
@@ -48,8 +51,8 @@ function Review({
     placeholderData: keepPreviousData,
   });
   useFocusRestore(true);
+  const { files, segments, edits, keepIdentifierTypes, prune } = request;
   async function confirm() {
-    const { files, segments, edits, keepIdentifierTypes, prune } = request;
     // An edit carries its own revision, so changes to other definitions do not matter to it.
     const plannedDefinitionsIndex = edits?.length ? undefined : plan.data?.definitionsIndex;
     const response = await apply
@@ -65,13 +68,18 @@ function Review({
       <Loaded query={plan} height={96}>
         {(response) => <PlanSummary plan={response} />}
       </Loaded>
-      {!replanned && <ErrorNotice error={apply.error} />}
+      {!replanned && (
+        <ChangeError error={apply.error} proposal={{ id: draftId, files, edits, prune }} />
+      )}
       <Group gap="xs" justify="flex-end">
         <Button variant="default" onClick={onClose}>
           {common("cancel")}
         </Button>
         <Button
-          disabled={!apply.isPending && (!plan.isSuccess || plan.isPlaceholderData)}
+          disabled={
+            Boolean(approvalRules(apply.error)) ||
+            (!apply.isPending && (!plan.isSuccess || plan.isPlaceholderData))
+          }
           loading={apply.isPending}
           onClick={confirm}
         >

@@ -34,18 +34,26 @@ function Change({ change }: { change: PlannedChange }) {
         </Badge>
         <Text fw={600}>{displayName(change.document, change.name)}</Text>
       </Group>
-      {change.keys.map(({ key, before, after }) => (
-        <Box key={key} display="grid" style={{ gridTemplateColumns: "1fr 1fr", gap: "2px 8px" }}>
-          <Text size="xs" c="dimmed">
-            {t("plan.keyBefore", { key })}
-          </Text>
-          <Text size="xs" c="dimmed">
-            {t("plan.keyAfter", { key })}
-          </Text>
-          <CodeBlock>{before ?? "—"}</CodeBlock>
-          <CodeBlock>{after ?? "—"}</CodeBlock>
-        </Box>
-      ))}
+      {kind === "added" && change.keys.length > 0 && (
+        <CodeBlock>
+          {change.keys
+            .map(({ key, after }) => `${key}: ${after?.replaceAll("\n", "\n  ")}`)
+            .join("\n")}
+        </CodeBlock>
+      )}
+      {kind !== "added" &&
+        change.keys.map(({ key, before, after }) => (
+          <Box key={key} display="grid" style={{ gridTemplateColumns: "1fr 1fr", gap: "2px 8px" }}>
+            <Text size="xs" c="dimmed">
+              {t("plan.keyBefore", { key })}
+            </Text>
+            <Text size="xs" c="dimmed">
+              {t("plan.keyAfter", { key })}
+            </Text>
+            <CodeBlock>{before ?? "—"}</CodeBlock>
+            <CodeBlock>{after ?? "—"}</CodeBlock>
+          </Box>
+        ))}
       {change.readers.length > 0 && (
         <Group gap="0 12px">
           <Text c="dimmed">{t("plan.readers")}</Text>
@@ -148,7 +156,14 @@ function Effects({ effects }: { effects: SegmentEffect[] }) {
   );
 }
 
-export function PlanSummary({ plan }: { plan: PlanResponse }) {
+/** `withoutEffects`: the server has omitted the audiences, which this user may not count. */
+export function PlanSummary({
+  plan,
+  withoutEffects,
+}: {
+  plan: PlanResponse;
+  withoutEffects?: boolean;
+}) {
   const t = useT();
   const changes = plan.changes.filter(({ change }) => change !== "unchanged");
   if (changes.length === 0) return <Text c="dimmed">{t("plan.unchanged")}</Text>;
@@ -160,7 +175,7 @@ export function PlanSummary({ plan }: { plan: PlanResponse }) {
       {plan.segments.length > 0 ? (
         <Effects effects={plan.segments} />
       ) : (
-        <Text c="dimmed">{t("plan.noEffects")}</Text>
+        !withoutEffects && <Text c="dimmed">{t("plan.noEffects")}</Text>
       )}
       {plan.deliveries.length > 0 && (
         <Group gap="0 12px">

@@ -352,7 +352,7 @@ fn values(telling: &DistinctiveValues) -> Vec<ValueTgi> {
         .collect()
 }
 
-fn reader(reader: &DefinitionRef) -> Reader {
+pub(super) fn reader(reader: &DefinitionRef) -> Reader {
     Reader {
         document: reader.kind.document().to_owned(),
         name: reader.name.to_string(),
@@ -395,7 +395,7 @@ fn draft(document: SegmentDocument) -> Result<SegmentDraft, Status> {
     })
 }
 
-fn change_name(change: ChangeKind) -> &'static str {
+pub(super) fn change_name(change: ChangeKind) -> &'static str {
     match change {
         ChangeKind::Added => "added",
         ChangeKind::Changed => "changed",

@@ -16,24 +16,26 @@ const ROLES: [(&str, &str, usize); 6] = [
     (
         "admin",
         "browse count lookup list_members export reveal sql define_segments define_tags define \
-               load edit_identity operate manage_access audit deliver manage_channels tasks",
+               load edit_identity operate manage_access audit deliver manage_channels tasks \
+               manage_policy approve set_tags collect manage_connectors",
         3,
     ),
     (
         "engineer",
         "browse count lookup list_members export reveal sql define_segments define_tags define \
-                  load edit_identity",
+                  load edit_identity approve set_tags collect",
         2,
     ),
     (
         "marketer",
-        "browse count lookup list_members export define_segments define_tags deliver tasks",
+        "browse count lookup list_members export define_segments define_tags deliver tasks \
+         set_tags",
         1,
     ),
-    ("staff", "browse lookup tasks", 1),
+    ("staff", "browse lookup tasks set_tags", 1),
     (
         "service",
-        "browse count lookup list_members export load deliver",
+        "browse count lookup list_members export load deliver collect",
         1,
     ),
     ("auditor", "browse audit", 1),
@@ -84,6 +86,7 @@ const ACTIONS: &[(&str, &str)] = &[
     ("operate", "cluster|replicate|1"),
     ("manage_access", "user|list"),
     ("audit", "audit|verify"),
+    ("browse", "change|list"),
     ("browse", "channel|list"),
     ("deliver", "delivery|list"),
     ("deliver", "campaign|list"),

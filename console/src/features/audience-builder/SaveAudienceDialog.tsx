@@ -26,7 +26,7 @@ import { ExpressionWords } from "@/conditions";
 import { useCounts } from "@/conditions/counts";
 import { useCommon, useLanguage } from "@/i18n";
 import { useFormat } from "@/i18n/format";
-import { ErrorNotice } from "@/ui/ErrorNotice";
+import { ChangeError } from "@/ui/ChangeError";
 import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
 import { notify } from "@/ui/notify";
@@ -241,7 +241,10 @@ function SaveForm({ people, suggestedName = "", base, revision, note, onClose }:
           {note}
         </Text>
       )}
-      <ErrorNotice error={expr.error ?? (overtaken && conflict ? undefined : save.error)} />
+      <ChangeError
+        proposal={json ? { edits: editsOf(json) } : undefined}
+        error={expr.error ?? (overtaken && conflict ? undefined : save.error)}
+      />
       <Group gap="xs" justify="flex-end">
         <Button variant="default" onClick={onClose}>
           {common("cancel")}

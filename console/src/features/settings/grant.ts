@@ -12,8 +12,17 @@ const ANALYST = [
   "define_segments",
 ] as const;
 /** A row scope leaves only these permissions in effect. */
-const WITH_SCOPE = [...ANALYST, "deliver", "tasks"] as const;
-const ENGINEER = [...ANALYST, "define_tags", "define", "load", "edit_identity"] as const;
+const WITH_SCOPE = [...ANALYST, "deliver", "tasks", "set_tags"] as const;
+const ENGINEER = [
+  ...ANALYST,
+  "define_tags",
+  "define",
+  "load",
+  "edit_identity",
+  "approve",
+  "set_tags",
+  "collect",
+] as const;
 const READER = ["browse", "count", "lookup", "list_members", "export"] as const;
 
 export const PERMISSIONS = [
@@ -21,6 +30,8 @@ export const PERMISSIONS = [
   "deliver",
   "manage_channels",
   "tasks",
+  "manage_policy",
+  "manage_connectors",
   "operate",
   "backup",
   "manage_access",
@@ -41,11 +52,11 @@ export const DEFAULTS: Record<Role, Defaults> = {
   admin: { permissions: PERMISSIONS, clearance: "restricted" },
   engineer: { permissions: ENGINEER, clearance: "sensitive" },
   marketer: {
-    permissions: [...READER, "define_segments", "define_tags", "deliver", "tasks"],
+    permissions: [...READER, "define_segments", "define_tags", "deliver", "tasks", "set_tags"],
     clearance: "internal",
   },
-  staff: { permissions: ["browse", "lookup", "tasks"], clearance: "internal" },
-  service: { permissions: [...READER, "load", "deliver"], clearance: "internal" },
+  staff: { permissions: ["browse", "lookup", "tasks", "set_tags"], clearance: "internal" },
+  service: { permissions: [...READER, "load", "deliver", "collect"], clearance: "internal" },
   auditor: { permissions: ["browse", "audit"], clearance: "internal" },
 };
 
@@ -79,16 +90,21 @@ export function isImplied(rights: Rights, permission: Permission): boolean {
   return permission === "define_tags" && allows(rights, "define");
 }
 
-/** Denying the permission on the right also takes the one on the left from the role. */
-const DENIED_WITH: Partial<Record<Permission, Permission>> = {
-  deliver: "export",
-  manage_channels: "export",
-  tasks: "lookup",
+/** Denying a permission on the right also takes the one on the left from the role. */
+const DENIED_WITH: Partial<Record<Permission, Permission[]>> = {
+  deliver: ["export"],
+  manage_channels: ["export"],
+  tasks: ["lookup"],
+  manage_policy: ["define"],
+  approve: ["define"],
+  set_tags: ["lookup", "tasks", "define_tags", "define", "load"],
+  collect: ["load"],
+  manage_connectors: ["load", "define"],
 };
 
 function isFromRole({ role, deny }: Rights, permission: Permission): boolean {
   const listed = defaultsOf(role)?.permissions.includes(permission) ?? false;
-  return listed && !deny.includes(DENIED_WITH[permission] ?? "");
+  return listed && !DENIED_WITH[permission]?.some((older) => deny.includes(older));
 }
 
 export function allows(rights: Rights, permission: Permission): boolean {

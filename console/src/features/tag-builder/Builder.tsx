@@ -6,9 +6,10 @@ import type { Document } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { paths } from "@/app/paths";
 import { useLanguage } from "@/i18n";
 import { useFormat } from "@/i18n/format";
-import { ErrorNotice } from "@/ui/ErrorNotice";
+import { ChangeError } from "@/ui/ChangeError";
 import { Page } from "@/ui/Page";
 import { PlanDialog } from "@/ui/PlanDialog";
+import { useT as useChangesT } from "../changes/texts";
 import { useT as useTagsT } from "../tags/texts";
 import classes from "./Builder.module.css";
 import { Conflict } from "./Conflict";
@@ -33,7 +34,8 @@ interface Props extends FormProps {
 export function Builder({ form, onChange, saved, notice, onDiscard }: Props) {
   const [t, words, language, f] = [useT(), useTagsT(), useLanguage(), useFormat()];
   const tags = useTags().data?.tags;
-  const publish = usePublish(form);
+  const publish = usePublish(form, saved?.json);
+  const changesT = useChangesT();
   const [attempted, setAttempted] = useState(false);
   const pane = useRef<HTMLDivElement>(null);
   const busy = publish.submit.isPending || publish.saved;
@@ -51,10 +53,12 @@ export function Builder({ form, onChange, saved, notice, onDiscard }: Props) {
     !busy &&
     !publish.planned;
 
-  function submit() {
+  function submit(action: "submit" | "saveDraft") {
+    publish.submit.reset();
+    publish.saveDraft.reset();
     setAttempted(true);
     pane.current?.scrollTo({ top: 0 });
-    if (gaps.length === 0 && !changed) publish.submit.mutate();
+    if (gaps.length === 0 && !changed) publish[action].mutate();
   }
   return (
     <Page
@@ -62,9 +66,19 @@ export function Builder({ form, onChange, saved, notice, onDiscard }: Props) {
       title={form.revision ? t("editTitle", { name }) : t("title")}
       parent={{ label: words("title"), to: paths.tags() }}
       actions={
-        <Button loading={busy} onClick={submit}>
-          {t(form.revision ? "review" : "publish")}
-        </Button>
+        <>
+          <Button
+            variant="default"
+            loading={publish.saveDraft.isPending}
+            disabled={busy}
+            onClick={() => submit("saveDraft")}
+          >
+            {changesT("action.draft")}
+          </Button>
+          <Button loading={busy} onClick={() => submit("submit")}>
+            {t(form.revision ? "review" : "publish")}
+          </Button>
+        </>
       }
     >
       <div className={classes.builder}>
@@ -84,7 +98,10 @@ export function Builder({ form, onChange, saved, notice, onDiscard }: Props) {
                 <GapList gaps={gaps} />
               </Alert>
             )}
-            <ErrorNotice error={publish.submit.error} />
+            <ChangeError
+              error={publish.submit.error ?? publish.saveDraft.error}
+              proposal={publish.proposal}
+            />
             <MethodSection form={form} onChange={onChange} preview={preview.query.data} />
             <SettingsSection
               settings={settings}
@@ -104,6 +121,7 @@ export function Builder({ form, onChange, saved, notice, onDiscard }: Props) {
       </div>
       <PlanDialog
         request={publish.planned}
+        draftId={publish.draftId}
         title={t("reviewTitle", { name })}
         confirmLabel={t("confirm")}
         onClose={publish.closePlan}

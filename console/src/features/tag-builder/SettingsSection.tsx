@@ -1,10 +1,13 @@
 // A tag's name, folder, schedule and other settings.
 import { Autocomplete, Checkbox, Group, Select, SimpleGrid, Stack, TextInput } from "@mantine/core";
 import { useMemo } from "react";
+import { useRpc } from "@/api";
 import { useTags } from "@/api/catalog";
+import { PolicyService } from "@/api/gen/tagma/catalog/v1/policy_service_pb";
 import { localeOf, useCommon, useLanguage } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { Section } from "@/ui/Section";
+import { readPolicy } from "../policy/document";
 import { LEVELS, SENSITIVITIES } from "../tags/document";
 import { LAST_COMMON_DAY, REPEATS, type Schedule, weekdayName } from "../tags/schedule";
 import { useT as useTagsT } from "../tags/texts";
@@ -103,6 +106,7 @@ export function SettingsSection({ settings, stored, offersLive, nameGap, onChang
     useFormat(),
   ];
   const tags = useTags().data?.tags;
+  const { categories } = readPolicy(useRpc(PolicyService.method.getPolicy, {}).data?.json);
   const known = useMemo(() => {
     const distinct = (key: "category" | "owner") =>
       [...new Set(tags?.map((tag) => tag[key]).filter(Boolean))].sort();
@@ -127,7 +131,7 @@ export function SettingsSection({ settings, stored, offersLive, nameGap, onChang
           <Autocomplete
             label={words("folder")}
             limit={50}
-            data={known.folders}
+            data={categories.length > 0 ? [...new Set(categories)] : known.folders}
             value={settings.category}
             onChange={(category) => set({ category })}
           />

@@ -4,18 +4,22 @@ import { useState } from "react";
 import { call, problemOf, refresh, write } from "@/api";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
+import { PolicyService } from "@/api/gen/tagma/catalog/v1/policy_service_pb";
 import { TagService } from "@/api/gen/tagma/tag/v1/tag_service_pb";
-import { go } from "@/app/navigation";
+import { go, useFragmentValue } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useLanguage } from "@/i18n";
 import { notify, notifyError } from "@/ui/notify";
+import { parseDocument } from "../tags/document";
 import type { TagForm } from "./form";
 import { nameOf } from "./names";
 import { serverSyntax } from "./syntax";
 import { useT } from "./texts";
 import { toDocument } from "./toDocument";
 
-export function usePublish(form: TagForm) {
+export function usePublish(form: TagForm, storedJson = "{}") {
+  const change = useFragmentValue("change") ?? "";
+  const draftId = /^\d+$/.test(change) ? BigInt(change) : undefined;
   const [t, language] = [useT(), useLanguage()];
   const [planned, setPlanned] = useState<{ edits: { json: string; revision: bigint }[] }>();
   const [saved, setSaved] = useState(false);
@@ -24,6 +28,10 @@ export function usePublish(form: TagForm) {
     setSaved(true);
     setPlanned(undefined);
     const name = nameOf(form.settings, language);
+    if (draftId)
+      await write(PolicyService.method.controlChange, { id: draftId, action: "withdraw" }).catch(
+        notifyError,
+      );
     try {
       await write(TagService.method.run, { names: [name], noWait: true });
       notify(t("published", { name: form.settings.display[language] || name }));
@@ -34,15 +42,39 @@ export function usePublish(form: TagForm) {
     go(paths.tag(name), { replace: true });
   }
 
+  async function proposal() {
+    const document = await toDocument(form, language, serverSyntax);
+    if (form.method === "sql" && !document.kind) {
+      document.kind = (
+        await call(DocumentService.method.previewTag, { json: JSON.stringify(document) })
+      ).kind;
+    }
+    // The form has no fields for the life cycle, which an edit must keep.
+    const { status, replaced_by } = parseDocument(storedJson);
+    const edits = [
+      {
+        json: JSON.stringify({ ...document, status, replaced_by }),
+        revision: BigInt(form.revision),
+      },
+    ];
+    return { id: draftId, edits };
+  }
+
+  const saveDraft = useMutation({
+    async mutationFn() {
+      const title = form.settings.display[language] || nameOf(form.settings, language);
+      const { change } = await write(PolicyService.method.saveChange, {
+        ...(await proposal()),
+        title,
+        draft: true,
+      });
+      go(paths.change(change?.id ?? ""), { replace: true });
+    },
+  });
+
   const submit = useMutation({
     async mutationFn() {
-      const document = await toDocument(form, language, serverSyntax);
-      if (form.method === "sql" && !document.kind) {
-        document.kind = (
-          await call(DocumentService.method.previewTag, { json: JSON.stringify(document) })
-        ).kind;
-      }
-      const edits = [{ json: JSON.stringify(document), revision: BigInt(form.revision) }];
+      const { edits } = await proposal();
       // Nothing reads a new tag, so only a change has a plan to review.
       if (form.revision) return setPlanned({ edits });
       await write(CatalogService.method.apply, { edits });
@@ -56,5 +88,5 @@ export function usePublish(form: TagForm) {
     // The plan may have failed because the tag has changed; reading it again shows both versions.
     refresh();
   }
-  return { submit, planned, saved, finish, closePlan };
+  return { submit, saveDraft, proposal, draftId, planned, saved, finish, closePlan };
 }

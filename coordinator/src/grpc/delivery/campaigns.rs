@@ -36,6 +36,7 @@ pub(super) async fn save_campaign(
     let spec = CampaignSpec::parse(&request.json)?;
     access.authorize_campaign_edit(&engine, &spec.name)?;
     access.check_layer(spec.layer.as_deref())?;
+    context.refuse_deprecated_in_campaign(&spec).await?;
     let author = context.author();
     let saved = engine
         .save_campaign(&author, &request.json, request.revision)

@@ -17,6 +17,7 @@ pub(super) async fn plan_delivery(
         .delivery_access()
         .await
         .check_layer(spec.layer.as_deref())?;
+    context.refuse_deprecated_in_delivery(&spec).await?;
     let plan = engine.plan_delivery(&context.author(), &spec).await?;
     Ok(pb::PlanDeliveryResponse {
         audience: plan.audience,
@@ -73,6 +74,7 @@ pub(super) async fn create_delivery(
         .delivery_access()
         .await
         .check_layer(spec.layer.as_deref())?;
+    context.refuse_deprecated_in_delivery(&spec).await?;
     let created = engine
         .create_delivery(&author, spec, &request.request_id)
         .await?;

@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use tagma_core::{
     ErrorKind,
     access::{Grant, Permission, Role},
+    catalog::GOVERNANCE_LEVEL,
     schema::Sensitivity,
 };
 
@@ -92,15 +93,20 @@ pub(super) fn check_within(own: &Grant, grant: &Grant) -> Result<()> {
     Err(Error::new(ErrorKind::PermissionDenied, message))
 }
 
-/// Whether the owner of `own` may give a permission as part of `grant`. Roles gained `deliver` and
-/// `tasks` in an upgrade, and a caller who could assign a role before then still can.
+/// Whether the owner of `own` may give a permission as part of `grant`. Roles gain permissions in
+/// an upgrade, and a caller who could assign a role before then still can.
 fn may_give(own: &Grant, grant: &Grant, permission: Permission) -> bool {
     let is_from_role = grant.role.permissions().contains(&permission);
     own.allows(permission)
         || match permission {
             Permission::Deliver => is_from_role && own.allows(Permission::Export),
             Permission::Tasks => is_from_role && own.allows(Permission::Lookup),
-            _ => false,
+            _ => {
+                permission.level() == GOVERNANCE_LEVEL
+                    && is_from_role
+                    && !grant.permit.contains(&permission)
+                    && !own.deny.contains(&permission)
+            }
         }
 }
 
@@ -153,6 +159,32 @@ mod tests {
             ..Grant::of(Role::Engineer)
         };
         assert!(check_within(&manager, &permitted).is_err());
+    }
+
+    #[test]
+    fn a_restricted_grant_gains_nothing_in_an_upgrade_and_still_assigns_its_roles() {
+        let restricted = Grant {
+            deny: [Permission::Define, Permission::Load].into(),
+            ..Grant::of(Role::Admin)
+        };
+        assert!(
+            restricted
+                .permissions()
+                .all(|one| one.level() < GOVERNANCE_LEVEL)
+        );
+        for role in [Role::Marketer, Role::Staff] {
+            assert_eq!(check_within(&restricted, &Grant::of(role)), Ok(()));
+        }
+        let permitted = Grant {
+            permit: [Permission::ManagePolicy].into(),
+            ..restricted.clone()
+        };
+        assert!(check_within(&restricted, &permitted).is_err());
+        let no_approver = Grant {
+            deny: [Permission::Approve].into(),
+            ..Grant::of(Role::Admin)
+        };
+        assert!(check_within(&no_approver, &Grant::of(Role::Engineer)).is_err());
     }
 
     #[test]

@@ -8,17 +8,17 @@ use std::{
 use tagma_core::{
     Diagnostic, ErrorKind, LogIndex,
     access::Permission,
-    catalog::{ApplyDocuments, Catalog, Change, Command, DataObject, DefinitionRef, RequestId},
+    catalog::{ApplyDocuments, Catalog, Command, DataObject, DefinitionRef, RequestId},
     schema::{ColumnType, IdentifierType, Name, TableSchema},
     segment::{Expr, SegmentDefinition, bind},
 };
 
-use super::{add_columns::keep_added_columns, origins::takeover_warnings, staged::StagedCatalog};
+use super::{origins::takeover_warnings, staged::StagedCatalog};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
     proposal::propose_accepted,
-    service::{Context, Drafts, authz::View},
+    service::{Context, authz::View},
 };
 
 /// A table as it is now.
@@ -63,39 +63,6 @@ pub(crate) struct CatalogService {
 impl CatalogService {
     pub(crate) fn new(context: Context) -> Self {
         Self { context }
-    }
-
-    /// Applies definitions, all or none. Returns the index, the changes and any warnings.
-    ///
-    /// # Errors
-    /// Invalid with everything that is wrong, and the catalog's refusals.
-    pub(crate) async fn apply(
-        &self,
-        drafts: Drafts,
-        request: Option<RequestId>,
-    ) -> Result<(LogIndex, Vec<Change>, Vec<String>)> {
-        let prunes = drafts.prunes;
-        let (mut documents, deliveries) = drafts.read(&self.context).await?;
-        self.context.leads().await;
-        self.context.room.check()?;
-        let view = self.context.view().await;
-        self.context
-            .authorize_documents(&view, &documents, prunes)?;
-        self.context.protect_hidden_parts(&view, &documents).await?;
-        if prunes {
-            view.whole().prune(&mut documents);
-        }
-        keep_added_columns(view.whole(), &mut documents);
-        documents.checked = Some(view.whole().applied);
-        self.context.protect_scopes_from(&view, &documents).await?;
-        let staged = deliveries.stage(&self.context, view.visible(), &mut documents, prunes);
-        let mut warnings = staged.await?;
-        warnings.extend(self.check(&view, &documents).await?);
-        self.context.reaches(documents.level()).await;
-        let request =
-            request.unwrap_or_else(|| RequestId(format!("apply-{}", tagma_store::Nonce::random())));
-        let (index, changes) = self.context.sequencer.define(documents, request).await?;
-        Ok((index, changes, warnings))
     }
 
     /// Tables as they are now, by name. `for_writing`: with the columns that the caller may not
@@ -150,7 +117,7 @@ impl CatalogService {
     }
 
     /// Saved segments of an index by name, and the definitions that they are part of, as
-    /// [`Drafts::planned`] names them; `None`: as they are now.
+    /// `Drafts::planned` names them; `None`: as they are now.
     ///
     /// # Errors
     /// Expired; Unavailable where no leader is heard of.
@@ -284,7 +251,7 @@ impl CatalogService {
         let before = StagedCatalog::new(catalog, &nothing, &zone);
         let tags = catalog.tags.values();
         for tag in tags.filter_map(|tag| tag.definitions.current()) {
-            let is_concerned = changes_tables || !tag.rules.is_empty();
+            let is_concerned = changes_tables || tag.has_conditions();
             if !is_concerned || documents.tags.iter().any(|new| new.name == tag.name) {
                 continue;
             }

@@ -13,7 +13,7 @@ use tagma_core::{
         ApplyDocuments, Catalog, ChangeKind, DataObject, Expected, ObjectChange, Origin, Preview,
         RecordAction, RecordChange, apply_record_changes,
     },
-    document::KeyChange,
+    document::{KeyChange, OpaqueDocument, TagPolicy},
     segment::{Scope, bind, parse},
 };
 use tagma_delivery::{
@@ -31,7 +31,7 @@ use super::{
 use crate::{
     clock::now_micros,
     error::{Error, Result},
-    service::Context,
+    service::{Context, connector},
 };
 
 /// The keys that a plan compares.
@@ -62,6 +62,9 @@ pub(super) struct DeliveryDocuments {
     pub(super) channels: Vec<ChannelDocument>,
     /// Each with its JSON.
     pub(super) campaigns: Vec<(CampaignSpec, String)>,
+    pub(super) connectors: Vec<OpaqueDocument>,
+    /// Staged by [`super::policy`].
+    pub(super) policies: Vec<TagPolicy>,
 }
 
 impl DeliveryDocuments {
@@ -82,10 +85,11 @@ impl DeliveryDocuments {
         prunes: bool,
     ) -> Result<Vec<String>> {
         context.refuse_pruning_delivered(&documents.removed).await?;
+        let mut warnings = connector::stage(context, &self.connectors, documents, prunes)?;
         if self.is_empty() && !prunes {
-            return Ok(Vec::new());
+            return Ok(warnings);
         }
-        let mut warnings = self.stage_channels(context, catalog, documents, prunes)?;
+        warnings.extend(self.stage_channels(context, catalog, documents, prunes)?);
         let known = campaign::list(catalog.records.iter())?;
         let access = context.delivery_access().await;
         let (origin, mut changed) = (Origin::Repository.name(), Vec::new());
@@ -99,6 +103,7 @@ impl DeliveryDocuments {
             }
             access.authorize_repository_campaigns()?;
             access.check_layer(spec.layer.as_deref())?;
+            context.refuse_deprecated_in_campaign(spec).await?;
             if let Some(stored) = stored {
                 access.authorize_replacing(stored)?;
                 if stored.origin != origin {
@@ -187,7 +192,7 @@ fn address_warnings(
 }
 
 /// A change that makes the catalog report a document as unchanged.
-fn unchanged(key: String) -> RecordChange {
+pub(super) fn unchanged(key: String) -> RecordChange {
     RecordChange {
         key,
         expected: Expected::Any,
@@ -268,6 +273,9 @@ pub(super) fn add_key_changes(before: &Catalog, preview: &mut Preview) -> Result
             planned.change.document.as_str(),
             planned.change.name.as_str(),
         );
+        if planned.change.change == ChangeKind::Changed && kind == "connector" {
+            planned.keys = connector::key_changes(before, &preview.after, name)?;
+        }
         if planned.change.change != ChangeKind::Changed || !["channel", "campaign"].contains(&kind)
         {
             continue;

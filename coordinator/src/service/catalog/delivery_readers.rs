@@ -29,7 +29,7 @@ pub(crate) struct DeliveryReader {
     pub(crate) title: String,
     /// The definitions and channels that it reads, such as `tag city`.
     pub(crate) reads: BTreeSet<String>,
-    is_visible: bool,
+    pub(super) is_visible: bool,
 }
 
 impl Context {
@@ -81,7 +81,7 @@ impl Context {
     }
 
     /// All readers, by kind and name.
-    async fn delivery_readers(&self, catalog: &Catalog) -> Result<Vec<DeliveryReader>> {
+    pub(super) async fn delivery_readers(&self, catalog: &Catalog) -> Result<Vec<DeliveryReader>> {
         if catalog.records.is_empty() {
             return Ok(Vec::new());
         }

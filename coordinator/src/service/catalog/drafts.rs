@@ -8,13 +8,13 @@ use tagma_core::{
     catalog::{
         AUTHORSHIP_LEVEL, ApplyDocuments, Author, Catalog, DefinitionKind, DefinitionRef, Origin,
     },
-    document::{Document, declared_tables, parse_documents_with, parse_json_document},
+    document::{Document, TagPolicy, declared_tables, parse_documents_with, parse_json_document},
     schema::{IdentifierType, Name, TableSchema},
 };
 use tagma_delivery::{campaign::CampaignSpec, spec::ChannelDocument};
 use tagma_identity::NORMALIZE_VERSION;
 
-use super::delivery_documents::DeliveryDocuments;
+use super::{delivery_documents::DeliveryDocuments, policy::TagOperation};
 use crate::{
     error::{Error, Result},
     service::{Context, SegmentDraft},
@@ -34,6 +34,8 @@ pub(crate) struct Drafts {
     pub(crate) planned: Option<LogIndex>,
     /// Tags, segments and templates that are not among them go.
     pub(crate) prunes: bool,
+    /// Only in a change request, instead of documents.
+    pub(crate) tag_operation: Option<TagOperation>,
 }
 
 impl Drafts {
@@ -182,6 +184,18 @@ fn add(
         Document::Segment(segment) => documents.segments.push(segment),
         Document::Template(template) => documents.templates.push(template),
         Document::View(view) => documents.views.push(*view),
+        Document::Policy(policy) => {
+            let invalid = |problem| {
+                Error::new(
+                    ErrorKind::Invalid,
+                    format!("policy `{}`: {problem}", policy.name),
+                )
+            };
+            deliveries
+                .policies
+                .push(TagPolicy::from_json(&policy.json).map_err(invalid)?);
+        }
+        Document::Connector(connector) => deliveries.connectors.push(connector),
         Document::Channel(channel) => {
             let channel = ChannelDocument::from_json(&channel.json)?;
             deliveries.channels.push(channel);

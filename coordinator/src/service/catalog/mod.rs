@@ -1,14 +1,17 @@
 //! Definitions: listing, planning and applying documents.
 
 mod add_columns;
+mod apply;
+pub(crate) mod changes;
 pub(super) mod definitions;
 mod delivery_documents;
 pub(super) mod delivery_inputs;
 mod delivery_readers;
 pub(crate) mod documents;
 pub(super) mod drafts;
-mod origins;
+pub(super) mod origins;
 pub(super) mod plan;
+pub(crate) mod policy;
 pub(super) mod segment_draft;
 pub(super) mod sql_dependencies;
 pub(super) mod staged;

@@ -12,8 +12,8 @@ use tagma_core::{
 };
 
 use super::{
-    delivery_documents::add_key_changes, delivery_readers::DeliveryReader,
-    sql_dependencies::sql_reads, staged::StagedCatalog,
+    apply::Purpose, delivery_documents::add_key_changes, delivery_readers::DeliveryReader,
+    policy::add_policy_keys, sql_dependencies::sql_reads, staged::StagedCatalog,
 };
 use crate::{
     clock::now_micros,
@@ -21,6 +21,7 @@ use crate::{
     query::CatalogScope,
     service::{
         CatalogService, Context, DistinctiveValues, Drafts, InsightService, ReresolvePreview,
+        authz::View,
         identity::reresolve::foretell,
         read::{point::ReadPoint, selections},
         segment::changes::Difference,
@@ -97,30 +98,30 @@ impl CatalogService {
     /// # Errors
     /// Those of applying the same; Unavailable where the newest index is not served in time.
     pub(crate) async fn plan(&self, drafts: Drafts, mut extent: PlanExtent) -> Result<Planned> {
-        let prunes = drafts.prunes;
-        let (mut documents, deliveries) = drafts.read(&self.context).await?;
-        self.context.in_touch()?;
-        // What is told to go is all that goes upon these definitions, and upon no newer ones.
-        let view = self.context.view().await;
-        self.context
-            .authorize_documents(&view, &documents, prunes)?;
-        self.context.protect_hidden_parts(&view, &documents).await?;
+        let mut checked = self.check_change(drafts, Purpose::Plan).await?;
+        checked.warnings.extend(checked.approvals.notice());
         if !self.context.caller.allows(Permission::ListMembers) {
             extent.people = 0;
         }
+        self.plan_checked(&checked.view, &checked.documents, checked.warnings, extent)
+            .await
+    }
+
+    /// The plan of documents that have passed their checks.
+    pub(super) async fn plan_checked(
+        &self,
+        view: &View,
+        documents: &ApplyDocuments,
+        warnings: Vec<String>,
+        extent: PlanExtent,
+    ) -> Result<Planned> {
         let catalog = view.visible();
-        if prunes {
-            catalog.prune(&mut documents);
-        }
-        super::add_columns::keep_added_columns(catalog, &mut documents);
-        let staged = deliveries.stage(&self.context, catalog, &mut documents, prunes);
-        let mut warnings = staged.await?;
-        warnings.extend(self.check(&view, &documents).await?);
         let zone = self.context.cluster()?.zone;
         let rest = catalog.without(&documents.removed);
-        let sql = self.sql_reads(&rest, &documents, &zone).await;
-        let mut preview = catalog.preview(&documents, &sql).map_err(Error::from)?;
+        let sql = self.sql_reads(&rest, documents, &zone).await;
+        let mut preview = catalog.preview(documents, &sql).map_err(Error::from)?;
         add_key_changes(catalog, &mut preview)?;
+        add_policy_keys(catalog, &mut preview)?;
         let affected = self.context.affected_deliveries(catalog, &preview.changes);
         let deliveries = affected.await?;
         let index = catalog.applied;
@@ -128,7 +129,7 @@ impl CatalogService {
         let comparison = Comparison {
             context: &self.context,
             preview: &preview,
-            point: ReadPoint::at(&self.context, &view, (index, AsOf(now_micros())), &zone),
+            point: ReadPoint::at(&self.context, view, (index, AsOf(now_micros())), &zone),
             extent,
             insights: InsightService::new(self.context.clone()),
         };

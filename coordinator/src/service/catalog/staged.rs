@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tagma_core::{
     AsOf, ErrorKind,
-    catalog::{ApplyDocuments, Catalog},
+    catalog::{ApplyDocuments, Catalog, RecordChange},
     schema::{
         Name, TableKind, TableSchema, TagDefinition, TagForm, TagSource, TemplateDefinition,
         ViewDefinition,
@@ -71,7 +71,7 @@ impl<'a> StagedCatalog<'a> {
         sql: &SqlRuntime,
         tags: &[TagDefinition],
     ) -> Vec<Result<Vec<String>>> {
-        let sql_tags = tags.iter().filter(|tag| tag.rules.is_empty());
+        let sql_tags = tags.iter().filter(|tag| !tag.has_conditions());
         let specs = sql_tags.filter_map(|tag| TagSpec::of(tag, self.zone).ok());
         let specs: Vec<TagSpec> = specs.collect();
         let valid = check_tags_together(sql, &specs, &self.tables()).await;
@@ -92,7 +92,7 @@ impl<'a> StagedCatalog<'a> {
         tag: &TagDefinition,
         known: Option<Vec<String>>,
     ) -> Result<Vec<String>> {
-        if !tag.rules.is_empty() {
+        if tag.has_conditions() {
             return check_rules(tag, self, AsOf(now_micros()), self.zone).map(|()| Vec::new());
         }
         if let Some(source) = &tag.source {
@@ -172,6 +172,9 @@ impl<'a> StagedCatalog<'a> {
 
     /// Checks a form in its own terms, so that errors do not point into the derived SQL.
     fn check_form(&self, form: &TagForm, zone: &str) -> Result<()> {
+        let Some(form) = form.over_rows() else {
+            return Ok(());
+        };
         let invalid = |problem: String| Error::new(ErrorKind::Invalid, problem);
         let rows = form.rows.filtered().map_err(invalid)?;
         let exists = Expr::Leaf(Scalar::Exists(Box::new(rows)));
@@ -226,9 +229,13 @@ impl<'a> StagedCatalog<'a> {
             .values()
             .filter_map(|table| table.current());
         let replaced = |t: &&TableSchema| !self.documents.tables.iter().any(|d| d.name == t.name);
+        let manual = self.documents.tags.iter();
+        let manual: Vec<TableSchema> = manual.filter_map(TagDefinition::manual_table).collect();
         known
             .filter(replaced)
             .chain(&self.documents.tables)
+            .filter(|table| manual.iter().all(|own| own.name != table.name))
+            .chain(&manual)
             .cloned()
             .chain(self.new_outcomes_table())
             .collect()
@@ -236,7 +243,9 @@ impl<'a> StagedCatalog<'a> {
 
     /// The outcomes table, if these documents create it with the first channel or campaign.
     fn new_outcomes_table(&self) -> Option<TableSchema> {
-        if self.catalog.outcomes_table.is_some() || self.documents.records.is_empty() {
+        let mut records = self.documents.records.iter();
+        if self.catalog.outcomes_table.is_some() || !records.any(RecordChange::is_delivery_document)
+        {
             return None;
         }
         let (schema, mut tables) = (self.catalog.outcomes_schema(), self.documents.tables.iter());
@@ -320,11 +329,15 @@ impl Scope for StagedCatalog<'_> {
     fn table(&self, name: &str) -> Option<TableSchema> {
         let mut documents = self.documents.tables.iter();
         let new = documents.find(|table| table.name.as_str() == name);
+        let manual = || {
+            let tag = name.strip_prefix(tagma_core::schema::ManualForm::TABLE_PREFIX)?;
+            self.staged_tags.get(tag)?.manual_table()
+        };
         let outcomes = || {
             self.new_outcomes_table()
                 .filter(|table| table.name.as_str() == name)
         };
-        let Some(mut table) = new.cloned().or_else(outcomes) else {
+        let Some(mut table) = new.cloned().or_else(outcomes).or_else(manual) else {
             return self.current.table(name);
         };
         let zone = || self.zone.to_owned();

@@ -49,9 +49,6 @@ impl Context {
     }
 
     fn acting_with_any(&self, author: &str, permissions: &[Permission]) -> Result<Self> {
-        if author.is_empty() {
-            return Ok(self.unrestricted());
-        }
         let denied = |problem: &str| {
             let message = format!(
                 "the author `{author}` {problem}: restore the author's access, or create the \
@@ -59,10 +56,22 @@ impl Context {
             );
             Error::new(ErrorKind::PermissionDenied, message)
         };
-        let grant = current_grant(&self.catalog().accounts, author).map_err(denied)?;
-        if !permissions.iter().any(|one| grant.allows(*one)) {
+        let context = self.with_grant_of(author).map_err(denied)?;
+        if !permissions.iter().any(|one| context.caller.allows(*one)) {
             return Err(denied("lacks the `deliver` permission"));
         }
+        Ok(context)
+    }
+
+    /// The same coordinator, acting with an author's current grant, whatever it permits.
+    ///
+    /// # Errors
+    /// The end of the sentence "the author …".
+    pub(in crate::service) fn with_grant_of(&self, author: &str) -> Result<Self, &'static str> {
+        if author.is_empty() {
+            return Ok(self.unrestricted());
+        }
+        let grant = current_grant(&self.catalog().accounts, author)?;
         let identity = Identity::Known(Principal {
             actor: author.to_owned(),
             token_id: None,

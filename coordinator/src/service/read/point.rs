@@ -171,11 +171,15 @@ impl ReadPoint {
         }
     }
 
-    /// The warnings of binding, and those about rows that are lost.
+    /// The warnings of binding, and those about lost rows and deprecated tags.
     pub(in crate::service) fn warnings(&self, bound: &Bound) -> Vec<Warning> {
         let missing = self.catalog.missing_at(self.index);
         let missing = missing.map(|(entry, shards)| Warning::MissingRows { entry, shards });
-        bound.warnings.iter().cloned().chain(missing).collect()
+        let tags = bound.tags.iter();
+        let tags = tags.filter_map(|slot| self.catalog.tag_at(slot.name.as_str(), self.index));
+        let warnings = bound.warnings.iter().cloned().chain(missing);
+        let deprecated = tags.filter_map(|tag| tag.deprecation());
+        warnings.chain(deprecated).collect()
     }
 
     /// A table as it is at the index.

@@ -43,6 +43,7 @@ impl TagService {
             // Where there is no such tag, the catalog says so, or that this request has deleted it.
             if catalog.tag_at(name.as_str(), catalog.applied).is_some() {
                 self.refuse_used(&catalog, &name).await?;
+                self.context.refuse_unapproved(&catalog, &name).await?;
             }
             let command = Command::DeleteTag {
                 name: name.clone(),

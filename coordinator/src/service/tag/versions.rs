@@ -132,6 +132,9 @@ impl TagService {
         self.context
             .authorize_change(DataObject::Tag(name.clone()))
             .await?;
+        self.context.leads().await;
+        let whole = self.context.catalog();
+        self.context.refuse_unapproved(&whole, &name).await?;
         let command = Command::RollbackTag {
             name: name.clone(),
             version,

@@ -45,7 +45,7 @@ impl Grant {
         }
         let older = permission.denied_with();
         let is_from_role = self.role.permissions().contains(&permission)
-            && older.is_none_or(|older| !self.deny.contains(&older));
+            && older.iter().all(|older| !self.deny.contains(older));
         (is_from_role || self.permit.contains(&permission))
             && !self.deny.contains(&permission)
             && (self.scope.is_none() || permission.respects_scope())

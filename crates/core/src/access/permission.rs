@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::catalog::RECORDS_LEVEL;
+use crate::catalog::{GOVERNANCE_LEVEL, RECORDS_LEVEL};
 
 /// One kind of action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
@@ -48,11 +48,21 @@ pub enum Permission {
     ManageChannels,
     /// List and complete staff tasks.
     Tasks,
+    /// Change the tag policy.
+    ManagePolicy,
+    /// Approve and reject the change requests of other users.
+    Approve,
+    /// Set the values of manual tags.
+    SetTags,
+    /// Send events to a collection endpoint.
+    Collect,
+    /// Define, run and delete connectors.
+    ManageConnectors,
 }
 
 impl Permission {
     /// All permissions, in declaration order.
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 24] = [
         Self::Browse,
         Self::Count,
         Self::Lookup,
@@ -72,6 +82,11 @@ impl Permission {
         Self::Deliver,
         Self::ManageChannels,
         Self::Tasks,
+        Self::ManagePolicy,
+        Self::Approve,
+        Self::SetTags,
+        Self::Collect,
+        Self::ManageConnectors,
     ];
 
     /// The stable name in the API and on the command line.
@@ -96,6 +111,11 @@ impl Permission {
             Self::Deliver => "deliver",
             Self::ManageChannels => "manage_channels",
             Self::Tasks => "tasks",
+            Self::ManagePolicy => "manage_policy",
+            Self::Approve => "approve",
+            Self::SetTags => "set_tags",
+            Self::Collect => "collect",
+            Self::ManageConnectors => "manage_connectors",
         }
     }
 
@@ -118,23 +138,39 @@ impl Permission {
                 | Self::DefineSegments
                 | Self::Deliver
                 | Self::Tasks
+                | Self::SetTags
         )
     }
 
-    /// The older permission whose data this one also exposes. Denying that one withholds this one
+    /// The older permissions that give similar access. Denying any of them withholds this one
     /// from the role too, so that a restricted grant gains no such access in an upgrade.
-    pub(super) fn denied_with(self) -> Option<Self> {
+    pub(super) fn denied_with(self) -> &'static [Self] {
         match self {
-            Self::Deliver | Self::ManageChannels => Some(Self::Export),
-            Self::Tasks => Some(Self::Lookup),
-            _ => None,
+            Self::Deliver | Self::ManageChannels => &[Self::Export],
+            Self::Tasks => &[Self::Lookup],
+            Self::ManagePolicy | Self::Approve => &[Self::Define],
+            Self::SetTags => &[
+                Self::Lookup,
+                Self::Tasks,
+                Self::DefineTags,
+                Self::Define,
+                Self::Load,
+            ],
+            Self::Collect => &[Self::Load],
+            Self::ManageConnectors => &[Self::Load, Self::Define],
+            _ => &[],
         }
     }
 
     /// The feature level from which a stored grant may name it.
-    pub(crate) fn level(self) -> u32 {
+    pub fn level(self) -> u32 {
         match self {
             Self::Deliver | Self::ManageChannels | Self::Tasks => RECORDS_LEVEL,
+            Self::ManagePolicy
+            | Self::Approve
+            | Self::SetTags
+            | Self::Collect
+            | Self::ManageConnectors => GOVERNANCE_LEVEL,
             _ => 0,
         }
     }

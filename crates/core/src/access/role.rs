@@ -23,17 +23,20 @@ pub enum Role {
     Service,
     /// Reads the audit log and the definitions.
     Auditor,
+    /// A write key: it sends events and reads nothing, so an app can contain it.
+    Collector,
 }
 
 impl Role {
     /// All roles, in declaration order.
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::Admin,
         Self::Engineer,
         Self::Marketer,
         Self::Staff,
         Self::Service,
         Self::Auditor,
+        Self::Collector,
     ];
 
     /// The stable name in the API and on the command line.
@@ -45,6 +48,7 @@ impl Role {
             Self::Staff => "staff",
             Self::Service => "service",
             Self::Auditor => "auditor",
+            Self::Collector => "collector",
         }
     }
 
@@ -56,8 +60,8 @@ impl Role {
     /// The permissions that come with the role.
     pub fn permissions(self) -> &'static [Permission] {
         use Permission::{
-            Audit, Browse, Count, Define, DefineSegments, DefineTags, Deliver, EditIdentity,
-            Export, ListMembers, Load, Lookup, Reveal, Sql, Tasks,
+            Approve, Audit, Browse, Collect, Count, Define, DefineSegments, DefineTags, Deliver,
+            EditIdentity, Export, ListMembers, Load, Lookup, Reveal, SetTags, Sql, Tasks,
         };
         match self {
             Self::Admin => &Permission::ALL,
@@ -74,6 +78,9 @@ impl Role {
                 Define,
                 Load,
                 EditIdentity,
+                Approve,
+                SetTags,
+                Collect,
             ],
             Self::Marketer => &[
                 Browse,
@@ -85,10 +92,21 @@ impl Role {
                 DefineTags,
                 Deliver,
                 Tasks,
+                SetTags,
             ],
-            Self::Staff => &[Browse, Lookup, Tasks],
-            Self::Service => &[Browse, Count, Lookup, ListMembers, Export, Load, Deliver],
+            Self::Staff => &[Browse, Lookup, Tasks, SetTags],
+            Self::Service => &[
+                Browse,
+                Count,
+                Lookup,
+                ListMembers,
+                Export,
+                Load,
+                Deliver,
+                Collect,
+            ],
             Self::Auditor => &[Browse, Audit],
+            Self::Collector => &[Collect],
         }
     }
 
@@ -97,7 +115,9 @@ impl Role {
         match self {
             Self::Admin => Sensitivity::Restricted,
             Self::Engineer => Sensitivity::Sensitive,
-            Self::Marketer | Self::Staff | Self::Service | Self::Auditor => Sensitivity::Internal,
+            Self::Marketer | Self::Staff | Self::Service | Self::Auditor | Self::Collector => {
+                Sensitivity::Internal
+            }
         }
     }
 }

@@ -492,6 +492,9 @@ pub struct ApplyDocuments {
     /// Changes of the records that hold channels and campaigns.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub records: Vec<RecordChange>,
+    /// An approved rollback of a tag to a version, which is committed with its change request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollback: Option<(Name, TagVersion)>,
 }
 
 /// A file by content.

@@ -13,10 +13,13 @@ use super::{
     records::RECORDS_LEVEL,
     tag_reuse::TAG_REUSE_LEVEL,
 };
-use crate::access::Grant;
+use crate::access::{Grant, Role};
 
 /// The newest level that this version knows.
-pub const FEATURE_LEVEL: u32 = 4;
+pub const FEATURE_LEVEL: u32 = 5;
+
+/// The level from which tag governance, tag history, model tags and connectors may be used.
+pub const GOVERNANCE_LEVEL: u32 = 5;
 
 /// The first level that workers must support too, because it changes objects that they read. The
 /// log reaches it only when every registered worker has reported it, and then rejects older ones.
@@ -38,6 +41,7 @@ impl Command {
     pub fn level(&self) -> u32 {
         match self {
             Self::PublishTags(publish) if !publish.skipped.is_empty() => TAG_REUSE_LEVEL,
+            Self::KeepList(keep) if keep.list.partner().is_some() => GOVERNANCE_LEVEL,
             Self::CreateCluster(_)
             | Self::AssignShards { .. }
             | Self::Batch(_)
@@ -89,7 +93,11 @@ impl Command {
             | Self::SettleSkipped { .. } => 1,
             Self::ChangeAccounts(change) => change.level(),
             Self::Scale(_) => 2,
-            Self::ChangeRecords(_) | Self::OpenOutcomesWriter => RECORDS_LEVEL,
+            Self::ChangeRecords(changes) => {
+                let levels = changes.iter().map(|change| change.level());
+                levels.fold(RECORDS_LEVEL, u32::max)
+            }
+            Self::OpenOutcomesWriter => RECORDS_LEVEL,
         }
     }
 }
@@ -106,6 +114,9 @@ impl AccountChange {
             },
             Self::DeleteUser { .. } | Self::RevokeToken { .. } => None,
         };
+        if grant.is_some_and(|one| one.role == Role::Collector) {
+            return GOVERNANCE_LEVEL;
+        }
         let named = grant
             .into_iter()
             .flat_map(|one| one.permit.union(&one.deny));
@@ -124,11 +135,30 @@ impl ChangePeople {
 }
 
 impl ApplyDocuments {
+    fn uses_history(&self) -> bool {
+        let conditions = self.tags.iter().flat_map(|tag| tag.conditions());
+        let mut exprs = conditions
+            .chain(self.segments.iter().map(|segment| &segment.expr))
+            .chain(self.templates.iter().map(|template| &template.expr));
+        let mut of_views = self.views.iter().flat_map(|view| view.expressions());
+        exprs.any(|expr| expr.uses_history()) || of_views.any(|(_, expr)| expr.uses_history())
+    }
+
     /// The level from which on they may be proposed: older versions overlook templates, patterns of
     /// columns, which segments are standing, what goes, and the sensitivity of columns.
     pub fn level(&self) -> u32 {
-        if !self.records.is_empty() {
-            return RECORDS_LEVEL;
+        if self.uses_history() {
+            return GOVERNANCE_LEVEL;
+        }
+        let mut forms = self.tags.iter().filter_map(|tag| tag.form.as_ref());
+        if forms.any(|form| form.level() == GOVERNANCE_LEVEL) {
+            return GOVERNANCE_LEVEL;
+        }
+        if self.rollback.is_some() || self.tags.iter().any(|tag| !tag.status.is_published()) {
+            return GOVERNANCE_LEVEL;
+        }
+        if let Some(level) = self.records.iter().map(|change| change.level()).max() {
+            return level;
         }
         if self.author.is_some() || !self.revisions.is_empty() {
             return AUTHORSHIP_LEVEL;

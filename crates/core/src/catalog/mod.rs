@@ -46,10 +46,10 @@ pub use self::command::{
 };
 pub use self::coordinator::{AddCoordinator, Coordinator};
 pub use self::history::History;
-pub use self::kept_list::{Frozen, KeepList, KeptList};
+pub use self::kept_list::{Frozen, KeepList, KeptList, PartnerImport};
 pub use self::level::{
-    COMPACT_SECTIONS_LEVEL, COMPRESSED_JOURNAL_LEVEL, FEATURE_LEVEL, UNBIND_LEVEL,
-    WORKER_FORMATS_LEVEL,
+    COMPACT_SECTIONS_LEVEL, COMPRESSED_JOURNAL_LEVEL, FEATURE_LEVEL, GOVERNANCE_LEVEL,
+    UNBIND_LEVEL, WORKER_FORMATS_LEVEL,
 };
 pub use self::lineage::{DataObject, Lineage};
 pub use self::membership::{Member, MemberStep, Membership};
@@ -61,7 +61,8 @@ pub use self::placement::{Placer, Seen};
 pub use self::preview::{PlannedChange, Preview};
 pub use self::readers::{DefinitionKind, DefinitionRef, SqlReads};
 pub use self::records::{
-    Expected, ObjectChange, RECORDS_LEVEL, Record, RecordAction, RecordChange, apply_record_changes,
+    Expected, ObjectChange, POLICY_PREFIX, RECORDS_LEVEL, Record, RecordAction, RecordChange,
+    apply_record_changes,
 };
 pub use self::scaling::{AdmitCoordinator, ClusterSize, ScalingChange, pod_ordinal};
 pub use self::skipped::{Instead, SkipEntry, Skipped};

@@ -8,11 +8,14 @@ use std::{collections::BTreeSet, sync::Arc};
 use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize};
 
-use super::{objects::ObjectRef, outcome::Refusal};
+use super::{level::GOVERNANCE_LEVEL, objects::ObjectRef, outcome::Refusal, state::Catalog};
 use crate::{error::ErrorKind, id::LogIndex, schema::Name};
 
 /// The feature level from which records, and the permissions for them, may be proposed.
 pub const RECORDS_LEVEL: u32 = 3;
+
+/// The start of the key of the tag policy. At most one record has it.
+pub const POLICY_PREFIX: &str = "policy/";
 
 /// The value under one key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -93,11 +96,26 @@ impl RecordChange {
         }
     }
 
-    /// The kind and name of the document, if the key is `channel/NAME` or `campaign/NAME`.
+    /// The kind and name of the document, if the key is that of one, such as `channel/NAME`.
     pub fn document(&self) -> Option<(&str, Name)> {
         match self.key.split_once('/')? {
-            (kind @ ("channel" | "campaign"), name) => Some((kind, Name::new(name).ok()?)),
+            (kind @ ("channel" | "campaign" | "policy" | "connector"), name) => {
+                Some((kind, Name::new(name).ok()?))
+            }
             _ => None,
+        }
+    }
+
+    /// Whether it concerns a channel or a campaign, the first of which creates the outcomes table.
+    pub fn is_delivery_document(&self) -> bool {
+        matches!(self.document(), Some(("channel" | "campaign", _)))
+    }
+
+    /// The feature level from which it may be proposed.
+    pub(super) fn level(&self) -> u32 {
+        match self.key.split_once('/') {
+            Some(("policy" | "connector" | "change" | "retired", _)) => GOVERNANCE_LEVEL,
+            _ => RECORDS_LEVEL,
         }
     }
 
@@ -118,6 +136,17 @@ impl RecordChange {
             }
             _ => Ok(()),
         }
+    }
+}
+
+impl Catalog {
+    /// The records whose keys start with `prefix`, in order, each with the rest of its key.
+    pub fn records_under<'c>(
+        &'c self,
+        prefix: &'c str,
+    ) -> impl Iterator<Item = (&'c str, &'c Record)> {
+        let records = self.records.range::<_, String>(prefix.to_owned()..);
+        records.map_while(move |(key, record)| Some((key.strip_prefix(prefix)?, record)))
     }
 }
 

@@ -1,4 +1,4 @@
-//! `channel:` and `campaign:` documents, which are converted to JSON and validated elsewhere.
+//! Channels, campaigns, connectors and the policy: converted to JSON and validated elsewhere.
 
 use serde_json::{Map, Number, Value};
 

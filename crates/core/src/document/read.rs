@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The key that a document is known by; exactly one of them is there.
-const KINDS: [&str; 8] = [
+const KINDS: [&str; 10] = [
     "identifier",
     "table",
     "tag",
@@ -27,6 +27,8 @@ const KINDS: [&str; 8] = [
     "view",
     "channel",
     "campaign",
+    "policy",
+    "connector",
 ];
 
 /// One declaration.
@@ -48,6 +50,10 @@ pub enum Document {
     Channel(OpaqueDocument),
     /// A campaign.
     Campaign(OpaqueDocument),
+    /// The tag policy.
+    Policy(OpaqueDocument),
+    /// A connector.
+    Connector(OpaqueDocument),
 }
 
 impl Document {
@@ -62,6 +68,8 @@ impl Document {
             Self::View(_) => KINDS[5],
             Self::Channel(_) => KINDS[6],
             Self::Campaign(_) => KINDS[7],
+            Self::Policy(_) => KINDS[8],
+            Self::Connector(_) => KINDS[9],
         }
     }
 
@@ -74,7 +82,10 @@ impl Document {
             Self::Segment(definition) => &definition.name,
             Self::Template(definition) => &definition.name,
             Self::View(definition) => &definition.name,
-            Self::Channel(document) | Self::Campaign(document) => &document.name,
+            Self::Channel(document)
+            | Self::Campaign(document)
+            | Self::Policy(document)
+            | Self::Connector(document) => &document.name,
         }
     }
 }
@@ -92,7 +103,7 @@ pub fn declared_tables(text: &str) -> Vec<TableSchema> {
     let mut faults = Vec::new();
     let roots = documents(text, &mut faults).into_iter();
     let tables = roots.filter_map(|root| match root.tree.content {
-        Content::Map(entries) if has(&entries, "table") => {
+        Content::Map(entries) if is_of_kind(&entries, "table") => {
             table(&mut Fields::new(root.number, 0, entries, &mut faults))
         }
         _ => None,
@@ -170,7 +181,7 @@ pub(super) fn document(
     };
     let kinds: Vec<&str> = KINDS
         .into_iter()
-        .filter(|kind| has(&entries, kind))
+        .filter(|kind| is_of_kind(&entries, kind))
         .collect();
     let kind = match kinds.as_slice() {
         [kind] => *kind,
@@ -200,6 +211,11 @@ pub(super) fn document(
     )
 }
 
+/// In a connector, `table` names the destination and is not a type key.
+fn is_of_kind(entries: &[Entry], kind: &str) -> bool {
+    has(entries, kind) && !(kind == "table" && has(entries, "connector"))
+}
+
 fn has(entries: &[Entry], key: &str) -> bool {
     entries.iter().any(|entry| entry.key == key)
 }
@@ -208,6 +224,8 @@ fn read(kind: &str, mut fields: Fields<'_>, tables: &[TableSchema]) -> Option<Do
     let document = match kind {
         "channel" => return opaque("channel", fields).map(Document::Channel),
         "campaign" => return opaque("campaign", fields).map(Document::Campaign),
+        "policy" => return opaque("policy", fields).map(Document::Policy),
+        "connector" => return opaque("connector", fields).map(Document::Connector),
         "identifier" => identifier(&mut fields).map(Document::Identifier),
         "table" => table(&mut fields).map(Document::Table),
         "tag" => tag(&mut fields, tables).map(Document::Tag),

@@ -161,6 +161,8 @@ impl Definition for TagDefinition {
             tests,
             live,
             schedule,
+            status,
+            replaced_by,
         } = self;
         let mut said = vec![
             ("kind", kind.to_string()),
@@ -178,7 +180,8 @@ impl Definition for TagDefinition {
         let source = optional("source", source.as_ref().map(ToString::to_string));
         let form = form.as_ref();
         let form = form.and_then(|form| entries(form.computation.key(), &form.to_document()));
-        let origin = source.or(rules).or(form);
+        let manual = self.manual().map(|_| ("manual", "true".to_owned()));
+        let origin = source.or(rules).or(form).or(manual);
         said.push(origin.unwrap_or_else(|| ("sql", sql.clone())));
         said.extend(live.then(|| ("live", "true".to_owned())));
         said.extend(optional("timezone", timezone.clone()));
@@ -187,6 +190,11 @@ impl Definition for TagDefinition {
         said.push(("history", history.to_string()));
         let tests: Vec<String> = tests.iter().map(ToString::to_string).collect();
         said.extend(lines("tests", &tests));
+        said.push(("status", status.name().to_owned()));
+        said.extend(optional(
+            "replaced_by",
+            replaced_by.as_ref().map(Name::to_string),
+        ));
         said
     }
 }
@@ -322,7 +330,10 @@ mod tests {
             Document::Segment(segment) => segment.said(),
             Document::Template(template) => template.said(),
             Document::View(view) => view.said(),
-            Document::Channel(_) | Document::Campaign(_) => Said::new(),
+            Document::Channel(_)
+            | Document::Campaign(_)
+            | Document::Policy(_)
+            | Document::Connector(_) => Said::new(),
         }
     }
 

@@ -1,11 +1,11 @@
 //! `tag:` documents.
 
-use super::fields::Fields;
+use super::{fields::Fields, form::FORM_KEYS};
 use crate::{
     diagnostic::Diagnostic,
     limits::TAG_HISTORY_DEFAULT,
     schedule::Schedule,
-    schema::{OnMissing, Sensitivity, TableSchema, TagDefinition, TagLevel},
+    schema::{Name, OnMissing, Sensitivity, TableSchema, TagDefinition, TagLevel, TagStatus},
     time::Zone,
 };
 
@@ -27,7 +27,11 @@ const HISTORY_MAX: u32 = 10_000;
 pub(super) fn tag(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<TagDefinition> {
     let name = fields.required_name("tag");
     let live = live(fields);
-    let (kind, origin) = fields.origin(tables);
+    let (kind, origin) = if fields.has("manual") {
+        fields.manual(name.as_ref())
+    } else {
+        fields.origin(tables)
+    };
     let level = fields.choice("level", &LEVELS.map(|level| (level.name(), level)));
     let level = level.unwrap_or(TagLevel::Derived);
     let category = fields.words("category");
@@ -45,6 +49,7 @@ pub(super) fn tag(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<Tag
     let sensitivity = fields.choice("sensitivity", &SENSITIVITIES);
     let schedule = fields.schedule();
     let tests = fields.tag_tests(kind);
+    let (status, replaced_by) = life_cycle(fields);
     let origin = origin?;
     Some(TagDefinition {
         name: name?,
@@ -65,7 +70,27 @@ pub(super) fn tag(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<Tag
         schedule,
         tests,
         live,
+        status,
+        replaced_by,
     })
+}
+
+fn life_cycle(fields: &mut Fields<'_>) -> (TagStatus, Option<Name>) {
+    let all = [
+        TagStatus::Published,
+        TagStatus::Deprecated,
+        TagStatus::Retired,
+    ];
+    let status = fields.choice("status", &all.map(|status| (status.name(), status)));
+    let status = status.unwrap_or_default();
+    let replacement = fields.optional_name("replaced_by");
+    if let Some((_, line)) = &replacement
+        && status.is_published()
+    {
+        let problem = "`replaced_by` does not apply to a published tag";
+        fields.fault(*line, problem, "set `status` to deprecated or retired");
+    }
+    (status, replacement.map(|(name, _)| name))
 }
 
 /// Whether the tag follows its rows, which only SQL and `aggregate` can.
@@ -73,7 +98,8 @@ fn live(fields: &mut Fields<'_>) -> bool {
     let Some((true, line)) = fields.flag("live") else {
         return false;
     };
-    for key in ["source", "rules", "first", "last", "preference", "rfm"] {
+    let forms = FORM_KEYS.into_iter().filter(|key| *key != "aggregate");
+    for key in ["source", "rules", "manual"].into_iter().chain(forms) {
         if fields.has(key) {
             let problem =
                 format!("`live: true` requires `sql` and cannot be combined with `{key}`");

@@ -8,7 +8,7 @@ use super::{node::Node, view::PERIODS};
 use crate::{
     limits::TAG_HISTORY_DEFAULT,
     schema::{
-        Computation, EventValue, Millionths, OnMissing, RFM_CLASSES, RfmForm, RowSelection,
+        Computation, EventValue, Millionths, OnMissing, RFM_CLASSES, RecommendForm, RecommendOptions, RfmForm, RowForm, RowSelection,
         Sensitivity, TableLabels, TableSchema, TagDefinition, TagForm, TagLevel, TagRule, TagTest,
         TemplateDefinition, TemplateSection, ViewDefinition, ViewQuery,
     },
@@ -123,6 +123,8 @@ impl ToDocument for TagDefinition {
             schedule,
             tests,
             live,
+            status,
+            replaced_by,
         } = self;
         let values = match (form, source) {
             (Some(form), _) => form.to_document(),
@@ -141,6 +143,8 @@ impl ToDocument for TagDefinition {
             .optional("category", category.as_ref())
             .optional("level", level.map(TagLevel::name))
             .optional("sensitivity", sensitivity.map(Sensitivity::name))
+            .optional("status", (!status.is_published()).then_some(status.name()))
+            .optional("replaced_by", replaced_by.as_ref())
             .with(self.method(), values)
             .with("live", Node::Flag(*live))
             .optional("timezone", timezone.as_ref())
@@ -187,6 +191,16 @@ fn test(test: &TagTest) -> Node {
 
 impl ToDocument for TagForm {
     fn to_document(&self) -> Node {
+        match self {
+            Self::Rows(form) => form.to_document(),
+            Self::Lookalike(form) => form.to_document(),
+            Self::Manual(form) => form.to_document(),
+        }
+    }
+}
+
+impl ToDocument for RowForm {
+    fn to_document(&self) -> Node {
         let RowSelection {
             table,
             events,
@@ -220,9 +234,34 @@ impl ToDocument for TagForm {
                 .with("top", Node::Number(form.top))
                 .optional("amount", form.amount.as_ref()),
             Computation::Rfm(form) => rfm(keys, form),
+            Computation::Recommend(form) => recommend(keys, form),
         };
         keys.done()
     }
+}
+
+fn recommend(keys: Keys, form: &RecommendForm) -> Keys {
+    let RecommendOptions {
+        top,
+        tags,
+        only,
+        include_bought,
+        reasons,
+    } = &form.options;
+    let reasons = reasons.as_ref().map(|texts| {
+        Keys::default()
+            .text("purchase", &texts.purchase)
+            .optional("tag", texts.tag.as_ref())
+            .text("default", &texts.default)
+            .done()
+    });
+    keys.text("column", &form.column)
+        .with("top", Node::Number(*top))
+        .with("tags", list(tags))
+        .with("only", list(only))
+        .with("include_bought", Node::Flag(*include_bought))
+        .optional("separator", form.separator.as_ref())
+        .maybe("reasons", reasons)
 }
 
 fn rfm(keys: Keys, form: &RfmForm) -> Keys {

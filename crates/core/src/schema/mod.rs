@@ -17,8 +17,10 @@ pub use self::added_columns::{AddColumnError, NewColumn};
 pub use self::blocked::{BlockedPatterns, InvalidPattern};
 pub use self::evolution::NoSuccessor;
 pub use self::form::{
-    AggregateForm, AggregateFunction, Bin, Computation, EventValue, PreferenceForm, RFM_CLASSES,
-    RfmForm, RowSelection, TagForm, Threshold,
+    AggregateForm, AggregateFunction, Bin, Computation, EventValue, LookalikeForm, LookalikeModel,
+    ManualForm, PreferenceForm, RFM_CLASSES,
+    ReasonTexts, RecommendForm, RecommendOptions, RfmForm, RowForm, RowSelection, TagForm,
+    Threshold,
 };
 pub use self::identifier::{IdentifierType, LimitWindow, Normalizer, PersonLimit};
 pub use self::name::{InvalidName, Name};
@@ -27,7 +29,9 @@ pub use self::table::{
     CLEAR_COLUMN, Column, ColumnType, HIDDEN_COLUMNS, TableKind, TableLabels, TableSchema,
     cleared_names,
 };
-pub use self::tag::{OnMissing, Sensitivity, TagDefinition, TagKind, TagLevel, TagRule, TagSource};
+pub use self::tag::{
+    OnMissing, Sensitivity, TagDefinition, TagKind, TagLevel, TagRule, TagSource, TagStatus,
+};
 pub use self::tag_test::{Millionths, TagTest};
 pub use self::template::{TemplateDefinition, TemplateSection};
 pub use self::view::{ViewDefinition, ViewQuery, WrittenExpr};

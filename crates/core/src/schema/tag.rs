@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{Name, TagForm, TagTest};
 use crate::{
     limits::TAG_HISTORY_DEFAULT,
-    segment::Expr,
+    segment::{Expr, Warning},
     value::{Value, ValueType},
 };
 
@@ -165,6 +165,35 @@ impl OnMissing {
     }
 }
 
+/// The stage of a tag's life cycle. Before it is published, a tag exists only in a change request.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TagStatus {
+    /// In normal use.
+    #[default]
+    Published,
+    /// Still computed, but accepts no new readers.
+    Deprecated,
+    /// Only in documents: applying one removes the tag and archives its definition.
+    Retired,
+}
+
+impl TagStatus {
+    /// As it is written in a document.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Published => "published",
+            Self::Deprecated => "deprecated",
+            Self::Retired => "retired",
+        }
+    }
+
+    /// Whether it is the default status.
+    pub fn is_published(&self) -> bool {
+        *self == Self::Published
+    }
+}
+
 /// A declared tag.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TagDefinition {
@@ -211,6 +240,12 @@ pub struct TagDefinition {
     /// Whether its values follow the rows as they come, and not only at runs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub live: bool,
+    /// The stage of its life cycle.
+    #[serde(default, skip_serializing_if = "TagStatus::is_published")]
+    pub status: TagStatus,
+    /// The tag to use instead of this deprecated or retired one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaced_by: Option<Name>,
 }
 
 impl TagDefinition {
@@ -235,17 +270,27 @@ impl TagDefinition {
             schedule: None,
             tests: Vec::new(),
             live: false,
+            status: TagStatus::Published,
+            replaced_by: None,
         }
     }
 
     /// The document key that defines its values.
     pub fn method(&self) -> &'static str {
         match (&self.form, &self.source) {
-            (Some(form), _) => form.computation.key(),
+            (Some(form), _) => form.key(),
             (None, Some(_)) => "source",
             (None, None) if self.rules.is_empty() => "sql",
             (None, None) => "rules",
         }
+    }
+
+    /// The warning for its readers, if it is deprecated.
+    pub fn deprecation(&self) -> Option<Warning> {
+        (self.status == TagStatus::Deprecated).then(|| Warning::DeprecatedTag {
+            tag: self.name.clone(),
+            replacement: self.replaced_by.clone(),
+        })
     }
 
     /// Whether its author wrote SQL.

@@ -31,6 +31,13 @@ pub enum Warning {
         /// Number of shards that lack its rows.
         shards: usize,
     },
+    /// The query reads a deprecated tag.
+    DeprecatedTag {
+        /// The tag.
+        tag: Name,
+        /// The tag to use instead.
+        replacement: Option<Name>,
+    },
     /// The warning of a worker that is too old to send more than its text.
     Text(String),
 }
@@ -51,6 +58,9 @@ impl Warning {
             Self::MissingRows { entry, shards } => Diagnostic::new("missing_rows")
                 .with("entry", entry)
                 .with("shards", shards),
+            Self::DeprecatedTag { tag, replacement } => Diagnostic::new("deprecated_tag")
+                .with("tag", tag)
+                .with_optional("replacement", replacement.as_ref()),
             Self::Text(_) => Diagnostic::default(),
         }
     }
@@ -78,6 +88,10 @@ impl fmt::Display for Warning {
                 "rows of log entry {entry} are missing in {shards} shards because its object was \
                  corrupt: see `tagma cluster skip --help`"
             ),
+            Self::DeprecatedTag { tag, replacement } => match replacement {
+                Some(other) => write!(f, "tag `{tag}` is deprecated: use `{other}` instead"),
+                None => write!(f, "tag `{tag}` is deprecated"),
+            },
             Self::Text(text) => f.write_str(text),
         }
     }

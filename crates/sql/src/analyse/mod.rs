@@ -24,5 +24,5 @@ pub use self::live::{LiveForm, NO_MOMENT};
 pub(crate) use self::local::rows_of;
 pub use self::query::{Reach, TagQuery};
 pub(crate) use self::query::{VALUE, check_type, check_written, describe, reach};
-pub use self::warnings::sql_warnings;
 pub(crate) use self::warnings::warnings;
+pub use self::warnings::{sql_named_tags, sql_warnings};

@@ -25,6 +25,31 @@ pub fn sql_warnings(
     tables: Vec<TableSchema>,
     tags: Vec<(Name, TagKind)>,
 ) -> Vec<String> {
+    let plan = offline_plan(sql, tables, tags);
+    plan.map(|plan| warnings(&plan)).unwrap_or_default()
+}
+
+/// The tags that `sql` names, which are those without which it cannot be planned; none if it cannot
+/// be planned at all. Needs the same stack as [`sql_warnings`].
+pub fn sql_named_tags(sql: &str, tables: &[TableSchema], tags: &[(Name, TagKind)]) -> Vec<Name> {
+    let (text, mut candidates) = (sql.to_lowercase(), tags.to_vec());
+    candidates.retain(|(name, _)| text.contains(name.as_str()));
+    let fails_without = |omitted: Option<&Name>| {
+        let rest = candidates.iter().filter(|(name, _)| Some(name) != omitted);
+        offline_plan(sql, tables.to_vec(), rest.cloned().collect()).is_none()
+    };
+    if candidates.is_empty() || fails_without(None) {
+        return Vec::new();
+    }
+    let names = candidates.iter().map(|(name, _)| name.clone());
+    names.filter(|name| fails_without(Some(name))).collect()
+}
+
+fn offline_plan(
+    sql: &str,
+    tables: Vec<TableSchema>,
+    tags: Vec<(Name, TagKind)>,
+) -> Option<LogicalPlan> {
     let question = Question {
         sql: sql.to_owned(),
         zone: Zone::UTC,
@@ -33,14 +58,11 @@ pub fn sql_warnings(
         tags,
         tag: None,
     };
-    let plan = || {
-        let context = planning_session(&question.of_nobody()).ok()?;
-        // All tables are in memory, so planning never waits.
-        written_plan(&context, read_query(sql).ok()?)
-            .now_or_never()?
-            .ok()
-    };
-    plan().map(|plan| warnings(&plan)).unwrap_or_default()
+    let context = planning_session(&question.of_nobody()).ok()?;
+    // All tables are in memory, so planning never waits.
+    written_plan(&context, read_query(sql).ok()?)
+        .now_or_never()?
+        .ok()
 }
 
 /// The warnings about a plan as it was written.

@@ -7,16 +7,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
     AsOf,
-    document::Document,
+    document::{Document, TagPolicy},
     error::chain,
-    schema::{Name, TableSchema, TagDefinition},
+    schema::{Name, TableSchema, TagDefinition, TagStatus},
     segment::{
         BindError, Expr, SavedSegment, Scope, SegmentDefinition, TagSlot, bind, lists, nearest,
         parse, references,
     },
 };
 use tagma_delivery::{campaign::CampaignSpec, spec::ChannelDocument};
-use tagma_sql::{guard::check_text, sql_warnings};
+use tagma_load::connector::ConnectorDocument;
+use tagma_sql::{analyse::sql_named_tags, guard::check_text, sql_warnings};
 
 /// Where local times lie of which no document says the zone: the cluster's is not known here.
 const ZONE: &str = "UTC";
@@ -55,6 +56,9 @@ pub(super) fn cross_check(documents: &[(String, Document)]) -> Findings {
                 .map(|_| Vec::new())
                 .map_err(|error| error.to_string()),
             Document::Campaign(campaign) => read_campaign(&campaign.json, &defined, &mut found),
+            Document::Connector(connector) => ConnectorDocument::from_json(&connector.json)
+                .map(|_| Vec::new())
+                .map_err(|error| error.to_string()),
             _ => Ok(Vec::new()),
         };
         let parsed = parsed.unwrap_or_else(|problem| {
@@ -76,7 +80,42 @@ pub(super) fn cross_check(documents: &[(String, Document)]) -> Findings {
             }
         }
     }
+    check_policy(documents, &defined, &mut found);
     found
+}
+
+/// Checks the tags against the policy in the same files, if there is one.
+fn check_policy(documents: &[(String, Document)], defined: &Defined<'_>, found: &mut Findings) {
+    let mut policies = documents
+        .iter()
+        .filter_map(|(file, document)| match document {
+            Document::Policy(policy) => Some((file, policy)),
+            _ => None,
+        });
+    let Some((file, document)) = policies.next() else {
+        return;
+    };
+    let repeated = policies.map(|(other, _)| format!("{other}: {file} already has the policy"));
+    found.wrong.extend(repeated);
+    let policy = match TagPolicy::from_json(&document.json) {
+        Ok(policy) => policy,
+        Err(problem) => {
+            found
+                .wrong
+                .push(format!("{file}: policy `{}`: {problem}", document.name));
+            return;
+        }
+    };
+    for (file, document) in documents {
+        if let Document::Tag(tag) = document
+            && tag.status != TagStatus::Retired
+        {
+            let violations = policy.violations(tag, &defined.input_tags(tag)).into_iter();
+            found
+                .wrong
+                .extend(violations.map(|one| format!("{file}: {one}")));
+        }
+    }
 }
 
 /// Validates a campaign, notes the channels that no file defines, and returns its expressions.
@@ -106,6 +145,10 @@ fn expressions(document: &Document) -> Vec<(String, &Expr, Option<&str>)> {
             let zone = segment.timezone.as_deref();
             vec![("`expr`".to_owned(), &segment.expr, zone)]
         }
+        Document::Tag(tag) if tag.lookalike().is_some() => {
+            let part = |expr| ("`lookalike`".to_owned(), expr, tag.timezone.as_deref());
+            tag.conditions().map(part).collect()
+        }
         Document::Tag(tag) => {
             let rules = (1_u32..).zip(&tag.rules);
             let rules = rules.map(|(number, rule)| {
@@ -118,6 +161,8 @@ fn expressions(document: &Document) -> Vec<(String, &Expr, Option<&str>)> {
         Document::Identifier(_)
         | Document::Table(_)
         | Document::View(_)
+        | Document::Policy(_)
+        | Document::Connector(_)
         | Document::Channel(_)
         | Document::Campaign(_) => Vec::new(),
     }
@@ -167,6 +212,8 @@ impl<'d> Defined<'d> {
                 }
                 Document::Identifier(_)
                 | Document::Template(_)
+                | Document::Policy(_)
+                | Document::Connector(_)
                 | Document::View(_)
                 | Document::Campaign(_) => {}
             }
@@ -178,6 +225,29 @@ impl<'d> Defined<'d> {
         let tables = self.tables.values().map(|table| (*table).clone());
         let tags = self.tags.values().map(|tag| (tag.name.clone(), tag.kind));
         sql_warnings(sql, tables.collect(), tags.collect())
+    }
+
+    /// The tags that a tag reads, directly or through saved segments.
+    fn input_tags(&self, tag: &'d TagDefinition) -> Vec<&'d TagDefinition> {
+        let tables = Vec::from_iter(self.tables.values().map(|table| (*table).clone()));
+        let tags = Vec::from_iter(self.tags.values().map(|tag| (tag.name.clone(), tag.kind)));
+        let mut names = BTreeSet::from_iter(sql_named_tags(&tag.sql, &tables, &tags));
+        let mut open = Vec::from_iter(tag.conditions());
+        let mut unvisited = self.segments.clone();
+        while let Some(expr) = open.pop() {
+            let slots = expr
+                .tags()
+                .into_iter()
+                .filter_map(|name| self.tag(name.as_str()));
+            names.extend(slots.map(|slot| slot.name));
+            for name in references(expr) {
+                open.extend(unvisited.remove(name.as_str()).map(|segment| &segment.expr));
+            }
+        }
+        names
+            .iter()
+            .filter_map(|name| self.tags.get(name.as_str()).copied())
+            .collect()
     }
 
     /// Whether the error is an unknown column that loads may have added to one of the tables.

@@ -1,9 +1,12 @@
 //! Definitions in YAML.
 
 pub(crate) mod apply;
+pub(crate) mod change;
+mod change_output;
 mod cross_check;
 pub(crate) mod plan;
 mod plan_answer;
 mod plan_file;
+pub(crate) mod policy;
 mod source_files;
 pub(crate) mod validate;

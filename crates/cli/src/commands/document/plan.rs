@@ -91,7 +91,7 @@ pub(crate) async fn run(
     Ok(())
 }
 
-fn answer(planned: PlanResponse) -> Answer {
+pub(super) fn answer(planned: PlanResponse) -> Answer {
     let breaking = breaking(&planned.changes, &planned.segments);
     let warnings = [
         breaking.clone(),
@@ -260,7 +260,7 @@ fn runs(effects: &[SegmentEffect]) -> Vec<String> {
     known.chain(unknown).collect()
 }
 
-fn show(answer: &Answer, console: &mut Console) -> Result<(), Failure> {
+pub(super) fn show(answer: &Answer, console: &mut Console) -> Result<(), Failure> {
     let differing = answer
         .changes
         .iter()

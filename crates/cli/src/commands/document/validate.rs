@@ -19,6 +19,7 @@ use crate::{console::Console, output::Grid};
 /// Reports all errors together, with file and line. Expressions are checked against the tags,
 /// tables and segments in the same files. Names that the files do not define are listed, because
 /// they must already exist in the cluster. To check tag SQL against the tables, use `tagma plan`.
+/// If the files contain a policy, every tag in them must follow it.
 ///
 ///     tagma validate -f definitions/
 #[derive(Debug, clap::Args)]
@@ -185,6 +186,20 @@ mod tests {
         let found = check(&[file("a.yaml", text)]).expect("may be right");
         let expected = ["list `staff`", "tag `agee` (did you mean `age`?)"];
         assert_eq!(found.undefined, expected);
+    }
+
+    #[test]
+    fn the_policy_sees_what_tags_read_in_sql_and_through_segments() {
+        let text = "{policy: p, rules: [{name: layers, may_read: [base]}]}\n---\n\
+            {tag: vip, kind: bool, rules: [{when: 'TRUE', value: true}]}\n---\n\
+            {segment: vips, expr: vip}\n---\n\
+            {tag: a, kind: bool, rules: [{when: segment('vips'), value: true}]}\n---\n\
+            {tag: b, kind: bool, sql: 'SELECT oneid, vip AS value FROM people'}\n---\n\
+            {tag: c, kind: int, sql: 'SELECT oneid, 1 AS value FROM people AS vip'}\n";
+        let failure = check(&[file("a.yaml", text)]).expect_err("wrong");
+        let problem = "breaks policy rule `layers`: it may not read tags of the level of `vip`";
+        let expected = ["a", "b"].map(|tag| format!("a.yaml: tag `{tag}` {problem}"));
+        assert_eq!(failure.to_string(), expected.join("\n"));
     }
 
     #[test]

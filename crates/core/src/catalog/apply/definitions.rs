@@ -82,7 +82,7 @@ impl Catalog {
             .filter(|segment| stands_in(&segment.expr))
             .map(|segment| segment.name.to_string());
         let tags = self.tags.values().filter_map(|t| t.definitions.current());
-        let tags = tags.filter(|tag| tag.rules.iter().any(|rule| stands_in(&rule.expr)));
+        let tags = tags.filter(|tag| tag.conditions().any(&stands_in));
         let tags = tags.map(|tag| format!("tag {}", tag.name));
         let templates = self.current_templates();
         let templates = templates.filter(|template| stands_in(&template.expr));
@@ -104,6 +104,7 @@ impl Catalog {
             );
             return Err(Refusal::new(ErrorKind::Conflict, message));
         }
+        self.refuse_policy_changed_since(documents.checked)?;
         self.check_revisions(documents)?;
         self.refuse_deleted_since(documents)?;
         self.refuse_table_deleted_since(documents)?;
@@ -115,6 +116,7 @@ impl Catalog {
             changes.push(self.define_table(index, table)?);
         }
         for tag in &documents.tags {
+            self.define_manual_table(index, tag)?;
             changes.push(self.define_tag(index, tag)?);
         }
         for segment in &documents.segments {
@@ -130,6 +132,12 @@ impl Catalog {
         self.record_author(index, documents.author.as_ref(), &mut changes);
         changes.extend(self.define_records(index, &documents.records)?);
         changes.extend(self.remove(index, &documents.removed));
+        if let Some((name, version)) = &documents.rollback {
+            if let Outcome::Refused(refusal) = self.roll_back(index, name, *version) {
+                return Err(refusal);
+            }
+            changes.push(changed("tag", name, ChangeKind::Changed));
+        }
         self.refuse_cycles(documents)?;
         self.refuse_unknown_lists(documents)?;
         Ok(changes)
@@ -281,10 +289,10 @@ impl Catalog {
     /// A list may have been deleted since the documents were checked.
     fn refuse_unknown_lists(&self, documents: &ApplyDocuments) -> Result<(), Refusal> {
         let segments = documents.segments.iter().map(|segment| &segment.expr);
-        let rules = documents.tags.iter().flat_map(|tag| &tag.rules);
+        let rules = documents.tags.iter().flat_map(|tag| tag.conditions());
         let is_unknown = |name: &&Name| self.lists.get(*name).and_then(History::current).is_none();
         let templates = documents.templates.iter().map(|template| &template.expr);
-        let exprs = segments.chain(rules.map(|rule| &rule.expr));
+        let exprs = segments.chain(rules);
         let mut named = exprs.chain(templates).flat_map(lists);
         match named.find(is_unknown) {
             None => Ok(()),

@@ -2,10 +2,10 @@
 
 use super::super::{
     outcome::{Change, ChangeKind, Outcome, Refusal},
-    records::{RecordAction, RecordChange, apply_record_changes},
+    records::{POLICY_PREFIX, RecordAction, RecordChange, apply_record_changes},
     state::Catalog,
 };
-use crate::id::LogIndex;
+use crate::{error::ErrorKind, id::LogIndex};
 
 /// Microseconds for which a dropped object is listed. If garbage collection has not deleted it by
 /// then, it does so once the object's term is over.
@@ -46,6 +46,20 @@ impl Catalog {
         Ok(reported)
     }
 
+    /// Rejects documents that were checked against an earlier policy, or against none.
+    pub(super) fn refuse_policy_changed_since(
+        &self,
+        checked: Option<LogIndex>,
+    ) -> Result<(), Refusal> {
+        match (self.records_under(POLICY_PREFIX).next(), checked) {
+            (Some((_, policy)), Some(checked)) if policy.revision > checked => Err(Refusal::new(
+                ErrorKind::Conflict,
+                "the policy changed while these documents were being validated: apply them again",
+            )),
+            _ => Ok(()),
+        }
+    }
+
     fn change_kind(&self, change: &RecordChange) -> ChangeKind {
         match (&change.action, self.records.get(&change.key)) {
             (RecordAction::Delete, Some(_)) => ChangeKind::Removed,
@@ -66,6 +80,8 @@ impl Catalog {
         self.drop_objects(dropped);
         if changes.iter().any(|change| change.document().is_some()) {
             self.defined = index;
+        }
+        if changes.iter().any(RecordChange::is_delivery_document) {
             self.create_outcomes_table(index);
         }
         Ok(())

@@ -77,6 +77,30 @@ fn an_object_is_garbage_once_it_is_dropped_or_its_term_is_over() {
 }
 
 #[test]
+fn a_policy_needs_its_level_and_rejects_documents_that_were_checked_before_it() {
+    let mut log = Log::new();
+    let earlier = LogIndex(log.index);
+    let policy = Command::ChangeRecords(vec![put("policy/p", Expected::Any, "{}")]);
+    assert_eq!(policy.level(), GOVERNANCE_LEVEL);
+    log.apply(policy);
+    assert_eq!(log.catalog.outcomes_table, None);
+    for (checked, is_rejected) in [(earlier, true), (LogIndex(log.index), false)] {
+        let documents = ApplyDocuments {
+            chain: log.catalog.chain + 1,
+            checked: Some(checked),
+            tags: vec![TagDefinition {
+                status: crate::schema::TagStatus::Deprecated,
+                ..tag("vip")
+            }],
+            ..ApplyDocuments::default()
+        };
+        assert_eq!(documents.level(), GOVERNANCE_LEVEL);
+        let outcome = log.apply(Command::Apply(Box::new(documents)));
+        assert_eq!(outcome.is_refusal(), is_rejected);
+    }
+}
+
+#[test]
 fn documents_in_records_are_applied_with_definitions_or_not_at_all() {
     let mut log = Log::new();
     let apply = |log: &mut Log, segments, record| {

@@ -56,7 +56,11 @@ const TEXTS: &str = "[a-c'\"\\\\:#,|>%*&!?\\[\\]{} \n\r\t\u{0}\u{85}\u{a0}\u{202
 
 fn written(document: &Document) -> Option<Node> {
     match document {
-        Document::Identifier(_) | Document::Channel(_) | Document::Campaign(_) => None,
+        Document::Identifier(_)
+        | Document::Channel(_)
+        | Document::Campaign(_)
+        | Document::Policy(_)
+        | Document::Connector(_) => None,
         Document::Table(table) => Some(table.to_document()),
         Document::Tag(tag) => Some(tag.to_document()),
         Document::Segment(segment) => Some(segment.to_document()),

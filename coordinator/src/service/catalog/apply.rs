@@ -1,0 +1,135 @@
+//! The checks that every change of definitions passes, whether it is planned, applied or approved.
+
+use std::sync::Arc;
+
+use futures::{FutureExt, future::BoxFuture};
+use tagma_core::{
+    ErrorKind, LogIndex,
+    catalog::{ApplyDocuments, Change, Outcome, RequestId},
+};
+
+use super::{add_columns::keep_added_columns, policy::Approvals};
+use crate::{
+    error::Result,
+    service::{CatalogService, Drafts, authz::View},
+};
+
+/// How often a change is checked again because other definitions changed in the meantime.
+const ATTEMPTS: u32 = 8;
+
+/// A valid change that the caller has the permissions for.
+pub(super) struct CheckedChange {
+    pub(super) view: Arc<View>,
+    pub(super) documents: ApplyDocuments,
+    pub(super) warnings: Vec<String>,
+    pub(super) approvals: Approvals,
+}
+
+/// What a change is checked for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    Plan,
+    Apply,
+}
+
+impl CatalogService {
+    /// Applies definitions, all or none. Returns the index, the changes and any warnings.
+    ///
+    /// # Errors
+    /// Invalid with everything that is wrong; PermissionDenied, also if the change needs approval;
+    /// and the catalog's refusals.
+    pub(crate) async fn apply(
+        &self,
+        drafts: Drafts,
+        request: Option<RequestId>,
+    ) -> Result<(LogIndex, Vec<Change>, Vec<String>)> {
+        let request = request.unwrap_or_else(random_request);
+        let may_retry = drafts.planned.is_none() && !drafts.prunes;
+        let mut attempt = 1;
+        loop {
+            let defined = self.context.catalog().defined;
+            let error = match self.apply_once(drafts.clone(), request.clone()).await {
+                Ok(applied) => return Ok(applied),
+                Err(error) => error,
+            };
+            if error.kind() != ErrorKind::Conflict {
+                return Err(error);
+            }
+            let catalog = self.context.catalog();
+            // A retried edit conflicts with its own first attempt.
+            if let Some((_, Outcome::Applied(changes))) = catalog.requests.get(&request) {
+                return Ok((catalog.applied, changes.clone(), Vec::new()));
+            }
+            if !may_retry || catalog.defined == defined || attempt == ATTEMPTS {
+                return Err(error);
+            }
+            attempt += 1;
+        }
+    }
+
+    async fn apply_once(
+        &self,
+        drafts: Drafts,
+        request: RequestId,
+    ) -> Result<(LogIndex, Vec<Change>, Vec<String>)> {
+        let checked = self.check_change(drafts, Purpose::Apply).await?;
+        checked.approvals.require_none()?;
+        self.context.reaches(checked.documents.level()).await;
+        let (index, changes) = self
+            .context
+            .sequencer
+            .define(checked.documents, request)
+            .await?;
+        Ok((index, changes, checked.warnings))
+    }
+
+    /// Reads, authorizes and validates a change. Boxed, because it contains the SQL planner.
+    pub(super) fn check_change(
+        &self,
+        drafts: Drafts,
+        purpose: Purpose,
+    ) -> BoxFuture<'_, Result<CheckedChange>> {
+        self.run_checks(drafts, purpose).boxed()
+    }
+
+    async fn run_checks(&self, mut drafts: Drafts, purpose: Purpose) -> Result<CheckedChange> {
+        let (context, prunes) = (&self.context, drafts.prunes);
+        let operation = drafts.tag_operation.take();
+        let (mut documents, deliveries) = drafts.read(context).await?;
+        match purpose {
+            Purpose::Plan => context.in_touch()?,
+            Purpose::Apply => context.room.check()?,
+        }
+        let view = context.view().await;
+        context.authorize_documents(&view, &documents, prunes)?;
+        context.protect_hidden_parts(&view, &documents).await?;
+        if prunes {
+            view.whole().prune(&mut documents);
+        }
+        keep_added_columns(view.whole(), &mut documents);
+        documents.checked = Some(view.whole().applied);
+        let mut warnings = self
+            .stage_life_cycle(&view, &mut documents, operation)
+            .await?;
+        if purpose == Purpose::Apply {
+            context.protect_scopes_from(&view, &documents).await?;
+        }
+        self.stage_policy(view.whole(), &deliveries.policies, &mut documents)?;
+        let staged = deliveries.stage(context, view.visible(), &mut documents, prunes);
+        warnings.extend(staged.await?);
+        warnings.extend(self.check(&view, &documents).await?);
+        let approvals = self
+            .enforce_policy(&view, &mut documents, &mut warnings)
+            .await?;
+        Ok(CheckedChange {
+            view,
+            documents,
+            warnings,
+            approvals,
+        })
+    }
+}
+
+pub(super) fn random_request() -> RequestId {
+    RequestId(format!("apply-{}", tagma_store::Nonce::random()))
+}

@@ -1,0 +1,194 @@
+//! Who may see a change request, which parts of its plan, and who may act on it.
+
+use tagma_core::{
+    ErrorKind,
+    access::{Label, Permission},
+    catalog::{DefinitionKind, DefinitionRef},
+    schema::Name,
+};
+
+use super::{
+    plan::StoredPlan,
+    record::{ChangeAction, ChangeRequest, ChangeState, not_found},
+};
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    service::{
+        CatalogService,
+        authz::View,
+        catalog::{delivery_readers::DeliveryReader, policy::data_object},
+    },
+};
+
+/// A change request as one caller sees it.
+pub(crate) struct VisibleChange {
+    pub(crate) request: ChangeRequest,
+    pub(crate) is_stale: bool,
+    /// What the caller may do with it now.
+    pub(crate) actions: Vec<ChangeAction>,
+}
+
+fn changed_definitions(plan: &StoredPlan) -> Vec<DefinitionRef> {
+    let changes = plan.changes.iter().map(|one| &one.change);
+    changes
+        .filter_map(|one| DefinitionRef::of_document(&one.document, &one.name))
+        .collect()
+}
+
+impl CatalogService {
+    /// The request `id`, or all that the caller may see, newest first.
+    ///
+    /// # Errors
+    /// NotFound, also for a hidden request; Unavailable without a leader.
+    pub(crate) async fn change_requests(&self, id: Option<u64>) -> Result<Vec<VisibleChange>> {
+        self.context.read_index().await?;
+        let view = self.context.view().await;
+        let deliveries = self.context.delivery_readers(view.whole()).await?;
+        let requests = match id {
+            Some(id) => vec![self.find_change(&view, id)?],
+            None => ChangeRequest::all(view.whole())?,
+        };
+        let visible = requests
+            .into_iter()
+            .rev()
+            .filter(|one| self.sees_change(&view, one));
+        Ok(visible
+            .map(|one| self.redact_change(&view, &deliveries, one))
+            .collect())
+    }
+
+    /// The request that the caller has just acted on.
+    pub(super) async fn updated_change(&self, id: u64) -> Result<VisibleChange> {
+        let view = self.context.view().await;
+        let deliveries = self.context.delivery_readers(view.whole()).await?;
+        Ok(self.redact_change(&view, &deliveries, self.find_change(&view, id)?))
+    }
+
+    pub(super) fn find_change(&self, view: &View, id: u64) -> Result<ChangeRequest> {
+        let request = ChangeRequest::read(view.whole(), id)?;
+        self.sees_change(view, &request)
+            .then_some(request)
+            .ok_or_else(|| not_found(id))
+    }
+
+    /// The caller's name; empty without authentication.
+    pub(super) fn actor(&self) -> &str {
+        self.context
+            .caller
+            .principal()
+            .map_or("", |known| &known.actor)
+    }
+
+    /// Checks that the caller may take an action in the request's current state.
+    pub(super) fn authorize_action(
+        &self,
+        request: &ChangeRequest,
+        action: ChangeAction,
+    ) -> Result<()> {
+        use ChangeAction::{Approve, Draft, Publish, Reject, Replan, Submit, Withdraw};
+        let (caller, state) = (&self.context.caller, request.state);
+        let fits = match action {
+            Draft | Submit => state == ChangeState::Draft,
+            Approve | Reject => state == ChangeState::InReview,
+            Publish | Withdraw | Replan => state.is_open(),
+        };
+        if !fits {
+            let (verb, id, state) = (action.name(), request.id, state.name());
+            let message = format!("cannot {verb} change request {id}: its state is `{state}`");
+            return Err(Error::new(ErrorKind::Conflict, message));
+        }
+        let denied = |message: &str| Err(Error::new(ErrorKind::PermissionDenied, message));
+        let is_author = request.author == self.actor();
+        match action {
+            Submit | Approve | Reject if caller.principal().is_none() => {
+                denied("a review requires a second user: save a draft, or start Tagma with --auth")
+            }
+            Approve | Reject if is_author || self.uses_token_from(&request.author) => {
+                denied("a change request must be reviewed by someone other than its author")
+            }
+            _ if is_author => Ok(()),
+            Approve | Reject | Replan => caller.require(Permission::Approve),
+            Withdraw => caller.require(Permission::ManagePolicy),
+            Draft | Submit | Publish => denied("only the author of a change request may do this"),
+        }
+    }
+
+    /// Whether the caller is a standalone token that `creator` created.
+    fn uses_token_from(&self, creator: &str) -> bool {
+        let (catalog, principal) = (self.context.catalog(), self.context.caller.principal());
+        let token =
+            principal.and_then(|known| catalog.accounts.tokens.get(known.token_id.as_ref()?));
+        token.is_some_and(|token| token.user().is_none() && token.created_by == creator)
+    }
+
+    fn sees_change(&self, view: &View, request: &ChangeRequest) -> bool {
+        let caller = &self.context.caller;
+        let is_shared = !matches!(request.state, ChangeState::Draft | ChangeState::Withdrawn)
+            || request
+                .events
+                .iter()
+                .any(|one| one.action == ChangeAction::Submit);
+        let changed = changed_definitions(&request.plan);
+        (is_shared || request.author == self.actor() || caller.allows(Permission::ManagePolicy))
+            && request.plan.label.is_within(caller.label_limit())
+            && !changed
+                .iter()
+                .filter_map(data_object)
+                .any(|one| view.hides(&one))
+    }
+
+    fn redact_change(
+        &self,
+        view: &View,
+        deliveries: &[DeliveryReader],
+        mut request: ChangeRequest,
+    ) -> VisibleChange {
+        let (caller, plan) = (&self.context.caller, &mut request.plan);
+        if caller.label_limit() != Label::HIGHEST || caller.row_scope().is_some() {
+            // The label of what has been deleted since is unknown, so that is omitted too.
+            let changed = changed_definitions(plan);
+            let is_visible = |one: &DefinitionRef| {
+                changed.contains(one) || view.visible().last_change(one).is_some()
+            };
+            plan.changes
+                .iter_mut()
+                .for_each(|one| one.readers.retain(is_visible));
+            plan.segments.retain(|one| {
+                Name::new(&one.name).is_ok_and(|name| {
+                    is_visible(&DefinitionRef::new(DefinitionKind::Segment, &name))
+                })
+            });
+            plan.deliveries.retain(|one| {
+                deliveries
+                    .iter()
+                    .any(|now| now.is_visible && now.kind == one.kind && now.name == one.name)
+            });
+        }
+        if !plan.warnings_label.is_within(caller.label_limit()) || !caller.sees_statistics() {
+            plan.warnings.clear();
+        }
+        if !caller.sees_statistics() {
+            (plan.segments, plan.population) = (Vec::new(), 0);
+        }
+        if !caller.allows(Permission::ListMembers) {
+            for effect in &mut plan.segments {
+                (effect.entered_sample, effect.left_sample) = Default::default();
+            }
+        }
+        if request.author != self.actor() {
+            request.proposal.edits.clear();
+        }
+        let mut actions = ChangeAction::CONTROLS.to_vec();
+        actions.retain(|action| {
+            let is_blocked =
+                *action == ChangeAction::Publish && !request.plan.approval_rules.is_empty();
+            !is_blocked && self.authorize_action(&request, *action).is_ok()
+        });
+        VisibleChange {
+            is_stale: request.is_stale(view.whole(), now_micros()),
+            actions,
+            request,
+        }
+    }
+}

@@ -1,0 +1,11 @@
+//! Change requests: proposed changes of definitions that carry their plan through a review.
+
+mod access;
+mod plan;
+mod record;
+mod workflow;
+
+pub(crate) use self::access::VisibleChange;
+pub(crate) use self::plan::StoredPlan;
+pub(crate) use self::record::{ChangeAction, Proposal};
+pub(crate) use self::workflow::{ChangeControl, NewChange};
