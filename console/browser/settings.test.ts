@@ -76,6 +76,20 @@ test("editing a role keeps the scope as it is written, and a hostile scope stays
   expect((await find(name))?.grant).toMatchObject({ role: "marketer", scope: before });
 });
 
+test("an admin creates a write key, whose server URL accepts events", async () => {
+  const [t, common] = [useT.in("zh"), useCommon.in("zh")];
+  const tab = await open({ path: "/settings#tab=tokens" });
+  const { page } = tab;
+  await page.getByRole("button", { name: t("keys.new") }).click();
+  await page.getByRole("dialog").getByLabel(common("name"), exact).fill(unique("my-shop.ios"));
+  await page.getByText(t("keys.tables", { source: "my_shop" })).waitFor();
+  await page.keyboard.press("Enter");
+  const url = (await page.getByText(/\/sa\?token=/).textContent()) ?? "";
+  expect(await tab.axe()).toEqual([]);
+  const body = new URLSearchParams({ data_list: btoa("[]") });
+  expect((await fetch(url, { method: "POST", body })).status).toBe(200);
+});
+
 test("a marketer's token is shown once and works until it is revoked", async () => {
   const [t, common] = [useT.in("zh"), useCommon.in("zh")];
   const name = unique("token");

@@ -8,13 +8,13 @@ const SPACE: [char; 4] = [' ', '\t', '\n', '\r'];
 const NAN: &str = "NaN";
 
 /// Keys, in quotes, and values, both as written.
-pub(super) struct Members<'a> {
+pub struct Members<'a> {
     rest: &'a str,
 }
 
 impl<'a> Members<'a> {
     /// Of an object.
-    pub(super) fn of(object: &'a str) -> Self {
+    pub fn of(object: &'a str) -> Self {
         let object = object.trim_matches(SPACE);
         Self {
             rest: object.strip_prefix('{').unwrap_or_default(),
@@ -42,6 +42,18 @@ impl<'a> Iterator for Members<'a> {
         self.rest = self.rest.strip_prefix(',').unwrap_or(self.rest);
         Some((key, value))
     }
+}
+
+/// The elements of an array, as written.
+pub fn elements(array: &str) -> impl Iterator<Item = &str> {
+    let inside = array.trim_matches(SPACE).strip_prefix('[');
+    let mut rest = inside.unwrap_or_default();
+    std::iter::from_fn(move || {
+        let start = rest.trim_start_matches(|c| c == ',' || SPACE.contains(&c));
+        let (element, after) = start.split_at(end_of_value(start));
+        rest = after;
+        (!element.is_empty()).then_some(element)
+    })
 }
 
 /// A value without the white space between its tokens, and with `null` for `NaN`.

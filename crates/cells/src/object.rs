@@ -94,6 +94,16 @@ pub fn cells_for<'a>(
     Ok(())
 }
 
+/// Checks that a text is JSON, in which `NaN` is allowed.
+///
+/// # Errors
+/// The first syntax error.
+pub fn check_json(text: &str) -> Result<(), String> {
+    let checked = serde_json::from_str::<IgnoredAny>(text);
+    let checked = checked.or_else(|_| serde_json::from_str(&without_nan(text)));
+    checked.map(drop).map_err(|error| error.to_string())
+}
+
 /// Whether an object says that there is no value any more.
 fn clears(object: &str) -> bool {
     let mut members = Members::of(object);

@@ -23,6 +23,7 @@
 mod api;
 mod assets;
 mod callbacks;
+mod events;
 mod grpc;
 mod origin;
 mod request;

@@ -1,4 +1,4 @@
-//! Routes each request to the API, the sign-in, the callbacks or the console's files.
+//! Routes each request to the API, events, the sign-in, the callbacks or the console's files.
 
 use std::net::SocketAddr;
 
@@ -9,6 +9,7 @@ use tagma_transport::ObservedRoutes;
 
 use crate::{
     api, assets, callbacks,
+    events::{Endpoint, MemoryBudget, allow_any_origin},
     grpc::{Backend, Error, Result},
     origin::{check_host, check_origin},
     response::{self, Response},
@@ -20,12 +21,17 @@ use crate::{
 pub struct Site {
     routes: ObservedRoutes,
     settings: Settings,
+    event_memory: MemoryBudget,
 }
 
 impl Site {
     /// `routes` must be the services for clients, without those for other nodes.
     pub fn new(routes: ObservedRoutes, settings: Settings) -> Self {
-        Self { routes, settings }
+        Self {
+            routes,
+            settings,
+            event_memory: MemoryBudget::new(),
+        }
     }
 
     pub(crate) async fn respond(
@@ -40,6 +46,18 @@ impl Site {
 
     async fn route(&self, head: &Parts, body: Body, peer: Option<SocketAddr>) -> Result<Response> {
         let host = check_host(&head.headers, &self.settings)?;
+        if let Some(endpoint) = Endpoint::of(head.uri.path()) {
+            let has_keys = self.settings.has_authentication;
+            // Without write keys, any page that the user opens could write to a local server.
+            if !has_keys {
+                check_origin(&head.headers, &host, &self.settings)?;
+            }
+            let backend = Backend::new(self.routes.clone(), &head.headers, peer)?;
+            let collected = endpoint.collect(backend, &self.event_memory, has_keys, head, body);
+            let mut response = collected.await.unwrap_or_else(|error| error.response());
+            allow_any_origin(&head.headers, &mut response);
+            return Ok(response);
+        }
         let is_get = head.method == Method::GET || head.method == Method::HEAD;
         if !is_get && head.method != Method::POST {
             return Ok(wrong_method("GET, HEAD, POST"));
@@ -89,7 +107,7 @@ impl Site {
     }
 }
 
-fn wrong_method(allowed: &str) -> Response {
+pub(crate) fn wrong_method(allowed: &str) -> Response {
     let error = Error::invalid(format!("this HTTP method is not allowed: use {allowed}"));
     let mut response = error.with_status(StatusCode::METHOD_NOT_ALLOWED).response();
     response::set(&mut response, ALLOW, allowed);

@@ -29,7 +29,12 @@ pub(crate) struct Python {
 impl Python {
     /// The one of all tests, without the package `tagma`; `None` where the machine cannot make one.
     pub(crate) fn prepare() -> Result<Option<Self>> {
-        let interpreter = installed(Path::new(PINS), "python")?;
+        Self::with_pins(Path::new(PINS), "python")
+    }
+
+    /// The environment `name` with the packages that the file `pins` lists.
+    pub(crate) fn with_pins(pins: &Path, name: &str) -> Result<Option<Self>> {
+        let interpreter = installed(pins, name)?;
         Ok(interpreter.map(|interpreter| Self {
             interpreter,
             packages: None,
@@ -67,7 +72,7 @@ impl Python {
     }
 
     /// A program that came with a package, to be run by [`run`].
-    pub(super) fn program(&self, name: &str) -> Command {
+    pub(crate) fn program(&self, name: &str) -> Command {
         Command::new(self.interpreter.with_file_name(name))
     }
 }

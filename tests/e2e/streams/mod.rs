@@ -8,6 +8,7 @@ mod kafka;
 #[cfg(feature = "kafka")]
 mod kafka_kills;
 mod killed_clients;
+mod peers;
 mod python;
 mod rows;
 #[cfg(feature = "kafka")]

@@ -15,6 +15,7 @@ import { useT } from "./texts";
 import { UserPanel } from "./UserPanel";
 import { Users } from "./Users";
 import { VerifyButton } from "./VerifyButton";
+import { WriteKeyButton } from "./WriteKeyButton";
 
 export default function Screen() {
   const t = useT();
@@ -54,7 +55,12 @@ export default function Screen() {
     <Page
       title={t("title")}
       readPoint={false}
-      actions={actions}
+      actions={
+        <>
+          {tab === "tokens" && can("manage_access") && <WriteKeyButton />}
+          {actions}
+        </>
+      }
       tabs={
         <PageTabs
           value={tab}

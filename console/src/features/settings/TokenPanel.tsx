@@ -2,7 +2,7 @@
 import { Button, Code, Group, Modal, Radio, Select, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Check, Copy } from "lucide-react";
-import { useState } from "react";
+import { type ReactNode, useState } from "react";
 import { write } from "@/api";
 import { AccessService } from "@/api/gen/tagma/access/v1/access_service_pb";
 import { useSession } from "@/api/session";
@@ -82,7 +82,14 @@ export function TokenPanel({ onClose }: { onClose(): void }) {
   );
 }
 
-function Secret({ name, secret, onClose }: { name: string; secret: string; onClose(): void }) {
+interface SecretProps {
+  name: string;
+  secret: string;
+  onClose(): void;
+  children?: ReactNode;
+}
+
+export function Secret({ name, secret, onClose, children }: SecretProps) {
   const [t, common] = [useT(), useCommon()];
   const [copied, setCopied] = useState(false);
   return (
@@ -100,6 +107,7 @@ function Secret({ name, secret, onClose }: { name: string; secret: string; onClo
         <Code p="sm" fz={13} style={{ wordBreak: "break-all", userSelect: "all" }}>
           {secret}
         </Code>
+        {children}
         <Group gap="xs" justify="flex-end" mt={4}>
           <Button variant="default" onClick={onClose}>
             {t("tokens.done")}

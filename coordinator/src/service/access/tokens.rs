@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use tagma_auth::ApiToken;
 use tagma_core::{
     ErrorKind,
-    access::Permission,
+    access::{Permission, Role},
     catalog::accounts::{AccountChange, SecretHash, Token, TokenKind},
 };
 
@@ -18,7 +18,7 @@ use super::{
 use crate::{
     clock::now_micros,
     error::{Error, Result},
-    service::Caller,
+    service::{Caller, events::source_name},
 };
 
 const DAY_SECONDS: u64 = 24 * 60 * 60;
@@ -82,6 +82,14 @@ impl AccountService {
                                create a standalone token, which requires `manage_access`";
                 return Err(Error::new(ErrorKind::Invalid, message));
             }
+        };
+        // A write key is built into apps, whose old versions stay in use for years.
+        let lifetime = match &kind {
+            TokenKind::Standalone(grant) if grant.role == Role::Collector => {
+                source_name(&name)?;
+                lifetime.or(Some(Duration::from_secs(LIFETIME_DAYS_MAX * DAY_SECONDS)))
+            }
+            _ => lifetime,
         };
         let limit = self
             .own_token(principal)

@@ -1,25 +1,16 @@
 //! The `kafka` kind: one record for each person who enters or leaves a set, at least once.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use ring::digest;
-use rskafka::{
-    BackoffConfig,
-    client::{
-        ClientBuilder,
-        error::{Error as KafkaError, ProtocolError},
-        partition::{Compression, PartitionClient, UnknownTopicHandling},
-    },
-    record::Record,
-};
 use serde_json::json;
-use tokio::sync::Mutex;
+use tagma_kafka::{Error, HostCheck, KafkaConfig, KafkaSasl, KafkaTls, NewMessage, Topic};
 
 use super::clock;
 use crate::{
-    AddressType, Channel, ChannelError, FieldInfo, KindInfo, Limits, Mode, SetChange, SetChanged,
-    http, settings::Settings,
+    AddressType, Channel, ChannelError, FieldInfo, FieldType, KindInfo, Limits, Mode, SetChange,
+    SetChanged, http, settings::Settings,
 };
 
 pub(crate) static KIND: KindInfo = KindInfo {
@@ -30,6 +21,21 @@ pub(crate) static KIND: KindInfo = KindInfo {
     settings: &[
         FieldInfo::new("brokers", "HOST:PORT of allowed hosts, separated by commas").required(),
         FieldInfo::new("topic", "An existing topic").required(),
+        FieldInfo::new(
+            "tls",
+            "Whether to use TLS; implied by tls_ca and tls_certificate",
+        )
+        .of_type(FieldType::Bool),
+        FieldInfo::new("tls_ca", "The brokers' CAs in PEM; default: the system's").secret(),
+        FieldInfo::new("tls_certificate", "A client certificate in PEM").secret(),
+        FieldInfo::new("tls_key", "The client certificate's private key in PEM").secret(),
+        FieldInfo::new("sasl_mechanism", "The SASL mechanism; default: none").one_of(&[
+            "plain",
+            "scram-sha-256",
+            "scram-sha-512",
+        ]),
+        FieldInfo::new("username", "The SASL user name"),
+        FieldInfo::new("password", "The SASL password").secret(),
         FieldInfo::TIMEOUT,
     ],
     content: &[],
@@ -48,79 +54,86 @@ fn open(settings: &Settings<'_>) -> Result<Arc<dyn Channel>, ChannelError> {
         settings.environment.check_host(host, port)?;
         brokers.push(broker.to_owned());
     }
-    Ok(Arc::new(Kafka {
+    let sasl = sasl(settings)?;
+    // Credentials go to every advertised broker, so those must be allowed too.
+    let environment = settings.environment.clone();
+    let host_check = HostCheck::new(move |host, port| {
+        environment
+            .check_host(host, port)
+            .map_err(|error| error.to_string())
+    });
+    let config = KafkaConfig {
         brokers,
-        topic: settings.text("topic")?,
+        tls: tls(settings)?,
+        host_check: sasl.is_some().then_some(host_check),
+        sasl,
+    };
+    let topic = Topic::new(config, &settings.text("topic")?);
+    Ok(Arc::new(Kafka {
+        topic: topic.map_err(|error| ChannelError::Invalid(error.to_string()))?,
         timeout: http::timeout(settings)?,
-        partitions: Mutex::default(),
+    }))
+}
+
+fn tls(settings: &Settings<'_>) -> Result<Option<KafkaTls>, ChannelError> {
+    let pem = |name: &str| -> Result<Option<String>, ChannelError> {
+        let secret = settings.optional_secret(name)?;
+        Ok(secret.map(|secret| secret.expose().to_owned()))
+    };
+    let tls = KafkaTls {
+        ca: pem("tls_ca")?,
+        certificate: pem("tls_certificate")?,
+        key: pem("tls_key")?,
+    };
+    let is_implied = tls.ca.is_some() || tls.certificate.is_some() || tls.key.is_some();
+    Ok((is_implied || settings.flag("tls") == Some(true)).then_some(tls))
+}
+
+fn sasl(settings: &Settings<'_>) -> Result<Option<KafkaSasl>, ChannelError> {
+    let names = ["sasl_mechanism", "username", "password"];
+    if names.iter().all(|name| settings.optional(name).is_none()) {
+        return Ok(None);
+    }
+    let mechanism = settings.text("sasl_mechanism")?;
+    Ok(Some(KafkaSasl {
+        mechanism: mechanism.parse().map_err(ChannelError::Invalid)?,
+        username: settings.text("username")?,
+        password: settings.secret("password")?.expose().to_owned(),
     }))
 }
 
 struct Kafka {
-    brokers: Vec<String>,
-    topic: String,
+    topic: Topic,
     timeout: Duration,
-    /// Empty before the first call and after an error.
-    partitions: Mutex<Vec<PartitionClient>>,
 }
 
 impl Kafka {
-    /// Connects to every partition of the topic.
-    async fn connect(&self) -> Result<Vec<PartitionClient>, ChannelError> {
-        let backoff = BackoffConfig {
-            init_backoff: Duration::from_millis(50),
-            max_backoff: Duration::from_secs(1),
-            base: 2.0,
-            deadline: Some(self.timeout / 2),
-        };
-        let builder = ClientBuilder::new(self.brokers.clone()).client_id("tagma");
-        let client = builder
-            .backoff_config(backoff)
-            .build()
-            .await
-            .map_err(classify)?;
-        let topics = client.list_topics().await.map_err(classify)?;
-        let topic = topics
-            .into_iter()
-            .find(|t| t.name == self.topic && !t.partitions.is_empty());
-        let topic = topic.ok_or_else(|| {
-            ChannelError::Fatal(format!(
-                "the topic `{}` does not exist: create it",
-                self.topic
-            ))
-        })?;
-        let mut partitions = Vec::new();
-        for number in topic.partitions {
-            let partition =
-                client.partition_client(&self.topic, number, UnknownTopicHandling::Error);
-            partitions.push(partition.await.map_err(classify)?);
+    /// Checks that the leader of every partition is reachable.
+    async fn connect(&self) -> Result<(), ChannelError> {
+        for partition in self.topic.partitions().await.map_err(classify)? {
+            self.topic.offsets(partition).await.map_err(classify)?;
         }
-        Ok(partitions)
-    }
-
-    async fn produce(&self, set: &str, change: &SetChange) -> Result<(), ChannelError> {
-        let mut cached = self.partitions.lock().await;
-        let mut partitions = std::mem::take(&mut *cached);
-        if partitions.is_empty() {
-            partitions = self.connect().await?;
-        }
-        let mut writes = Vec::new();
-        for (partition, records) in partitions
-            .iter()
-            .zip(records(set, change, partitions.len()))
-        {
-            if !records.is_empty() {
-                writes.push(partition.produce(records, Compression::NoCompression));
-            }
-        }
-        futures::future::try_join_all(writes)
-            .await
-            .map_err(classify)?;
-        *cached = partitions;
         Ok(())
     }
 
-    /// The client library has no timeouts of its own.
+    async fn produce(&self, set: &str, change: &SetChange) -> Result<(), ChannelError> {
+        let partitions = self.topic.partitions().await;
+        let partitions = partitions.map_err(|error| classify(error).repeatable())?;
+        let batches = records(set, change, partitions.len());
+        let mut writes = Vec::new();
+        for (partition, records) in partitions.into_iter().zip(batches) {
+            if !records.is_empty() {
+                writes.push(self.topic.produce(partition, records));
+            }
+        }
+        // A write that is abandoned after another one fails could overtake a later change.
+        let outcomes = futures::future::join_all(writes).await;
+        outcomes
+            .into_iter()
+            .try_for_each(|outcome| outcome.map_err(classify))
+    }
+
+    /// Applies the channel's timeout.
     async fn within<T>(
         &self,
         call: impl Future<Output = Result<T, ChannelError>>,
@@ -133,7 +146,7 @@ impl Kafka {
 }
 
 /// The records of each partition. An address always goes to the same one, which keeps its order.
-fn records(set: &str, change: &SetChange, partitions: usize) -> Vec<Vec<Record>> {
+fn records(set: &str, change: &SetChange, partitions: usize) -> Vec<Vec<NewMessage>> {
     let timestamp = clock::from_micros(change.time_us);
     let left = change.remove.iter().map(|member| ("left", member));
     let entered = change.add.iter().map(|member| ("entered", member));
@@ -151,31 +164,19 @@ fn records(set: &str, change: &SetChange, partitions: usize) -> Vec<Vec<Record>>
         let hash = hash.as_ref()[..4]
             .iter()
             .fold(0, |hash, byte| (hash << 8) | usize::from(*byte));
-        records[hash % partitions].push(Record {
-            key: Some(member.address.clone().into_bytes()),
-            value: Some(value.to_string().into_bytes()),
-            headers: BTreeMap::new(),
-            timestamp,
+        records[hash % partitions].push(NewMessage {
+            key: member.address.clone().into(),
+            value: value.to_string().into(),
+            time_ms: timestamp.timestamp_millis(),
         });
     }
     records
 }
 
-fn classify(error: KafkaError) -> ChannelError {
-    use ProtocolError as E;
+fn classify(error: Error) -> ChannelError {
     match error {
-        KafkaError::ServerError { protocol_error, .. } => match protocol_error {
-            E::TopicAuthorizationFailed
-            | E::ClusterAuthorizationFailed
-            | E::InvalidTopicException
-            | E::MessageTooLarge
-            | E::RecordListTooLarge
-            | E::UnsupportedVersion => ChannelError::Fatal(format!(
-                "Kafka responded with {protocol_error:?}: check the topic and the batch_size"
-            )),
-            _ => ChannelError::Unknown(format!("Kafka responded with {protocol_error:?}")),
-        },
-        _ => ChannelError::Unknown(format!("cannot reach Kafka: {}", http::cause(&error))),
+        Error::Transient(why) => ChannelError::Unknown(why),
+        permanent => ChannelError::Fatal(permanent.to_string()),
     }
 }
 
@@ -191,7 +192,6 @@ impl Channel for Kafka {
     async fn test(&self) -> Result<(), ChannelError> {
         self.within(Box::pin(self.connect()))
             .await
-            .map(drop)
             .map_err(ChannelError::repeatable)
     }
 

@@ -65,8 +65,10 @@ impl FakeLog {
             .messages
             .iter()
             .filter(|message| message.offset >= block);
+        let messages: Vec<Message> = messages.take(MESSAGES_PER_READ).cloned().collect();
         Ok(Fetched {
-            messages: messages.take(MESSAGES_PER_READ).cloned().collect(),
+            next: messages.last().map_or(offset, |last| last.offset + 1),
+            messages,
             end: log.end,
         })
     }

@@ -1,43 +1,16 @@
 //! What streaming needs of a partitioned log, whichever it is.
 
-use std::{collections::BTreeSet, future::Future, time::Duration};
+use std::{collections::BTreeSet, future::Future};
 
-/// A message of a partition.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Message {
-    /// Its place: ascending, but not dense.
-    pub offset: i64,
-    /// `None`: a tombstone.
-    pub value: Option<Vec<u8>>,
-}
+pub use tagma_kafka::{FetchLimits, Fetched, Message};
 
 /// Where a partition begins and ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
     /// The first offset that is still kept.
     pub first: i64,
-    /// The offset that the next message gets.
+    /// The end of the partition, or the start of its oldest open transaction.
     pub end: i64,
-}
-
-/// Messages of one read.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Fetched {
-    /// In order; none where there is nothing new.
-    pub messages: Vec<Message>,
-    /// The offset that the next message gets.
-    pub end: i64,
-}
-
-/// How much one read may bring.
-#[derive(Debug, Clone, Copy)]
-pub struct FetchLimits {
-    /// Bytes that are waited for, up to `wait`.
-    pub bytes_min: i32,
-    /// Bytes at most; a larger message comes all the same.
-    pub bytes_max: i32,
-    /// How long to wait for messages.
-    pub wait: Duration,
 }
 
 /// Why the log did not answer.

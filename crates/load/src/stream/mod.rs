@@ -30,8 +30,11 @@ mod fake_log_tests;
 #[cfg(test)]
 mod run_tests;
 
+pub use tagma_kafka::{HostCheck, KafkaConfig, KafkaSasl, KafkaTls, SaslMechanism};
+
 pub use self::kafka::KafkaLog;
 pub use self::log_source::{Bounds, FetchLimits, Fetched, LogSource, Message, SourceError};
+pub(crate) use self::new_columns::{common_type, type_of};
 pub use self::options::{StartFrom, StreamOptions};
 pub use self::report::{PartitionStatus, StreamProgress, StreamReport};
-pub use self::run::{Streaming, stream};
+pub use self::run::{Streaming, stream, stream_with_progress};

@@ -58,7 +58,7 @@ pub(super) fn find(rows: &mut RowsBuilder, messages: &[Message]) -> Vec<NewColum
 
 /// `None` for null. A number is a float, because a price of `10` can be followed by `9.99`, unless
 /// it is an integer that a float would round.
-fn type_of(cell: &Cell<'_>) -> Option<ColumnType> {
+pub(crate) fn type_of(cell: &Cell<'_>) -> Option<ColumnType> {
     Some(match cell {
         Cell::Null => return None,
         Cell::Bool(_) => ColumnType::Bool,
@@ -76,7 +76,7 @@ fn type_of(cell: &Cell<'_>) -> Option<ColumnType> {
     })
 }
 
-fn common_type(first: ColumnType, second: ColumnType) -> ColumnType {
+pub(crate) fn common_type(first: ColumnType, second: ColumnType) -> ColumnType {
     use ColumnType::{Date, Text, Timestamp};
     match (first, second) {
         _ if first == second => first,

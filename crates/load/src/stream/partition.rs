@@ -19,7 +19,7 @@ use super::{
     StartFrom, StreamOptions,
     log_source::{Bounds, FetchLimits, Fetched, LogSource, Message, SourceError},
     metrics, new_columns,
-    report::StreamProgress,
+    report::{Operation, StreamProgress},
     rows::{Rows, RowsBuilder},
     send::{passes, send},
 };
@@ -30,8 +30,6 @@ const IN_FLIGHT: usize = 4;
 const READ_BYTES_MIN: i32 = 256 * 1024;
 /// Bytes of one read.
 const READ_BYTES_MAX: i32 = 4 * 1024 * 1024;
-/// Pause before asking again a log that did not answer.
-const PAUSE: Duration = Duration::from_millis(200);
 /// Reads in a row that bring nothing, where the log says that there is something.
 const EMPTY_READS_MAX: u32 = 50;
 
@@ -67,6 +65,8 @@ struct Running {
     is_taken: watch::Sender<u64>,
     in_flight: FuturesOrdered<BoxFuture<'static, Result<Taken, Failure>>>,
     empty_reads: u32,
+    /// The delay before the next read, after an error.
+    delay: Duration,
 }
 
 impl<S: LogSource> Partition<S> {
@@ -84,7 +84,9 @@ impl<S: LogSource> Partition<S> {
 
     async fn start(&self) -> Result<Running, Failure> {
         let producer = self.open().await?;
+        self.progressed.succeeded(Operation::Write(self.partition));
         let bounds = self.bounds().await?;
+        self.progressed.succeeded(Operation::Read(self.partition));
         let known = !producer.position.is_empty();
         let next = match (known, self.from) {
             (true, _) => self.position(&producer)?,
@@ -103,6 +105,7 @@ impl<S: LogSource> Partition<S> {
             until: self.options.until_end.then_some(bounds.end),
             in_flight: FuturesOrdered::new(),
             empty_reads: 0,
+            delay: Duration::ZERO,
         };
         if !known && self.from == StartFrom::Latest {
             // What is sent from here on counts, even if this process ends before it comes.
@@ -118,7 +121,11 @@ impl<S: LogSource> Partition<S> {
             };
             match self.connection.open_producer(request).await {
                 Ok(opened) => return Ok(opened),
-                Err(error) if passes(&error) => tokio::time::sleep(PAUSE).await,
+                Err(error) if passes(&error) => {
+                    let operation = Operation::Write(self.partition);
+                    let delay = self.progressed.failed(operation, &error.message);
+                    tokio::time::sleep(delay).await;
+                }
                 Err(error) => return Err(error.into()),
             }
         }
@@ -143,7 +150,7 @@ impl<S: LogSource> Partition<S> {
                 Err(error) if self.stop.is_cancelled() => {
                     return Err(Failure::Interrupted(error.to_string()));
                 }
-                Err(_) => tokio::time::sleep(PAUSE).await,
+                Err(error) => tokio::time::sleep(self.read_failed(&error)).await,
             }
         }
     }
@@ -161,7 +168,7 @@ impl<S: LogSource> Partition<S> {
                     return Ok(());
                 }
             } else if reading.is_none() && running.in_flight.len() < IN_FLIGHT {
-                reading = Some(self.read(running.next));
+                reading = Some(self.read(running.next, std::mem::take(&mut running.delay)));
             }
             tokio::select! {
                 biased;
@@ -175,14 +182,30 @@ impl<S: LogSource> Partition<S> {
         }
     }
 
-    fn read(&self, offset: i64) -> BoxFuture<'static, Result<Fetched, SourceError>> {
+    /// Records an error, and returns the delay before the retry.
+    fn read_failed(&self, error: &SourceError) -> Duration {
+        self.progressed
+            .failed(Operation::Read(self.partition), error)
+    }
+
+    fn read(
+        &self,
+        offset: i64,
+        delay: Duration,
+    ) -> BoxFuture<'static, Result<Fetched, SourceError>> {
         let (source, partition) = (self.source.clone(), self.partition);
         let limits = FetchLimits {
             bytes_min: READ_BYTES_MIN,
             bytes_max: READ_BYTES_MAX,
             wait: self.options.linger,
         };
-        async move { source.fetch(partition, offset, limits).await }.boxed()
+        async move {
+            if !delay.is_zero() {
+                tokio::time::sleep(delay).await;
+            }
+            source.fetch(partition, offset, limits).await
+        }
+        .boxed()
     }
 
     async fn fetched(
@@ -202,11 +225,11 @@ impl<S: LogSource> Partition<S> {
                 let mut messages = fetched.messages;
                 messages.retain(|message| wanted.contains(&message.offset));
                 self.add_columns(rows, &messages).await?;
-                self.cut(running, rows, messages);
+                self.cut(running, rows, messages, fetched.next.min(wanted.end));
             }
             Err(SourceError::OutOfRange) => self.go_on_behind_deleted(running).await?,
             Err(SourceError::Refused(why)) => return Err(self.refused(&why)),
-            Err(SourceError::Unavailable(_)) => tokio::time::sleep(PAUSE).await,
+            Err(error) => running.delay = self.read_failed(&error),
         }
         Ok(())
     }
@@ -229,18 +252,25 @@ impl<S: LogSource> Partition<S> {
         Ok(())
     }
 
-    /// Cuts messages into requests and sends these.
-    fn cut(&self, running: &mut Running, rows: &mut RowsBuilder, messages: Vec<Message>) {
+    /// Splits messages into requests and sends them. The position advances to `next` even if the
+    /// last offsets hold no message.
+    fn cut(
+        &self,
+        running: &mut Running,
+        rows: &mut RowsBuilder,
+        messages: Vec<Message>,
+        next: i64,
+    ) {
         for message in messages {
             rows.push(message.offset, message.value.as_deref());
-            running.next = message.offset + 1;
             if rows.is_full() {
+                running.next = message.offset + 1;
                 self.launch(running, rows.finish(), running.next);
             }
         }
-        let rest = rows.finish();
-        if rest != Rows::default() {
-            self.launch(running, rest, running.next);
+        if next > running.next {
+            running.next = next;
+            self.launch(running, rows.finish(), next);
         }
     }
 
@@ -259,11 +289,11 @@ impl<S: LogSource> Partition<S> {
             rows: Vec::new(),
             position: Some(position.to_string()),
         };
-        let connection = self.connection.clone();
+        let (connection, progress) = (self.connection.clone(), self.progressed.clone());
         let (taken, stop) = (running.is_taken.subscribe(), self.stop.clone());
         let (skipped, partition) = (rows.skipped, self.partition);
         let sending = async move {
-            let sent = send(&connection, request, taken, stop).await;
+            let sent = send(&connection, request, taken, stop, &progress, partition).await;
             Ok(Taken {
                 sequence,
                 position,
@@ -276,6 +306,7 @@ impl<S: LogSource> Partition<S> {
 
     fn taken(&self, running: &Running, taken: &Taken) {
         running.is_taken.send_replace(taken.sequence);
+        self.progressed.succeeded(Operation::Write(self.partition));
         let outcome = &taken.outcome;
         metrics::taken(outcome.rows, outcome.rejected, taken.skipped);
         self.progressed.update(self.partition, |standing| {
@@ -288,24 +319,25 @@ impl<S: LogSource> Partition<S> {
         });
     }
 
-    /// With transactions, a log has places that hold no message; the end may be one of them.
+    /// Reports a log that keeps returning nothing before its own end.
     fn judge_empty(&self, running: &mut Running, fetched: &Fetched) -> Result<(), Failure> {
-        let until = running.until.unwrap_or(running.next);
-        if !fetched.messages.is_empty() || running.next >= until {
+        let (next, end) = (running.next, running.until.unwrap_or(fetched.end));
+        if fetched.next > next || next >= end {
             running.empty_reads = 0;
+            self.progressed.succeeded(Operation::Read(self.partition));
             return Ok(());
         }
         running.empty_reads += 1;
         if running.empty_reads < EMPTY_READS_MAX {
             return Ok(());
         }
-        let message = format!(
-            "partition {}: no messages can be read between offset {} and the end offset {until}: a \
-             transaction may be open, or these offsets hold only transaction markers. Omit \
-             --until-end to continue with the next message",
-            self.partition, running.next
-        );
-        Err(Failure::local(ErrorKind::Unavailable, message))
+        let why = format!("the broker returns nothing between offset {next} and the end, {end}");
+        if running.until.is_some() {
+            let message = format!("partition {}: {why}", self.partition);
+            return Err(Failure::local(ErrorKind::Unavailable, message));
+        }
+        running.delay = self.read_failed(&SourceError::Unavailable(why));
+        Ok(())
     }
 
     /// Messages were deleted before they were read, or the log is another one than it was.
@@ -329,7 +361,14 @@ impl<S: LogSource> Partition<S> {
             );
             return Err(Failure::local(ErrorKind::Expired, message));
         }
-        running.next = next.max(bounds.first);
+        if next < bounds.first {
+            let (partition, last) = (self.partition, bounds.first - 1);
+            tracing::warn!("partition {partition}: skipping the deleted offsets {next} to {last}");
+            running.next = bounds.first;
+            self.launch(running, Rows::default(), bounds.first);
+        } else {
+            running.delay = self.read_failed(&SourceError::OutOfRange);
+        }
         Ok(())
     }
 

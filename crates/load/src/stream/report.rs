@@ -2,12 +2,18 @@
 
 use std::{
     collections::BTreeMap,
+    fmt,
     sync::{Mutex, PoisonError},
+    time::Duration,
 };
 
 use serde::Serialize;
 
 use super::metrics;
+
+/// The delay before the first retry. It doubles with each further one, up to the maximum.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+const RETRY_DELAY_MAX: Duration = Duration::from_secs(5);
 
 /// Where all partitions stand.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
@@ -22,6 +28,17 @@ pub struct StreamReport {
     pub skipped: u64,
     /// Index of the last batch; 0: nothing was taken.
     pub index: u64,
+    /// Failed calls of this run.
+    pub errors: u64,
+    /// An error that is being retried now.
+    pub error: Option<String>,
+}
+
+impl StreamReport {
+    /// Offsets of all partitions that are not committed yet.
+    pub fn lag(&self) -> u64 {
+        self.partitions.iter().map(PartitionStatus::lag).sum()
+    }
 }
 
 /// Where one partition stands.
@@ -53,22 +70,106 @@ impl PartitionStatus {
 
 /// Where everything stands, while it moves.
 #[derive(Debug, Default)]
-pub struct StreamProgress(Mutex<BTreeMap<i32, PartitionStatus>>);
+pub struct StreamProgress {
+    partitions: Mutex<BTreeMap<i32, PartitionStatus>>,
+    errors: Mutex<Errors>,
+    /// The gauges have no label for the stream, so only a process with one stream sets them.
+    sets_gauges: bool,
+}
+
+/// A call that is retried until it succeeds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Operation {
+    Read(i32),
+    Write(i32),
+    Discover,
+}
+
+impl fmt::Display for Operation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Read(partition) => write!(f, "reading partition {partition}"),
+            Self::Write(partition) => write!(f, "writing the rows of partition {partition}"),
+            Self::Discover => f.write_str("listing the partitions"),
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+struct Errors {
+    count: u64,
+    /// The last message and retry delay of each failing operation.
+    failing: BTreeMap<Operation, (String, Duration)>,
+}
 
 impl StreamProgress {
+    /// The progress of the only stream of this process.
+    pub(super) fn with_gauges() -> Self {
+        metrics::errors(0);
+        Self {
+            sets_gauges: true,
+            ..Self::default()
+        }
+    }
+
+    /// Logs and counts an error, and returns the delay before the retry.
+    pub(super) fn failed(&self, operation: Operation, error: &dyn fmt::Display) -> Duration {
+        let message = format!("{operation}: {error}");
+        tracing::warn!("{message}; retrying");
+        self.count_error();
+        let mut errors = self.errors.lock().unwrap_or_else(PoisonError::into_inner);
+        let last = errors.failing.get(&operation);
+        let delay = last.map_or(RETRY_DELAY, |(_, last)| RETRY_DELAY_MAX.min(*last * 2));
+        errors.failing.insert(operation, (message, delay));
+        if self.sets_gauges {
+            metrics::failing(true);
+        }
+        delay
+    }
+
+    pub(super) fn count_error(&self) {
+        metrics::errors(1);
+        let mut errors = self.errors.lock().unwrap_or_else(PoisonError::into_inner);
+        errors.count += 1;
+    }
+
+    /// Clears the operation's error.
+    pub(super) fn succeeded(&self, operation: Operation) {
+        let mut errors = self.errors.lock().unwrap_or_else(PoisonError::into_inner);
+        if errors.failing.remove(&operation).is_some() {
+            tracing::info!("{operation} works again");
+        }
+        if self.sets_gauges {
+            metrics::failing(!errors.failing.is_empty());
+        }
+    }
+
     /// Changes where a partition stands.
     pub(crate) fn update(&self, partition: i32, change: impl FnOnce(&mut PartitionStatus)) {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self
+            .partitions
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         let standing = all.entry(partition).or_default();
         standing.partition = partition;
         change(standing);
-        metrics::lag(partition, standing.lag());
+        if self.sets_gauges {
+            metrics::lag(partition, standing.lag());
+        }
     }
 
     /// As it is now.
     pub fn report(&self) -> StreamReport {
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut report = StreamReport::default();
+        let all = self
+            .partitions
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let errors = self.errors.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut report = StreamReport {
+            errors: errors.count,
+            error: errors.failing.values().next().map(|(why, _)| why.clone()),
+            ..StreamReport::default()
+        };
         for standing in all.values() {
             report.rows += standing.rows;
             report.rejected += standing.rejected;

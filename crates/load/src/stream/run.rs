@@ -3,25 +3,26 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use tagma_client::{Connection, Failure};
+use tagma_core::ErrorKind;
 use tagma_proto::pb::ingest::v1::ListProducersRequest;
 use tokio::{
     task::JoinSet,
     time::{Instant, sleep_until},
 };
 use tokio_util::sync::CancellationToken;
+use tracing::Instrument;
 
 use super::{
     StartFrom, StreamOptions, StreamProgress, StreamReport,
     log_source::{LogSource, SourceError},
     partition::Partition,
+    report::Operation,
 };
 
 /// How often it is told where everything stands.
 const TELL_EVERY: Duration = Duration::from_secs(10);
-/// How long a log may take for its first answer.
-const FIRST_ANSWER: Duration = Duration::from_secs(30);
-/// Pause before asking again a log that did not answer.
-const PAUSE: Duration = Duration::from_millis(200);
+/// How long a log that is unreachable at the start is retried.
+const FIRST_ANSWER: Duration = Duration::from_secs(3);
 
 /// A log to stream, and all that takes.
 pub struct Streaming<S> {
@@ -41,11 +42,35 @@ pub async fn stream<S: LogSource>(
     streaming: Streaming<S>,
     tell: &mut (dyn FnMut(&StreamReport) + Send),
 ) -> (StreamReport, Result<(), Failure>) {
+    let progress = Arc::new(StreamProgress::with_gauges());
+    let outcome = run_to_end(streaming, Arc::clone(&progress), tell).await;
+    (progress.report(), outcome)
+}
+
+/// As [`stream`], for a caller that reads `progress` meanwhile and exports its own gauges.
+///
+/// # Errors
+/// Unavailable if the log is unreachable at the start; otherwise errors that a retry cannot fix.
+pub async fn stream_with_progress<S: LogSource>(
+    streaming: Streaming<S>,
+    progress: Arc<StreamProgress>,
+) -> Result<(), Failure> {
+    let span = tracing::info_span!("stream", log = %streaming.options.log_name);
+    run_to_end(streaming, progress, &mut |_| {})
+        .instrument(span)
+        .await
+}
+
+async fn run_to_end<S: LogSource>(
+    streaming: Streaming<S>,
+    progressed: Arc<StreamProgress>,
+    tell: &mut (dyn FnMut(&StreamReport) + Send),
+) -> Result<(), Failure> {
     let mut run = Run {
         // Whoever fails stops the others, and that alone.
         stop: streaming.stop.child_token(),
         streaming,
-        progressed: Arc::default(),
+        progressed,
         known: BTreeSet::new(),
         tasks: JoinSet::new(),
     };
@@ -57,7 +82,7 @@ pub async fn stream<S: LogSource>(
             outcome = ended;
         }
     }
-    (run.progressed.report(), outcome)
+    outcome.inspect_err(|_| run.progressed.count_error())
 }
 
 struct Run<S> {
@@ -90,11 +115,11 @@ impl<S: LogSource> Run<S> {
                     None => return Ok(()),
                 },
                 () = sleep_until(look_at), if !self.streaming.options.until_end => {
-                    tokio::select! {
+                    let delay = tokio::select! {
                         found = self.discover() => found?,
                         () = stop.cancelled() => return Ok(()),
-                    }
-                    look_at = Instant::now() + self.streaming.options.discover_every;
+                    };
+                    look_at = Instant::now() + delay;
                 }
                 () = sleep_until(tell_at) => {
                     tell(&self.progressed.report());
@@ -128,24 +153,31 @@ impl<S: LogSource> Run<S> {
         let deadline = Instant::now() + FIRST_ANSWER;
         loop {
             match self.streaming.source.partitions().await {
-                Ok(partitions) => return Ok(partitions),
-                Err(SourceError::Unavailable(_)) if Instant::now() < deadline => {
-                    tokio::time::sleep(PAUSE).await;
+                Ok(partitions) => {
+                    self.progressed.succeeded(Operation::Discover);
+                    return Ok(partitions);
                 }
-                Err(error) => return Err(Failure::invalid(error.to_string())),
+                Err(SourceError::Refused(why)) => return Err(Failure::invalid(why)),
+                Err(error) if Instant::now() < deadline => {
+                    let delay = self.progressed.failed(Operation::Discover, &error);
+                    tokio::time::sleep(delay).await;
+                }
+                Err(error) => {
+                    return Err(Failure::local(ErrorKind::Unavailable, error.to_string()));
+                }
             }
         }
     }
 
-    /// Starts partitions that were added.
-    async fn discover(&mut self) -> Result<(), Failure> {
+    /// Starts partitions that were added, and returns the delay before the next check.
+    async fn discover(&mut self) -> Result<Duration, Failure> {
         match self.streaming.source.partitions().await {
             Ok(partitions) => self.add(partitions, StartFrom::Earliest),
             Err(SourceError::Refused(why)) => return Err(Failure::invalid(why)),
-            // The next look will tell.
-            Err(SourceError::Unavailable(_) | SourceError::OutOfRange) => {}
+            Err(error) => return Ok(self.progressed.failed(Operation::Discover, &error)),
         }
-        Ok(())
+        self.progressed.succeeded(Operation::Discover);
+        Ok(self.streaming.options.discover_every)
     }
 
     fn add(&mut self, partitions: BTreeSet<i32>, from: StartFrom) {
@@ -162,7 +194,7 @@ impl<S: LogSource> Run<S> {
                 partition,
                 from,
             };
-            self.tasks.spawn(task.run());
+            self.tasks.spawn(task.run().in_current_span());
         }
     }
 }

@@ -15,8 +15,10 @@ use tagma_proto::{
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-/// Pause before a request is sent again that nobody took.
-const PAUSE: Duration = Duration::from_millis(200);
+use super::report::{Operation, StreamProgress};
+
+/// Maximum delay before a write is retried.
+const PAUSE: Duration = Duration::from_millis(500);
 
 /// How long requests that are on their way may take once the stream is asked to stop.
 const DRAIN: Duration = Duration::from_secs(30);
@@ -31,13 +33,15 @@ pub(super) async fn send(
     request: WriteRequest,
     taken: watch::Receiver<u64>,
     stop: CancellationToken,
+    progress: &StreamProgress,
+    partition: i32,
 ) -> Result<WriteResponse, Failure> {
     let given_up = async {
         stop.cancelled().await;
         tokio::time::sleep(DRAIN).await;
     };
     tokio::select! {
-        sent = send_until_taken(connection, &request, taken) => Ok(sent?),
+        sent = send_until_taken(connection, &request, taken, progress, partition) => Ok(sent?),
         () = given_up => {
             let message = "stopped before all consumed messages were acknowledged: restart the \
                            stream to resume";
@@ -50,6 +54,8 @@ async fn send_until_taken(
     connection: &Connection,
     request: &WriteRequest,
     mut taken: watch::Receiver<u64>,
+    progress: &StreamProgress,
+    partition: i32,
 ) -> Result<WriteResponse, RemoteError> {
     let is_next = |taken: &u64| *taken + 1 >= request.sequence;
     loop {
@@ -65,7 +71,8 @@ async fn send_until_taken(
         if !passes(&error) {
             return Err(error);
         }
-        tokio::time::sleep(PAUSE).await;
+        let delay = progress.failed(Operation::Write(partition), &error.message);
+        tokio::time::sleep(delay.min(PAUSE)).await;
     }
 }
 

@@ -60,6 +60,16 @@ impl Error {
         error
     }
 
+    pub(crate) fn overloaded() -> Self {
+        let message = "too many requests are in progress: retry shortly";
+        let mut error = Self::new(ErrorKind::Exhausted, message);
+        ErrorReason::QueueFull
+            .name()
+            .clone_into(&mut error.detail.reason);
+        error.detail.retry_after_ms = 1_000;
+        error
+    }
+
     pub(crate) fn interrupted() -> Self {
         let message = "the connection was lost during the call";
         Self::new(ErrorKind::Unavailable, message)

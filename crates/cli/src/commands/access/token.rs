@@ -41,9 +41,11 @@ pub(crate) enum TokenVerb {
 ///
 ///     tagma token create laptop --expires-in 30d
 ///     tagma token create crm --role service --permit reveal
+///     tagma token create shop --role collector
 ///
 /// Without --role, the token is personal and has your current permissions. With --role, it is
-/// standalone and belongs to no user, which requires manage_access.
+/// standalone and belongs to no user, which requires manage_access. A collector token is a write
+/// key for apps: it can only send events, into the tables NAME_events and NAME_users.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct CreateArgs {
@@ -51,7 +53,7 @@ pub(crate) struct CreateArgs {
     name: String,
     #[command(flatten)]
     grant: GrantArgs,
-    /// Lifetime, such as 12h or 365d; at most 3650d [default: 90d]
+    /// Lifetime, such as 12h or 365d; at most 3650d [default: 90d; for a collector, 3650d]
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     expires_in: Option<Duration>,
 }

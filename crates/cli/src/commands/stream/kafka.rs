@@ -16,6 +16,7 @@ use tagma_load::{
 use tagma_proto::pb::catalog::v1::ListTablesRequest;
 use tokio_util::sync::CancellationToken;
 
+use super::kafka_security::KafkaSecurityArgs;
 use crate::{args::parse_duration, commands::serve::metrics, console::Console, output::Grid};
 
 /// Stream the messages of a Kafka topic into a table
@@ -83,6 +84,8 @@ pub(crate) struct KafkaArgs {
     /// Listen address for metrics over HTTP
     #[arg(long, value_name = "HOST:PORT")]
     metrics: Option<SocketAddr>,
+    #[command(flatten)]
+    security: KafkaSecurityArgs,
 }
 
 /// Where a partition without a stored offset starts.
@@ -119,6 +122,14 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     // The one format there is.
     let MessageFormat::Json = args.format;
+    let log = KafkaLog::new(args.security.config(args.brokers.clone())?, &args.topic);
+    let log = log.map_err(|error| Failure::invalid(error.to_string()))?;
+    // Fails only if the process already has a log.
+    let _started = tracing_subscriber::fmt()
+        .with_writer(std::io::stderr)
+        .with_ansi(false)
+        .with_target(false)
+        .try_init();
     metrics::start(args.metrics).await?;
     let table = args.declared(&connection).await?;
     let options = StreamOptions {
@@ -132,14 +143,6 @@ pub(crate) async fn run(
         linger: args.linger,
         discover_every: args.discover_interval,
     };
-    let log = KafkaLog::connect(args.brokers.clone(), &args.topic).await;
-    let log = log.map_err(|error| {
-        let message = format!(
-            "cannot reach any broker of {}: {error}",
-            args.brokers.join(",")
-        );
-        Failure::local(ErrorKind::Unavailable, message)
-    })?;
     let connection = Arc::new(connection);
     let streaming = Streaming {
         source: Arc::new(log),
@@ -206,17 +209,12 @@ fn parse_cluster(text: &str) -> Result<String, String> {
 }
 
 fn line(report: &StreamReport) -> String {
-    let lag: u64 = report
-        .partitions
-        .iter()
-        .map(|standing| standing.lag())
-        .sum();
     format!(
         "{} rows, {} rejected, {} skipped; {} messages behind",
         thousands(report.rows),
         thousands(report.rejected),
         thousands(report.skipped),
-        thousands(lag)
+        thousands(report.lag())
     )
 }
 

@@ -1,6 +1,7 @@
 //! Streaming rows in, for as long as they come.
 
 pub(crate) mod kafka;
+mod kafka_security;
 pub(crate) mod list;
 
 use clap::Subcommand;

@@ -1,0 +1,218 @@
+//! Admits batches of events, and commits those that wait for the same table together.
+
+use std::{
+    collections::{HashMap, VecDeque},
+    sync::Arc,
+};
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use tagma_core::{ErrorKind, ErrorReason, LogIndex, schema::Name};
+use tagma_load::events::{EventFormat, EventTable, Records, decode};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
+
+use super::writer::Writer;
+use crate::{
+    error::{Error, Result},
+    service::Context,
+};
+
+/// Maximum size of a batch's JSON.
+pub(crate) const REQUEST_BYTES_MAX: usize = 4 << 20;
+/// Maximum size of all batches that are not committed yet.
+const PENDING_BYTES_MAX: usize = 32 << 20;
+/// A smaller batch counts as this size, which limits the number of pending batches.
+const REQUEST_BYTES_MIN: usize = 8 << 10;
+/// Number of messages after which a write includes no further batch.
+const WRITE_MESSAGES: usize = 16_384;
+const RETRY_MS: u64 = 1_000;
+
+const MESSAGES: &str = "tagma_events_messages_total";
+
+/// The content of one request.
+pub(crate) struct EventBatch {
+    pub(crate) format: EventFormat,
+    pub(crate) json: Bytes,
+    pub(crate) default_type: String,
+}
+
+/// The outcome of a batch.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Collected {
+    pub(crate) accepted: u64,
+    pub(crate) duplicates: u64,
+    pub(crate) index: LogIndex,
+}
+
+/// The pending batches and the writers of all event tables.
+pub(crate) struct Collector {
+    budget: Arc<Semaphore>,
+    queues: Mutex<HashMap<Name, Arc<TableQueue>>>,
+}
+
+struct TableQueue {
+    jobs: Mutex<VecDeque<Job>>,
+    writer: tokio::sync::Mutex<Writer>,
+}
+
+struct Job {
+    records: Records,
+    reply: oneshot::Sender<Result<Collected>>,
+    /// Held until the commit, even if the client disconnects.
+    permit: Arc<OwnedSemaphorePermit>,
+}
+
+impl Default for Collector {
+    fn default() -> Self {
+        Self {
+            budget: Arc::new(Semaphore::new(PENDING_BYTES_MAX)),
+            queues: Mutex::default(),
+        }
+    }
+}
+
+impl Collector {
+    /// Commits a batch to the tables of `source`. `context` must act for Tagma itself.
+    ///
+    /// # Errors
+    /// Invalid for a malformed batch. After any other error, the client should retry.
+    pub(crate) async fn collect(
+        &self,
+        context: &Context,
+        source: &Name,
+        batch: EventBatch,
+    ) -> Result<Collected> {
+        let permit = Arc::new(self.admit(batch.json.len())?);
+        let decoding = move || {
+            (
+                decode(batch.format, &batch.json, &batch.default_type),
+                permit,
+            )
+        };
+        let decoded = tokio::task::spawn_blocking(decoding).await;
+        let (decoded, permit) =
+            decoded.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
+        let mut outcomes = Vec::new();
+        for records in decoded.map_err(|why| Error::new(ErrorKind::Invalid, why))? {
+            let queue = self.queue(source, records.table())?;
+            let (reply, outcome) = oneshot::channel();
+            queue.jobs.lock().push_back(Job {
+                records,
+                reply,
+                permit: Arc::clone(&permit),
+            });
+            // One task per job, so that none is left waiting and no client can cancel a write.
+            tokio::spawn(queue.commit_next(context.clone()));
+            outcomes.push(outcome);
+        }
+        let mut total = Collected {
+            accepted: 0,
+            duplicates: 0,
+            index: LogIndex::ZERO,
+        };
+        for outcome in outcomes {
+            let lost = |_| Error::new(ErrorKind::Unavailable, "the write was interrupted: retry");
+            let part = outcome.await.map_err(lost)??;
+            total.accepted += part.accepted;
+            total.duplicates += part.duplicates;
+            total.index = total.index.max(part.index);
+        }
+        for (outcome, count) in [
+            ("accepted", total.accepted),
+            ("duplicate", total.duplicates),
+        ] {
+            metrics::counter!(MESSAGES, "source" => source.to_string(), "outcome" => outcome)
+                .increment(count);
+        }
+        Ok(total)
+    }
+
+    fn admit(&self, bytes: usize) -> Result<OwnedSemaphorePermit> {
+        if bytes > REQUEST_BYTES_MAX {
+            let message = "the batch is larger than 4 MiB: send smaller batches";
+            return Err(Error::new(ErrorKind::Invalid, message).because(ErrorReason::TooLarge));
+        }
+        let bytes = bytes.max(REQUEST_BYTES_MIN) as u32;
+        let permit = Arc::clone(&self.budget).try_acquire_many_owned(bytes);
+        permit.map_err(|_| {
+            Error::new(
+                ErrorKind::Exhausted,
+                "too many events are pending: retry shortly",
+            )
+            .because(ErrorReason::QueueFull)
+            .retry_after_ms(RETRY_MS)
+        })
+    }
+
+    fn queue(&self, source: &Name, kind: EventTable) -> Result<Arc<TableQueue>> {
+        let name = Name::new(&format!("{source}{}", kind.suffix()));
+        let name = name.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        let mut queues = self.queues.lock();
+        let queue = queues.entry(name.clone()).or_insert_with(|| {
+            Arc::new(TableQueue {
+                jobs: Mutex::default(),
+                writer: tokio::sync::Mutex::new(Writer::new(name, kind)),
+            })
+        });
+        Ok(Arc::clone(queue))
+    }
+}
+
+impl TableQueue {
+    /// Commits the oldest jobs in one write, unless other tasks have taken them all.
+    async fn commit_next(self: Arc<Self>, context: Context) {
+        let mut writer = self.writer.lock().await;
+        let (mut group, mut clients, mut messages) = (Vec::new(), Vec::new(), 0);
+        while messages < WRITE_MESSAGES {
+            let Some(job) = self.jobs.lock().pop_front() else {
+                break;
+            };
+            messages += job.records.len();
+            group.push(job.records);
+            clients.push((job.reply, job.permit));
+        }
+        if group.is_empty() {
+            return;
+        }
+        let outcome = Box::pin(writer.write(&context, group))
+            .await
+            .map_err(retryable);
+        for (position, (reply, _permit)) in clients.into_iter().enumerate() {
+            let own = outcome.as_ref().map(|all| all[position]);
+            let _disconnected = reply.send(own.map_err(Error::clone));
+        }
+    }
+}
+
+/// SDKs discard a batch after a client error, and a failed write is never the batch's fault.
+fn retryable(error: Error) -> Error {
+    match error.kind() {
+        ErrorKind::NotLeader => error,
+        ErrorKind::Exhausted => error.retry_after_ms(RETRY_MS),
+        _ => {
+            tracing::warn!(%error, "cannot store events");
+            Error::new(ErrorKind::Unavailable, error.to_string()).retry_after_ms(RETRY_MS)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pending_batches_are_limited_until_they_are_committed() {
+        let collector = Collector::default();
+        let admit = |_| collector.admit(REQUEST_BYTES_MAX).unwrap();
+        let pending: Vec<_> = (0..PENDING_BYTES_MAX / REQUEST_BYTES_MAX)
+            .map(admit)
+            .collect();
+        let error = collector.admit(1).unwrap_err();
+        assert_eq!(
+            (error.kind(), error.retry_after()),
+            (ErrorKind::Exhausted, Some(RETRY_MS))
+        );
+        drop(pending);
+        assert!(collector.admit(1).is_ok());
+    }
+}

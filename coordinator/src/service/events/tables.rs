@@ -1,0 +1,140 @@
+//! Which tables a write key reaches, and their creation and new columns.
+
+use std::{collections::BTreeSet, slice};
+
+use tagma_core::{
+    ErrorKind, LogIndex,
+    catalog::accounts::TokenKind,
+    limits::ADDED_COLUMNS_MAX,
+    schema::{Name, NewColumn, TableSchema},
+};
+use tagma_load::events::{EventTable, Records};
+
+use crate::{
+    error::{Error, Result},
+    service::{Caller, CatalogService, Context, Drafts},
+};
+
+/// The source of a write key's name: `my-shop.ios` writes to `my_shop`.
+pub(crate) fn source_name(key_name: &str) -> Result<Name> {
+    let source = key_name.split('.').next().unwrap_or_default();
+    let name = Name::new(&source.replace('-', "_")).ok();
+    name.filter(|_| source.len() <= 64).ok_or_else(|| {
+        let message = "the name of a write key names its tables, so it must start with a letter \
+                       and have at most 64 letters, digits, `_` and `-` before any `.`";
+        Error::new(ErrorKind::Invalid, message)
+    })
+}
+
+/// The source that a caller writes to. It can choose one only if authentication is off.
+pub(crate) fn source_of(context: &Context, caller: &Caller, requested: &str) -> Result<Name> {
+    let Some(principal) = caller.principal() else {
+        return source_name(requested);
+    };
+    let catalog = context.catalog();
+    let token = principal
+        .token_id
+        .as_ref()
+        .and_then(|id| catalog.accounts.tokens.get(id));
+    match token {
+        Some(token) if matches!(token.kind, TokenKind::Standalone(_)) => source_name(&token.name),
+        _ => {
+            let message = "events require a write key: create one with \
+                           `tagma token create NAME --role collector`";
+            Err(Error::new(ErrorKind::PermissionDenied, message))
+        }
+    }
+}
+
+/// One table of a source.
+pub(super) struct SourceTable {
+    pub(super) name: Name,
+    kind: EventTable,
+    /// Columns that could not be added under the definitions of `rejected_at`.
+    rejected: BTreeSet<Name>,
+    rejected_at: LogIndex,
+}
+
+impl SourceTable {
+    pub(super) fn new(name: Name, kind: EventTable) -> Self {
+        Self {
+            name,
+            kind,
+            rejected: BTreeSet::new(),
+            rejected_at: LogIndex::ZERO,
+        }
+    }
+
+    /// The definition, after creating the table if it does not exist.
+    pub(super) async fn ensure(&self, context: &Context) -> Result<TableSchema> {
+        loop {
+            let catalog = context.catalog();
+            if let Some(table) = catalog.table_at(self.name.as_str(), catalog.applied) {
+                self.kind
+                    .check(table)
+                    .map_err(|why| Error::new(ErrorKind::Invalid, why))?;
+                return Ok(table.clone());
+            }
+            let drafts = Drafts {
+                files: vec![(self.name.to_string(), self.kind.documents(&self.name))],
+                keep_identifiers: true,
+                // A definition that a user applies meanwhile must not be replaced.
+                planned: Some(catalog.defined),
+                ..Drafts::default()
+            };
+            let definitions = CatalogService::new(context.clone());
+            let applied = Box::pin(definitions.apply(drafts, None)).await;
+            if context.catalog().defined == catalog.defined {
+                applied?;
+                return Err(Error::new(
+                    ErrorKind::Unavailable,
+                    "the table is being created",
+                ));
+            }
+        }
+    }
+
+    /// Adds the columns that `records` need, as far as the table allows it.
+    pub(super) async fn extend(
+        &mut self,
+        context: &Context,
+        table: &mut TableSchema,
+        records: &Records,
+    ) -> Result<()> {
+        if !table.add_columns || records.is_empty() {
+            return Ok(());
+        }
+        let defined = context.catalog().defined;
+        if std::mem::replace(&mut self.rejected_at, defined) != defined {
+            self.rejected.clear();
+        }
+        let mut columns = records.new_columns(table);
+        columns.retain(|column| !self.rejected.contains(&column.name));
+        columns.truncate(ADDED_COLUMNS_MAX.saturating_sub(table.columns.len()));
+        if columns.is_empty() || try_add(context, table, &columns).await? {
+            return Ok(());
+        }
+        for column in columns {
+            if !try_add(context, table, slice::from_ref(&column)).await? {
+                self.rejected.insert(column.name);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Adds all of `columns`, or returns false if one is rejected.
+async fn try_add(
+    context: &Context,
+    table: &mut TableSchema,
+    columns: &[NewColumn],
+) -> Result<bool> {
+    let definitions = CatalogService::new(context.clone());
+    let added = Box::pin(definitions.add_columns(&table.name, columns)).await;
+    match added {
+        Ok((extended, _)) => *table = extended.schema,
+        Err(error) if error.kind() == ErrorKind::Invalid => return Ok(false),
+        Err(error) => return Err(error),
+    }
+    Ok(true)
+}

@@ -1,0 +1,290 @@
+//! One topic: its partitions' leaders, and the calls to them.
+
+use std::{collections::BTreeMap, ops::Range, time::Duration};
+
+use futures::{StreamExt, stream::FuturesUnordered};
+use kafka_protocol::{
+    ResponseError,
+    messages::{
+        BrokerId, FetchRequest, ListOffsetsRequest, MetadataRequest, MetadataResponse,
+        ProduceRequest, TopicName,
+        fetch_request::{FetchPartition, FetchTopic},
+        list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic},
+        metadata_request::MetadataRequestTopic,
+        produce_request::{PartitionProduceData, TopicProduceData},
+    },
+};
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+use crate::{
+    Fetched, KafkaConfig, NewMessage, batches,
+    brokers::Brokers,
+    config::Address,
+    error::{Error, Result, check},
+    requests::Request,
+};
+
+/// Timeout of a request that transfers messages.
+const DATA_TIMEOUT: Duration = Duration::from_secs(30);
+/// Timeout of any other request.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
+/// Delay before a metadata request is sent to the next broker as well.
+const HEDGE_DELAY: Duration = Duration::from_millis(250);
+
+const READ_COMMITTED: i8 = 1;
+const ALL_REPLICAS: i16 = -1;
+const CONSUMER: BrokerId = BrokerId(-1);
+const EARLIEST: i64 = -2;
+const LATEST: i64 = -1;
+
+/// The size and duration of one fetch.
+#[derive(Debug, Clone, Copy)]
+pub struct FetchLimits {
+    /// Bytes to wait for, for at most `wait`.
+    pub bytes_min: i32,
+    /// Maximum bytes, which only the first batch can exceed.
+    pub bytes_max: i32,
+    /// How long to wait for messages.
+    pub wait: Duration,
+}
+
+/// A client for one topic.
+pub struct Topic {
+    name: TopicName,
+    brokers: Brokers,
+    routes: Mutex<Routes>,
+    /// The last metadata refresh. Calls that waited for it share its result.
+    refreshed: tokio::sync::Mutex<Option<Refresh>>,
+}
+
+#[derive(Default)]
+struct Routes {
+    brokers: Vec<Address>,
+    /// A partition is removed when a call to its leader fails.
+    leaders: BTreeMap<i32, Address>,
+}
+
+struct Refresh {
+    ended: Instant,
+    partitions: Result<Vec<i32>>,
+}
+
+impl Topic {
+    /// Validates the settings, without connecting.
+    pub fn new(config: KafkaConfig, name: &str) -> Result<Self> {
+        let is_legal = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
+        if !(1..=249).contains(&name.len()) || !name.chars().all(is_legal) {
+            let rule = "the topic must have 1 to 249 ASCII letters, digits, `.`, `_` or `-`";
+            return Err(Error::Permanent(rule.to_owned()));
+        }
+        Ok(Self {
+            name: TopicName(name.to_owned().into()),
+            brokers: Brokers::new(config)?,
+            routes: Mutex::default(),
+            refreshed: tokio::sync::Mutex::default(),
+        })
+    }
+
+    /// Refreshes the metadata. Returns the partitions in ascending order; there is at least one.
+    pub async fn partitions(&self) -> Result<Vec<i32>> {
+        let started = Instant::now();
+        let mut last = self.refreshed.lock().await;
+        if let Some(shared) = last.as_ref().filter(|last| last.ended > started) {
+            return shared.partitions.clone();
+        }
+        let metadata = self.metadata().await;
+        let partitions = metadata.and_then(|metadata| self.update_routes(&metadata));
+        *last = Some(Refresh {
+            ended: Instant::now(),
+            partitions: partitions.clone(),
+        });
+        partitions
+    }
+
+    /// The readable offsets of a partition. They end before its oldest open transaction.
+    pub async fn offsets(&self, partition: i32) -> Result<Range<i64>> {
+        let first = self.offset(partition, EARLIEST).await?;
+        Ok(first..self.offset(partition, LATEST).await?)
+    }
+
+    /// Reads committed messages from `offset` on.
+    pub async fn fetch(&self, partition: i32, offset: i64, limits: FetchLimits) -> Result<Fetched> {
+        let wanted = FetchPartition::default()
+            .with_partition(partition)
+            .with_fetch_offset(offset)
+            .with_partition_max_bytes(limits.bytes_max);
+        let topic = FetchTopic::default()
+            .with_topic(self.name.clone())
+            .with_partitions(vec![wanted]);
+        let request = FetchRequest::default()
+            .with_max_wait_ms(milliseconds(limits.wait))
+            .with_min_bytes(limits.bytes_min)
+            .with_max_bytes(limits.bytes_max)
+            .with_isolation_level(READ_COMMITTED)
+            .with_topics(vec![topic]);
+        let timeout = DATA_TIMEOUT.saturating_add(limits.wait);
+        let response = self.call_leader(partition, &request, timeout).await?;
+        self.check(partition, response.error_code)?;
+        let data = response
+            .responses
+            .into_iter()
+            .flat_map(|topic| topic.partitions)
+            .next();
+        let Some(data) = data else {
+            return Err(Error::Transient(format!(
+                "the broker throttles this client for {} ms: raise its quota",
+                response.throttle_time_ms
+            )));
+        };
+        self.check(partition, data.error_code)?;
+        let decoded = tokio::task::spawn_blocking(move || batches::decode(data, offset)).await;
+        decoded.map_err(Error::malformed)?
+    }
+
+    /// Appends at least one message, and waits for all in-sync replicas. After
+    /// [`Error::Transient`], the messages may or may not have been appended.
+    pub async fn produce(&self, partition: i32, messages: Vec<NewMessage>) -> Result<()> {
+        let data = PartitionProduceData::default()
+            .with_index(partition)
+            .with_records(Some(batches::encode(messages)?));
+        let topic = TopicProduceData::default()
+            .with_name(self.name.clone())
+            .with_partition_data(vec![data]);
+        let request = ProduceRequest::default()
+            .with_transactional_id(None)
+            .with_acks(ALL_REPLICAS)
+            .with_timeout_ms(milliseconds(DATA_TIMEOUT))
+            .with_topic_data(vec![topic]);
+        let response = self.call_leader(partition, &request, DATA_TIMEOUT).await?;
+        let result = first(&first(&response.responses)?.partition_responses)?;
+        self.check(partition, result.error_code)
+    }
+
+    async fn offset(&self, partition: i32, timestamp: i64) -> Result<i64> {
+        let wanted = ListOffsetsPartition::default()
+            .with_partition_index(partition)
+            .with_timestamp(timestamp);
+        let topic = ListOffsetsTopic::default()
+            .with_name(self.name.clone())
+            .with_partitions(vec![wanted]);
+        let request = ListOffsetsRequest::default()
+            .with_replica_id(CONSUMER)
+            .with_isolation_level(READ_COMMITTED)
+            .with_topics(vec![topic]);
+        let response = self
+            .call_leader(partition, &request, LOOKUP_TIMEOUT)
+            .await?;
+        let result = first(&first(&response.topics)?.partitions)?;
+        self.check(partition, result.error_code)?;
+        Ok(result.offset)
+    }
+
+    async fn call_leader<R: Request>(
+        &self,
+        partition: i32,
+        request: &R,
+        timeout: Duration,
+    ) -> Result<R::Response> {
+        if self.leader(partition).is_none() {
+            self.partitions().await?;
+        }
+        let leader = self
+            .leader(partition)
+            .ok_or_else(|| Error::Transient("the partition has no leader".to_owned()))?;
+        let response = self.brokers.call(&leader, request, timeout).await;
+        response.inspect_err(|_| self.forget_leader(partition))
+    }
+
+    fn leader(&self, partition: i32) -> Option<Address> {
+        self.routes.lock().leaders.get(&partition).cloned()
+    }
+
+    fn forget_leader(&self, partition: i32) {
+        self.routes.lock().leaders.remove(&partition);
+    }
+
+    fn check(&self, partition: i32, code: i16) -> Result<()> {
+        check(code).inspect_err(|_| self.forget_leader(partition))
+    }
+
+    /// Requests metadata from the bootstrap brokers first, because all other addresses can change.
+    async fn metadata(&self) -> Result<MetadataResponse> {
+        let bootstrap = &self.brokers.bootstrap;
+        let mut others = self.routes.lock().brokers.clone();
+        others.retain(|address| !bootstrap.contains(address));
+        let mut attempts = FuturesUnordered::new();
+        for (rank, address) in bootstrap.iter().chain(&others).enumerate() {
+            attempts.push(self.metadata_from(address, rank));
+        }
+        let mut errors = Vec::new();
+        while let Some((rank, outcome)) = attempts.next().await {
+            match outcome {
+                Ok(metadata) => return Ok(metadata),
+                Err(error) if rank < bootstrap.len() => errors.push(error),
+                // The address may no longer belong to this cluster.
+                Err(_) => {}
+            }
+        }
+        if let Some(error) = errors.iter().find(|e| matches!(e, Error::Permanent(_))) {
+            return Err(error.clone());
+        }
+        let causes: Vec<String> = errors.iter().map(Error::to_string).collect();
+        Err(Error::Transient(format!(
+            "cannot reach any broker: check the brokers, TLS and SASL settings ({})",
+            causes.join("; ")
+        )))
+    }
+
+    async fn metadata_from(
+        &self,
+        address: &Address,
+        rank: usize,
+    ) -> (usize, Result<MetadataResponse>) {
+        tokio::time::sleep(HEDGE_DELAY * rank.min(8) as u32).await;
+        let topic = MetadataRequestTopic::default().with_name(Some(self.name.clone()));
+        let request = MetadataRequest::default()
+            .with_topics(Some(vec![topic]))
+            .with_allow_auto_topic_creation(false);
+        (
+            rank,
+            self.brokers.call(address, &request, LOOKUP_TIMEOUT).await,
+        )
+    }
+
+    fn update_routes(&self, metadata: &MetadataResponse) -> Result<Vec<i32>> {
+        let topic = first(&metadata.topics)?;
+        if topic.error_code != ResponseError::UnknownTopicOrPartition.code() {
+            check(topic.error_code)?;
+        }
+        if topic.partitions.is_empty() {
+            return Err(Error::UnknownTopic(self.name.0.to_string()));
+        }
+        let brokers = metadata.brokers.iter().filter_map(|broker| {
+            let (host, port) = (broker.host.to_string(), u16::try_from(broker.port).ok()?);
+            Some((broker.node_id.0, Address { host, port }))
+        });
+        let brokers: BTreeMap<i32, Address> = brokers.collect();
+        let leaders = topic.partitions.iter().filter_map(|partition| {
+            let leader = brokers.get(&partition.leader_id.0)?;
+            Some((partition.partition_index, leader.clone()))
+        });
+        *self.routes.lock() = Routes {
+            leaders: leaders.collect(),
+            brokers: brokers.into_values().collect(),
+        };
+        let mut numbers: Vec<i32> = topic.partitions.iter().map(|p| p.partition_index).collect();
+        numbers.sort_unstable();
+        Ok(numbers)
+    }
+}
+
+fn first<T>(entries: &[T]) -> Result<&T> {
+    entries
+        .first()
+        .ok_or_else(|| Error::malformed("the response omits the topic or partition"))
+}
+
+fn milliseconds(duration: Duration) -> i32 {
+    i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
+}

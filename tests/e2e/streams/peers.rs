@@ -1,0 +1,38 @@
+//! Runs the tests in `peers/`, which use librdkafka and tracking SDKs from PyPI.
+
+use std::path::Path;
+
+use anyhow::Result;
+use tagma_tests::harness::{Authority, binary};
+
+use crate::python::environment::{NEEDS, Python};
+
+const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/e2e/streams/peers");
+
+fn run(script: &str) -> Result<()> {
+    let pins = Path::new(SCRIPTS).join("requirements.txt");
+    let Some(python) = Python::with_pins(&pins, "stream-peers")? else {
+        println!("skipped: needs {NEEDS}");
+        return Ok(());
+    };
+    let directory = tempfile::tempdir()?;
+    let authority = Authority::new(directory.path(), "ca")?;
+    authority.issue("broker")?;
+    authority.issue("client")?;
+    let (script, binary) = (
+        format!("{SCRIPTS}/{script}"),
+        binary()?.display().to_string(),
+    );
+    python.run(&[&script, &binary, &directory.path().to_string_lossy()])?;
+    Ok(())
+}
+
+#[test]
+fn kafka_transactions_codecs_security_and_errors() -> Result<()> {
+    run("test_kafka.py")
+}
+
+#[test]
+fn events_from_unmodified_sdks() -> Result<()> {
+    run("test_events.py")
+}

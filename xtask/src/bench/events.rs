@@ -1,0 +1,253 @@
+//! Events over HTTP: the rate compared with an NDJSON load, overload, and the delay until a count.
+
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader, BufWriter, Read, Write};
+use std::net::TcpStream;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, anyhow, ensure};
+use serde_json::Value;
+
+use super::Scale;
+use super::machine::peak_bytes;
+use super::report::{Figure, Report, Target, median};
+use super::subject::{Cluster, Subject};
+use crate::demo::client::number;
+use crate::demo::server::free_address;
+
+/// All requests are held in memory.
+const EVENTS_MAX: u64 = 4_000_000;
+/// About the largest batch that Segment's SDKs send.
+const BATCH: usize = 1_000;
+const CLIENTS: usize = 16;
+const OVERLOAD_CLIENTS: usize = 400;
+const TIMED_EVENTS: u64 = 50;
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+const FILE_TABLE: &str = "identifier: user_id
+unique: true
+---
+table: bench_events
+kind: events
+identifiers: {user_id: userid}
+time: timestamp
+event: event
+columns: {type: text, messageid: text, properties_sku: text, properties_price: float,
+  properties_quantity: float, context_library_name: text, context_locale: text}
+";
+
+const LIVE_TAG: &str = "tag: pings
+kind: int
+live: true
+sql: SELECT oneid, count(*) AS value FROM bench_events WHERE event = 'ping' GROUP BY oneid
+";
+
+/// One pass of all batches into an empty cluster.
+struct Pass {
+    cluster: Cluster,
+    address: String,
+    seconds: f64,
+    rejections: u64,
+    peak_mb: f64,
+}
+
+/// Sends the same events as a file and as batches.
+pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> Result<()> {
+    let events = scale.rows.min(EVENTS_MAX);
+    println!("\n==> events: {events} Segment messages, from a file and over HTTP");
+    let batches = generate(subject, events, scale.seed)?;
+    let (mut file, mut http, mut peak_mb) = (Vec::new(), Vec::new(), 0.0_f64);
+    for _ in 0..scale.runs {
+        file.push(events as f64 / load_file(subject, events)?);
+        let pass = send_all(subject, &batches, events, CLIENTS)?;
+        http.push(events as f64 / pass.seconds);
+        peak_mb = peak_mb.max(pass.peak_mb);
+        pass.cluster.stop()?;
+    }
+    let (file, http) = (median(file), median(http));
+    report.add(
+        Figure::new(
+            "events over HTTP",
+            100.0 * http / file,
+            "% of the NDJSON rate",
+        )
+        .target(Target::AtLeast(50.0))
+        .beside("HTTP events/s", http)
+        .beside("NDJSON events/s", file)
+        .beside("server peak MB", peak_mb),
+    );
+    let pass = send_all(subject, &batches, events, OVERLOAD_CLIENTS)?;
+    let what = format!("events over HTTP from {OVERLOAD_CLIENTS} clients");
+    report.add(
+        Figure::new(what, events as f64 / pass.seconds, "events/s")
+            .beside("429 responses", pass.rejections as f64)
+            .beside("server peak MB", pass.peak_mb),
+    );
+    report.add(live_delay(subject, &pass)?);
+    pass.cluster.stop()
+}
+
+/// Writes `events.ndjson`, and returns the same events as request bodies.
+fn generate(subject: &Subject, events: u64, seed: u64) -> Result<Vec<String>> {
+    let mut file = BufWriter::new(File::create(subject.file("events.ndjson"))?);
+    let mut batches = Vec::new();
+    for first in (0..events).step_by(BATCH) {
+        let line = |number: u64| {
+            let random = number
+                .wrapping_add(seed)
+                .wrapping_mul(0x9e37_79b9_7f4a_7c15);
+            let event = ["view", "cart", "pay"][(random % 3) as usize];
+            message(random, (random >> 20) % events.div_ceil(10), event)
+        };
+        let lines: Vec<String> = (first..events).take(BATCH).map(line).collect();
+        writeln!(file, "{}", lines.join("\n"))?;
+        batches.push(format!("{{\"batch\":[{}]}}", lines.join(",")));
+    }
+    file.flush()?;
+    Ok(batches)
+}
+
+fn message(id: u64, person: u64, event: &str) -> String {
+    let message = serde_json::json!({
+        "type": "track",
+        "messageId": format!("{event}-{id:016x}{:016x}", id.reverse_bits()),
+        "userId": format!("u{person}"),
+        "event": event,
+        "timestamp": format!("2026-01-{:02}T{:02}:{:02}:00Z", id % 28 + 1, id % 23, id % 59),
+        "properties": {
+            "sku": format!("sku-{}", id % 5_000),
+            "price": (id % 9_999) as f64 / 100.0,
+            "quantity": id % 5 + 1,
+        },
+        "context": {"library": {"name": "analytics-python"}, "locale": "zh-CN"},
+    });
+    message.to_string()
+}
+
+fn apply(subject: &Subject, cluster: &Cluster, documents: &str) -> Result<()> {
+    let path = subject.file("events.yaml");
+    fs::write(&path, documents)?;
+    cluster
+        .client
+        .ask_quietly(&["apply", "-f", &path.to_string_lossy()])?;
+    Ok(())
+}
+
+/// The seconds that loading the file takes.
+fn load_file(subject: &Subject, events: u64) -> Result<f64> {
+    let cluster = subject.cluster()?;
+    apply(subject, &cluster, FILE_TABLE)?;
+    let path = subject.file("events.ndjson").display().to_string();
+    let started = Instant::now();
+    let loaded = cluster
+        .client
+        .ask_quietly(&["load", &path, "--table", "bench_events"])?;
+    let seconds = started.elapsed().as_secs_f64();
+    ensure!(
+        number(&loaded, &["loads", "0", "rows"])? == events,
+        "{loaded}"
+    );
+    cluster.stop()?;
+    Ok(seconds)
+}
+
+/// Sends every batch, and waits until queries see them all.
+fn send_all(subject: &Subject, batches: &[String], events: u64, clients: usize) -> Result<Pass> {
+    let address = free_address()?.to_string();
+    let cluster = subject.cluster_with(&["--http", &address])?;
+    let (next, started) = (AtomicUsize::new(0), Instant::now());
+    let client = || -> Result<u64> {
+        let mut rejections = 0;
+        while let Some(batch) = batches.get(next.fetch_add(1, Ordering::Relaxed)) {
+            rejections += post(&address, batch)?;
+        }
+        Ok(rejections)
+    };
+    let rejections = thread::scope(|scope| {
+        let threads: Vec<_> = (0..clients).map(|_| scope.spawn(client)).collect();
+        let joined = threads.into_iter().map(|thread| thread.join());
+        joined
+            .map(|result| result.map_err(|_| anyhow!("a client panicked"))?)
+            .sum::<Result<u64>>()
+    })?;
+    let listed = cluster.client.ask_quietly(&["stream", "list"])?;
+    ensure!(
+        number(&listed, &["producers", "0", "rows"])? == events,
+        "{listed}"
+    );
+    let index = number(&listed, &["producers", "0", "index"])?.to_string();
+    cluster
+        .client
+        .ask_quietly(&["count", "TRUE", "--at-least", &index])?;
+    Ok(Pass {
+        seconds: started.elapsed().as_secs_f64(),
+        peak_mb: peak_bytes(cluster.server_process()).unwrap_or(0) as f64 / 1e6,
+        cluster,
+        address,
+        rejections,
+    })
+}
+
+/// Sends a batch until it is accepted, and returns the number of 429 responses.
+fn post(address: &str, body: &str) -> Result<u64> {
+    let head = format!(
+        "POST /v1/batch?token=bench HTTP/1.1\r\nhost: {address}\r\ncontent-length: {}\r\n\r\n",
+        body.len()
+    );
+    for rejections in 0..TIMEOUT.as_secs() {
+        let mut socket = TcpStream::connect(address)?;
+        socket.set_read_timeout(Some(TIMEOUT))?;
+        socket.write_all([head.as_str(), body].concat().as_bytes())?;
+        let (mut reader, mut response) = (BufReader::new(socket), String::new());
+        while reader.read_line(&mut response)? > "\r\n".len() {}
+        let header = |name: &str| -> Option<u64> {
+            response
+                .lines()
+                .find_map(|line| line.strip_prefix(name))?
+                .parse()
+                .ok()
+        };
+        let length = header("content-length: ").unwrap_or(0);
+        let reply: Value = serde_json::from_reader(reader.take(length))?;
+        if response.starts_with("HTTP/1.1 200") {
+            return Ok(rejections);
+        }
+        ensure!(response.starts_with("HTTP/1.1 429"), "{response}{reply}");
+        let delay = header("retry-after: ").context("a 429 response has no retry delay")?;
+        thread::park_timeout(Duration::from_secs(delay));
+    }
+    Err(anyhow!("the server kept rejecting a batch"))
+}
+
+/// The time from sending an event to the first count of a live tag that includes it.
+fn live_delay(subject: &Subject, pass: &Pass) -> Result<Figure> {
+    apply(subject, &pass.cluster, LIVE_TAG)?;
+    let count = || {
+        number(
+            &pass.cluster.client.ask_quietly(&["count", "pings = 1"])?,
+            &["count"],
+        )
+    };
+    let mut delays = Vec::new();
+    for person in 0..=TIMED_EVENTS {
+        let started = Instant::now();
+        post(&pass.address, &message(person, person, "ping"))?;
+        while count().ok() != Some(person + 1) {
+            ensure!(started.elapsed() < TIMEOUT, "the count is {:?}", count());
+        }
+        delays.push(started.elapsed().as_secs_f64() * 1e3);
+    }
+    // The first event also waited for the tag's first run.
+    delays.remove(0);
+    let slowest = delays.iter().copied().fold(0.0, f64::max);
+    let unit = format!("ms, maximum of {TIMED_EVENTS}");
+    Ok(Figure::new(
+        "delay from an HTTP event to a live tag's count",
+        slowest,
+        unit,
+    )
+    .target(Target::AtMost(2_000.0))
+    .beside("p50 ms", median(delays)))
+}
