@@ -69,7 +69,7 @@ fn each_object_is_loaded_once_and_errors_are_shown() -> Result<()> {
     assert_eq!(client.ask(&RUN)?["rows"], 4);
 
     // A load that a user has undone stays undone, also for a job that has not seen it.
-    let undone = client.ask(&["load", "list"])?["loads"][0]["load"].to_string();
+    let undone = client.ask(&["load", "list"])?["loads"][0]["id"].to_string();
     client.ask(&["load", "undo", &undone])?;
     let often = project.documents(&text.replace("@yearly", "* * * * * *"))?;
     let plan = client.ask(&["plan", "-f", &often])?.to_string();

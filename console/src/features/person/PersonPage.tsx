@@ -18,8 +18,9 @@ import { TimelineTab } from "./TimelineTab";
 import { useT } from "./texts";
 
 const PersonConsent = lazy(() => import("@/features/channels/Consent"));
+const PersonTags = lazy(() => import("@/features/manual-tags/PersonTags"));
 
-const TABS = ["profile", "timeline", "identity", "consent"] as const;
+const TABS = ["profile", "manual", "timeline", "identity", "consent"] as const;
 
 export function PersonPage({ oneid }: { oneid: string }) {
   const [t, { can }] = [useT(), useSession()];
@@ -69,6 +70,7 @@ export function PersonPage({ oneid }: { oneid: string }) {
             {tab === "profile" && <ProfileTab identity={person} />}
             {tab === "timeline" && <TimelineTab oneid={person.oneid} />}
             {tab === "identity" && <IdentityTab identity={person} />}
+            <Suspense>{tab === "manual" && <PersonTags oneid={person.oneid} />}</Suspense>
             <Suspense>{tab === "consent" && <PersonConsent oneid={person.oneid} />}</Suspense>
           </>
         )}

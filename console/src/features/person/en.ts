@@ -5,6 +5,7 @@ export const en = {
   "tab.search": "Find a person",
   "tab.templates": "Profile templates",
   "tab.profile": "Profile",
+  "tab.manual": "Manual tags",
   "tab.timeline": "Timeline",
   "tab.consent": "Consent",
   "tab.identity": "Identity",

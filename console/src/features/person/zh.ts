@@ -8,6 +8,7 @@ export const zh: Translation<typeof en> = {
   "tab.search": "查找客户",
   "tab.templates": "画像模板",
   "tab.profile": "画像",
+  "tab.manual": "手工标签",
   "tab.timeline": "时间线",
   "tab.consent": "授权与退订",
   "tab.identity": "身份关系",

@@ -6,6 +6,7 @@ import { go, Link, useFragmentValue } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import { Page } from "@/ui/Page";
 import { PageTabs } from "@/ui/PageTabs";
+import { ConnectorsTab } from "../connectors/ConnectorsTab";
 import { LoadsTab } from "./LoadsTab";
 import { QuarantineTab } from "./QuarantineTab";
 import { RejectedTab } from "./RejectedTab";
@@ -17,6 +18,7 @@ import { UploadPage } from "./UploadPage";
 
 const TABS = [
   { value: "tables", Tab: TablesTab, needs: [] },
+  { value: "connectors", Tab: ConnectorsTab, needs: ["load"] },
   { value: "loads", Tab: LoadsTab, needs: ["load"] },
   { value: "streams", Tab: StreamsTab, needs: ["load"] },
   { value: "rejected", Tab: RejectedTab, needs: ["load", "reveal"] },

@@ -2,6 +2,7 @@
 export const en = {
   title: "Sources",
   "tab.tables": "Tables",
+  "tab.connectors": "Connectors",
   "tab.loads": "Loads",
   "tab.streams": "Streams",
   "tab.rejected": "Rejected rows",

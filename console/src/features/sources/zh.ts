@@ -5,6 +5,7 @@ import type { en } from "./en";
 export const zh: Translation<typeof en> = {
   title: "数据接入",
   "tab.tables": "数据表",
+  "tab.connectors": "连接器",
   "tab.loads": "导入记录",
   "tab.streams": "实时接入",
   "tab.rejected": "异常数据",

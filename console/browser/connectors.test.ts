@@ -1,0 +1,43 @@
+// Connectors: creating one, reading its error, editing, pausing and deleting it.
+import { expect, test } from "vitest";
+import { paths, withFragment } from "@/app/paths";
+import { useT } from "@/features/connectors/texts";
+import { useCommon } from "@/i18n/common";
+import { cli, languages, open, unique } from "./harness";
+
+test.each(languages)("an admin sees why a new connector fails (%s)", async (language) => {
+  const [t, common, name] = [useT.in(language), useCommon.in(language), unique("crm")];
+  const tab = await open({ language, path: withFragment(paths.sources(), { tab: "connectors" }) });
+  const { page } = tab;
+  const button = (label: string) => page.getByRole("button", { name: label, exact: true }).last();
+  const field = (label: string) => page.getByRole("dialog").getByLabel(label).first();
+  await button(t("new")).click();
+  await field(common("name")).fill(name);
+  await field(t("table")).click();
+  await page.getByRole("option").first().click();
+  // The secret is not set, so the connector never opens a connection.
+  await field(t("key.url")).fill("mysql://shop@127.0.0.1:1/shop");
+  await field(t("key.query")).fill("orders");
+  await field(t("key.cursor")).fill("id");
+  await field(t("key.password")).fill("typed in");
+  expect(await button(common("save")).isDisabled()).toBe(true);
+  await field(t("key.password")).fill("env:TAGMA_SECRET_UNSET");
+  expect(await tab.axe()).toEqual([]);
+  await button(common("save")).click();
+  await page.getByRole("alert").getByText("TAGMA_SECRET_UNSET is not set").waitFor();
+  expect(await tab.axe()).toEqual([]);
+
+  await button(t("action.pause")).click();
+  await button(common("edit")).click();
+  await field(t("schedule")).fill("@daily");
+  await button(common("save")).click();
+  await button(t("action.resume")).waitFor();
+  expect(await cli("connector", "show", name)).toMatchObject({
+    state: "paused",
+    document: { schedule: "@daily", database: { cursor: "id" } },
+  });
+  await button(common("delete")).click();
+  await page.getByText(t("deleteHint")).waitFor();
+  await button(common("delete")).click();
+  await page.getByText(name, { exact: true }).first().waitFor({ state: "detached" });
+});

@@ -1,0 +1,168 @@
+// Creates or changes a connector.
+import {
+  Button,
+  Checkbox,
+  SegmentedControl,
+  Select,
+  Stack,
+  TagsInput,
+  Textarea,
+  TextInput,
+} from "@mantine/core";
+import { useState } from "react";
+import { useWrite } from "@/api";
+import { useTables } from "@/api/catalog";
+import { type Connector, ConnectorService } from "@/api/gen/tagma/ingest/v1/connector_service_pb";
+import { useCommon } from "@/i18n";
+import { useFormat } from "@/i18n/format";
+import { ErrorNotice } from "@/ui/ErrorNotice";
+import { SidePanel } from "@/ui/SidePanel";
+import { isName } from "../sources/mapping";
+import {
+  type ConnectorDocument,
+  completed,
+  isRawSecret,
+  KINDS,
+  kindOf,
+  SETTINGS,
+  type Setting,
+  type SettingValue,
+} from "./settings";
+import { useT } from "./texts";
+
+interface InputProps {
+  setting: Setting;
+  value: SettingValue;
+  onChange(value: SettingValue): void;
+}
+
+function SettingInput({ setting, value, onChange }: InputProps) {
+  const [t, { key, type, example, required }] = [useT(), setting];
+  const placeholder = type === "secret" ? "env:TAGMA_SECRET_NAME" : example;
+  const [shared, text] = [{ label: t(`key.${key}`), placeholder, required }, String(value ?? "")];
+  if (type === "flag")
+    return (
+      <Checkbox
+        label={shared.label}
+        checked={value === true}
+        onChange={({ target }) => onChange(target.checked)}
+      />
+    );
+  if (type === "list")
+    return <TagsInput {...shared} value={Array.isArray(value) ? value : []} onChange={onChange} />;
+  if (type === "lines")
+    return (
+      <Textarea
+        {...shared}
+        rows={3}
+        value={text}
+        onChange={({ target }) => onChange(target.value)}
+      />
+    );
+  if (Array.isArray(type))
+    return (
+      <Select
+        {...shared}
+        allowDeselect
+        data={type}
+        value={text || null}
+        onChange={(chosen) => onChange(chosen ?? undefined)}
+      />
+    );
+  return (
+    <TextInput
+      {...shared}
+      autoComplete="off"
+      error={isRawSecret(setting, value) && t("secretRule")}
+      value={text}
+      onChange={({ target }) => onChange(target.value)}
+    />
+  );
+}
+
+interface Props {
+  saved?: Connector;
+  onClose(): void;
+  onSaved(name: string): void;
+}
+
+export function ConnectorEditor({ saved, onClose, onSaved }: Props) {
+  const [t, common, f] = [useT(), useCommon(), useFormat()];
+  const save = useWrite(ConnectorService.method.saveConnector);
+  const tables = useTables().data?.tables.filter(
+    (one) => one.identifiers.length > 0 || one.kind === "reference",
+  );
+  const [kind, setKind] = useState(kindOf(saved?.kind));
+  const [draft, setDraft] = useState<ConnectorDocument>(() =>
+    saved ? JSON.parse(saved.json) : { connector: "", table: "", schedule: "*/5 * * * *" },
+  );
+  const document = isName(draft.connector) && completed(draft, kind);
+  const input = (setting: Setting) => (
+    <SettingInput
+      key={`${kind} ${setting.key}`}
+      setting={setting}
+      value={draft[kind]?.[setting.key]}
+      onChange={(value) => setDraft({ ...draft, [kind]: { ...draft[kind], [setting.key]: value } })}
+    />
+  );
+  const submit = () =>
+    save.mutate(
+      { json: JSON.stringify(document), revision: saved?.revision },
+      { onSuccess: () => onSaved(draft.connector.toLowerCase()) },
+    );
+  const footer = (
+    <Stack gap="xs" flex={1}>
+      <ErrorNotice error={save.error} />
+      <Button ml="auto" disabled={!document} loading={save.isPending} onClick={submit}>
+        {common("save")}
+      </Button>
+    </Stack>
+  );
+  return (
+    <SidePanel opened onClose={onClose} title={saved?.name ?? t("new")} footer={footer}>
+      <Stack gap="sm">
+        {!saved && (
+          <>
+            <SegmentedControl
+              aria-label={t("kind")}
+              value={kind}
+              onChange={(chosen) => setKind(kindOf(chosen))}
+              data={KINDS.map((value) => ({ value, label: t(`kind.${value}`) }))}
+            />
+            <TextInput
+              required
+              label={common("name")}
+              error={draft.connector !== "" && !isName(draft.connector) && t("nameRule")}
+              value={draft.connector}
+              onChange={({ target }) => setDraft({ ...draft, connector: target.value })}
+            />
+          </>
+        )}
+        <Select
+          required
+          searchable
+          label={t("table")}
+          data={tables?.map((one) => ({ value: one.name, label: f.name(one) }))}
+          value={draft.table || null}
+          onChange={(table) => setDraft({ ...draft, table: table ?? "" })}
+        />
+        {SETTINGS[kind].main.map(input)}
+        {kind !== "kafka" && (
+          <TextInput
+            required
+            label={t("schedule")}
+            description={t("scheduleHint")}
+            value={draft.schedule ?? ""}
+            onChange={({ target }) => setDraft({ ...draft, schedule: target.value })}
+          />
+        )}
+        <details>
+          <summary>{t("advanced")}</summary>
+          <Stack gap="sm" mt="sm">
+            {SETTINGS[kind].more.map(input)}
+          </Stack>
+        </details>
+      </Stack>
+    </SidePanel>
+  );
+}

@@ -1,0 +1,108 @@
+// One connector: its state, position and last error, and what can be done with it.
+import { Alert, Badge, Button, Group, Stack, Text } from "@mantine/core";
+import { useState } from "react";
+import { useWrite, write } from "@/api";
+import { type Connector, ConnectorService } from "@/api/gen/tagma/ingest/v1/connector_service_pb";
+import { useSession } from "@/api/session";
+import { useCommon } from "@/i18n";
+import { useFormat } from "@/i18n/format";
+import { CodeBlock } from "@/ui/CodeBlock";
+import { ConfirmDialog } from "@/ui/ConfirmDialog";
+import { ErrorNotice } from "@/ui/ErrorNotice";
+import { Facts } from "@/ui/Facts";
+import { SidePanel } from "@/ui/SidePanel";
+import { TableLink } from "../sources/TableLink";
+import { useT } from "./texts";
+
+const STATES = [
+  ["running", "green"],
+  ["waiting", "green"],
+  ["retrying", "yellow"],
+  ["failed", "red"],
+  ["paused", "gray"],
+] as const;
+
+export const isFailing = ({ state }: Connector) => state === "retrying" || state === "failed";
+
+export function StateBadge({ state }: { state: string }) {
+  const [t, known] = [useT(), STATES.find(([name]) => name === state)];
+  return known ? <Badge color={known[1]}>{t(`state.${known[0]}`)}</Badge> : state;
+}
+
+interface Props {
+  connector: Connector;
+  onEdit(): void;
+  onClose(): void;
+}
+
+export function ConnectorPanel({ connector, onEdit, onClose }: Props) {
+  const [t, common, f, { can }] = [useT(), useCommon(), useFormat(), useSession()];
+  const control = useWrite(ConnectorService.method.controlConnector);
+  const [deleting, setDeleting] = useState(false);
+  const { name, state, lastError } = connector;
+  const actions = state === "paused" ? (["resume"] as const) : (["pause", "run"] as const);
+  const footer = (
+    <Group gap="xs">
+      {can("manage_connectors") && !connector.fromRepository && (
+        <>
+          <Button variant="default" onClick={() => setDeleting(true)}>
+            {common("delete")}
+          </Button>
+          <Button variant="default" onClick={onEdit}>
+            {common("edit")}
+          </Button>
+        </>
+      )}
+      {actions.map((action) => (
+        <Button
+          key={action}
+          variant={action === "pause" ? "default" : "filled"}
+          disabled={control.isPending || (action === "run" && state === "running")}
+          onClick={() => control.mutate({ name, action })}
+        >
+          {t(`action.${action}`)}
+        </Button>
+      ))}
+    </Group>
+  );
+  return (
+    <SidePanel opened onClose={onClose} title={name} footer={footer}>
+      <Stack>
+        <ErrorNotice error={control.error} />
+        {lastError && (
+          <Alert
+            color={isFailing(connector) ? "red" : "gray"}
+            title={t("lastError", { time: f.time(connector.lastErrorUnixUs) })}
+          >
+            {lastError}
+          </Alert>
+        )}
+        <Facts
+          items={[
+            { label: t("state"), value: <StateBadge state={state} /> },
+            { label: t("source"), value: connector.source },
+            { label: t("table"), value: <TableLink name={connector.table} /> },
+            { label: t("rows"), value: f.number(connector.rows) },
+            { label: t("rejected"), value: f.number(connector.rejected) },
+            { label: t("position"), value: connector.position },
+            { label: t("lag"), value: f.duration(connector.lagMs) },
+            { label: t("backlog"), value: f.number(connector.backlog) },
+            { label: t("nextRun"), value: f.time(connector.nextRunUnixUs) },
+          ]}
+        />
+        <CodeBlock>{JSON.stringify(JSON.parse(connector.json), null, 2)}</CodeBlock>
+        {connector.fromRepository && <Text c="dimmed">{t("repository")}</Text>}
+      </Stack>
+      <ConfirmDialog
+        danger
+        opened={deleting}
+        onClose={() => setDeleting(false)}
+        title={t("delete", { name })}
+        confirmLabel={common("delete")}
+        onConfirm={() => write(ConnectorService.method.deleteConnector, { name }).then(onClose)}
+      >
+        {t("deleteHint")}
+      </ConfirmDialog>
+    </SidePanel>
+  );
+}
