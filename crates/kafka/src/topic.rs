@@ -27,6 +27,8 @@ use crate::{
 
 /// Timeout of a request that transfers messages.
 const DATA_TIMEOUT: Duration = Duration::from_secs(30);
+/// The broker's timeout for a write. It is shorter, so that the broker's error arrives.
+const REPLICATION_TIMEOUT: Duration = Duration::from_secs(25);
 /// Timeout of any other request.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Delay before a metadata request is sent to the next broker as well.
@@ -154,7 +156,7 @@ impl Topic {
         let request = ProduceRequest::default()
             .with_transactional_id(None)
             .with_acks(ALL_REPLICAS)
-            .with_timeout_ms(milliseconds(DATA_TIMEOUT))
+            .with_timeout_ms(milliseconds(REPLICATION_TIMEOUT))
             .with_topic_data(vec![topic]);
         let response = self.call_leader(partition, &request, DATA_TIMEOUT).await?;
         let result = first(&first(&response.responses)?.partition_responses)?;
@@ -226,8 +228,9 @@ impl Topic {
                 Err(_) => {}
             }
         }
-        if let Some(error) = errors.iter().find(|e| matches!(e, Error::Permanent(_))) {
-            return Err(error.clone());
+        // One outdated bootstrap address must not turn an outage into a permanent error.
+        if errors.iter().all(|e| matches!(e, Error::Permanent(_))) {
+            return Err(errors.swap_remove(0));
         }
         let causes: Vec<String> = errors.iter().map(Error::to_string).collect();
         Err(Error::Transient(format!(

@@ -9,6 +9,7 @@ use crate::python::environment::{NEEDS, Python};
 
 const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/e2e/streams/peers");
 
+#[allow(clippy::print_stdout, reason = "the test runner looks for this line")]
 fn run(script: &str) -> Result<()> {
     let pins = Path::new(SCRIPTS).join("requirements.txt");
     let Some(python) = Python::with_pins(&pins, "stream-peers")? else {

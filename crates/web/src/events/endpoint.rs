@@ -10,7 +10,7 @@ use http::{
     },
     request::Parts,
 };
-use serde_json::{Value, json};
+use serde_json::json;
 use tagma_core::ErrorKind;
 use tagma_proto::pb::ingest::v1::{CollectRequest, CollectResponse};
 
@@ -118,6 +118,12 @@ pub(crate) fn allow_any_origin(request: &HeaderMap, response: &mut Response) {
     }
 }
 
+#[derive(serde::Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct KeyInBody {
+    write_key: Option<String>,
+}
+
 fn write_key(headers: &HeaderMap, query: &[u8], json: &[u8]) -> Result<String> {
     let in_header = || {
         let (scheme, credentials) = header(headers, "authorization")?.split_once(' ')?;
@@ -127,10 +133,7 @@ fn write_key(headers: &HeaderMap, query: &[u8], json: &[u8]) -> Result<String> {
         let basic = String::from_utf8(from_base64(credentials.trim())?).ok()?;
         basic.split(':').next().map(str::to_owned)
     };
-    let in_body = || {
-        let body: Value = serde_json::from_slice(json).ok()?;
-        body.get("writeKey")?.as_str().map(str::to_owned)
-    };
+    let in_body = || serde_json::from_slice::<KeyInBody>(json).ok()?.write_key;
     let key = form_field(query, "token")
         .or_else(in_header)
         .or_else(in_body);
