@@ -1,6 +1,7 @@
 """A temporary server with the purchases of The Complete Journey."""
 
 import json
+import os
 import socket
 import subprocess
 import tempfile
@@ -68,12 +69,13 @@ def read_purchases() -> pd.DataFrame:
 
 @contextmanager
 def serve(program: Path) -> Iterator[Journey]:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        address = f"127.0.0.1:{probe.getsockname()[1]}"
+    loopback = ("127.0.0.1", 0)
+    with socket.create_server(loopback) as first, socket.create_server(loopback) as second:
+        address, metrics = (f"127.0.0.1:{each.getsockname()[1]}" for each in (first, second))
     with tempfile.TemporaryDirectory() as folder:
-        flags = [f"--data={folder}/data", f"--listen={address}", "--http=off", "--metrics=off"]
-        with subprocess.Popen([program, "up", "--shards=4", *flags]) as server:
+        flags = [f"--data={folder}/data", f"--listen={address}", f"--metrics={metrics}"]
+        command = [str(program), "up", "--shards=4", "--http=off", *flags]
+        with subprocess.Popen(command, env=os.environ | {"RUST_LOG": "error"}) as server:
             try:
                 journey = Journey(program, address, Path(folder), read_purchases())
                 file = f"{folder}/purchases.csv"

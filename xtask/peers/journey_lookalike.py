@@ -51,11 +51,15 @@ def evaluate(journey: Journey) -> bool:
     return bool((means["scikit-learn"] - means[MODELS].max(axis=1) <= GAP_MAX).all())
 
 
-def category_aucs(journey: Journey, tags: pd.DataFrame, category: str) -> dict[tuple[str, str], float]:
+def category_aucs(
+    journey: Journey, tags: pd.DataFrame, category: str
+) -> dict[tuple[str, str], float]:
     bought = f"EXISTS (SELECT 1 FROM purchases WHERE {in_category(category)} AND "
     source = f"{bought} ts >= '{SOURCE_START}' AND ts < '{HELD_OUT}')"
     sets = [source, f"{bought} ts >= '{HELD_OUT}')", "bucket(0, 5, 1000003)"]
-    is_source, buys_later, is_held = (tags.index.isin(journey.values([], one).index) for one in sets)
+    is_source, buys_later, is_held = (
+        tags.index.isin(journey.values([], one).index) for one in sets
+    )
     form = {"source": source, "tags": list(tags), "include_source": True}
     scores = define(journey, {model: {"lookalike": form | {"model": model}} for model in MODELS})
 

@@ -62,7 +62,7 @@ impl PartnerService {
         require_group(counted.answer.sizes.get(1).copied().unwrap_or(0), minimum)?;
         let mut omitted = 0;
         for counts in counted.answer.tags.iter_mut().flatten() {
-            omitted += suppress(counts, minimum);
+            omitted += suppress(counts, &counted.answer.sizes, minimum);
         }
         let overlaps = self.overlaps(&point, &partner, audiences).await?;
         Ok(PartnerAnalysis {
@@ -114,13 +114,36 @@ impl PartnerService {
 }
 
 /// Removes the withheld groups, and returns their number. The sets are all people and the matched.
-fn suppress(counts: &mut TagCounts, minimum: u64) -> usize {
-    let sides = counts
-        .groups
-        .iter()
-        .map(|(_, sets)| (sets[1], sets[0] - sets[1]));
-    let hidden = withheld(&Vec::from_iter(sides), minimum);
+fn suppress(counts: &mut TagCounts, sizes: &[u64], minimum: u64) -> usize {
+    let sides = |sets: &[u64]| (sets[1], sets[0] - sets[1]);
+    let mut groups = Vec::from_iter(counts.groups.iter().map(|(_, sets)| sides(sets)));
+    let (all, present, values) = (sides(sizes), sides(&counts.present), groups.len());
+    groups.push((all.0 - present.0, all.1 - present.1));
+    let hidden = withheld(&groups, minimum);
+    // The people without a value are a group too, which the denominators would reveal.
+    if hidden[values] {
+        counts.present = sizes.to_vec();
+    }
     let mut flags = hidden.iter();
     counts.groups.retain(|_| flags.next() == Some(&false));
-    hidden.len() - counts.groups.len()
+    values - counts.groups.len()
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::{Value, insight::Group};
+
+    use super::*;
+
+    #[test]
+    fn a_few_people_without_a_value_are_not_revealed() {
+        let group = |value, matched| (Group::Value(Value::Bool(value)), vec![400, matched]);
+        let mut counts = TagCounts {
+            present: vec![800, 199],
+            groups: vec![group(false, 79), group(true, 120)],
+        };
+        assert_eq!(suppress(&mut counts, &[900, 200], 50), 1);
+        assert_eq!(counts.present, [900, 200]);
+        assert_eq!(counts.groups, [group(true, 120)]);
+    }
 }

@@ -146,7 +146,7 @@ impl PartnerService {
             partner: Some(import),
         };
         // The caller may not see the list, so it cannot be counted in the caller's row scope.
-        let lists = ListService::new(context.unrestricted());
+        let lists = ListService::new(context.acting_for(Arc::default()));
         let entries = Entries::new(Vec::new(), people);
         let kept = lists.keep(name, None, (&entries, Some(frozen)), request);
         let (index, _) = kept.await?;

@@ -241,7 +241,7 @@ impl Run<'_> {
 
     /// Trains a lookalike tag. A source that has become too small fails only that tag.
     async fn train(&mut self, tag: &TagDefinition, form: &LookalikeForm) -> Result<()> {
-        let (context, seen) = (self.context.unrestricted(), &self.seen);
+        let (context, seen) = (self.context.acting_for(Arc::default()), &self.seen);
         let view = View::hiding(Arc::new(self.catalog.clone()), Arc::default());
         let point = ReadPoint::at(
             &context,

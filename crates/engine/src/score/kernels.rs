@@ -108,11 +108,13 @@ fn add_wide<const N: usize>(codes: &Codes<'_>, weights: &RawWeights<'_>, sums: &
         table[..slot].fill(*weight);
         table[slot] = if shift == 0 { *weight } else { MIXED };
     }
-    add_each::<N>(codes, sums, |code| {
-        match table[code.wrapping_shr(shift).min(SLOTS as u64 - 1) as usize] {
-            MIXED => exact(code),
-            weight => weight,
-        }
+    let entry = |slot: u64| table[slot.min(SLOTS as u64 - 1) as usize];
+    if shift == 0 {
+        return add_each::<N>(codes, sums, entry);
+    }
+    add_each::<N>(codes, sums, |code| match entry(code.wrapping_shr(shift)) {
+        MIXED => exact(code),
+        weight => weight,
     });
 }
 

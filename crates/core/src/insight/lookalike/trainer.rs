@@ -152,11 +152,15 @@ impl Trainer {
 
 impl OpenTag {
     fn grouping(&mut self, cuts_max: usize) -> Grouping {
+        // Counting every value needs no further round, and the cuts are the same for any source.
+        let is_narrow = |span: Span| span.high - span.low < cuts_max.min(DISTINCT_MAX) as i128;
         self.cuts = match (self.bounds, &self.deciles) {
             _ if !self.is_ordered => return Grouping::Values,
             (None, _) => return Grouping::Bounds,
             (_, Some(deciles)) => cuts_through(&deciles.spans(), cuts_max),
-            (Some(bounds), None) if self.hints.is_empty() => cuts_through(&[bounds], cuts_max),
+            (Some(bounds), None) if self.hints.is_empty() || is_narrow(bounds) => {
+                cuts_through(&[bounds], cuts_max)
+            }
             (Some(bounds), None) => cuts_at_deciles(bounds, &self.hints, cuts_max),
         };
         self.cuts.retain(|cut| i64::try_from(*cut).is_ok());
