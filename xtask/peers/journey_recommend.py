@@ -7,6 +7,7 @@ in NumPy.
 
 import numpy as np
 import pandas as pd
+
 from journey_data import HELD_OUT, Journey
 
 LENGTHS = (1, 3, 5, 10)

@@ -64,6 +64,24 @@ impl DataFiles {
         })
     }
 
+    /// Writes text files by their path below `root`, beside whatever is there.
+    ///
+    /// # Errors
+    /// Those of the file system.
+    pub(crate) fn write_all(root: &Path, texts: &[(String, String)]) -> Result<(), Failure> {
+        let mut files = Self {
+            root: root.to_owned(),
+            files: BTreeMap::new(),
+        };
+        for (name, text) in texts {
+            let path = root.join(name);
+            let created = fs::create_dir_all(path.parent().unwrap_or(root));
+            created.map_err(|error| Failure::file("cannot write", &path, &error))?;
+            files.text(name, "", text.as_bytes())?;
+        }
+        files.publish().map(drop)
+    }
+
     /// Adds text to a file, which begins with a heading.
     ///
     /// # Errors

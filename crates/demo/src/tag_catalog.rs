@@ -207,8 +207,8 @@ fn catalog() -> Vec<GeneratedTag> {
     tags
 }
 
-/// Adds tags until the cluster has `wanted`, computes them, and returns the number of tags. Existing
-/// tags are not changed. Repeating it completes an interrupted call.
+/// Adds tags until the cluster has `wanted`, computes them, and returns the number of tags.
+/// Existing tags are not changed. Repeating it completes an interrupted call.
 ///
 /// # Errors
 /// Those of the cluster.

@@ -1,4 +1,5 @@
-//! Sample data of the beauty template. Skin type decides what people buy; age and channel, how much.
+//! Sample data of the beauty template. Skin type decides what people buy, and age and channel
+//! decide how much.
 
 use super::sample::{CITIES, SampleTable, people, time_before};
 

@@ -5,7 +5,7 @@ use tagma_core::time::print_date;
 
 use super::sample::{SampleTable, people, time_before};
 
-/// The name and price, and the demand without a finding and with rising pressure, glucose or weight.
+/// The name, price, and demand without a finding and with rising pressure, glucose or weight.
 const PACKAGES: [(&str, u32, [u32; 4]); 6] = [
     ("基础体检", 499, [20, 4, 4, 4]),
     ("深度体检", 1_999, [8, 5, 4, 2]),

@@ -1,12 +1,15 @@
 //! [`Project`]: a template with its sample data, as a directory and in a cluster.
 
-use std::{fs, io, path::Path};
+use std::path::Path;
 
 use tagma_client::{Connection, Failure};
 use tagma_core::ErrorKind;
 
 use super::{ProjectTemplate, SampleTable};
-use crate::install::{apply, load, run_tags};
+use crate::{
+    data_files::DataFiles,
+    install::{apply, load, run_tags},
+};
 
 const README: &str = include_str!("../../templates/readme.txt");
 
@@ -52,8 +55,7 @@ impl Project {
             .collect()
     }
 
-    /// Writes all files below `root`, and returns their relative paths. They are staged first, so a
-    /// full disk leaves none behind.
+    /// Writes all files below `root`, and returns their relative paths.
     ///
     /// # Errors
     /// `AlreadyExists` if `root` has an entry with one of their names; those of the file system.
@@ -81,7 +83,7 @@ impl Project {
                 return Err(Failure::local(ErrorKind::AlreadyExists, message));
             }
         }
-        publish(root, &files).map_err(|error| Failure::file("cannot write", root, &error))?;
+        DataFiles::write_all(root, &files)?;
         Ok(files.into_iter().map(|(name, _)| name).collect())
     }
 
@@ -104,18 +106,4 @@ impl Project {
         run_tags(connection, Vec::new()).await?;
         apply(connection, self.template.campaigns()).await
     }
-}
-
-fn publish(root: &Path, files: &[(String, String)]) -> io::Result<()> {
-    fs::create_dir_all(root)?;
-    let staging = tempfile::tempdir_in(root)?;
-    for (name, text) in files {
-        let path = staging.path().join(name);
-        fs::create_dir_all(path.parent().unwrap_or(root))?;
-        fs::write(path, text)?;
-    }
-    for entry in fs::read_dir(staging.path())?.collect::<io::Result<Vec<_>>>()? {
-        fs::rename(entry.path(), root.join(entry.file_name()))?;
-    }
-    Ok(())
 }

@@ -3,6 +3,7 @@
 mod condition_sql;
 mod definition;
 mod lookalike;
+mod manual;
 mod recommend;
 mod sql;
 mod tag_form;
@@ -13,5 +14,6 @@ pub use self::definition::{
     RfmForm, RowForm, RowSelection, Threshold,
 };
 pub use self::lookalike::{LookalikeForm, LookalikeModel};
+pub use self::manual::ManualForm;
 pub use self::recommend::{ReasonTexts, RecommendForm, RecommendOptions};
 pub use self::tag_form::TagForm;

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::definition::{Computation, RowForm};
 use super::lookalike::LookalikeForm;
+use super::manual::ManualForm;
 use crate::{
     catalog::GOVERNANCE_LEVEL,
     schema::{Name, TableSchema, TagKind, TagSource},
@@ -15,6 +16,8 @@ use crate::{
 pub enum TagForm {
     /// A score of similarity to an audience.
     Lookalike(LookalikeForm),
+    /// Values that users set by hand.
+    Manual(ManualForm),
     /// A computation over the rows of one table. It is stored without the variant's name.
     #[serde(untagged)]
     Rows(RowForm),
@@ -25,6 +28,7 @@ impl TagForm {
     pub fn key(&self) -> &'static str {
         match self {
             Self::Lookalike(_) => "lookalike",
+            Self::Manual(_) => "manual",
             Self::Rows(form) => form.computation.key(),
         }
     }
@@ -33,7 +37,7 @@ impl TagForm {
     pub fn over_rows(&self) -> Option<&RowForm> {
         match self {
             Self::Rows(form) => Some(form),
-            Self::Lookalike(_) => None,
+            Self::Lookalike(_) | Self::Manual(_) => None,
         }
     }
 
@@ -53,6 +57,7 @@ impl TagForm {
         match self {
             Self::Lookalike(form) => Ok(form.sql(kind)),
             Self::Rows(form) => form.sql(kind),
+            Self::Manual(form) => Ok(form.sql(kind)),
         }
     }
 
@@ -63,6 +68,7 @@ impl TagForm {
     pub fn check_kind(&self, kind: TagKind) -> Result<(), &'static str> {
         match self {
             Self::Lookalike(_) => LookalikeForm::check_kind(kind),
+            Self::Manual(_) => Ok(()),
             Self::Rows(form) => form.check_kind(kind),
         }
     }
@@ -74,6 +80,7 @@ impl TagForm {
     pub fn inferred_kind(&self, tables: &[TableSchema]) -> Result<TagKind, TagSource> {
         match self {
             Self::Lookalike(_) => Ok(LookalikeForm::KIND),
+            Self::Manual(_) => Ok(TagKind::Category),
             Self::Rows(form) => kind_of_rows(form, tables),
         }
     }
