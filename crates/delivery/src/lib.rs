@@ -28,6 +28,7 @@ mod send;
 pub mod spec;
 mod storage;
 mod sync;
+mod tag_alerts;
 pub mod task;
 mod view;
 
@@ -36,6 +37,7 @@ pub use self::engine::Engine;
 pub use self::error::{Error, Result};
 pub use self::host::{Author, Field, Host, OutcomeRow, Pages, Person, READ_PEOPLE_MAX};
 pub use self::outcome::{LedgerEntry, Outcome, bucket, is_held_out, reason};
+pub use self::tag_alerts::TagAlert;
 pub use self::view::{
     Action, CampaignStep, ChannelView, Consent, ConsentCounts, DeliveryPlan, DeliveryState,
     DeliveryView, InboxMessage, OutcomeCount, Preview, SyncProgress, TestSend,

@@ -12,6 +12,7 @@ import { useWords } from "@/features/deliveries/words";
 import { Fields } from "@/features/delivery-form/Fields";
 import { FormPanel } from "@/features/settings/FormPanel";
 import { isName, nameFromTitle } from "@/features/tag-builder/names";
+import { AlertFields } from "@/features/tag-health/AlertFields";
 import { useCommon } from "@/i18n";
 import { type ChannelDocument, isComplete } from "./document";
 import { RuleFields } from "./RuleFields";
@@ -151,6 +152,7 @@ export function ChannelPanel({ channel, kinds, onSaved, onClose }: Props) {
           )}
           <Divider label={t("rules")} labelPosition="left" />
           <RuleFields document={document} set={set} sends={kind.mode === "send"} />
+          <AlertFields document={document} set={set} />
         </>
       )}
     </FormPanel>

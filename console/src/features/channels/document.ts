@@ -16,6 +16,7 @@ export interface ChannelDocument {
   caps?: { messages: number; per: string }[];
   rate?: { people: number; per: string }[];
   batch_size?: number;
+  tag_alerts?: { owners?: Record<string, string | undefined>; default?: string; language?: string };
 }
 
 /** A secret that was pasted in place of its reference makes it incomplete, and is never sent. */

@@ -2,12 +2,16 @@
 import { Badge, Stack, Text } from "@mantine/core";
 import type { Document } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
+import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import { localeOf, useLanguage } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { Facts } from "@/ui/Facts";
 import { Section } from "@/ui/Section";
+import { useT as useLineageT } from "../lineage/texts";
+import { HealthSection } from "../tag-health/HealthSection";
+import { seesHealth } from "../tag-health/queries";
 import { parseDocument } from "../tags/document";
 import { useT as useTagsT } from "../tags/texts";
 import { kindName, levelName, sensitivityName } from "../tags/words";
@@ -18,6 +22,7 @@ import { scheduleWords, testWords } from "./words";
 
 export function Sidebar({ tag, saved }: { tag: Tag; saved?: Document }) {
   const [t, words, f, locale] = [useT(), useTagsT(), useFormat(), localeOf(useLanguage())];
+  const [session, lineage] = [useSession(), useLineageT()];
   const tests = saved && parseDocument(saved.json).tests;
   const facts = [
     { label: t("identifier"), value: tag.name },
@@ -49,6 +54,7 @@ export function Sidebar({ tag, saved }: { tag: Tag; saved?: Document }) {
       <Section title={t("about")}>
         <Facts items={facts} />
       </Section>
+      {seesHealth(session) && <HealthSection name={tag.name} />}
       <Section title={t("tests")}>
         {tag.tests.length === 0 && <Text c="dimmed">{t("tests.none")}</Text>}
         <ul className={classes.lines}>
@@ -63,7 +69,10 @@ export function Sidebar({ tag, saved }: { tag: Tag; saved?: Document }) {
         </ul>
       </Section>
       {saved && (
-        <Section title={t("readers")}>
+        <Section
+          title={t("readers")}
+          actions={<Link to={paths.lineage(`tag:${tag.name}`)}>{lineage("title")}</Link>}
+        >
           {saved.readers.length > 0 ? (
             <References references={saved.readers} />
           ) : (

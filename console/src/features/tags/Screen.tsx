@@ -17,6 +17,9 @@ import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Loaded } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
 import { SearchInput } from "@/ui/SearchInput";
+import { useT as useLineageT } from "../lineage/texts";
+import { seesHealth } from "../tag-health/queries";
+import { useT as useHealthT } from "../tag-health/texts";
 import { mayCreateTags } from "./access";
 import { filterTags, folderTree, inFolder, STATES, UNFILED } from "./catalogue";
 import { LEVELS, SENSITIVITIES } from "./document";
@@ -164,8 +167,22 @@ export default function Screen() {
       {t("new")}
     </Button>
   );
+  const [health, lineage] = [useHealthT(), useLineageT()];
+  const actions = (
+    <>
+      {seesHealth(session) && (
+        <Button variant="default" component={Link} to={paths.tagHealth()}>
+          {health("title")}
+        </Button>
+      )}
+      <Button variant="default" component={Link} to={paths.lineage()}>
+        {lineage("title")}
+      </Button>
+      {mayCreateTags(session) && create}
+    </>
+  );
   return (
-    <Page title={t("title")} fill actions={mayCreateTags(session) && create}>
+    <Page title={t("title")} fill actions={actions}>
       <Loaded query={query} height={400}>
         {({ tags }) => (tags.length > 0 ? <Catalogue tags={tags} /> : <Templates />)}
       </Loaded>

@@ -10,6 +10,9 @@ import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { PeopleCount } from "@/ui/PeopleCount";
 import { groupLabel, isOrdered } from "../people-panel/groups";
+import { seesHealth, useHealth } from "../tag-health/queries";
+import { Score } from "../tag-health/Score";
+import { useT as useHealthT } from "../tag-health/texts";
 import { stateOf } from "./catalogue";
 import { StateBadge } from "./StateBadge";
 import { sparkHeights } from "./spark";
@@ -82,6 +85,8 @@ interface Props {
 export function TagTable({ tags, values, readers }: Props) {
   const [t, f] = [useT(), useFormat()];
   const { can, scope } = useSession();
+  const [healthT, scored] = [useHealthT(), seesHealth(useSession())];
+  const report = useHealth(scored ? [] : undefined).data;
   const mayCount = can("count");
   const columns = useMemo((): Column<Tag>[] => {
     function name(tag: Tag) {
@@ -121,10 +126,21 @@ export function TagTable({ tags, values, readers }: Props) {
       {
         key: "distribution",
         header: t("column.distribution"),
-        width: "28%",
+        width: "22%",
         cell: (tag) => (tag.newest ? <Spark tag={tag} /> : "—"),
       },
     ];
+    const health = new Map(report?.tags.map((each) => [each.name, each]));
+    const score: Column<Tag> = {
+      key: "score",
+      header: healthT("score"),
+      width: 116,
+      cell(tag) {
+        const found = health.get(tag.name);
+        return found && <Score health={found} />;
+      },
+      sortBy: (tag) => health.get(tag.name)?.score,
+    };
     return [
       { key: "tag", header: t("column.tag"), cell: name, sortBy: f.name },
       {
@@ -146,6 +162,7 @@ export function TagTable({ tags, values, readers }: Props) {
         cell: freshness,
         sortBy: (tag) => tag.newest?.asOfUnixUs,
       },
+      ...(scored ? [score] : []),
       {
         key: "usage",
         header: t("column.usage"),
@@ -155,7 +172,7 @@ export function TagTable({ tags, values, readers }: Props) {
         sortBy: (tag) => readers.get(tag.name),
       },
     ];
-  }, [t, f, values, readers, mayCount, scope]);
+  }, [t, f, values, readers, mayCount, scope, healthT, scored, report]);
   return (
     <DataTable
       label={t("title")}

@@ -1,7 +1,7 @@
 //! Who makes a request, and what the audit log records about that request.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     net::IpAddr,
     sync::{
         Arc, OnceLock,
@@ -14,6 +14,7 @@ use tagma_audit::{AuditEvent, Category};
 use tagma_core::{
     Diagnostic, ErrorKind,
     access::{Label, Permission, redact_literals},
+    schema::Name,
 };
 
 use crate::{
@@ -56,6 +57,8 @@ pub(crate) struct Caller {
     details: Mutex<BTreeMap<String, String>>,
     /// With its literals: redacted when it is read.
     query: OnceLock<String>,
+    /// The tags that the request has read, for their usage counts.
+    tags: Mutex<BTreeSet<Name>>,
     has_revealed: AtomicBool,
     skips_outcome: AtomicBool,
 }
@@ -148,6 +151,15 @@ impl Caller {
     /// Sets the request's query text, unless it is set already.
     pub(crate) fn note_query(&self, text: impl FnOnce() -> String) {
         self.query.get_or_init(text);
+    }
+
+    /// Notes tags that the caller chose to read.
+    pub(crate) fn note_tags<'t>(&self, tags: impl Iterator<Item = &'t Name>) {
+        self.tags.lock().extend(tags.cloned());
+    }
+
+    pub(crate) fn take_tags(&self) -> BTreeSet<Name> {
+        std::mem::take(&mut self.tags.lock())
     }
 
     pub(crate) fn has_query(&self) -> bool {

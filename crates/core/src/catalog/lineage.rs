@@ -43,6 +43,8 @@ pub struct Lineage {
     displayed: BTreeMap<String, BTreeSet<Name>>,
     /// The dependencies of the current definitions only.
     current: Readers,
+    /// What the current definition of each tag reads directly.
+    tag_inputs: BTreeMap<Name, BTreeSet<DataObject>>,
 }
 
 impl TagState {
@@ -98,6 +100,10 @@ impl Lineage {
             let inputs = inputs.collect();
             let label = tag.declared_label().join(deleted_label(catalog, name, tag));
             lineage.add(DataObject::Tag(name.clone()), label, inputs);
+            if let Some(current) = tag.definitions.current() {
+                let inputs = lineage.read_by_tag(current, sql);
+                lineage.tag_inputs.insert(name.clone(), inputs);
+            }
         }
         for (name, segment) in &catalog.segments {
             let inputs = lineage.read_by_all(segment.values().map(|segment| &segment.expr));
@@ -131,6 +137,11 @@ impl Lineage {
     /// What a current definition reads directly, lists excepted.
     pub fn direct_inputs(&self, of: &DefinitionRef) -> impl Iterator<Item = &DefinitionRef> {
         self.current.inputs.get(of).into_iter().flatten()
+    }
+
+    /// What the current definition of a tag reads directly, down to columns.
+    pub fn tag_inputs(&self, tag: &Name) -> BTreeSet<DataObject> {
+        self.tag_inputs.get(tag).cloned().unwrap_or_default()
     }
 
     /// The effective label of an object; the lowest one if there is no such object.
@@ -228,7 +239,7 @@ impl Lineage {
         tag: &TagDefinition,
         sql: &BTreeMap<String, SqlReads>,
     ) -> BTreeSet<DataObject> {
-        let mut inputs = self.read_by_all(tag.rules.iter().map(|rule| &rule.expr));
+        let mut inputs = self.read_by_all(tag.conditions());
         let column = |table: &Name, name: &Name| DataObject::Column(table.clone(), name.clone());
         inputs.extend(tag.source.iter().map(|of| column(&of.table, &of.column)));
         if let Some(reads) = sql.get(&tag.sql) {

@@ -1,5 +1,7 @@
 //! Channel documents: a service, where its addresses come from, and the rules for using it.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use tagma_channels::{KindInfo, Mode};
 use tagma_core::{
@@ -46,6 +48,53 @@ pub struct ChannelDocument {
     /// Maximum people per call, if lower than the service's limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub batch_size: Option<usize>,
+    /// Where the owners of failing and stale tags are alerted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tag_alerts: Option<TagAlertRoutes>,
+}
+
+/// The addresses of tag owners on one channel.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TagAlertRoutes {
+    /// Addresses by the `owner` of a tag.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub owners: BTreeMap<String, String>,
+    /// The address for all other tags.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub default: Option<String>,
+    /// The language of the messages.
+    #[serde(default)]
+    pub language: AlertLanguage,
+}
+
+/// The language of alerts.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum AlertLanguage {
+    /// English.
+    #[default]
+    En,
+    /// Chinese.
+    Zh,
+}
+
+impl TagAlertRoutes {
+    pub(crate) fn address(&self, owner: Option<&str>) -> Option<&str> {
+        let own = owner.and_then(|owner| self.owners.get(owner));
+        own.or(self.default.as_ref()).map(String::as_str)
+    }
+
+    fn problem(&self, kind: &str) -> Option<&'static str> {
+        let addresses = Vec::from_iter(self.owners.values().chain(&self.default));
+        if !["webhook", "email", "wecom_staff"].contains(&kind) {
+            Some("`tag_alerts` needs a channel of kind `webhook`, `email` or `wecom_staff`")
+        } else if addresses.is_empty() || addresses.iter().any(|one| one.trim().is_empty()) {
+            Some("`tag_alerts` needs `owners` or a `default`, and no address may be empty")
+        } else {
+            None
+        }
+    }
 }
 
 /// A daily period in the cluster's time zone. It may span midnight.
@@ -134,6 +183,12 @@ impl ChannelDocument {
             "a rate must allow at least 1 person"
         } else if self.batch_size == Some(0) {
             "`batch_size` must be at least 1"
+        } else if let Some(problem) = self
+            .tag_alerts
+            .as_ref()
+            .and_then(|to| to.problem(kind.name))
+        {
+            problem
         } else {
             return Ok(());
         };

@@ -4,6 +4,6 @@ mod channel;
 mod delivery;
 mod span;
 
-pub use self::channel::{Cap, ChannelDocument, QuietHours, Rate};
+pub use self::channel::{AlertLanguage, Cap, ChannelDocument, QuietHours, Rate, TagAlertRoutes};
 pub use self::delivery::{Content, DeliverySpec, Goal, Variant};
 pub use self::span::Span;

@@ -1,0 +1,80 @@
+// English texts of tag quality and usage.
+export const en = {
+  title: "Quality and usage",
+  "tab.attention": "Needs attention",
+  "tab.unused": "Unused",
+  "tab.duplicates": "Near-duplicates",
+  "tab.all": "All tags",
+  "about.attention": "Tags that score less than 90 of 100.",
+  "about.unused":
+    "Nothing reads these tags, and they were not queried in the last 30 days. Counting began on {{date}}.",
+  "about.duplicates": "Tags that agree with another tag for at least 95% of a sample of people.",
+  "about.all": "A score starts at 100, and each finding takes points from it.",
+  none: "No such tags",
+  search: "Search tags and owners",
+  measuring: "Tags still being measured: {{tags}}. Some findings may be missing.",
+  score: "Quality",
+  findings: "Findings",
+  noFindings: "No problem was found.",
+  queries: "Queries in 30 days",
+  dailyQueries: "Queries",
+  lastQueried: "Last queried",
+  overlaps: "Almost the same as",
+  history: "Score and queries by day",
+  date: "Date",
+  alerts: "Tag alerts",
+  "alerts.on": "Alert the owners of failing and stale tags",
+  "alerts.owner": "Address of {{owner}}",
+  "alerts.default": "Address for all other tags",
+  "alerts.note": "An e-mail address, a WeCom user ID, or any name that your webhook knows",
+  "alerts.language": "Language of the alerts",
+  "grade.healthy": "Healthy",
+  "grade.warning": "Warning",
+  "grade.critical": "Critical",
+  "field.description": "description",
+  "field.owner": "owner",
+  "field.display": "display name",
+  "reason.never_run": "Never run",
+  "detail.never_run": "It has no values yet. Run the tag.",
+  "reason.emptied": "Emptied",
+  "detail.emptied":
+    "No person has a value, but {{before}} had one in version {{version}}. Check its sources and filters, or roll it back.",
+  "reason.empty": "Empty",
+  "detail.empty": "No person has a value. Check its sources and filters.",
+  "reason.low_coverage": "Low coverage",
+  "detail.low_coverage":
+    "{{people}} people have a value, and {{expected}} were expected. Check whether a source is incomplete.",
+  "reason.stale": "Stale",
+  "detail.stale":
+    "The values that were due at {{due}} have not been published. Check its runs, then run the tag.",
+  "reason.outdated": "Outdated",
+  "detail.outdated":
+    "Its values are {{days}} days old, and its inputs have changed. Run the tag, or give it a schedule.",
+  "reason.run_failed": "Run failed",
+  "detail.run_failed":
+    "Its last run ended with an error. Fix the definition or the data, then run the tag.",
+  "reason.tests_failed": "Tests failed",
+  "detail.tests_failed":
+    "Its new values were not published. Fix the data or change the tests, then run the tag.",
+  "reason.blocked": "Blocked",
+  "detail.blocked": "It was not published, because {{tag}} failed. Fix that tag first.",
+  "reason.recent_failures": "Recent failures",
+  "detail.recent_failures":
+    "Runs that failed in the last 7 days: {{runs}}. Look for a common cause.",
+  "reason.drifted": "Drifted",
+  "detail.drifted":
+    "Its distribution has shifted since version {{version}} (PSI {{psi}}). Check whether a source has changed its units or codes.",
+  "reason.untested": "No tests",
+  "detail.untested": "Add a test of its coverage, range or accepted values.",
+  "reason.source_rejected": "Rejected source rows",
+  "detail.source_rejected":
+    "The last load of {{table}} rejected {{share}} of its rows. Fix and replay them.",
+  "reason.source_drifted": "Source changed",
+  "detail.source_drifted":
+    "{{column}} differs from the previous load. Check the quality report of its table.",
+  "reason.undocumented": "Undocumented",
+  "detail.undocumented": "Add these to the tag: {{fields}}.",
+  "reason.duplicate": "Duplicate",
+  "detail.duplicate":
+    "It agrees with {{tag}} for {{share}} of the compared people. Use that tag, and deprecate this one.",
+};

@@ -1,0 +1,197 @@
+//! TagHealthService. The leader serves it, because it has the query counts and the campaigns.
+
+use std::collections::BTreeSet;
+
+use futures::FutureExt;
+use tagma_core::time::print_date;
+use tagma_delivery::report::PeopleNumber;
+use tagma_proto::{
+    MESSAGE_BYTES_MAX,
+    pb::tag::v1::{
+        self as pb,
+        tag_health_service_client::TagHealthServiceClient,
+        tag_health_service_server::{TagHealthService, TagHealthServiceServer},
+    },
+};
+use tonic::{Request, Response, Status, service::Routes};
+
+use super::{convert::status, forward::Forwarder, guard::PerCaller};
+use crate::{
+    error::Result,
+    service::{
+        Context, LeaderService,
+        tag_health::{ImpactNode, TagHealth},
+    },
+};
+
+/// Adds the service to a coordinator's routes.
+pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
+    routes.add_service(TagHealthServiceServer::new(HealthCalls {
+        context: PerCaller::new(context, |context| context),
+        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+    }))
+}
+
+struct HealthCalls {
+    context: PerCaller<Context>,
+    forwarder: Forwarder,
+}
+
+/// Implements each method by the function of the same name, on the leader.
+macro_rules! served_by_leader {
+    ($($method:ident($request:ident) -> $response:ident;)+) => {
+        #[tagma_macros::async_impl]
+        impl TagHealthService for HealthCalls {$(
+            async fn $method(
+                &self,
+                request: Request<pb::$request>,
+            ) -> Result<Response<pb::$response>, Status> {
+                let context = self.context.of(&request)?;
+                let context = &context;
+                let here = |request: pb::$request| async move {
+                    context.in_touch().map_err(status)?;
+                    $method(context, request).boxed().await.map_err(status)
+                };
+                let there = |leader, request: Request<pb::$request>| async move {
+                    let client = TagHealthServiceClient::new(leader);
+                    client.max_decoding_message_size(MESSAGE_BYTES_MAX).$method(request).await
+                };
+                self.forwarder.led(request, here, there).await
+            }
+        )+}
+    };
+}
+
+served_by_leader! {
+    list_health(ListHealthRequest) -> ListHealthResponse;
+    check_health(CheckHealthRequest) -> CheckHealthResponse;
+    get_lineage(GetLineageRequest) -> GetLineageResponse;
+    export_lineage(ExportLineageRequest) -> ExportLineageResponse;
+}
+
+async fn list_health(
+    context: &Context,
+    request: pb::ListHealthRequest,
+) -> Result<pb::ListHealthResponse> {
+    let report = context.health_report(&request.names).await?;
+    let with_history = !request.names.is_empty();
+    Ok(pb::ListHealthResponse {
+        tags: report
+            .tags
+            .iter()
+            .map(|tag| health(tag, with_history))
+            .collect(),
+        unmeasured_tags: report.unmeasured.len() as u32,
+        counted_since: print_date(report.since),
+    })
+}
+
+async fn check_health(
+    context: &Context,
+    _: pb::CheckHealthRequest,
+) -> Result<pb::CheckHealthResponse> {
+    context.store_tag_health().await?;
+    Ok(pb::CheckHealthResponse {
+        alert_failures: context.alert_tag_owners().await?,
+    })
+}
+
+async fn get_lineage(
+    context: &Context,
+    request: pb::GetLineageRequest,
+) -> Result<pb::GetLineageResponse> {
+    let depth = if request.depth == 0 {
+        u32::MAX
+    } else {
+        request.depth
+    };
+    let mut impact = context.lineage_around(&request.node, depth).await?;
+    if request.with_impact {
+        context.count_impact(&mut impact).await?;
+    }
+    Ok(pb::GetLineageResponse {
+        nodes: impact.nodes.into_iter().map(node).collect(),
+        tagged: impact.tagged.map(people),
+        in_segments: impact.in_segments.map(people),
+    })
+}
+
+async fn export_lineage(
+    context: &Context,
+    request: pb::ExportLineageRequest,
+) -> Result<pb::ExportLineageResponse> {
+    Ok(pb::ExportLineageResponse {
+        events: context.open_lineage(&request.namespace).await?,
+    })
+}
+
+fn health(tag: &TagHealth, with_history: bool) -> pb::TagHealth {
+    let (scores, queries) = (&tag.days.scores, &tag.days.queries);
+    let days = BTreeSet::from_iter(scores.keys().chain(queries.keys()).filter(|_| with_history));
+    let history = days.into_iter().map(|day| pb::HealthDay {
+        date: print_date(*day),
+        score: scores.get(day).copied(),
+        queries: queries.get(day).copied().unwrap_or(0),
+    });
+    let findings = tag.findings.iter().map(|finding| pb::HealthFinding {
+        reason: finding.rule.reason.to_owned(),
+        points: finding.points,
+        message: finding.message(),
+        advice: finding.advice(),
+        arguments: finding
+            .arguments
+            .iter()
+            .map(|(name, value)| ((*name).to_owned(), value.clone()))
+            .collect(),
+    });
+    let duplicates = tag
+        .duplicates
+        .iter()
+        .map(|(name, overlap)| pb::DuplicateTag {
+            name: name.to_string(),
+            overlap: overlap.part as f64 / overlap.of as f64,
+            compared_people: overlap.of as u32,
+        });
+    pb::TagHealth {
+        name: tag.name.to_string(),
+        owner: tag.owner.clone().unwrap_or_default(),
+        score: tag.score,
+        grade: tag.grade().to_owned(),
+        findings: findings.collect(),
+        queries: tag.queries,
+        last_queried: queries
+            .keys()
+            .next_back()
+            .copied()
+            .map(print_date)
+            .unwrap_or_default(),
+        readers: tag.readers as u32,
+        unused: tag.is_unused,
+        duplicates: duplicates.collect(),
+        history: history.collect(),
+    }
+}
+
+fn people(PeopleNumber { count, expr }: PeopleNumber) -> pb::LineagePeople {
+    pb::LineagePeople { count, expr }
+}
+
+fn node(node: ImpactNode) -> pb::LineageNode {
+    let report = node.report.filter(|report| report.has_goal);
+    pb::LineageNode {
+        id: node.id.to_string(),
+        kind: node.id.kind.to_owned(),
+        name: node.id.name,
+        display: node.display.into_iter().collect(),
+        distance: node.distance,
+        inputs: node.inputs.iter().map(ToString::to_string).collect(),
+        has_more: node.has_more,
+        people: node.people.map(people),
+        conversion: report.map(|report| pb::LineageConversion {
+            converted: Some(people(report.total.converted)),
+            rate: report.total.conversion_rate,
+            holdout_rate: report.holdout.map(|row| row.conversion_rate),
+            simulated: report.simulated,
+        }),
+    }
+}

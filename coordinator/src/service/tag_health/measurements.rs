@@ -1,0 +1,307 @@
+//! Measures tag values on the shards: coverage, drift and a sketch, once per version and day.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use futures::{FutureExt, StreamExt, TryStreamExt, stream};
+use parking_lot::Mutex;
+use tagma_core::{
+    ErrorKind, Value,
+    catalog::Published,
+    gate::{groups, stability},
+    insight::TallySpec,
+    job::{ShardPlan, TagStats},
+    quality::Share,
+    schema::{Name, TagKind},
+    segment::{Bound, Expr, Predicate, RowPlan, TagSlot, parse},
+    time::MICROS_PER_DAY,
+};
+
+use super::{
+    findings::{Inspection, ValueFacts},
+    sketch::Sketch,
+};
+use crate::{
+    error::{Error, Result},
+    query::Question,
+    service::{
+        Context,
+        delivery::values::{cell, malformed, oneids},
+        from_ipc,
+        read::{point::ReadPoint, selections},
+        tag::manifests::ManifestReader,
+    },
+};
+
+/// Tags that are measured concurrently.
+const CONCURRENCY: usize = 2;
+/// Below this size, a distribution shifts by chance.
+const DRIFT_PEOPLE_MIN: u64 = 100;
+
+/// What a measurement depends on. It also expires, because merges and live rows change values.
+#[derive(Debug, PartialEq, Eq)]
+struct MeasurementKey {
+    manifest: String,
+    baseline: Option<String>,
+    period: i64,
+}
+
+#[derive(Debug)]
+pub(super) struct Measurement {
+    key: MeasurementKey,
+    pub(super) facts: ValueFacts,
+    pub(super) sketch: Sketch,
+}
+
+/// The last measurement of each tag on this coordinator, for all callers without a row scope.
+#[derive(Default)]
+pub(super) struct MeasurementCache(Mutex<CacheState>);
+
+#[derive(Default)]
+struct CacheState {
+    tags: BTreeMap<Name, Arc<Measurement>>,
+    /// Both directions of each pair.
+    duplicates: BTreeMap<Name, BTreeMap<Name, Share>>,
+}
+
+impl MeasurementCache {
+    /// The measurements that are valid at a snapshot, and the published tags that have none.
+    pub(super) fn current(
+        &self,
+        point: &ReadPoint,
+    ) -> (BTreeMap<Name, Arc<Measurement>>, Vec<Name>) {
+        let mut cached = self.0.lock().tags.clone();
+        let (mut valid, mut missing) = (BTreeMap::new(), Vec::new());
+        for name in point.catalog.tags.keys() {
+            let Some((key, ..)) = subject(point, name) else {
+                continue;
+            };
+            match cached.remove(name).filter(|known| known.key == key) {
+                Some(known) => drop(valid.insert(name.clone(), known)),
+                None => missing.push(name.clone()),
+            }
+        }
+        (valid, missing)
+    }
+
+    /// Includes deleted and hidden tags.
+    pub(super) fn duplicates(&self, of: &Name) -> BTreeMap<Name, Share> {
+        self.0
+            .lock()
+            .duplicates
+            .get(of)
+            .cloned()
+            .unwrap_or_default()
+    }
+
+    /// Forgets the tags that no longer exist.
+    pub(super) fn retain(&self, exists: impl Fn(&Name) -> bool) {
+        let mut state = self.0.lock();
+        let gone = Vec::from_iter(state.tags.keys().filter(|name| !exists(name)).cloned());
+        gone.iter().for_each(|name| state.remove(name));
+    }
+}
+
+impl CacheState {
+    fn remove(&mut self, name: &Name) {
+        self.tags.remove(name);
+        for other in self.duplicates.remove(name).unwrap_or_default().into_keys() {
+            self.duplicates.entry(other).or_default().remove(name);
+        }
+    }
+
+    fn insert(&mut self, name: &Name, new: Measurement) {
+        self.remove(name);
+        for (other, known) in &self.tags {
+            let Some(overlap) = new.sketch.overlap(&known.sketch, new.facts.population) else {
+                continue;
+            };
+            for (from, to) in [(name, other), (other, name)] {
+                self.duplicates
+                    .entry(from.clone())
+                    .or_default()
+                    .insert(to.clone(), overlap);
+            }
+        }
+        self.tags.insert(name.clone(), Arc::new(new));
+    }
+}
+
+/// The key of a published tag, its version, and the version that drift is measured against.
+fn subject<'a>(
+    point: &'a ReadPoint,
+    name: &Name,
+) -> Option<(MeasurementKey, &'a Published, Option<&'a Published>)> {
+    let tag = point.catalog.tag_at(name.as_str(), point.index)?;
+    let newest = point.catalog.version_at(name.as_str(), point.index)?;
+    // Dates move with the calendar, and texts have no distribution.
+    let can_drift = !tag.live
+        && !matches!(
+            newest.definition.kind,
+            TagKind::Date | TagKind::Timestamp | TagKind::Text
+        );
+    let baseline = Inspection::new(&point.catalog, tag, point.as_of.0).drift_baseline();
+    let baseline = baseline.filter(|old| {
+        can_drift && old.index < newest.index && old.rows.min(newest.rows) >= DRIFT_PEOPLE_MIN
+    });
+    let key = MeasurementKey {
+        manifest: newest.manifest.key.clone(),
+        baseline: baseline.map(|old| old.manifest.key.clone()),
+        period: point.as_of.0 / (MICROS_PER_DAY / if tag.live { 144 } else { 1 }),
+    };
+    Some((key, newest, baseline))
+}
+
+/// The expression `"TAG" CONDITION`.
+pub(super) fn tag_condition(tag: &str, condition: &str) -> Result<Expr> {
+    parse(&format!("\"{tag}\" {condition}"))
+        .map_err(|error| Error::wrap(ErrorKind::Internal, &error))
+}
+
+/// Measures tags for a caller without a row scope.
+pub(super) struct Measurer<'a> {
+    context: &'a Context,
+    point: &'a ReadPoint,
+    manifests: tokio::sync::Mutex<ManifestReader<'a>>,
+}
+
+impl<'a> Measurer<'a> {
+    pub(super) fn new(context: &'a Context, point: &'a ReadPoint) -> Self {
+        let manifests = ManifestReader::new(&context.store).into();
+        Self {
+            context,
+            point,
+            manifests,
+        }
+    }
+
+    /// Adds tags to the cache one by one, so a cancelled call keeps its progress. A tag that fails
+    /// stays unmeasured and does not stop the others.
+    pub(super) async fn measure_all(&self, names: &[Name]) {
+        let tags: Vec<_> = names
+            .iter()
+            .map(|name| self.measure(name).boxed())
+            .collect();
+        let results = stream::iter(tags).buffer_unordered(CONCURRENCY).boxed();
+        let results: Vec<Result<()>> = results.collect().await;
+        if let Some(error) = results.into_iter().find_map(Result::err) {
+            tracing::warn!(%error, "failed to measure a tag for its quality score");
+        }
+    }
+
+    async fn measure(&self, name: &Name) -> Result<()> {
+        let Some((key, newest, baseline)) = subject(self.point, name) else {
+            return Ok(());
+        };
+        let kind = newest.definition.kind;
+        let present = tag_condition(name.as_str(), "IS NOT NULL")?;
+        let marked = match kind {
+            TagKind::Bool => tag_condition(name.as_str(), "= TRUE")?,
+            _ => present.clone(),
+        };
+        let bound = self.point.bind_saved(&[&present, &marked])?;
+        let _permit = self.context.gates.counts.enter().await?;
+        let counted = selections::count(self.context, self.point, &bound).await?;
+        let mut sketch = Sketch::new(kind, counted.counts.last().copied().unwrap_or(0));
+        self.sample(
+            &mut sketch,
+            &bound.asking(vec![bound.predicates[1].clone()]),
+            None,
+        )
+        .await?;
+        let mut facts = ValueFacts {
+            people: counted.counts.first().copied().unwrap_or(0),
+            population: counted.population,
+            drift: None,
+        };
+        if let Some(baseline) = baseline {
+            facts.drift = self
+                .psi(baseline, newest)
+                .await?
+                .map(|psi| (psi, baseline.version.0));
+        }
+        let measurement = Measurement {
+            key,
+            facts,
+            sketch: sketch.sorted(),
+        };
+        self.context
+            .tag_health()
+            .measurements
+            .0
+            .lock()
+            .insert(name, measurement);
+        Ok(())
+    }
+
+    /// Adds the sampled people of one set, with `value`, or else with that of the set's first tag.
+    pub(super) async fn sample(
+        &self,
+        sketch: &mut Sketch,
+        set: &Bound,
+        value: Option<&Value>,
+    ) -> Result<()> {
+        let sampled = set.asking(vec![sketch.sampled(set.predicates[0].clone())]);
+        let question = selections::question(self.context, self.point, &sampled).await?;
+        let slots = Vec::from_iter(value.is_none().then_some(0));
+        let mut parts = self
+            .context
+            .router
+            .members(question, slots, Vec::new(), None);
+        while let Some(part) = parts.try_next().await? {
+            let batch = from_ipc(part).map_err(malformed)?;
+            for (row, person) in oneids(&batch)?.into_iter().enumerate() {
+                match value {
+                    Some(value) => sketch.add(person, value),
+                    None => sketch.add(person, &cell(batch.column(1).as_ref(), row)?),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The statistics of a version when it was published.
+    pub(super) async fn stats(&self, version: &Published) -> Result<TagStats> {
+        Ok(self
+            .manifests
+            .lock()
+            .await
+            .entry(version)
+            .await?
+            .stats
+            .clone())
+    }
+
+    async fn psi(&self, before: &Published, after: &Published) -> Result<Option<f64>> {
+        let grouping = groups(before.definition.kind, &self.stats(before).await?);
+        let slots = [before, after].map(|version| TagSlot {
+            name: version.definition.name.clone(),
+            kind: version.definition.kind,
+            version: Some(version.version),
+        });
+        let plan = ShardPlan {
+            predicates: vec![Predicate::All, Predicate::All],
+            tags: slots.into(),
+            rows: RowPlan::default(),
+            as_of: self.point.as_of,
+            within: None,
+        };
+        let manifests = vec![before.manifest.key.clone(), after.manifest.key.clone()];
+        let question = Question::over(
+            self.point.catalog.cluster_id(),
+            self.point.index,
+            &plan,
+            manifests,
+        );
+        let spec = TallySpec {
+            tags: vec![(0, grouping.clone()), (1, grouping)],
+            overlaps: false,
+            keys: None,
+            scores: None,
+        };
+        let tally = self.context.router.tally(&question, &spec).await?.tally;
+        Ok(match tally.tags.as_slice() {
+            [before, after] => stability(&before.groups, &after.groups),
+            _ => None,
+        })
+    }
+}
