@@ -137,6 +137,22 @@ pub fn in_process_routes(routes: Routes) -> GrpcChannel {
     BoxCloneSyncService::new(service)
 }
 
+/// The same channel for clients that require another error type: a request that does not reach the
+/// other side gets the status `UNAVAILABLE`.
+pub fn errors_as_status(
+    channel: GrpcChannel,
+) -> BoxCloneSyncService<http::Request<Body>, http::Response<Body>, tonic::transport::Error> {
+    BoxCloneSyncService::new(tower::service_fn(move |request: http::Request<Body>| {
+        let response = channel.clone().oneshot(request);
+        async move {
+            let unavailable = |error: ChannelError| tonic::Status::unavailable(error.to_string());
+            Ok(response
+                .await
+                .unwrap_or_else(|error| unavailable(error).into_http()))
+        }
+    }))
+}
+
 /// The same channel; each request names `cluster`, so that a node of another one can refuse it.
 pub fn within_cluster(channel: GrpcChannel, cluster: &str) -> GrpcChannel {
     let name = HeaderValue::from_bytes(cluster.as_bytes()).ok();

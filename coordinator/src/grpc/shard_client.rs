@@ -7,12 +7,13 @@ use std::{collections::HashMap, sync::Arc};
 use bytes::Bytes;
 use futures::StreamExt;
 use parking_lot::Mutex;
+use prost::Message;
 use tagma_core::{
     ErrorKind, LogIndex, OneId, ShardEpoch, ShardId, catalog::codec, insight::TallySpec,
 };
 use tagma_proto::{
     MESSAGE_BYTES_MAX,
-    channel::GrpcChannel,
+    channel::{GrpcChannel, errors_as_status},
     pb::shard::v1::{self as pb, shard_service_client::ShardServiceClient},
 };
 use tonic::Status;
@@ -23,9 +24,9 @@ use crate::{
     error::{Error, Result},
     lists::HeldPeople,
     query::{
-        CollectedRows, CountAnswer, Leavers, Letters, MemberParts, MembersCall, PersonAnswer,
-        PersonSets, Recent, RecentRow, RunTagsCall, ShardCalls, ShardRead, SqlPartCall, SqlRows,
-        TallyAnswer, UndoneLoad, Unsettled,
+        CollectedRows, CountAnswer, ExchangeTransport, Leavers, Letters, MemberParts, MembersCall,
+        Peers, PersonAnswer, PersonSets, Recent, RecentRow, RunTagsCall, ShardCalls, ShardRead,
+        SqlPartCall, SqlRows, TallyAnswer, UndoneLoad, Unsettled,
     },
     service::to_ipc,
 };
@@ -44,15 +45,36 @@ fn error(status: &Status) -> Error {
     convert::error(status)
 }
 
+/// The request for a part, without its shard.
+fn part_request(call: SqlPartCall) -> Result<pb::SqlPartRequest> {
+    let answers = call.part.scalars.as_ref().map(to_ipc).transpose();
+    let answers = answers.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
+    Ok(pb::SqlPartRequest {
+        cluster_id: call.cluster_id,
+        log_index: call.index.0,
+        shard: None,
+        question: call.question,
+        tag_manifests: call.tag_manifests,
+        query: call.part.query,
+        part: call.part.number,
+        checksum: call.part.checksum,
+        answers_ipc: answers.unwrap_or_default(),
+        people_aggregate: call.part.people_aggregate,
+    })
+}
+
 /// Clients by worker address.
 pub(crate) struct ShardClients {
     connector: WorkerConnector,
+    peers: Peers,
     clients: Mutex<HashMap<String, ShardServiceClient<GrpcChannel>>>,
 }
 
 impl ShardClients {
     pub(crate) fn new(connector: WorkerConnector) -> Self {
+        let connect = Arc::clone(&connector);
         Self {
+            peers: Peers::new(move |address| connect(address).map(errors_as_status)),
             connector,
             clients: Mutex::default(),
         }
@@ -79,6 +101,13 @@ impl ShardClients {
 
 #[tagma_macros::async_impl]
 impl ShardCalls for ShardClients {
+    fn exchange(&self) -> Option<ExchangeTransport> {
+        Some(ExchangeTransport {
+            peers: self.peers.clone(),
+            encode: |call| Ok(part_request(call)?.encode_to_vec().into()),
+        })
+    }
+
     async fn count(&self, address: &str, read: ShardRead) -> Result<CountAnswer> {
         let request = pb::CountRequest {
             read: Some(to_read(read)),
@@ -345,19 +374,9 @@ impl ShardCalls for ShardClients {
         shard: (ShardId, ShardEpoch),
         call: SqlPartCall,
     ) -> Result<SqlRows> {
-        let answers = call.part.scalars.as_ref().map(to_ipc).transpose();
-        let answers = answers.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
         let request = pb::SqlPartRequest {
-            cluster_id: call.cluster_id,
-            log_index: call.index.0,
             shard: Some(to_epoch(shard)),
-            question: call.question,
-            tag_manifests: call.tag_manifests,
-            query: call.part.query,
-            part: call.part.number,
-            checksum: call.part.checksum,
-            answers_ipc: answers.unwrap_or_default(),
-            people_aggregate: call.part.people_aggregate,
+            ..part_request(call)?
         };
         let rows = self
             .client(address)?

@@ -10,7 +10,7 @@ use tagma_core::{
     schema::{Name, TableSchema},
     segment::Warning,
 };
-use tagma_sql::everybody::PartRef;
+use tagma_sql::everybody::{PartRef, Peers};
 
 use crate::{
     error::{Error, Result},
@@ -217,6 +217,13 @@ pub(crate) struct SqlPartCall {
     pub(crate) part: PartRef,
 }
 
+/// How the tasks of distributed SQL reach workers.
+pub(crate) struct ExchangeTransport {
+    pub(crate) peers: Peers,
+    /// Encodes the call with which a task reads a shard.
+    pub(crate) encode: fn(SqlPartCall) -> Result<Bytes>,
+}
+
 /// Arrow IPC streams of members, in OneID order.
 pub(crate) type MemberParts = BoxStream<'static, Result<Bytes>>;
 
@@ -226,6 +233,10 @@ pub(crate) type SqlRows = BoxStream<'static, Result<Bytes>>;
 /// Questions to the worker at an address.
 #[async_trait]
 pub(crate) trait ShardCalls: Send + Sync {
+    /// The transport for distributed SQL, if there is one.
+    fn exchange(&self) -> Option<ExchangeTransport> {
+        None
+    }
     /// Counts over several shards.
     async fn count(&self, address: &str, read: ShardRead) -> Result<CountAnswer>;
     /// Counts by value over several shards.

@@ -6,12 +6,12 @@
 use std::{fmt, sync::Arc};
 
 use bytes::Bytes;
-use futures::{StreamExt, stream};
+use futures::{StreamExt, TryStreamExt, stream};
 use tagma_core::{ErrorKind, LogIndex, catalog::codec, job::SqlQuestion};
 use tagma_proto::channel::CallContext;
 use tagma_sql::{
-    everybody::{Gather, GatherError, GatheredRows, PartRef},
-    from_ipc,
+    everybody::{Gather, GatherError, GatheredRows, PartRef, ShardLocation, Topology},
+    from_ipc, metrics,
 };
 use tokio::runtime::Handle;
 use tokio_util::task::AbortOnDropHandle;
@@ -22,7 +22,11 @@ use crate::error::Error;
 /// Shards that compute at once for one part.
 const SHARDS_AHEAD: usize = 8;
 
+/// Input rows from which a join, window or aggregation runs on the workers.
+const EXCHANGE_ROWS_MIN: usize = 50_000;
+
 /// The shards as one question sees them.
+#[derive(Clone)]
 pub(crate) struct ShardRows {
     router: Router,
     cluster_id: String,
@@ -110,7 +114,28 @@ impl Gather for ShardRows {
             }),
             Err(error) => Err(gone(&error)),
         });
-        rows.boxed()
+        rows.inspect_ok(|batch| metrics::received(batch.num_rows()))
+            .boxed()
+    }
+
+    fn topology(&self) -> Option<Topology> {
+        let groups = self.router.holders.exchange_groups(self.index)?;
+        let transport = self.router.calls.exchange()?;
+        let workers = groups.into_iter().map(|group| {
+            let locate = |(shard, epoch)| ShardLocation {
+                shard,
+                epoch,
+                address: group.address.clone(),
+            };
+            group.shards.iter().copied().map(locate).collect()
+        });
+        let (shards, encode) = (self.clone(), transport.encode);
+        Some(Topology {
+            workers: workers.collect(),
+            peers: transport.peers,
+            encode: Arc::new(move |part| encode(shards.call(part)).map_err(|error| gone(&error))),
+            rows_min: EXCHANGE_ROWS_MIN,
+        })
     }
 }
 

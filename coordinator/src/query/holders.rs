@@ -12,7 +12,7 @@ use std::{
 };
 
 use futures::future::{Either, select};
-use tagma_core::{ErrorKind, LogIndex, NodeId, ShardEpoch, ShardId};
+use tagma_core::{ErrorKind, LogIndex, NodeId, ShardEpoch, ShardId, catalog::GOVERNANCE_LEVEL};
 use tokio::time::timeout;
 
 use crate::{
@@ -72,6 +72,13 @@ impl Holders {
             group.shards.push((shard, epoch));
         }
         Some(groups.into_values().collect())
+    }
+
+    /// The workers for distributed SQL at an index; `None` unless there are several, and the
+    /// feature level shows that all of them support it.
+    pub(super) fn exchange_groups(&self, index: LogIndex) -> Option<Vec<Group>> {
+        let groups = self.groups(&self.shards(), index, &BTreeSet::new())?;
+        (groups.len() > 1 && self.raft.catalog().level >= GOVERNANCE_LEVEL).then_some(groups)
     }
 
     /// A shard's owner: who alone computes what is stored.

@@ -9,12 +9,13 @@ mod router;
 mod scope;
 
 pub(crate) use self::calls::{
-    CollectedRows, CountAnswer, Leavers, Letters, MemberParts, MembersCall, PersonAnswer,
-    PersonSets, Recent, RecentRow, RunTagsCall, ShardCalls, ShardRead, SqlPartCall, SqlRows,
-    TallyAnswer, UndoneLoad, Unsettled, named,
+    CollectedRows, CountAnswer, ExchangeTransport, Leavers, Letters, MemberParts, MembersCall,
+    PersonAnswer, PersonSets, Recent, RecentRow, RunTagsCall, ShardCalls, ShardRead, SqlPartCall,
+    SqlRows, TallyAnswer, UndoneLoad, Unsettled, named,
 };
 pub(crate) use self::gather::ShardRows;
 pub(crate) use self::member_parts::{first_members, people_of};
 pub(crate) use self::question::Question;
 pub(crate) use self::router::Router;
 pub(crate) use self::scope::CatalogScope;
+pub(crate) use tagma_sql::everybody::Peers;

@@ -56,8 +56,8 @@ const LOST_OWNERS_MAX: u32 = 3;
 /// Asks workers.
 #[derive(Clone)]
 pub(crate) struct Router {
-    holders: Holders,
-    calls: Arc<dyn ShardCalls>,
+    pub(super) holders: Holders,
+    pub(super) calls: Arc<dyn ShardCalls>,
 }
 
 impl Router {

@@ -12,6 +12,19 @@ pub const LATE_SECONDS: &str = "tagma_sql_late_seconds";
 pub const MEMORY_BYTES: &str = "tagma_sql_memory_bytes";
 /// Bytes that they hold on disk.
 pub const SPILL_BYTES: &str = "tagma_sql_spill_bytes";
+/// Large queries that were considered for the workers, by `outcome`.
+pub const DISTRIBUTED: &str = "tagma_sql_distributed_total";
+/// Rows that this node received from workers for SQL.
+pub const RECEIVED_ROWS: &str = "tagma_sql_received_rows_total";
+
+pub(crate) fn distributed(outcome: &'static str) {
+    metrics::counter!(DISTRIBUTED, "outcome" => outcome).increment(1);
+}
+
+/// Counts rows in [`RECEIVED_ROWS`].
+pub fn received(rows: usize) {
+    metrics::counter!(RECEIVED_ROWS).increment(rows as u64);
+}
 
 /// A query that goes on until this is dropped.
 #[derive(Debug)]
@@ -51,6 +64,8 @@ mod tests {
         let names = [
             (QUERIES, "_running"),
             (LATE_SECONDS, "_seconds"),
+            (DISTRIBUTED, "_total"),
+            (RECEIVED_ROWS, "_total"),
             (MEMORY_BYTES, "_bytes"),
             (SPILL_BYTES, "_bytes"),
         ];

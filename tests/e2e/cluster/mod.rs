@@ -1,6 +1,7 @@
 //! Several processes: what one of them takes away, the others bring back.
 
 mod coordinators;
+mod exchange;
 mod failover;
 mod moves;
 mod replicas;

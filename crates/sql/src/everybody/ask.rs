@@ -6,22 +6,27 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions, new_null_array};
 use arrow::compute::concat_batches;
 use arrow::datatypes::SchemaRef;
+use datafusion::common::DataFusionError;
 use datafusion::execution::SendableRecordBatchStream;
 use datafusion::logical_expr::LogicalPlan;
 use datafusion::physical_plan::execute_stream;
+use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use datafusion::prelude::SessionContext;
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt, TryStreamExt};
+use tagma_core::ErrorKind;
 
 use super::columns::columns_of;
 use super::error::Error;
-use super::gather::Gather;
+use super::exchange::{Prefetch, Topology, distribute, needs_exchange};
+use super::gather::{Gather, GatherError};
 use super::plan::{physical, with_warnings};
 use super::question::Question;
 use super::scalars::{answered, row_of, subqueries};
-use super::split::Splitter;
+use super::split::{Part, Splitter};
 use crate::analyse::{Reach, describe};
-use crate::session::{BrokenOff, SqlRuntime, Stop, build_session, on_deep_stack};
+use crate::metrics;
+use crate::session::{BrokenOff, SqlRuntime, Stop, build_session, kind_of, on_deep_stack};
 
 /// The answer to a question.
 pub struct Answer {
@@ -38,6 +43,7 @@ pub struct Answer {
 /// One run of a question.
 struct Asking {
     context: SessionContext,
+    question: Arc<Question>,
     gather: Arc<dyn Gather>,
     stop: Stop,
 }
@@ -57,10 +63,11 @@ pub async fn ask(
     let context = context.map_err(Error::planning)?;
     let asking = Asking {
         context,
+        question: Arc::new(question.clone()),
         gather,
         stop: stop.clone(),
     };
-    let (plan, warnings) = stop.within(asking.plan(question)).await??;
+    let (plan, warnings) = stop.within(asking.plan()).await??;
     let (schema, rows) = stop.within(asking.rows(plan)).await??;
     let told = Arc::clone(&schema);
     let rows = in_time(rows, stop.clone()).map(move |rows| as_told(&told, rows?));
@@ -90,8 +97,8 @@ impl Asking {
         Ok((schema, self.run(plan, 0, scalars).await?))
     }
 
-    async fn plan(&self, question: &Question) -> Result<(LogicalPlan, Vec<String>), Error> {
-        let (context, question) = (self.context.clone(), question.clone());
+    async fn plan(&self) -> Result<(LogicalPlan, Vec<String>), Error> {
+        let (context, question) = (self.context.clone(), self.question.clone());
         let planning = on_deep_stack(async move {
             let (plan, warnings) = with_warnings(&context, &question).await?;
             if let Some(kind) = question.tag {
@@ -109,21 +116,86 @@ impl Asking {
         query: u32,
         scalars: Option<RecordBatch>,
     ) -> Result<SendableRecordBatchStream, Error> {
+        let input = Arc::new(Prefetch::new(Arc::clone(&self.gather)));
         let mut splitter = Splitter {
             query,
             scalars,
-            gather: Some(Arc::clone(&self.gather)),
+            gather: Some(Arc::clone(&input) as Arc<dyn Gather>),
             parts: Vec::new(),
         };
         let (context, stop) = (self.context.clone(), self.stop.clone());
         let planning = on_deep_stack(async move {
             let rest = splitter.rest(plan)?;
-            physical(&context, rest, &stop).await
+            let exchange = needs_exchange(&rest)?.then(|| (rest.clone(), splitter.parts));
+            Ok::<_, DataFusionError>((physical(&context, rest, &stop).await?, exchange))
         });
-        let rest = planning.await.map_err(|_| BrokenOff)?;
-        let rows = execute_stream(rest.map_err(Error::planning)?, self.context.task_ctx());
-        rows.map_err(Error::running)
+        let planned = planning.await.map_err(|_| BrokenOff)?;
+        let (local, exchange) = planned.map_err(Error::planning)?;
+        if let Some((rest, parts)) = exchange
+            && let Some(topology) = self.gather.topology()
+        {
+            let is_small = input.is_small(&parts, topology.rows_min).await;
+            if !is_small.map_err(|error| Error::running(error.into()))?
+                && let Some(rows) = self.on_workers(rest, parts, topology).await?
+            {
+                return Ok(rows);
+            }
+        }
+        execute_stream(local, self.context.task_ctx()).map_err(Error::running)
     }
+
+    /// Runs `rest` on the workers. `None` if it must run here instead, where a shard that moved or
+    /// lost its worker is retried.
+    async fn on_workers(
+        &self,
+        rest: LogicalPlan,
+        parts: Vec<Part>,
+        topology: Topology,
+    ) -> Result<Option<SendableRecordBatchStream>, Error> {
+        let (state, question) = (self.context.state(), self.question.clone());
+        let stop = self.stop.clone();
+        let starting = on_deep_stack(async move {
+            distribute(state, &question, rest, &parts, &topology, &stop).await
+        });
+        let started = match starting.await.map_err(|_| BrokenOff)? {
+            Ok(Some(rows)) => after_first_batch(rows).await,
+            Ok(None) => {
+                metrics::distributed("unsupported");
+                return Ok(None);
+            }
+            Err(error) => Err(error),
+        };
+        metrics::distributed(if started.is_ok() { "ok" } else { "failed" });
+        match started {
+            Ok(rows) => Ok(Some(rows)),
+            Err(error) if self.stop.is_over() => Err(Error::running(error)),
+            Err(error) => {
+                tracing::warn!(%error, "distributed SQL failed; running it on the coordinator");
+                Ok(None)
+            }
+        }
+    }
+}
+
+/// Waits for the first batch of a distributed query. Until then, the query can be started again.
+async fn after_first_batch(
+    mut rows: SendableRecordBatchStream,
+) -> Result<SendableRecordBatchStream, DataFusionError> {
+    let schema = rows.schema();
+    let first = rows.try_next().await?;
+    let later = first.is_some().then_some(rows);
+    // A lost connection arrives as an error without a kind.
+    let later = stream::iter(later)
+        .flatten()
+        .map_err(|error| match kind_of(&error) {
+            ErrorKind::Internal => DataFusionError::from(GatherError {
+                kind: ErrorKind::Unavailable,
+                message: format!("a worker failed during the query; retry it: {error}"),
+            }),
+            _ => error,
+        });
+    let rows = stream::iter(first.map(Ok)).chain(later);
+    Ok(Box::pin(RecordBatchStreamAdapter::new(schema, rows)))
 }
 
 /// The one value of a subquery; null where it has no row.

@@ -15,6 +15,8 @@ use futures::StreamExt;
 use futures::stream::BoxStream;
 use tagma_core::ErrorKind;
 
+use super::exchange::Topology;
+
 /// Which rows are wanted.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PartRef {
@@ -35,6 +37,13 @@ pub struct PartRef {
     pub people_aggregate: Bytes,
 }
 
+impl PartRef {
+    /// The name of the table as which the rest of the plan reads it.
+    pub(super) fn table(&self) -> String {
+        format!("part_{}_{}", self.query, self.number)
+    }
+}
+
 /// Rows of a part, those of one shard together.
 pub type GatheredRows = BoxStream<'static, Result<RecordBatch, GatherError>>;
 
@@ -43,6 +52,11 @@ pub trait Gather: fmt::Debug + Send + Sync {
     /// The rows of all shards, shard by shard in ascending order: so the same question has the
     /// same bytes for an answer.
     fn rows(&self, part: PartRef) -> GatheredRows;
+
+    /// The workers that can run the query together; `None` if it must run on this node.
+    fn topology(&self) -> Option<Topology> {
+        None
+    }
 }
 
 /// Why rows did not come.
@@ -53,6 +67,12 @@ pub struct GatherError {
     pub kind: ErrorKind,
     /// What happened.
     pub message: String,
+}
+
+impl From<GatherError> for DataFusionError {
+    fn from(error: GatherError) -> Self {
+        Self::External(Box::new(error))
+    }
 }
 
 /// A part as a table.
@@ -74,15 +94,21 @@ impl PartitionStream for PartTable {
             Some(gather) => gather.rows(self.part.clone()),
             None => futures::stream::empty().boxed(),
         };
-        let schema = Arc::clone(&self.schema);
-        let rows = rows.map(move |batch| {
-            let batch = batch.map_err(|error| DataFusionError::External(Box::new(error)))?;
-            let options = RecordBatchOptions::new().with_row_count(Some(batch.num_rows()));
-            let columns = batch.columns().to_vec();
-            let named = RecordBatch::try_new_with_options(Arc::clone(&schema), columns, &options);
-            Ok(named?)
-        });
-        let schema = Arc::clone(&self.schema);
-        Box::pin(RecordBatchStreamAdapter::new(schema, rows))
+        with_schema(rows, Arc::clone(&self.schema))
     }
+}
+
+/// The rows of a part under the column names of its table.
+pub(super) fn with_schema(rows: GatheredRows, schema: SchemaRef) -> SendableRecordBatchStream {
+    let names = Arc::clone(&schema);
+    let rows = rows.map(move |batch| {
+        let (_, columns, count) = batch?.into_parts();
+        let options = RecordBatchOptions::new().with_row_count(Some(count));
+        Ok(RecordBatch::try_new_with_options(
+            Arc::clone(&names),
+            columns,
+            &options,
+        )?)
+    });
+    Box::pin(RecordBatchStreamAdapter::new(schema, rows))
 }

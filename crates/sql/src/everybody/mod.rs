@@ -11,11 +11,13 @@
 //! an order open (`LIMIT`, `ntile`, `first_value` over equal keys) it is completed: by `oneid`,
 //! then by the other columns; rows that are equal in all of them are the same row.
 //!
-//! Must not know transports: rows of parts come through [`Gather`].
+//! Rows of parts come through [`Gather`]. If they are many, the workers run the rest together, and
+//! only that plan is serialized (`exchange`).
 
 mod ask;
 mod columns;
 mod error;
+mod exchange;
 mod gather;
 mod nobody;
 mod ordered;
@@ -33,6 +35,7 @@ mod two_steps;
 pub use self::ask::{Answer, ask};
 pub use self::columns::{answer_columns, table_columns};
 pub use self::error::Error;
+pub use self::exchange::{ExchangeServer, PartReader, PeerChannel, Peers, ShardLocation, Topology};
 pub use self::gather::{Gather, GatherError, GatheredRows, PartRef};
 pub use self::part::{PartRows, answer_part};
 pub use self::question::Question;

@@ -52,7 +52,7 @@ pub(super) fn is_sorted(plan: &LogicalPlan) -> bool {
 }
 
 /// The rows of `plan` in the order that it names, completed.
-fn sorted(plan: LogicalPlan) -> Result<LogicalPlan> {
+pub(super) fn sorted(plan: LogicalPlan) -> Result<LogicalPlan> {
     match plan {
         LogicalPlan::Sort(mut sort) => {
             sort.expr = completed(sort.expr, &sort.input);

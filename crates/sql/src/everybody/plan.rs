@@ -7,12 +7,13 @@ use datafusion::logical_expr::{LogicalPlan, LogicalPlanBuilder, col};
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::prelude::SessionContext;
 
+use super::columns::table_columns;
 use super::error::Error;
 use super::ordered::ordered;
 use super::question::Question;
 use crate::analyse::{check_lists, check_times, reach, warnings};
 use crate::arrow_types::ONEID;
-use crate::guard::read_query;
+use crate::guard::{read_ad_hoc_query, read_query};
 use crate::session::{Stop, bounded, stopping, written_plan};
 
 /// The plan of the question, not yet taken apart.
@@ -28,7 +29,10 @@ pub(super) async fn with_warnings(
     context: &SessionContext,
     question: &Question,
 ) -> Result<(LogicalPlan, Vec<String>), Error> {
-    let query = read_query(&question.sql)?;
+    let query = match question.tag {
+        Some(_) => read_query(&question.sql)?,
+        None => read_ad_hoc_query(&question.sql, &|| table_columns(question))?,
+    };
     let written = written_plan(context, query).await;
     let written = written.map_err(Error::planning)?;
     match question.tag {

@@ -123,11 +123,12 @@ impl Splitter {
             part: name.clone(),
             gather: self.gather.clone(),
         };
+        let table_name = name.table();
         self.parts.push(Part { plan, name });
         let table =
             StreamingTable::try_new(schema, vec![Arc::new(rows) as Arc<dyn PartitionStream>]);
         let source = source(Arc::new(table?));
-        LogicalPlanBuilder::scan(format!("part_{}_{number}", self.query), source, None)?.build()
+        LogicalPlanBuilder::scan(table_name, source, None)?.build()
     }
 }
 

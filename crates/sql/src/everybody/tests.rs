@@ -2,6 +2,7 @@
 
 mod cluster;
 mod dialects;
+mod exchange;
 mod limits;
 mod pushdown;
 mod ranks;

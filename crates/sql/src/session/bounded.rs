@@ -8,8 +8,9 @@
 use std::sync::Arc;
 
 use datafusion::common::Result;
-use datafusion::common::tree_node::{Transformed, TreeNode};
+use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
 use datafusion::physical_plan::{ChildrenPropertiesMode, ExecutionPlan, ReplaceChildrenOptions};
+use datafusion_distributed::NetworkBoundaryExt;
 
 use super::held::{Held, Rows};
 use super::stop::Stop;
@@ -17,7 +18,16 @@ use super::stoppable::Stoppable;
 
 /// The same plan, which ends at `stop` and tells what it holds.
 pub(crate) fn bounded(plan: Arc<dyn ExecutionPlan>, stop: &Stop) -> Result<Arc<dyn ExecutionPlan>> {
-    let bounded = plan.transform_up(|node| {
+    // Workers apply the limits to the stages that they run.
+    let local = |node: Arc<dyn ExecutionPlan>| {
+        let next = if node.is_network_boundary() {
+            TreeNodeRecursion::Jump
+        } else {
+            TreeNodeRecursion::Continue
+        };
+        Ok(Transformed::new(node, false, next))
+    };
+    let bounded = plan.transform_down_up(local, |node| {
         let input = match node.name() {
             "WindowAggExec" => telling(node, Rows::to_the_end())?,
             "BoundedWindowAggExec" => telling(node, Rows::for_a_while())?,

@@ -3,6 +3,7 @@
 //! A pair of them stands around the operator: the one below counts what goes in, the one above
 //! gives it back when it comes out, or when the operator has ended.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -26,8 +27,8 @@ const COPIES: usize = 2;
 /// Rows that the operator holds.
 #[derive(Debug, Clone)]
 pub(super) struct Rows {
-    /// What the one above has for the one below.
-    run: Arc<Mutex<Option<Arc<Run>>>>,
+    /// What the one above has for the one below, by partition.
+    run: Arc<Mutex<BTreeMap<usize, Arc<Run>>>>,
     /// Whether those that come out are held no more; else all come out at the end, together.
     for_a_while: bool,
 }
@@ -115,11 +116,11 @@ impl Held {
     }
 
     /// What both share; the one above asks first.
-    fn run(&self, context: &TaskContext) -> Arc<Run> {
+    fn run(&self, partition: usize, context: &TaskContext) -> Arc<Run> {
         let mut run = self.rows.run.lock().unwrap_or_else(PoisonError::into_inner);
         match self.side {
-            Side::Above => Arc::clone(run.insert(Run::new(context))),
-            Side::Below => run.take().unwrap_or_else(|| Run::new(context)),
+            Side::Above => Arc::clone(run.entry(partition).or_insert_with(|| Run::new(context))),
+            Side::Below => run.remove(&partition).unwrap_or_else(|| Run::new(context)),
         }
     }
 }
@@ -167,7 +168,7 @@ impl ExecutionPlan for Held {
         partition: usize,
         context: Arc<TaskContext>,
     ) -> Result<SendableRecordBatchStream> {
-        let run = self.run(&context);
+        let run = self.run(partition, &context);
         let rows = self.input.execute(partition, context)?;
         let (side, for_a_while) = (self.side, self.rows.for_a_while);
         let counted = rows.map(move |batch| {

@@ -42,7 +42,7 @@ pub use self::build::{CATALOG, SCHEMA};
 pub(crate) use self::build::{SessionSpec, build_session, planning_session, scan_state};
 pub(crate) use self::classify::kind_of;
 pub use self::functions::{aggregate_names, function_reference, scalar_names, window_names};
-pub(crate) use self::functions::{exact_sum, mean};
+pub(crate) use self::functions::{exact_sum, is_arithmetic, mean, register_operators};
 pub(crate) use self::messages::{
     in_sql_terms, planning_diagnostic, reason_of, reworded, type_list,
 };

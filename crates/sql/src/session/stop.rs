@@ -169,12 +169,17 @@ impl ScalarUDFImpl for GoesOn {
     }
 }
 
-/// The optimised `plan`, whose joins ask `stop` before each of their conditions.
-pub(crate) fn stopping(plan: LogicalPlan, stop: &Stop) -> Result<LogicalPlan> {
-    let goes_on = ScalarUDF::new_from_impl(GoesOn {
+/// The function that [`stopping`] adds to join conditions.
+pub(super) fn stop_check(stop: &Stop) -> ScalarUDF {
+    ScalarUDF::new_from_impl(GoesOn {
         stop: stop.clone(),
         signature: Signature::nullary(Volatility::Volatile),
-    });
+    })
+}
+
+/// The optimised `plan`, whose joins ask `stop` before each of their conditions.
+pub(crate) fn stopping(plan: LogicalPlan, stop: &Stop) -> Result<LogicalPlan> {
+    let goes_on = stop_check(stop);
     let stopping = plan.transform_up_with_subqueries(|node| match node {
         LogicalPlan::Join(mut join) if join.filter.is_some() => {
             // First: AND does not ask its right side once its left is false for all rows.

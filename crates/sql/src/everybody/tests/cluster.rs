@@ -73,13 +73,22 @@ pub(super) fn oneid(number: u32, shards: u16) -> OneId {
 }
 
 /// Shards that answer.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Cluster {
     runtime: SqlRuntime,
-    question: Question,
+    pub(super) question: Question,
     shards: Vec<ShardAt>,
     /// Rows that they have sent.
     sent: Arc<AtomicUsize>,
+}
+
+impl Cluster {
+    /// The same with one of its shards.
+    pub(super) fn only(&self, shard: ShardId) -> Self {
+        let mut one = self.clone();
+        one.shards.retain(|own| own.shard == shard);
+        one
+    }
 }
 
 impl Gather for Cluster {
@@ -194,7 +203,7 @@ pub(super) fn rows_sent(people: &[Person], shards: u16, sql: &str) -> usize {
     sent.load(Ordering::Relaxed)
 }
 
-fn cluster(
+pub(super) fn cluster(
     runtime: &SqlRuntime,
     people: &[Person],
     shards: u16,

@@ -123,7 +123,7 @@ fn sixty_four_shards() {
 }
 
 /// A question about groups, drawn from the forms that one is made of.
-fn drawn(seed: u32) -> String {
+pub(super) fn drawn(seed: u32) -> String {
     let draw = |part: u32, forms: &[&'static str]| {
         let number = chance(seed * 16 + part, forms.len() as u32);
         forms[number as usize]

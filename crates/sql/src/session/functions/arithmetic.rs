@@ -109,6 +109,11 @@ fn remainder(left: Decimal, right: Decimal) -> Result<Option<Decimal>, NumberErr
     Decimal::new(left.unscaled() % right.unscaled(), scale).map(Some)
 }
 
+/// Whether it is an operator's function. Those of one operator differ only in error messages.
+pub(crate) fn is_arithmetic(function: &ScalarUDF) -> bool {
+    function.inner().downcast_ref::<Arithmetic>().is_some()
+}
+
 impl ScalarUDFImpl for Arithmetic {
     fn name(&self) -> &str {
         match self.op {

@@ -1,0 +1,159 @@
+//! The worker's side: a gRPC service that runs tasks under the worker's SQL limits.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use async_trait::async_trait;
+use datafusion::common::tree_node::{Transformed, TreeNode};
+use datafusion::common::{DataFusionError, Result};
+use datafusion::execution::SessionState;
+use datafusion::physical_plan::repartition::RepartitionExec;
+use datafusion_distributed::{
+    DistributedExt, Worker, WorkerPlanRewriteEvent, WorkerPlanRewriteEventResponse,
+    WorkerPlanRewriteHandler, WorkerQueryContext, WorkerSessionBuilder,
+};
+use futures::future::BoxFuture;
+use http_body_util::{BodyExt, StreamBody};
+use tokio_util::task::AbortOnDropHandle;
+use tonic::Status;
+use tonic::body::Body;
+use tonic::codegen::Service;
+use tonic::server::NamedService;
+
+use super::headers;
+use super::peers::Peers;
+use super::scan::{PARTITIONS, ScanCodec};
+use super::topology::PartReader;
+use crate::session::{SqlRuntime, SqlThreads, Stop, bounded, build_session, register_operators};
+use crate::tables::BATCH_ROWS;
+
+/// The call that delivers a task. Its request stream stays open until the query ends.
+const TASK_CALL: &str = "/CoordinatorChannel";
+
+tokio::task_local! {
+    /// The end of the task that the current call delivers.
+    static STOP: Stop;
+}
+
+/// Runs the tasks of distributed queries. It accepts any plan, so only nodes may reach it.
+#[derive(Clone)]
+pub struct ExchangeServer {
+    worker: Worker,
+    threads: Arc<SqlThreads>,
+}
+
+impl ExchangeServer {
+    /// A server that computes on `threads`, and reads shards through `reader`.
+    pub fn new(threads: Arc<SqlThreads>, peers: Peers, reader: Arc<dyn PartReader>) -> Self {
+        let runtime = threads.sql().clone();
+        let worker = Worker::from_session_builder(TaskSessions {
+            runtime,
+            peers,
+            reader,
+        });
+        Self { worker, threads }
+    }
+}
+
+impl NamedService for ExchangeServer {
+    const NAME: &'static str = "worker.WorkerService";
+}
+
+impl Service<http::Request<Body>> for ExchangeServer {
+    type Response = http::Response<Body>;
+    type Error = Infallible;
+    type Future = BoxFuture<'static, Result<Self::Response, Infallible>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
+        let mut server = self.worker.clone().into_worker_server();
+        let threads = Arc::clone(&self.threads);
+        let response: Self::Future = if request.uri().path().ends_with(TASK_CALL) {
+            let stop = threads
+                .sql()
+                .stop_after(headers::timeout(request.headers()));
+            let request = request.map(|body| ending(body, StopOnDrop(stop.clone())));
+            Box::pin(STOP.scope(stop, server.call(request)))
+        } else {
+            server.call(request)
+        };
+        // The library spawns a task's work on the runtime that handles its call.
+        Box::pin(async move {
+            let response = threads.run(response).await;
+            response.unwrap_or_else(|error| Ok(Status::internal(error.to_string()).into_http()))
+        })
+    }
+}
+
+struct StopOnDrop(Stop);
+
+impl Drop for StopOnDrop {
+    fn drop(&mut self) {
+        self.0.end();
+    }
+}
+
+/// The same body, read on the caller's runtime: its end stops the task even if that keeps every
+/// SQL thread busy.
+fn ending(mut body: Body, guard: StopOnDrop) -> Body {
+    let (sender, frames) = futures::channel::mpsc::unbounded();
+    let reading = AbortOnDropHandle::new(tokio::spawn(async move {
+        let _guard = guard;
+        while let Some(frame) = body.frame().await {
+            let failed = frame.is_err();
+            if sender.unbounded_send(frame).is_err() || failed {
+                break;
+            }
+        }
+    }));
+    Body::new(StreamBody::new(frames).map_frame(move |frame| {
+        let _reading = &reading;
+        frame
+    }))
+}
+
+struct TaskSessions {
+    runtime: SqlRuntime,
+    peers: Peers,
+    reader: Arc<dyn PartReader>,
+}
+
+#[async_trait]
+impl WorkerSessionBuilder for TaskSessions {
+    async fn build_session_state(&self, mut task: WorkerQueryContext) -> Result<SessionState> {
+        let stop = STOP.try_with(Stop::clone);
+        let stop = stop.map_err(|error| DataFusionError::External(Box::new(error)))?;
+        let question = headers::read(&task.headers)?;
+        let mut state = build_session(&self.runtime, &question.of_nobody(), &stop)?.state();
+        register_operators(&mut state, question.zone, &stop)?;
+        let mut config = task.builder.config().take().unwrap_or_default();
+        config.set_distributed_channel_resolver(self.peers.clone());
+        config.set_distributed_user_codec(ScanCodec(Some(Arc::clone(&self.reader))));
+        config.set_distributed_worker_plan_rewrite_handler(TaskLimits(stop));
+        config.options_mut().execution.sort_spill_reservation_bytes /= PARTITIONS;
+        *state.config_mut() = config.with_batch_size(BATCH_ROWS);
+        Ok(state)
+    }
+}
+
+struct TaskLimits(Stop);
+
+impl WorkerPlanRewriteHandler for TaskLimits {
+    fn rewrite_worker_plan(
+        &self,
+        event: WorkerPlanRewriteEvent,
+    ) -> Result<WorkerPlanRewriteEventResponse> {
+        // The library replaces a repartition at the root, so that must stay the root.
+        let plan = if event.plan.is::<RepartitionExec>() {
+            let limit = |input| bounded(input, &self.0).map(Transformed::yes);
+            event.plan.map_children(limit)?.data
+        } else {
+            bounded(event.plan, &self.0)?
+        };
+        Ok(WorkerPlanRewriteEventResponse::new(plan))
+    }
+}

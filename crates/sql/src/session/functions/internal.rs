@@ -1,0 +1,47 @@
+//! The functions that planning inserts for operators. SQL cannot call them, but a worker needs them
+//! by name to decode a distributed plan.
+
+use std::sync::Arc;
+
+use datafusion::common::Result;
+use datafusion::execution::{FunctionRegistry, SessionState};
+use datafusion::logical_expr::planner::RawBinaryExpr;
+use datafusion::logical_expr::{Expr, col};
+use sqlparser::ast::BinaryOperator;
+use tagma_core::time::Zone;
+
+use super::{Op, arithmetic, joined, mean, midnight, shift};
+use crate::session::allowance::Allowance;
+use crate::session::stop::{Stop, stop_check};
+
+/// Registers them in a state that plans no more SQL text.
+pub(crate) fn register_operators(state: &mut SessionState, zone: Zone, stop: &Stop) -> Result<()> {
+    let allowance = Allowance {
+        stop: stop.clone(),
+        memory: Arc::clone(&state.runtime_env().memory_pool),
+    };
+    let mut calls = vec![
+        joined(&allowance, col("x"), col("y")),
+        midnight(zone, col("x")),
+        shift(zone, false, col("x"), col("y"))?,
+        shift(zone, true, col("x"), col("y"))?,
+        mean().call(Vec::new()),
+        stop_check(stop).call(Vec::new()),
+    ];
+    for (own, op) in [
+        (Op::Add, BinaryOperator::Plus),
+        (Op::Subtract, BinaryOperator::Minus),
+        (Op::Multiply, BinaryOperator::Multiply),
+        (Op::Divide, BinaryOperator::Divide),
+        (Op::Modulo, BinaryOperator::Modulo),
+    ] {
+        let (left, right) = (col("x"), col("y"));
+        calls.push(arithmetic(own, RawBinaryExpr { op, left, right })?);
+    }
+    for call in calls {
+        if let Expr::ScalarFunction(call) = call {
+            state.register_udf(call.func)?;
+        }
+    }
+    Ok(())
+}
