@@ -27,7 +27,7 @@ export const file_tagma_access_v1_access_service: GenFile = /*@__PURE__*/
  */
 export type Grant = Message<"tagma.access.v1.Grant"> & {
   /**
-   * `admin`, `engineer`, `marketer`, `staff`, `service` or `auditor`. Required.
+   * `admin`, `engineer`, `marketer`, `staff`, `service`, `auditor` or `collector`. Required.
    *
    * @generated from field: string role = 1;
    */

@@ -13,7 +13,39 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/cluster/v1/cluster_service.proto.
  */
 export const file_tagma_cluster_v1_cluster_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9jbHVzdGVyL3YxL2NsdXN0ZXJfc2VydmljZS5wcm90bxIQdGFnbWEuY2x1c3Rlci52MSIPCg1TdGF0dXNSZXF1ZXN0Iv0DCg5TdGF0dXNSZXNwb25zZRISCgpjbHVzdGVyX2lkGAEgASgJEhkKEWFwcGxpZWRfbG9nX2luZGV4GAIgASgEEhgKEHNlcnZlZF9sb2dfaW5kZXgYAyABKAQSFwoPZmxvb3JfbG9nX2luZGV4GAQgASgEEgwKBHRlcm0YBSABKAQSDgoGbGVhZGVyGAYgASgEEhYKDmxlYWRlcl9hZGRyZXNzGAcgASgJEgwKBG5vZGUYCCABKAQSJQoFbm9kZXMYCSADKAsyFi50YWdtYS5jbHVzdGVyLnYxLk5vZGUSJwoGc2hhcmRzGAogAygLMhcudGFnbWEuY2x1c3Rlci52MS5TaGFyZBIWCg5wZW9wbGVfY3JlYXRlZBgLIAEoBBIQCgh0aW1lem9uZRgMIAEoCRIWCg5wZW5kaW5nX21lcmdlcxgNIAEoBBI3Cg5pZGVudGl0eV9ydWxlcxgOIAEoCzIfLnRhZ21hLmNsdXN0ZXIudjEuSWRlbnRpdHlSdWxlcxIYChBwZW5kaW5nX3VubWVyZ2VzGA8gASgEEhUKDWZlYXR1cmVfbGV2ZWwYECABKA0SEwoLcmVwbGljYXRpb24YESABKA0SNAoNZGVjbGFyZWRfc2l6ZRgSIAEoCzIdLnRhZ21hLmNsdXN0ZXIudjEuQ2x1c3RlclNpemUiWwoLQ2x1c3RlclNpemUSGQoMY29vcmRpbmF0b3JzGAEgASgNSACIAQESFAoHd29ya2VycxgCIAEoDUgBiAEBQg8KDV9jb29yZGluYXRvcnNCCgoIX3dvcmtlcnMiOwoMU2NhbGVSZXF1ZXN0EisKBHNpemUYASABKAsyHS50YWdtYS5jbHVzdGVyLnYxLkNsdXN0ZXJTaXplIoABCg1TY2FsZVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIrCgRzaXplGAIgASgLMh0udGFnbWEuY2x1c3Rlci52MS5DbHVzdGVyU2l6ZRIXCg9wZW5kaW5nX3JlbW92YWwYAyABKAkSFgoOcGVuZGluZ19ncm93dGgYBCABKAkiMgoSRHJhaW5Xb3JrZXJSZXF1ZXN0Eg4KBndvcmtlchgBIAEoCRIMCgR1bmRvGAIgASgIIlEKE0RyYWluV29ya2VyUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEEhMKC3NoYXJkc19sZWZ0GAIgASgNEhIKCmhhc190YWtlcnMYAyABKAgiJQoTUmVtb3ZlV29ya2VyUmVxdWVzdBIOCgZ3b3JrZXIYASABKAkiKQoUUmVtb3ZlV29ya2VyUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIigKFVNldFJlcGxpY2F0aW9uUmVxdWVzdBIPCgdob2xkZXJzGAEgASgNIisKFlNldFJlcGxpY2F0aW9uUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIjwKEFNraXBFbnRyeVJlcXVlc3QSFwoPZW50cnlfbG9nX2luZGV4GAEgASgEEg8KB3NldHRsZWQYAiABKAgiNgoRU2tpcEVudHJ5UmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEEg4KBnNoYXJkcxgCIAMoDSJLChVBZGRDb29yZGluYXRvclJlcXVlc3QSDwoHYWRkcmVzcxgBIAEoCRIPCgdsZWFybmVyGAIgASgIEhAKCHJlcGxhY2VzGAMgASgEIiYKFkFkZENvb3JkaW5hdG9yUmVzcG9uc2USDAoEbm9kZRgBIAEoBCIoChhSZW1vdmVDb29yZGluYXRvclJlcXVlc3QSDAoEbm9kZRgBIAEoBCIbChlSZW1vdmVDb29yZGluYXRvclJlc3BvbnNlInIKDUlkZW50aXR5UnVsZXMSDgoGbWVyZ2VkGAEgASgEEg0KBWxpbWl0GAIgASgEEg4KBnVuaXF1ZRgDIAEoBBINCgVndWFyZBgEIAEoBBITCgtxdWFyYW50aW5lZBgFIAEoBBIOCgZiYXJyZWQYBiABKAQi9wEKBE5vZGUSCgoCaWQYASABKAQSDAoEcm9sZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEg0KBWFsaXZlGAQgASgIEgwKBG5hbWUYBSABKAkSEgoKbWVtYmVyc2hpcBgGIAEoCRIRCglsb2dfaW5kZXgYByABKAQSGgoNZmVhdHVyZV9sZXZlbBgIIAEoDUgAiAEBEgwKBHpvbmUYCSABKAkSEAoIY2FwYWNpdHkYCiABKA0SEAoIZHJhaW5pbmcYCyABKAgSFAoHb3JkaW5hbBgMIAEoDUgBiAEBQhAKDl9mZWF0dXJlX2xldmVsQgoKCF9vcmRpbmFsIrsBCgVTaGFyZBINCgVzaGFyZBgBIAEoDRINCgVvd25lchgCIAEoBBINCgVlcG9jaBgDIAEoBBIZChFhcHBsaWVkX2xvZ19pbmRleBgEIAEoBBIZChFmbHVzaGVkX2xvZ19pbmRleBgFIAEoBBIOCgZwZW9wbGUYBiABKAQSDwoHc3RvcHBlZBgHIAEoCRIuCgdob2xkZXJzGAggAygLMh0udGFnbWEuY2x1c3Rlci52MS5TaGFyZEhvbGRlciI4CgtTaGFyZEhvbGRlchIOCgZ3b3JrZXIYASABKAQSGQoRYXBwbGllZF9sb2dfaW5kZXgYAiABKAQiegoPUmVnaXN0ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAkSDwoHYWRkcmVzcxgCIAEoCRIMCgR6b25lGAMgASgJEhAKCGNhcGFjaXR5GAQgASgNEhEKCWF1dG9fam9pbhgFIAEoCBIVCg1mZWF0dXJlX2xldmVsGAYgASgNIjQKEFJlZ2lzdGVyUmVzcG9uc2USDAoEbm9kZRgBIAEoBBISCgpjbHVzdGVyX2lkGAIgASgJIrEBChBIZWFydGJlYXRSZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSDAoEbm9kZRgCIAEoBBIvCgZzaGFyZHMYAyADKAsyHy50YWdtYS5jbHVzdGVyLnYxLlNoYXJkUHJvZ3Jlc3MSDwoHYWRkcmVzcxgEIAEoCRIPCgdsZWF2aW5nGAUgASgIEhEKCWF1dG9fam9pbhgGIAEoCBIVCg1mZWF0dXJlX2xldmVsGAcgASgNIoUBCg1TaGFyZFByb2dyZXNzEg0KBXNoYXJkGAEgASgNEg0KBWVwb2NoGAIgASgEEhkKEWFwcGxpZWRfbG9nX2luZGV4GAMgASgEEhEKCWhvdF9ieXRlcxgEIAEoBBIPCgdzdG9wcGVkGAUgASgJEhcKD2hvdF9ieXRlc19saW1pdBgGIAEoBCKWAwoRSGVhcnRiZWF0UmVzcG9uc2USKwoFb3duZWQYASADKAsyHC50YWdtYS5jbHVzdGVyLnYxLk93bmVkU2hhcmQSGQoRYXBwbGllZF9sb2dfaW5kZXgYAiABKAQSHQoVb2xkZXN0X2tlcHRfbG9nX2luZGV4GAMgASgEEh4KEWxlYWRlcl9zaWxlbmNlX21zGAQgASgESACIAQESIQoZZXhwaXJlZF9sZXR0ZXJzX2xvZ19pbmRleBgFIAEoBBIUCgxrZWVwX29iamVjdHMYBiABKAgSFAoMY29vcmRpbmF0b3JzGAcgAygJEi4KCHJlcGxpY2FzGAggAygLMhwudGFnbWEuY2x1c3Rlci52MS5Pd25lZFNoYXJkEg4KBnRha2VycxgJIAEoDRIPCgdyZW1vdmVkGAogASgIEh8KF2ZsdXNoX3Rocm91Z2hfbG9nX2luZGV4GAsgASgEEiMKG3NvbGVfaG9sZGVyX3NpbmNlX2xvZ19pbmRleBgMIAEoBEIUChJfbGVhZGVyX3NpbGVuY2VfbXMiWwoKT3duZWRTaGFyZBINCgVzaGFyZBgBIAEoDRINCgVlcG9jaBgCIAEoBBIUCgxtYW5pZmVzdF9rZXkYAyABKAkSGQoRZmx1c2hlZF9sb2dfaW5kZXgYBCABKAQimQEKFUNvbW1pdE1hbmlmZXN0UmVxdWVzdBISCgpjbHVzdGVyX2lkGAEgASgJEg0KBXNoYXJkGAIgASgNEg0KBWVwb2NoGAMgASgEEhAKCGJhc2Vfa2V5GAQgASgJEgsKA2tleRgFIAEoCRIUCgxvYmplY3RfYnl0ZXMYBiABKAQSGQoRZmx1c2hlZF9sb2dfaW5kZXgYByABKAQiKwoWQ29tbWl0TWFuaWZlc3RSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQipQEKC0pvaW5SZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSDAoEbm9kZRgCIAEoBBIPCgdhZGRyZXNzGAMgASgJEhMKC2luY2FybmF0aW9uGAQgASgGEhUKDWZlYXR1cmVfbGV2ZWwYBSABKA0SFAoHb3JkaW5hbBgGIAEoDUgAiAEBEhUKDWFzc2lnbmVkX25vZGUYByABKARCCgoIX29yZGluYWwiUQoMSm9pblJlc3BvbnNlEgwKBG5vZGUYASABKAQSDgoGcmVhc29uGAIgASgJEg8KB3JlbW92ZWQYAyABKAgSEgoKbWF5X3Jlam9pbhgEIAEoCDLwBQoOQ2x1c3RlclNlcnZpY2USSwoGU3RhdHVzEh8udGFnbWEuY2x1c3Rlci52MS5TdGF0dXNSZXF1ZXN0GiAudGFnbWEuY2x1c3Rlci52MS5TdGF0dXNSZXNwb25zZRJjCg5BZGRDb29yZGluYXRvchInLnRhZ21hLmNsdXN0ZXIudjEuQWRkQ29vcmRpbmF0b3JSZXF1ZXN0GigudGFnbWEuY2x1c3Rlci52MS5BZGRDb29yZGluYXRvclJlc3BvbnNlEmwKEVJlbW92ZUNvb3JkaW5hdG9yEioudGFnbWEuY2x1c3Rlci52MS5SZW1vdmVDb29yZGluYXRvclJlcXVlc3QaKy50YWdtYS5jbHVzdGVyLnYxLlJlbW92ZUNvb3JkaW5hdG9yUmVzcG9uc2USWgoLRHJhaW5Xb3JrZXISJC50YWdtYS5jbHVzdGVyLnYxLkRyYWluV29ya2VyUmVxdWVzdBolLnRhZ21hLmNsdXN0ZXIudjEuRHJhaW5Xb3JrZXJSZXNwb25zZRJdCgxSZW1vdmVXb3JrZXISJS50YWdtYS5jbHVzdGVyLnYxLlJlbW92ZVdvcmtlclJlcXVlc3QaJi50YWdtYS5jbHVzdGVyLnYxLlJlbW92ZVdvcmtlclJlc3BvbnNlEmMKDlNldFJlcGxpY2F0aW9uEicudGFnbWEuY2x1c3Rlci52MS5TZXRSZXBsaWNhdGlvblJlcXVlc3QaKC50YWdtYS5jbHVzdGVyLnYxLlNldFJlcGxpY2F0aW9uUmVzcG9uc2USVAoJU2tpcEVudHJ5EiIudGFnbWEuY2x1c3Rlci52MS5Ta2lwRW50cnlSZXF1ZXN0GiMudGFnbWEuY2x1c3Rlci52MS5Ta2lwRW50cnlSZXNwb25zZRJICgVTY2FsZRIeLnRhZ21hLmNsdXN0ZXIudjEuU2NhbGVSZXF1ZXN0Gh8udGFnbWEuY2x1c3Rlci52MS5TY2FsZVJlc3BvbnNlMuYCCg9SZWdpc3RyeVNlcnZpY2USUQoIUmVnaXN0ZXISIS50YWdtYS5jbHVzdGVyLnYxLlJlZ2lzdGVyUmVxdWVzdBoiLnRhZ21hLmNsdXN0ZXIudjEuUmVnaXN0ZXJSZXNwb25zZRJUCglIZWFydGJlYXQSIi50YWdtYS5jbHVzdGVyLnYxLkhlYXJ0YmVhdFJlcXVlc3QaIy50YWdtYS5jbHVzdGVyLnYxLkhlYXJ0YmVhdFJlc3BvbnNlEmMKDkNvbW1pdE1hbmlmZXN0EicudGFnbWEuY2x1c3Rlci52MS5Db21taXRNYW5pZmVzdFJlcXVlc3QaKC50YWdtYS5jbHVzdGVyLnYxLkNvbW1pdE1hbmlmZXN0UmVzcG9uc2USRQoESm9pbhIdLnRhZ21hLmNsdXN0ZXIudjEuSm9pblJlcXVlc3QaHi50YWdtYS5jbHVzdGVyLnYxLkpvaW5SZXNwb25zZUJEChRkZXYudGFnbWEuY2x1c3Rlci52MVABWip0YWdtYS5kZXYvcHJvdG8vdGFnbWEvY2x1c3Rlci92MTtjbHVzdGVydjFiBnByb3RvMw");
+  fileDesc("CiZ0YWdtYS9jbHVzdGVyL3YxL2NsdXN0ZXJfc2VydmljZS5wcm90bxIQdGFnbWEuY2x1c3Rlci52MSKRAQoVUmVwb3J0VGFnVXNhZ2VSZXF1ZXN0EkcKCHJlcXVlc3RzGAEgAygLMjUudGFnbWEuY2x1c3Rlci52MS5SZXBvcnRUYWdVc2FnZVJlcXVlc3QuUmVxdWVzdHNFbnRyeRovCg1SZXF1ZXN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoBDoCOAEiGAoWUmVwb3J0VGFnVXNhZ2VSZXNwb25zZSIPCg1TdGF0dXNSZXF1ZXN0Iv0DCg5TdGF0dXNSZXNwb25zZRISCgpjbHVzdGVyX2lkGAEgASgJEhkKEWFwcGxpZWRfbG9nX2luZGV4GAIgASgEEhgKEHNlcnZlZF9sb2dfaW5kZXgYAyABKAQSFwoPZmxvb3JfbG9nX2luZGV4GAQgASgEEgwKBHRlcm0YBSABKAQSDgoGbGVhZGVyGAYgASgEEhYKDmxlYWRlcl9hZGRyZXNzGAcgASgJEgwKBG5vZGUYCCABKAQSJQoFbm9kZXMYCSADKAsyFi50YWdtYS5jbHVzdGVyLnYxLk5vZGUSJwoGc2hhcmRzGAogAygLMhcudGFnbWEuY2x1c3Rlci52MS5TaGFyZBIWCg5wZW9wbGVfY3JlYXRlZBgLIAEoBBIQCgh0aW1lem9uZRgMIAEoCRIWCg5wZW5kaW5nX21lcmdlcxgNIAEoBBI3Cg5pZGVudGl0eV9ydWxlcxgOIAEoCzIfLnRhZ21hLmNsdXN0ZXIudjEuSWRlbnRpdHlSdWxlcxIYChBwZW5kaW5nX3VubWVyZ2VzGA8gASgEEhUKDWZlYXR1cmVfbGV2ZWwYECABKA0SEwoLcmVwbGljYXRpb24YESABKA0SNAoNZGVjbGFyZWRfc2l6ZRgSIAEoCzIdLnRhZ21hLmNsdXN0ZXIudjEuQ2x1c3RlclNpemUiWwoLQ2x1c3RlclNpemUSGQoMY29vcmRpbmF0b3JzGAEgASgNSACIAQESFAoHd29ya2VycxgCIAEoDUgBiAEBQg8KDV9jb29yZGluYXRvcnNCCgoIX3dvcmtlcnMiOwoMU2NhbGVSZXF1ZXN0EisKBHNpemUYASABKAsyHS50YWdtYS5jbHVzdGVyLnYxLkNsdXN0ZXJTaXplIoABCg1TY2FsZVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIrCgRzaXplGAIgASgLMh0udGFnbWEuY2x1c3Rlci52MS5DbHVzdGVyU2l6ZRIXCg9wZW5kaW5nX3JlbW92YWwYAyABKAkSFgoOcGVuZGluZ19ncm93dGgYBCABKAkiMgoSRHJhaW5Xb3JrZXJSZXF1ZXN0Eg4KBndvcmtlchgBIAEoCRIMCgR1bmRvGAIgASgIIlEKE0RyYWluV29ya2VyUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEEhMKC3NoYXJkc19sZWZ0GAIgASgNEhIKCmhhc190YWtlcnMYAyABKAgiJQoTUmVtb3ZlV29ya2VyUmVxdWVzdBIOCgZ3b3JrZXIYASABKAkiKQoUUmVtb3ZlV29ya2VyUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIigKFVNldFJlcGxpY2F0aW9uUmVxdWVzdBIPCgdob2xkZXJzGAEgASgNIisKFlNldFJlcGxpY2F0aW9uUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIjwKEFNraXBFbnRyeVJlcXVlc3QSFwoPZW50cnlfbG9nX2luZGV4GAEgASgEEg8KB3NldHRsZWQYAiABKAgiNgoRU2tpcEVudHJ5UmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEEg4KBnNoYXJkcxgCIAMoDSJLChVBZGRDb29yZGluYXRvclJlcXVlc3QSDwoHYWRkcmVzcxgBIAEoCRIPCgdsZWFybmVyGAIgASgIEhAKCHJlcGxhY2VzGAMgASgEIiYKFkFkZENvb3JkaW5hdG9yUmVzcG9uc2USDAoEbm9kZRgBIAEoBCIoChhSZW1vdmVDb29yZGluYXRvclJlcXVlc3QSDAoEbm9kZRgBIAEoBCIbChlSZW1vdmVDb29yZGluYXRvclJlc3BvbnNlInIKDUlkZW50aXR5UnVsZXMSDgoGbWVyZ2VkGAEgASgEEg0KBWxpbWl0GAIgASgEEg4KBnVuaXF1ZRgDIAEoBBINCgVndWFyZBgEIAEoBBITCgtxdWFyYW50aW5lZBgFIAEoBBIOCgZiYXJyZWQYBiABKAQi9wEKBE5vZGUSCgoCaWQYASABKAQSDAoEcm9sZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEg0KBWFsaXZlGAQgASgIEgwKBG5hbWUYBSABKAkSEgoKbWVtYmVyc2hpcBgGIAEoCRIRCglsb2dfaW5kZXgYByABKAQSGgoNZmVhdHVyZV9sZXZlbBgIIAEoDUgAiAEBEgwKBHpvbmUYCSABKAkSEAoIY2FwYWNpdHkYCiABKA0SEAoIZHJhaW5pbmcYCyABKAgSFAoHb3JkaW5hbBgMIAEoDUgBiAEBQhAKDl9mZWF0dXJlX2xldmVsQgoKCF9vcmRpbmFsIrsBCgVTaGFyZBINCgVzaGFyZBgBIAEoDRINCgVvd25lchgCIAEoBBINCgVlcG9jaBgDIAEoBBIZChFhcHBsaWVkX2xvZ19pbmRleBgEIAEoBBIZChFmbHVzaGVkX2xvZ19pbmRleBgFIAEoBBIOCgZwZW9wbGUYBiABKAQSDwoHc3RvcHBlZBgHIAEoCRIuCgdob2xkZXJzGAggAygLMh0udGFnbWEuY2x1c3Rlci52MS5TaGFyZEhvbGRlciI4CgtTaGFyZEhvbGRlchIOCgZ3b3JrZXIYASABKAQSGQoRYXBwbGllZF9sb2dfaW5kZXgYAiABKAQiegoPUmVnaXN0ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAkSDwoHYWRkcmVzcxgCIAEoCRIMCgR6b25lGAMgASgJEhAKCGNhcGFjaXR5GAQgASgNEhEKCWF1dG9fam9pbhgFIAEoCBIVCg1mZWF0dXJlX2xldmVsGAYgASgNIjQKEFJlZ2lzdGVyUmVzcG9uc2USDAoEbm9kZRgBIAEoBBISCgpjbHVzdGVyX2lkGAIgASgJIrEBChBIZWFydGJlYXRSZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSDAoEbm9kZRgCIAEoBBIvCgZzaGFyZHMYAyADKAsyHy50YWdtYS5jbHVzdGVyLnYxLlNoYXJkUHJvZ3Jlc3MSDwoHYWRkcmVzcxgEIAEoCRIPCgdsZWF2aW5nGAUgASgIEhEKCWF1dG9fam9pbhgGIAEoCBIVCg1mZWF0dXJlX2xldmVsGAcgASgNIoUBCg1TaGFyZFByb2dyZXNzEg0KBXNoYXJkGAEgASgNEg0KBWVwb2NoGAIgASgEEhkKEWFwcGxpZWRfbG9nX2luZGV4GAMgASgEEhEKCWhvdF9ieXRlcxgEIAEoBBIPCgdzdG9wcGVkGAUgASgJEhcKD2hvdF9ieXRlc19saW1pdBgGIAEoBCKWAwoRSGVhcnRiZWF0UmVzcG9uc2USKwoFb3duZWQYASADKAsyHC50YWdtYS5jbHVzdGVyLnYxLk93bmVkU2hhcmQSGQoRYXBwbGllZF9sb2dfaW5kZXgYAiABKAQSHQoVb2xkZXN0X2tlcHRfbG9nX2luZGV4GAMgASgEEh4KEWxlYWRlcl9zaWxlbmNlX21zGAQgASgESACIAQESIQoZZXhwaXJlZF9sZXR0ZXJzX2xvZ19pbmRleBgFIAEoBBIUCgxrZWVwX29iamVjdHMYBiABKAgSFAoMY29vcmRpbmF0b3JzGAcgAygJEi4KCHJlcGxpY2FzGAggAygLMhwudGFnbWEuY2x1c3Rlci52MS5Pd25lZFNoYXJkEg4KBnRha2VycxgJIAEoDRIPCgdyZW1vdmVkGAogASgIEh8KF2ZsdXNoX3Rocm91Z2hfbG9nX2luZGV4GAsgASgEEiMKG3NvbGVfaG9sZGVyX3NpbmNlX2xvZ19pbmRleBgMIAEoBEIUChJfbGVhZGVyX3NpbGVuY2VfbXMiWwoKT3duZWRTaGFyZBINCgVzaGFyZBgBIAEoDRINCgVlcG9jaBgCIAEoBBIUCgxtYW5pZmVzdF9rZXkYAyABKAkSGQoRZmx1c2hlZF9sb2dfaW5kZXgYBCABKAQimQEKFUNvbW1pdE1hbmlmZXN0UmVxdWVzdBISCgpjbHVzdGVyX2lkGAEgASgJEg0KBXNoYXJkGAIgASgNEg0KBWVwb2NoGAMgASgEEhAKCGJhc2Vfa2V5GAQgASgJEgsKA2tleRgFIAEoCRIUCgxvYmplY3RfYnl0ZXMYBiABKAQSGQoRZmx1c2hlZF9sb2dfaW5kZXgYByABKAQiKwoWQ29tbWl0TWFuaWZlc3RSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQipQEKC0pvaW5SZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSDAoEbm9kZRgCIAEoBBIPCgdhZGRyZXNzGAMgASgJEhMKC2luY2FybmF0aW9uGAQgASgGEhUKDWZlYXR1cmVfbGV2ZWwYBSABKA0SFAoHb3JkaW5hbBgGIAEoDUgAiAEBEhUKDWFzc2lnbmVkX25vZGUYByABKARCCgoIX29yZGluYWwiUQoMSm9pblJlc3BvbnNlEgwKBG5vZGUYASABKAQSDgoGcmVhc29uGAIgASgJEg8KB3JlbW92ZWQYAyABKAgSEgoKbWF5X3Jlam9pbhgEIAEoCDLwBQoOQ2x1c3RlclNlcnZpY2USSwoGU3RhdHVzEh8udGFnbWEuY2x1c3Rlci52MS5TdGF0dXNSZXF1ZXN0GiAudGFnbWEuY2x1c3Rlci52MS5TdGF0dXNSZXNwb25zZRJjCg5BZGRDb29yZGluYXRvchInLnRhZ21hLmNsdXN0ZXIudjEuQWRkQ29vcmRpbmF0b3JSZXF1ZXN0GigudGFnbWEuY2x1c3Rlci52MS5BZGRDb29yZGluYXRvclJlc3BvbnNlEmwKEVJlbW92ZUNvb3JkaW5hdG9yEioudGFnbWEuY2x1c3Rlci52MS5SZW1vdmVDb29yZGluYXRvclJlcXVlc3QaKy50YWdtYS5jbHVzdGVyLnYxLlJlbW92ZUNvb3JkaW5hdG9yUmVzcG9uc2USWgoLRHJhaW5Xb3JrZXISJC50YWdtYS5jbHVzdGVyLnYxLkRyYWluV29ya2VyUmVxdWVzdBolLnRhZ21hLmNsdXN0ZXIudjEuRHJhaW5Xb3JrZXJSZXNwb25zZRJdCgxSZW1vdmVXb3JrZXISJS50YWdtYS5jbHVzdGVyLnYxLlJlbW92ZVdvcmtlclJlcXVlc3QaJi50YWdtYS5jbHVzdGVyLnYxLlJlbW92ZVdvcmtlclJlc3BvbnNlEmMKDlNldFJlcGxpY2F0aW9uEicudGFnbWEuY2x1c3Rlci52MS5TZXRSZXBsaWNhdGlvblJlcXVlc3QaKC50YWdtYS5jbHVzdGVyLnYxLlNldFJlcGxpY2F0aW9uUmVzcG9uc2USVAoJU2tpcEVudHJ5EiIudGFnbWEuY2x1c3Rlci52MS5Ta2lwRW50cnlSZXF1ZXN0GiMudGFnbWEuY2x1c3Rlci52MS5Ta2lwRW50cnlSZXNwb25zZRJICgVTY2FsZRIeLnRhZ21hLmNsdXN0ZXIudjEuU2NhbGVSZXF1ZXN0Gh8udGFnbWEuY2x1c3Rlci52MS5TY2FsZVJlc3BvbnNlMssDCg9SZWdpc3RyeVNlcnZpY2USUQoIUmVnaXN0ZXISIS50YWdtYS5jbHVzdGVyLnYxLlJlZ2lzdGVyUmVxdWVzdBoiLnRhZ21hLmNsdXN0ZXIudjEuUmVnaXN0ZXJSZXNwb25zZRJUCglIZWFydGJlYXQSIi50YWdtYS5jbHVzdGVyLnYxLkhlYXJ0YmVhdFJlcXVlc3QaIy50YWdtYS5jbHVzdGVyLnYxLkhlYXJ0YmVhdFJlc3BvbnNlEmMKDkNvbW1pdE1hbmlmZXN0EicudGFnbWEuY2x1c3Rlci52MS5Db21taXRNYW5pZmVzdFJlcXVlc3QaKC50YWdtYS5jbHVzdGVyLnYxLkNvbW1pdE1hbmlmZXN0UmVzcG9uc2USRQoESm9pbhIdLnRhZ21hLmNsdXN0ZXIudjEuSm9pblJlcXVlc3QaHi50YWdtYS5jbHVzdGVyLnYxLkpvaW5SZXNwb25zZRJjCg5SZXBvcnRUYWdVc2FnZRInLnRhZ21hLmNsdXN0ZXIudjEuUmVwb3J0VGFnVXNhZ2VSZXF1ZXN0GigudGFnbWEuY2x1c3Rlci52MS5SZXBvcnRUYWdVc2FnZVJlc3BvbnNlQkQKFGRldi50YWdtYS5jbHVzdGVyLnYxUAFaKnRhZ21hLmRldi9wcm90by90YWdtYS9jbHVzdGVyL3YxO2NsdXN0ZXJ2MWIGcHJvdG8z");
+
+/**
+ * @generated from message tagma.cluster.v1.ReportTagUsageRequest
+ */
+export type ReportTagUsageRequest = Message<"tagma.cluster.v1.ReportTagUsageRequest"> & {
+  /**
+   * Requests since the last report, by the name of the tag that they read.
+   *
+   * @generated from field: map<string, uint64> requests = 1;
+   */
+  requests: { [key: string]: bigint };
+};
+
+/**
+ * Describes the message tagma.cluster.v1.ReportTagUsageRequest.
+ * Use `create(ReportTagUsageRequestSchema)` to create a new message.
+ */
+export const ReportTagUsageRequestSchema: GenMessage<ReportTagUsageRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_cluster_v1_cluster_service, 0);
+
+/**
+ * @generated from message tagma.cluster.v1.ReportTagUsageResponse
+ */
+export type ReportTagUsageResponse = Message<"tagma.cluster.v1.ReportTagUsageResponse"> & {
+};
+
+/**
+ * Describes the message tagma.cluster.v1.ReportTagUsageResponse.
+ * Use `create(ReportTagUsageResponseSchema)` to create a new message.
+ */
+export const ReportTagUsageResponseSchema: GenMessage<ReportTagUsageResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_cluster_v1_cluster_service, 1);
 
 /**
  * @generated from message tagma.cluster.v1.StatusRequest
@@ -26,7 +58,7 @@ export type StatusRequest = Message<"tagma.cluster.v1.StatusRequest"> & {
  * Use `create(StatusRequestSchema)` to create a new message.
  */
 export const StatusRequestSchema: GenMessage<StatusRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 0);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 2);
 
 /**
  * @generated from message tagma.cluster.v1.StatusResponse
@@ -166,7 +198,7 @@ export type StatusResponse = Message<"tagma.cluster.v1.StatusResponse"> & {
  * Use `create(StatusResponseSchema)` to create a new message.
  */
 export const StatusResponseSchema: GenMessage<StatusResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 1);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 3);
 
 /**
  * The number of nodes of each role that a cluster should have.
@@ -194,7 +226,7 @@ export type ClusterSize = Message<"tagma.cluster.v1.ClusterSize"> & {
  * Use `create(ClusterSizeSchema)` to create a new message.
  */
 export const ClusterSizeSchema: GenMessage<ClusterSize> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 2);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 4);
 
 /**
  * @generated from message tagma.cluster.v1.ScaleRequest
@@ -213,7 +245,7 @@ export type ScaleRequest = Message<"tagma.cluster.v1.ScaleRequest"> & {
  * Use `create(ScaleRequestSchema)` to create a new message.
  */
 export const ScaleRequestSchema: GenMessage<ScaleRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 3);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 5);
 
 /**
  * @generated from message tagma.cluster.v1.ScaleResponse
@@ -255,7 +287,7 @@ export type ScaleResponse = Message<"tagma.cluster.v1.ScaleResponse"> & {
  * Use `create(ScaleResponseSchema)` to create a new message.
  */
 export const ScaleResponseSchema: GenMessage<ScaleResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 4);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 6);
 
 /**
  * @generated from message tagma.cluster.v1.DrainWorkerRequest
@@ -282,7 +314,7 @@ export type DrainWorkerRequest = Message<"tagma.cluster.v1.DrainWorkerRequest"> 
  * Use `create(DrainWorkerRequestSchema)` to create a new message.
  */
 export const DrainWorkerRequestSchema: GenMessage<DrainWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 5);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 7);
 
 /**
  * @generated from message tagma.cluster.v1.DrainWorkerResponse
@@ -316,7 +348,7 @@ export type DrainWorkerResponse = Message<"tagma.cluster.v1.DrainWorkerResponse"
  * Use `create(DrainWorkerResponseSchema)` to create a new message.
  */
 export const DrainWorkerResponseSchema: GenMessage<DrainWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 6);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 8);
 
 /**
  * @generated from message tagma.cluster.v1.RemoveWorkerRequest
@@ -335,7 +367,7 @@ export type RemoveWorkerRequest = Message<"tagma.cluster.v1.RemoveWorkerRequest"
  * Use `create(RemoveWorkerRequestSchema)` to create a new message.
  */
 export const RemoveWorkerRequestSchema: GenMessage<RemoveWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 7);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 9);
 
 /**
  * @generated from message tagma.cluster.v1.RemoveWorkerResponse
@@ -354,7 +386,7 @@ export type RemoveWorkerResponse = Message<"tagma.cluster.v1.RemoveWorkerRespons
  * Use `create(RemoveWorkerResponseSchema)` to create a new message.
  */
 export const RemoveWorkerResponseSchema: GenMessage<RemoveWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 8);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 10);
 
 /**
  * @generated from message tagma.cluster.v1.SetReplicationRequest
@@ -373,7 +405,7 @@ export type SetReplicationRequest = Message<"tagma.cluster.v1.SetReplicationRequ
  * Use `create(SetReplicationRequestSchema)` to create a new message.
  */
 export const SetReplicationRequestSchema: GenMessage<SetReplicationRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 9);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 11);
 
 /**
  * @generated from message tagma.cluster.v1.SetReplicationResponse
@@ -392,7 +424,7 @@ export type SetReplicationResponse = Message<"tagma.cluster.v1.SetReplicationRes
  * Use `create(SetReplicationResponseSchema)` to create a new message.
  */
 export const SetReplicationResponseSchema: GenMessage<SetReplicationResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 10);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 12);
 
 /**
  * @generated from message tagma.cluster.v1.SkipEntryRequest
@@ -419,7 +451,7 @@ export type SkipEntryRequest = Message<"tagma.cluster.v1.SkipEntryRequest"> & {
  * Use `create(SkipEntryRequestSchema)` to create a new message.
  */
 export const SkipEntryRequestSchema: GenMessage<SkipEntryRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 11);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 13);
 
 /**
  * @generated from message tagma.cluster.v1.SkipEntryResponse
@@ -445,7 +477,7 @@ export type SkipEntryResponse = Message<"tagma.cluster.v1.SkipEntryResponse"> & 
  * Use `create(SkipEntryResponseSchema)` to create a new message.
  */
 export const SkipEntryResponseSchema: GenMessage<SkipEntryResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 12);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 14);
 
 /**
  * @generated from message tagma.cluster.v1.AddCoordinatorRequest
@@ -480,7 +512,7 @@ export type AddCoordinatorRequest = Message<"tagma.cluster.v1.AddCoordinatorRequ
  * Use `create(AddCoordinatorRequestSchema)` to create a new message.
  */
 export const AddCoordinatorRequestSchema: GenMessage<AddCoordinatorRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 13);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 15);
 
 /**
  * @generated from message tagma.cluster.v1.AddCoordinatorResponse
@@ -499,7 +531,7 @@ export type AddCoordinatorResponse = Message<"tagma.cluster.v1.AddCoordinatorRes
  * Use `create(AddCoordinatorResponseSchema)` to create a new message.
  */
 export const AddCoordinatorResponseSchema: GenMessage<AddCoordinatorResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 14);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 16);
 
 /**
  * @generated from message tagma.cluster.v1.RemoveCoordinatorRequest
@@ -518,7 +550,7 @@ export type RemoveCoordinatorRequest = Message<"tagma.cluster.v1.RemoveCoordinat
  * Use `create(RemoveCoordinatorRequestSchema)` to create a new message.
  */
 export const RemoveCoordinatorRequestSchema: GenMessage<RemoveCoordinatorRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 15);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 17);
 
 /**
  * @generated from message tagma.cluster.v1.RemoveCoordinatorResponse
@@ -531,7 +563,7 @@ export type RemoveCoordinatorResponse = Message<"tagma.cluster.v1.RemoveCoordina
  * Use `create(RemoveCoordinatorResponseSchema)` to create a new message.
  */
 export const RemoveCoordinatorResponseSchema: GenMessage<RemoveCoordinatorResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 16);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 18);
 
 /**
  * Counters of how often each identity rule has been triggered.
@@ -589,7 +621,7 @@ export type IdentityRules = Message<"tagma.cluster.v1.IdentityRules"> & {
  * Use `create(IdentityRulesSchema)` to create a new message.
  */
 export const IdentityRulesSchema: GenMessage<IdentityRules> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 17);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 19);
 
 /**
  * A coordinator or worker process.
@@ -694,7 +726,7 @@ export type Node = Message<"tagma.cluster.v1.Node"> & {
  * Use `create(NodeSchema)` to create a new message.
  */
 export const NodeSchema: GenMessage<Node> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 18);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 20);
 
 /**
  * The state of a shard.
@@ -765,7 +797,7 @@ export type Shard = Message<"tagma.cluster.v1.Shard"> & {
  * Use `create(ShardSchema)` to create a new message.
  */
 export const ShardSchema: GenMessage<Shard> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 19);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 21);
 
 /**
  * A worker that serves a shard, as its owner or as a replica.
@@ -794,7 +826,7 @@ export type ShardHolder = Message<"tagma.cluster.v1.ShardHolder"> & {
  * Use `create(ShardHolderSchema)` to create a new message.
  */
 export const ShardHolderSchema: GenMessage<ShardHolder> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 20);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 22);
 
 /**
  * @generated from message tagma.cluster.v1.RegisterRequest
@@ -848,7 +880,7 @@ export type RegisterRequest = Message<"tagma.cluster.v1.RegisterRequest"> & {
  * Use `create(RegisterRequestSchema)` to create a new message.
  */
 export const RegisterRequestSchema: GenMessage<RegisterRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 21);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 23);
 
 /**
  * @generated from message tagma.cluster.v1.RegisterResponse
@@ -874,7 +906,7 @@ export type RegisterResponse = Message<"tagma.cluster.v1.RegisterResponse"> & {
  * Use `create(RegisterResponseSchema)` to create a new message.
  */
 export const RegisterResponseSchema: GenMessage<RegisterResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 22);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 24);
 
 /**
  * @generated from message tagma.cluster.v1.HeartbeatRequest
@@ -935,7 +967,7 @@ export type HeartbeatRequest = Message<"tagma.cluster.v1.HeartbeatRequest"> & {
  * Use `create(HeartbeatRequestSchema)` to create a new message.
  */
 export const HeartbeatRequestSchema: GenMessage<HeartbeatRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 23);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 25);
 
 /**
  * The state of a shard on one worker.
@@ -991,7 +1023,7 @@ export type ShardProgress = Message<"tagma.cluster.v1.ShardProgress"> & {
  * Use `create(ShardProgressSchema)` to create a new message.
  */
 export const ShardProgressSchema: GenMessage<ShardProgress> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 24);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 26);
 
 /**
  * @generated from message tagma.cluster.v1.HeartbeatResponse
@@ -1094,7 +1126,7 @@ export type HeartbeatResponse = Message<"tagma.cluster.v1.HeartbeatResponse"> & 
  * Use `create(HeartbeatResponseSchema)` to create a new message.
  */
 export const HeartbeatResponseSchema: GenMessage<HeartbeatResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 25);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 27);
 
 /**
  * A shard assigned to a worker, as its owner or as a replica.
@@ -1136,7 +1168,7 @@ export type OwnedShard = Message<"tagma.cluster.v1.OwnedShard"> & {
  * Use `create(OwnedShardSchema)` to create a new message.
  */
 export const OwnedShardSchema: GenMessage<OwnedShard> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 26);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 28);
 
 /**
  * @generated from message tagma.cluster.v1.CommitManifestRequest
@@ -1198,7 +1230,7 @@ export type CommitManifestRequest = Message<"tagma.cluster.v1.CommitManifestRequ
  * Use `create(CommitManifestRequestSchema)` to create a new message.
  */
 export const CommitManifestRequestSchema: GenMessage<CommitManifestRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 27);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 29);
 
 /**
  * @generated from message tagma.cluster.v1.CommitManifestResponse
@@ -1217,7 +1249,7 @@ export type CommitManifestResponse = Message<"tagma.cluster.v1.CommitManifestRes
  * Use `create(CommitManifestResponseSchema)` to create a new message.
  */
 export const CommitManifestResponseSchema: GenMessage<CommitManifestResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 28);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 30);
 
 /**
  * @generated from message tagma.cluster.v1.JoinRequest
@@ -1279,7 +1311,7 @@ export type JoinRequest = Message<"tagma.cluster.v1.JoinRequest"> & {
  * Use `create(JoinRequestSchema)` to create a new message.
  */
 export const JoinRequestSchema: GenMessage<JoinRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 29);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 31);
 
 /**
  * @generated from message tagma.cluster.v1.JoinResponse
@@ -1320,7 +1352,7 @@ export type JoinResponse = Message<"tagma.cluster.v1.JoinResponse"> & {
  * Use `create(JoinResponseSchema)` to create a new message.
  */
 export const JoinResponseSchema: GenMessage<JoinResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 30);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 32);
 
 /**
  * Reports cluster status and manages coordinators, workers and shards. Used by `tagma cluster`.
@@ -1463,6 +1495,16 @@ export const RegistryService: GenService<{
     methodKind: "unary";
     input: typeof JoinRequestSchema;
     output: typeof JoinResponseSchema;
+  },
+  /**
+   * Adds a follower's counts of tag queries to those of the leader.
+   *
+   * @generated from rpc tagma.cluster.v1.RegistryService.ReportTagUsage
+   */
+  reportTagUsage: {
+    methodKind: "unary";
+    input: typeof ReportTagUsageRequestSchema;
+    output: typeof ReportTagUsageResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_tagma_cluster_v1_cluster_service, 1);

@@ -25,7 +25,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/segment/v1/expression.proto.
  */
 export const file_tagma_segment_v1_expression: GenFile = /*@__PURE__*/
-  fileDesc("CiF0YWdtYS9zZWdtZW50L3YxL2V4cHJlc3Npb24ucHJvdG8SEHRhZ21hLnNlZ21lbnQudjEiwgIKCkV4cHJlc3Npb24SMQoIb3BlcmF0b3IYASABKA4yHS50YWdtYS5zZWdtZW50LnYxLlNldE9wZXJhdG9ySAASEQoHc2VnbWVudBgCIAEoCUgAEigKBGxlYWYYAyABKAsyGC50YWdtYS5zZWdtZW50LnYxLlNjYWxhckgAEiQKA3RvcBgEIAEoCzIVLnRhZ21hLnNlZ21lbnQudjEuVG9wSAASKgoGc2FtcGxlGAUgASgLMhgudGFnbWEuc2VnbWVudC52MS5TYW1wbGVIABIqCgZidWNrZXQYBiABKAsyGC50YWdtYS5zZWdtZW50LnYxLkJ1Y2tldEgAEg4KBGxpc3QYByABKAlIABIuCghvcGVyYW5kcxgPIAMoCzIcLnRhZ21hLnNlZ21lbnQudjEuRXhwcmVzc2lvbkIGCgRraW5kIlkKA1RvcBIoCgZtZXRyaWMYASABKAsyGC50YWdtYS5zZWdtZW50LnYxLlNjYWxhchIoCgZhbW91bnQYAiABKAsyGC50YWdtYS5zZWdtZW50LnYxLkFtb3VudCJACgZTYW1wbGUSKAoGYW1vdW50GAEgASgLMhgudGFnbWEuc2VnbWVudC52MS5BbW91bnQSDAoEc2VlZBgCIAEoDSIyCgZCdWNrZXQSDgoGbnVtYmVyGAEgASgNEgoKAm9mGAIgASgNEgwKBHNlZWQYAyABKA0iQAoGQW1vdW50EhAKBnBlb3BsZRgBIAEoBEgAEhwKEnBlcmNlbnRfbWlsbGlvbnRocxgCIAEoDUgAQgYKBGtpbmQi/gcKBlNjYWxhchINCgN0YWcYASABKAlIABIsCgdsaXRlcmFsGAIgASgLMhkudGFnbWEuc2VnbWVudC52MS5MaXRlcmFsSAASLgoIZnVuY3Rpb24YAyABKA4yGi50YWdtYS5zZWdtZW50LnYxLkZ1bmN0aW9uSAASNAoHY29tcGFyZRgEIAEoDjIhLnRhZ21hLnNlZ21lbnQudjEuQ29tcGFyZU9wZXJhdG9ySAASOgoKYXJpdGhtZXRpYxgFIAEoDjIkLnRhZ21hLnNlZ21lbnQudjEuQXJpdGhtZXRpY09wZXJhdG9ySAASMAoFbG9naWMYBiABKA4yHy50YWdtYS5zZWdtZW50LnYxLkxvZ2ljT3BlcmF0b3JIABIrCgdpbl9saXN0GAcgASgLMhgudGFnbWEuc2VnbWVudC52MS5Jbkxpc3RIABIsCgdiZXR3ZWVuGAggASgLMhkudGFnbWEuc2VnbWVudC52MS5CZXR3ZWVuSAASJgoEbGlrZRgJIAEoCzIWLnRhZ21hLnNlZ21lbnQudjEuTGlrZUgAEisKB2lzX251bGwYCiABKAsyGC50YWdtYS5zZWdtZW50LnYxLklzTnVsbEgAEhAKBnByZWZpeBgLIAEoCUgAEhIKCGNvbnRhaW5zGAwgASgJSAASKwoFc2hpZnQYDSABKAsyGi50YWdtYS5zZWdtZW50LnYxLkludGVydmFsSAASMAoKZGF0ZV90cnVuYxgOIAEoDjIaLnRhZ21hLnNlZ21lbnQudjEuRGF0ZVVuaXRIABIvCgloYXNfdGV4dHMYECABKAsyGi50YWdtYS5zZWdtZW50LnYxLkhhc1RleHRzSAASLgoIc3VicXVlcnkYESABKAsyGi50YWdtYS5zZWdtZW50LnYxLlN1YnF1ZXJ5SAASKAoGZXhpc3RzGBIgASgLMhYudGFnbWEuc2VnbWVudC52MS5Sb3dzSAASLQoGY29sdW1uGBMgASgLMhsudGFnbWEuc2VnbWVudC52MS5Db2x1bW5SZWZIABIqCgZncm93dGgYFCABKAsyGC50YWdtYS5zZWdtZW50LnYxLkdyb3d0aEgAEi4KCHNlcXVlbmNlGBUgASgLMhoudGFnbWEuc2VnbWVudC52MS5TZXF1ZW5jZUgAEjMKC2Z1bm5lbF9zdGVwGBYgASgLMhwudGFnbWEuc2VnbWVudC52MS5GdW5uZWxTdGVwSAASLwoJZGF0ZV9wYXJ0GBcgASgOMhoudGFnbWEuc2VnbWVudC52MS5EYXRlUGFydEgAEioKCG9wZXJhbmRzGA8gAygLMhgudGFnbWEuc2VnbWVudC52MS5TY2FsYXJCBgoEa2luZCJoCghTdWJxdWVyeRI2CglhZ2dyZWdhdGUYASABKA4yIy50YWdtYS5zZWdtZW50LnYxLkFnZ3JlZ2F0ZUZ1bmN0aW9uEiQKBHJvd3MYAiABKAsyFi50YWdtYS5zZWdtZW50LnYxLlJvd3MiOwoEUm93cxINCgV0YWJsZRgBIAEoCRIkCgRqb2luGAIgASgLMhYudGFnbWEuc2VnbWVudC52MS5Kb2luIkAKBEpvaW4SDQoFdGFibGUYASABKAkSKQoCb24YAiADKAsyHS50YWdtYS5zZWdtZW50LnYxLkpvaW5Db2x1bW5zIjcKC0pvaW5Db2x1bW5zEg4KBmNvbHVtbhgBIAEoCRIYChByZWZlcmVuY2VfY29sdW1uGAIgASgJIigKCUNvbHVtblJlZhINCgV0YWJsZRgBIAEoCRIMCgRuYW1lGAIgASgJIj0KCFNlcXVlbmNlEg8KB3BhdHRlcm4YASABKAkSDQoFdGFibGUYAiABKAkSEQoJaGFzX3doZXJlGAMgASgIIqABCgpGdW5uZWxTdGVwEg0KBXRhYmxlGAEgASgJEhAKCHdpbmRvd19zGAIgASgEEhIKBWdhcF9zGAMgASgESACIAQESKwoFbW9kZXMYBCADKA4yHC50YWdtYS5zZWdtZW50LnYxLkZ1bm5lbE1vZGUSEwoLaGFzX2V4Y2x1ZGUYBSABKAgSEQoJaGFzX3doZXJlGAYgASgIQggKBl9nYXBfcyIaCgZHcm93dGgSEAoIaW5maW5pdGUYASABKAgiRgoGSW5MaXN0EisKCGxpdGVyYWxzGAEgAygLMhkudGFnbWEuc2VnbWVudC52MS5MaXRlcmFsEg8KB25lZ2F0ZWQYAiABKAgiGgoHQmV0d2VlbhIPCgduZWdhdGVkGAEgASgIIigKBExpa2USDwoHcGF0dGVybhgBIAEoCRIPCgduZWdhdGVkGAIgASgIIhkKBklzTnVsbBIPCgduZWdhdGVkGAEgASgIIiYKCEhhc1RleHRzEg0KBXRleHRzGAEgAygJEgsKA2FsbBgCIAEoCCKiAQoHTGl0ZXJhbBIOCgRudWxsGAEgASgISAASEQoHYm9vbGVhbhgCIAEoCEgAEhAKBm51bWJlchgDIAEoCUgAEg4KBHRleHQYBCABKAlIABITCglkYXRlX2RheXMYBSABKAVIABIWCgx0aW1lc3RhbXBfdXMYBiABKANIABIcChJsb2NhbF90aW1lc3RhbXBfdXMYByABKANIAEIHCgV2YWx1ZSI+CghJbnRlcnZhbBIOCgZtb250aHMYASABKAUSDAoEZGF5cxgCIAEoBRIUCgxtaWNyb3NlY29uZHMYAyABKAMqnAEKC1NldE9wZXJhdG9yEhwKGFNFVF9PUEVSQVRPUl9VTlNQRUNJRklFRBAAEhQKEFNFVF9PUEVSQVRPUl9BTEwQARIYChRTRVRfT1BFUkFUT1JfTk9USElORxACEhQKEFNFVF9PUEVSQVRPUl9BTkQQAxITCg9TRVRfT1BFUkFUT1JfT1IQBBIUChBTRVRfT1BFUkFUT1JfTk9UEAUqyAEKCEZ1bmN0aW9uEhgKFEZVTkNUSU9OX1VOU1BFQ0lGSUVEEAASEAoMRlVOQ1RJT05fTk9XEAESEgoORlVOQ1RJT05fVE9EQVkQAhISCg5GVU5DVElPTl9MT1dFUhADEhkKFUZVTkNUSU9OX0RBWVNfQkVUV0VFThAEEhUKEUZVTkNUSU9OX0NPQUxFU0NFEAUSEQoNRlVOQ1RJT05fQ0FTRRAGEiMKH0ZVTkNUSU9OX0RBWVNfVU5USUxfQU5OSVZFUlNBUlkQByrTAQoPQ29tcGFyZU9wZXJhdG9yEiAKHENPTVBBUkVfT1BFUkFUT1JfVU5TUEVDSUZJRUQQABIXChNDT01QQVJFX09QRVJBVE9SX0VREAESGwoXQ09NUEFSRV9PUEVSQVRPUl9OT1RfRVEQAhIXChNDT01QQVJFX09QRVJBVE9SX0xUEAMSGgoWQ09NUEFSRV9PUEVSQVRPUl9MVF9FURAEEhcKE0NPTVBBUkVfT1BFUkFUT1JfR1QQBRIaChZDT01QQVJFX09QRVJBVE9SX0dUX0VREAYqugEKEkFyaXRobWV0aWNPcGVyYXRvchIjCh9BUklUSE1FVElDX09QRVJBVE9SX1VOU1BFQ0lGSUVEEAASGwoXQVJJVEhNRVRJQ19PUEVSQVRPUl9BREQQARIgChxBUklUSE1FVElDX09QRVJBVE9SX1NVQlRSQUNUEAISIAocQVJJVEhNRVRJQ19PUEVSQVRPUl9NVUxUSVBMWRADEh4KGkFSSVRITUVUSUNfT1BFUkFUT1JfRElWSURFEAQqdgoNTG9naWNPcGVyYXRvchIeChpMT0dJQ19PUEVSQVRPUl9VTlNQRUNJRklFRBAAEhYKEkxPR0lDX09QRVJBVE9SX0FORBABEhUKEUxPR0lDX09QRVJBVE9SX09SEAISFgoSTE9HSUNfT1BFUkFUT1JfTk9UEAMqtgEKCERhdGVVbml0EhkKFURBVEVfVU5JVF9VTlNQRUNJRklFRBAAEhIKDkRBVEVfVU5JVF9ZRUFSEAESFQoRREFURV9VTklUX1FVQVJURVIQAhITCg9EQVRFX1VOSVRfTU9OVEgQAxISCg5EQVRFX1VOSVRfV0VFSxAEEhEKDURBVEVfVU5JVF9EQVkQBRISCg5EQVRFX1VOSVRfSE9VUhAGEhQKEERBVEVfVU5JVF9NSU5VVEUQByq6AQoIRGF0ZVBhcnQSGQoVREFURV9QQVJUX1VOU1BFQ0lGSUVEEAASEgoOREFURV9QQVJUX1lFQVIQARIVChFEQVRFX1BBUlRfUVVBUlRFUhACEhMKD0RBVEVfUEFSVF9NT05USBADEhEKDURBVEVfUEFSVF9EQVkQBBIZChVEQVRFX1BBUlRfREFZX09GX1dFRUsQBRIRCg1EQVRFX1BBUlRfRE9XEAYSEgoOREFURV9QQVJUX0hPVVIQByrKAgoRQWdncmVnYXRlRnVuY3Rpb24SIgoeQUdHUkVHQVRFX0ZVTkNUSU9OX1VOU1BFQ0lGSUVEEAASIQodQUdHUkVHQVRFX0ZVTkNUSU9OX0NPVU5UX1JPV1MQARIcChhBR0dSRUdBVEVfRlVOQ1RJT05fQ09VTlQQAhIlCiFBR0dSRUdBVEVfRlVOQ1RJT05fQ09VTlRfRElTVElOQ1QQAxIaChZBR0dSRUdBVEVfRlVOQ1RJT05fU1VNEAQSGgoWQUdHUkVHQVRFX0ZVTkNUSU9OX01JThAFEhoKFkFHR1JFR0FURV9GVU5DVElPTl9NQVgQBhIaChZBR0dSRUdBVEVfRlVOQ1RJT05fQVZHEAcSHAoYQUdHUkVHQVRFX0ZVTkNUSU9OX0ZJUlNUEAgSGwoXQUdHUkVHQVRFX0ZVTkNUSU9OX0xBU1QQCSqXAQoKRnVubmVsTW9kZRIbChdGVU5ORUxfTU9ERV9VTlNQRUNJRklFRBAAEhwKGEZVTk5FTF9NT0RFX1NUUklDVF9PUkRFUhABEhcKE0ZVTk5FTF9NT0RFX1JFRU5UUlkQAhIfChtGVU5ORUxfTU9ERV9TVFJJQ1RfSU5DUkVBU0UQAxIUChBGVU5ORUxfTU9ERV9PTkNFEARCRAoUZGV2LnRhZ21hLnNlZ21lbnQudjFQAVoqdGFnbWEuZGV2L3Byb3RvL3RhZ21hL3NlZ21lbnQvdjE7c2VnbWVudHYxYgZwcm90bzM");
+  fileDesc("CiF0YWdtYS9zZWdtZW50L3YxL2V4cHJlc3Npb24ucHJvdG8SEHRhZ21hLnNlZ21lbnQudjEiwgIKCkV4cHJlc3Npb24SMQoIb3BlcmF0b3IYASABKA4yHS50YWdtYS5zZWdtZW50LnYxLlNldE9wZXJhdG9ySAASEQoHc2VnbWVudBgCIAEoCUgAEigKBGxlYWYYAyABKAsyGC50YWdtYS5zZWdtZW50LnYxLlNjYWxhckgAEiQKA3RvcBgEIAEoCzIVLnRhZ21hLnNlZ21lbnQudjEuVG9wSAASKgoGc2FtcGxlGAUgASgLMhgudGFnbWEuc2VnbWVudC52MS5TYW1wbGVIABIqCgZidWNrZXQYBiABKAsyGC50YWdtYS5zZWdtZW50LnYxLkJ1Y2tldEgAEg4KBGxpc3QYByABKAlIABIuCghvcGVyYW5kcxgPIAMoCzIcLnRhZ21hLnNlZ21lbnQudjEuRXhwcmVzc2lvbkIGCgRraW5kIlkKA1RvcBIoCgZtZXRyaWMYASABKAsyGC50YWdtYS5zZWdtZW50LnYxLlNjYWxhchIoCgZhbW91bnQYAiABKAsyGC50YWdtYS5zZWdtZW50LnYxLkFtb3VudCJACgZTYW1wbGUSKAoGYW1vdW50GAEgASgLMhgudGFnbWEuc2VnbWVudC52MS5BbW91bnQSDAoEc2VlZBgCIAEoDSIyCgZCdWNrZXQSDgoGbnVtYmVyGAEgASgNEgoKAm9mGAIgASgNEgwKBHNlZWQYAyABKA0iQAoGQW1vdW50EhAKBnBlb3BsZRgBIAEoBEgAEhwKEnBlcmNlbnRfbWlsbGlvbnRocxgCIAEoDUgAQgYKBGtpbmQi6AgKBlNjYWxhchINCgN0YWcYASABKAlIABIsCgdsaXRlcmFsGAIgASgLMhkudGFnbWEuc2VnbWVudC52MS5MaXRlcmFsSAASLgoIZnVuY3Rpb24YAyABKA4yGi50YWdtYS5zZWdtZW50LnYxLkZ1bmN0aW9uSAASNAoHY29tcGFyZRgEIAEoDjIhLnRhZ21hLnNlZ21lbnQudjEuQ29tcGFyZU9wZXJhdG9ySAASOgoKYXJpdGhtZXRpYxgFIAEoDjIkLnRhZ21hLnNlZ21lbnQudjEuQXJpdGhtZXRpY09wZXJhdG9ySAASMAoFbG9naWMYBiABKA4yHy50YWdtYS5zZWdtZW50LnYxLkxvZ2ljT3BlcmF0b3JIABIrCgdpbl9saXN0GAcgASgLMhgudGFnbWEuc2VnbWVudC52MS5Jbkxpc3RIABIsCgdiZXR3ZWVuGAggASgLMhkudGFnbWEuc2VnbWVudC52MS5CZXR3ZWVuSAASJgoEbGlrZRgJIAEoCzIWLnRhZ21hLnNlZ21lbnQudjEuTGlrZUgAEisKB2lzX251bGwYCiABKAsyGC50YWdtYS5zZWdtZW50LnYxLklzTnVsbEgAEhAKBnByZWZpeBgLIAEoCUgAEhIKCGNvbnRhaW5zGAwgASgJSAASKwoFc2hpZnQYDSABKAsyGi50YWdtYS5zZWdtZW50LnYxLkludGVydmFsSAASMAoKZGF0ZV90cnVuYxgOIAEoDjIaLnRhZ21hLnNlZ21lbnQudjEuRGF0ZVVuaXRIABIvCgloYXNfdGV4dHMYECABKAsyGi50YWdtYS5zZWdtZW50LnYxLkhhc1RleHRzSAASLgoIc3VicXVlcnkYESABKAsyGi50YWdtYS5zZWdtZW50LnYxLlN1YnF1ZXJ5SAASKAoGZXhpc3RzGBIgASgLMhYudGFnbWEuc2VnbWVudC52MS5Sb3dzSAASLQoGY29sdW1uGBMgASgLMhsudGFnbWEuc2VnbWVudC52MS5Db2x1bW5SZWZIABIqCgZncm93dGgYFCABKAsyGC50YWdtYS5zZWdtZW50LnYxLkdyb3d0aEgAEi4KCHNlcXVlbmNlGBUgASgLMhoudGFnbWEuc2VnbWVudC52MS5TZXF1ZW5jZUgAEjMKC2Z1bm5lbF9zdGVwGBYgASgLMhwudGFnbWEuc2VnbWVudC52MS5GdW5uZWxTdGVwSAASLwoJZGF0ZV9wYXJ0GBcgASgOMhoudGFnbWEuc2VnbWVudC52MS5EYXRlUGFydEgAEjcKDXZlcnNpb25lZF90YWcYGCABKAsyHi50YWdtYS5zZWdtZW50LnYxLlZlcnNpb25lZFRhZ0gAEi8KCXBhdGhfc3RlcBgZIAEoCzIaLnRhZ21hLnNlZ21lbnQudjEuUGF0aFN0ZXBIABIqCghvcGVyYW5kcxgPIAMoCzIYLnRhZ21hLnNlZ21lbnQudjEuU2NhbGFyQgYKBGtpbmQiaAoIU3VicXVlcnkSNgoJYWdncmVnYXRlGAEgASgOMiMudGFnbWEuc2VnbWVudC52MS5BZ2dyZWdhdGVGdW5jdGlvbhIkCgRyb3dzGAIgASgLMhYudGFnbWEuc2VnbWVudC52MS5Sb3dzIjsKBFJvd3MSDQoFdGFibGUYASABKAkSJAoEam9pbhgCIAEoCzIWLnRhZ21hLnNlZ21lbnQudjEuSm9pbiJACgRKb2luEg0KBXRhYmxlGAEgASgJEikKAm9uGAIgAygLMh0udGFnbWEuc2VnbWVudC52MS5Kb2luQ29sdW1ucyI3CgtKb2luQ29sdW1ucxIOCgZjb2x1bW4YASABKAkSGAoQcmVmZXJlbmNlX2NvbHVtbhgCIAEoCSIoCglDb2x1bW5SZWYSDQoFdGFibGUYASABKAkSDAoEbmFtZRgCIAEoCSI9CghTZXF1ZW5jZRIPCgdwYXR0ZXJuGAEgASgJEg0KBXRhYmxlGAIgASgJEhEKCWhhc193aGVyZRgDIAEoCCKgAQoKRnVubmVsU3RlcBINCgV0YWJsZRgBIAEoCRIQCgh3aW5kb3dfcxgCIAEoBBISCgVnYXBfcxgDIAEoBEgAiAEBEisKBW1vZGVzGAQgAygOMhwudGFnbWEuc2VnbWVudC52MS5GdW5uZWxNb2RlEhMKC2hhc19leGNsdWRlGAUgASgIEhEKCWhhc193aGVyZRgGIAEoCEIICgZfZ2FwX3MiSAoMVmVyc2lvbmVkVGFnEgsKA3RhZxgBIAEoCRIOCgRiYWNrGAIgASgESAASEQoHdmVyc2lvbhgDIAEoBEgAQggKBmNob2ljZSKXAQoIUGF0aFN0ZXASDQoFdGFibGUYASABKAkSDgoGb2Zmc2V0GAIgASgREhIKBWdhcF9zGAMgASgESACIAQESEQoJZnJvbV9sYXN0GAQgASgIEhUKDW1lcmdlX3JlcGVhdHMYBSABKAgSEQoJaGFzX2xhYmVsGAYgASgIEhEKCWhhc193aGVyZRgHIAEoCEIICgZfZ2FwX3MiGgoGR3Jvd3RoEhAKCGluZmluaXRlGAEgASgIIkYKBkluTGlzdBIrCghsaXRlcmFscxgBIAMoCzIZLnRhZ21hLnNlZ21lbnQudjEuTGl0ZXJhbBIPCgduZWdhdGVkGAIgASgIIhoKB0JldHdlZW4SDwoHbmVnYXRlZBgBIAEoCCIoCgRMaWtlEg8KB3BhdHRlcm4YASABKAkSDwoHbmVnYXRlZBgCIAEoCCIZCgZJc051bGwSDwoHbmVnYXRlZBgBIAEoCCImCghIYXNUZXh0cxINCgV0ZXh0cxgBIAMoCRILCgNhbGwYAiABKAgiogEKB0xpdGVyYWwSDgoEbnVsbBgBIAEoCEgAEhEKB2Jvb2xlYW4YAiABKAhIABIQCgZudW1iZXIYAyABKAlIABIOCgR0ZXh0GAQgASgJSAASEwoJZGF0ZV9kYXlzGAUgASgFSAASFgoMdGltZXN0YW1wX3VzGAYgASgDSAASHAoSbG9jYWxfdGltZXN0YW1wX3VzGAcgASgDSABCBwoFdmFsdWUiPgoISW50ZXJ2YWwSDgoGbW9udGhzGAEgASgFEgwKBGRheXMYAiABKAUSFAoMbWljcm9zZWNvbmRzGAMgASgDKpwBCgtTZXRPcGVyYXRvchIcChhTRVRfT1BFUkFUT1JfVU5TUEVDSUZJRUQQABIUChBTRVRfT1BFUkFUT1JfQUxMEAESGAoUU0VUX09QRVJBVE9SX05PVEhJTkcQAhIUChBTRVRfT1BFUkFUT1JfQU5EEAMSEwoPU0VUX09QRVJBVE9SX09SEAQSFAoQU0VUX09QRVJBVE9SX05PVBAFKsgBCghGdW5jdGlvbhIYChRGVU5DVElPTl9VTlNQRUNJRklFRBAAEhAKDEZVTkNUSU9OX05PVxABEhIKDkZVTkNUSU9OX1RPREFZEAISEgoORlVOQ1RJT05fTE9XRVIQAxIZChVGVU5DVElPTl9EQVlTX0JFVFdFRU4QBBIVChFGVU5DVElPTl9DT0FMRVNDRRAFEhEKDUZVTkNUSU9OX0NBU0UQBhIjCh9GVU5DVElPTl9EQVlTX1VOVElMX0FOTklWRVJTQVJZEAcq0wEKD0NvbXBhcmVPcGVyYXRvchIgChxDT01QQVJFX09QRVJBVE9SX1VOU1BFQ0lGSUVEEAASFwoTQ09NUEFSRV9PUEVSQVRPUl9FURABEhsKF0NPTVBBUkVfT1BFUkFUT1JfTk9UX0VREAISFwoTQ09NUEFSRV9PUEVSQVRPUl9MVBADEhoKFkNPTVBBUkVfT1BFUkFUT1JfTFRfRVEQBBIXChNDT01QQVJFX09QRVJBVE9SX0dUEAUSGgoWQ09NUEFSRV9PUEVSQVRPUl9HVF9FURAGKroBChJBcml0aG1ldGljT3BlcmF0b3ISIwofQVJJVEhNRVRJQ19PUEVSQVRPUl9VTlNQRUNJRklFRBAAEhsKF0FSSVRITUVUSUNfT1BFUkFUT1JfQUREEAESIAocQVJJVEhNRVRJQ19PUEVSQVRPUl9TVUJUUkFDVBACEiAKHEFSSVRITUVUSUNfT1BFUkFUT1JfTVVMVElQTFkQAxIeChpBUklUSE1FVElDX09QRVJBVE9SX0RJVklERRAEKnYKDUxvZ2ljT3BlcmF0b3ISHgoaTE9HSUNfT1BFUkFUT1JfVU5TUEVDSUZJRUQQABIWChJMT0dJQ19PUEVSQVRPUl9BTkQQARIVChFMT0dJQ19PUEVSQVRPUl9PUhACEhYKEkxPR0lDX09QRVJBVE9SX05PVBADKrYBCghEYXRlVW5pdBIZChVEQVRFX1VOSVRfVU5TUEVDSUZJRUQQABISCg5EQVRFX1VOSVRfWUVBUhABEhUKEURBVEVfVU5JVF9RVUFSVEVSEAISEwoPREFURV9VTklUX01PTlRIEAMSEgoOREFURV9VTklUX1dFRUsQBBIRCg1EQVRFX1VOSVRfREFZEAUSEgoOREFURV9VTklUX0hPVVIQBhIUChBEQVRFX1VOSVRfTUlOVVRFEAcqugEKCERhdGVQYXJ0EhkKFURBVEVfUEFSVF9VTlNQRUNJRklFRBAAEhIKDkRBVEVfUEFSVF9ZRUFSEAESFQoRREFURV9QQVJUX1FVQVJURVIQAhITCg9EQVRFX1BBUlRfTU9OVEgQAxIRCg1EQVRFX1BBUlRfREFZEAQSGQoVREFURV9QQVJUX0RBWV9PRl9XRUVLEAUSEQoNREFURV9QQVJUX0RPVxAGEhIKDkRBVEVfUEFSVF9IT1VSEAcqygIKEUFnZ3JlZ2F0ZUZ1bmN0aW9uEiIKHkFHR1JFR0FURV9GVU5DVElPTl9VTlNQRUNJRklFRBAAEiEKHUFHR1JFR0FURV9GVU5DVElPTl9DT1VOVF9ST1dTEAESHAoYQUdHUkVHQVRFX0ZVTkNUSU9OX0NPVU5UEAISJQohQUdHUkVHQVRFX0ZVTkNUSU9OX0NPVU5UX0RJU1RJTkNUEAMSGgoWQUdHUkVHQVRFX0ZVTkNUSU9OX1NVTRAEEhoKFkFHR1JFR0FURV9GVU5DVElPTl9NSU4QBRIaChZBR0dSRUdBVEVfRlVOQ1RJT05fTUFYEAYSGgoWQUdHUkVHQVRFX0ZVTkNUSU9OX0FWRxAHEhwKGEFHR1JFR0FURV9GVU5DVElPTl9GSVJTVBAIEhsKF0FHR1JFR0FURV9GVU5DVElPTl9MQVNUEAkqlwEKCkZ1bm5lbE1vZGUSGwoXRlVOTkVMX01PREVfVU5TUEVDSUZJRUQQABIcChhGVU5ORUxfTU9ERV9TVFJJQ1RfT1JERVIQARIXChNGVU5ORUxfTU9ERV9SRUVOVFJZEAISHwobRlVOTkVMX01PREVfU1RSSUNUX0lOQ1JFQVNFEAMSFAoQRlVOTkVMX01PREVfT05DRRAEQkQKFGRldi50YWdtYS5zZWdtZW50LnYxUAFaKnRhZ21hLmRldi9wcm90by90YWdtYS9zZWdtZW50L3YxO3NlZ21lbnR2MWIGcHJvdG8z");
 
 /**
  * A node of a segment expression that evaluates to a set of people.
@@ -446,6 +446,25 @@ export type Scalar = Message<"tagma.segment.v1.Scalar"> & {
      */
     value: DatePart;
     case: "datePart";
+  } | {
+    /**
+     * `previous(tag, n)` or `at_version(tag, n)`: a tag's value in one of its versions. No
+     * operands.
+     *
+     * @generated from field: tagma.segment.v1.VersionedTag versioned_tag = 24;
+     */
+    value: VersionedTag;
+    case: "versionedTag";
+  } | {
+    /**
+     * `path_step(offset, table, start, …)`: the label of a step of the person's path, or `NULL`.
+     * Operands, which read columns: the start condition, then the `label` if `has_label` is true,
+     * then the `where` condition if `has_where` is true.
+     *
+     * @generated from field: tagma.segment.v1.PathStep path_step = 25;
+     */
+    value: PathStep;
+    case: "pathStep";
   } | { case: undefined; value?: undefined };
 
   /**
@@ -709,6 +728,115 @@ export const FunnelStepSchema: GenMessage<FunnelStep> = /*@__PURE__*/
   messageDesc(file_tagma_segment_v1_expression, 12);
 
 /**
+ * Parameters of `previous` and `at_version`.
+ *
+ * @generated from message tagma.segment.v1.VersionedTag
+ */
+export type VersionedTag = Message<"tagma.segment.v1.VersionedTag"> & {
+  /**
+   * Name of the tag. Required.
+   *
+   * @generated from field: string tag = 1;
+   */
+  tag: string;
+
+  /**
+   * The version to read. Required.
+   *
+   * @generated from oneof tagma.segment.v1.VersionedTag.choice
+   */
+  choice: {
+    /**
+     * Number of versions before the newest one, 1 to 1,000. Before the first version, the value is
+     * `NULL`.
+     *
+     * @generated from field: uint64 back = 2;
+     */
+    value: bigint;
+    case: "back";
+  } | {
+    /**
+     * Number of a retained version, from 1.
+     *
+     * @generated from field: uint64 version = 3;
+     */
+    value: bigint;
+    case: "version";
+  } | { case: undefined; value?: undefined };
+};
+
+/**
+ * Describes the message tagma.segment.v1.VersionedTag.
+ * Use `create(VersionedTagSchema)` to create a new message.
+ */
+export const VersionedTagSchema: GenMessage<VersionedTag> = /*@__PURE__*/
+  messageDesc(file_tagma_segment_v1_expression, 13);
+
+/**
+ * Parameters of `path_step`. Rows are ordered by time and then by arrival. Rows without a time or a
+ * label are ignored.
+ *
+ * @generated from message tagma.segment.v1.PathStep
+ */
+export type PathStep = Message<"tagma.segment.v1.PathStep"> & {
+  /**
+   * Name of a table whose rows belong to people and that has a time column. Required.
+   *
+   * @generated from field: string table = 1;
+   */
+  table: string;
+
+  /**
+   * Number of steps after the start row, or before it if negative: -10 to 10. 0 is the start row.
+   *
+   * @generated from field: sint32 offset = 2;
+   */
+  offset: number;
+
+  /**
+   * The path ends where consecutive rows are more than this many seconds apart. Absent: no limit.
+   *
+   * @generated from field: optional uint64 gap_s = 3;
+   */
+  gapS?: bigint | undefined;
+
+  /**
+   * True to start at the person's last matching row. False: at the first.
+   *
+   * @generated from field: bool from_last = 4;
+   */
+  fromLast: boolean;
+
+  /**
+   * True if consecutive rows with the same label are one step.
+   *
+   * @generated from field: bool merge_repeats = 5;
+   */
+  mergeRepeats: boolean;
+
+  /**
+   * True if the second operand is the text that labels a row. False: the event column does.
+   *
+   * @generated from field: bool has_label = 6;
+   */
+  hasLabel: boolean;
+
+  /**
+   * True if the last operand is the `where` filter. Rows for which it is not `TRUE` are ignored.
+   *
+   * @generated from field: bool has_where = 7;
+   */
+  hasWhere: boolean;
+};
+
+/**
+ * Describes the message tagma.segment.v1.PathStep.
+ * Use `create(PathStepSchema)` to create a new message.
+ */
+export const PathStepSchema: GenMessage<PathStep> = /*@__PURE__*/
+  messageDesc(file_tagma_segment_v1_expression, 14);
+
+/**
  * Parameters of `growth`.
  *
  * @generated from message tagma.segment.v1.Growth
@@ -728,7 +856,7 @@ export type Growth = Message<"tagma.segment.v1.Growth"> & {
  * Use `create(GrowthSchema)` to create a new message.
  */
 export const GrowthSchema: GenMessage<Growth> = /*@__PURE__*/
-  messageDesc(file_tagma_segment_v1_expression, 13);
+  messageDesc(file_tagma_segment_v1_expression, 15);
 
 /**
  * Parameters of `IN`.
@@ -756,7 +884,7 @@ export type InList = Message<"tagma.segment.v1.InList"> & {
  * Use `create(InListSchema)` to create a new message.
  */
 export const InListSchema: GenMessage<InList> = /*@__PURE__*/
-  messageDesc(file_tagma_segment_v1_expression, 14);
+  messageDesc(file_tagma_segment_v1_expression, 16);
 
 /**
  * Parameters of `BETWEEN`. Both bounds are inclusive.
@@ -777,7 +905,7 @@ export type Between = Message<"tagma.segment.v1.Between"> & {
  * Use `create(BetweenSchema)` to create a new message.
  */
 export const BetweenSchema: GenMessage<Between> = /*@__PURE__*/
-  messageDesc(file_tagma_segment_v1_expression, 15);
+  messageDesc(file_tagma_segment_v1_expression, 17);
 
 /**
  * Parameters of `LIKE`.
@@ -806,7 +934,7 @@ export type Like = Message<"tagma.segment.v1.Like"> & {
  * Use `create(LikeSchema)` to create a new message.
  */
 export const LikeSchema: GenMessage<Like> = /*@__PURE__*/
-  messageDesc(file_tagma_segment_v1_expression, 16);
+  messageDesc(file_tagma_segment_v1_expression, 18);
 
 /**
  * Parameters of `IS NULL`.
@@ -827,7 +955,7 @@ export type IsNull = Message<"tagma.segment.v1.IsNull"> & {
  * Use `create(IsNullSchema)` to create a new message.
  */
 export const IsNullSchema: GenMessage<IsNull> = /*@__PURE__*/
-  messageDesc(file_tagma_segment_v1_expression, 17);
+  messageDesc(file_tagma_segment_v1_expression, 19);
 
 /**
  * Parameters of `has_any` and `has_all`.
@@ -856,7 +984,7 @@ export type HasTexts = Message<"tagma.segment.v1.HasTexts"> & {
  * Use `create(HasTextsSchema)` to create a new message.
  */
 export const HasTextsSchema: GenMessage<HasTexts> = /*@__PURE__*/
-  messageDesc(file_tagma_segment_v1_expression, 18);
+  messageDesc(file_tagma_segment_v1_expression, 20);
 
 /**
  * A constant, represented without loss of precision.
@@ -936,7 +1064,7 @@ export type Literal = Message<"tagma.segment.v1.Literal"> & {
  * Use `create(LiteralSchema)` to create a new message.
  */
 export const LiteralSchema: GenMessage<Literal> = /*@__PURE__*/
-  messageDesc(file_tagma_segment_v1_expression, 19);
+  messageDesc(file_tagma_segment_v1_expression, 21);
 
 /**
  * A signed time interval. Months are added first (clamping to the end of the month) and then days,
@@ -972,7 +1100,7 @@ export type Interval = Message<"tagma.segment.v1.Interval"> & {
  * Use `create(IntervalSchema)` to create a new message.
  */
 export const IntervalSchema: GenMessage<Interval> = /*@__PURE__*/
-  messageDesc(file_tagma_segment_v1_expression, 20);
+  messageDesc(file_tagma_segment_v1_expression, 22);
 
 /**
  * Operators on sets of people.

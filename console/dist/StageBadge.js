@@ -1,0 +1,1 @@
+import{t}from"./Badge.js";import{t as e}from"./texts3.js";import{t as n}from"./jsx-runtime.js";var r=n(),i={draft:`gray`,in_review:`yellow`,published:`green`,rejected:`red`,withdrawn:`gray`,deprecated:`yellow`,retired:`gray`},a=t=>Object.hasOwn(i,t);function o({stage:n}){let o=e();return a(n)?r.jsx(t,{color:i[n],children:o(`state.${n}`)}):n}export{o as t};

@@ -1,0 +1,1 @@
+import{t}from"./pinyin.js";var e=({options:e,search:n})=>{let r=e=>t(n,e.label,e.value.replace(/^\w+:/,``));return e.map(t=>`group`in t?{...t,items:t.items.filter(r)}:t).filter(t=>`group`in t?t.items.length>0:r(t))};export{e as t};

@@ -1,0 +1,1 @@
+import{n,t}from"./create-storage.js";function e(n){return t(`sessionStorage`,`use-session-storage`)(n)}n(`sessionStorage`);export{e as t};
