@@ -72,13 +72,11 @@ test.each(languages)("a marketer matches a partner's list (%s)", async (language
   const { page } = tab;
   await page.goto(server.url + paths.partners());
   await page.getByRole("button", { name: t("import") }).click();
-  await page
-    .locator("input[type=file]")
-    .setInputFiles({
-      name: `${name}.txt`,
-      mimeType: "text/plain",
-      buffer: Buffer.from(hashes.join("\n")),
-    });
+  await page.locator("input[type=file]").setInputFiles({
+    name: `${name}.txt`,
+    mimeType: "text/plain",
+    buffer: Buffer.from(hashes.join("\n")),
+  });
   await page.getByRole("button", { name: t("import.submit"), exact: true }).click();
   await page.getByRole("heading", { name: t("traits") }).waitFor();
   onTestFinished(async () => void (await cli("partner", "delete", name)));

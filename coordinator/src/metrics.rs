@@ -37,6 +37,11 @@ pub(crate) const WORKERS_ALIVE: &str = "tagma_workers_alive";
 pub(crate) const TAG_AS_OF: &str = "tagma_tag_as_of_timestamp_seconds";
 pub(crate) const TAG_OVERDUE: &str = "tagma_tag_overdue_seconds";
 pub(crate) const TAG_FAILING: &str = "tagma_tag_failing";
+const CONNECTOR_ERRORS: &str = "tagma_connector_errors_total";
+pub(crate) const CONNECTOR_FAILING: &str = "tagma_connector_failing";
+pub(crate) const CONNECTOR_PAUSED: &str = "tagma_connector_paused";
+pub(crate) const CONNECTOR_LAG: &str = "tagma_connector_lag_seconds";
+pub(crate) const CONNECTOR_BACKLOG: &str = "tagma_connector_backlog";
 
 pub(crate) fn disk_free(folder: &Path, bytes: u64) {
     let folder = folder.display().to_string();
@@ -69,6 +74,10 @@ pub(crate) fn batch_committed(requests: &[Recorded]) {
     metrics::counter!(INGEST_ROWS).increment(total(|request| request.rows));
     metrics::counter!(INGEST_REJECTED_ROWS).increment(total(|request| request.rejected));
     metrics::counter!(INGEST_PEOPLE_CREATED).increment(total(|request| request.created));
+}
+
+pub(crate) fn connector_errors(connector: &str, count: u64) {
+    metrics::counter!(CONNECTOR_ERRORS, "connector" => connector.to_owned()).increment(count);
 }
 
 pub(crate) fn leader_changed() {

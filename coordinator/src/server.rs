@@ -2,6 +2,7 @@
 
 use std::{path::Path, sync::Arc, time::Duration};
 
+use tagma_client::Connection;
 use tagma_core::{
     ErrorKind,
     catalog::{Command, CreateCluster},
@@ -9,7 +10,7 @@ use tagma_core::{
 };
 use tagma_identity::HashKey;
 use tagma_load::upload::Uploads;
-use tagma_proto::channel::Routes;
+use tagma_proto::channel::{Routes, in_process_routes};
 use tagma_sql::{SqlRuntime, SqlRuntimeOptions, SqlThreads};
 use tagma_store::{Store, free_space};
 use tokio::{runtime::Handle, task::JoinSet};
@@ -69,11 +70,8 @@ impl Coordinator {
         check_key(&raft, &key)?;
         let start_access = |auth| Access::start(auth, &raft, &store, &key).map(Arc::new);
         let access = settings.auth.as_ref().map(start_access).transpose()?;
-        let checkpoints = Checkpoints::new(
-            settings.data.join("identity"),
-            store.clone(),
-            key.fingerprint(),
-        );
+        let identity_dir = settings.data.join("identity");
+        let checkpoints = Checkpoints::new(identity_dir, store.clone(), key.fingerprint());
         let base = match &raft.catalog().checkpoint {
             Some(published) => checkpoints.map_if_there(published).await?,
             None => None,
@@ -111,6 +109,9 @@ impl Coordinator {
             uploads: uploads(&settings, raft.settings().node_id)?,
             results: Arc::default(),
             deliveries: Arc::new(LeaderEngine::new(raft.clone())),
+            connectors: Arc::default(),
+            manual_clock: Arc::default(),
+            events: Arc::default(),
             raft,
             store,
             directory,
@@ -272,6 +273,7 @@ impl Coordinator {
         self.spawn_storage_tasks(settings, checkpoints);
         self.spawn_identity_tasks();
         self.spawn_deliveries(settings);
+        self.spawn_input_tasks(settings);
         self.tasks
             .spawn(tasks::expire_uploads(context.uploads.clone(), stop.clone()));
         self.tasks
@@ -287,9 +289,15 @@ impl Coordinator {
             .spawn(tasks::advance_floor(context, settings.retention, stop));
     }
 
-    /// The tasks that free memory and the object store.
+    /// The tasks that store daily figures, and that free memory and the object store.
     fn spawn_storage_tasks(&mut self, settings: &Settings, checkpoints: Checkpoints) {
         let (context, stop) = (self.context.clone(), self.stop.clone());
+        self.tasks
+            .spawn(tasks::record_trends(context.clone(), stop.clone()));
+        self.tasks
+            .spawn(tasks::watch_tag_health(context.clone(), stop.clone()));
+        self.tasks
+            .spawn(crate::grpc::report_tag_usage(context.clone(), stop.clone()));
         self.tasks.spawn(tasks::make_checkpoints(
             context.clone(),
             checkpoints,
@@ -315,6 +323,16 @@ impl Coordinator {
         self.tasks
             .spawn(tasks::reresolve_people(context.clone(), stop.clone()));
         self.tasks.spawn(tasks::split_shared(context, stop));
+    }
+
+    /// The tasks that run connectors and publish manual values.
+    fn spawn_input_tasks(&mut self, settings: &Settings) {
+        let (context, stop) = (self.context.clone(), self.stop.clone());
+        let connection = Connection::in_process(in_process_routes(self.own_routes()), None);
+        let limits = settings.delivery.environment.clone();
+        let connectors = tasks::run_connectors(context.clone(), connection, limits, stop.clone());
+        self.tasks.spawn(connectors);
+        self.tasks.spawn(tasks::run_manual_tags(context, stop));
     }
 
     fn spawn_deliveries(&mut self, settings: &Settings) {

@@ -192,6 +192,15 @@ tests:
       - expr: *firing
         eval_time: 30m
         exp_samples: [{labels: '{alertname="TagmaOverloaded",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaConnectorFailing
+    interval: 1m
+    input_series:
+      - {series: 'tagma_connector_failing{tagma_cluster="bad",connector="crm"}', values: 1x30}
+      - {series: 'tagma_connector_failing{tagma_cluster="good",connector="crm"}', values: 0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="TagmaConnectorFailing",tagma_cluster="bad"}', value: 1}]
   - name: TagmaTagFailing
     interval: 1m
     input_series:

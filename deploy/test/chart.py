@@ -267,7 +267,7 @@ def workflow_and_compose_file_are_valid() -> None:
 
 def scripts_pass_their_linters() -> None:
     run("shellcheck", TESTS / "cluster.sh")
-    for scripts in [TESTS, ROOT / "xtask/peers"]:
+    for scripts in [TESTS, ROOT / "xtask/peers", ROOT / "tests/e2e/streams/peers"]:
         run("ruff", "check", cwd=scripts)
         run("ruff", "format", "--check", cwd=scripts)
         run("mypy", ".", cwd=scripts)

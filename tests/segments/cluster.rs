@@ -106,6 +106,7 @@ impl Cluster {
                 tags: Vec::new(),
                 overlaps: false,
                 keys: Some(keys),
+                scores: None,
             };
             self.tally(&sets.asking(vec![people, Predicate::All]), &spec, index)
         };

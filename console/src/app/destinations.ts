@@ -1,9 +1,13 @@
 // The entries of the sidebar, which Ctrl+K offers too.
 import {
+  Blend,
   ContactRound,
   Database,
   Filter,
+  Handshake,
+  Layers,
   LayoutDashboard,
+  LayoutTemplate,
   ListChecks,
   type LucideIcon,
   Plug,
@@ -12,7 +16,10 @@ import {
   Send,
   Server,
   Settings,
+  ShieldCheck,
+  Split,
   SquareTerminal,
+  Stamp,
   Tags,
   UsersRound,
 } from "lucide-react";
@@ -27,12 +34,19 @@ export interface Destination {
     | "people"
     | "funnel"
     | "retention"
+    | "affinity"
+    | "partners"
+    | "templates"
+    | "paths"
+    | "lifecycle"
     | "deliveries"
     | "campaigns"
     | "tasks"
     | "channels"
     | "sources"
     | "sql"
+    | "changes"
+    | "policy"
     | "cluster"
     | "settings";
   group?: "analysis" | "engagement" | "data" | "system";
@@ -49,6 +63,10 @@ const destinations: Destination[] = [
   { id: "people", icon: ContactRound, permission: "lookup", covers: /^\/people/ },
   { id: "funnel", group: "analysis", icon: Filter, permission: "count" },
   { id: "retention", group: "analysis", icon: Repeat, permission: "count" },
+  { id: "affinity", group: "analysis", icon: Blend, permission: "count" },
+  { id: "paths", group: "analysis", icon: Split, permission: "count" },
+  { id: "lifecycle", group: "analysis", icon: Layers, permission: "count" },
+  { id: "partners", group: "analysis", icon: Handshake, permission: "count", covers: /^\/partn/ },
   {
     id: "deliveries",
     group: "engagement",
@@ -67,6 +85,9 @@ const destinations: Destination[] = [
   { id: "channels", group: "engagement", icon: Plug, permission: "deliver" },
   { id: "sources", group: "data", icon: Database, permission: "load", covers: /^\/sources/ },
   { id: "sql", group: "data", icon: SquareTerminal, permission: "sql" },
+  { id: "templates", group: "data", icon: LayoutTemplate, permission: "define" },
+  { id: "changes", group: "data", icon: Stamp, permission: "count", covers: /^\/changes/ },
+  { id: "policy", group: "data", icon: ShieldCheck, permission: "count" },
   { id: "cluster", group: "system", icon: Server, permission: "operate" },
   { id: "settings", group: "system", icon: Settings },
 ];

@@ -8,9 +8,11 @@ const KINDS: Arguments = {
   tag: "标签",
   segment: "人群",
   list: "名单",
+  partner: "合作方人群",
   table: "数据表",
   column: "字段",
   template: "模板",
+  connector: "连接器",
   view: "视图",
 };
 
@@ -25,6 +27,7 @@ const KEYS: Arguments = {
   monetary: "M 的阈值",
   history: "保留版本数",
   schedule: "Cron 表达式",
+  replaced_by: "替代标签",
   timezone: "时区",
   range: "取值范围",
   "range.min": "取值范围的下限",
@@ -32,6 +35,18 @@ const KEYS: Arguments = {
   accepted: "允许的值",
   drift: "分布漂移",
   "drift.psi_max": "分布漂移的上限",
+};
+
+/** The keys that a policy rule can require. */
+const REQUIRED: Arguments = {
+  owner: "负责人",
+  description: "描述",
+  category: "目录",
+  display: "名称",
+  "display.zh": "中文名称",
+  "display.en": "英文名称",
+  schedule: "更新周期",
+  tests: "质量校验",
 };
 
 const TYPES: Arguments = {
@@ -64,6 +79,18 @@ export const diagnostics: Record<string, (a: Arguments) => string> = {
     });
     return `${subject(a)}正被${readers.join("、")}引用，无法删除`;
   },
+  policy_violation: ({ tag, policy_rule, check = "", value = "", advice }) => {
+    const problem = {
+      categories: `目录“${value}”不在标签目录中`,
+      pattern: `标识须匹配 ${value}`,
+      require: `必须填写${REQUIRED[value] ?? value}`,
+      may_read: `不能引用“${value}”所在层级的标签`,
+    }[check];
+    return `标签“${tag}”不符合规范“${policy_rule}”：${problem}${advice ? `（${advice}）` : ""}`;
+  },
+  approval_required: (a) => `根据规范“${a.rules}”，此变更需要审批`,
+  plan_changed: () => "变更的影响已重新评估，请查看后再次确认",
+  deprecated_tag: (a) => `标签“${a.tag}”已弃用${a.replacement ? `，请改用“${a.replacement}”` : ""}`,
   changed_meanwhile: (a) => `${subject(a)}在你打开之后已被修改，请重新加载后再改`,
   deleted_meanwhile: (a) => `${subject(a)}在你打开之后已被删除，请另存为新的定义`,
   maintained_in_repository: (a) => `${subject(a)}由代码仓库维护，请修改其文件，或另存一份副本`,
@@ -83,7 +110,13 @@ export const diagnostics: Record<string, (a: Arguments) => string> = {
   invalid_row_scope: () => "无法计算你的数据范围，请刷新，或请管理员修正",
   empty_audience: () => "该人群中没有客户",
   unknown_person: () => "未找到该客户",
+  unknown_tag_version: (a) => `标签“${a.tag}”的版本 ${a.version} 已过期或尚未发布`,
+  version_in_rule: () => "计算标签时不能引用标签的历史版本，可先将这些客户保存为静态人群",
   too_many_values: (a) => `标签“${a.tag}”的取值过多，无法统计分布`,
+  lookalike_too_small: (a) => `种子人群和其余客户都至少需要 ${a.minimum} 人`,
+  lookalike_without_tags: () => "没有可用的标签：定义种子人群的标签及其衍生标签不参与建模",
+  partner_too_small: (a) => `匹配不足 ${a.minimum} 人，结果不予显示。请检查标识类型和哈希是否加盐`,
+  invalid_hash: (a) => `第 ${a.line} 行不是哈希值：应为 64 位（SHA-256）或 32 位（MD5）十六进制数`,
   no_bins: (a) => `标签“${a.tag}”不是数值或时间，不能分段`,
   invalid_bin_edge: (a) => `分段边界“${a.edge}”无效`,
   bin_edges_unordered: (a) => `分段边界须从小到大，但“${a.next}”排在“${a.edge}”之后`,

@@ -8,6 +8,12 @@ import { type Language, useLanguage } from "./language";
  * `%1` a translated one, and `*1` a list of translated ones. The first match counts.
  */
 export const SENTENCES: [english: string, chinese: string][] = [
+  // Warnings about new tags.
+  ["tag `{}` repeats tag `{}`: they have the same definition", "标签“$1”与已有标签“$2”的定义相同"],
+  [
+    "tag `{}` repeats tag `{}`: they agree for {} of {} compared people",
+    "标签“$1”与已有标签“$2”重复：抽样 $4 人中有 $3 人一致",
+  ],
   // Rejected rows and list entries.
   ["column `{}`: |`{}` is {}", "字段“$1”的值“$2”%3"],
   ["column `{}`: {} is not finite", "字段“$1”的值“$2”不是有限的数字"],
@@ -78,6 +84,11 @@ export const SENTENCES: [english: string, chinese: string][] = [
   ["{} of {} people have a value: {}", "$2 人中有 $1 人有值，覆盖率为 $3"],
   ["{} people have a value", "$1 人有值"],
   ["the population stability index (PSI) is {}", "群体稳定性指标（PSI）为 $1"],
+  // Warnings of a plan about the policy and the life cycle.
+  ["changing {} needs approval under policy rule `{}`: …", "根据规范“$2”，此变更需要审批"],
+  ["existing |tag `{}` breaks policy rule `{}`: …", "现有标签“$1”不符合规范“$2”，仍会照常计算"],
+  ["{} `{}`|: |tag `{}` is deprecated…", "“$2”仍在引用弃用的标签“$3”"],
+  ["tag `{}` was retired, and is published again", "已下线的标签“$1”将重新发布"],
   // Why a delivery waits.
   [
     "the cluster was restored from a backup…",

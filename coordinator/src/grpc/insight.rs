@@ -262,7 +262,7 @@ fn groups(asked: pb::TagGroups) -> TagGroups {
     TagGroups { tag: asked.tag, by }
 }
 
-fn tag_info(tag: &CountedTag) -> pb::TagInfo {
+pub(super) fn tag_info(tag: &CountedTag) -> pb::TagInfo {
     pb::TagInfo {
         name: tag.slot.name.to_string(),
         kind: tag.slot.kind.to_string(),

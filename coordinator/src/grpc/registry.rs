@@ -3,12 +3,14 @@
 use tagma_core::{
     LogIndex, NodeId, ShardEpoch,
     catalog::{CommitManifest, ManifestRef, ObjectRef},
+    schema::Name,
 };
 use tagma_proto::{
     channel::GrpcChannel,
     pb::cluster::v1::{
         CommitManifestRequest, CommitManifestResponse, HeartbeatRequest, HeartbeatResponse,
         JoinRequest, JoinResponse, OwnedShard, RegisterRequest, RegisterResponse,
+        ReportTagUsageRequest, ReportTagUsageResponse,
         registry_service_client::RegistryServiceClient, registry_service_server::RegistryService,
     },
 };
@@ -76,6 +78,18 @@ impl RegistryService for Registry {
             node: node.0,
             cluster_id,
         }))
+    }
+
+    async fn report_tag_usage(
+        &self,
+        request: Request<ReportTagUsageRequest>,
+    ) -> Result<Response<ReportTagUsageResponse>, Status> {
+        self.forwarder.check_cluster(request.metadata())?;
+        for (tag, requests) in request.into_inner().requests {
+            let tag = Name::new(&tag).map_err(|error| invalid(error.to_string()))?;
+            self.service.add_tag_usage(tag, requests);
+        }
+        Ok(Response::new(ReportTagUsageResponse {}))
     }
 
     async fn heartbeat(

@@ -40,6 +40,7 @@ use super::{
     flight::FlightSql,
     forward::Forwarder,
     guard::{PerCaller, Port, guarded},
+    history,
     identity::Identity,
     ingest::Ingest,
     insight::Insights,
@@ -86,8 +87,18 @@ fn forwarder(context: &Context) -> Forwarder {
 fn client_services(context: &Context, port: Port, slow_query: Option<Duration>) -> Routes {
     let routes = add_management(add_queries(Routes::default(), context), context);
     let routes = audit::add_services(access::add_services(routes, context), context);
+    let routes = super::policy::add_service(routes, context);
+    let routes = super::connector::add_service(routes, context);
+    let routes = super::manual_tag::add_service(routes, context);
+    let routes = super::affinity::add_service(routes, context);
+    let routes = super::lookalike::add_service(routes, context);
+    let routes = super::partner::add_service(routes, context);
+    let routes = super::project::add_service(routes, context);
     let routes = export::add_service(upload::add_service(routes, context), context);
+    let routes = super::events::add_service(routes, context);
     let routes = delivery::add_services(document::add_service(routes, context), context);
+    let routes = history::add_service(routes, context);
+    let routes = super::tag_health::add_service(routes, context);
     let routes = guarded(with_reflection(routes), context, port, slow_query);
     // Outside the guard: a removed coordinator cannot authenticate, so the relay's target does.
     with_relay(routes, context)

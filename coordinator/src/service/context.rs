@@ -53,6 +53,7 @@ pub(super) const INDEX_PATIENCE: Duration = Duration::from_secs(1);
 pub(crate) struct ResultCaches {
     pub(super) table_contents: super::catalog::table_contents::TableContentsCache,
     pub(super) tag_values: super::insight::value_search::TagValuesCache,
+    pub(super) tag_health: super::tag_health::TagHealthState,
 }
 
 /// Parts of a running coordinator; cheap to clone.
@@ -107,6 +108,12 @@ pub(crate) struct Context {
     pub(crate) results: Arc<ResultCaches>,
     /// The delivery engine, while this node leads.
     pub(crate) deliveries: Arc<LeaderEngine>,
+    /// What the connectors report, while this node leads.
+    pub(crate) connectors: Arc<super::connector::ConnectorMonitors>,
+    /// The time of the last change of a manual tag. Its lock orders such changes.
+    pub(crate) manual_clock: Arc<tokio::sync::Mutex<i64>>,
+    /// Batches of events from SDKs, and the IDs of recent ones.
+    pub(crate) events: Arc<super::events::Collector>,
 }
 
 impl Context {

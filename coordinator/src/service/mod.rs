@@ -1,29 +1,27 @@
 //! The use cases, by area: domain types in, domain types out; no wire type, no transport.
 //!
-//! | area | what it serves |
-//! | --- | --- |
-//! | `read` | what every query needs: a snapshot, an expression, `top()` and lists; ad-hoc SQL |
-//! | `segment`, `insight` | counts, members, lists, profiles; distributions, funnels, retention |
-//! | `tag` | tag runs, checks, versions, schedules |
-//! | `catalog` | `plan` and `apply` of definitions |
-//! | `ingest` | loads, streams, dead letters, source quality, undo |
-//! | `identity` | lookup, evidence, merge and unmerge, re-resolution |
-//! | `delivery` | people, records and outcome rows for the delivery engine |
-//! | `cluster` | status, membership, worker heartbeats, backups |
-//! | `access`, `authz` | users, tokens and the audit log; what a caller may see and change |
+//! Each area's `mod.rs` says what it serves. `read` has what every query needs, and `authz` decides
+//! what a caller may see and change.
 
 pub(crate) mod access;
 mod authz;
 mod catalog;
 mod cluster;
+pub(crate) mod connector;
 mod context;
 pub(crate) mod delivery;
+pub(crate) mod events;
 mod identity;
 mod ingest;
 mod insight;
+pub(crate) mod lookalike;
+pub(crate) mod manual;
+pub(crate) mod partner;
+pub(crate) mod project;
 mod read;
 mod segment;
 mod tag;
+pub(crate) mod tag_health;
 
 pub use self::access::AuthSettings;
 pub(crate) use self::authz::{AuditTrail, Caller, Identity, LineageCache};
@@ -33,7 +31,7 @@ pub(crate) use self::catalog::plan::{PlanExtent, Planned};
 pub(crate) use self::catalog::segment_draft::SegmentDraft;
 pub(crate) use self::catalog::table_contents::{RowSummary, TableDescription};
 pub(crate) use self::catalog::table_deletion::DeletionProgress;
-pub(crate) use self::catalog::{documents, tag_preview};
+pub(crate) use self::catalog::{changes, documents, policy, tag_preview};
 pub(crate) use self::cluster::auto_join::relay_targets;
 pub(crate) use self::cluster::backup::BackupService;
 pub(crate) use self::cluster::coordinators::{
@@ -58,12 +56,13 @@ pub(crate) use self::ingest::loads::{
 };
 pub(crate) use self::ingest::quality::{EvaluatedLoad, QualityService};
 pub(crate) use self::ingest::undo::UndoProgress;
+pub(crate) use self::insight::affinity::{AffinityQuery, ItemSource};
 pub(crate) use self::insight::distinctive_values::DistinctiveValues;
 pub(crate) use self::insight::distributions::{
     Baseline, CountedTag, Insight, InsightService, TagGroups,
 };
-pub(crate) use self::insight::retention::RetentionQuery;
 pub(crate) use self::insight::value_search::{ValueQuery, ValueSource};
+pub(crate) use self::insight::{history, retention::RetentionQuery};
 pub(crate) use self::read::expression_input::{ExpressionInput, read_text};
 pub(crate) use self::read::point::ReadRequest;
 pub(crate) use self::read::sql::{CATALOG, SCHEMA, SqlQuery, SqlRows, SqlService};

@@ -14,11 +14,13 @@ use crate::{
         backup::{self, BackupVerb},
         bench::{self, BenchVerb},
         cluster::{self, ClusterVerb},
+        connector::{self, ConnectorVerb},
         dead_letter::{self, DeadLetterVerb},
         delivery::{self, DeliveryCommand},
-        demo::{self, DemoVerb},
-        document::{apply, plan, validate},
+        demo::{self, DemoArgs},
+        document::{apply, change, plan, policy, validate},
         identity::{self, IdentityVerb},
+        init,
         insight::{self, InsightVerb},
         list::{self, ListVerb},
         load::{self, LoadVerb, files::LoadArgs},
@@ -82,14 +84,22 @@ enum Command {
     Up(Box<serve::up::UpArgs>),
     Coordinator(Box<serve::coordinator::CoordinatorArgs>),
     Worker(Box<serve::worker::WorkerArgs>),
+    Init(init::InitArgs),
     Load(Box<LoadArgs>),
     #[command(subcommand)]
     Stream(StreamVerb),
+    #[command(subcommand)]
+    Connector(ConnectorVerb),
     Validate(validate::ValidateArgs),
     Plan(plan::PlanArgs),
     Apply(apply::ApplyArgs),
     #[command(subcommand)]
+    Change(change::ChangeVerb),
+    #[command(subcommand)]
+    Policy(policy::PolicyVerb),
+    #[command(subcommand)]
     Tag(TagVerb),
+    Lineage(crate::commands::lineage::LineageArgs),
     Count(segment::count::CountArgs),
     Members(segment::members::MembersArgs),
     Contains(segment::contains::ContainsArgs),
@@ -118,8 +128,7 @@ enum Command {
     Cluster(ClusterVerb),
     #[command(subcommand)]
     Backup(BackupVerb),
-    #[command(subcommand)]
-    Demo(DemoVerb),
+    Demo(DemoArgs),
     #[command(subcommand)]
     Bench(BenchVerb),
     Completion(completion::CompletionArgs),
@@ -300,12 +309,11 @@ fn check_format(cli: &Cli) -> Result<(), Failure> {
 /// The connection of a command. One that calls no coordinator does not read the credentials.
 fn connect(cli: &Cli, console: &mut Console) -> Result<Connection, Failure> {
     let (endpoint, timeout) = (&cli.global.endpoint, cli.global.request_timeout);
-    let is_local = matches!(
-        cli.command,
-        Command::Validate(_)
-            | Command::Demo(DemoVerb::Generate(_) | DemoVerb::Score(_))
-            | Command::Completion(_)
-    );
+    let is_local = match &cli.command {
+        Command::Init(args) => !args.install,
+        Command::Demo(args) => args.is_local(),
+        other => matches!(other, Command::Validate(_) | Command::Completion(_)),
+    };
     if is_local || cli.command.is_server() {
         return Connection::new(endpoint, timeout);
     }
@@ -337,17 +345,23 @@ async fn execute(
             StreamVerb::List(_) => stream::list::run(&line, console).await,
         },
         Command::Validate(args) => validate::run(args, console).await,
+        Command::Connector(verb) => connector::run(verb, &line, console).await,
         Command::Plan(args) => plan::run(args, &line, console).await,
         Command::Apply(args) => apply::run(args, &line, console).await,
+        Command::Change(verb) => change::run(verb, &line, console).await,
+        Command::Policy(verb) => policy::run(verb, &line, console).await,
+        Command::Lineage(args) => crate::commands::lineage::run(args, &line, console).await,
         Command::Tag(verb) => match verb {
             TagVerb::List(args) => tag::list::run(args, &line, console).await,
             TagVerb::Show(args) => tag::show::run(args, &line, console).await,
+            TagVerb::Health(args) => tag::health::run(args, &line, console).await,
             TagVerb::Run(args) => tag::run::run(args, &line, console).await,
             TagVerb::Runs(_) => tag::runs::run(&line, console).await,
             TagVerb::Cancel(args) => tag::cancel::run(args, &line, console).await,
             TagVerb::History(args) => tag::history::run(args, &line, console).await,
             TagVerb::Rollback(args) => tag::rollback::run(args, &line, console).await,
             TagVerb::Delete(args) => tag::delete::run(args, &line, console).await,
+            TagVerb::Manual(verb) => tag::manual::run(verb, &line, console).await,
         },
         Command::Count(args) => segment::count::run(args, &line, console).await,
         Command::Members(args) => segment::members::run(args, &line, console).await,
@@ -373,11 +387,8 @@ async fn execute(
         Command::Access(verb) => access::run(verb, &line, console).await,
         Command::Cluster(verb) => cluster::run(verb, &line, console).await,
         Command::Backup(verb) => backup::run(verb, &line, console).await,
-        Command::Demo(verb) => match verb {
-            DemoVerb::Generate(args) => demo::generate::run(args, console).await,
-            DemoVerb::Load(args) => demo::load::run(args, &line, console).await,
-            DemoVerb::Score(args) => demo::score::run(args, console),
-        },
+        Command::Init(args) => init::run(args, &line, console).await,
+        Command::Demo(args) => demo::run(args, &line, console).await,
         Command::Bench(verb) => bench::run(verb, &line, console).await,
         Command::Completion(args) => completion::run(args, console),
         Command::ConfigReference => config::reference::run(&Cli::command(), console),

@@ -9,9 +9,15 @@ mod macros;
 mod access;
 mod backup;
 mod cluster;
+mod connector;
 mod delivery;
 mod endpoints;
+mod history;
+mod lookalike;
+mod manual_tag;
+mod policy;
 mod setup;
+mod tag_health;
 mod transport_errors;
 mod unary;
 

@@ -12,6 +12,7 @@ pub mod deciles;
 pub mod eval;
 pub mod group;
 mod kernel;
+mod score;
 pub mod section;
 mod set;
 #[cfg(test)]

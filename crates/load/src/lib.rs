@@ -7,16 +7,20 @@
 //!
 //! | module | what it does |
 //! | --- | --- |
-//! | `read` | finds files and reads them: delimited text, NDJSON, Parquet, Excel, PostgreSQL |
+//! | `read` | finds files and reads them: delimited text, NDJSON, Parquet, Excel, databases |
 //! | `table` | infers column types, creates the table, and maps a file's columns to it |
 //! | `send` | runs the load: sends chunks in order, several at a time |
 //! | [`stream`] | reads a partitioned log (Kafka) exactly once |
+//! | [`events`] | converts the messages of tracking SDKs into rows |
+//! | [`connector`] | keeps reading a topic, a query or a bucket prefix inside a server |
 //! | [`upload`] | stages files on a server, previews them, and loads them in the background |
 //! | [`export`] | writes members and rows as CSV, NDJSON, Parquet or Excel |
 //!
 //! Start at [`load_files`].
 
+pub mod connector;
 mod error;
+pub mod events;
 pub mod export;
 mod options;
 mod progress;

@@ -152,9 +152,9 @@ console:
     tlsSecret: ""
     annotations: {}
 
-# What the channels that admins define may use. See docs/channels.md.
+# What the channels and connectors that admins define may use. See docs/channels.md.
 channels:
-  # Hosts for webhooks, SMTP, Kafka and overridden endpoints: HOST, HOST:PORT or *.DOMAIN.
+  # Hosts for webhooks, SMTP, Kafka, databases and overridden endpoints: HOST, HOST:PORT or *.DOMAIN.
   hosts: []
   # A Secret with the channels' credentials. A channel refers to its key KEY as
   # `file:/etc/tagma/channels/KEY`.

@@ -70,6 +70,12 @@ fn check_counts(store: &Store, session: &Session, people: &[Customer]) -> Result
 fn check_insights(session: &Session, people: &[Customer]) -> Result<()> {
     let golfers = people.iter().filter(|one| one.hobby() == "golf").count();
     let spenders = people.iter().filter(|one| one.spent() > 50).count();
+    let affinity = |column| ["affinity", "--table=orders", column, "--in=hobby = 'golf'"];
+    assert_eq!(
+        session.ask(&affinity("--column=amount"))?["buyers"],
+        golfers
+    );
+    assert!(session.ask(&affinity("--column=illness_drug")).is_err());
     let spread = session.ask(&["distribution", "hobby"])?;
     assert_eq!([&spread["count"], &spread["population"]], [people.len(); 2]);
     let groups = spread["tags"][0]["groups"].as_array().context("groups")?;

@@ -1,5 +1,6 @@
 //! Loads from real PostgreSQL, PgBouncer and MariaDB servers.
 
+mod cursors;
 mod loader;
 mod mariadb;
 mod mysql;

@@ -7,3 +7,4 @@ mod outcome_rows;
 mod sends;
 mod shop;
 mod syncs;
+mod tag_health;

@@ -27,6 +27,6 @@ pub use ground::Ground;
 pub use network::Network;
 pub use ports::free_address;
 pub use process::{Process, Program};
-pub use server::Server;
+pub use server::{Server, metric_at};
 pub use volume::Volume;
 pub use wait::{PATIENCE, wait_until, wait_within};

@@ -124,19 +124,7 @@ impl Server {
     pub fn metric(&self, name: &str) -> Result<f64> {
         let address = self.program.arguments.get(OWN_ARGUMENTS - 1);
         let address = address.context("no address of metrics")?;
-        let mut stream = TcpStream::connect(address)?;
-        write!(stream, "GET /metrics HTTP/1.1\r\nHost: {address}\r\n")?;
-        write!(stream, "Connection: close\r\n\r\n")?;
-        let mut text = String::new();
-        stream.read_to_string(&mut text)?;
-        ensure!(text.starts_with("HTTP/1.1 200"), "metrics: {text}");
-        let figures = text.lines().filter_map(|line| {
-            let rest = line.strip_prefix(name)?;
-            let own = rest.starts_with(' ') || rest.starts_with('{');
-            let figure = rest.rsplit_once(' ').filter(|_| own)?.1;
-            figure.parse::<f64>().ok()
-        });
-        Ok(figures.sum())
+        metric_at(address, name)
     }
 
     /// Kills it where it still runs, and starts it again on the same data and ports; waits for
@@ -208,4 +196,24 @@ impl Server {
     pub fn data(&self) -> PathBuf {
         self.folder.path().join("data")
     }
+}
+
+/// As [`Server::metric`], for the process that serves its metrics at `address`.
+///
+/// # Errors
+/// If the request fails.
+pub fn metric_at(address: &str, name: &str) -> Result<f64> {
+    let mut stream = TcpStream::connect(address)?;
+    write!(stream, "GET /metrics HTTP/1.1\r\nHost: {address}\r\n")?;
+    write!(stream, "Connection: close\r\n\r\n")?;
+    let mut text = String::new();
+    stream.read_to_string(&mut text)?;
+    ensure!(text.starts_with("HTTP/1.1 200"), "metrics: {text}");
+    let figures = text.lines().filter_map(|line| {
+        let rest = line.strip_prefix(name)?;
+        let own = rest.starts_with(' ') || rest.starts_with('{');
+        let figure = rest.rsplit_once(' ').filter(|_| own)?.1;
+        figure.parse::<f64>().ok()
+    });
+    Ok(figures.sum())
 }

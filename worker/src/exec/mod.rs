@@ -42,7 +42,7 @@ pub use self::person::{PersonAnswer, person};
 pub use self::person_sets::{PersonSets, person_sets};
 pub use self::pool::Pool;
 pub use self::recent_rows::{Recent, recent_rows};
-pub use self::rows::{Answered, find_people, person_rows};
+pub use self::rows::{Answered, count_paths, find_people, person_rows};
 pub(crate) use self::run_tags::OutlineCache;
 #[cfg(test)]
 pub(crate) use self::run_tags::tables;

@@ -4,10 +4,12 @@
 
 mod convert;
 mod deadline;
+mod exchange;
 mod home;
 mod lines;
 mod shard;
 mod tables;
 
+pub use self::exchange::exchange_service;
 pub use self::home::GrpcHome;
 pub use self::shard::{ShardGrpc, shard_service};

@@ -23,7 +23,12 @@ pub use self::questions::{IdentifiersAnswer, Read};
 use crate::agent::{Contact, Owned};
 use crate::exec::{Pool, SqlThreads};
 use crate::tags::Tags;
-pub(crate) use tagma_sql::{everybody::PartRef, from_ipc};
+pub(crate) use tagma_sql::{
+    everybody::{
+        ExchangeServer, GatherError, GatheredRows, PartReader, PartRef, Peers, ShardLocation,
+    },
+    from_ipc,
+};
 
 /// Answers for the shards of this worker.
 pub struct Service {

@@ -151,6 +151,7 @@ async fn baselines_and_rankings_follow_the_people_of_the_index() {
                 tags: vec![(0, Grouping::Cuts(vec![cut])), (1, Grouping::Values)],
                 overlaps: false,
                 keys: top.ranking_keys(),
+                scores: None,
             };
             let found = tally(index, Predicate::All, &spec).await;
             let without_baselines = tally(index, at_least(0), &spec).await;

@@ -7,6 +7,7 @@ pub(crate) mod cluster;
 pub(crate) mod console;
 mod customers;
 pub(crate) mod delivery;
+pub(crate) mod events;
 pub(crate) mod identity;
 pub(crate) mod live;
 pub(crate) mod load;

@@ -64,6 +64,8 @@ enum What {
     Segment,
     /// Delay from a streamed row to a live tag, during a load
     Live,
+    /// Rate and memory of events over HTTP, compared with an NDJSON load
+    Events,
     /// How quickly runaway SQL is stopped
     SqlLimits,
     /// Query overhead and failover times of a six-process cluster
@@ -125,6 +127,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         What::World,
         What::Segment,
         What::Live,
+        What::Events,
         What::SqlLimits,
         What::Cluster,
         What::Security,
@@ -196,6 +199,9 @@ fn measure(
     }
     if arguments.what.has(What::Live) {
         live::measure(subject, &scale, report)?;
+    }
+    if arguments.what.has(What::Events) {
+        crate::bench::events::measure(subject, &scale, report)?;
     }
     if arguments.what.has(What::SqlLimits) {
         sql_limits::measure(subject, &scale, report)?;

@@ -118,6 +118,7 @@ fn lane_of(suite: Suite) -> Lane {
     match suite {
         Suite::E2e | Suite::Compatibility => Lane::Servers,
         Suite::ChaosSmoke | Suite::Chaos | Suite::KnownBugs | Suite::DeliveryFaults => Lane::Alone,
+        Suite::ConnectorFaults => Lane::Alone,
         _ => Lane::Computing,
     }
 }

@@ -27,7 +27,10 @@ pub(crate) enum Suite {
     Kafka,
     /// With --all: sends and syncs while the leader is killed and the channel times out
     DeliveryFaults,
-    /// With --all: loading from a PostgreSQL server
+    /// With --all: MariaDB and Kafka connectors while the leader is killed
+    ConnectorFaults,
+    /// With --all: loading from PostgreSQL, PgBouncer and MariaDB servers
+    #[value(name = "databases", alias = "postgres")]
     Postgres,
     /// With --all: sequences and funnels compared with ClickHouse
     Clickhouse,
@@ -51,6 +54,7 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
     ("e2e", "compatibility::", Suite::Compatibility),
     ("e2e", "streams::kafka", Suite::Kafka),
     ("e2e", "deliveries::faults::", Suite::DeliveryFaults),
+    ("e2e", "connectors::faults::", Suite::ConnectorFaults),
     ("e2e", "databases::", Suite::Postgres),
     ("e2e", "python::stubs::", Suite::Stubs),
     ("e2e", "", Suite::E2e),

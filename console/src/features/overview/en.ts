@@ -1,6 +1,7 @@
 // English texts of the overview.
 export const en = {
   people: "People",
+  trend: "Trend",
   "people.scoped": "People in your scope",
   counts: "{{tags}} tags · {{audiences}} audiences",
   layers: "Tag to break people down by",
@@ -33,6 +34,7 @@ export const en = {
   "attention.more": "and {{count}} more",
   start: "Get started",
   "start.description": "Three steps lead from a file to an audience.",
+  "start.template": "Start from a template",
   "start.done": "Done",
   "start.load": "Load customer data",
   "start.load.description":

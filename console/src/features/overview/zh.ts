@@ -4,6 +4,7 @@ import type { en } from "./en";
 
 export const zh: Translation<typeof en> = {
   people: "客户总数",
+  trend: "趋势",
   "people.scoped": "你可见的客户",
   counts: "{{tags}} 个标签 · {{audiences}} 个人群",
   layers: "用于分层的标签",
@@ -34,6 +35,7 @@ export const zh: Translation<typeof en> = {
   "attention.more": "另有 {{count}} 项",
   start: "开始使用",
   "start.description": "从一个文件到一个人群，只需三步。",
+  "start.template": "从行业模板开始",
   "start.done": "已完成",
   "start.load": "导入客户数据",
   "start.load.description": "Excel 或 CSV 文件，每行带有手机号或其他标识。",

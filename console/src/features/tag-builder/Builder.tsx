@@ -107,6 +107,7 @@ export function Builder({ form, onChange, saved, notice, onDiscard }: Props) {
               settings={settings}
               stored={form.revision !== ""}
               offersLive={canBeLive(form.method)}
+              computed={form.method !== "manual"}
               nameGap={attempted || nameProblem !== "title" ? nameProblem : undefined}
               onChange={(next) => onChange({ ...form, settings: next })}
             />

@@ -18,7 +18,7 @@ export function EventFields({ form, onChange }: FormProps) {
   return (
     <>
       <Field label={t("event")}>
-        <EventPicker {...rows} timed={form.method === "firstLast" || form.method === "rfm"} />
+        <EventPicker {...rows} timed={["firstLast", "rfm", "recommend"].includes(form.method)} />
         <div style={{ flexBasis: events.rows.filters.length > 0 ? "100%" : undefined }}>
           <RowFilters {...rows} />
         </div>

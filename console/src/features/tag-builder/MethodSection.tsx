@@ -1,12 +1,24 @@
 // Chooses how a tag is computed, and shows that method's form.
 import { Select, Stack, Text } from "@mantine/core";
-import { Code, Columns3, Grid2x2, Heart, History, Layers as LayersIcon, Sigma } from "lucide-react";
+import {
+  Code,
+  Columns3,
+  Grid2x2,
+  Heart,
+  History,
+  Layers as LayersIcon,
+  Lightbulb,
+  PenLine,
+  Sigma,
+} from "lucide-react";
 import { lazy, Suspense } from "react";
 import { useTables } from "@/api/catalog";
 import { useSession } from "@/api/session";
 import { ColumnSelect } from "@/conditions";
 import { useFormat } from "@/i18n/format";
 import { Section } from "@/ui/Section";
+import { ManualForm } from "../manual-tags/definition";
+import { RecommendForm } from "../recommend-tag/RecommendForm";
 import { mayWriteSql } from "../tags/access";
 import { useT as useTagsT } from "../tags/texts";
 import { kindName } from "../tags/words";
@@ -27,6 +39,8 @@ const ICONS = {
   firstLast: History,
   preference: Heart,
   rfm: Grid2x2,
+  recommend: Lightbulb,
+  manual: PenLine,
   source: Columns3,
   sql: Code,
 };
@@ -34,6 +48,7 @@ const ICONS = {
 /** The kinds that a user can choose. An empty one is inferred. */
 const KINDS: Partial<Record<Method, string[]>> = {
   rules: ["category", "bool", "int"],
+  manual: ["category", "set", "text", "bool", "int", "decimal(18,2)", "date"],
   source: ["", "category", "text"],
   sql: ["", "category", "set", "text", "bool", "int", "decimal(18,2)", "date", "timestamp"],
 };
@@ -73,6 +88,8 @@ const FORMS = {
   firstLast: FirstLastForm,
   preference: PreferenceForm,
   rfm: RfmForm,
+  recommend: RecommendForm,
+  manual: ManualForm,
   source: SourceForm,
   sql: SqlForm,
 };

@@ -10,6 +10,7 @@ import { CodeBlock } from "@/ui/CodeBlock";
 import { Loaded } from "@/ui/Loaded";
 import { PeopleCount } from "@/ui/PeopleCount";
 import { Warnings } from "@/ui/Warnings";
+import { ManualHint } from "../manual-tags/definition";
 import { groupLabel } from "../people-panel/groups";
 import { ValueBars, type ValueRow } from "../tags/ValueBars";
 import classes from "./Builder.module.css";
@@ -168,7 +169,9 @@ export function PreviewPanel({
       <Text size="xs" c="dimmed" mb="sm">
         {t("preview.about")}
       </Text>
-      {ready ? (
+      {form.method === "manual" ? (
+        <ManualHint />
+      ) : ready ? (
         <Loaded query={query} height={240}>
           {(preview) => <Result preview={preview} current={form} />}
         </Loaded>

@@ -93,11 +93,20 @@ interface Props {
   /** The tag exists, so its identifier is fixed. */
   stored: boolean;
   offersLive: boolean;
+  /** False for a manual tag, which the server updates by itself. */
+  computed: boolean;
   nameGap: GapId | undefined;
   onChange(settings: Settings): void;
 }
 
-export function SettingsSection({ settings, stored, offersLive, nameGap, onChange }: Props) {
+export function SettingsSection({
+  settings,
+  stored,
+  offersLive,
+  computed,
+  nameGap,
+  onChange,
+}: Props) {
   const [t, words, common, language, f] = [
     useT(),
     useTagsT(),
@@ -147,11 +156,13 @@ export function SettingsSection({ settings, stored, offersLive, nameGap, onChang
           />
           <TextInput label={common("description")} {...typed("description")} />
         </SimpleGrid>
-        <ScheduleFields
-          schedule={settings.schedule}
-          zone={settings.timezone || f.zone}
-          onChange={(schedule) => set({ schedule })}
-        />
+        {computed && (
+          <ScheduleFields
+            schedule={settings.schedule}
+            zone={settings.timezone || f.zone}
+            onChange={(schedule) => set({ schedule })}
+          />
+        )}
         <details className={classes.details}>
           <summary>{t("more")}</summary>
           <SimpleGrid cols={{ base: 1, sm: 3 }} spacing="sm" my="sm">
@@ -194,6 +205,7 @@ export function SettingsSection({ settings, stored, offersLive, nameGap, onChang
           </SimpleGrid>
           <Checkbox
             label={t("keepLast")}
+            disabled={!computed}
             checked={settings.keepLast}
             onChange={({ target }) => set({ keepLast: target.checked, live: false })}
           />

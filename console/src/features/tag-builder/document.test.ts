@@ -104,6 +104,21 @@ describe("a document is saved as it was opened", () => {
     ["last", { last: { ...visits, value: "days_since" } }],
     ["preference", { preference: { ...visits, column: "project", top: 3, amount: "amount" } }],
     [
+      "recommend",
+      {
+        recommend: {
+          ...visits,
+          column: "project",
+          top: 2,
+          tags: ["city"],
+          only: ["a"],
+          include_bought: true,
+          separator: " ",
+          reasons: { purchase: "{because}", default: "{item}" },
+        },
+      },
+    ],
+    [
       "RFM",
       {
         rfm: {

@@ -32,6 +32,7 @@ const oneOf = (allowed: readonly string[], value: string) => allowed.includes(va
 
 function isForm(value: unknown): value is TagForm {
   if (!hasShape(emptyForm(), value)) return false;
+  const { recommend } = value as TagForm;
   const { method, revision, rules, events, aggregate, firstLast, rfm, settings } = value as TagForm;
   return (
     oneOf(METHODS, method) &&
@@ -46,6 +47,8 @@ function isForm(value: unknown): value is TagForm {
     oneOf(FIRST_LAST_VALUES, firstLast.value) &&
     RFM_MEASURES.every((measure) => oneOf(THRESHOLD_MODES, rfm[measure].mode)) &&
     rfm.classes.length === DEFAULT_RFM_CLASSES.length &&
+    areStrings([...recommend.tags, ...recommend.only]) &&
+    areStrings((value as TagForm).manual.values) &&
     areStrings([...rfm.classes, ...Object.values(settings.display)]) &&
     oneOf(LEVELS, settings.level) &&
     oneOf(SENSITIVITIES, settings.sensitivity) &&

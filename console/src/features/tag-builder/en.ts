@@ -25,6 +25,9 @@ export const en = {
   "method.firstLast": "First or last",
   "method.preference": "Preference",
   "method.rfm": "RFM",
+  "method.recommend": "Recommend",
+  "method.manual": "Manual",
+  "about.manual": "Staff set a value on one person, and marketers on a list.",
   "method.source": "Column",
   "method.sql": "SQL",
   "about.rules":
@@ -32,6 +35,8 @@ export const en = {
   "about.aggregate": "Counts or adds up each person's events, and can sort the result into tiers.",
   "about.firstLast": "The time of each person's first or last event, or one of its properties.",
   "about.preference": "The values that occur most in each person's events.",
+  "about.recommend":
+    "What each person is most likely to buy next, learned from purchases and tags.",
   "about.rfm":
     "Sorts buyers into eight classes by how recently, how often and how much they bought.",
   "about.source": "Copies a column of a table that has one row per person.",
@@ -161,8 +166,11 @@ export const en = {
   "gap.column": "Choose a column.",
   "gap.amount": "Choose the amount column.",
   "gap.top": "Keep from 1 to 100 values.",
+  "gap.reasons":
+    "Fill in the first and last sentence. The last one can only use {item}, the others also {because}.",
   "gap.source": "Choose a table and a column.",
   "gap.sql": "Enter the SQL.",
+  "gap.expiry": "Enter a whole number of days until expiry, or leave it empty.",
   "gap.noLayer": "Give a layer a value and a condition.",
   "gap.layerValue": "Layer {{position}} needs a value.",
   "gap.layerCondition": "Layer {{position}} needs a condition.",

@@ -3,6 +3,7 @@ import { emptyGroup } from "@/conditions/model/fromTree";
 import { nodeId } from "@/conditions/model/ids";
 import { emptyRows } from "@/conditions/model/rows";
 import type { Group, RowSelection, TimeWindow } from "@/conditions/model/types";
+import { type RecommendFields, recommendFields } from "../recommend-tag/keys";
 import { type AggregateFunction, DEFAULT_RFM_CLASSES, type RfmMeasureName } from "../tags/document";
 import { DAILY, type Schedule } from "../tags/schedule";
 
@@ -12,6 +13,8 @@ export const METHODS = [
   "firstLast",
   "preference",
   "rfm",
+  "recommend",
+  "manual",
   "source",
   "sql",
 ] as const;
@@ -86,6 +89,8 @@ export interface TagForm {
   aggregate: { function: AggregateFunction; column: string; includeZero: boolean; bins: Bin[] };
   firstLast: { end: "first" | "last"; value: (typeof FIRST_LAST_VALUES)[number]; column: string };
   preference: { column: string; top: string; byAmount: boolean; amount: string };
+  recommend: RecommendFields;
+  manual: { values: string[]; days: string };
   rfm: Record<RfmMeasureName, Threshold> & {
     amount: string;
     countDays: boolean;
@@ -115,6 +120,8 @@ export function emptyForm(): TagForm {
     aggregate: { function: "count", column: "", includeZero: false, bins: [] },
     firstLast: { end: "last", value: "days_since", column: "" },
     preference: { column: "", top: "3", byAmount: false, amount: "" },
+    recommend: recommendFields({ column: "" }),
+    manual: { values: [], days: "" },
     rfm: {
       amount: "",
       countDays: false,
@@ -160,6 +167,7 @@ export function withRows(form: TagForm, rows: RowSelection): TagForm {
     aggregate: { ...form.aggregate, column: "" },
     firstLast: { ...form.firstLast, column: "" },
     preference: { ...form.preference, column: "", amount: "" },
+    recommend: { ...form.recommend, column: "" },
     rfm: { ...form.rfm, amount: "" },
   };
 }

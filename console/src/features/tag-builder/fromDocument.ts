@@ -5,6 +5,7 @@ import { emptyRows, rowConjuncts, rowsFromConjuncts } from "@/conditions/model/r
 import { conjuncts } from "@/conditions/model/tree";
 import { printScaled, readScaled } from "@/conditions/model/values";
 import { lastDays, splitWindow } from "@/conditions/model/window";
+import { recommendFields } from "../recommend-tag/keys";
 import {
   DEFAULT_RFM_CLASSES,
   type RowKeys,
@@ -90,6 +91,10 @@ async function readRules(
 async function readMethod(document: TagDocument, syntax: Syntax): Promise<Partial<TagForm>> {
   const { rules, aggregate, first, last, preference, rfm, source, sql = "" } = document;
   if (rules) return { method: "rules", rules: await readRules(rules, syntax) };
+  if (document.manual) {
+    const { values = [], days } = document.manual === true ? {} : document.manual;
+    return { method: "manual", manual: { values, days: String(days ?? "") } };
+  }
   if (aggregate) {
     const { column = "", include_zero: includeZero = false, bins = [] } = aggregate;
     return {
@@ -111,6 +116,10 @@ async function readMethod(document: TagDocument, syntax: Syntax): Promise<Partia
       events: await readEvents(end, syntax),
       firstLast: { end: first ? "first" : "last", value: column ? "column" : value, column },
     };
+  }
+  if (document.recommend) {
+    const events = await readEvents(document.recommend, syntax);
+    return { method: "recommend", events, recommend: recommendFields(document.recommend) };
   }
   if (preference) {
     const { column, top = 1, amount = "" } = preference;
@@ -177,7 +186,7 @@ export function asCopy(
     code,
     title(text, code),
   ]);
-  const keepsKind = ["rules", "source", "sql"].includes(form.method);
+  const keepsKind = ["rules", "manual", "source", "sql"].includes(form.method);
   return {
     ...form,
     revision: "",

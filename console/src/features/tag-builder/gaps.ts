@@ -3,6 +3,7 @@ import { hasConditions, isComplete } from "@/conditions/model/gaps";
 import { rowsComplete } from "@/conditions/model/rows";
 import { isReversed, readNumber, readScaled, readWhole } from "@/conditions/model/values";
 import { windowComplete } from "@/conditions/model/window";
+import { hasValidReasons } from "../recommend-tag/keys";
 import { RFM_MEASURES } from "../tags/document";
 import { cronOf } from "../tags/schedule";
 import {
@@ -28,6 +29,8 @@ export type GapId =
   | "column"
   | "amount"
   | "top"
+  | "reasons"
+  | "expiry"
   | "source"
   | "sql"
   | "noLayer"
@@ -146,6 +149,13 @@ export function methodGaps(form: TagForm): Gap[] {
         ...unless(readWhole(preference.top, 1, TOP_MAX), "top"),
         ...unless(preference.amount || !preference.byAmount, "amount"),
       ];
+    case "recommend":
+      return [
+        ...eventGaps(form.events),
+        ...unless(form.recommend.column, "column"),
+        ...unless(readWhole(form.recommend.top, 1, TOP_MAX), "top"),
+        ...unless(hasValidReasons(form.recommend), "reasons"),
+      ];
     case "rfm":
       return [
         ...eventGaps(form.events),
@@ -156,6 +166,8 @@ export function methodGaps(form: TagForm): Gap[] {
           "className",
         ),
       ];
+    case "manual":
+      return unless(!form.manual.days.trim() || readWhole(form.manual.days), "expiry");
     case "source":
       return unless(form.source.table && form.source.column, "source");
     default:

@@ -3,6 +3,7 @@ import { cardGap } from "@/conditions/model/gaps";
 import { rowsToScalar } from "@/conditions/model/rows";
 import { toExpression } from "@/conditions/model/toTree";
 import { printScaled, readNumber, readScaled, readWhole } from "@/conditions/model/values";
+import { recommendKeys } from "../recommend-tag/keys";
 import { folderParts } from "../tags/catalogue";
 import {
   DEFAULT_RFM_CLASSES,
@@ -74,6 +75,10 @@ async function methodKeys(form: TagForm, syntax: Syntax): Promise<MethodKeys> {
   if (method === "rules") return ruleKeys(form, syntax);
   if (method === "source") return { source: `${source.table}.${source.column}` };
   if (method === "sql") return { sql: form.sql };
+  if (method === "manual") {
+    const { values, days } = form.manual;
+    return { manual: { values: values.length > 0 ? values : undefined, days: readWhole(days) } };
+  }
   const rows = await rowKeys(form.events, syntax);
   if (method === "aggregate") {
     const bins = aggregate.bins.map(({ below, value }, index) => ({
@@ -94,6 +99,7 @@ async function methodKeys(form: TagForm, syntax: Syntax): Promise<MethodKeys> {
     const { end, value, column } = firstLast;
     return { [end]: value === "column" ? { ...rows, column } : { ...rows, value } };
   }
+  if (method === "recommend") return { recommend: { ...rows, ...recommendKeys(form.recommend) } };
   if (method === "preference") {
     const { column, top, byAmount, amount } = preference;
     return {
@@ -161,6 +167,7 @@ export async function toDocument(
     live: settings.live || undefined,
     tests: settings.tests.length > 0 ? settings.tests.map(testKeys) : undefined,
     ...(await methodKeys(form, syntax)),
+    ...(form.method === "manual" && { schedule: undefined, on_missing: undefined }),
   };
 }
 
@@ -176,6 +183,7 @@ function placeholderValue(kind: string): string {
  * that it does not overlap every layer.
  */
 export function previewForm(form: TagForm): TagForm | undefined {
+  if (form.method === "manual") return undefined;
   if (form.method !== "rules") return methodGaps(form).length > 0 ? undefined : form;
   const layers = form.rules.layers
     .filter(({ condition }) => hasCompleteCard(condition))

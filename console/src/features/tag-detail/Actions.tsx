@@ -12,6 +12,8 @@ import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { notify, notifyError } from "@/ui/notify";
+import { EditScoreTag } from "../lookalike/ScoreTag";
+import { TagPeopleButton } from "../manual-tags/TagPeopleButton";
 import { mayManageTag } from "../tags/access";
 import { References } from "./References";
 import { useT } from "./texts";
@@ -46,6 +48,7 @@ export function Actions({ tag, saved, running }: { tag: Tag; saved: Document; ru
   const mayRun = mayManageTag(session, tag.method, saved.origin);
   const mayEdit = mayRun && saved.origin === "console";
   const mayCopy = mayManageTag(session, tag.method, "console");
+  const isScore = tag.method === "lookalike";
   const [name, isRead] = [f.name(tag), saved.readers.length > 0];
   async function remove() {
     try {
@@ -61,7 +64,9 @@ export function Actions({ tag, saved, running }: { tag: Tag; saved: Document; ru
   return (
     <>
       {mayRun && tag.newest && <RunButton tag={tag} running={running} />}
-      {mayEdit && (
+      {tag.method === "manual" && <TagPeopleButton name={tag.name} />}
+      {mayEdit && isScore && <EditScoreTag saved={saved} />}
+      {mayEdit && !isScore && (
         <Button
           variant={tag.newest ? "filled" : "default"}
           component={Link}
@@ -78,7 +83,10 @@ export function Actions({ tag, saved, running }: { tag: Tag; saved: Document; ru
             </ActionIcon>
           </Menu.Target>
           <Menu.Dropdown>
-            <Menu.Item onClick={() => go(withFragment(paths.tagBuilder(), { copy: tag.name }))}>
+            <Menu.Item
+              disabled={isScore}
+              onClick={() => go(withFragment(paths.tagBuilder(), { copy: tag.name }))}
+            >
               {common("duplicate")}
             </Menu.Item>
             {mayEdit && (
@@ -97,6 +105,7 @@ export function Actions({ tag, saved, running }: { tag: Tag; saved: Document; ru
         disabled={isRead}
         confirmLabel={common("delete")}
         onConfirm={remove}
+        proposal={{ deleteTag: tag.name }}
       >
         {t(isRead ? "delete.refused" : "delete.about")}
         <References references={saved.readers} />

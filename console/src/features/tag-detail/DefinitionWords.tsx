@@ -9,6 +9,9 @@ import { localeOf, useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { CodeBlock } from "@/ui/CodeBlock";
 import { Facts } from "@/ui/Facts";
+import { useLookalikeFacts } from "../lookalike/ScoreTag";
+import { useManualFacts } from "../manual-tags/definition";
+import { useRecommendFacts } from "../recommend-tag/facts";
 import { readEvents, readThreshold } from "../tag-builder/fromDocument";
 import { typedValue, valueWords } from "../tag-builder/layerValue";
 import { serverSyntax } from "../tag-builder/syntax";
@@ -55,9 +58,18 @@ function Rules({ document: { rules = [], kind = "" } }: { document: TagDocument 
   );
 }
 
-function useMethodFacts({ aggregate, first, last, preference, rfm, source }: TagDocument): Fact[] {
+function useMethodFacts({
+  lookalike,
+  aggregate,
+  first,
+  last,
+  preference,
+  recommend,
+  rfm,
+  source,
+}: TagDocument): Fact[] {
   const [t, words, v] = [useT(), useTagsT(), useVocabulary()];
-  const keys = aggregate ?? first ?? last ?? preference ?? rfm;
+  const keys = aggregate ?? first ?? last ?? preference ?? recommend ?? rfm;
   const events = useLoad(
     ["tag rows", keys],
     () => readEvents(keys ?? { table: "" }, serverSyntax),
@@ -86,6 +98,8 @@ function useMethodFacts({ aggregate, first, last, preference, rfm, source }: Tag
       events && (windowWords(v.t, events.window) || windowKindWords(v.t, events.window)),
     );
   }
+  facts.push(...useRecommendFacts(recommend, column(recommend?.column)));
+  facts.push(...useLookalikeFacts(lookalike));
   if (aggregate) {
     const name = words(`function.${aggregate.function}`);
     const measure = aggregate.column
@@ -162,7 +176,7 @@ export function DefinitionWords({
   document: TagDocument;
   withSettings?: boolean;
 }) {
-  const facts = useMethodFacts(document);
+  const facts = [...useMethodFacts(document), ...useManualFacts(document.manual)];
   return (
     <Stack gap="xs">
       {document.rules && <Rules document={document} />}

@@ -13,10 +13,13 @@ import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
 import { Section } from "@/ui/Section";
+import { TagLifecycle } from "../changes/TagLifecycle";
+import { ScoreTagModel } from "../lookalike/ScoreTag";
 import { mayManageTag } from "../tags/access";
 import { parseDocument, useTagDocument } from "../tags/document";
 import { StateBadge } from "../tags/StateBadge";
 import { useT as useTagsT } from "../tags/texts";
+import { Trend } from "../trend/Trend";
 import { Actions, RunButton } from "./Actions";
 import { DefinitionWords } from "./DefinitionWords";
 import classes from "./Detail.module.css";
@@ -78,6 +81,7 @@ function Detail({ tag, shown: { versions, failures } }: { tag: Tag; shown: ShowR
     >
       <div className={classes.columns}>
         <Stack>
+          {saved && <TagLifecycle saved={saved} mayManage={mayManage} />}
           {running ? (
             <Running run={running} mayCancel={mayManage} />
           ) : (
@@ -88,6 +92,7 @@ function Detail({ tag, shown: { versions, failures } }: { tag: Tag; shown: ShowR
               <Distribution tag={tag} />
             </Section>
           )}
+          {tag.newest && tag.kind !== "text" && session.can("count") && <Trend tag={tag} linked />}
           {!tag.newest && !running && (
             <Section flush>
               <Empty
@@ -102,6 +107,7 @@ function Detail({ tag, shown: { versions, failures } }: { tag: Tag; shown: ShowR
             </Section>
           )}
           <Definition tag={tag} />
+          {tag.method === "lookalike" && session.can("count") && <ScoreTagModel name={tag.name} />}
           {versions.length > 0 && (
             <Versions
               tag={tag}

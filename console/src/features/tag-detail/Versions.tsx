@@ -150,6 +150,7 @@ export function Versions({ tag, versions, readers, mayRollBack }: Props) {
         title={t("rollback.label", { version: target?.version })}
         confirmLabel={t("rollback")}
         onConfirm={() => target && rollBack(target)}
+        proposal={{ rollbackTag: tag.name, rollbackVersion: target?.version }}
       >
         {t("rollback.about", { time: f.time(target?.asOfUnixUs) })}
         {readers.length > 0 && (

@@ -1,6 +1,8 @@
 // A tag's definition as a JSON document, with the keys of docs/tags.md.
 import { useRpc } from "@/api";
 import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
+import type { LookalikeKeys } from "../lookalike/model";
+import type { RecommendKeys } from "../recommend-tag/keys";
 
 export interface RowKeys {
   table: string;
@@ -82,6 +84,9 @@ export interface MethodKeys {
   last?: FirstLastKeys;
   preference?: PreferenceKeys;
   rfm?: RfmKeys;
+  lookalike?: LookalikeKeys;
+  manual?: true | { values?: string[]; days?: number };
+  recommend?: RowKeys & RecommendKeys;
 }
 
 export interface TagDocument extends MethodKeys {
@@ -93,6 +98,8 @@ export interface TagDocument extends MethodKeys {
   description?: string;
   level?: string;
   sensitivity?: string;
+  status?: string;
+  replaced_by?: string;
   timezone?: string;
   schedule?: string;
   history?: number;

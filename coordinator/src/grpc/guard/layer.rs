@@ -123,6 +123,9 @@ where
             let body = GuardedBody::request(Body::new(body), revoked());
             let Ok(response) = inner.oneshot(Request::from_parts(parts, body)).await;
             let response = response.map(Body::new);
+            for tag in caller.take_tags() {
+                guard.context.tag_health().usage.add(tag, 1);
+            }
             if let Err(error) = guard.record(&caller, failure(response.headers())).await {
                 return Ok(status(error).into_http());
             }

@@ -74,6 +74,25 @@ const RULES: &[Rule] = rules! {
         Distribution Tgi Compare Funnel Retention => Needs(&[Count]), Some(Category::View);
         SuggestValues => Needs(&[Count]), Some(Category::View);
     }
+    "tagma.insight.v1.HistoryService" {
+        Trend Transitions Paths => Needs(&[Count]), Some(Category::View);
+        RecordTrends => Needs(&[Define]), Some(Category::Change);
+    }
+    "tagma.insight.v1.AffinityService" {
+        Affinity => Needs(&[Count]), Some(Category::View);
+    }
+    "tagma.catalog.v1.ProjectService" {
+        GetProject => Needs(&[Browse]), None;
+    }
+    "tagma.insight.v1.LookalikeService" {
+        Lookalike => Needs(&[Count]), Some(Category::View);
+        SaveLookalike => Needs(&[DefineSegments, Count]), Some(Category::Change);
+    }
+    "tagma.insight.v1.PartnerService" {
+        ListPartners => Needs(&[Count]), None;
+        AnalyzePartner => Needs(&[Count]), Some(Category::View);
+        ImportPartner DeletePartner => Needs(&[DefineSegments, Count]), Some(Category::Change);
+    }
     "tagma.sql.v1.SqlService" {
         Query => Needs(&[Sql]), Some(Category::Export);
     }
@@ -99,6 +118,9 @@ const RULES: &[Rule] = rules! {
             Some(Category::Change);
         AwaitMerges ListLoads ListProducers => Needs(&[Load]), None;
     }
+    "tagma.ingest.v1.EventService" {
+        Collect => Needs(&[Permission::Collect]), Some(Category::Change);
+    }
     "tagma.ingest.v1.DeadLetterService" {
         ListDeadLetters => Needs(&[Load, Reveal]), Some(Category::Reveal);
         ReplayDeadLetters => Needs(&[Load, Reveal]), Some(Category::Change);
@@ -109,12 +131,27 @@ const RULES: &[Rule] = rules! {
         LoadUpload CancelUpload => Needs(&[Load]), Some(Category::Change);
         WriteListFromUpload => Needs(&[DefineSegments]), Some(Category::Change);
     }
+    "tagma.ingest.v1.ConnectorService" {
+        ListConnectors => Needs(&[Load]), None;
+        ControlConnector => Needs(&[Load]), Some(Category::Change);
+        SaveConnector DeleteConnector => Needs(&[Permission::ManageConnectors]),
+            Some(Category::Change);
+    }
+    "tagma.tag.v1.ManualTagService" {
+        ListManualTags => Needs(&[Browse]), Some(Category::View);
+        SetManualValue => Needs(&[Browse, Permission::SetTags]), Some(Category::Change);
+    }
     "tagma.export.v1.ExportService" {
         ExportMembers => Needs(&[ListMembers]), Some(Category::Export);
         ExportQuery => Needs(&[Sql]), Some(Category::Export);
     }
     "tagma.ingest.v1.QualityService" {
         ListQuality => Needs(&[Browse]), None;
+    }
+    "tagma.catalog.v1.PolicyService" {
+        GetPolicy ListDeprecatedTags => Needs(&[Browse]), None;
+        ListChanges => Needs(&[Browse]), Some(Category::View);
+        SaveChange ControlChange => Needs(&[Browse]), Some(Category::Change);
     }
     "tagma.catalog.v1.CatalogService" {
         ListTables ListIdentifierTypes ListSegments => Needs(&[Browse]), None;
@@ -129,6 +166,11 @@ const RULES: &[Rule] = rules! {
         GetDocuments => Needs(&[Browse]), None;
         PreviewTag => Needs(&[Browse, Count]), Some(Category::View);
         DeleteView => Needs(&[DefineSegments]), Some(Category::Change);
+    }
+    "tagma.tag.v1.TagHealthService" {
+        ListHealth => Needs(&[Browse, Count]), None;
+        CheckHealth => Needs(&[Define]), Some(Category::Change);
+        GetLineage ExportLineage => Needs(&[Browse]), Some(Category::View);
     }
     "tagma.tag.v1.TagService" {
         List Show ListRuns => Needs(&[Browse]), None;
@@ -193,7 +235,7 @@ const RULES: &[Rule] = rules! {
         ServerReflectionInfo => Needs(&[]), None;
     }
     "tagma.cluster.v1.RegistryService" {
-        Register Heartbeat CommitManifest Join => Nodes, None;
+        Register Heartbeat CommitManifest Join ReportTagUsage => Nodes, None;
     }
     "tagma.journal.v1.JournalService" {
         Tail => Nodes, None;

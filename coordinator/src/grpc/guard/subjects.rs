@@ -54,6 +54,9 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
         ingest::OpenProducerResponse => producer;
         ingest::ReplayDeadLettersRequest => table load;
         ingest::UndoLoadRequest => producer;
+        tagma_proto::pb::insight::v1::DeletePartnerRequest => name;
+        tagma_proto::pb::insight::v1::ImportPartnerRequest => name identifier_type;
+        tagma_proto::pb::insight::v1::SaveLookalikeRequest => name size;
         profile::DeleteTemplateRequest => name;
         segment::DeleteListRequest => name;
         segment::FreezeSegmentRequest => name;
@@ -64,6 +67,7 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
         tag::RunResponse => run;
     }
     note_delivery(caller, message);
+    note_input(caller, message);
     if let Some(request) = message.downcast_ref::<tag::RunRequest>() {
         caller.note("tags", request.names.join(","));
     }
@@ -85,6 +89,21 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
             .filter(|one| one.change != "unchanged");
         let changes = changes.map(|one| format!("{} {} {}", one.change, one.document, one.name));
         caller.note("changes", changes.collect::<Vec<_>>().join(", "));
+    }
+}
+
+/// Connectors and manual values. Settings, values and notes are never noted.
+fn note_input(caller: &Caller, message: &dyn Any) {
+    note_fields! { caller, message;
+        ingest::ControlConnectorRequest => name action;
+        ingest::DeleteConnectorRequest => name;
+        tag::SetManualValueRequest => tag remove;
+        tag::SetManualValueResponse => people log_index;
+    }
+    if let Some(request) = message.downcast_ref::<ingest::SaveConnectorRequest>()
+        && let Ok(document) = tagma_load::connector::ConnectorDocument::from_json(&request.json)
+    {
+        caller.note("name", document.name);
     }
 }
 

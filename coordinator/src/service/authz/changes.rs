@@ -141,7 +141,11 @@ impl Context {
             .await
     }
 
-    async fn protect_scopes(&self, view: &View, changed: &[DataObject]) -> Result<()> {
+    pub(in crate::service) async fn protect_scopes(
+        &self,
+        view: &View,
+        changed: &[DataObject],
+    ) -> Result<()> {
         let scopes: BTreeSet<&str> = view.whole().accounts.scopes().collect();
         if scopes.is_empty() || self.caller.allows(Permission::ManageAccess) {
             return Ok(());

@@ -73,6 +73,7 @@ impl DeliveryAccess<'_> {
         if !self.context.caller.allows(Permission::ManageChannels) {
             let document = &mut channel.document;
             document.settings.clear();
+            document.tag_alerts = None;
             for source in [&mut document.address, &mut document.staff] {
                 source.take_if(|source| !self.sees_objects(address_objects(source)));
             }

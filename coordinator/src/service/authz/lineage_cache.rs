@@ -103,7 +103,7 @@ impl State {
             .tags
             .values()
             .flat_map(TagState::retained_definitions);
-        let tags = tags.filter(|tag| tag.rules.is_empty() && tag.source.is_none());
+        let tags = tags.filter(|tag| !tag.has_conditions() && tag.source.is_none());
         let tags: Vec<_> = tags.collect();
         self.forget_outdated(catalog, &tags.iter().map(|tag| tag.sql.as_str()).collect());
         let nothing = ApplyDocuments::default();

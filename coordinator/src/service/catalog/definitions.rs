@@ -18,7 +18,7 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     proposal::propose_accepted,
-    service::{Context, authz::View},
+    service::{Context, authz::View, tag_health::repeated_definitions},
 };
 
 /// A table as it is now.
@@ -165,6 +165,8 @@ impl CatalogService {
         let mut warnings = self.check_against(view.visible(), documents).await?;
         self.check_spared_readers(view.whole(), documents).await?;
         warnings.extend(takeover_warnings(view.visible(), documents));
+        let remaining = view.visible().without(&documents.removed);
+        warnings.extend(repeated_definitions(&remaining, &documents.tags));
         if view.hides_anything() && self.check_against(view.whole(), documents).await.is_err() {
             let message =
                 "these documents conflict with other definitions: ask an admin to apply them";

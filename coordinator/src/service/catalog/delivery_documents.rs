@@ -35,7 +35,7 @@ use crate::{
 };
 
 /// The keys that a plan compares.
-const KEYS: [&str; 18] = [
+const KEYS: [&str; 19] = [
     "title",
     "kind",
     "settings",
@@ -46,6 +46,7 @@ const KEYS: [&str; 18] = [
     "caps",
     "rate",
     "batch_size",
+    "tag_alerts",
     "audience",
     "start",
     "holdout",

@@ -143,7 +143,7 @@ fn content<'c>(
         DefinitionKind::View => (catalog.views.get(name)?, Vec::new()),
         DefinitionKind::Tag => {
             let tag = catalog.tags.get(name)?.definitions.current()?;
-            (tag, tag.rules.iter().map(|rule| &rule.expr).collect())
+            (tag, tag.conditions().collect())
         }
         DefinitionKind::Segment => {
             let segment = catalog.segments.get(name)?.current()?;

@@ -59,7 +59,7 @@ pub(super) fn takeover_warnings(catalog: &Catalog, documents: &ApplyDocuments) -
     taken.map(warning).collect()
 }
 
-pub(super) fn takeover_warning(kind: &str, name: &str) -> String {
+pub(in crate::service) fn takeover_warning(kind: &str, name: &str) -> String {
     format!(
         "{kind} `{name}` was made in the console: this definition replaces it, and the console can \
          no longer edit it"

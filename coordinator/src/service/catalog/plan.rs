@@ -12,8 +12,12 @@ use tagma_core::{
 };
 
 use super::{
-    apply::Purpose, delivery_documents::add_key_changes, delivery_readers::DeliveryReader,
-    policy::add_policy_keys, sql_dependencies::sql_reads, staged::StagedCatalog,
+    apply::{CheckedChange, Purpose},
+    delivery_documents::add_key_changes,
+    delivery_readers::DeliveryReader,
+    policy::add_policy_keys,
+    sql_dependencies::sql_reads,
+    staged::StagedCatalog,
 };
 use crate::{
     clock::now_micros,
@@ -99,12 +103,25 @@ impl CatalogService {
     /// Those of applying the same; Unavailable where the newest index is not served in time.
     pub(crate) async fn plan(&self, drafts: Drafts, mut extent: PlanExtent) -> Result<Planned> {
         let mut checked = self.check_change(drafts, Purpose::Plan).await?;
+        let repeated = self.repeated_tags(&checked).await?;
+        checked.warnings.extend(repeated);
         checked.warnings.extend(checked.approvals.notice());
         if !self.context.caller.allows(Permission::ListMembers) {
             extent.people = 0;
         }
         self.plan_checked(&checked.view, &checked.documents, checked.warnings, extent)
             .await
+    }
+
+    /// Warnings about new tags whose values repeat those of a tag that the caller may see.
+    pub(super) async fn repeated_tags(&self, checked: &CheckedChange) -> Result<Vec<String>> {
+        let (context, index) = (&self.context, checked.view.whole().applied);
+        context.served_at(index, PATIENCE).await?;
+        let (at, zone) = ((index, AsOf(now_micros())), context.cluster()?.zone);
+        let point = ReadPoint::at(context, &checked.view, at, &zone);
+        Ok(context
+            .repeated_values(&point, &checked.documents.tags)
+            .await)
     }
 
     /// The plan of documents that have passed their checks.

@@ -20,7 +20,7 @@ pub(in crate::service) async fn sql_reads(
 ) -> BTreeMap<Name, SqlReads> {
     let mut found = BTreeMap::new();
     for tag in tags {
-        if !tag.rules.is_empty() || tag.source.is_some() {
+        if tag.has_conditions() || tag.source.is_some() {
             continue;
         }
         let reads = planned_reads(sql, staged, tag).await;

@@ -95,7 +95,7 @@ impl CatalogService {
             return Err(Error::new(ErrorKind::PermissionDenied, message));
         }
         let catalog = view.whole();
-        catalog.check_user_table(name)?;
+        catalog.check_removable_table(name)?;
         let unread = self.check_unread(catalog, name).await;
         unread.map_err(|error| view.redacted(error))?;
         context.refuse_delivered("table", name).await?;

@@ -88,6 +88,11 @@ pub(crate) struct Ownership {
 }
 
 impl RegistryService {
+    /// Adds the requests for a tag that another coordinator has counted.
+    pub(crate) fn add_tag_usage(&self, tag: tagma_core::schema::Name, requests: u64) {
+        self.context.tag_health().usage.add(tag, requests);
+    }
+
     pub(crate) fn new(context: Context) -> Self {
         Self { context }
     }

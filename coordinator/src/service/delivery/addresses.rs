@@ -108,7 +108,7 @@ fn copied_column(tag: &TagDefinition) -> Option<String> {
     if let Some(source) = &tag.source {
         return Some(format!("{}.{}", source.table, source.column));
     }
-    let form = tag.form.as_ref()?;
+    let form = tag.form.as_ref()?.over_rows()?;
     match &form.computation {
         Computation::First(EventValue::Column(column))
         | Computation::Last(EventValue::Column(column)) => {

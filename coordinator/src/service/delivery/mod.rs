@@ -12,7 +12,7 @@ mod leader_engine;
 mod outcomes;
 mod people;
 mod table_rows;
-mod values;
+pub(super) mod values;
 
 pub(crate) use self::host::ClusterHost;
 pub(crate) use self::leader_engine::LeaderEngine;

@@ -12,19 +12,19 @@ use tagma_sql::columns::numbers;
 use crate::error::{Error, Result};
 
 /// An error in rows that Tagma itself produced.
-pub(super) fn malformed(error: ArrowError) -> Error {
+pub(in crate::service) fn malformed(error: ArrowError) -> Error {
     Error::wrap(ErrorKind::Internal, &error)
 }
 
 /// The column `oneid`.
-pub(super) fn oneids(batch: &RecordBatch) -> Result<Vec<OneId>> {
+pub(in crate::service) fn oneids(batch: &RecordBatch) -> Result<Vec<OneId>> {
     let raw = numbers(batch, "oneid").map_err(malformed)?.values().iter();
     let people: Option<Vec<OneId>> = raw.map(|raw| OneId::from_i64(*raw)).collect();
     people.ok_or_else(|| Error::new(ErrorKind::Internal, "a row has an invalid OneID"))
 }
 
 /// One cell. A float becomes text, and a list a [`Value::Set`] in the list's own order.
-pub(super) fn cell(column: &dyn Array, row: usize) -> Result<Value> {
+pub(in crate::service) fn cell(column: &dyn Array, row: usize) -> Result<Value> {
     if column.is_null(row) {
         return Ok(Value::Null);
     }

@@ -119,6 +119,11 @@ impl InsightService {
         };
         let counted = self.count(question).await?;
         refuse_nobody("the audience", &counted.answer.sizes, 0, &point)?;
+        // Browsing the tag catalog, which shows distributions over all people, is not usage.
+        if expr != Expr::All {
+            let tags = counted.tags.iter().map(|tag| &tag.slot.name);
+            self.context.caller.note_tags(tags);
+        }
         counted.try_map(|counted| {
             Ok(Spread {
                 tags: known(tags, counted.tags)?,

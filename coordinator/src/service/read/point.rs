@@ -128,7 +128,10 @@ impl ReadPoint {
     pub(in crate::service) fn bind(&self, exprs: &[&Expr]) -> Result<Bound> {
         let texts = || exprs.iter().map(|expr| print(expr)).collect::<Vec<_>>();
         self.caller.note_query(|| texts().join("; "));
-        self.bind_saved(exprs)
+        let bound = self.bind_saved(exprs)?;
+        let tags = bound.tags.iter().map(|tag| &tag.name);
+        self.caller.note_tags(tags);
+        Ok(bound)
     }
 
     /// Binds expressions that the caller did not write.

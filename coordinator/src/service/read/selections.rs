@@ -108,8 +108,20 @@ pub(in crate::service) async fn sql_row_scope(
     if point.caller.row_scope().is_none() {
         return Ok(None);
     }
-    let (mut bound, held) =
-        resolved(context, point, &point.bind_saved(&[&Expr::All])?, &[]).await?;
+    let all = point.bind_saved(&[&Expr::All])?;
+    sql_audience(context, point, &all).await.map(Some)
+}
+
+/// Restricts SQL to the people of one set who are in the caller's row scope.
+///
+/// # Errors
+/// As [`question`].
+pub(in crate::service) async fn sql_audience(
+    context: &Context,
+    point: &ReadPoint,
+    set: &Bound,
+) -> Result<SqlRowScope> {
+    let (mut bound, held) = resolved(context, point, set, &[]).await?;
     bound.within = None;
     for HeldPeople { name, people } in held {
         let people = Predicate::People(people);
@@ -117,19 +129,17 @@ pub(in crate::service) async fn sql_row_scope(
             *set = set.with_held(&name, &people);
         }
     }
-    let manifests = bound.tags.iter().map(|slot| {
-        let version = point.whole.version_at(slot.name.as_str(), point.index);
-        version.map_or_else(String::new, |version| version.manifest.key.clone())
-    });
-    Ok(Some(SqlRowScope {
+    let slots = bound.tags.iter();
+    let manifests = slots.map(|slot| point.whole.manifest_of(slot, point.index));
+    Ok(SqlRowScope {
         tag_manifests: manifests.collect(),
         plan: shard_plan(&bound),
-    }))
+    })
 }
 
 /// The sets as shards can evaluate them, each intersected with the caller's row scope, and the
 /// people whom they name.
-async fn resolved(
+pub(in crate::service) async fn resolved(
     context: &Context,
     point: &ReadPoint,
     bound: &Bound,
@@ -263,6 +273,7 @@ async fn tally_keys(
         tags: Vec::new(),
         overlaps: false,
         keys: Some(keys),
+        scores: None,
     };
     Ok(router.tally(&to_shards.naming(held), &spec).await?.tally)
 }

@@ -80,6 +80,7 @@ impl SqlService {
     pub(crate) async fn query(&self, query: SqlQuery) -> Result<SqlAnswer> {
         self.context.caller.note_query(|| query.sql.clone());
         let point = ReadPoint::resolve(&self.context, &query.read).await?;
+        self.context.note_sql_tags(&point, &query.sql);
         let place = self.context.gates.sql.enter().await?;
         let at = (point.index, point.as_of);
         let mut seen = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);

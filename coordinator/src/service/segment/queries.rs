@@ -182,6 +182,8 @@ impl SegmentService {
             held = people.held;
         }
         let with_slots = point.add_tags(&mut bound, &query.with)?;
+        let tags = bound.tags.iter().map(|tag| &tag.name);
+        self.context.caller.note_tags(tags);
         for name in &query.identifiers {
             if !point
                 .catalog

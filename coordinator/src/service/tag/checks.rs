@@ -199,6 +199,7 @@ impl PublicationChecks<'_> {
             tags: (0..slots.len()).map(|at| (at, grouping.clone())).collect(),
             overlaps: false,
             keys: None,
+            scores: None,
         };
         let manifests = manifests.iter().map(|key| (*key).to_owned()).collect();
         let question = self.question(everybody(), slots, manifests);

@@ -14,13 +14,13 @@ use super::PublishedVersion;
 use crate::error::{Error, Result};
 
 /// The manifests that one request has read.
-pub(super) struct ManifestReader<'a> {
+pub(in crate::service) struct ManifestReader<'a> {
     store: &'a Store,
     manifests: BTreeMap<String, BTreeMap<Name, TagManifestEntry>>,
 }
 
 impl<'a> ManifestReader<'a> {
-    pub(super) fn new(store: &'a Store) -> Self {
+    pub(in crate::service) fn new(store: &'a Store) -> Self {
         Self {
             store,
             manifests: BTreeMap::new(),
@@ -31,7 +31,10 @@ impl<'a> ManifestReader<'a> {
     ///
     /// # Errors
     /// Corrupt if the manifest is; those of the store.
-    pub(super) async fn entry(&mut self, published: &Published) -> Result<&TagManifestEntry> {
+    pub(in crate::service) async fn entry(
+        &mut self,
+        published: &Published,
+    ) -> Result<&TagManifestEntry> {
         let (key, name) = (&published.manifest.key, &published.definition.name);
         if !self.manifests.contains_key(key) {
             let object = self.store.read(key).await?;

@@ -10,7 +10,7 @@ mod finalize;
 mod global;
 mod global_rows;
 mod inputs;
-mod manifests;
+pub(super) mod manifests;
 mod rules;
 mod runs;
 mod skip;

@@ -77,7 +77,7 @@ impl StoredLog {
                 Ok(bytes) => codec::decode(&bytes, "tag health history")
                     .map_err(|error| Error::wrap(error.kind(), &error))?,
                 Err(error) if error.kind() == ErrorKind::Corrupt => {
-                    tracing::error!(%error, "the tag health history is corrupt: starting a new one");
+                    tracing::error!(%error, "discarding the corrupt history of tag scores");
                     DailyLog::default()
                 }
                 Err(error) => return Err(error.into()),

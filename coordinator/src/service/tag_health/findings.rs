@@ -56,7 +56,8 @@ rules! {
     DRIFTED = "drifted", 20, "its distribution has shifted since version {version}: PSI {psi}",
         "check whether a source has changed its units or codes";
     UNTESTED = "untested", 5, "it has no tests", "add a coverage, range or accepted test";
-    SOURCE_REJECTED = "source_rejected", 15, "the last load of `{table}` rejected {share} of its rows",
+    SOURCE_REJECTED = "source_rejected", 15,
+        "the last load of `{table}` rejected {share} of its rows",
         "fix and replay the dead letters";
     SOURCE_DRIFTED = "source_drifted", 10, "column `{column}` differs from the previous load",
         "check the quality report of its table";

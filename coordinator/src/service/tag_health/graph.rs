@@ -98,7 +98,8 @@ impl Context {
     pub(super) async fn lineage_graph(&self, view: &View) -> Result<LineageGraph> {
         let engine = self.deliveries.engine().await?;
         let access = self.delivery_access().await;
-        let lineage = access.lineage();
+        let lineage = self.lineage_of(view.whole()).await;
+        let lineage = lineage.as_ref();
         let mut graph = GraphBuilder {
             view,
             nodes: BTreeMap::new(),

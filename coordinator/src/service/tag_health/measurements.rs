@@ -285,13 +285,7 @@ impl<'a> Measurer<'a> {
             as_of: self.point.as_of,
             within: None,
         };
-        let manifests = vec![before.manifest.key.clone(), after.manifest.key.clone()];
-        let question = Question::over(
-            self.point.catalog.cluster_id(),
-            self.point.index,
-            &plan,
-            manifests,
-        );
+        let question = Question::new(&self.point.catalog, self.point.index, &plan);
         let spec = TallySpec {
             tags: vec![(0, grouping.clone()), (1, grouping)],
             overlaps: false,

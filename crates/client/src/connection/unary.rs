@@ -8,7 +8,10 @@ use tagma_proto::pb::{
         self as ingest, dead_letter_service_client::DeadLetterServiceClient,
         ingest_service_client::IngestServiceClient, quality_service_client::QualityServiceClient,
     },
-    insight::v1::{self as insight, insight_service_client::InsightServiceClient},
+    insight::v1::{
+        self as insight, affinity_service_client::AffinityServiceClient,
+        insight_service_client::InsightServiceClient,
+    },
     profile::v1::{self as profile, profile_service_client::ProfileServiceClient},
     segment::v1::{
         self as segment, list_service_client::ListServiceClient,
@@ -151,6 +154,8 @@ calls! {
     compare: InsightServiceClient.compare(insight::CompareRequest) -> insight::CompareResponse;
     /// How far people come.
     funnel: InsightServiceClient.funnel(insight::FunnelRequest) -> insight::FunnelResponse;
+    /// Finds the items that the same people buy.
+    affinity: AffinityServiceClient.affinity(insight::AffinityRequest) -> insight::AffinityResponse;
     /// Who comes back.
     retention: InsightServiceClient.retention(insight::RetentionRequest)
         -> insight::RetentionResponse;

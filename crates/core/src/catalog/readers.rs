@@ -164,8 +164,8 @@ impl Catalog {
 
     fn read_by_tag(&self, tag: &TagDefinition, sql: Option<&SqlReads>) -> Vec<DefinitionRef> {
         use DefinitionKind::{Table, Tag};
-        let rules = tag.rules.iter();
-        let mut reads: Vec<DefinitionRef> = rules.flat_map(|r| self.read_by(&r.expr)).collect();
+        let rules = tag.conditions();
+        let mut reads: Vec<DefinitionRef> = rules.flat_map(|expr| self.read_by(expr)).collect();
         let tables = tag.source.iter().map(|source| &source.table);
         let tables = tables.chain(sql.into_iter().flat_map(|sql| &sql.tables));
         reads.extend(tables.map(|name| DefinitionRef::new(Table, name)));

@@ -113,8 +113,14 @@ impl RecordChange {
 
     /// The feature level from which it may be proposed.
     pub(super) fn level(&self) -> u32 {
+        let has_key = |key: &str| match &self.action {
+            RecordAction::Put { body, .. } => body.as_ref().is_some_and(|body| body.contains(key)),
+            RecordAction::Delete => false,
+        };
         match self.key.split_once('/') {
             Some(("policy" | "connector" | "change" | "retired", _)) => GOVERNANCE_LEVEL,
+            // Older versions reject a channel that has an unknown key.
+            Some(("channel", _)) if has_key("\"tag_alerts\":") => GOVERNANCE_LEVEL,
             _ => RECORDS_LEVEL,
         }
     }

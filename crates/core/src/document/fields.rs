@@ -170,6 +170,16 @@ impl<'a> Fields<'a> {
         text
     }
 
+    /// Text whose leading and trailing spaces matter.
+    pub(super) fn untrimmed(&mut self, key: &'static str) -> Option<String> {
+        let entry = self.take(key)?;
+        let trimmed = self.scalar(&entry.value, &format!("`{key}`"))?;
+        match entry.value.content {
+            Content::Scalar(text, _) => Some(text),
+            _ => Some(trimmed),
+        }
+    }
+
     /// Text that is only shown: without its line.
     pub(super) fn words(&mut self, key: &'static str) -> Option<String> {
         self.text(key).map(|(text, _)| text)

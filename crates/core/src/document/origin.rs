@@ -11,9 +11,6 @@ use crate::{
 
 const KEYS: [&str; 3] = ["sql", "rules", "source"];
 
-const ALL_KEYS: &str = "`sql`, `rules`, `source`, `aggregate`, `first`, `last`, `preference` and \
-                        `rfm`";
-
 const RULES_HINT: &str = "each rule has the form {when: condition, value: value}";
 
 /// SQL, and what it was made of; or rules.
@@ -23,6 +20,11 @@ pub(super) struct Origin {
     pub(super) source: Option<TagSource>,
     pub(super) rules: Vec<TagRule>,
     pub(super) form: Option<Box<TagForm>>,
+}
+
+/// The keys that can define a tag's values, for messages.
+fn all_keys() -> String {
+    format!("`{}`, `{}`", KEYS.join("`, `"), FORM_KEYS.join("`, `"))
 }
 
 fn type_of(tables: &[TableSchema], table: &Name, column: &Name) -> Option<ColumnType> {
@@ -41,11 +43,11 @@ impl Fields<'_> {
         let mut kind = if is_inferred { None } else { self.tag_kind() };
         if let [first, second, ..] = given.as_slice() {
             let problem = format!("`{second}` cannot be combined with `{first}`");
-            let hint = format!("keep only one of {ALL_KEYS}");
+            let hint = format!("keep only one of {}", all_keys());
             self.fault(self.line_of(second), problem, &hint);
         }
         if given.is_empty() {
-            let hint = format!("define the tag's values with one of {ALL_KEYS}");
+            let hint = format!("define the tag's values with one of {}", all_keys());
             self.fault(self.first_line(), "the key `sql` is missing", &hint);
         }
         let line = self.line_of(given.first().copied().unwrap_or_default());
@@ -83,19 +85,14 @@ impl Fields<'_> {
         tables: &[TableSchema],
         line: u32,
     ) -> Option<TagKind> {
-        let (table, inferred) = match source {
-            Some(TagSource { table, column }) => {
-                let kind = type_of(tables, table, column).map(ColumnType::tag_kind);
-                (table, kind.ok_or_else(|| column.clone()))
+        let inferred = match source {
+            Some(source) => {
+                let kind = type_of(tables, &source.table, &source.column);
+                kind.map(ColumnType::tag_kind).ok_or_else(|| source.clone())
             }
-            None => {
-                let form = form?;
-                let table = &form.rows.table;
-                let kind = form.inferred_kind(|column| type_of(tables, table, column));
-                (table, kind)
-            }
+            None => form?.inferred_kind(tables),
         };
-        if let Err(column) = &inferred {
+        if let Err(TagSource { table, column }) = &inferred {
             let problem =
                 format!("cannot infer the tag's kind: no column `{table}.{column}` is declared");
             self.fault(line, problem, "correct the name, or set `kind`");
@@ -106,7 +103,7 @@ impl Fields<'_> {
 
     /// A form with its SQL.
     fn derived(&mut self, form: TagForm, kind: TagKind, line: u32) -> Option<Origin> {
-        let key = form.computation.key();
+        let key = form.key();
         if let Err(expected) = form.check_kind(kind) {
             let problem = format!("this `{key}` does not give values of kind {kind}");
             self.fault(line, problem, &format!("expected the kind {expected}"));

@@ -179,7 +179,7 @@ impl Definition for TagDefinition {
         let rules = lines("rules", &rules.collect::<Vec<_>>());
         let source = optional("source", source.as_ref().map(ToString::to_string));
         let form = form.as_ref();
-        let form = form.and_then(|form| entries(form.computation.key(), &form.to_document()));
+        let form = form.and_then(|form| entries(form.key(), &form.to_document()));
         let manual = self.manual().map(|_| ("manual", "true".to_owned()));
         let origin = source.or(rules).or(form).or(manual);
         said.push(origin.unwrap_or_else(|| ("sql", sql.clone())));

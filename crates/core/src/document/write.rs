@@ -8,9 +8,10 @@ use super::{node::Node, view::PERIODS};
 use crate::{
     limits::TAG_HISTORY_DEFAULT,
     schema::{
-        Computation, EventValue, Millionths, OnMissing, RFM_CLASSES, RecommendForm, RecommendOptions, RfmForm, RowForm, RowSelection,
-        Sensitivity, TableLabels, TableSchema, TagDefinition, TagForm, TagLevel, TagRule, TagTest,
-        TemplateDefinition, TemplateSection, ViewDefinition, ViewQuery,
+        Computation, EventValue, Millionths, OnMissing, RFM_CLASSES, RecommendForm,
+        RecommendOptions, RfmForm, RowForm, RowSelection, Sensitivity, TableLabels, TableSchema,
+        TagDefinition, TagForm, TagLevel, TagRule, TagTest, TemplateDefinition, TemplateSection,
+        ViewDefinition, ViewQuery,
     },
     segment::SegmentDefinition,
     value::Value,

@@ -135,7 +135,12 @@ impl BucketSource {
         let identity = |(key, bytes): &(String, u64)| (format!("{}/{key}", found.root), *bytes);
         let mut new = found.objects.clone();
         new.retain(|object| object.1 > 0 && !done.contains(&identity(object)));
-        let (mut backlog, mut first_error) = (new.len() as u64, None);
+        // A replacement of the same size shows only once it has a complete load of its own.
+        let superseded = partial.iter().find(|load| {
+            load.file.starts_with(&found.root)
+                && done.contains(&(load.file.clone(), load.file_bytes))
+        });
+        let (mut backlog, mut first_error) = (new.len() as u64, superseded.map(replaced));
         job.monitor.update(|status| status.backlog = Some(backlog));
         for object in &new {
             match load_object(job, &options, &found, object, &partial).await {
@@ -182,10 +187,7 @@ async fn load_object(
         .iter()
         .find(|load| load.file == url && load.file_bytes != *bytes)
     {
-        return Err(Failure::invalid(format!(
-            "`{url}` was replaced while it was being loaded: run `tagma load undo {}`",
-            load.producer
-        )));
+        return Err(replaced(load));
     }
     let mut copies = Copies::default();
     let copy = copies
@@ -198,4 +200,11 @@ async fn load_object(
     let mut ignore = |_: LoadEvent<'_>| {};
     load_named(&job.session(), &files, options, &mut ignore).await?;
     Ok(())
+}
+
+fn replaced(partial: &Load) -> Failure {
+    Failure::invalid(format!(
+        "`{}` was replaced while it was being loaded: run `tagma load undo {}`",
+        partial.file, partial.producer
+    ))
 }

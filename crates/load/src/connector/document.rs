@@ -106,10 +106,7 @@ impl ConnectorDocument {
         })
     }
 
-    /// Checks the settings, and that the environment provides their secrets and allows their hosts.
-    ///
-    /// # Errors
-    /// Invalid, naming the setting.
+    /// Checks the source's settings.
     fn check(&self, environment: &dyn ConnectorEnvironment) -> Result<(), Failure> {
         match &self.source {
             SourceSettings::Kafka(source) => source.config(environment).map(drop),

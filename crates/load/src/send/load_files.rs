@@ -299,7 +299,11 @@ impl<'a> Run<'a> {
     }
 
     /// Adds the columns that the table does not have yet.
-    async fn extend(&mut self, scanned: &[Scanned], target: Target) -> Result<Target, Failure> {
+    pub(super) async fn extend(
+        &mut self,
+        scanned: &[Scanned],
+        target: Target,
+    ) -> Result<Target, Failure> {
         let scans: Vec<Scan> = scanned.iter().map(|scanned| scanned.scan.clone()).collect();
         let new = schema::new_columns(self.options, &scans, &target.table)?;
         if new.is_empty() {

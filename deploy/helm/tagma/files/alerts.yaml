@@ -136,6 +136,14 @@ groups:
         annotations:
           summary: "Requests of class {{ $labels.class }} are rejected because the queue is full."
           runbook: docs/runbook.md#tagmaoverloaded
+      - alert: TagmaConnectorFailing
+        expr: |
+          max by (tagma_cluster, connector) (tagma_connector_failing) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Connector {{ $labels.connector }} cannot read its source."
+          runbook: docs/runbook.md#tagmaconnectorfailing
       - alert: TagmaTagFailing
         expr: |
           min by (tagma_cluster, tag) (tagma_tag_failing) == 1

@@ -52,6 +52,13 @@ fn refused(kind: ErrorKind) -> Status {
 
 #[async_trait]
 impl RegistryService for Fake {
+    async fn report_tag_usage(
+        &self,
+        _: Request<pb::ReportTagUsageRequest>,
+    ) -> Answer<pb::ReportTagUsageResponse> {
+        Err(tonic::Status::unimplemented("only coordinators call this"))
+    }
+
     async fn register(
         &self,
         request: Request<pb::RegisterRequest>,

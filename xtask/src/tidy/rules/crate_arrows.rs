@@ -17,6 +17,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("tagma-core", &[]),
     ("tagma-store", &[]),
     ("tagma-macros", &[]),
+    ("tagma-kafka", &[]),
     ("tagma-identity", &["tagma-core"]),
     ("tagma-proto", &["tagma-core"]),
     ("tagma-engine", &["tagma-core"]),
@@ -35,7 +36,10 @@ const ARROWS: &[(&str, &[&str])] = &[
     (FAKE_CLUSTER, &["tagma-proto", "tagma-core"]),
     // The doubles share no code with the channels that they check.
     (FAKE_CHANNELS, &[]),
-    ("tagma-channels", &["tagma-store", "tagma-core"]),
+    (
+        "tagma-channels",
+        &["tagma-kafka", "tagma-store", "tagma-core"],
+    ),
     ("tagma-delivery", &["tagma-channels", "tagma-core"]),
     // Nothing here reaches DataFusion or a server, so that a server can depend on it.
     (
@@ -43,6 +47,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         &[
             "tagma-cells",
             "tagma-client",
+            "tagma-kafka",
             "tagma-proto",
             "tagma-store",
             "tagma-core",
@@ -77,6 +82,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "tagma-audit",
             "tagma-channels",
             "tagma-delivery",
+            "tagma-demo",
             "tagma-cells",
             "tagma-client",
             "tagma-load",

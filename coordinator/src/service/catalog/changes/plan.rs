@@ -154,6 +154,7 @@ impl CatalogService {
                 .boxed()
                 .await?;
         }
+        let repeated = self.repeated_tags(checked).boxed().await?;
         let changes = planned.changes.into_iter();
         Ok(StoredPlan {
             definitions: planned.definitions,
@@ -168,7 +169,7 @@ impl CatalogService {
                 .map(stored_delivery)
                 .collect(),
             approval_rules: checked.approvals.rules(),
-            warnings: checked.warnings.clone(),
+            warnings: [checked.warnings.clone(), repeated].concat(),
             label,
             warnings_label: self.context.caller.label_limit(),
         })

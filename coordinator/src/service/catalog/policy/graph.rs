@@ -140,7 +140,8 @@ impl Transition {
             .boxed()
             .await;
         let mut by_text = BTreeMap::new();
-        for tag in current_tags(&catalog).filter(|tag| !tag.has_conditions() && tag.source.is_none())
+        for tag in
+            current_tags(&catalog).filter(|tag| !tag.has_conditions() && tag.source.is_none())
         {
             if let Some(reads) = planned.remove(&tag.name) {
                 by_text.insert(tag.sql.clone(), reads);

@@ -87,6 +87,7 @@ impl CatalogService {
         };
         let mut rfm = None;
         if let Some(form) = &tag.form
+            && let Some(form) = form.over_rows()
             && let Computation::Rfm(measures) = &form.computation
         {
             rfm = Some(Box::pin(previewer.rfm(measures, &form.rows)).await?);
@@ -130,6 +131,10 @@ async fn read_tag(context: &Context, point: &ReadPoint, json: &str) -> Result<Ta
         keys.insert("kind".to_owned(), kind.to_string().into());
     }
     match parse_json_document(Json::Object(keys), &snapshot.tables) {
+        Ok(Document::Tag(tag)) if tag.lookalike().is_some() => {
+            let message = "preview a lookalike tag with `LookalikeService.Lookalike`";
+            Err(Error::new(ErrorKind::Invalid, message))
+        }
         Ok(Document::Tag(tag)) => Ok(tag),
         Ok(_) => Err(Error::new(ErrorKind::Invalid, "the document is not a tag")),
         Err(problems) => Err(Error::from(problems)),

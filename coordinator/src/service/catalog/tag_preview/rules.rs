@@ -66,6 +66,7 @@ impl Previewer<'_> {
             tags: Vec::new(),
             overlaps: false,
             keys: None,
+            scores: None,
         };
         let sizes = self
             .context

@@ -28,8 +28,9 @@ pub(crate) struct ApplyArgs {
     /// Plan file from `tagma plan --out`; rejected if definitions have changed since it was saved
     #[arg(long, value_name = "FILE", conflicts_with = "files")]
     plan: Option<PathBuf>,
-    /// Delete the tags, segments, templates, views, channels and campaigns that no document
-    /// defines, unless they were made in the console; preview this with `tagma plan --prune`
+    /// Delete the tags, segments, templates, views, connectors, channels and campaigns that no
+    /// document defines,
+    /// unless they were made in the console; preview this with `tagma plan --prune`
     #[arg(long, conflicts_with = "plan")]
     prune: bool,
 }

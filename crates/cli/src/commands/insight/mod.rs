@@ -1,16 +1,22 @@
 //! What audiences are like: distributions, what sets one apart, how several compare; how far people
 //! come, and who comes back.
 
+mod affinity;
 mod answer;
 mod bins;
 mod compare;
 mod distribution;
 mod funnel;
 mod funnel_answer;
+mod lookalike;
+mod partner;
+mod paths;
 mod retention;
 mod rows;
 mod sheet;
 mod tgi;
+mod transitions;
+mod trend;
 mod verb;
 
 pub(crate) use self::answer::GroupAnswer;

@@ -3,7 +3,10 @@
 use clap::Subcommand;
 use tagma_client::{Connection, Failure};
 
-use super::{compare, distribution, funnel, retention, tgi};
+use super::{
+    affinity, compare, distribution, funnel, lookalike, partner, paths, retention, tgi,
+    transitions, trend,
+};
 use crate::console::Console;
 
 /// Questions about what audiences are like.
@@ -14,6 +17,14 @@ pub(crate) enum InsightVerb {
     Compare(compare::CompareArgs),
     Funnel(funnel::FunnelArgs),
     Retention(retention::RetentionArgs),
+    Lookalike(lookalike::LookalikeArgs),
+    #[command(subcommand)]
+    Partner(partner::PartnerVerb),
+    Affinity(affinity::AffinityArgs),
+    Paths(paths::PathsArgs),
+    Transitions(transitions::TransitionsArgs),
+    #[command(subcommand)]
+    Trend(trend::TrendVerb),
 }
 
 /// Answers a question.
@@ -31,5 +42,11 @@ pub(crate) async fn run(
         InsightVerb::Compare(args) => compare::run(args, connection, console).await,
         InsightVerb::Funnel(args) => funnel::run(args, connection, console).await,
         InsightVerb::Retention(args) => retention::run(args, connection, console).await,
+        InsightVerb::Lookalike(args) => lookalike::run(args, connection, console).await,
+        InsightVerb::Partner(verb) => partner::run(verb, connection, console).await,
+        InsightVerb::Affinity(args) => affinity::run(args, connection, console).await,
+        InsightVerb::Paths(args) => paths::run(args, connection, console).await,
+        InsightVerb::Transitions(args) => transitions::run(args, connection, console).await,
+        InsightVerb::Trend(verb) => trend::run(verb, connection, console).await,
     }
 }

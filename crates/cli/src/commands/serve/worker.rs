@@ -4,7 +4,7 @@ use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
 use tagma_client::Failure;
 use tagma_proto::channel::{Connector, Routes};
-use tagma_worker::{GrpcHome, Settings, Worker, WorkerHandle, shard_service};
+use tagma_worker::{GrpcHome, Settings, Worker, WorkerHandle, exchange_service, shard_service};
 
 use super::{
     grpc::Listener,
@@ -98,14 +98,17 @@ pub(crate) async fn run(args: &WorkerArgs, console: &mut Console) -> Result<(), 
     let listener = Listener::bind(args.listen).await?;
     let mut process = Process::start(&args.process, "worker", &args.name, args.metrics).await?;
     let tls = tls_args.load()?;
-    let starting = start_worker(args, &data, tls.connector.clone(), process.memory.pools());
+    let connector = tls.connector.clone();
+    let starting = start_worker(args, &data, connector.clone(), process.memory.pools());
     let listener = internal_port::configure(listener, tls);
     let Some(started) = process.unless_stopped(starting).await else {
         return Ok(());
     };
     let worker = started?;
     let line = format!("ready: {} as worker {}", listener.url(), args.name);
-    let running = process.serve(listener, Routes::new(shard_service(&worker)));
+    let exchange = exchange_service(&worker, &args.advertise, connector);
+    let routes = Routes::new(shard_service(&worker)).add_service(exchange);
+    let running = process.serve(listener, routes);
     // It takes over shards as soon as a coordinator answers: nothing to wait for here.
     let ready = std::future::ready(Ok(()));
     let roles = Roles::Worker(worker.health());

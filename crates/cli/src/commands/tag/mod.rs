@@ -2,8 +2,10 @@
 
 pub(crate) mod cancel;
 pub(crate) mod delete;
+pub(crate) mod health;
 pub(crate) mod history;
 pub(crate) mod list;
+pub(crate) mod manual;
 mod progress;
 pub(crate) mod rollback;
 pub(crate) mod run;
@@ -18,10 +20,13 @@ use clap::Subcommand;
 pub(crate) enum TagVerb {
     List(list::ListArgs),
     Show(show::ShowArgs),
+    Health(health::HealthArgs),
     Run(run::RunArgs),
     Runs(runs::RunsArgs),
     Cancel(cancel::CancelArgs),
     History(history::HistoryArgs),
     Rollback(rollback::RollbackArgs),
     Delete(delete::DeleteArgs),
+    #[command(flatten)]
+    Manual(manual::ManualVerb),
 }

@@ -48,6 +48,9 @@ pub(crate) async fn run(
     console.grid(&definition(&tag))?;
     console.line("")?;
     match tag.rules.is_empty() {
+        true if tag.method == "lookalike" => {
+            console.line(&format!("model: tagma lookalike --score-tag {}", tag.name))?;
+        }
         true => console.line(tag.sql.trim_end())?,
         false => console.grid(&rules(&tag))?,
     }

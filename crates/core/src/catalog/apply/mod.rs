@@ -10,6 +10,7 @@ mod jobs;
 mod letters;
 mod lists;
 mod loads;
+mod manual_tables;
 mod outcomes_table;
 mod people;
 mod quality;

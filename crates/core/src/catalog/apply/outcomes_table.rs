@@ -85,11 +85,17 @@ impl Catalog {
         self.producer_names.get(WRITER).copied()
     }
 
-    /// Checks that users may declare, load into or delete a table.
+    /// Checks that users may declare a table or load into it.
     ///
     /// # Errors
-    /// Invalid for the outcomes table.
+    /// Invalid for the outcomes table and for that of a manual tag.
     pub fn check_user_table(&self, table: &Name) -> Result<(), Refusal> {
+        if self.is_manual_table(table) {
+            let message = format!(
+                "`{table}` holds the changes of a manual tag, and is read-only: use `tagma tag set`"
+            );
+            return Err(Refusal::new(ErrorKind::Invalid, message));
+        }
         if self.outcomes_table.as_ref() != Some(table) {
             return Ok(());
         }

@@ -67,7 +67,7 @@ impl Catalog {
     }
 
     /// The current tables, tags, segments, templates and views, by kind and name. The built-in
-    /// outcomes table has no document, and is omitted.
+    /// tables of outcomes and of manual tags have no document, and are omitted.
     pub fn definitions(&self) -> Vec<DefinitionRef> {
         use DefinitionKind::{Segment, Table, Tag, Template, View};
         let tables = self.tables.values().filter_map(History::current);
@@ -76,6 +76,7 @@ impl Catalog {
         let templates = self.templates.values().filter_map(History::current);
         tables
             .filter(|table| self.outcomes_table.as_ref() != Some(&table.name))
+            .filter(|table| !table.is_manual())
             .map(|table| (Table, &table.name))
             .chain(tags.map(|tag| (Tag, &tag.name)))
             .chain(segments.map(|segment| (Segment, &segment.name)))

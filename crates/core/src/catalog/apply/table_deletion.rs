@@ -21,7 +21,7 @@ impl Catalog {
     /// NotFound; Conflict if definitions have changed, or a load of the table is incomplete.
     pub fn check_deletable(&self, delete: &DeleteTable) -> Result<(), Refusal> {
         let table = &delete.table;
-        self.check_user_table(table)?;
+        self.check_removable_table(table)?;
         if self.tables.get(table).and_then(History::current).is_none() {
             return Err(Refusal::new(
                 ErrorKind::NotFound,

@@ -53,6 +53,7 @@ fn a_frozen_segment_never_changes() {
     };
     frozen.list.frozen = Some(Frozen {
         label: None,
+        partner: None,
         index: LogIndex(1),
         as_of: crate::id::AsOf(7),
         expr: "TRUE".to_owned(),

@@ -19,6 +19,19 @@ fn the_kind_follows_from_a_table_anywhere_in_the_file() {
 }
 
 #[test]
+fn invalid_recommendations_are_rejected() {
+    for (keys, problem) in [
+        ("top: 2}\nkind: category", "expected the kind set or text"),
+        ("separator: ' '}\nkind: set", "expected the kind text"),
+        ("reasons: {purchase: a}}", "the key `default` is missing"),
+        ("reasons: {purchase: a, default: '{tag}'}}", "placeholder"),
+    ] {
+        let text = format!("tag: t\nrecommend: {{table: t, column: a, {keys}\n");
+        refused(&text, 2, &[problem]);
+    }
+}
+
+#[test]
 fn invalid_forms_are_rejected_with_their_key() {
     let bins = |bins: &str| format!("aggregate: {{table: t, function: count, bins: [{bins}]}}");
     let forms = [

@@ -19,7 +19,6 @@ pub(super) const PRECISION_MAX: u8 = 38;
 /// The columns of an exported result, and where it ends.
 #[derive(Debug)]
 pub(crate) struct Fetched {
-    pub(crate) names: Vec<String>,
     /// `None`: inferred from the values.
     pub(crate) types: Vec<Option<ColumnType>>,
     /// The cursor position after these rows; `None` without a cursor or without rows.

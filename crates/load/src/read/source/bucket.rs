@@ -37,6 +37,18 @@ pub(crate) async fn find_objects(
     options: &BucketOptions,
     is_given: bool,
 ) -> Result<FoundObjects, Failure> {
+    some(argument, list_objects(argument, options, is_given).await?)
+}
+
+/// As [`find_objects`], but there may be none.
+///
+/// # Errors
+/// The bucket cannot be listed.
+pub(crate) async fn list_objects(
+    argument: &str,
+    options: &BucketOptions,
+    is_given: bool,
+) -> Result<FoundObjects, Failure> {
     let wrong = |error: tagma_store::WrongUrl| Failure::Usage(error.to_string());
     let named: BucketUrl = argument.parse().map_err(wrong)?;
     let rest = named.prefix.as_str();
@@ -71,7 +83,7 @@ pub(crate) async fn find_objects(
             Err(error) => return Err(refused(error)),
         },
     }
-    some(argument, found)
+    Ok(found)
 }
 
 const RULES: MatchOptions = MatchOptions {

@@ -12,7 +12,7 @@ mod local_copies;
 mod text_input;
 mod transcoder;
 
-pub(crate) use self::bucket::{FoundObjects, as_bucket, find_objects};
+pub(crate) use self::bucket::{FoundObjects, as_bucket, find_objects, list_objects};
 pub(crate) use self::bytes::{Digest, open_bytes};
 pub(crate) use self::encoding::{detect_encoding, is_common_chinese};
 pub(crate) use self::expand::{Expanded, expand};

@@ -49,7 +49,6 @@ pub(in crate::read::database) async fn export(
     copy(&mut connection, select, &columns, output).await?;
     connection.disconnect().await.map_err(failed)?;
     Ok(Fetched {
-        names,
         types: columns.iter().map(|own| Some(own.column_type)).collect(),
         last: page.and_then(|page| page.last),
     })

@@ -83,7 +83,7 @@ async fn copy(client: &Client, query: &Query, output: &mut Output<'_>) -> Result
         output.write(&row)?;
     }
     let types = types.types;
-    Ok(Fetched { names, types, last })
+    Ok(Fetched { types, last })
 }
 
 /// The decimal places of `money`, which depend on the database's locale.
