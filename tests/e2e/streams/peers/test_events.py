@@ -149,7 +149,8 @@ columns: {message_id: text, received_at: timestamp, price: 'decimal(6,1)'}""")
         path = f"/v1/batch?token={write_key('till')}"
         messages = [track("m1", price=1.5, undeclared=1), track("m1", price=0.25), track(None), 7]
         self.assertEqual(request(path, {"batch": messages}).json["accepted"], 4)
-        self.assertEqual(server.sql("SELECT count(*) AS n FROM dead_letters"), [{"n": 3}])
+        rejected = {p["name"]: p["rejected"] for p in server.call("stream", "list")["producers"]}
+        self.assertEqual(rejected["events/till_events"], 3)
         server.apply((server.directory / "documents.yaml").read_text().replace("6,1", "7,2"))
         server.run("dead-letter", "replay", "--table=till_events")
         self.assertEqual(count("(SELECT sum(price) FROM till_events) = 1.75"), 1)
