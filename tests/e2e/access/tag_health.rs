@@ -42,9 +42,10 @@ fn health_and_lineage_show_only_what_the_caller_may_see() -> Result<()> {
     }
     // Shards may still commit their manifests.
     assert!(indexes[19] - indexes[0] < 10, "{indexes:?}");
+    // Freezing `golfers` was a request too.
     assert_eq!(
         marketer.ask(&["tag", "health", "hobby"])?["tags"][0]["queries"],
-        20
+        21
     );
     Ok(())
 }

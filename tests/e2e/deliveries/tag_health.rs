@@ -81,6 +81,14 @@ fn health(shop: &Shop, flags: &[&str]) -> Result<BTreeMap<String, Value>> {
         .collect()
 }
 
+/// Checks the error of a command that prints its result before it fails.
+fn reports_and_fails(shop: &Shop, words: &str, expected: &str) -> Result<()> {
+    let outcome = shop.client.ask(&Vec::from_iter(words.split(' ')));
+    let error = outcome.err().context("the command succeeded")?;
+    assert!(error.to_string().contains(expected), "{error}");
+    Ok(())
+}
+
 fn plant_defects(shop: &Shop) -> Result<()> {
     let mut documents = VISITS.to_owned();
     for (name, value, keys) in TAGS {
@@ -102,7 +110,7 @@ fn plant_defects(shop: &Shop) -> Result<()> {
     shop.run("tag run", &[])?;
     assert_eq!(health(shop, &[])?["drifted"]["score"], 100);
     shop.load("settings", "id,broken\n1,1\n")?;
-    shop.fails("tag run", &[], "failing")?;
+    reports_and_fails(shop, "tag run", "failing")?;
     shop.run("tag run stale --as-of 2020-06-01T00:00:00Z", &[])
         .map(drop)
 }
@@ -131,7 +139,11 @@ fn check_findings(shop: &Shop) -> Result<()> {
     assert_eq!(Vec::from_iter(pair.keys()), ["original", "repeated"]);
     let expected = json!([{"tag": "original", "overlap": 0.99, "compared_people": PEOPLE}]);
     assert_eq!(pair["repeated"]["duplicates"], expected);
-    shop.fails("tag health --fail-under 60", &[], "emptied, failing, stale")?;
+    reports_and_fails(
+        shop,
+        "tag health --fail-under 60",
+        "emptied, failing, stale",
+    )?;
     shop.fails("tag health stedy", &[], "did you mean `steady`")
 }
 
@@ -149,6 +161,7 @@ fn check_new_tags(shop: &Shop) -> Result<()> {
         "tag `a` repeats tag `steady`: they have the same definition",
         "tag `b` repeats tag `steady`: they agree for 600 of 600 compared people",
         "tag `d` repeats tag `tier`: they agree for 600 of 600 compared people",
+        "4 tags have no values until they are run: tagma tag run a b c d",
     ]);
     assert_eq!(plan["warnings"], expected);
     Ok(())
@@ -164,7 +177,7 @@ fn check_alerts(shop: &Shop) -> Result<()> {
         "webhook",
         "tag_alerts: {owners: {stale_team: ann}, default: desk}",
     )?;
-    shop.fails("tag health --check", &[], "an alert was not sent")?;
+    reports_and_fails(shop, "tag health --check", "an alert was not sent")?;
     let content = shop.hook.state().received[0].content.clone();
     assert_eq!(
         content["data"],

@@ -90,7 +90,7 @@ impl Exporter<'_> {
         {
             fields.push(typed("value", tag.kind.to_string()));
         }
-        dataset["facets"]["schema"] = facet("SchemaDatasetFacet", "1-1-1", "fields", fields.into());
+        dataset["facets"]["schema"] = facet("SchemaDatasetFacet", "1-2-0", "fields", fields.into());
         dataset
     }
 
@@ -126,11 +126,11 @@ impl Exporter<'_> {
         };
         let job = &mut event["job"];
         if tag.is_written_in_sql() {
-            job["facets"]["sql"] = facet("SQLJobFacet", "1-0-1", "query", json!(tag.sql));
+            job["facets"]["sql"] = facet("SQLJobFacet", "1-1-0", "query", json!(tag.sql));
         }
         if let Some(text) = &tag.description {
             job["facets"]["documentation"] =
-                facet("DocumentationJobFacet", "1-0-1", "description", json!(text));
+                facet("DocumentationJobFacet", "1-1-0", "description", json!(text));
         }
         if let Some(owner) = &tag.owner {
             job["facets"]["ownership"] = facet(
