@@ -1,6 +1,8 @@
 //! ManualTagService.
 
-use tagma_core::schema::TagDefinition;
+use std::time::Duration;
+
+use tagma_core::{LogIndex, schema::TagDefinition};
 use tagma_proto::pb::tag::v1::{
     self as pb,
     manual_tag_service_client::ManualTagServiceClient,
@@ -46,7 +48,11 @@ impl ManualTagService for ManualTags {
             let mut client = ManualTagServiceClient::new(leader);
             client.set_manual_value(request).await
         };
-        self.forwarder.led(request, here, there).await
+        let response = self.forwarder.led(request, here, there).await?;
+        // The next read through a follower should see the change, which is stored in any case.
+        let index = LogIndex(response.get_ref().log_index);
+        let _is_served = context.served_at(index, Duration::from_secs(5)).await;
+        Ok(response)
     }
 
     async fn list_manual_tags(

@@ -22,11 +22,11 @@ use crate::{
 
 const TICK: Duration = Duration::from_millis(200);
 
-/// Minimum time between the checks of a tag that no user has changed.
+/// Minimum time between checks for merges and splits.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Such checks take at most one part in this many of the time.
-const CHECK_SHARE: u32 = 50;
+const CHECK_SHARE: u32 = 20;
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -42,11 +42,11 @@ struct LastCheck {
 
 impl LastCheck {
     fn is_due(&self, catalog: &Catalog, table: &Name) -> bool {
-        let may_differ = self.summary.as_ref().is_none_or(|summary| {
-            summary.next_expiry().is_some_and(|at| at <= now_micros())
-                || (self.rows > 0 && catalog.input_changes.any_after(self.index, [table]))
-        });
-        self.rows != catalog.rows_of(table).rows || (may_differ && Instant::now() >= self.next)
+        let expiry = self.summary.as_ref().and_then(ChangeSummary::next_expiry);
+        let may_have_moved = self.rows > 0 && catalog.input_changes.any_after(self.index, [table]);
+        self.rows != catalog.rows_of(table).rows
+            || expiry.is_some_and(|at| at <= now_micros())
+            || ((may_have_moved || self.summary.is_none()) && Instant::now() >= self.next)
     }
 }
 

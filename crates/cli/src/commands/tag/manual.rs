@@ -95,11 +95,10 @@ pub(crate) async fn run(
     let (tag, people) = (&args.tag, thousands(stored.people));
     console.note(&format!("changed {tag} for {people} {noun}"));
     let unpublished = text(&stored.unpublished);
-    match &unpublished {
-        Some(reason) => console.note(&format!(
+    if let Some(reason) = &unpublished {
+        console.note(&format!(
             "warning: the change is stored, but is not in the tag, because {reason}"
-        )),
-        None => connection.wait_served(stored.log_index).await?,
+        ));
     }
     let answer = json!({
         "tag": tag, "people": stored.people, "index": stored.log_index, "unpublished": unpublished,
