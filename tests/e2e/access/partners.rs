@@ -65,9 +65,10 @@ fn a_marketer_analyzes_a_partner_audience_but_cannot_list_it() -> Result<()> {
         json!([partner])
     );
 
+    let members = format!("members list('gym') --out {file}.jsonl");
     for command in [
         "count list('gym')",
-        "members list('gym')",
+        members.as_str(),
         "contains list('gym') --person phone:13800130000",
         "segment freeze list('gym') --as copy",
         "lookalike list('gym')",

@@ -130,7 +130,8 @@ fn weights_scores_and_people_equal_the_reference_at_1_3_and_8_shards() -> Result
     rejections(&shop)?;
     let shop = Shop::open("3", 50_000)?;
     compare(&shop)?;
-    for model in ["naive_bayes", "boosted"] {
+    // With one boolean tag, half of all pairs are ties.
+    for model in ["naive_bayes", "naive_bayes --tags app", "boosted"] {
         let found = shop.ask(
             &format!("lookalike --model {model}"),
             "sample(n => 20000, seed => 7)",
@@ -237,7 +238,9 @@ fn rejections(shop: &Shop) -> Result<()> {
     // A source that has become too small keeps the last scores, and holds up no other tag.
     let scored = shop.members("TRUE", "score")?;
     shop.apply("{tag: vip, kind: bool, rules: [{when: spend > 995, value: true}]}")?;
-    fails(shop.ask("tag", "run"), "at least 50 people");
+    fails(shop.ask("tag", "run"), "values of score were not published");
+    let failures = shop.ask("tag show", "score")?["failures"].to_string();
+    assert!(failures.contains("at least 50 people"), "{failures}");
     assert_eq!(shop.numbers("vip")?, shop.numbers("spend > 995")?);
     assert_eq!(shop.members("TRUE", "score")?, scored);
     Ok(())

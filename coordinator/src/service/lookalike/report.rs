@@ -7,7 +7,7 @@ use tagma_core::{
     id::PeopleList,
     insight::{
         decile_value,
-        lookalike::{CurvePoint, FeatureCounts, FeatureGroups, Omission, ScoreSpec},
+        lookalike::{CurvePoint, FeatureGroups, Omission, ScoreSpec},
     },
     schema::{LookalikeModel, Name},
     segment::Predicate,
@@ -17,8 +17,8 @@ use super::training::{TrainedModel, held_out};
 use crate::{error::Result, service::CountedTag};
 
 /// Naive Bayes has counted the held-out people of the rest, which inflates the AUC if the rest is
-/// small. Up to this size, they are scored again without their own contribution.
-const LEAVE_ONE_OUT_MAX: u64 = 1_000_000;
+/// small. Up to this size, the AUC is that of a model without them.
+const RETRAINED_REST_MAX: u64 = 1_000_000;
 
 /// A trained and evaluated model.
 pub(crate) struct Report {
@@ -67,14 +67,15 @@ impl TrainedModel {
         let scores = self.score(sets, self.score_spec(None)).await?.histograms;
         let (candidates, source) = (&scores[0], &scores[1]);
         let mut auc = source.auc(&scores[2]);
-        if self.spec.method == LookalikeModel::NaiveBayes && self.rest_size <= LEAVE_ONE_OUT_MAX {
-            let model = self.weighted(FeatureCounts::leave_one_out);
+        if self.spec.method == LookalikeModel::NaiveBayes && self.rest_size <= RETRAINED_REST_MAX {
+            let model = self.validation_model().await?;
             let spec = ScoreSpec {
                 model,
                 select: None,
             };
-            let rest = self.score(vec![held_out(self.rest())], spec).await?;
-            auc = source.auc(&rest.histograms[0]);
+            let sets = vec![held_out(self.source()), held_out(self.rest())];
+            let held = self.score(sets, spec).await?.histograms;
+            auc = held[0].auc(&held[1]);
         }
         let held = source.total();
         let shows_recall = held > 0 && self.spec.min_group_size.is_none();

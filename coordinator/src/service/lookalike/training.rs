@@ -7,7 +7,7 @@ use tagma_core::{
     Diagnostic, ErrorKind, Value,
     insight::{
         TallySpec,
-        lookalike::{Feature, FeatureCounts, Model, Omission, Sample, ScoreSpec, Scores, Trainer},
+        lookalike::{FeatureCounts, Model, Omission, Sample, ScoreSpec, Scores, Trainer},
         withheld,
     },
     schema::{LookalikeForm, LookalikeModel, Name},
@@ -112,7 +112,7 @@ impl TrainedModel {
             let diagnostic = Diagnostic::new("lookalike_without_tags");
             return Err(Error::new(ErrorKind::Invalid, message).with_diagnostic(diagnostic));
         }
-        trained.model = trained.weighted(FeatureCounts::naive_bayes);
+        trained.model = trained.weighted(&trained.counts);
         if trained.spec.method == LookalikeModel::Boosted {
             trained.model = trained.boosted().await?;
         }
@@ -152,10 +152,30 @@ impl TrainedModel {
         Ok(())
     }
 
-    /// The model that `weights` derives from the counts. Withheld groups get 0.
-    pub(super) fn weighted(&self, weights: fn(&FeatureCounts) -> Feature) -> Model {
-        let features = self.counts.iter().map(|counts| {
-            let mut feature = weights(counts);
+    /// The naive Bayes model without the held-out people of the rest.
+    pub(super) async fn validation_model(&self) -> Result<Model> {
+        let question = self
+            .question(vec![held_out(self.rest()), Predicate::All])
+            .await?;
+        let mut counts = self.counts.clone();
+        let request = TallySpec {
+            tags: counts
+                .iter()
+                .map(|one| (one.slot, one.grouping()))
+                .collect(),
+            ..TallySpec::default()
+        };
+        let tally = self.context.router.tally(&question, &request).await?.tally;
+        for (counts, held) in counts.iter_mut().zip(&tally.tags) {
+            counts.remove_from_rest(held);
+        }
+        Ok(self.weighted(&counts))
+    }
+
+    /// The naive Bayes model of these counts. Withheld groups get 0.
+    fn weighted(&self, counts: &[FeatureCounts]) -> Model {
+        let features = counts.iter().map(|counts| {
+            let mut feature = counts.naive_bayes();
             let hidden = withheld(&counts.people, self.spec.min_group_size.unwrap_or(0));
             for (weight, _) in feature.weights.iter_mut().zip(hidden).filter(|one| one.1) {
                 *weight = 0;

@@ -1,7 +1,10 @@
 //! Weights, AUC and boosting on examples that can be checked by hand.
 
 use super::{FeatureCounts, FeatureGroups, Histogram, Model, Sample};
-use crate::value::Value;
+use crate::{
+    insight::{GroupTally, Grouping, TagTally},
+    value::Value,
+};
 
 fn counts(slot: usize) -> FeatureCounts {
     FeatureCounts {
@@ -16,7 +19,13 @@ fn counts(slot: usize) -> FeatureCounts {
 fn a_weight_is_the_scaled_logarithm_of_the_smoothed_ratio() {
     // 2^16 ln(0.8 / 0.2), and 2^16 ln(0.8 / (1 / 9)).
     assert_eq!(counts(0).naive_bayes().weights, [-90_852, 90_852]);
-    assert_eq!(counts(0).leave_one_out().weights[1], 129_373);
+    let mut fewer = counts(0);
+    assert_eq!(fewer.grouping(), Grouping::Cuts(vec![1]));
+    fewer.remove_from_rest(&TagTally {
+        present: vec![1],
+        groups: GroupTally::Cuts(vec![vec![0, 1]]),
+    });
+    assert_eq!(fewer.naive_bayes().weights[1], 129_373);
 }
 
 #[test]

@@ -56,23 +56,40 @@ pub struct FeatureCounts {
 }
 
 impl FeatureCounts {
+    /// The grouping that counts other people by the same groups.
+    pub fn grouping(&self) -> Grouping {
+        match &self.groups {
+            FeatureGroups::Values(_) => Grouping::Values,
+            FeatureGroups::Ranges(ends) => {
+                Grouping::Cuts(ends.iter().filter_map(|end| end.checked_add(1)).collect())
+            }
+        }
+    }
+
+    /// Removes the first set of `tally`, which was counted by [`Self::grouping`], from the rest.
+    pub fn remove_from_rest(&mut self, tally: &TagTally) {
+        let first = |sets: &Vec<u64>| sets.first().copied().unwrap_or(0);
+        let removed: Vec<u64> = match (&self.groups, &tally.groups) {
+            (FeatureGroups::Values(values), GroupTally::Values(counts)) => values
+                .iter()
+                .map(|value| counts.get(value).map_or(0, first))
+                .collect(),
+            (_, GroupTally::Cuts(sets)) => sets.first().cloned().unwrap_or_default(),
+            _ => return,
+        };
+        self.present.1 = self.present.1.saturating_sub(first(&tally.present));
+        for ((_, rest), removed) in self.people.iter_mut().zip(removed) {
+            *rest = rest.saturating_sub(removed);
+        }
+    }
+
     /// Naive Bayes weights with add-one smoothing.
     pub fn naive_bayes(&self) -> Feature {
-        self.weights(0)
-    }
-
-    /// The weights that a person of the rest would get if training had not counted that person.
-    pub fn leave_one_out(&self) -> Feature {
-        self.weights(1)
-    }
-
-    fn weights(&self, removed: u64) -> Feature {
         let groups = self.people.len() as u64;
         let share = |people: u64, present: u64| (people + 1) as f64 / (present + groups) as f64;
-        let rest_present = self.present.1.saturating_sub(removed);
         let weights = self.people.iter().map(|(source, rest)| {
-            let rest = share(rest.saturating_sub(removed), rest_present);
-            weight(libm::log(share(*source, self.present.0) / rest))
+            let ratio = share(*source, self.present.0) / share(*rest, self.present.1);
+            weight(libm::log(ratio))
         });
         Feature {
             slot: self.slot,

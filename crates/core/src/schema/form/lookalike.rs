@@ -1,8 +1,9 @@
 //! The structure of a `lookalike` tag, whose model is trained again in every run.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::{
+    catalog::codec,
     schema::{Name, TagDefinition, TagForm, TagKind},
     segment::Expr,
 };
@@ -13,6 +14,7 @@ pub struct LookalikeForm {
     /// The source audience, as written.
     pub source: String,
     /// The tree of `source`.
+    #[serde(serialize_with = "encode_tree", deserialize_with = "decode_tree")]
     pub source_expr: Expr,
     /// The tags that the model may use.
     pub tags: Vec<Name>,
@@ -22,6 +24,17 @@ pub struct LookalikeForm {
     pub model: LookalikeModel,
     /// Whether the people of the source audience get a score.
     pub include_source: bool,
+}
+
+/// [`TagForm`] has an untagged variant, so serde buffers it while decoding. That buffer cannot
+/// restore the 128-bit numbers of a tree, which is therefore encoded separately.
+fn encode_tree<S: Serializer>(tree: &Expr, serializer: S) -> Result<S::Ok, S::Error> {
+    codec::encode(tree).serialize(serializer)
+}
+
+fn decode_tree<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Expr, D::Error> {
+    let bytes = Vec::<u8>::deserialize(deserializer)?;
+    codec::decode(&bytes, "lookalike source").map_err(de::Error::custom)
 }
 
 /// How the weights of a lookalike model are fitted.
@@ -80,5 +93,22 @@ impl TagDefinition {
         let lookalike = self.lookalike().into_iter();
         let rules = self.rules.iter().map(|rule| &rule.expr);
         rules.chain(lookalike.flat_map(|form| [&form.source_expr, &form.tags_expr]))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::document::{Document, parse_json_document};
+
+    #[test]
+    fn a_source_with_numbers_survives_the_log() {
+        let form = serde_json::json!({"source": "spent > 900 OR rate < 0.5", "tags": ["a", "b"]});
+        let document = serde_json::json!({"tag": "score", "lookalike": form});
+        let Ok(Document::Tag(tag)) = parse_json_document(document, &[]) else {
+            panic!("not a valid tag");
+        };
+        let decoded: TagDefinition = codec::decode(&codec::encode(&tag), "tag").unwrap();
+        assert_eq!(decoded, tag);
     }
 }
