@@ -11,7 +11,7 @@ use tagma_core::{
     segment::nearest,
     time::{self, MICROS_PER_DAY, TimestampText},
 };
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout_at};
 
 use super::rows::ChangeRows;
 use crate::{
@@ -64,6 +64,7 @@ pub(crate) struct StoredUpdate {
 /// # Errors
 /// NotFound for a tag or person that the caller cannot see; Invalid; PermissionDenied.
 pub(crate) async fn set_value(context: &Context, update: ManualUpdate) -> Result<StoredUpdate> {
+    let deadline = Instant::now() + PUBLISH_TIMEOUT;
     let read = ReadRequest {
         at_least: Some(context.catalog().applied),
         ..ReadRequest::default()
@@ -104,7 +105,7 @@ pub(crate) async fn set_value(context: &Context, update: ManualUpdate) -> Result
     };
     if !people.is_empty() {
         stored.index = rows.write(context, people).await?;
-        match timeout(PUBLISH_TIMEOUT, published(context, &tag.name, stored.index)).await {
+        match timeout_at(deadline, published(context, &tag.name, stored.index)).await {
             Ok(Some(index)) => stored.index = index,
             Ok(None) => {
                 stored.unpublished = Some(format!("its run failed: see `tagma tag show {name}`"));

@@ -28,13 +28,17 @@ impl ManualForm {
 
     /// The newest change of a person, or of each element of a set, decides.
     pub(crate) fn sql(&self, kind: TagKind) -> String {
-        let element = if kind == TagKind::Set { ", value" } else { "" };
+        let table = &self.table;
+        let holds = "event = 'set' AND (expires IS NULL OR expires > now())";
+        if kind == TagKind::Set {
+            return format!(
+                "SELECT oneid, value FROM \"{table}\" GROUP BY oneid, value\n\
+                 HAVING max(ts) = max(CASE WHEN {holds} THEN ts END)"
+            );
+        }
         format!(
-            "SELECT oneid, value FROM (\n  SELECT oneid, value, event, expires,\n    \
-             row_number() OVER (PARTITION BY oneid{element} ORDER BY ts DESC) AS place\n  \
-             FROM \"{}\"\n) WHERE place = 1 AND event = 'set' \
-             AND (expires IS NULL OR expires > now())",
-            self.table
+            "SELECT oneid, last_value(CASE WHEN {holds} THEN value END ORDER BY ts) AS value\n\
+             FROM \"{table}\" GROUP BY oneid"
         )
     }
 }
