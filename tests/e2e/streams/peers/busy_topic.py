@@ -10,7 +10,10 @@ import sys
 
 from confluent_kafka import Producer
 
-producer = Producer({"test.mock.num.brokers": 2, "log_level": 0, "enable.idempotence": True})
+# The mock returns one batch per fetch, so a reader cannot keep up with batches of one message.
+producer = Producer(
+    {"test.mock.num.brokers": 2, "log_level": 0, "enable.idempotence": True, "linger.ms": 500}
+)
 partitions = len(producer.list_topics("clicks", timeout=30).topics["clicks"].partitions)
 brokers = producer.list_topics(timeout=30).brokers.values()
 print(json.dumps([f"{broker.host}:{broker.port}" for broker in brokers]), flush=True)
