@@ -15,7 +15,7 @@ interface Props {
   links: (Flow & { color: string; title: string; people: People })[];
 }
 
-const LABEL_WIDTH = 200;
+const LABEL_WIDTH = 180;
 
 export const seriesColor = (index: number) =>
   index < 0 ? "var(--muted)" : `var(--series-${(index % 8) + 1})`;

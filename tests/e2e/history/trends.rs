@@ -1,5 +1,7 @@
 //! Daily figures keep what was true when they were recorded.
 
+use std::{fs, path::Path};
+
 use anyhow::{Context, Result};
 use chrono::{DateTime, Days};
 use serde_json::{Value, json};
@@ -60,6 +62,9 @@ fn recorded_days_survive_merges_redefinitions_and_a_restart() -> Result<()> {
     );
     assert_eq!(points(&["people"], "2")?[0]["count"], sizes[2][2]);
 
+    corrupt_figures(&site.server.data())?;
+    assert_eq!(points(&["people"], "91")?.len(), 1);
+
     site.rejects(&["trend", "record", "--as-of", &day(3)], "already recorded")?;
     site.rejects(&["trend", "record", "--as-of", &day(400)], "last 400 days")?;
     site.rejects(
@@ -67,4 +72,16 @@ fn recorded_days_survive_merges_redefinitions_and_a_restart() -> Result<()> {
         "last 400 days",
     )?;
     site.rejects(&["trend", "segment", "move"], "did you mean `moved`")
+}
+
+/// Overwrites the objects of all records under a directory.
+fn corrupt_figures(path: &Path) -> Result<()> {
+    if path.is_dir() {
+        for entry in fs::read_dir(path)? {
+            corrupt_figures(&entry?.path())?;
+        }
+    } else if path.iter().rev().nth(2) == Some("delivery".as_ref()) {
+        fs::write(path, [0_u8; 256])?;
+    }
+    Ok(())
 }

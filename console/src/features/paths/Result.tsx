@@ -124,7 +124,7 @@ function useSteps({ branches, form, label }: Counted): Step[] {
 }
 
 function Tree({ counted }: { counted: Counted }) {
-  const [t, f, steps, { direction }] = [useT(), useFormat(), useSteps(counted), counted.form];
+  const [t, steps, { direction }] = [useT(), useSteps(counted), counted.form];
   const [trail, follow] = useFragmentJson<string[]>("open", [], Array.isArray);
   const open: Step[] = [];
   for (let step = steps[0]; step; ) {
@@ -156,11 +156,6 @@ function Tree({ counted }: { counted: Counted }) {
           <span title={step.name}>{step.name}</span>
         )}
         <PeopleCount count={step.count} people={step.people} title={step.title} compact />
-        {step.parent && (
-          <Text span size="xs" c="dimmed">
-            {f.share(step.count, step.parent.count)}
-          </Text>
-        )}
       </>
     ),
   }));

@@ -43,7 +43,7 @@ export function Trend({ tag, segment, linked }: { tag?: Tag; segment?: string; l
       <Loaded query={query} height={40}>
         {({ points, historyWithheld }) =>
           points.length > 1 ? (
-            <Lines points={points} kind={tag?.kind} />
+            <Lines points={points} tag={tag} />
           ) : (
             <Text c="dimmed">{t(historyWithheld ? "withheld" : "first")}</Text>
           )
@@ -53,10 +53,13 @@ export function Trend({ tag, segment, linked }: { tag?: Tag; segment?: string; l
   );
 }
 
-function Lines({ points, kind }: { points: TrendPoint[]; kind?: string }) {
+function Lines({ points, tag }: { points: TrendPoint[]; tag?: Tag }) {
   const [t, f] = [useT(), useFormat()];
   const days = everyDay(points);
-  const values = leadingValues(points);
+  const kind = tag?.kind;
+  // In the order of the rules, as in the diagram of transitions, so that their colours agree.
+  const order = tag?.rules.map(({ value }) => value) ?? [];
+  const values = leadingValues(points).sort((a, b) => order.indexOf(a) - order.indexOf(b));
   const lines = values.length
     ? values.map((value) => ({
         name: f.value(kind ?? "", value),

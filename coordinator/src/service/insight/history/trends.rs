@@ -139,7 +139,14 @@ impl InsightService {
         let DayFigures {
             population,
             mut figures,
-        } = DayFigures::read(&self.context, object).await?;
+        } = match DayFigures::read(&self.context, object).await {
+            // A past day cannot be recorded again, so it must not fail every trend that covers it.
+            Err(error) if error.kind() == ErrorKind::Corrupt => {
+                warn!(%error, day = %print_date(day), "skipped corrupt daily figures");
+                return Ok(None);
+            }
+            read => read?,
+        };
         let found = match subject {
             TrendSubject::Population => Some(Figures::of_size(population)),
             TrendSubject::Segment(name) => figures.remove(name),
@@ -280,11 +287,8 @@ impl InsightService {
         let truncated = groups.len() > GROUPS_MAX;
         groups.truncate(GROUPS_MAX);
         let mut source = vec![tag.sql.clone()];
-        source.extend(
-            tag.rules
-                .iter()
-                .flat_map(|rule| [print(&rule.expr), rule.value.to_text()]),
-        );
+        source.extend(tag.conditions().map(print));
+        source.extend(tag.rules.iter().map(|rule| rule.value.to_text()));
         Ok(Figures {
             groups,
             truncated,
