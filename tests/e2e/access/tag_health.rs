@@ -42,6 +42,9 @@ fn health_and_lineage_show_only_what_the_caller_may_see() -> Result<()> {
     }
     // Shards may still commit their manifests.
     assert!(indexes[19] - indexes[0] < 10, "{indexes:?}");
+    // What the console's tag catalog requests is not usage.
+    marketer.ask(&["count", "hobby IS NOT NULL"])?;
+    marketer.ask(&["distribution", "hobby"])?;
     // Freezing `golfers` was a request too.
     assert_eq!(
         marketer.ask(&["tag", "health", "hobby"])?["tags"][0]["queries"],

@@ -29,9 +29,13 @@ export function useHealthWords() {
   return { word, tag, detail };
 }
 
-export function Score({ health: { score, grade } }: { health: TagHealth }) {
-  const { word } = useHealthWords();
-  return <Badge color={COLORS[grade]}>{`${score} ${word("grade", grade)}`}</Badge>;
+export function Score({ health, compact }: { health: TagHealth; compact?: boolean }) {
+  const grade = useHealthWords().word("grade", health.grade);
+  return (
+    <Badge color={COLORS[health.grade]} title={grade}>
+      {compact ? health.score : `${health.score} ${grade}`}
+    </Badge>
+  );
 }
 
 export function Duplicates({ health }: { health: TagHealth }) {

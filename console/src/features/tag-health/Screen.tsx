@@ -59,7 +59,7 @@ function HealthTable({ tags, tab }: { tags: TagHealth[]; tab: Tab }) {
     {
       key: "owner",
       header: shared("owner"),
-      width: 120,
+      width: 168,
       cell: (tag) => tag.owner || "—",
       sortBy: (tag) => tag.owner,
     },

@@ -131,13 +131,15 @@ export function TagTable({ tags, values, readers }: Props) {
       },
     ];
     const health = new Map(report?.tags.map((each) => [each.name, each]));
+    // The health report also counts campaigns and deliveries.
+    const readersOf = ({ name }: Tag) => health.get(name)?.readers ?? readers.get(name);
     const score: Column<Tag> = {
       key: "score",
       header: healthT("score"),
-      width: 116,
+      width: 76,
       cell(tag) {
         const found = health.get(tag.name);
-        return found && <Score health={found} />;
+        return found && <Score compact health={found} />;
       },
       sortBy: (tag) => health.get(tag.name)?.score,
     };
@@ -168,8 +170,8 @@ export function TagTable({ tags, values, readers }: Props) {
         header: t("column.usage"),
         align: "right",
         width: 80,
-        cell: (tag) => f.number(readers.get(tag.name)),
-        sortBy: (tag) => readers.get(tag.name),
+        cell: (tag) => f.number(readersOf(tag)),
+        sortBy: readersOf,
       },
     ];
   }, [t, f, values, readers, mayCount, scope, healthT, scored, report]);

@@ -18,3 +18,4 @@ mod usage;
 pub(crate) use self::impact::ImpactNode;
 pub(in crate::service) use self::new_tags::repeated_definitions;
 pub(crate) use self::report::{TagHealth, TagHealthState};
+pub(in crate::service) use self::usage::is_coverage_query;

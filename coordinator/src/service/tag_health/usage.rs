@@ -6,7 +6,10 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
-use tagma_core::schema::Name;
+use tagma_core::{
+    schema::Name,
+    segment::{Expr, Scalar},
+};
 use tagma_sql::tables::PEOPLE;
 
 use crate::service::{Context, read::point::ReadPoint};
@@ -31,6 +34,14 @@ impl UsageCounter {
             *requests > 0
         });
     }
+}
+
+/// Whether a query only asks who has a tag. The tag catalog does that for every tag that it shows.
+pub(in crate::service) fn is_coverage_query(exprs: &[&Expr]) -> bool {
+    let [Expr::Leaf(Scalar::IsNull { value, .. })] = exprs else {
+        return false;
+    };
+    matches!(**value, Scalar::Tag(_))
 }
 
 impl Context {
