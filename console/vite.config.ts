@@ -10,7 +10,7 @@ export default defineConfig({
   base: "./",
   plugins: [react()],
   resolve: { alias: { "@": fileURLToPath(new URL("src", import.meta.url)) } },
-  server: { host: "127.0.0.1", proxy: { "/api/": server, "/auth/": server, "/download/": server } },
+  server: { host: "127.0.0.1", proxy: { "^/(api/|auth/|download/|v1/|sa[.?])": server } },
   build: {
     target: "es2023",
     assetsInlineLimit: 0,
