@@ -21,6 +21,7 @@ use crate::{
         Caller, Context,
         authz::View,
         context::{INDEX_PATIENCE, check_readable},
+        tag_health::is_coverage_query,
     },
 };
 
@@ -129,8 +130,10 @@ impl ReadPoint {
         let texts = || exprs.iter().map(|expr| print(expr)).collect::<Vec<_>>();
         self.caller.note_query(|| texts().join("; "));
         let bound = self.bind_saved(exprs)?;
-        let tags = bound.tags.iter().map(|tag| &tag.name);
-        self.caller.note_tags(tags);
+        if !is_coverage_query(exprs) {
+            let tags = bound.tags.iter().map(|tag| &tag.name);
+            self.caller.note_tags(tags);
+        }
         Ok(bound)
     }
 
