@@ -10,7 +10,7 @@ import classes from "./Lineage.module.css";
 import { Kind } from "./NodeTable";
 import { useT } from "./texts";
 
-const CARD = { width: 172, height: 52 };
+const CARD = { width: 160, height: 52 };
 const DRAWN_MAX = 60;
 
 interface Point {
@@ -39,7 +39,7 @@ function arrange(all: LineageNode[], depth: number) {
     rankdir: "LR",
     nodesep: 12,
     edgesep: 8,
-    ranksep: 56,
+    ranksep: 44,
     marginx: 4,
     marginy: 4,
   });

@@ -14,7 +14,8 @@ const isKey = (key: string): key is keyof typeof en => key in en;
 
 export function Kind({ node }: { node: LineageNode }) {
   const [t, key] = [useT(), `kind.${node.kind}`];
-  return isKey(key) ? t(key) : node.kind;
+  const kind = isKey(key) ? t(key) : node.kind;
+  return node.kind === "column" ? `${kind} · ${node.name.split(".")[0]}` : kind;
 }
 
 export function Counted({ of, title }: { of?: LineagePeople; title: string }) {
@@ -44,7 +45,7 @@ export function NodeTable({ label, nodes }: { label: string; nodes: LineageNode[
     {
       key: "kind",
       header: t("kind"),
-      width: 140,
+      width: "22%",
       cell: (node) => <Kind node={node} />,
       sortBy: (node) => node.kind,
     },
