@@ -6,11 +6,13 @@
 
 use std::sync::Arc;
 
+use arrow::datatypes::DataType;
 use datafusion::common::{Column, DFSchema, Result};
 use datafusion::functions_aggregate::count::count_udaf;
-use datafusion::functions_aggregate::sum::sum_udaf;
 use datafusion::logical_expr::expr::{AggregateFunction, AggregateFunctionParams};
-use datafusion::logical_expr::{Aggregate, AggregateUDF, Expr, LogicalPlan, Projection, lit, when};
+use datafusion::logical_expr::{
+    Aggregate, AggregateUDF, Expr, LogicalPlan, Projection, cast, lit, when,
+};
 
 use crate::analyse::Rows;
 use crate::session::{exact_sum, mean};
@@ -99,13 +101,13 @@ impl TwoSteps {
                 Second::Same(function, column) => sum(function, column, false),
                 Second::Distinct(function, column) => sum(function, column, true),
                 Second::Count(column) => {
-                    let count = sum(sum_udaf(), column, false);
+                    let count = as_count(sum(exact_sum(), column, false));
                     // Shards that have no value to send count nothing, which is 0.
                     when(count.clone().is_null(), lit(0_i64)).otherwise(count)?
                 }
                 Second::Mean(total, count) => {
                     let total = sum(exact_sum(), total, false);
-                    mean().call(vec![total, sum(sum_udaf(), count, false)])
+                    mean().call(vec![total, as_count(sum(exact_sum(), count, false))])
                 }
             });
         }
@@ -114,6 +116,11 @@ impl TwoSteps {
         let second = Aggregate::try_new(Arc::new(rows), groups, sums)?;
         renamed(LogicalPlan::Aggregate(second), results, &whole.schema)
     }
+}
+
+/// Counts are added with the exact `sum`, since a distributed plan finds functions by name.
+fn as_count(sum: Expr) -> Expr {
+    cast(sum, DataType::Int64)
 }
 
 /// `exprs` over `input` by the names of `schema`.
