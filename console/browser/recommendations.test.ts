@@ -19,7 +19,9 @@ const CHOICES = [
 async function chooseOrderedProducts({ page }: Tab, language: Language) {
   for (const [field, option] of CHOICES) {
     await page.getByRole("button", { name: `${useConditionsT.in(language)(field)}:` }).click();
-    await page.getByRole("option", { name: option[language] }).first().click();
+    await page.getByRole("dialog").getByRole("combobox").fill(option[language]);
+    await page.getByRole("option").first().click();
+    await page.getByRole("dialog").waitFor({ state: "hidden" });
   }
 }
 

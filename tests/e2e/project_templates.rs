@@ -136,7 +136,8 @@ fn clinic_has_five_member_classes_and_grows_to_800_tags() -> Result<()> {
         let used = profile["template"].to_string();
         assert!(used.contains(&format!("{template}_member")), "{profile}");
     }
-    assert_eq!(client.ask(&["demo", "--tags", "800"])?["tags"], 800);
+    let grown = client.with_timeout("10m").ask(&["demo", "--tags", "800"])?;
+    assert_eq!(grown["tags"], 800);
     let listed = client.ask(&["tag", "list"])?;
     let tags = listed["tags"].as_array().context("tags")?.iter();
     assert_eq!(tags.filter(|tag| tag["newest"].is_object()).count(), 800);

@@ -21,7 +21,7 @@ const CATEGORIES: &str =
     "注射:Injectables,光电:Energy devices,脱毛:Hair removal,皮肤护理:Skin care,微整:Minor surgery";
 const PAYMENTS: &str =
     "微信支付:WeChat Pay,支付宝:Alipay,储值卡:Prepaid card,银行卡:Bank card,分期:Installments";
-const STATUSES: &str = "已完成:Completed,已取消:Cancelled,爽约:Missed,已改期:Rescheduled";
+const STATUSES: &str = "已完成:Completed,已取消:Cancelled,爽约:Missed";
 
 /// Events of the mini-program with their names. The first three are about a treatment.
 const EVENTS: [[&str; 3]; 8] = [
