@@ -54,6 +54,10 @@ fn manual_values_have_authors_expire_and_follow_merges() -> Result<()> {
     admin.ask(&["apply", "-f", &store.file("a.yaml", DOCUMENTS)?])?;
     let rows = store.file("m.csv", "card,store\na,north\nb,north\nc,south\nd,south\n")?;
     admin.ask(&["load", &rows, "--table", "members"])?;
+    for (tag, is_overdue) in [("store", true), ("vip", false)] {
+        let health = admin.ask(&["tag", "health", tag])?.to_string();
+        assert_eq!(health.contains("never_run"), is_overdue, "{health}");
+    }
     admin.ask(&words("tag run store"))?;
     check_values(admin)?;
     check_access(&store)?;

@@ -172,7 +172,9 @@ impl<'a> Inspection<'a> {
         values: Option<ValueFacts>,
     ) -> Vec<Finding> {
         let findings = [
-            self.versions.is_empty().then(|| Finding::new(NEVER_RUN)),
+            // A manual tag has no version until its first value is set.
+            (self.versions.is_empty() && self.tag.method() != "manual")
+                .then(|| Finding::new(NEVER_RUN)),
             self.emptied().or_else(|| self.coverage(values?)),
             self.failure().or_else(|| self.recent_failures()),
             self.stale().or_else(|| self.outdated(inputs)),
