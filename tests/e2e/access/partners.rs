@@ -82,6 +82,7 @@ fn a_marketer_analyzes_a_partner_audience_but_cannot_list_it() -> Result<()> {
     assert_eq!(store.admin.ask(&words("count list('gym')"))?["count"], 303);
     aggregates(&store, &marketer)?;
     lookalikes(&store, &marketer)?;
+    manual_tags(&store, &marketer)?;
 
     store
         .admin
@@ -90,6 +91,18 @@ fn a_marketer_analyzes_a_partner_audience_but_cannot_list_it() -> Result<()> {
     marketer.fails("not_found", &words("partner delete illness_frozen"))?;
     marketer.ask(&words("partner delete gym"))?;
     marketer.fails("not_found", &words("partner show gym"))?;
+    Ok(())
+}
+
+/// A manual tag does not inherit the label of its audience, so even an admin cannot copy this one.
+fn manual_tags(store: &Store, marketer: &Session) -> Result<()> {
+    let file = store.file("club.yaml", "{tag: club, manual: true}")?;
+    store.admin.ask(&["apply", "-f", &file])?;
+    let set = words("tag set club gym --list gym");
+    let rejection = store.admin.fails("invalid", &set)?;
+    assert!(rejection.contains("without `reveal`"), "{rejection}");
+    let output = marketer.run(&set)?;
+    assert!(output.text.contains("`gym` does not exist"), "{output:?}");
     Ok(())
 }
 

@@ -198,7 +198,15 @@ async fn people(
     let expr = ExpressionInput::Text(text).read()?;
     let bound = point.bind_saved(&[&expr])?;
     let lineage = context.lineage_of(&context.catalog()).await;
-    let needed = lineage.label_of(&expr).sensitivity;
+    let label = lineage.label_of(&expr);
+    if label.identifying {
+        return Err(invalid(format!(
+            "the audience is based on a partner audience or on raw identifiers, and tag `{}` \
+             would show its members to users without `reveal`: define a tag with `rules` instead",
+            tag.name
+        )));
+    }
+    let needed = label.sensitivity;
     if needed > tag.sensitivity.max(Sensitivity::Internal) {
         return Err(invalid(format!(
             "the audience is {0}, and tag `{1}` would reveal its members: use a {0} tag",
