@@ -44,7 +44,7 @@ test.each(languages)(
     const { page } = tab;
     await page
       .getByRole("navigation")
-      .getByRole("link", { name: useFrameT.in(language)("audiences") })
+      .getByRole("link", { name: useFrameT.in(language)("audiences"), exact: true })
       .click();
     await page
       .getByRole("table")

@@ -32,10 +32,11 @@ test("Ctrl+K finds a tag by its pinyin initials", async () => {
     .getByRole("dialog")
     .getByPlaceholder(useT.in("zh")("search.placeholder"))
     .fill("smzq");
-  await tab.page.getByRole("dialog").getByText("生命周期", { exact: true }).waitFor();
+  await tab.page.getByRole("dialog").getByRole("button", { name: "生命周期 lifecycle" }).waitFor();
   expect(await tab.axe()).toEqual([]);
   await tab.page.keyboard.press("Enter");
   await tab.page.getByRole("heading", { level: 1, name: "生命周期" }).waitFor();
+  expect(new URL(tab.page.url()).pathname).toBe(paths.tag("lifecycle"));
   expect(await tab.clicks()).toBe(0);
 });
 
@@ -50,6 +51,12 @@ test("store staff start at their tasks, and are offered nothing else", async () 
   expect(links).toEqual([t("tags"), t("people"), t("tasks"), t("settings")]);
   await tab.visit(paths.sql());
   await tab.page.getByText(t("denied.title")).waitFor();
+});
+
+test("an admin's sidebar fits a window that is 900 px high", async () => {
+  const { page } = await open({ viewport: { width: 1440, height: 900 } });
+  const sidebar = page.getByRole("navigation", { name: useT.in("zh")("navigation") });
+  expect(await sidebar.evaluate((nav) => nav.scrollHeight - nav.clientHeight)).toBe(0);
 });
 
 test("the server's errors and warnings are shown in Chinese", async () => {

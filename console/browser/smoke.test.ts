@@ -10,6 +10,8 @@ test("every screen opens without an error", async () => {
   await tab.settled();
   for (const [name, path] of Object.entries(screens(await oneidIn("recency > 0")))) {
     await tab.visit(path);
+    const directory = process.env.TAGMA_SCREENSHOTS;
+    if (directory) await tab.page.screenshot({ path: `${directory}/${name}.png` });
     expect(await tab.page.getByRole("alert").allInnerTexts(), name).toEqual([]);
     expect(tab.errors, name).toEqual([]);
   }

@@ -59,7 +59,7 @@ export interface Destination {
 const destinations: Destination[] = [
   { id: "overview", icon: LayoutDashboard, permission: "count" },
   { id: "audiences", icon: UsersRound, permission: "count", covers: /^\/(audience|lists)/ },
-  { id: "tags", icon: Tags, permission: "browse", covers: /^\/tag/ },
+  { id: "tags", icon: Tags, permission: "browse", covers: /^\/(tag|lineage)/ },
   { id: "people", icon: ContactRound, permission: "lookup", covers: /^\/people/ },
   { id: "funnel", group: "analysis", icon: Filter, permission: "count" },
   { id: "retention", group: "analysis", icon: Repeat, permission: "count" },

@@ -3,6 +3,7 @@ import { ActionIcon, Box, Tooltip } from "@mantine/core";
 import { ChartColumn, Table2 } from "lucide-react";
 import { lazy, type ReactNode, Suspense, useState } from "react";
 import { DataTable } from "@/ui/DataTable";
+import { Loading } from "@/ui/Loaded";
 import { useT } from "@/ui/texts";
 import classes from "./charts.module.css";
 import type { PlotProps } from "./Plot";
@@ -44,7 +45,7 @@ export function Chart({ table, ...plot }: Props) {
             }))}
           />
         ) : (
-          <Suspense>
+          <Suspense fallback={<Loading height={plot.height} />}>
             <Plot {...plot} />
           </Suspense>
         )}

@@ -16,22 +16,26 @@ interface Props<T> {
   children(data: T): ReactNode;
 }
 
-export function Loaded<T>({ query, height = 200, empty, children }: Props<T>) {
+export function Loading({ height = 200, busy = true }) {
   const common = useCommon();
+  return (
+    <Box
+      role="status"
+      aria-busy={busy}
+      aria-label={common("loading")}
+      className={classes.skeleton}
+      p="xs"
+    >
+      <Skeleton height={Math.max(12, height - 16)} opacity={0.6} />
+    </Box>
+  );
+}
+
+export function Loaded<T>({ query, height, empty, children }: Props<T>) {
   const { data, error } = query;
   if (error && empty && problemOf(error).kind === "not_found") return empty;
   if (data === undefined && !error) {
-    return (
-      <Box
-        role="status"
-        aria-busy={query.isFetching}
-        aria-label={common("loading")}
-        className={classes.skeleton}
-        p="xs"
-      >
-        <Skeleton height={Math.max(12, height - 16)} opacity={0.6} />
-      </Box>
-    );
+    return <Loading height={height} busy={query.isFetching} />;
   }
   return (
     <>

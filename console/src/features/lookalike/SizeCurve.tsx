@@ -25,9 +25,7 @@ export function SizeCurve({ spec, found, people, stale }: Props) {
   const [typed, setTyped] = useState<string | number>(Math.ceil(candidates / 10));
   const [saving, setSaving] = useState(false);
   const size = Math.min(Math.max(1, Number(typed)), candidates);
-  const index = curve.findIndex((point) => point.size >= size);
-  const chosen = curve[index];
-  const choose = (at: number) => setTyped(Number(curve[at]?.size ?? size));
+  const chosen = curve.find((point) => point.size >= size);
   const columns = [t("size"), t("score"), t("recall")];
   const rows = curve.map((at) => [f.number(at.size), f.number(at.score), f.percent(at.recall)]);
   const save = (
@@ -95,9 +93,10 @@ export function SizeCurve({ spec, found, people, stale }: Props) {
           mb={8}
           thumbLabel={t("size.slider")}
           label={null}
-          max={Math.max(1, curve.length - 1)}
-          value={index}
-          onChange={choose}
+          max={Math.max(1, candidates)}
+          step={Math.max(1, 10 ** (String(candidates).length - 3))}
+          value={size}
+          onChange={(next) => setTyped(Math.max(1, next))}
         />
       </Group>
       <Text size="xs" c="dimmed">

@@ -20,7 +20,8 @@ export const en = {
   "left.too_many_values": "Left out: too many values",
   "left.no_values": "Left out: no values",
   "size.title": "Audience size",
-  "size.hint": "A smaller audience is more similar to the source.",
+  "size.hint":
+    "A smaller audience is more similar to the source. Scores only rank people; they have no unit.",
   size: "Number of people",
   "size.slider": "Size on the curve",
   score: "Minimum score",

@@ -23,7 +23,7 @@ export const zh: Translation<typeof en> = {
   "left.too_many_values": "已排除：取值过多",
   "left.no_values": "已排除：没有取值",
   "size.title": "扩展规模",
-  "size.hint": "人数越少，与种子人群越相似。",
+  "size.hint": "人数越少，与种子人群越相似。得分没有单位，仅用于排序。",
   size: "人数",
   "size.slider": "在曲线上选择规模",
   score: "最低得分",

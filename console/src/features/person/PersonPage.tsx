@@ -8,7 +8,7 @@ import { useSession } from "@/api/session";
 import { Link, useFragment } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { Empty } from "@/ui/Empty";
-import { Loaded } from "@/ui/Loaded";
+import { Loaded, Loading } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
 import { PageTabs } from "@/ui/PageTabs";
 import { IdentityTab } from "./IdentityTab";
@@ -70,8 +70,10 @@ export function PersonPage({ oneid }: { oneid: string }) {
             {tab === "profile" && <ProfileTab identity={person} />}
             {tab === "timeline" && <TimelineTab oneid={person.oneid} />}
             {tab === "identity" && <IdentityTab identity={person} />}
-            <Suspense>{tab === "manual" && <PersonTags oneid={person.oneid} />}</Suspense>
-            <Suspense>{tab === "consent" && <PersonConsent oneid={person.oneid} />}</Suspense>
+            <Suspense fallback={<Loading />}>
+              {tab === "manual" && <PersonTags oneid={person.oneid} />}
+              {tab === "consent" && <PersonConsent oneid={person.oneid} />}
+            </Suspense>
           </>
         )}
       </Loaded>

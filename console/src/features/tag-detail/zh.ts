@@ -103,7 +103,7 @@ export const zh: Translation<typeof en> = {
   "drift.psi": "PSI {{psi}}",
   "drift.shifted": "明显漂移，PSI {{psi}}",
   rollback: "回滚",
-  "rollback.label": "回滚到版本 {{version}}",
+  "rollback.label": "回滚：恢复版本 {{version}}",
   "rollback.about": "{{time}} 的标签值将作为新版本发布。定义不变，下一次计算会再次覆盖这些值。",
   "rollback.readers": "以下对象将读取回滚后的值：",
   "rollback.done": "已回滚到版本 {{version}}",
