@@ -1,9 +1,12 @@
 // Finds the people who resemble an audience or a partner audience.
 import { Checkbox, Group, Stack } from "@mantine/core";
-import { useRead } from "@/api";
+import { problemOf, useRead } from "@/api";
 import { LookalikeService } from "@/api/gen/tagma/insight/v1/lookalike_service_pb";
 import { expressionOf, type People } from "@/api/people";
 import { useFragment } from "@/app/navigation";
+import { useLanguage } from "@/i18n";
+import { errorText } from "@/i18n/errors";
+import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
 import { ModelSelect, TagsSelect } from "./inputs";
 import { ModelReport } from "./ModelReport";
@@ -12,7 +15,7 @@ import { SizeCurve } from "./SizeCurve";
 import { useT } from "./texts";
 
 export function Lookalike({ people, partner = "" }: { people?: People; partner?: string }) {
-  const t = useT();
+  const [t, language] = [useT(), useLanguage()];
   const [model, setModel] = useFragment("model");
   const [excluded, setExcluded] = useFragment("exclude");
   const [included, setIncluded] = useFragment("withSource");
@@ -26,6 +29,7 @@ export function Lookalike({ people, partner = "" }: { people?: People; partner?:
     includeSource: Boolean(included),
   };
   const query = useRead(LookalikeService.method.lookalike, { spec });
+  const tooSmall = problemOf(query.error).detail?.diagnostic?.id === "lookalike_too_small";
   return (
     <Stack>
       <Group align="flex-end">
@@ -44,14 +48,23 @@ export function Lookalike({ people, partner = "" }: { people?: People; partner?:
           />
         )}
       </Group>
-      <Loaded query={query} height={400}>
-        {(found) => (
-          <Stack>
-            <SizeCurve spec={spec} found={found} people={people} stale={query.isPlaceholderData} />
-            <ModelReport title={t("quality")} spec={spec} found={found} />
-          </Stack>
-        )}
-      </Loaded>
+      {tooSmall ? (
+        <Empty title={errorText(language, query.error)} />
+      ) : (
+        <Loaded query={query} height={400}>
+          {(found) => (
+            <Stack>
+              <SizeCurve
+                spec={spec}
+                found={found}
+                people={people}
+                stale={query.isPlaceholderData}
+              />
+              <ModelReport title={t("quality")} spec={spec} found={found} />
+            </Stack>
+          )}
+        </Loaded>
+      )}
     </Stack>
   );
 }

@@ -1,7 +1,8 @@
 // All tags by quality and usage: which to repair, and which to retire.
 import { Stack } from "@mantine/core";
-import { CircleCheck } from "lucide-react";
+import { CircleCheck, Lock } from "lucide-react";
 import type { TagHealth } from "@/api/gen/tagma/tag/v1/tag_health_service_pb";
+import { useSession } from "@/api/session";
 import { Link, useFragment } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useFormat } from "@/i18n/format";
@@ -14,7 +15,7 @@ import { SearchInput } from "@/ui/SearchInput";
 import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
 import { useT as useTagsT } from "../tags/texts";
-import { useHealth } from "./queries";
+import { seesHealth, useHealth } from "./queries";
 import { Duplicates, Score, useHealthWords } from "./Score";
 import { useT } from "./texts";
 
@@ -93,6 +94,16 @@ function HealthTable({ tags, tab }: { tags: TagHealth[]; tab: Tab }) {
 }
 
 export default function Screen() {
+  const [t, session] = [useT(), useSession()];
+  if (seesHealth(session)) return <HealthPage />;
+  return (
+    <Page title={t("title")}>
+      <Empty icon={Lock} title={t("scoped")} />
+    </Page>
+  );
+}
+
+function HealthPage() {
   const [t, shared, words, query] = [useT(), useTagsT(), useHealthWords(), useHealth([])];
   const [[chosen, setTab], [search, setSearch]] = [useFragment("tab"), useFragment("search")];
   const tab = TABS.find((each) => each === chosen) ?? "attention";

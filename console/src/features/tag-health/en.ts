@@ -1,5 +1,6 @@
 // English texts of tag quality and usage.
 export const en = {
+  scoped: "Tag health covers all people, so it is not available with your data scope.",
   title: "Quality and usage",
   "tab.attention": "Needs attention",
   "tab.unused": "Unused",

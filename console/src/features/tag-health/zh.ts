@@ -1,5 +1,6 @@
 // Chinese texts of tag quality and usage.
 export const zh = {
+  scoped: "标签质量基于全部客户统计，数据范围受限的用户无法查看。",
   title: "质量与使用",
   "tab.attention": "待处理",
   "tab.unused": "闲置",
