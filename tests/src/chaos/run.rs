@@ -321,7 +321,7 @@ async fn finish(
 fn strike_all(nemesis: &mut Nemesis, faults: &[Fault], goals: &Goals) -> Result<()> {
     for (done, fault) in (1..).zip(faults) {
         // There is something to lose from the first fault on; half of all rows by the last one.
-        reach_rows(nemesis, done * goals.rows / (2 * faults.len() as u64) + 1)?;
+        nemesis.wait_for_rows(done * goals.rows / (2 * faults.len() as u64))?;
         nemesis.strike(*fault)?;
     }
     for _ in 0..MORE_FAULTS * faults.len() {
@@ -331,14 +331,7 @@ fn strike_all(nemesis: &mut Nemesis, faults: &[Fault], goals: &Goals) -> Result<
         nemesis.strike(fault)?;
     }
     nemesis.wait_for_answers()?;
-    reach_rows(nemesis, goals.rows)
-}
-
-/// The timeout applies to each acknowledgement, so that a slow cluster is not reported as hung.
-fn reach_rows(nemesis: &mut Nemesis, rows: u64) -> Result<()> {
-    // Also checks that no process has ended.
-    nemesis.wait_for_rows(0)?;
-    while nemesis.shared.rows() < rows {
+    while nemesis.shared.rows() < goals.rows {
         nemesis.wait_for_rows(nemesis.shared.rows())?;
     }
     Ok(())
