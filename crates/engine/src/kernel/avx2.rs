@@ -71,7 +71,7 @@ pub(super) fn read_ahead<const N: usize>(block: &[u8; N]) {
 /// The `index`-th 32 bytes of a block.
 #[inline]
 #[target_feature(enable = "avx2")]
-fn load<const N: usize>(block: &[u8; N], index: usize) -> __m256i {
+pub(super) fn load<const N: usize>(block: &[u8; N], index: usize) -> __m256i {
     let bytes = &block[index * 32..][..32];
     // SAFETY: `bytes` is 32 readable bytes, and `loadu` asks for no alignment.
     unsafe { _mm256_loadu_si256(bytes.as_ptr().cast()) }
@@ -128,7 +128,7 @@ pub(super) fn range_16(codes: &[u8], low: u16, high: u16, out: &mut Words) {
 /// 24 bytes from `at` on as two lanes of 12, each spread by `order`; 28 bytes must be there.
 #[inline]
 #[target_feature(enable = "avx2")]
-fn load_spread(bytes: &[u8], at: usize, order: __m256i) -> __m256i {
+pub(super) fn load_spread(bytes: &[u8], at: usize, order: __m256i) -> __m256i {
     let (lower, upper) = (&bytes[at..][..16], &bytes[at + 12..][..16]);
     // SAFETY: both are 16 readable bytes, and `loadu` asks for no alignment.
     let lanes = unsafe {
@@ -144,7 +144,7 @@ fn load_spread(bytes: &[u8], at: usize, order: __m256i) -> __m256i {
 /// become 0.
 #[inline]
 #[target_feature(enable = "avx2")]
-fn spread_order<const N: usize, const M: usize>() -> __m256i {
+pub(super) fn spread_order<const N: usize, const M: usize>() -> __m256i {
     let mut order = [0x80_u8; 32];
     for code in 0..16 / M {
         for byte in 0..N {

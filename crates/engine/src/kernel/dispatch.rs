@@ -2,9 +2,9 @@
 //!
 //! Must not hold loops of its own, but for the one that takes a closure.
 
-use super::portable;
 #[cfg(target_arch = "x86_64")]
-use super::{avx2, avx512};
+use super::{avx2, avx512, sums_avx2};
+use super::{portable, sums};
 use crate::chunk::CHUNK_WORDS;
 
 /// The bitmap of a chunk; bit `i % 64` of word `i / 64` is ordinal `i`.
@@ -18,6 +18,9 @@ pub(crate) type ByteTable = [u8; 256];
 
 /// Truth table over codes of up to four bits: entry `c` is all ones where code `c` is a member.
 pub(crate) type PlaneTable = [u64; 16];
+
+/// The weights of up to 16 codes or ranges.
+pub(crate) type WeightTable = [i32; 16];
 
 #[cfg(target_arch = "x86_64")]
 pub(super) fn has_avx2() -> bool {
@@ -37,7 +40,7 @@ fn has_avx512() -> bool {
 }
 
 /// One public kernel: the AVX2 form where the CPU has it, else the portable one. With `wide`, the
-/// kernel also has an AVX-512 form, which is preferred.
+/// kernel also has an AVX-512 form, which is preferred. `in` names other modules for the forms.
 macro_rules! kernel {
     ($(#[$doc:meta])* wide $name:ident($($arg:ident: $ty:ty),*) $(-> $ret:ty)?) => {
         $(#[$doc])*
@@ -55,15 +58,21 @@ macro_rules! kernel {
         }
     };
     ($(#[$doc:meta])* $name:ident($($arg:ident: $ty:ty),*) $(-> $ret:ty)?) => {
+        kernel! { $(#[$doc])* $name($($arg: $ty),*) $(-> $ret)?; in portable, avx2 }
+    };
+    (
+        $(#[$doc:meta])* $name:ident($($arg:ident: $ty:ty),*) $(-> $ret:ty)?;
+        in $portable:ident, $avx2:ident
+    ) => {
         $(#[$doc])*
         #[allow(unsafe_code, reason = "the call is behind the feature check")]
         pub(crate) fn $name($($arg: $ty),*) $(-> $ret)? {
             #[cfg(target_arch = "x86_64")]
             if has_avx2() {
                 // SAFETY: the line above has found every feature that the callee is built with.
-                return unsafe { avx2::$name($($arg),*) };
+                return unsafe { $avx2::$name($($arg),*) };
             }
-            portable::$name($($arg),*)
+            $portable::$name($($arg),*)
         }
     };
 }
@@ -155,6 +164,30 @@ kernel! {
 kernel! {
     /// Ors into `out` the positions whose code, stored as four bit planes, is a member.
     members_4(planes: &[u8], words: usize, table: &PlaneTable, out: &mut Words)
+}
+kernel! {
+    /// Adds `weight` to the sums at the positions of `people`.
+    add_where(people: &Words, weight: i32, sums: &mut [i32]); in sums, sums_avx2
+}
+kernel! {
+    /// Adds the `n`-th weight at the `n`-th position of `people`. `weights` is as long as `sums`.
+    add_by_rank(people: &Words, weights: &[i32], sums: &mut [i32]); in sums, sums_avx2
+}
+kernel! {
+    /// Adds the weight of each code in up to four bit planes, to `64 * words` sums.
+    add_planes(planes: &[u8], words: usize, table: &WeightTable, sums: &mut [i32]);
+    in sums, sums_avx2
+}
+kernel! {
+    /// For each 16-bit code, adds entry `n` of `table`, where `n` of `ends` are below the code.
+    /// `ends` are at most 15 codes.
+    add_ranges_16(codes: &[u8], ends: &[u32], table: &WeightTable, sums: &mut [i32]);
+    in sums, sums_avx2
+}
+kernel! {
+    /// [`add_ranges_16`] for 24-bit codes.
+    add_ranges_24(codes: &[u8], ends: &[u32], table: &WeightTable, sums: &mut [i32]);
+    in sums, sums_avx2
 }
 
 /// Ors into `out` the positions for which `test` holds, 64 at a time.

@@ -15,11 +15,16 @@ mod bits;
 mod dispatch;
 mod planes;
 mod portable;
+mod sums;
+#[cfg(target_arch = "x86_64")]
+#[allow(unsafe_code, reason = "vector loads and stores")]
+mod sums_avx2;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use dispatch::{
-    BITMAP_BYTES, ByteTable, PlaneTable, Words, and_bytes, and_not_array, and_not_bytes,
+    BITMAP_BYTES, ByteTable, PlaneTable, WeightTable, Words, add_by_rank, add_planes,
+    add_ranges_16, add_ranges_24, add_where, and_bytes, and_not_array, and_not_bytes,
     and_not_words, and_words, count_words, deposit, extract, members_1, members_2, members_4,
     members_8, or_array, or_bytes, or_words, positions_where, prefetch, range_8, range_16,
     range_24, range_32, range_48, range_64,

@@ -1,6 +1,6 @@
 //! Every kernel, as dispatched and in its portable form, against a loop over single positions.
 
-use super::{planes, portable, *};
+use super::{planes, portable, sums, *};
 use crate::{
     chunk::CHUNK_WORDS,
     testing::{Random, for_seeds},
@@ -257,5 +257,34 @@ fn avx2_scans_equal_the_portable_ones() {
             compare!(range_24, 3, 1 << 20, 3 << 22);
             compare!(range_32, 4, 1 << 28, 3 << 30);
         }
+    });
+}
+
+#[test]
+fn the_portable_sums_equal_the_dispatched_ones() {
+    // The scorer's tests compare the dispatched forms with a lookup per person.
+    for_seeds(20, |random| {
+        let people = words(random);
+        let weights: Vec<i32> = (0..1 << 16).map(|_| random.next() as i32).collect();
+        let table: WeightTable = std::array::from_fn(|_| random.next() as i32);
+        let count = 1 + random.next() as usize % 3_000;
+        let bytes: Vec<u8> = (0..count * 3 + 32).map(|_| random.next() as u8).collect();
+        let ends: Vec<u32> = (0..15).map(|_| random.next() as u32 >> 8).collect();
+        let narrow: Vec<u32> = ends.iter().map(|end| end >> 8).collect();
+        let (plane_words, width) = (count.div_ceil(64), *random.pick(&[1, 2, 4]));
+        let planes = &bytes[..plane_words * 8 * width];
+        let (mut fast, mut plain) = (vec![0; 1 << 16], vec![0; 1 << 16]);
+        macro_rules! compare {
+            ($name:ident($($argument:expr),*)) => {
+                $name($($argument),*, &mut fast);
+                sums::$name($($argument),*, &mut plain);
+                assert!(fast == plain, stringify!($name));
+            };
+        }
+        compare!(add_where(&people, table[0]));
+        compare!(add_by_rank(&people, &weights));
+        compare!(add_planes(planes, plane_words, &table));
+        compare!(add_ranges_16(&bytes[..count * 2], &narrow, &table));
+        compare!(add_ranges_24(&bytes[..count * 3], &ends, &table));
     });
 }

@@ -1,7 +1,10 @@
 //! Adds the weights of packed codes to running sums, without decoding the values.
 
 use super::weights::RawWeights;
-use crate::{chunk::ChunkSet, section::Codes};
+use crate::{
+    kernel::{self, WeightTable},
+    section::Codes,
+};
 
 /// Entries of the lookup table for wide codes of numbers. It fits the L1 cache.
 const SLOTS: usize = 4_096;
@@ -9,104 +12,76 @@ const SLOTS: usize = 4_096;
 /// Marks an entry of that table whose codes have different weights.
 const MIXED: i32 = i32::MIN;
 
-/// For each byte, its bits as eight masks.
-static MASKS: [[i32; 8]; 256] = {
-    let mut masks = [[0; 8]; 256];
-    let mut bit = 0;
-    while bit < 256 * 8 {
-        masks[bit / 8][bit % 8] = -((((bit / 8) >> (bit % 8)) & 1) as i32);
-        bit += 1;
-    }
-    masks
-};
-
-/// Adds `weight` at the positions of `people`.
-pub(super) fn add_where(people: &ChunkSet, weight: i32, sums: &mut [i32]) {
-    let blocks = sums.as_chunks_mut::<64>().0.iter_mut();
-    for (block, word) in blocks.zip(people.word_values()) {
-        if word != 0 {
-            add_bits(&word.to_le_bytes(), weight, block);
-        }
-    }
-}
-
-#[inline(always)]
-fn add_bits(bits: &[u8], weight: i32, sums: &mut [i32]) {
-    for (eight, byte) in sums.as_chunks_mut::<8>().0.iter_mut().zip(bits) {
-        for (sum, mask) in eight.iter_mut().zip(MASKS[usize::from(*byte)]) {
-            *sum = sum.wrapping_add(weight & mask);
-        }
-    }
-}
-
-/// Adds the weight of each code to the sum with the same index. `sums` has a whole chunk.
+/// Adds the weight of each code, minus that of code 0, to the sum with the same index. `sums` has
+/// a whole chunk. In dense codes, people without a value have code 0 and therefore get nothing.
 pub(super) fn add_codes(codes: &Codes<'_>, weights: &RawWeights<'_>, sums: &mut [i32]) {
-    let weight = |code: usize| weights.of(codes.raw_of(code as u64));
-    match codes.width() {
-        0..=4 => add_planes(codes, &std::array::from_fn(weight), sums),
-        8 => {
-            let table: [i32; 256] = std::array::from_fn(weight);
+    let zero = weights.of(codes.base());
+    let weight = |code: u64| weights.of(codes.raw_of(code)).wrapping_sub(zero);
+    let bytes = codes.bytes();
+    match (codes.width(), few_ranges(codes, weights, zero)) {
+        (0, _) => {}
+        (1..=4, _) => {
+            let table = std::array::from_fn(|code| weight(code as u64));
+            kernel::add_planes(bytes, codes.plane_words(), &table, sums);
+        }
+        (8, _) => {
+            let table: [i32; 256] = std::array::from_fn(|code| weight(code as u64));
             add_each::<1>(codes, sums, |code| table[code as usize]);
         }
-        16 => add_wide::<2>(codes, weights, sums),
-        24 => add_wide::<3>(codes, weights, sums),
-        32 => add_wide::<4>(codes, weights, sums),
-        48 => add_wide::<6>(codes, weights, sums),
+        (16, Some((ends, table))) => kernel::add_ranges_16(bytes, &ends, &table, sums),
+        (24, Some((ends, table))) => kernel::add_ranges_24(bytes, &ends, &table, sums),
+        (16, _) => add_wide::<2>(codes, weights, sums),
+        (24, _) => add_wide::<3>(codes, weights, sums),
+        (32, _) => add_wide::<4>(codes, weights, sums),
+        (48, _) => add_wide::<6>(codes, weights, sums),
         _ => add_wide::<8>(codes, weights, sums),
     }
 }
 
-/// For each byte, its bit `i` moved to bit `4 * i`.
-static NIBBLES: [u32; 256] = {
-    let mut nibbles = [0; 256];
-    let mut bit = 0;
-    while bit < 256 * 8 {
-        nibbles[bit / 8] |= ((((bit / 8) >> (bit % 8)) & 1) as u32) << (bit % 8 * 4);
-        bit += 1;
-    }
-    nibbles
-};
+/// The last code of each range but the last, and the ranges' weights minus `zero`. `None` unless
+/// these are at most 16 ranges of 16-bit or 24-bit codes.
+fn few_ranges(
+    codes: &Codes<'_>,
+    weights: &RawWeights<'_>,
+    zero: i32,
+) -> Option<(Vec<u32>, WeightTable)> {
+    let (RawWeights::Ranges(ends, by_group), 16 | 24) = (weights, codes.width()) else {
+        return None;
+    };
+    let first = ends.partition_point(|end| *end < codes.base());
+    let last_codes = ends[first..].iter().map(|end| last_code(codes, *end));
+    let last_codes = last_codes.take_while(|code| code >> codes.width() == 0);
+    let last_codes: Vec<u32> = last_codes.map(|code| code as u32).collect();
+    let weight = |range: usize| by_group.get(first + range).copied().unwrap_or(0);
+    let table = std::array::from_fn(|range| weight(range).wrapping_sub(zero));
+    (last_codes.len() < table.len()).then_some((last_codes, table))
+}
 
-/// Looks up the weights of two neighbours at once.
-fn add_planes(codes: &Codes<'_>, table: &[i32; 16], sums: &mut [i32]) {
-    let pairs: [[i32; 2]; 256] = std::array::from_fn(|two| [table[two % 16], table[two / 16]]);
-    let count = codes.count() as usize;
-    let mut packed = vec![0_u32; count / 8];
-    let planes = codes.bytes().chunks((codes.plane_words() * 8).max(1));
-    for (number, plane) in (0..).zip(planes) {
-        for (eight, byte) in packed.iter_mut().zip(plane) {
-            *eight |= NIBBLES[usize::from(*byte)].wrapping_shl(number);
-        }
-    }
-    for (sums, eight) in sums.as_chunks_mut::<8>().0.iter_mut().zip(packed) {
-        let weights = eight.to_le_bytes().map(|two| pairs[usize::from(two)]);
-        for (sum, weight) in sums.iter_mut().zip(weights.as_flattened()) {
-            *sum = sum.wrapping_add(*weight);
-        }
-    }
-    for (index, sum) in sums.iter_mut().enumerate().take(count).skip(count / 8 * 8) {
-        *sum = sum.wrapping_add(table[codes.code(index) as usize]);
-    }
+/// The last code whose raw value is at most `end`, which is not below the base.
+fn last_code(codes: &Codes<'_>, end: i64) -> u64 {
+    end.abs_diff(codes.base()) / codes.step()
 }
 
 /// Numbers are looked up by their leading bits, and searched only next to a boundary.
 fn add_wide<const N: usize>(codes: &Codes<'_>, weights: &RawWeights<'_>, sums: &mut [i32]) {
-    let exact = |code: u64| weights.of(codes.raw_of(code));
+    let zero = weights.of(codes.base());
+    let exact = |code: u64| weights.of(codes.raw_of(code)).wrapping_sub(zero);
     let RawWeights::Ranges(ends, by_group) = weights else {
         return add_each::<N>(codes, sums, exact);
     };
-    let last_code = |end: &i64| end.abs_diff(codes.base()) / codes.step();
+    let last_code = |end: &i64| last_code(codes, *end);
     let first = ends.partition_point(|end| *end < codes.base());
     let span = ends[first..].iter().map(last_code).max().unwrap_or(0);
     // The last slot stays free for the codes above all boundaries.
     let shift = (span / (SLOTS as u64 - 1))
         .checked_ilog2()
         .map_or(0, |log| log + 1);
-    let mut table = [by_group.last().copied().unwrap_or(0); SLOTS];
+    let mut table = [by_group.last().unwrap_or(&0).wrapping_sub(zero); SLOTS];
     for (end, weight) in ends.iter().zip(by_group.iter()).skip(first).rev() {
         let slot = (last_code(end) >> shift) as usize;
-        table[..slot].fill(*weight);
-        table[slot] = if shift == 0 { *weight } else { MIXED };
+        let weight = weight.wrapping_sub(zero);
+        table[..slot].fill(weight);
+        table[slot] = if shift == 0 { weight } else { MIXED };
     }
     let entry = |slot: u64| table[slot.min(SLOTS as u64 - 1) as usize];
     if shift == 0 {

@@ -8,13 +8,11 @@ use tagma_core::{
     insight::lookalike::{Feature, Histogram, Model, ScoreSpec, Scores},
 };
 
-use super::{
-    kernels::{add_codes, add_where},
-    weights::RawWeights,
-};
+use super::{kernels::add_codes, weights::RawWeights};
 use crate::{
     chunk::{ChunkSet, join},
     eval::{Error, Evaluator, Program},
+    kernel,
     section::{self, ColumnData, SectionBuilder, TagSection},
 };
 
@@ -62,6 +60,15 @@ impl<'a> Scorer<'a> {
         let (sums, set_sums) = (&mut self.sums[..], &mut self.set_sums[..]);
         sums.fill(0);
         set_sums.fill(0);
+        // The weights that every position gets are added in one pass at the end.
+        let mut common = 0_i32;
+        let mut add_where = |people: &mut ChunkSet, weight: i32, sums: &mut [i32]| {
+            if people.prefix() == Some(CHUNK_PEOPLE as u32) {
+                common = common.wrapping_add(weight);
+            } else {
+                kernel::add_where(people.words_mut(), weight, sums);
+            }
+        };
         let mut people = ChunkSet::default();
         for (section, weights) in &self.tags {
             let column = section.column(chunk)?;
@@ -69,25 +76,26 @@ impl<'a> Scorer<'a> {
             match &column.data {
                 ColumnData::Empty => {}
                 ColumnData::Bool(truth) => {
-                    add_where(&people, weights.of(0), sums);
+                    add_where(&mut people, weights.of(0), sums);
                     people.and_container(truth);
-                    add_where(&people, weights.of(1).wrapping_sub(weights.of(0)), sums);
+                    add_where(&mut people, weights.of(1).wrapping_sub(weights.of(0)), sums);
                 }
                 ColumnData::Dense(codes) => {
+                    add_where(&mut people, weights.of(codes.base()), sums);
                     add_codes(codes, weights, sums);
-                    // People without a value have code 0.
-                    people.not_within(codes.count());
-                    add_where(&people, weights.of(codes.base()).wrapping_neg(), sums);
                 }
                 ColumnData::Sparse(codes) => {
-                    self.sparse[..codes.count() as usize].fill(0);
+                    self.sparse[..codes.count() as usize].fill(weights.of(codes.base()));
                     add_codes(codes, weights, &mut self.sparse);
-                    scatter(&self.sparse, &people, sums);
+                    kernel::add_by_rank(people.words_mut(), &self.sparse, sums);
                 }
                 ColumnData::Lists(lists) => lists.all().for_each(|(position, raw)| {
                     set_sums[usize::from(position)] += i64::from(weights.of(raw));
                 }),
             }
+        }
+        for sum in sums {
+            *sum = sum.wrapping_add(common);
         }
         Ok(())
     }
@@ -96,13 +104,6 @@ impl<'a> Scorer<'a> {
     pub(super) fn score(&self, position: usize) -> i64 {
         self.set_sums[position].wrapping_add(self.sums[position].into())
     }
-}
-
-fn scatter(weights: &[i32], people: &ChunkSet, sums: &mut [i32]) {
-    let mut weights = weights.iter().copied();
-    people.for_each(|position| {
-        sums[position] = sums[position].wrapping_add(weights.next().unwrap_or(0));
-    });
 }
 
 #[inline]

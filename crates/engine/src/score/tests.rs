@@ -42,7 +42,10 @@ fn scores_equal_a_lookup_per_person() {
     for_seeds(200, |random| {
         let kind = *random.pick(&[Bool, Category, Set, Int, Int, Int, Int]);
         let bits = *random.pick(&[1, 2, 4, 8, 11, 16, 24, 32, 48, 64]);
-        let (step, percent) = (*random.pick(&[0, 1, 1, 100]), *random.pick(&[3, 97, 100]));
+        let (step, percent) = (
+            *random.pick(&[0, 1, 1, 100]),
+            *random.pick(&[3, 60, 97, 100]),
+        );
         let population = *random.pick(&[5, 1_003, 1_003, 4_096, 66_001]);
         let (mut builder, mut values) = (SectionBuilder::new(kind, population), Vec::new());
         for ordinal in 0..population {
@@ -54,12 +57,14 @@ fn scores_equal_a_lookup_per_person() {
             values.push(value);
         }
         let section = TagSection::parse(builder.finish().bytes, "tag").unwrap();
+        // With 20, there are more ranges than the vector kernels take.
+        let boundaries = *random.pick(&[5, 11, 20]);
         let mut known: Vec<Value> = (0..4).map(|_| draw(random, kind, bits, 1)).collect();
         known.extend(
             values
                 .iter()
                 .filter(|one| **one != Value::Null)
-                .take(5)
+                .take(boundaries)
                 .cloned(),
         );
         let (groups, count) = groups(kind, known);
