@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
     catalog::{Catalog, DataObject, FailureReason, Published},
-    quality::{Share, drift},
+    quality::{DriftRule, LoadQuality, Share, drift},
     schedule::Schedule,
-    schema::{Millionths, Name, TagDefinition, TagTest},
+    schema::{ColumnType, Millionths, Name, TagDefinition, TagTest},
     time::{MICROS_PER_DAY, MICROS_PER_SECOND, print_timestamp, zone},
 };
 
@@ -17,6 +17,8 @@ const WEEK_MICROS: i64 = 7 * MICROS_PER_DAY;
 const PSI_MAX: f64 = 0.25;
 /// Earlier versions whose median size is expected of a tag without a coverage test.
 const EXPECTED_FROM_VERSIONS: usize = 7;
+/// Source quality compares no column statistics of a load with fewer rows.
+const COMPARED_ROWS_MIN: u64 = 100;
 
 /// A row of the formula. Its texts name arguments as `{name}`.
 #[derive(Debug)]
@@ -250,6 +252,10 @@ impl<'a> Inspection<'a> {
         if let Some(minimum) = self.declared_minimum(values.population) {
             return (values.people < minimum).then(|| low(minimum));
         }
+        // Users decide how many people have a manual value, and the values expire.
+        if self.tag.manual().is_some() {
+            return None;
+        }
         if values.people == 0 {
             return Some(Finding::new(EMPTY));
         }
@@ -351,11 +357,23 @@ impl<'a> Inspection<'a> {
         let DataObject::Column(table, column) = input else {
             return None;
         };
-        let mut loads = self.catalog.load_quality.get(table)?.iter().rev();
-        let (last, before) = (loads.next()?, loads.next()?);
-        let differs = drift(before, last)
-            .iter()
-            .any(|one| one.subject.as_ref() == Some(column));
+        let loads = Vec::from_iter(self.catalog.load_quality.get(table)?);
+        let [older @ .., previous, last] = loads.as_slice() else {
+            return None;
+        };
+        let mut rules = column_defects(previous, last, column);
+        // A much shorter file has fewer distinct values, and more of them per row.
+        if !rules.is_empty() && sizes_differ(previous, last) {
+            rules.retain(|rule| *rule != DriftRule::Distinct);
+        }
+        // A return to an earlier state is a season or a repair.
+        for old in older {
+            if !rules.is_empty() && old.profile.rows >= COMPARED_ROWS_MIN {
+                let defects = column_defects(old, last, column);
+                rules.retain(|rule| defects.contains(rule));
+            }
+        }
+        let differs = !rules.is_empty();
         differs.then(|| Finding::new(SOURCE_DRIFTED).with("column", format!("{table}.{column}")))
     }
 
@@ -374,6 +392,35 @@ impl<'a> Inspection<'a> {
     }
 }
 
+/// The rules that flag a column between two loads, without those that healthy sources trigger.
+fn column_defects(before: &LoadQuality, last: &LoadQuality, column: &Name) -> Vec<DriftRule> {
+    let old = before.profile.column(column.as_str());
+    let both = old.zip(last.profile.column(column.as_str()));
+    let is_defect = |rule: &DriftRule| match (rule, both) {
+        (DriftRule::Vanished | DriftRule::Distinct, _) => true,
+        (DriftRule::Nulls, Some((old, new))) => {
+            let nulls = last.profile.nulls(new);
+            nulls.points_above(before.profile.nulls(old)) > 0
+        }
+        // Corrections and backfills cover another period than the load before them.
+        (DriftRule::Range, Some((_, new))) => {
+            !matches!(new.column_type, ColumnType::Date | ColumnType::Timestamp)
+        }
+        _ => false,
+    };
+    drift(before, last)
+        .into_iter()
+        .filter(|one| one.subject.as_ref() == Some(column))
+        .map(|one| one.rule)
+        .filter(is_defect)
+        .collect()
+}
+
+fn sizes_differ(before: &LoadQuality, last: &LoadQuality) -> bool {
+    let found = drift(before, last);
+    found.iter().any(|one| one.rule == DriftRule::Rows)
+}
+
 fn table_of(input: &DataObject) -> Option<&Name> {
     match input {
         DataObject::Rows(table) | DataObject::Table(table) | DataObject::Column(table, _) => {
@@ -382,3 +429,6 @@ fn table_of(input: &DataObject) -> Option<&Name> {
         _ => None,
     }
 }
+
+#[cfg(test)]
+mod tests;
