@@ -1,13 +1,16 @@
 //! The stored field and variant names of tag forms, saved views and authorship. Each value is
 //! written as JSON for legibility, and converted to MessagePack without the types under test.
 
-use std::fmt::Debug;
+use std::{collections::BTreeSet, fmt::Debug};
 
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::schema::{TableLabels, TagForm, ViewDefinition};
+use crate::{
+    schema::{Computation, TableLabels, TagForm, ViewDefinition},
+    segment::parse,
+};
 
 /// Decodes a stored value, and checks that it is stored the same way again.
 #[track_caller]
@@ -19,8 +22,8 @@ fn assert_stable<T: Serialize + DeserializeOwned + Debug>(stored: &Value) {
     assert_eq!(&again, stored);
 }
 
-#[test]
-fn tag_forms_keep_their_names() {
+/// Every kind of tag form, as it is stored.
+fn stored_forms() -> Vec<Value> {
     let functions = "count count_days count_distinct sum avg min max".split(' ');
     let aggregates = functions.map(|function| {
         json!({"aggregate": {"function": function, "column": "amount", "include_zero": true,
@@ -39,10 +42,65 @@ fn tag_forms_keep_their_names() {
             "thresholds": [{"given": "30"}, "mean", {"percentile": 80}],
             "classes": ["a", "b", "c", "d", "e", "f", "g", "h"]}}),
     ];
-    for computation in aggregates.chain(others) {
+    let over_rows = aggregates.chain(others).map(|computation| {
         let rows = json!({"table": "visits", "events": ["pay"], "filter": "a > 0", "days": 30});
-        assert_stable::<TagForm>(&json!({"rows": rows, "computation": computation}));
+        json!({"rows": rows, "computation": computation})
+    });
+    // `source_expr` holds the encoded tree, here `Expr::All`.
+    let lookalikes = ["naive_bayes", "boosted"].map(|model| {
+        json!({"lookalike": {"source": "TRUE", "source_expr": [1, 163, 65, 108, 108],
+            "tags": ["age"], "model": model, "include_source": true,
+            "tags_expr": {"Leaf": {"IsNull": {"value": {"Tag": "age"}, "negated": true}}}}})
+    });
+    let manual = json!({"manual": {"table": "manual_skin", "values": ["dry"], "days": 90}});
+    over_rows.chain(lookalikes).chain([manual]).collect()
+}
+
+#[test]
+fn tag_forms_keep_their_names() {
+    for stored in stored_forms() {
+        assert_stable::<TagForm>(&stored);
     }
+}
+
+/// Serde buffers a [`TagForm`] because of its untagged variant, and the buffer has no 128-bit
+/// integers. A form with such a field can be written to the log, but not read from it.
+#[test]
+fn every_tag_form_survives_a_log_entry() {
+    let mut variants = BTreeSet::new();
+    for stored in stored_forms() {
+        let bytes = codec::encode(&stored);
+        let mut form: TagForm = codec::decode(&bytes, "form").expect("a released format");
+        // A new variant needs a number here, and a value in `stored_forms`.
+        variants.insert(match &mut form {
+            TagForm::Lookalike(form) => {
+                form.source_expr = parse("spent > 900 OR rate < 0.5").expect("an expression");
+                0
+            }
+            TagForm::Manual(_) => 1,
+            TagForm::Rows(form) => match form.computation {
+                Computation::Aggregate(_) => 2,
+                Computation::First(_) => 3,
+                Computation::Last(_) => 4,
+                Computation::Preference(_) => 5,
+                Computation::Rfm(_) => 6,
+                Computation::Recommend(_) => 7,
+            },
+        });
+        let mut tag = TagDefinition::new(Name::new("a").expect("a name"), TagKind::Int, "");
+        tag.form = Some(Box::new(form));
+        let entry = Entry {
+            stamp: 1,
+            request: None,
+            command: Command::Apply(Box::new(ApplyDocuments {
+                tags: vec![tag],
+                ..ApplyDocuments::default()
+            })),
+        };
+        let decoded = codec::decode_entry(&codec::encode_entry(&entry));
+        assert_eq!(decoded.expect("just written"), entry);
+    }
+    assert_eq!(variants, BTreeSet::from_iter(0..8));
 }
 
 #[test]
