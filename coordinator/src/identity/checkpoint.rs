@@ -143,7 +143,10 @@ impl Checkpoints {
         let mut whole = self.whole.lock().await;
         let stands = raft.catalog().checkpoint.clone();
         let files = self.write(map).await?;
-        let written = files.files.iter();
+        // The files of older generations may be gone from the disk although the map still has them
+        // open: `open` must check those.
+        let is_new = |file: &&CheckpointFile| file.index() == Some(files.index);
+        let written = files.files.iter().filter(is_new);
         whole.extend(written.map(|file| (file.name.clone(), file.clone())));
         let checkpoint = self.publish(&files, stands.as_ref()).await?;
         crash_point("checkpoint.before_commit");

@@ -104,6 +104,33 @@ mod tests {
             .expect("in time");
     }
 
+    /// A restarted node may reload its map from the newest checkpoint while this task is still
+    /// waiting to open an older one, which then removes the newer files.
+    #[tokio::test]
+    async fn a_checkpoint_opens_although_an_older_one_has_removed_files_that_it_reuses() {
+        let node = Alone::start().await;
+        let store = Store::open_local(&node.folder.path().join("store")).expect("a store");
+        let published = || node.raft.catalog().checkpoint.clone().expect("published");
+        let map = follower(node.raft.catalog().applied);
+        let folder = node.folder.path().join("own");
+        let own = Checkpoints::new(folder, store, map.key().fingerprint());
+        own.make(&node.raft, map.snapshot()).await.expect("made");
+        let older = published();
+
+        let map = follower(node.define("identifier: phone\n").await);
+        own.make(&node.raft, map.snapshot()).await.expect("made");
+        stand_on(&published(), &map, &own).await.expect("opens");
+        stand_on(&older, &map, &own).await.expect("opens");
+
+        let later = node.define("identifier: mail\n").await;
+        map.advance(later).expect("it follows");
+        own.make(&node.raft, map.snapshot()).await.expect("made");
+        stand_on(&published(), &map, &own).await.expect("opens");
+        assert_eq!(map.base_index(), later);
+        let found = map.person_at(hash(7), later).expect("readable");
+        assert_eq!(found.map(OneId::get), Some(1 << 32));
+    }
+
     #[tokio::test]
     async fn every_node_stands_on_a_checkpoint_that_one_has_made() {
         let node = Alone::start().await;
