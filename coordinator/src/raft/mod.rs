@@ -25,6 +25,8 @@ mod types;
 pub use self::error::{Error, Result};
 pub use self::log_store::Seat;
 pub use self::network::{Introduction, RaftCalls, RaftServer};
+#[cfg(test)]
+pub(crate) use self::node::TestCluster;
 pub use self::node::{Applied, Leadership, MemberState, ProposeError, RaftNode, Submitted};
 pub use self::settings::RaftSettings;
 #[cfg(test)]

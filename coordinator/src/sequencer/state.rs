@@ -1,12 +1,15 @@
 //! What the sequencer owns across leadership terms: its request queue and the parts it writes to.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use tagma_store::Store;
-use tokio::sync::mpsc;
+use tokio::{sync::mpsc, time::Instant};
 
 use super::handle::{QUEUE_REQUESTS, Request, SequencerHandle};
 use crate::{identity::Directory, journal::JournalCache, raft::RaftNode};
+
+/// How long a new leader waits for an identity map that makes no progress.
+const MAP_STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Owns the queue; at most one runs in a process.
 pub(crate) struct Sequencer {
@@ -15,6 +18,10 @@ pub(crate) struct Sequencer {
     pub(super) directory: Arc<Directory>,
     pub(super) journal: Arc<JournalCache>,
     pub(super) queue: mpsc::Receiver<Request>,
+    /// [`MAP_STALL_TIMEOUT`], except in tests.
+    pub(super) map_stall_timeout: Duration,
+    /// When it last transferred the leadership because its identity map had stalled.
+    pub(super) last_transfer: Option<Instant>,
 }
 
 impl Sequencer {
@@ -32,6 +39,8 @@ impl Sequencer {
             directory,
             journal,
             queue,
+            map_stall_timeout: MAP_STALL_TIMEOUT,
+            last_transfer: None,
         };
         (sequencer, SequencerHandle::new(sender))
     }

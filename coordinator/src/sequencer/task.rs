@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use tagma_core::{LogIndex, Term, catalog::Command, known_bug};
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
-use tracing::{info, warn};
+use tracing::{error, info, warn};
 
 use super::{state::Sequencer, term_loop::TermLoop};
 use crate::{
@@ -15,6 +16,10 @@ use crate::{
 
 /// Pause after leading failed at once, as without a quorum.
 const START_OVER_PAUSE: Duration = Duration::from_millis(50);
+
+/// Minimum time between a node's leadership transfers. A corrupt journal object stalls the identity
+/// map of every node, and constant elections would then disturb reads too.
+const TRANSFER_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Sequencer {
     /// Runs until `stop`.
@@ -67,7 +72,7 @@ impl Sequencer {
             false => barrier.index,
         };
         tokio::select! {
-            reached = self.directory.reached(before) => reached?,
+            reached = self.wait_for_map(before) => reached?,
             // Who waits in the queue is to ask the next leader.
             _ = leadership.wait_for(|now| !now.is_leader || now.term != term) => return Ok(()),
         }
@@ -79,5 +84,35 @@ impl Sequencer {
         let outcome = TermLoop::new(self, term).run().await;
         self.directory.unstage();
         outcome
+    }
+
+    /// Waits until the identity map has reached `index`. No write is accepted meanwhile, and Raft
+    /// sees a healthy leader, so a node whose map has stalled must give up the leadership itself.
+    async fn wait_for_map(&mut self, index: LogIndex) -> Result<()> {
+        loop {
+            let before = self.directory.index();
+            let reached = self.directory.reached(index);
+            if let Ok(outcome) = timeout(self.map_stall_timeout, reached).await {
+                return outcome;
+            }
+            if self.directory.index() == before {
+                error!(
+                    log_index = before.0,
+                    needed = index.0,
+                    "the leader's identity map has stalled: it cannot accept writes"
+                );
+                self.transfer_leadership().await;
+            }
+        }
+    }
+
+    async fn transfer_leadership(&mut self) {
+        let is_recent = |at: Instant| at.elapsed() < TRANSFER_INTERVAL;
+        if self.last_transfer.is_some_and(is_recent) || self.raft.successor().is_none() {
+            return;
+        }
+        self.last_transfer = Some(Instant::now());
+        warn!("transferring the leadership to another coordinator");
+        self.raft.hand_over().await;
     }
 }

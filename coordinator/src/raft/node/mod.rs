@@ -20,6 +20,8 @@ pub use self::handle::RaftNode;
 pub use self::leadership::Leadership;
 pub use self::members::MemberState;
 pub use self::propose::{Applied, ProposeError, Submitted};
+#[cfg(test)]
+pub(crate) use self::tests::harness::Cluster as TestCluster;
 
 #[cfg(test)]
 mod tests;

@@ -4,7 +4,7 @@ mod alone;
 mod beginning;
 mod cluster;
 mod grpc;
-mod harness;
+pub(super) mod harness;
 mod lagging;
 mod members;
 mod reads;

@@ -1,6 +1,6 @@
 //! Requests that wait while the sequencer cannot take them.
 
-use std::sync::Arc;
+use std::{path::Path, sync::Arc, time::Duration};
 
 use futures::{FutureExt, future::join_all};
 use tagma_core::{
@@ -15,17 +15,22 @@ use super::desk::Desk;
 use crate::{
     identity::Directory,
     journal::JournalCache,
-    sequencer::{Sequencer, handle::QUEUE_REQUESTS},
+    raft::{RaftNode, TestCluster},
+    sequencer::{Sequencer, SequencerHandle, handle::QUEUE_REQUESTS},
     testing::{Alone, documents},
 };
 
 /// A sequencer whose identity map follows nothing, so that it waits before it leads.
-fn held_up(node: &Alone) -> (Sequencer, crate::sequencer::SequencerHandle) {
-    let store = Store::open_local(&Desk::objects(node)).expect("a store");
+fn held_up(node: &Alone) -> (Sequencer, SequencerHandle) {
+    held_up_on(&node.raft, &Desk::objects(node))
+}
+
+fn held_up_on(raft: &RaftNode, objects: &Path) -> (Sequencer, SequencerHandle) {
+    let store = Store::open_local(objects).expect("a store");
     let key = HashKey::from_bytes(&[5; 32]).expect("a key");
     let directory = Arc::new(Directory::new(key, None));
     let journal = Arc::new(JournalCache::new(store.clone()));
-    Sequencer::new(node.raft.clone(), store, directory, journal)
+    Sequencer::new(raft.clone(), store, directory, journal)
 }
 
 fn request(number: usize) -> RequestId {
@@ -96,6 +101,21 @@ async fn a_new_leader_takes_nothing_before_its_map_has_what_came_before() {
         () = others => {}
     }
     assert!(node.raft.catalog().identifiers.is_empty());
+    stop.cancel();
+    task.await.expect("ends");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_whose_identity_map_has_stalled_transfers_the_leadership() {
+    let cluster = TestCluster::started().await;
+    let (first, term) = cluster.leader().await;
+    let objects = tempfile::tempdir().expect("a directory");
+    let (mut sequencer, _handle) = held_up_on(&cluster.nodes[&first], objects.path());
+    sequencer.map_stall_timeout = Duration::from_millis(50);
+    let stop = CancellationToken::new();
+    let task = tokio::spawn(sequencer.run(stop.clone()));
+    let (_, later) = cluster.leader_other_than(first).await;
+    assert!(later > term);
     stop.cancel();
     task.await.expect("ends");
 }

@@ -18,10 +18,10 @@ use crate::raft::settings::RaftSettings;
 pub(super) const LONG: Duration = Duration::from_secs(60);
 
 /// Three places for nodes.
-pub(super) struct Cluster {
+pub(crate) struct Cluster {
     folder: TempDir,
     pub(super) switch: Switch,
-    pub(super) nodes: BTreeMap<u64, RaftNode>,
+    pub(crate) nodes: BTreeMap<u64, RaftNode>,
     snapshot_entries: u64,
     kept_entries: u64,
     /// What new nodes begin with.
@@ -47,7 +47,7 @@ impl Cluster {
     }
 
     /// Three nodes with a leader.
-    pub(super) async fn started() -> Self {
+    pub(crate) async fn started() -> Self {
         let mut cluster = Self::new();
         for id in 1..=3 {
             cluster.start(id).await;
@@ -95,12 +95,12 @@ impl Cluster {
     }
 
     /// A node that leads, in a term whose first entry it has applied.
-    pub(super) async fn leader(&self) -> (u64, Term) {
+    pub(crate) async fn leader(&self) -> (u64, Term) {
         self.leader_other_than(0).await
     }
 
     /// As [`Cluster::leader`], but not node `other`.
-    pub(super) async fn leader_other_than(&self, other: u64) -> (u64, Term) {
+    pub(crate) async fn leader_other_than(&self, other: u64) -> (u64, Term) {
         let nodes = self.nodes.iter().filter(|(id, _)| **id != other);
         let leads = nodes.map(|(id, node)| {
             Box::pin(async move {
