@@ -124,6 +124,7 @@ impl Writer {
         let rows = visits::rows(request);
         let what = format!("{request:?} as number {sequence} of its producer");
         let wait = self.shared.wait(what);
+        let mut gaps = 0_u32;
         while !self.shared.is_in_vain(&wait) {
             let write = WriteRequest {
                 producer: self.seat.producer,
@@ -145,8 +146,12 @@ impl Writer {
                 Told::Refused(error) => match error.reason {
                     // An earlier attempt to open the producer was held up on its way.
                     Some(ErrorReason::Fenced) => true,
-                    // A leader that nobody follows any more does not know the last ones.
-                    Some(ErrorReason::OutOfSequence { .. }) => self.random.random_ratio(1, DIES),
+                    // A leader that nobody follows any more does not know the last ones. If the gap
+                    // stays, an acknowledged request may be lost, which only reopening shows.
+                    Some(ErrorReason::OutOfSequence { .. }) => {
+                        gaps += 1;
+                        gaps > 1 || self.random.random_ratio(1, DIES)
+                    }
                     _ if error.kind == ErrorKind::NotFound => true,
                     _ => bail!("{request:?} was refused: {error:?}"),
                 },
