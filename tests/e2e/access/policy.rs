@@ -6,7 +6,10 @@ use tagma_tests::harness::wait_until;
 use tonic::Code;
 
 use super::store::{Session, Store};
-use crate::documents::editor::{Editor, rejection};
+use crate::{
+    accounts::shell::{PASSWORD, Shell},
+    documents::editor::{Editor, rejection},
+};
 
 const DENIED: &str = "permission_denied";
 
@@ -60,7 +63,9 @@ fn moves(change: &Value) -> Value {
 
 struct Team {
     store: Store,
+    /// A standalone token that the admin created.
     author: Session,
+    /// A user.
     reviewer: Session,
     marketer: Session,
 }
@@ -68,9 +73,15 @@ struct Team {
 impl Team {
     fn start() -> Result<Self> {
         let store = Store::empty(&[])?;
+        let admin = Shell::new(&store.admin.endpoint)?.with_token(&store.admin.token)?;
+        admin.ok("user create rita --role engineer --password-stdin")?;
+        let (_, token) = admin.logged_in("rita", PASSWORD)?.create_token("laptop")?;
         let team = Self {
             author: store.session(&["--role", "engineer"])?,
-            reviewer: store.session(&["--role", "engineer"])?,
+            reviewer: Session {
+                token,
+                ..store.admin.clone()
+            },
             marketer: store.session(&["--role", "marketer"])?,
             store,
         };
@@ -187,8 +198,7 @@ async fn every_direct_path_is_denied(team: &Team) -> Result<()> {
     team.reviewer
         .fails("not_found", &["change", "approve", &id])?;
     admin.ask(&["change", "submit", &id])?;
-    // The admin created the reviewer's token.
-    for session in [admin, &team.reviewer] {
+    for session in [admin, &team.author] {
         assert_has(
             session.fails(DENIED, &["change", "approve", &id])?,
             "other than its author",
@@ -221,7 +231,10 @@ fn a_stale_plan_is_reviewed_again(team: &mut Team) -> Result<()> {
         Ok(team.vips().map_err(|error| error.to_string()))
     })?;
     let approve = ["change", "approve", &id];
-    team.author.fails(DENIED, &approve)?;
+    let sibling = team.store.session(&["--role", "engineer"])?;
+    for session in [&team.author, &team.store.admin, &sibling] {
+        assert_has(session.fails(DENIED, &approve)?, "other than its author");
+    }
     assert_has(team.marketer.fails(DENIED, &approve)?, "`approve`");
     team.apply(&["{segment: watchers, expr: NOT biz_vip}"])?;
     assert_eq!(team.reviewer.ask(&["change", "show", &id])?["stale"], true);

@@ -1,5 +1,7 @@
 //! Who may see a change request, which parts of its plan, and who may act on it.
 
+use std::collections::BTreeSet;
+
 use tagma_core::{
     ErrorKind,
     access::{Label, Permission},
@@ -10,6 +12,7 @@ use tagma_core::{
 use super::{
     plan::StoredPlan,
     record::{ChangeAction, ChangeRequest, ChangeState, not_found},
+    token_creators::{creators_of_actor, creators_of_token},
 };
 use crate::{
     clock::now_micros,
@@ -104,22 +107,40 @@ impl CatalogService {
             Submit | Approve | Reject if caller.principal().is_none() => {
                 denied("a review requires a second user: save a draft, or start Tagma with --auth")
             }
-            Approve | Reject if is_author || self.uses_token_from(&request.author) => {
+            Approve | Reject if is_author => {
                 denied("a change request must be reviewed by someone other than its author")
             }
             _ if is_author => Ok(()),
+            Approve | Reject if self.is_linked_to_author(request) => {
+                caller.require(Permission::Approve)?;
+                denied(
+                    "a change request must be reviewed by someone other than its author, and a \
+                     standalone token counts as its creator: ask another user with `approve`",
+                )
+            }
             Approve | Reject | Replan => caller.require(Permission::Approve),
             Withdraw => caller.require(Permission::ManagePolicy),
             Draft | Submit | Publish => denied("only the author of a change request may do this"),
         }
     }
 
-    /// Whether the caller is a standalone token that `creator` created.
-    fn uses_token_from(&self, creator: &str) -> bool {
-        let (catalog, principal) = (self.context.catalog(), self.context.caller.principal());
-        let token =
-            principal.and_then(|known| catalog.accounts.tokens.get(known.token_id.as_ref()?));
-        token.is_some_and(|token| token.user().is_none() && token.created_by == creator)
+    /// Who created the caller's standalone token; empty for other callers.
+    pub(super) fn token_creators(&self) -> BTreeSet<String> {
+        let principal = self.context.caller.principal();
+        let Some(id) = principal.and_then(|known| known.token_id.as_deref()) else {
+            return BTreeSet::new();
+        };
+        creators_of_token(&self.context.catalog().accounts, id)
+    }
+
+    /// Whether the caller or the author created the other's token, or one actor created both.
+    fn is_linked_to_author(&self, request: &ChangeRequest) -> bool {
+        let mut authors = request.token_creators.clone();
+        if authors.is_empty() {
+            authors = creators_of_actor(&self.context.catalog().accounts, &request.author);
+        }
+        authors.insert(request.author.clone());
+        authors.contains(self.actor()) || !authors.is_disjoint(&self.token_creators())
     }
 
     fn sees_change(&self, view: &View, request: &ChangeRequest) -> bool {

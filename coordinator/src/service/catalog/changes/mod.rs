@@ -3,6 +3,7 @@
 mod access;
 mod plan;
 mod record;
+mod token_creators;
 mod workflow;
 
 pub(crate) use self::access::VisibleChange;

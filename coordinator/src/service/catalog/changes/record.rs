@@ -1,5 +1,7 @@
 //! The stored form of a change request, under the key `change/ID`, and its retention.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use tagma_core::{
     ErrorKind, LogIndex,
@@ -134,6 +136,10 @@ pub(crate) struct ChangeRequest {
     pub(crate) author: String,
     /// The author in the form from which their current grant is found.
     pub(super) grantee: String,
+    /// Who created the author's standalone token. It is stored because tokens are replaced and
+    /// deleted. Empty for other authors, and in older records.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) token_creators: BTreeSet<String>,
     pub(crate) proposal: Proposal,
     pub(crate) plan: StoredPlan,
     pub(crate) events: Vec<ChangeEvent>,

@@ -97,6 +97,7 @@ impl CatalogService {
             state: ChangeState::Draft,
             author: event.actor.clone(),
             grantee: context.author(),
+            token_creators: self.token_creators(),
             proposal,
             plan,
             events: Vec::new(),
