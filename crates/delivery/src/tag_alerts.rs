@@ -33,6 +33,8 @@ pub struct TagAlert {
     pub owner: Option<String>,
     /// The reason code of its worst finding.
     pub reason: &'static str,
+    /// Whether messages must omit its name.
+    pub is_confidential: bool,
 }
 
 impl Engine {
@@ -70,7 +72,9 @@ impl Engine {
             if hours.is_some_and(|hours| hours.end(self.host.now(), self.host.zone()).is_some()) {
                 continue;
             }
-            for (address, alerts) in due {
+            for (address, mut alerts) in due {
+                // A position in the alphabetical order would hint at an omitted name.
+                alerts.sort_by_key(|alert| alert.is_confidential);
                 let content = content(&document.kind, routes.language, &alerts);
                 match self.send_alert(document, address, content).await {
                     Ok(()) => sent.extend(alerts.iter().map(|alert| key(address, alert))),
@@ -134,7 +138,7 @@ impl Engine {
     }
 }
 
-/// Names and reasons only: an error of a run can quote a person's values.
+/// Reasons and non-confidential names only: an error of a run can quote a person's values.
 fn content(kind: &str, language: AlertLanguage, alerts: &[&TagAlert]) -> Content {
     let choose = |english: &'static str, chinese: &'static str| match language {
         AlertLanguage::En => english,
@@ -151,7 +155,12 @@ fn content(kind: &str, language: AlertLanguage, alerts: &[&TagAlert]) -> Content
             "blocked" => choose("a tag that it reads failed", "上游标签计算失败"),
             _ => choose("its last run failed", "最近一次计算失败"),
         };
-        lines.push(format!("{}: {problem}", alert.tag));
+        let name = if alert.is_confidential {
+            choose("(confidential tag)", "（保密标签）")
+        } else {
+            alert.tag.as_str()
+        };
+        lines.push(format!("{name}: {problem}"));
     }
     lines.extend((alerts.len() > LINES_MAX).then(|| "…".to_owned()));
     lines.push(choose("Details: tagma tag health", "详情见控制台的标签页面").to_owned());
@@ -163,6 +172,7 @@ fn content(kind: &str, language: AlertLanguage, alerts: &[&TagAlert]) -> Content
         fields.extend(
             alerts
                 .iter()
+                .filter(|one| !one.is_confidential)
                 .map(|one| (format!("data.{}", one.tag), one.reason.to_owned())),
         );
     }

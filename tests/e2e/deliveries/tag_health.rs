@@ -28,7 +28,11 @@ const TAGS: [(&str, &str, &str); 9] = [
     ("moving", "rank + 1000 + 5 * broken", ""),
     ("original", "rank % 13", ""),
     ("stale", "rank % 9", "schedule: '0 0 1 1 *'"),
-    ("emptied", "CASE WHEN broken = 0 THEN rank % 5 END", ""),
+    (
+        "emptied",
+        "CASE WHEN broken = 0 THEN rank % 5 END",
+        "sensitivity: sensitive",
+    ),
     ("drifted", "rank + 2000 + 300 * broken", ""),
     ("failing", "rank % 11 - 20 * broken", ""),
     ("undocumented", "rank % 17", ""),
@@ -179,10 +183,10 @@ fn check_alerts(shop: &Shop) -> Result<()> {
     )?;
     reports_and_fails(shop, "tag health --check", "an alert was not sent")?;
     let content = shop.hook.state().received[0].content.clone();
-    assert_eq!(
-        content["data"],
-        json!({"emptied": "emptied", "failing": "tests_failed"})
-    );
+    assert_eq!(content["data"], json!({"failing": "tests_failed"}));
+    let lines = "failing: its new values failed a test\n(confidential tag): no person has a value";
+    assert!(text(&content["text"])?.contains(lines), "{content}");
+    assert!(!content.to_string().contains("emptied"), "{content}");
     assert_eq!(shop.take_addresses(), ["desk"]);
     shop.hook.state().rejected_addresses.clear();
     health(shop, &["--check"])?;
