@@ -13,6 +13,7 @@ import socket
 import socketserver
 import ssl
 import threading
+import time
 from base64 import b64decode, b64encode
 from collections.abc import Generator
 from struct import calcsize, pack, unpack, unpack_from
@@ -73,6 +74,7 @@ class Log:
         self.leader_port = 0
         self.fetch_error = 0
         self.fetch_bytes = 1 << 20
+        self.fetch_times: list[float] = []
         self.changed = threading.Condition()
 
     def append(self, data: bytes) -> int:
@@ -238,6 +240,7 @@ class Session(socketserver.BaseRequestHandler):
     def fetch(self, request: Reader) -> bytes:
         """Versions 4 and 11. Like Kafka, it sends no zstd to a client of version 4."""
         log, is_old = self.log, self.version == 4
+        log.fetch_times.append(time.monotonic())
         _, wait_ms, _, _, isolation, *_ = request.numbers("iiiibi" if is_old else "iiiibiii")
         request.sized()
         offset = request.numbers("iiq" if is_old else "iiiq")[-1]

@@ -152,6 +152,16 @@ class Kafka(unittest.TestCase):
         self.assertNotEqual(process.wait(TIMEOUT), 0)
         self.assertIn("9999", output.read_text())
 
+    def test_the_retry_delay_grows(self):
+        self.log.append(batch(row(1)))
+        self.log.fetch_error = 56
+        process, _ = server.spawn(*self.stream(self.broker()))
+        self.addCleanup(process.kill)
+        times = self.log.fetch_times
+        wait_until(lambda: len(times) >= 5)
+        # The delays are 0.1, 0.2, 0.4 and 0.8 s. A slow machine only makes them longer.
+        self.assertGreater(times[4] - times[3], 0.7)
+
     def test_a_corrupt_batch_stops_the_stream_and_loses_no_position(self):
         broker = self.broker()
         for number in range(3):
