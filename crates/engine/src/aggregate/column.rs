@@ -1,8 +1,12 @@
 //! Counts people of one chunk by the groups of one tag's values.
 
-use super::{cut_table::CutTable, histogram};
+use super::{
+    cut_table::{CutTable, WideGroup},
+    histogram,
+};
 use crate::{
     chunk::{Arena, ChunkSet},
+    kernel,
     section::{self, Codes, ColumnData, TagSection, ValueIndex},
 };
 
@@ -151,7 +155,20 @@ impl ColumnCounter<'_> {
             return histogram::count_codes(codes, indexes, arena, add);
         }
         raws.clear();
-        codes.gather(indexes, raws);
+        match self.groups {
+            // A scan reads every code, so it pays only if most of them are counted.
+            Groups::Cuts(table)
+                if !table.wide.is_empty()
+                    && codes.width() >= 8
+                    && indexes.count() > codes.count() / 2 =>
+            {
+                let mut others = arena.lend_copy(indexes);
+                count_wide_groups(&table.wide, codes, &mut others, counts, arena);
+                codes.gather(&others, raws);
+                arena.give_back(others);
+            }
+            _ => codes.gather(indexes, raws),
+        }
         match self.groups {
             Groups::Cuts(table) => table.count(raws, counts),
             Groups::Raw => {
@@ -162,5 +179,29 @@ impl ColumnCounter<'_> {
                 }
             }
         }
+    }
+}
+
+/// Counts those of `indexes` whose code is in one of `groups`, and removes them from `indexes`.
+fn count_wide_groups(
+    groups: &[WideGroup],
+    codes: &Codes<'_>,
+    indexes: &mut ChunkSet,
+    counts: &mut [u32],
+    arena: &mut Arena,
+) {
+    let largest = u64::MAX >> (64 - codes.width());
+    for group in groups.iter().filter(|group| group.high >= codes.base()) {
+        let range = codes.code_range(group.low.max(codes.base()), group.high);
+        let range = range.filter(|(low, _)| *low <= largest);
+        let (Some((low, high)), Some(count)) = (range, counts.get_mut(group.number)) else {
+            continue;
+        };
+        let (mut found, high) = (arena.lend(), high.min(largest));
+        kernel::range(codes.bytes(), codes.width(), low, high, found.words_mut());
+        found.and(indexes);
+        *count = count.wrapping_add(found.count());
+        indexes.and_not(&found);
+        arena.give_back(found);
     }
 }

@@ -11,6 +11,18 @@ const LANES: usize = 8;
 const FIXED_STEPS_MAX: u32 = 3;
 const FEW_CUTS: usize = 256;
 
+/// Up to this many groups between the outer cuts are faster to scan for than to search.
+const SCANNED_MAX: usize = 12;
+
+/// A group that is counted with one range scan.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct WideGroup {
+    pub(super) number: usize,
+    /// Its smallest and largest raw value.
+    pub(super) low: i64,
+    pub(super) high: i64,
+}
+
 /// Cuts, and where to start looking: the range from the first to the last cut is divided into slots
 /// of equal width, each of which knows the cuts before it.
 #[derive(Debug, Clone)]
@@ -23,6 +35,8 @@ pub(super) struct CutTable {
     before: Vec<u32>,
     /// Steps of a binary search through the fullest slot.
     steps: u32,
+    /// Empty unless a few groups cover nearly all raw values, as when quantiles are refined.
+    pub(super) wide: Vec<WideGroup>,
 }
 
 impl CutTable {
@@ -45,6 +59,7 @@ impl CutTable {
             before[slot] += before[slot - 1];
         }
         Self {
+            wide: wide_groups(&cuts).unwrap_or_default(),
             cuts,
             shift,
             before,
@@ -109,6 +124,24 @@ impl CutTable {
         }
         groups
     }
+}
+
+/// The outer groups and the widest inner ones, if those are few and cover 7/8 of the inner range.
+fn wide_groups(cuts: &[i64]) -> Option<Vec<WideGroup>> {
+    let (first, last) = (*cuts.first()?, *cuts.last()?);
+    let span = distance(first, last);
+    let group = |number, low, high| WideGroup { number, low, high };
+    let inner = (1..).zip(cuts.windows(2));
+    let inner = inner.filter(|(_, ends)| distance(ends[0], ends[1]) > span / 256);
+    let inner = inner.map(|(number, ends)| group(number, ends[0], ends[1] - 1));
+    let mut wide: Vec<WideGroup> = inner.collect();
+    let covered: u64 = wide.iter().map(|one| distance(one.low, one.high) + 1).sum();
+    if wide.len() > SCANNED_MAX || covered < span - span / 8 {
+        return None;
+    }
+    wide.extend(first.checked_sub(1).map(|high| group(0, i64::MIN, high)));
+    wide.push(group(cuts.len(), last, i64::MAX));
+    Some(wide)
 }
 
 /// `to − from`, for `from ≤ to`.

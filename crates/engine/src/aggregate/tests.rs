@@ -207,6 +207,9 @@ fn grouping(random: &mut Random, world: &World, slot: usize) -> Grouping {
         .step_by(step)
         .map(raw)
         .filter(|raw| *raw > i64::MIN);
+    // A search for quantiles also cuts at every value close to each of them.
+    let reach = *random.pick(&[0, 0, 3, 60]);
+    let cuts = cuts.flat_map(|cut| cut..=cut.saturating_add(reach));
     let mut cuts: Vec<i64> = cuts.collect();
     cuts.sort_unstable();
     cuts.dedup();

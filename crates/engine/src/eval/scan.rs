@@ -47,14 +47,7 @@ pub(super) fn scan(
                 is_within(codes.raw(index), ranges)
             });
         }
-        (width, _) => coded.for_each(|(low, high)| match width {
-            8 => kernel::range_8(bytes, low as u8, high as u8, out),
-            16 => kernel::range_16(bytes, low as u16, high as u16, out),
-            24 => kernel::range_24(bytes, low as u32, high as u32, out),
-            32 => kernel::range_32(bytes, low as u32, high as u32, out),
-            48 => kernel::range_48(bytes, low, high, out),
-            _ => kernel::range_64(bytes, low, high, out),
-        }),
+        (width, _) => coded.for_each(|(low, high)| kernel::range(bytes, width, low, high, out)),
     }
 }
 

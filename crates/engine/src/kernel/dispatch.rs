@@ -190,6 +190,19 @@ kernel! {
     in sums, sums_avx2
 }
 
+/// Ors into `out` the positions whose code is within `low..=high`. `width` is 8 bits or more, and
+/// both bounds fit it.
+pub(crate) fn range(codes: &[u8], width: u8, low: u64, high: u64, out: &mut Words) {
+    match width {
+        8 => range_8(codes, low as u8, high as u8, out),
+        16 => range_16(codes, low as u16, high as u16, out),
+        24 => range_24(codes, low as u32, high as u32, out),
+        32 => range_32(codes, low as u32, high as u32, out),
+        48 => range_48(codes, low, high, out),
+        _ => range_64(codes, low, high, out),
+    }
+}
+
 /// Ors into `out` the positions for which `test` holds, 64 at a time.
 pub(crate) fn positions_where(count: usize, out: &mut Words, mut test: impl FnMut(usize) -> bool) {
     for (index, word) in out.iter_mut().enumerate().take(count.div_ceil(64)) {

@@ -1,6 +1,9 @@
 //! Every kernel, as dispatched and in its portable form, against a loop over single positions.
 
-use super::{planes, portable, sums, *};
+use super::{
+    dispatch::{range_8, range_16, range_24, range_32, range_48, range_64},
+    planes, portable, sums, *,
+};
 use crate::{
     chunk::CHUNK_WORDS,
     testing::{Random, for_seeds},
