@@ -37,6 +37,8 @@ impl OrdinalSet {
                 self.0
                     .insert_range(join(chunk, 0)..=join(chunk, (len - 1) as u16));
             }
+            // Copying and scanning the bitmap costs more than adding a few positions.
+            None if set.count() <= 64 => self.0.extend(set.iter().map(|at| join(chunk, at))),
             None => {
                 let bytes: Vec<u8> = set.word_values().flat_map(u64::to_le_bytes).collect();
                 self.0 |= RoaringBitmap::from_lsb0_bytes(join(chunk, 0), &bytes);

@@ -5,7 +5,7 @@ use super::{
     histogram,
 };
 use crate::{
-    chunk::{Arena, ChunkSet},
+    chunk::{Arena, ChunkSet, Container},
     kernel,
     section::{self, Codes, ColumnData, TagSection, ValueIndex},
 };
@@ -53,10 +53,21 @@ impl ColumnCounter<'_> {
             return Ok(0);
         };
         let presence = self.section.presence(self.chunk)?;
+        let one_group = self.groups.of(bounds.min) == self.groups.of(bounds.max);
+        // The few people of a rare tag are looked up in the set, without a bitmap of their own.
+        if let (Container::Array(positions), false) = (presence, one_group)
+            && let ColumnData::Sparse(codes) = self.section.column(self.chunk)?.data
+        {
+            let mut indexes = arena.lend();
+            indexes.assign_ranks(positions, set);
+            let present = indexes.count();
+            self.count_codes(&codes, &indexes, present, counts, arena, raws);
+            arena.give_back(indexes);
+            return Ok(present);
+        }
         let mut people = arena.lend_copy(set);
         people.and_container(&presence);
         let present = people.count();
-        let one_group = self.groups.of(bounds.min) == self.groups.of(bounds.max);
         let others = bounds.rows.saturating_sub(present);
         if present == 0 {
             // Nobody to look at.
@@ -69,7 +80,7 @@ impl ColumnCounter<'_> {
         {
             self.count_all_but(&index, &people, counts, arena)?;
         } else {
-            self.count_values(&people, counts, arena, raws)?;
+            self.count_values(&people, present, counts, arena, raws)?;
         }
         arena.give_back(people);
         Ok(present)
@@ -107,10 +118,11 @@ impl ColumnCounter<'_> {
         Ok(())
     }
 
-    /// `people` all have a value.
+    /// `people` all have a value, and `present` is their number.
     fn count_values(
         &self,
         people: &ChunkSet,
+        present: u32,
         counts: &mut [u32],
         arena: &mut Arena,
         raws: &mut Vec<i64>,
@@ -121,11 +133,14 @@ impl ColumnCounter<'_> {
             ColumnData::Bool(truth) => {
                 let mut yes = arena.lend_copy(people);
                 yes.and_container(truth);
-                self.add(counts, 1, yes.count());
-                self.add(counts, 0, people.count() - yes.count());
+                let trues = yes.count();
+                self.add(counts, 1, trues);
+                self.add(counts, 0, present - trues);
                 arena.give_back(yes);
             }
-            ColumnData::Dense(codes) => self.count_codes(codes, people, counts, arena, raws),
+            ColumnData::Dense(codes) => {
+                self.count_codes(codes, people, present, counts, arena, raws)
+            }
             ColumnData::Lists(lists) => {
                 let own = lists
                     .all()
@@ -135,7 +150,7 @@ impl ColumnCounter<'_> {
             ColumnData::Sparse(codes) => {
                 let mut indexes = arena.lend();
                 column.code_indexes(people, &mut indexes);
-                self.count_codes(codes, &indexes, counts, arena, raws);
+                self.count_codes(codes, &indexes, present, counts, arena, raws);
                 arena.give_back(indexes);
             }
         }
@@ -146,11 +161,12 @@ impl ColumnCounter<'_> {
         &self,
         codes: &Codes<'_>,
         indexes: &ChunkSet,
+        present: u32,
         counts: &mut [u32],
         arena: &mut Arena,
         raws: &mut Vec<i64>,
     ) {
-        if histogram::suits(codes, indexes.count()) {
+        if histogram::suits(codes, present) {
             let add = |raw, found| self.add(counts, raw, found);
             return histogram::count_codes(codes, indexes, arena, add);
         }
@@ -158,9 +174,7 @@ impl ColumnCounter<'_> {
         match self.groups {
             // A scan reads every code, so it pays only if most of them are counted.
             Groups::Cuts(table)
-                if !table.wide.is_empty()
-                    && codes.width() >= 8
-                    && indexes.count() > codes.count() / 2 =>
+                if !table.wide.is_empty() && codes.width() >= 8 && present > codes.count() / 2 =>
             {
                 let mut others = arena.lend_copy(indexes);
                 count_wide_groups(&table.wide, codes, &mut others, counts, arena);

@@ -2,7 +2,7 @@
 
 use crate::{
     chunk::{Arena, ChunkSet},
-    kernel::{self, PlaneTable},
+    kernel,
     section::Codes,
 };
 
@@ -11,7 +11,11 @@ const DECODED_MAX: u32 = 512;
 
 /// Whether [`count_codes`] is the faster way to count this many people.
 pub(super) fn suits(codes: &Codes<'_>, people: u32) -> bool {
-    codes.width() <= 8 && people > DECODED_MAX
+    match codes.width() {
+        // Decoding unpacks the whole word of each person.
+        0..=4 => people as usize > codes.plane_words() / 2,
+        width => width == 8 && people > DECODED_MAX,
+    }
 }
 
 /// Calls `count(raw, people)` for the raw values of `people`, which holds indexes into `codes`. The
@@ -22,44 +26,21 @@ pub(super) fn count_codes(
     arena: &mut Arena,
     mut count: impl FnMut(i64, u32),
 ) {
-    match codes.width() {
-        0 => count(codes.raw_of(0), people.count()),
-        width @ 1..=4 => {
-            let mut left = people.count();
-            for code in 0..1_u64 << width {
-                let found = with_code(codes, code as usize, people, arena);
-                count(codes.raw_of(code), found);
-                left -= found;
-                if left == 0 {
-                    break;
-                }
-            }
+    let mut report = |counts: &[u32]| {
+        for (code, found) in (0..).zip(counts).filter(|(_, found)| **found > 0) {
+            count(codes.raw_of(code), *found);
         }
-        _ => {
-            let counts = (0..).zip(count_bytes(codes.bytes(), people));
-            for (code, found) in counts.filter(|(_, found)| *found > 0) {
-                count(codes.raw_of(code), found);
-            }
+    };
+    match (codes.used_bits(), codes.width()) {
+        (0, _) => report(&[people.count()]),
+        (bits, 1..=4) => {
+            let (mut set, words) = (arena.lend_copy(people), codes.plane_words());
+            let counts = kernel::count_planes(codes.bytes(), words, bits, set.words_mut());
+            report(&counts);
+            arena.give_back(set);
         }
+        _ => report(&count_bytes(codes.bytes(), people)),
     }
-}
-
-/// People with one code that lies in bit planes.
-fn with_code(codes: &Codes<'_>, code: usize, people: &ChunkSet, arena: &mut Arena) -> u32 {
-    let mut table: PlaneTable = [0; 16];
-    table[code] = u64::MAX;
-    let (bytes, words) = (codes.bytes(), codes.plane_words());
-    let mut found = arena.lend();
-    let out = found.words_mut();
-    match codes.width() {
-        1 => kernel::members_1(bytes, words, &table, out),
-        2 => kernel::members_2(bytes, words, &table, out),
-        _ => kernel::members_4(bytes, words, &table, out),
-    }
-    found.and(people);
-    let count = found.count();
-    arena.give_back(found);
-    count
 }
 
 /// Codes of one byte. Neighbours are counted apart, so that equal ones do not wait for each other.

@@ -95,6 +95,25 @@ impl ChunkSet {
         }
     }
 
+    /// Makes it the indexes of those of the stored `positions` that are in `people`.
+    pub(crate) fn assign_ranks(&mut self, positions: &[[u8; 2]], people: &Self) {
+        let position = |stored: &[u8; 2]| usize::from(u16::from_le_bytes(*stored));
+        if let Some(len) = people.prefix {
+            return self.fill(positions.partition_point(|own| position(own) < len as usize) as u32);
+        }
+        self.clear();
+        let (ranks, people) = (self.words_mut(), &*people.words);
+        kernel::vectorized(
+            #[inline(always)]
+            move || {
+                for (word, block) in ranks.iter_mut().zip(positions.chunks(64)) {
+                    let bits = block.iter().map(position).rev();
+                    *word = bits.fold(0, |word, at| word << 1 | (people[at / 64] >> (at % 64) & 1));
+                }
+            },
+        );
+    }
+
     /// Makes it a copy of a stored bitmap.
     fn load(&mut self, bytes: &[u8; BITMAP_BYTES]) {
         self.prefix = None;

@@ -4,7 +4,7 @@
 //! about 0.1 µs from cache, less than deciding between forms.
 
 use super::CHUNK_ORDINALS;
-use crate::kernel::{self, Words};
+use crate::kernel::{self, LISTED_WORDS, PositionList, Words};
 
 /// A set of positions 0 to 65,535 of one chunk.
 ///
@@ -174,10 +174,7 @@ impl ChunkSet {
 
     /// Whether nothing is in it.
     pub fn is_empty(&self) -> bool {
-        match self.prefix {
-            Some(len) => len == 0,
-            None => self.words.iter().all(|word| *word == 0),
-        }
+        self.next_word(0).is_none()
     }
 
     /// `Some(n)` if it is known, without looking, to be the positions below `n`.
@@ -196,6 +193,11 @@ impl ChunkSet {
 
     /// Calls `visit` for its positions, ascending: faster than [`Self::iter`] where they are many.
     pub(crate) fn for_each(&self, mut visit: impl FnMut(usize)) {
+        if self.is_scattered(CHUNK_ORDINALS) {
+            return self.for_each_batch(CHUNK_ORDINALS, |batch| {
+                batch.iter().for_each(|at| visit(usize::from(*at)));
+            });
+        }
         for (index, mut word) in self.word_values().enumerate() {
             let first = index * 64;
             if word == u64::MAX {
@@ -209,6 +211,30 @@ impl ChunkSet {
         }
     }
 
+    /// Whether the words below position `len` are mostly neither empty nor full, so that a loop
+    /// over the ones of each word would be mispredicted. It is estimated from a few words.
+    pub(crate) fn is_scattered(&self, len: u32) -> bool {
+        let words = (len as usize).div_ceil(64);
+        let sample = (0..16).map(|number| self.words[words * number / 16]);
+        let mixed = sample.filter(|word| ![0, u64::MAX].contains(word));
+        self.prefix.is_none() && mixed.count() >= 4
+    }
+
+    /// Calls `visit` with the ascending positions below `len` of a set that is scattered.
+    pub(crate) fn for_each_batch(&self, len: u32, mut visit: impl FnMut(&[u16])) {
+        debug_assert!(self.prefix.is_none());
+        let mut list: PositionList = [0; _];
+        let words = &self.words[..(len as usize).div_ceil(64)];
+        for (number, words) in words.chunks(LISTED_WORDS).enumerate() {
+            let first = (number * LISTED_WORDS * 64) as u16;
+            let mut count = kernel::list_ones(words, first, &mut list);
+            while count > 0 && u32::from(list[count - 1]) >= len {
+                count -= 1;
+            }
+            visit(&list[..count]);
+        }
+    }
+
     /// The `index`-th word of its bitmap.
     pub(crate) fn word(&self, index: usize) -> u64 {
         match self.prefix {
@@ -219,6 +245,20 @@ impl ChunkSet {
                 _ => u64::MAX,
             },
         }
+    }
+
+    /// The first word from index `from` on that is not 0.
+    #[inline]
+    pub(crate) fn next_word(&self, from: usize) -> Option<usize> {
+        if let Some(len) = self.prefix {
+            return (from * 64 < len as usize).then_some(from);
+        }
+        if *self.words.get(from)? != 0 {
+            return Some(from);
+        }
+        let lines = self.words[from..].as_chunks::<8>().0.iter();
+        let empty = lines.take_while(|line| line.iter().fold(0, |all, word| all | word) == 0);
+        (from + 8 * empty.count()..super::CHUNK_WORDS).find(|index| self.words[*index] != 0)
     }
 
     /// All words of its bitmap.
@@ -247,12 +287,8 @@ impl Iterator for Ones<'_> {
     type Item = u16;
 
     fn next(&mut self) -> Option<u16> {
-        while self.word == 0 {
-            self.next += 1;
-            if self.next >= super::CHUNK_WORDS {
-                self.next = super::CHUNK_WORDS;
-                return None;
-            }
+        if self.word == 0 {
+            self.next = self.set.next_word(self.next + 1)?;
             self.word = self.set.word(self.next);
         }
         let bit = self.word.trailing_zeros();

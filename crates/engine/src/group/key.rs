@@ -1,9 +1,10 @@
 //! Computes the cell of each person of a chunk from the codes of the key tags.
 
-use std::sync::Arc;
+use std::{array::from_fn, sync::Arc};
 
 use crate::{
     chunk::{CHUNK_ORDINALS, ChunkSet},
+    kernel::vectorized,
     section::{Codes, ColumnData, DecodedChunk, Error, TagSection},
 };
 
@@ -157,27 +158,30 @@ fn add_codes(cells: &mut [u32], codes: &Codes<'_>, weight: u32) {
 
 #[inline]
 fn add_numbers<T: Copy>(cells: &mut [u32], codes: &[T], weight: u32, number: impl Fn(T) -> u32) {
-    let pairs = cells.iter_mut().zip(codes);
-    // The baseline x86-64 instruction set has no vector multiplication of 32-bit numbers.
-    if weight == 1 {
-        for (cell, code) in pairs {
-            *cell = cell.wrapping_add(number(*code));
-        }
-    } else {
-        for (cell, code) in pairs {
-            *cell = cell.wrapping_add(number(*code).wrapping_mul(weight));
-        }
-    }
+    vectorized(
+        #[inline(always)]
+        move || {
+            for (cell, code) in cells.iter_mut().zip(codes) {
+                *cell = cell.wrapping_add(number(*code).wrapping_mul(weight));
+            }
+        },
+    );
 }
 
-/// Adds `weight` to the cells whose bit is set, four cells per table lookup.
+/// Adds `weight` to the cells whose bit is set, eight cells per table lookup.
 fn add_bits(cells: &mut [u32], words: impl Iterator<Item = u64>, weight: u32) {
-    let table: [[u32; 4]; 16] =
-        std::array::from_fn(|bits| std::array::from_fn(|bit| (bits >> bit & 1) as u32 * weight));
-    for (block, word) in cells.as_chunks_mut::<64>().0.iter_mut().zip(words) {
-        for (index, four) in block.as_chunks_mut::<4>().0.iter_mut().enumerate() {
-            let added = table[(word >> (index * 4) & 15) as usize];
-            *four = std::array::from_fn(|lane| four[lane].wrapping_add(added[lane]));
-        }
-    }
+    vectorized(
+        #[inline(always)]
+        move || {
+            let table: [[u32; 8]; 256] =
+                from_fn(|bits| from_fn(|bit| (bits as u32 >> bit & 1).wrapping_mul(weight)));
+            for (block, word) in cells.as_chunks_mut::<64>().0.iter_mut().zip(words) {
+                let eights = block.as_chunks_mut::<8>().0.iter_mut();
+                for (eight, byte) in eights.zip(word.to_le_bytes()) {
+                    let added = table[usize::from(byte)];
+                    *eight = from_fn(|lane| eight[lane].wrapping_add(added[lane]));
+                }
+            }
+        },
+    );
 }

@@ -1,6 +1,6 @@
 //! The layout of the cells, and the table that accumulates chunks in them.
 
-use std::{cmp::Reverse, ops::Range, sync::Arc};
+use std::{ops::Range, sync::Arc};
 
 use super::{
     key::{Key, Scratch, locate},
@@ -28,11 +28,8 @@ impl Grouping {
     /// Returns `None` if the keys have 2³² or more combinations.
     pub fn new(keys: Vec<Option<Arc<TagSection>>>, measures: Vec<Measure>) -> Option<Self> {
         let mut keys: Vec<Key> = keys.into_iter().map(Key::new).collect::<Option<_>>()?;
-        // The widest key gets stride 1, which needs no multiplication.
-        let mut widest_first: Vec<&mut Key> = keys.iter_mut().collect();
-        widest_first.sort_by_key(|key| Reverse(key.digits));
         let mut cells = 1_u32;
-        for key in widest_first {
+        for key in &mut keys {
             key.stride = cells;
             cells = cells.checked_mul(key.digits)?;
         }

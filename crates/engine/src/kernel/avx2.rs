@@ -14,7 +14,9 @@ use std::arch::x86_64::{
     _mm256_sub_epi64, _mm256_xor_si256, _pdep_u64, _pext_u64,
 };
 
-use super::{BITMAP_BYTES, ByteTable, PlaneTable, Words, bits, portable};
+use super::{
+    BITMAP_BYTES, ByteTable, PlaneCounts, PlaneTable, PositionList, Words, bits, portable,
+};
 
 /// Builds a portable body with the features of this file.
 macro_rules! rebuilt {
@@ -33,6 +35,8 @@ rebuilt! {
     or_bytes(into: &mut Words, from: &[u8; BITMAP_BYTES]);
     and_not_bytes(into: &mut Words, from: &[u8; BITMAP_BYTES]);
     count_words(words: &Words) -> u32;
+    count_planes(planes: &[u8], words: usize, bits: u32, people: &Words) -> PlaneCounts;
+    list_ones(words: &[u64], first: u16, out: &mut PositionList) -> usize;
     or_array(into: &mut Words, positions: &[[u8; 2]]);
     and_not_array(into: &mut Words, positions: &[[u8; 2]]);
     members_1(planes: &[u8], words: usize, table: &PlaneTable, out: &mut Words);
@@ -48,6 +52,11 @@ pub(super) fn deposit(mask: &mut Words, ranks: &Words) {
 #[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
 pub(super) fn extract(mask: &mut Words, positions: &Words) {
     bits::extract(mask, positions, |bits, mask| _pext_u64(bits, mask));
+}
+
+#[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
+pub(super) fn run(body: impl FnOnce()) {
+    body();
 }
 
 #[target_feature(enable = "avx2")]

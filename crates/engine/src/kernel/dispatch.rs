@@ -19,6 +19,15 @@ pub(crate) type ByteTable = [u8; 256];
 /// Truth table over codes of up to four bits: entry `c` is all ones where code `c` is a member.
 pub(crate) type PlaneTable = [u64; 16];
 
+/// The number of people with each code of up to four bits.
+pub(crate) type PlaneCounts = [u32; 16];
+
+/// Words whose ones are listed at a time.
+pub(crate) const LISTED_WORDS: usize = 64;
+
+/// The positions of the ones of that many words, and space that [`list_ones`] may overwrite.
+pub(crate) type PositionList = [u16; (LISTED_WORDS + 1) * 64];
+
 /// The weights of up to 16 codes or ranges.
 pub(crate) type WeightTable = [i32; 16];
 
@@ -122,6 +131,15 @@ kernel! {
     prefetch(bytes: &[u8])
 }
 kernel! {
+    /// Counts `people` by their code in the first `bits` bit planes, 1 to 4.
+    count_planes(planes: &[u8], words: usize, bits: u32, people: &Words) -> PlaneCounts
+}
+kernel! {
+    /// Lists the ones of up to [`LISTED_WORDS`] words that start at position `first`, and returns
+    /// their number.
+    list_ones(words: &[u64], first: u16, out: &mut PositionList) -> usize
+}
+kernel! {
     /// Number of ones.
     wide count_words(words: &Words) -> u32
 }
@@ -188,6 +206,18 @@ kernel! {
     /// [`add_ranges_16`] for 24-bit codes.
     add_ranges_24(codes: &[u8], ends: &[u32], table: &WeightTable, sums: &mut [i32]);
     in sums, sums_avx2
+}
+
+/// Runs a plain loop that is compiled a second time for AVX2. Only code that is inlined gains.
+#[inline(always)]
+#[allow(unsafe_code, reason = "the call is behind the feature check")]
+pub(crate) fn vectorized(body: impl FnOnce()) {
+    #[cfg(target_arch = "x86_64")]
+    if has_avx2() {
+        // SAFETY: the line above has found every feature that the callee is built with.
+        return unsafe { avx2::run(body) };
+    }
+    body();
 }
 
 /// Ors into `out` the positions whose code is within `low..=high`. `width` is 8 bits or more, and

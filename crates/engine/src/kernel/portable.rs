@@ -3,7 +3,7 @@
 //! The bodies are `inline(always)`, so that the AVX2 forms are the same code built with more
 //! features. Must not use `unsafe`.
 
-use super::{BITMAP_BYTES, ByteTable, PlaneTable, Words, bits, planes};
+use super::{BITMAP_BYTES, ByteTable, PlaneCounts, PlaneTable, PositionList, Words, bits, planes};
 
 /// `into[i] = op(into[i], from(i))` for every word.
 #[inline(always)]
@@ -56,6 +56,39 @@ pub(super) fn count_words(words: &Words) -> u32 {
     // Wrapping, because overflow checks would prevent vectorization.
     let add = |sum: u64, word: &u64| sum.wrapping_add(u64::from(word.count_ones()));
     words.iter().fold(0, add) as u32
+}
+
+#[inline(always)]
+pub(super) fn count_planes(bytes: &[u8], words: usize, bits: u32, people: &Words) -> PlaneCounts {
+    match bits {
+        1 => planes::count::<1>(bytes, words, people),
+        2 => planes::count::<2>(bytes, words, people),
+        3 => planes::count::<3>(bytes, words, people),
+        _ => planes::count::<4>(bytes, words, people),
+    }
+}
+
+/// Writes six positions at a time whether they exist or not, because the number of ones in a word
+/// cannot be predicted (Langdale and Lemire, "Parsing Gigabytes of JSON per Second", 2019).
+#[inline(always)]
+pub(super) fn list_ones(words: &[u64], mut first: u16, out: &mut PositionList) -> usize {
+    let mut len = 0_usize;
+    for mut word in words.iter().copied() {
+        let mut next = len;
+        len = len.wrapping_add(word.count_ones() as usize);
+        loop {
+            for slot in &mut out[next..][..6] {
+                *slot = first.wrapping_add(word.trailing_zeros() as u16);
+                word &= word.wrapping_sub(1);
+            }
+            next = next.wrapping_add(6);
+            if next >= len {
+                break;
+            }
+        }
+        first = first.wrapping_add(64);
+    }
+    len
 }
 
 #[inline(always)]

@@ -291,3 +291,43 @@ fn the_portable_sums_equal_the_dispatched_ones() {
         compare!(add_ranges_24(&bytes[..count * 3], &ends, &table));
     });
 }
+
+#[test]
+fn listed_ones_are_the_set_positions() {
+    for_seeds(100, |random| {
+        let word = |_| match random.below(8) {
+            0 => 0,
+            ands => (1..ands).fold(u64::MAX, |word, _| word & random.next()),
+        };
+        for words in [std::array::from_fn(word), [u64::MAX; LISTED_WORDS]] {
+            let first = ((CHUNK_WORDS - LISTED_WORDS) * 64) as u16;
+            let is_set = |at: &u16| words[usize::from(at - first) / 64] >> (at % 64) & 1 == 1;
+            let expected = Vec::from_iter((first..=u16::MAX).filter(is_set));
+            for kernel in [list_ones, portable::list_ones] {
+                let mut out: PositionList = [0; _];
+                let len = kernel(&words, first, &mut out);
+                assert_eq!(out[..len], expected);
+            }
+        }
+    });
+}
+
+#[test]
+fn plane_counts_are_those_of_single_codes() {
+    for_seeds(40, |random| {
+        let (bits, len) = (
+            random.between(1, 4) as usize,
+            *random.pick(&[1, 37, CHUNK_WORDS]),
+        );
+        let planes = Vec::from_iter((0..4 * len).map(|_| random.next()));
+        let bytes = Vec::from_iter(planes.iter().flat_map(|word| word.to_le_bytes()));
+        let (people, mut expected) = (words(random), [0; 16]);
+        for at in (0..len * 64).filter(|at| people[at / 64] >> (at % 64) & 1 == 1) {
+            let bit = |plane: usize| (planes[plane * len + at / 64] >> (at % 64) & 1) << plane;
+            expected[(0..bits).map(bit).sum::<u64>() as usize] += 1;
+        }
+        for kernel in [count_planes, portable::count_planes] {
+            assert_eq!(kernel(&bytes, len, bits as u32, &people), expected);
+        }
+    });
+}

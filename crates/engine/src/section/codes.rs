@@ -112,6 +112,8 @@ pub struct Codes<'a> {
     count: u32,
     base: i64,
     step: u64,
+    /// The largest raw value minus `base`.
+    span: u64,
 }
 
 impl<'a> Codes<'a> {
@@ -124,6 +126,7 @@ impl<'a> Codes<'a> {
             count,
             base: entry.min,
             step: entry.step,
+            span: entry.max.abs_diff(entry.min),
         }
     }
 
@@ -135,6 +138,11 @@ impl<'a> Codes<'a> {
     /// Bits of a code: 0, 1, 2, 4, 8, 16, 24, 32, 48 or 64.
     pub fn width(&self) -> u8 {
         self.width
+    }
+
+    /// Bits that the largest code needs; at most [`Self::width`].
+    pub(crate) fn used_bits(&self) -> u32 {
+        (u64::BITS - (self.span / self.step).leading_zeros()).min(self.width.into())
     }
 
     /// Number of codes.
@@ -212,7 +220,16 @@ impl<'a> Codes<'a> {
 
     fn gather_bytes<const N: usize>(self, indexes: &ChunkSet, out: &mut Vec<i64>) {
         let (codes, _) = self.bytes.as_chunks::<N>();
-        for (index, block) in codes.chunks(64).enumerate() {
+        if indexes.is_scattered(self.count) {
+            // Without mispredicted branches between the loads, their cache misses overlap.
+            let raw = move |index: &u16| self.raw_of(widen(&codes[usize::from(*index)]));
+            return indexes.for_each_batch(self.count, |batch| out.extend(batch.iter().map(raw)));
+        }
+        let mut from = 0;
+        while let Some(index) = indexes.next_word(from)
+            && let Some(block) = codes.chunks(64).nth(index)
+        {
+            from = index + 1;
             pick(block, indexes.word(index), out, move |code| {
                 self.raw_of(widen(code))
             });

@@ -54,6 +54,9 @@ impl Column<'_> {
     /// Sets `out` to the indexes, among dense or sparse codes, of those of `people` who have a
     /// value. For other data, these are their positions.
     pub fn code_indexes(&self, people: &ChunkSet, out: &mut ChunkSet) {
+        if let (ColumnData::Sparse(_), Container::Array(positions)) = (self.data, self.presence) {
+            return out.assign_ranks(positions, people);
+        }
         out.assign_container(&self.presence);
         match self.data {
             ColumnData::Sparse(_) => out.rank_common(people),
