@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use super::block::Block;
+use crate::kernel::vectorized;
 
 /// Microseconds from `first` to `last`, both included; empty if `first` is greater.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,8 +60,8 @@ impl RowFilter {
     /// Replaces `selected` with those of `rows` that pass.
     pub fn select(&self, block: &Block<'_>, rows: Range<usize>, selected: &mut Vec<u32>) {
         let (times, block) = (self.times, *block);
-        let has_event = |row| self.of_code(block.code(row)) != 0;
-        let has_time = |row| times.contains(block.time(row));
+        let has_event = move |row| self.of_code(block.code(row)) != 0;
+        let has_time = move |row| times.contains(block.time(row));
         match (self.by_code.contains(&0), times != TimeRange::ALL) {
             (false, false) => {
                 selected.clear();
@@ -92,16 +93,17 @@ impl RowFilter {
 
 /// Replaces `selected` with those of `rows` that pass `test`, without a branch on its result.
 #[inline]
-pub(super) fn select_where(
-    rows: Range<usize>,
-    selected: &mut Vec<u32>,
-    test: impl Fn(usize) -> bool,
-) {
+fn select_where(rows: Range<usize>, selected: &mut Vec<u32>, test: impl Fn(usize) -> bool) {
     selected.resize(rows.len(), 0);
-    let (slots, mut count) = (selected.as_mut_slice(), 0_usize);
-    for row in rows {
-        slots[count] = row as u32;
-        count = count.wrapping_add(usize::from(test(row)));
-    }
-    selected.truncate(count);
+    vectorized(
+        #[inline(always)]
+        move || {
+            let (slots, mut count) = (selected.as_mut_slice(), 0_usize);
+            for row in rows {
+                slots[count] = row as u32;
+                count = count.wrapping_add(usize::from(test(row)));
+            }
+            selected.truncate(count);
+        },
+    );
 }

@@ -4,6 +4,7 @@
 //! them. Which blocks are visible, and what an event code means, is decided by the caller.
 
 mod block;
+mod candidates;
 mod filter;
 mod search;
 #[cfg(test)]

@@ -1,14 +1,14 @@
 //! Finds a sequence or funnel for all people of a chunk, from indexed and from scanned rows.
 //!
-//! Sorting is the main cost, so most rows are dropped first. The rows of the rarest [`Anchor`] mark
-//! the time buckets around them in one word per person, and only rows in a marked bucket are kept.
+//! Sorting is the main cost, so [`Candidates`] drops most rows first.
 
 use std::ops::Range;
 
 use tagma_core::segment::{Anchor, FunnelSearch, Moment, SequenceSearch};
 
 use super::block::{Block, rows_of};
-use super::filter::{RowFilter, select_where};
+use super::candidates::Candidates;
+use super::filter::RowFilter;
 use super::workspace::{Row, Workspace, first_tie};
 use crate::chunk::ChunkSet;
 
@@ -17,6 +17,9 @@ const RANGE_ROWS: usize = 65_536;
 
 /// People who are searched together, so that the arrays by person stay in the cache.
 const RANGE_PEOPLE: u32 = 8_192;
+
+/// Anchors that are applied. Each one costs a pass over the people.
+const ANCHORS_MAX: usize = 4;
 
 /// Scanned rows whose memory is kept for the next chunk.
 const KEPT_ROWS: usize = 1 << 20;
@@ -50,7 +53,8 @@ pub struct TimelineSearch {
     min_level: u8,
     /// Whether rows matter that satisfy no condition.
     sees_others: bool,
-    anchor: Anchor,
+    /// The rarest first.
+    anchors: Vec<Anchor>,
     scanned: Vec<Row>,
     /// By scanned row.
     positions: Vec<u16>,
@@ -110,9 +114,10 @@ impl TimelineSearch {
     /// condition take part.
     pub fn new(matcher: Matcher, min_level: u8, sees_others: bool) -> Self {
         let min_level = min_level.clamp(1, matcher.max_level());
-        let anchor = matcher.anchors(min_level).pop();
+        let mut anchors = matcher.anchors(min_level);
+        anchors.reverse();
         Self {
-            anchor: anchor.expect("a sequence or funnel has at least one condition"),
+            anchors,
             matcher,
             min_level,
             sees_others,
@@ -122,12 +127,10 @@ impl TimelineSearch {
         }
     }
 
-    /// Uses the anchor with the fewest rows, by an estimate for a condition's bit. Later steps are
-    /// preferred, as they are without an estimate.
-    pub fn choose_anchor(&mut self, rows: impl Fn(u64) -> u64) {
-        let anchors = self.matcher.anchors(self.min_level).into_iter().rev();
-        let rarest = anchors.min_by_key(|anchor| rows(anchor.condition));
-        self.anchor = rarest.unwrap_or(self.anchor);
+    /// Uses the anchors with the fewest rows first, by an estimate for a condition's bit. Later
+    /// steps are preferred, as they are without an estimate.
+    pub fn order_anchors(&mut self, rows: impl Fn(u64) -> u64) {
+        self.anchors.sort_by_key(|anchor| rows(anchor.condition));
     }
 
     /// Adds `rows` of a scanned batch. The other slices have one element per row of the batch.
@@ -199,7 +202,11 @@ impl TimelineSearch {
         levels: &mut [u8],
         matched: &mut ChunkSet,
     ) {
-        self.mark_buckets(indexed, &positions, &mut space.buckets);
+        let candidates = &mut space.candidates;
+        candidates.reset(positions.clone(), &self.anchors, indexed.len());
+        for anchor in self.anchors.iter().take(ANCHORS_MAX) {
+            self.apply(*anchor, indexed, &positions, candidates);
+        }
         self.gather(indexed, &positions, space);
         space.group(positions.len());
         space.tied.clear();
@@ -249,59 +256,41 @@ impl TimelineSearch {
         })
     }
 
-    /// Log2 of a bucket's microseconds, such that an anchor reaches a few buckets. Bucket numbers
-    /// wrap around at 64, which only keeps more rows.
-    fn bucket_shift(&self) -> u32 {
-        let reach = self.anchor.before.saturating_add(self.anchor.after);
-        reach.max(2).ilog2() - 1
-    }
-
-    fn mark_buckets(
+    /// Keeps the candidates that are near a row of `anchor`.
+    fn apply(
         &self,
+        anchor: Anchor,
         indexed: &[IndexedRows<'_>],
         positions: &Range<u32>,
-        buckets: &mut Vec<u64>,
+        candidates: &mut Candidates,
     ) {
-        buckets.clear();
-        buckets.resize(positions.len(), 0);
-        let (anchor, shift) = (self.anchor, self.bucket_shift());
-        let mut mark = |position: u16, time: i64| {
-            let first = time.saturating_sub(anchor.before) >> shift;
-            let last = time.saturating_add(anchor.after) >> shift;
-            let reached = ((2_u64 << (last - first)) - 1).rotate_left(first as u32 % 64);
-            buckets[usize::from(position) - positions.start as usize] |= reached;
-        };
+        candidates.start_anchor();
         let is_anchor = |conditions: u64| conditions & anchor.condition != 0;
-        for IndexedRows { block, filter } in indexed {
-            if filter.by_code.iter().copied().any(is_anchor) {
-                let rows = block.rows_of(positions.clone());
-                rows.filter(|row| is_anchor(filter.of_code(block.code(*row))))
-                    .for_each(|row| mark(block.position(row), block.time(row)));
+        for (number, &IndexedRows { block, filter }) in indexed.iter().enumerate() {
+            let mut codes = filter.by_code.iter().copied();
+            if codes.clone().all(is_anchor) {
+                candidates.mark_block(anchor, number, block, |_| true);
+            } else if codes.any(is_anchor) {
+                let has_code = |code| is_anchor(filter.of_code(code));
+                candidates.mark_block(anchor, number, block, has_code);
             }
         }
         for row in self.scanned_of(positions.clone()).flatten() {
             let Moment { time, conditions } = self.scanned[row].moment;
-            if is_anchor(conditions) {
-                mark(self.positions[row], time);
+            if is_anchor(conditions) && candidates.contains(self.positions[row], time) {
+                candidates.mark(anchor, self.positions[row], time);
             }
         }
+        candidates.finish_anchor();
     }
 
     /// Collects the rows that are in a marked bucket of their person.
     fn gather(&self, indexed: &[IndexedRows<'_>], positions: &Range<u32>, space: &mut Workspace) {
         space.gathered.clear();
         space.owners.clear();
-        let (first, shift) = (positions.start as u16, self.bucket_shift());
-        let buckets = space.buckets.as_slice();
-        let is_marked = |position: u16, time: i64| {
-            let marked = buckets[usize::from(position.wrapping_sub(first))];
-            marked.wrapping_shr(time.wrapping_shr(shift) as u32) & 1 == 1
-        };
+        let (first, candidates) = (positions.start as u16, &mut space.candidates);
         for (number, &IndexedRows { block, filter }) in indexed.iter().enumerate() {
-            let is_near = |row| is_marked(block.position(row), block.time(row));
-            let rows = block.rows_of(positions.clone());
-            select_where(rows, &mut space.selected, is_near);
-            for &row in &space.selected {
+            for &row in candidates.rows_of(number, block) {
                 let time = block.time(row as usize);
                 let conditions = filter.conditions(block.code(row as usize), time);
                 let Some(conditions) = conditions.filter(|own| *own != 0 || self.sees_others)
@@ -316,7 +305,7 @@ impl TimelineSearch {
             }
         }
         for row in self.scanned_of(positions.clone()).flatten() {
-            if is_marked(self.positions[row], self.scanned[row].moment.time) {
+            if candidates.contains(self.positions[row], self.scanned[row].moment.time) {
                 space.owners.push(self.positions[row] - first);
                 space.gathered.push(self.scanned[row]);
             }

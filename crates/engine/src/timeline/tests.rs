@@ -141,7 +141,7 @@ fn pruning_and_late_arrivals_change_no_level() {
         let min_level = random.between(1, matcher.max_level().into()) as u8;
         let mut search = TimelineSearch::new(matcher.clone(), min_level, sees_others);
         let rarest = 1 << random.below(3);
-        search.choose_anchor(|condition| u64::from(condition != rarest));
+        search.order_anchors(|condition| u64::from(condition != rarest));
         let levels = searched(&mut search, &parts, &filter);
         let mut events = parts.concat();
         events.sort_by_key(|event| (event.position, event.time, event.arrival));

@@ -6,6 +6,8 @@ use std::ops::Range;
 
 use tagma_core::segment::Moment;
 
+use super::candidates::Candidates;
+
 /// A row that takes part in a search.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Row {
@@ -38,10 +40,8 @@ pub struct TiedRow<'a> {
 /// Reusable memory of [`super::TimelineSearch`].
 #[derive(Debug, Default)]
 pub struct Workspace {
-    /// By person of the range: time buckets near an anchor row, as bits.
-    pub(super) buckets: Vec<u64>,
-    pub(super) selected: Vec<u32>,
-    /// The rows near an anchor, and the place of each one's person in the range.
+    pub(super) candidates: Candidates,
+    /// The rows near the anchors, and the place of each one's person in the range.
     pub(super) gathered: Vec<Row>,
     pub(super) owners: Vec<u16>,
     /// The places of people who have such rows, in the order of `grouped`.
@@ -57,8 +57,9 @@ pub struct Workspace {
 impl Workspace {
     /// An upper bound for the bytes that a search over so many people and rows needs.
     pub fn bytes_for(people: usize, rows: usize) -> usize {
-        let per_person = size_of::<u64>() + size_of::<u32>() + size_of::<u16>();
-        people * per_person + rows * (2 * size_of::<Row>() + size_of::<Moment>() + size_of::<u16>())
+        let indexes = size_of::<u32>() + size_of::<u16>();
+        people * (2 * size_of::<u64>() + indexes)
+            + rows * (2 * size_of::<Row>() + size_of::<Moment>() + indexes)
     }
 
     /// The rows whose arrival [`super::TimelineSearch::finish_tied`] needs.

@@ -99,7 +99,7 @@ impl<'p> InOrder<'p> {
     pub(super) fn use_index(&mut self, index: &SourceIndex<'_>, slot: usize) {
         self.slot = slot;
         let rows = |condition| index.rows_with(slot, condition);
-        self.search.choose_anchor(rows);
+        self.search.order_anchors(rows);
     }
 
     /// Notes the rows of a batch; `places` are those of their people, `zone` is that of dates.
