@@ -28,6 +28,7 @@ mod identity;
 mod interval;
 mod leaf;
 mod narrow;
+mod numbers;
 mod person;
 mod program;
 mod row_keys;

@@ -5,15 +5,13 @@
 //! an answer that is an error. Then [`tagma_core::segment::scalar`] decides, person by person, so
 //! errors and their order are that module's alone.
 
-use std::cmp::Ordering::{self, Equal, Greater, Less};
-
 use tagma_core::{
     Value,
-    number::division_scale,
-    segment::{ArithmeticOp, CompareOp, Node, NodeKind},
+    segment::{CompareOp, Node, NodeKind},
 };
 
-use super::rows::RowAnswers;
+use super::{numbers::Numbers, rows::RowAnswers};
+use crate::chunk::ChunkSet;
 
 /// People who are computed together: the columns of a condition stay in the first-level cache.
 pub(super) const BLOCK_PEOPLE: usize = 512;
@@ -25,31 +23,24 @@ pub(super) struct Block<'a> {
     pub(super) positions: &'a [u16],
 }
 
-/// A value for each person of a block: bools as 0 and 1, days, microseconds, digits of decimals.
-#[derive(Debug, Clone)]
-struct Numbers {
-    values: Vec<Option<i64>>,
-    /// Digits after the point.
-    scale: u8,
-}
-
-const TRUE: Option<i64> = Some(1);
-const FALSE: Option<i64> = Some(0);
-
 impl Block<'_> {
-    /// Those for whom the condition is TRUE; `None` where they must be asked one by one.
-    pub(super) fn matching(self, condition: &Node) -> Option<impl Iterator<Item = u16>> {
-        let truths = self.positions.iter().zip(self.eval(condition)?.values);
-        Some(truths.filter_map(|(position, truth)| (truth == TRUE).then_some(*position)))
+    /// Adds those for whom the condition is TRUE to `people`. Returns `false`, and adds no one, if
+    /// they must be evaluated one by one.
+    pub(super) fn add_matching(self, condition: &Node, people: &mut ChunkSet) -> bool {
+        let Some(truths) = self.eval(condition) else {
+            return false;
+        };
+        let words = people.words_mut();
+        for (position, truth) in self.positions.iter().zip(truths.values) {
+            words[usize::from(*position) / 64] |= u64::from(truth == 1) << (position % 64);
+        }
+        true
     }
 
     fn eval(self, node: &Node) -> Option<Numbers> {
         let scale = node.value_type.scale();
         match &node.kind {
-            NodeKind::Rows(query) => Some(Numbers {
-                values: self.answers(*query)?,
-                scale,
-            }),
+            NodeKind::Rows(query) => Some(Numbers::new(&self.answers(*query)?, scale)),
             NodeKind::Literal(value) => {
                 Some(self.constant(plain(value)?, value.value_type().scale()))
             }
@@ -65,14 +56,13 @@ impl Block<'_> {
                 let value = self.eval(value)?;
                 let above = value.clone().compared(CompareOp::GtEq, self.eval(low)?)?;
                 let below = value.compared(CompareOp::LtEq, self.eval(high)?)?;
-                Some(above.decided_by(FALSE, &below).negated_if(*negated))
+                Some(above.decided_by(false, &below).negated_if(*negated))
             }
             NodeKind::IsNull { value, negated } => {
-                let is_null = |value: Option<i64>| Some(i64::from(value.is_none() != *negated));
-                Some(self.eval(value)?.truths(is_null))
+                Some(self.eval(value)?.nulls().negated_if(*negated))
             }
-            NodeKind::And(items) => self.connected(items, FALSE, TRUE),
-            NodeKind::Or(items) => self.connected(items, TRUE, FALSE),
+            NodeKind::And(items) => self.connected(items, false),
+            NodeKind::Or(items) => self.connected(items, true),
             NodeKind::Not(inner) => Some(self.eval(inner)?.negated_if(true)),
             NodeKind::Arithmetic { op, left, right } => {
                 let result = self.eval(left)?.computed(*op, self.eval(right)?)?;
@@ -85,7 +75,7 @@ impl Block<'_> {
             NodeKind::Coalesce(items) => {
                 let mut items = items.iter();
                 items.try_fold(self.constant(None, scale), |known, item| {
-                    Some(known.with(&self.eval(item)?.at_scale(scale)?, Option::or))
+                    Some(known.coalesced(&self.eval(item)?.at_scale(scale)?))
                 })
             }
             _ => None,
@@ -99,18 +89,13 @@ impl Block<'_> {
     }
 
     fn constant(self, value: Option<i64>, scale: u8) -> Numbers {
-        let values = vec![value; self.positions.len()];
-        Numbers { values, scale }
+        Numbers::constant(value, scale, self.positions.len())
     }
 
-    /// AND or OR: what one `decisive` operand makes it, and what it is without operands.
-    fn connected(
-        self,
-        items: &[Node],
-        decisive: Option<i64>,
-        empty: Option<i64>,
-    ) -> Option<Numbers> {
-        items.iter().try_fold(self.constant(empty, 0), |all, item| {
+    /// AND or OR, by the value with which one operand decides it.
+    fn connected(self, items: &[Node], decisive: bool) -> Option<Numbers> {
+        let empty = self.constant(Some((!decisive).into()), 0);
+        items.iter().try_fold(empty, |all, item| {
             Some(all.decided_by(decisive, &self.eval(item)?))
         })
     }
@@ -128,113 +113,9 @@ impl Block<'_> {
         };
         for (condition, value) in branches.iter().rev() {
             let (truths, values) = (self.eval(condition)?, self.eval(value)?.at_scale(scale)?);
-            let branch = truths.values.into_iter().zip(values.values);
-            for (chosen, (truth, value)) in chosen.values.iter_mut().zip(branch) {
-                *chosen = if truth == TRUE { value } else { *chosen };
-            }
+            chosen.replace_where(&truths, &values);
         }
         Some(chosen)
-    }
-}
-
-impl Numbers {
-    fn truths(mut self, of: impl Fn(Option<i64>) -> Option<i64>) -> Self {
-        self.values.iter_mut().for_each(|value| *value = of(*value));
-        Self { scale: 0, ..self }
-    }
-
-    fn with(mut self, other: &Self, of: impl Fn(Option<i64>, Option<i64>) -> Option<i64>) -> Self {
-        for (value, other) in self.values.iter_mut().zip(&other.values) {
-            *value = of(*value, *other);
-        }
-        self
-    }
-
-    /// NULL where either is; `None` where `of` is for somebody.
-    fn checked(mut self, other: &Self, of: impl Fn(i64, i64) -> Option<i64>) -> Option<Self> {
-        for (value, other) in self.values.iter_mut().zip(&other.values) {
-            *value = match value.zip(*other) {
-                Some((left, right)) => Some(of(left, right)?),
-                None => None,
-            };
-        }
-        Some(self)
-    }
-
-    /// The same numbers with no fewer digits after the point.
-    fn at_scale(mut self, scale: u8) -> Option<Self> {
-        let factor = 10_i64.checked_pow(scale.checked_sub(self.scale)?.into())?;
-        if factor > 1 {
-            for value in self.values.iter_mut().flatten() {
-                *value = value.checked_mul(factor)?;
-            }
-        }
-        Some(Self { scale, ..self })
-    }
-
-    /// Both at the greater scale.
-    fn aligned(self, other: Self) -> Option<(Self, Self)> {
-        let scale = self.scale.max(other.scale);
-        Some((self.at_scale(scale)?, other.at_scale(scale)?))
-    }
-
-    fn compared(self, op: CompareOp, other: Self) -> Option<Self> {
-        // A table, not branches: which way a comparison goes cannot be predicted.
-        let truths = [Less, Equal, Greater].map(|order| i64::from(op.holds(order)));
-        let truth = |order: Ordering| truths[(order as i8 + 1) as usize];
-        let (left, right) = self.aligned(other)?;
-        let truths = left.with(&right, |left, right| Some(truth(left?.cmp(&right?))));
-        Some(Self { scale: 0, ..truths })
-    }
-
-    /// Three-valued: `decisive` if one is, else NULL if one is.
-    fn decided_by(self, decisive: Option<i64>, other: &Self) -> Self {
-        self.with(other, |left, right| {
-            match left == decisive || right == decisive {
-                true => decisive,
-                false => left.and(right),
-            }
-        })
-    }
-
-    fn negated_if(self, negated: bool) -> Self {
-        self.truths(|truth| Some(truth? ^ i64::from(negated)))
-    }
-
-    fn computed(self, op: ArithmeticOp, other: Self) -> Option<Self> {
-        match op {
-            ArithmeticOp::Add => {
-                let (left, right) = self.aligned(other)?;
-                left.checked(&right, i64::checked_add)
-            }
-            ArithmeticOp::Sub => {
-                let (left, right) = self.aligned(other)?;
-                left.checked(&right, i64::checked_sub)
-            }
-            ArithmeticOp::Mul => Some(Self {
-                scale: self.scale.checked_add(other.scale)?,
-                ..self.checked(&other, i64::checked_mul)?
-            }),
-            ArithmeticOp::Div => self.divided(other),
-        }
-    }
-
-    /// Truncated toward zero; NULL for a divisor 0.
-    fn divided(self, divisors: Self) -> Option<Self> {
-        let (dividends, mut divisors) = self.aligned(divisors)?;
-        for divisor in &mut divisors.values {
-            divisor.take_if(|divisor| *divisor == 0);
-        }
-        let scale = division_scale();
-        let factor = 10_i64.checked_pow(scale.into())?;
-        let quotients = dividends.checked(&divisors, |dividend, divisor| {
-            // A 64-bit division is one instruction; a wider one is a call.
-            if let Some(scaled) = dividend.checked_mul(factor) {
-                return scaled.checked_div(divisor);
-            }
-            i64::try_from(i128::from(dividend) * i128::from(factor) / i128::from(divisor)).ok()
-        })?;
-        Some(Self { scale, ..quotients })
     }
 }
 

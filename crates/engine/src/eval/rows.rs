@@ -259,10 +259,10 @@ impl RowLeaf {
         if !inside.is_empty() && !values.holds(&self.node, None)? {
             inside.clear();
         }
-        let (rows, asked) = (people.rows, Vec::from_iter(asked.iter()));
-        for positions in asked.chunks(BLOCK_PEOPLE) {
-            if let Some(matching) = (Block { rows, positions }).matching(&self.node) {
-                matching.for_each(|position| inside.insert(position));
+        let (rows, mut listed) = (people.rows, Vec::with_capacity(asked.count() as usize));
+        asked.for_each(|position| listed.push(position as u16));
+        for positions in listed.chunks(BLOCK_PEOPLE) {
+            if (Block { rows, positions }).add_matching(&self.node, &mut inside) {
                 continue;
             }
             for position in positions {

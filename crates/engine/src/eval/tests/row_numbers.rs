@@ -123,10 +123,11 @@ fn a_block_gives_up_or_agrees_with_everybody_asked_alone() {
         let rows = &Answers(SCALES.map(of_query).into(), ChunkSet::default());
         let positions = &Vec::from_iter((0..PEOPLE).filter(|_| !random.one_in(4)));
         let condition = random_condition(random, 2);
-        let Some(found) = (Block { rows, positions }).matching(&condition) else {
+        let mut found = ChunkSet::default();
+        if !(Block { rows, positions }).add_matching(&condition, &mut found) {
             given_up.set(given_up.get() + 1);
             return;
-        };
+        }
         decided.set(decided.get() + 1);
         let holds = |position: &u16| {
             let truth = scalar::matches(&condition, &mut |input| match input {
@@ -136,7 +137,7 @@ fn a_block_gives_up_or_agrees_with_everybody_asked_alone() {
             truth.expect("what is an error for somebody is given up")
         };
         let expected = Vec::from_iter(positions.iter().copied().filter(holds));
-        assert_eq!(Vec::from_iter(found), expected, "{condition:?}");
+        assert_eq!(Vec::from_iter(found.iter()), expected, "{condition:?}");
     });
     assert!(
         decided.get() >= given_up.get() / 2,
