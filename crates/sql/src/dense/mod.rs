@@ -10,6 +10,7 @@
 
 mod exec;
 mod expressions;
+mod flags;
 mod program;
 mod router;
 mod rule;

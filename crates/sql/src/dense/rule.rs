@@ -18,6 +18,7 @@ use datafusion::physical_plan::{ChildrenPropertiesMode, ExecutionPlan, ReplaceCh
 
 use super::exec::DenseAggregateExec;
 use super::expressions::{Expression, column_index, has_lambda, node_count, substituted};
+use super::flags::FlagAggregateExec;
 use super::program::{Call, Program};
 use super::spread::is_spreadable;
 use crate::tables::{ShardScanExec, WindowSize};
@@ -42,7 +43,8 @@ const WINDOW_PEOPLE_MIN: usize = 64;
 const WINDOW_PEOPLE_MAX: usize = 32_768;
 
 /// Replaces an aggregation by `oneid` over filters and projections of a table scan. An aggregation
-/// without groups keeps its operator, but its scan is not merged either.
+/// without groups keeps its operator, but its scan is not merged either. An aggregation by
+/// booleans on a shard becomes a [`FlagAggregateExec`].
 ///
 /// It must be the last rule: no other rule knows what the order of such a scan means.
 #[derive(Debug)]
@@ -76,6 +78,12 @@ impl DenseAggregation {
         if groups.is_true_no_grouping() && !keeps_order {
             let input = in_windows(aggregate.input(), WindowSize(WINDOW_PEOPLE_MAX as u32))?;
             return input.map(|input| with_input(plan, input)).transpose();
+        }
+        // A plan that reads a shard's table is never serialized for other workers.
+        if let Some(by_flags) = FlagAggregateExec::new(aggregate)
+            && plan.exists(|node| Ok(node.is::<ShardScanExec>()))?
+        {
+            return Ok(Some(Arc::new(by_flags)));
         }
         let ([(key, _)], false) = (groups.expr(), groups.has_grouping_set()) else {
             return Ok(None);

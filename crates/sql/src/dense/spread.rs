@@ -22,7 +22,8 @@ pub(super) fn with_nulls(values: &ArrayRef, positions: &[u32], len: usize) -> Re
     }
     let nulls = || {
         let valid = values.nulls().map(NullBuffer::inner);
-        Some(NullBuffer::new(spread_bits(valid, positions, len)))
+        let has_nulls = values.len() - values.null_count() < len;
+        has_nulls.then(|| NullBuffer::new(spread_bits(valid, positions, len)))
     };
     match (values.data_type(), values.data_type().primitive_width()) {
         (DataType::Boolean, _) => {

@@ -299,3 +299,34 @@ fn the_window_fits_the_memory_pool() {
     assert_eq!(kind_of(&error), ErrorKind::Exhausted);
     assert_eq!(world.runtime.held_bytes().0, 0);
 }
+
+#[test]
+fn groups_of_booleans_equal_those_of_the_general_operator() {
+    let rows = random_rows(&mut StdRng::seed_from_u64(9), 20_000);
+    let world = world_of(TableKind::Events, 1_000, &rows);
+    let keys = [
+        "qty > 1",
+        "amount > 0",
+        "kind = 'pay'",
+        "day IS NULL",
+        "price > 1",
+        "qty = 0",
+    ];
+    let aggregates = format!(
+        "{}, sum(qty) FILTER (WHERE amount > 50)",
+        calls().join(", ")
+    );
+    for count in 2..=keys.len() {
+        let keys = keys[..count].join(", ");
+        let sql = format!("SELECT {keys}, {aggregates} FROM t GROUP BY {keys} ORDER BY {keys}");
+        let plan = assert_same(&world, &sql);
+        assert_eq!(plan.contains("FlagAggregateExec"), count <= 5, "{plan}");
+    }
+    let classes = |rest| {
+        let people = by_person(&["count(*) > 1".into(), "sum(amount) > 0".into()], rest);
+        format!("SELECT a0, a1, count(*) FROM ({people}) GROUP BY a0, a1 ORDER BY a0, a1")
+    };
+    assert!(assert_same(&world, &classes("")).contains("FlagAggregateExec"));
+    let (_, empty) = run(&world, &classes("WHERE kind = 'unknown'"), true);
+    assert_eq!(empty.expect("runs").num_rows(), 0);
+}

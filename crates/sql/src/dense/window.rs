@@ -21,7 +21,7 @@ use crate::tables::WindowSize;
 /// The state of one selection.
 struct Groups {
     /// By offset: the group index plus one, or 0 for a person without selected rows.
-    slots: Vec<u32>,
+    slots: Vec<u16>,
     /// By group index.
     offsets: Vec<u32>,
     /// By group index, if the selection counts rows.
@@ -41,7 +41,7 @@ impl Groups {
             let known = slots[*index];
             offsets[count] = *index as u32;
             count += usize::from(known == 0);
-            let slot = known | (count as u32 * u32::from(known == 0));
+            let slot = known | (count as u16 * u16::from(known == 0));
             slots[*index] = slot;
             *index = slot as usize - 1;
         }
@@ -52,7 +52,8 @@ impl Groups {
         let accumulators = self.accumulators.iter();
         let accumulated: usize = accumulators.map(|accumulator| accumulator.size()).sum();
         accumulated
-            + (self.slots.len() + self.offsets.capacity()) * size_of::<u32>()
+            + self.slots.len() * size_of::<u16>()
+            + self.offsets.capacity() * size_of::<u32>()
             + self.row_counts.capacity() * size_of::<u64>()
     }
 }
@@ -65,13 +66,13 @@ pub(super) struct Window {
     /// By offset, if any selection counts rows: the person's rows.
     row_counts: Vec<u64>,
     /// By offset: the person's position in the output.
-    ranks: Vec<u32>,
+    ranks: Vec<u16>,
     groups: Vec<Groups>,
 }
 
 impl Window {
     pub(super) fn new(program: Arc<Program>, size: WindowSize) -> Result<Self> {
-        let size = size.0 as usize;
+        let size = usize::from(u16::try_from(size.0).expect("the rule limits windows to 32,768"));
         let mut groups = Vec::with_capacity(program.selections.len());
         for selection in &program.selections {
             let aggregates = selection.aggregates.iter();
@@ -98,7 +99,7 @@ impl Window {
         let groups: usize = self.groups.iter().map(Groups::bytes).sum();
         groups
             + (self.present.len() + self.row_counts.len()) * size_of::<u64>()
-            + self.ranks.len() * size_of::<u32>()
+            + self.ranks.len() * size_of::<u16>()
     }
 
     /// Adds `batch`, all of whose rows are in the window that begins at the OneID `start`.
@@ -153,11 +154,11 @@ impl Window {
         let accumulators = self.groups.iter().map(|groups| groups.accumulators.len());
         let mut columns = vec![oneids; 1 + accumulators.sum::<usize>()];
         for (selection, groups) in self.program.selections.iter().zip(&mut self.groups) {
-            let mut positions = Vec::with_capacity(groups.offsets.len());
-            for offset in &groups.offsets {
-                positions.push(self.ranks[*offset as usize]);
-                groups.slots[*offset as usize] = 0;
-            }
+            let (ranks, slots) = (self.ranks.as_slice(), groups.slots.as_mut_slice());
+            let positions = Vec::from_iter(groups.offsets.iter().map(|offset| {
+                slots[*offset as usize] = 0;
+                u32::from(ranks[*offset as usize])
+            }));
             let has_all_rows = |group: usize| {
                 groups.row_counts[group] == self.row_counts[groups.offsets[group] as usize]
             };
@@ -189,7 +190,7 @@ impl Window {
             let mut bits = std::mem::take(word);
             while bits != 0 {
                 let offset = number * 64 + bits.trailing_zeros() as usize;
-                self.ranks[offset] = oneids.len() as u32;
+                self.ranks[offset] = oneids.len() as u16;
                 oneids.push(start + offset as i64);
                 bits &= bits - 1;
             }
