@@ -12,6 +12,7 @@ mod plan;
 mod preview;
 mod row_steps;
 mod rows;
+mod scan_budget;
 mod section;
 mod shape;
 mod shared_plan;

@@ -12,6 +12,7 @@ use tagma_engine::section::EncodedSection;
 use super::error::Error;
 use super::job::{ShardAt, TagSpec};
 use super::row_steps::RowSteps;
+use super::scan_budget::ScanBudget;
 use super::section::{AlivePeople, SectionTarget, SectionWriter};
 use super::shared_plan::shared_plan;
 use crate::session::{
@@ -96,6 +97,7 @@ async fn scan(
     for spec in specs {
         writers.push(SectionWriter::new(spec, shard, &alive, target));
     }
+    let mut budget = ScanBudget::new(memory_bytes, target.population);
     while let Some(batch) = stop.within(stream.try_next()).await?? {
         for (steps, writer) in tags.iter().zip(&mut writers) {
             stop.check()?;
@@ -103,15 +105,9 @@ async fn scan(
                 writer.write(&rows)?;
             }
         }
-        if writers
-            .iter()
-            .map(SectionWriter::memory_bytes)
-            .sum::<usize>()
-            > memory_bytes
-        {
-            let done = writers.iter().map(SectionWriter::ordinals_done).max();
-            let times = u64::from(target.population) * 5 / 4 / u64::from(done.unwrap_or(0).max(1));
-            let parts = usize::try_from(times + 1).unwrap_or(usize::MAX).max(2);
+        let bytes = writers.iter().map(SectionWriter::memory_bytes).sum();
+        let done = writers.iter().map(SectionWriter::ordinals_done).max();
+        if let Some(parts) = budget.scans_needed(done.unwrap_or(0), bytes) {
             return Err(SharedScanError::TooLarge { parts });
         }
     }
