@@ -70,11 +70,17 @@ impl Pool {
     {
         let (work, answers): (Vec<Work>, Vec<_>) = pieces.into_iter().map(wrap).unzip();
         self.queue.work.lock().0.extend(work);
-        self.queue.wake.notify_all();
+        if answers.len() == 1 {
+            self.queue.wake.notify_one();
+        } else {
+            self.queue.wake.notify_all();
+        }
         let mut results = Vec::with_capacity(answers.len());
-        for answer in answers {
+        // The last piece usually ends last, so the caller is woken once instead of for each piece.
+        for answer in answers.into_iter().rev() {
             results.push(answer.await.map_err(|_| BrokenOff)?);
         }
+        results.reverse();
         Ok(results)
     }
 
