@@ -14,6 +14,7 @@ mod members;
 mod moving;
 mod packs;
 mod person;
+mod person_range;
 mod person_sets;
 mod pool;
 mod recent_rows;

@@ -26,6 +26,7 @@ use tagma_sql::columns::numbers;
 use tagma_sql::run::{self, SectionFile};
 
 use super::few_people::FewPeople;
+use super::person_range::person_range;
 
 const ROWS: usize = 8_192;
 
@@ -75,6 +76,12 @@ impl Wanted<'_> {
         }
     }
 
+    /// The person, if exactly one is wanted.
+    fn single(self) -> Option<i64> {
+        let is_one = self.start().checked_add(1) == Some(self.end());
+        (is_one && !matches!(self, Self::NobodyAfter(_))).then(|| self.start())
+    }
+
     /// Whether somebody from `least` to `greatest` is wanted.
     pub(super) fn any_within(self, least: i64, greatest: i64) -> bool {
         match self {
@@ -92,7 +99,8 @@ impl Wanted<'_> {
 /// A place in a section: the rows after it are not given out yet.
 pub(super) struct Cursor {
     key: String,
-    stream: ParquetRecordBatchStream<SectionFile>,
+    /// `None` if the section has no wanted row.
+    stream: Option<Box<ParquetRecordBatchStream<SectionFile>>>,
     batch: Option<(RecordBatch, usize)>,
     end: i64,
 }
@@ -121,7 +129,24 @@ impl Cursor {
             source,
         };
         let footer = file.metadata().await.map_err(failed)?;
-        let (groups, rows) = pages(&footer, wanted);
+        let mut exact = None;
+        if let Some(oneid) = wanted.single() {
+            let found = person_range(&mut file, footer.metadata(), oneid).await;
+            exact = found.map_err(failed)?;
+        }
+        let (groups, rows) = match &exact {
+            Some(rows) => groups_with(footer.metadata(), rows),
+            None => pages(&footer, wanted),
+        };
+        let mut cursor = Self {
+            stream: None,
+            key: key.clone(),
+            batch: None,
+            end: wanted.end(),
+        };
+        if groups.is_empty() {
+            return Ok(cursor);
+        }
         let builder = ParquetRecordBatchStreamBuilder::new_with_metadata(file, footer);
         let builder = match rows {
             Some(rows) => builder.with_row_selection(rows),
@@ -132,23 +157,18 @@ impl Cursor {
             None => ProjectionMask::all(),
         };
         let builder = match wanted {
-            Wanted::These(people) => {
+            Wanted::These(people) if exact.is_none() => {
                 let theirs = only(people, builder.parquet_schema());
                 builder.with_row_filter(theirs)
             }
-            Wanted::Range(_) | Wanted::NobodyAfter(_) => builder,
+            _ => builder,
         };
         let stream = builder
             .with_projection(read)
             .with_row_groups(groups)
-            .with_batch_size(ROWS)
+            .with_batch_size(exact.map_or(ROWS, |rows| rows.len().min(ROWS)))
             .build();
-        let mut cursor = Self {
-            stream: stream.map_err(failed)?,
-            key: key.clone(),
-            batch: None,
-            end: wanted.end(),
-        };
+        cursor.stream = Some(Box::new(stream.map_err(failed)?));
         cursor.skip_below(wanted.start()).await?;
         Ok(cursor)
     }
@@ -200,8 +220,8 @@ impl Cursor {
 
     /// The OneIDs of the rows at hand, ascending; `None` at the end.
     async fn oneids(&mut self) -> Result<Option<ScalarBuffer<i64>>, Error> {
-        while self.batch.is_none() {
-            let Some(batch) = self.stream.next().await else {
+        while let (None, Some(stream)) = (&self.batch, &mut self.stream) {
+            let Some(batch) = stream.next().await else {
                 return Ok(None);
             };
             let batch = batch.map_err(|source| self.failed(source))?;
@@ -244,6 +264,28 @@ fn only(people: &Arc<FewPeople>, columns: &SchemaDescriptor) -> RowFilter {
     };
     let oneid = ProjectionMask::columns(columns, ["oneid"]);
     RowFilter::new(vec![Box::new(ArrowPredicateFn::new(oneid, theirs))])
+}
+
+/// The row groups that have these rows of the section, and the rows within them.
+fn groups_with(
+    parquet: &ParquetMetaData,
+    rows: &Range<usize>,
+) -> (Vec<usize>, Option<RowSelection>) {
+    let (mut groups, mut start, mut end) = (Vec::new(), 0, 0);
+    for (number, group) in parquet.row_groups().iter().enumerate() {
+        if rows.is_empty() || end >= rows.end {
+            break;
+        }
+        end += group.num_rows() as usize;
+        if end <= rows.start {
+            start = end;
+        } else {
+            groups.push(number);
+        }
+    }
+    let within = std::iter::once(rows.start - start..rows.end - start);
+    let selection = || RowSelection::from_consecutive_ranges(within, end - start);
+    (groups, (!rows.is_empty()).then(selection))
 }
 
 /// The row groups that may hold wanted people, and their rows in such pages; `None`: all rows.

@@ -6,7 +6,7 @@ use std::path::Path;
 use arrow::array::{ArrayRef, Int64Array};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
-use tagma_sql::run::{BlockReader, RunMeta, RunOptions, encode_run};
+use tagma_sql::run::{BlockReader, EncodedRun, RunMeta, RunOptions, encode_run};
 use tagma_store::Store;
 
 use super::*;
@@ -15,15 +15,12 @@ use crate::testing::orders;
 /// Two row groups, each of several pages.
 const PEOPLE: i64 = 200_000;
 
-/// One order of everybody, in a run that is damaged in the middle: nearly all of it is amounts.
-fn damaged_run(folder: &Path, amounts: &[i64]) -> Arc<RunMeta> {
-    let numbers = || -> ArrayRef { Arc::new(Int64Array::from_iter_values(0..PEOPLE)) };
+/// A run of orders, given in the order of their people.
+fn run_of(oneids: Vec<i64>, amounts: &[i64]) -> EncodedRun {
+    let arrivals: ArrayRef = Arc::new(Int64Array::from_iter_values(0..oneids.len() as i64));
+    let oneids: ArrayRef = Arc::new(Int64Array::from(oneids));
     let amounts: ArrayRef = Arc::new(Int64Array::from(amounts.to_vec()));
-    let columns = [
-        ("oneid", numbers()),
-        ("_seq", numbers()),
-        ("amount", amounts),
-    ];
+    let columns = [("oneid", oneids), ("_seq", arrivals), ("amount", amounts)];
     let rows = RecordBatch::try_from_iter(columns).expect("rows");
     let options = RunOptions {
         key: "run".to_owned(),
@@ -31,7 +28,12 @@ fn damaged_run(folder: &Path, amounts: &[i64]) -> Arc<RunMeta> {
         partition: None,
         section_rows: usize::MAX,
     };
-    let mut run = encode_run(&orders(), &[rows], &options).expect("a run");
+    encode_run(&orders(), &[rows], &options).expect("a run")
+}
+
+/// One order of everybody, in a run that is damaged in the middle: nearly all of it is amounts.
+fn damaged_run(folder: &Path, amounts: &[i64]) -> Arc<RunMeta> {
+    let mut run = run_of((0..PEOPLE).collect(), amounts);
     let middle = run.bytes.len() * 2 / 5;
     run.bytes[middle] ^= 1;
     fs::write(folder.join("run"), run.bytes).expect("stored");
@@ -68,5 +70,36 @@ async fn pages_without_a_row_of_a_few_people_are_not_fetched() {
         let people = Arc::new(FewPeople::new(people));
         let found = amounts_of(file(), Wanted::These(&people)).await;
         assert_eq!(found.expect("their pages are whole"), expected);
+    }
+}
+
+#[tokio::test]
+async fn one_person_is_found_across_steps_pages_and_row_groups() {
+    // The row at which each person ends. People have odd OneIDs, so the even ones have no rows.
+    let ends = [
+        1, 512, 515, 8_192, 8_193, 40_000, 131_072, 131_073, 262_100, 262_200, 262_201,
+    ];
+    let person = |row| 2 * ends.partition_point(|end| *end <= row) as i64 + 1;
+    let amounts = Vec::from_iter(0..262_201);
+    let run = run_of(amounts.iter().copied().map(person).collect(), &amounts);
+    let folder = tempfile::tempdir().expect("a folder");
+    let store = Store::open_local(folder.path()).expect("a store");
+    fs::write(folder.path().join("run"), run.bytes).expect("stored");
+    let (blocks, run) = (
+        BlockReader::new(store.object_store(), 16),
+        Arc::new(run.meta),
+    );
+    let file = || SectionFile::new(blocks.clone(), Arc::clone(&run), 0);
+    let footer = file().metadata().await.expect("a footer");
+    for oneid in 0..=2 * ends.len() as i64 {
+        let expected = Vec::from_iter(amounts.iter().copied().filter(|row| person(*row) == oneid));
+        let rows = person_range(&mut file(), footer.metadata(), oneid).await;
+        let rows = rows.expect("readable").expect("a page index");
+        assert_eq!(rows.len(), expected.len());
+        let people = Arc::new(FewPeople::new(vec![oneid]));
+        for wanted in [Wanted::These(&people), Wanted::Range(&(oneid..oneid + 1))] {
+            let found = amounts_of(file(), wanted).await.expect("readable");
+            assert!(found == expected, "person {oneid}");
+        }
     }
 }
