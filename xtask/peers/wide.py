@@ -118,10 +118,12 @@ def tag_run(session: Session, dataset: Dataset, servers: list[Server], peers: li
         response = server.client.run_tags(list(WIDE_TAGS))
 
         def rows() -> Rows:
-            prefix = f"tag/{response.run:020}/"
+            # The run's number is zero-padded in the keys of manifests, but not in those of packs.
+            prefix = (f"tag/{response.run:020}/", f"tag/{response.run}/")
             sizes = [size for key, size in server.objects().items() if key.startswith(prefix)]
-            if not sizes:
-                raise RuntimeError(f"the object store has no files of tag run {response.run}")
+            # Every generated value needs at least a bit.
+            if sum(sizes) * 8 < sum(each.rows for each in response.versions):
+                raise RuntimeError(f"files of tag run {response.run} were not found")
             mib[server.name] = sum(sizes) / MIB
             return [summary(each.tag, each.rows, each.min, each.max) for each in response.versions]
 
