@@ -10,12 +10,13 @@ use std::arch::x86_64::{
     _mm256_min_epu32, _mm256_movemask_epi8, _mm256_movemask_pd, _mm256_movemask_ps,
     _mm256_or_si256, _mm256_packs_epi16, _mm256_permute4x64_epi64, _mm256_set_m128i,
     _mm256_set1_epi8, _mm256_set1_epi16, _mm256_set1_epi32, _mm256_set1_epi64x,
-    _mm256_shuffle_epi8, _mm256_srli_epi16, _mm256_sub_epi8, _mm256_sub_epi16, _mm256_sub_epi32,
-    _mm256_sub_epi64, _mm256_xor_si256, _pdep_u64, _pext_u64,
+    _mm256_shuffle_epi8, _mm256_srli_epi16, _mm256_srlv_epi32, _mm256_sub_epi8, _mm256_sub_epi16,
+    _mm256_sub_epi32, _mm256_sub_epi64, _mm256_xor_si256, _pdep_u64, _pext_u64,
 };
 
 use super::{
-    BITMAP_BYTES, ByteTable, PlaneCounts, PlaneTable, PositionList, Words, bits, portable,
+    BITMAP_BYTES, ByteTable, PACKED_BITS_MAX, PlaneCounts, PlaneTable, PositionList, Words, bits,
+    portable,
 };
 
 /// Builds a portable body with the features of this file.
@@ -138,15 +139,21 @@ pub(super) fn range_16(codes: &[u8], low: u16, high: u16, out: &mut Words) {
 #[inline]
 #[target_feature(enable = "avx2")]
 pub(super) fn load_spread(bytes: &[u8], at: usize, order: __m256i) -> __m256i {
-    let (lower, upper) = (&bytes[at..][..16], &bytes[at + 12..][..16]);
+    _mm256_shuffle_epi8(load_lanes(bytes, at, at + 12), order)
+}
+
+/// 16 bytes from each of two offsets.
+#[inline]
+#[target_feature(enable = "avx2")]
+fn load_lanes(bytes: &[u8], lower: usize, upper: usize) -> __m256i {
+    let (lower, upper) = (&bytes[lower..][..16], &bytes[upper..][..16]);
     // SAFETY: both are 16 readable bytes, and `loadu` asks for no alignment.
-    let lanes = unsafe {
+    unsafe {
         _mm256_set_m128i(
             _mm_loadu_si128(upper.as_ptr().cast()),
             _mm_loadu_si128(lower.as_ptr().cast()),
         )
-    };
-    _mm256_shuffle_epi8(lanes, order)
+    }
 }
 
 /// Where the bytes of codes of `N` bytes go that become `M` wide, in a lane of 16; the others
@@ -248,6 +255,40 @@ pub(super) fn range_64(codes: &[u8], low: u64, high: u64, out: &mut Words) {
     }
     if let Some(word) = out.get_mut(blocks.len()) {
         *word |= portable::range_word::<u64, 8>(rest, low, high - low);
+    }
+}
+
+/// Eight values take `bits` bytes, so one shuffle and one shift unpack every group of eight.
+#[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
+pub(super) fn range_packed(bytes: &[u8], bits: usize, low: u32, high: u32, out: &mut [u64]) {
+    const BLOCK_BYTES: usize = 8 * PACKED_BITS_MAX + 16;
+    assert!(bits <= PACKED_BITS_MAX);
+    let (mut order, mut shifts, upper) = ([0; 32], [0; 32], bits / 2);
+    for value in 0..8 {
+        let first = value * bits / 8 - value / 4 * upper;
+        (0..4).for_each(|byte| order[4 * value + byte] = (first + byte) as u8);
+        shifts[4 * value] = (value * bits % 8) as u8;
+    }
+    let (order, shifts) = (load(&order, 0), load(&shifts, 0));
+    let [mask, floor, span] =
+        [(1 << bits) - 1, low, high - low].map(|number| _mm256_set1_epi32(number.cast_signed()));
+    let mut padded = [0; BLOCK_BYTES];
+    for (word, start) in out.iter_mut().zip((0..bytes.len()).step_by(8 * bits)) {
+        let rest = &bytes[start..];
+        if rest.len() < BLOCK_BYTES {
+            padded[..rest.len()].copy_from_slice(rest);
+        }
+        let block = rest.first_chunk().unwrap_or(&padded);
+        read_ahead(block);
+        *word = 0;
+        for part in 0..8 {
+            let lanes = load_lanes(block, part * bits, part * bits + upper);
+            let values = _mm256_srlv_epi32(_mm256_shuffle_epi8(lanes, order), shifts);
+            let distance = _mm256_sub_epi32(_mm256_and_si256(values, mask), floor);
+            let hit = _mm256_cmpeq_epi32(_mm256_min_epu32(distance, span), distance);
+            let hits = _mm256_movemask_ps(_mm256_castsi256_ps(hit)).cast_unsigned();
+            *word |= u64::from(hits) << (part * 8);
+        }
     }
 }
 

@@ -28,6 +28,9 @@ pub(crate) const LISTED_WORDS: usize = 64;
 /// The positions of the ones of that many words, and space that [`list_ones`] may overwrite.
 pub(crate) type PositionList = [u16; (LISTED_WORDS + 1) * 64];
 
+/// The widest packed value that always fits in four bytes.
+pub(crate) const PACKED_BITS_MAX: usize = 25;
+
 /// The weights of up to 16 codes or ranges.
 pub(crate) type WeightTable = [i32; 16];
 
@@ -166,6 +169,11 @@ kernel! {
 kernel! {
     /// Ors into `out` the positions whose 64-bit code is within `low..=high`.
     range_64(codes: &[u8], low: u64, high: u64, out: &mut Words)
+}
+kernel! {
+    /// Sets `out` to the bitmap of the packed values within `low..=high`, which is not empty.
+    /// Values have 1 to [`PACKED_BITS_MAX`] bits. Bits after the last value are unspecified.
+    range_packed(bytes: &[u8], bits: usize, low: u32, high: u32, out: &mut [u64])
 }
 kernel! {
     /// Ors into `out` the positions whose 8-bit code is a member.

@@ -23,10 +23,10 @@ mod sums_avx2;
 mod tests;
 
 pub(crate) use dispatch::{
-    BITMAP_BYTES, ByteTable, LISTED_WORDS, PlaneCounts, PlaneTable, PositionList, WeightTable,
-    Words, add_by_rank, add_planes, add_ranges_16, add_ranges_24, add_where, and_bytes,
-    and_not_array, and_not_bytes, and_not_words, and_words, count_planes, count_words, deposit,
-    extract, list_ones, members_1, members_2, members_4, members_8, or_array, or_bytes, or_words,
-    positions_where, prefetch, range, vectorized,
+    BITMAP_BYTES, ByteTable, LISTED_WORDS, PACKED_BITS_MAX, PlaneCounts, PlaneTable, PositionList,
+    WeightTable, Words, add_by_rank, add_planes, add_ranges_16, add_ranges_24, add_where,
+    and_bytes, and_not_array, and_not_bytes, and_not_words, and_words, count_planes, count_words,
+    deposit, extract, list_ones, members_1, members_2, members_4, members_8, or_array, or_bytes,
+    or_words, positions_where, prefetch, range, range_packed, vectorized,
 };
 pub(crate) use portable::pack as pack_flags;

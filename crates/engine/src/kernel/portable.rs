@@ -232,6 +232,21 @@ pub(super) fn range_64(codes: &[u8], low: u64, high: u64, out: &mut Words) {
     range::<u64, 8>(codes, low, high - low, out);
 }
 
+pub(super) fn range_packed(bytes: &[u8], bits: usize, low: u32, high: u32, out: &mut [u64]) {
+    let mask = (1 << bits) - 1;
+    for (word, block) in out.iter_mut().zip(bytes.chunks(8 * bits)) {
+        let mut padded = [0; 8 * super::PACKED_BITS_MAX + 4];
+        padded[..block.len()].copy_from_slice(block);
+        *word = (0..64).rev().fold(0, |word, row| {
+            let stored = padded[row * bits / 8..]
+                .first_chunk()
+                .expect("it is padded");
+            let value = (u32::from_le_bytes(*stored) >> (row * bits % 8)) & mask;
+            word << 1 | u64::from(value.wrapping_sub(low) <= high - low)
+        });
+    }
+}
+
 #[inline(always)]
 pub(super) fn members_8(codes: &[u8], table: &ByteTable, out: &mut Words) {
     for (block, word) in codes.chunks(64).zip(out.iter_mut()) {

@@ -331,3 +331,26 @@ fn plane_counts_are_those_of_single_codes() {
         }
     });
 }
+
+#[test]
+fn packed_values_are_compared_at_every_width() {
+    for_seeds(300, |random| {
+        let bits = 1 + random.below(PACKED_BITS_MAX as u64) as usize;
+        let bytes = Vec::from_iter((0..random.below(900)).map(|_| random.next() as u8));
+        let mut bounds = [(); 2].map(|()| random.below(1 << bits) as u32);
+        bounds.sort_unstable();
+        let ([low, high], rows) = (bounds, bytes.len() * 8 / bits);
+        let bit = |at: usize| u32::from(bytes[at / 8] >> (at % 8) & 1);
+        for kernel in [range_packed, portable::range_packed] {
+            let mut out = vec![random.next(); rows.div_ceil(64)];
+            kernel(&bytes, bits, low, high, &mut out);
+            for row in 0..rows {
+                let value: u32 = (0..bits).map(|at| bit(row * bits + at) << at).sum();
+                assert_eq!(
+                    out[row / 64] >> (row % 64) & 1 == 1,
+                    (low..=high).contains(&value)
+                );
+            }
+        }
+    });
+}

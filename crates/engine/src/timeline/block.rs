@@ -11,7 +11,9 @@
 
 use std::ops::Range;
 
+use super::filter::TimeRange;
 use crate::chunk::ChunkSet;
+use crate::kernel::{self, LISTED_WORDS, PositionList};
 
 const HEADER_BYTES: usize = 14;
 const PADDING_BYTES: usize = 8;
@@ -93,13 +95,55 @@ impl<'a> Block<'a> {
         Vec::from_iter(positions.map(|own| u32::from(u16::from_le_bytes(*own))))
     }
 
-    /// Adds the people of `rows` to a set.
+    /// Adds the people of `rows`, which are distinct, to a set.
     pub fn add_people(&self, rows: &[u32], people: &mut ChunkSet) {
-        let words = people.words_mut();
-        for row in rows {
-            let position = usize::from(self.position(*row as usize));
-            words[position / 64] |= 1 << (position % 64);
+        let position = |row: &u32| self.position(*row as usize);
+        if rows.len() == self.positions.len() {
+            add_positions(self.positions, |own| u16::from_le_bytes(*own), people);
+        } else {
+            add_positions(rows, position, people);
         }
+    }
+
+    /// Replaces `selected` with those of `rows` whose time is in `times`, by comparing the packed
+    /// offsets. Returns `false`, and does nothing, if the kernel does not support their width.
+    pub(super) fn select_times(
+        &self,
+        rows: Range<usize>,
+        times: TimeRange,
+        selected: &mut Vec<u32>,
+    ) -> bool {
+        let Packed { bytes, bits, mask } = self.offsets;
+        if !(1..=kernel::PACKED_BITS_MAX).contains(&bits) || self.unit == 0 {
+            return false;
+        }
+        selected.clear();
+        let offset = |time: i64| time.max(self.base).abs_diff(self.base);
+        let low = offset(times.first).div_ceil(self.unit);
+        let high = mask.min(offset(times.last) / self.unit);
+        if times.last < self.base || low > high {
+            return true;
+        }
+        let (mut words, mut list): (_, PositionList) = ([0; LISTED_WORDS], [0; _]);
+        for start in (rows.start / 64 * 64..rows.end).step_by(LISTED_WORDS * 64) {
+            let words = &mut words[..(rows.end - start).div_ceil(64).min(LISTED_WORDS)];
+            kernel::range_packed(
+                &bytes[start / 8 * bits..],
+                bits,
+                low as u32,
+                high as u32,
+                words,
+            );
+            let count = kernel::list_ones(words, 0, &mut list);
+            let wanted = rows.start.saturating_sub(start) as u32..(rows.end - start) as u32;
+            let found = &list[rows_of(&list[..count], wanted, |row| *row)];
+            selected.extend(
+                found
+                    .iter()
+                    .map(|row| (start as u32).wrapping_add(u32::from(*row))),
+            );
+        }
+        true
     }
 
     #[inline]
@@ -117,6 +161,26 @@ impl<'a> Block<'a> {
     pub(super) fn code(&self, row: usize) -> usize {
         self.codes.get(row) as usize
     }
+}
+
+fn add_positions<T>(rows: &[T], position: impl Fn(&T) -> u16, people: &mut ChunkSet) {
+    let words = people.words_mut();
+    kernel::vectorized(
+        #[inline(always)]
+        move || {
+            let mut add = |row: &T| {
+                let position = usize::from(position(row));
+                words[position / 64] |= 1 << (position % 64);
+            };
+            // Neighboring rows wait for each other to change a word, so two halves alternate.
+            let (lower, upper) = rows.split_at(rows.len() / 2);
+            for (left, right) in lower.iter().zip(upper) {
+                add(left);
+                add(right);
+            }
+            upper.last().into_iter().for_each(add);
+        },
+    );
 }
 
 /// The rows whose position is in `wanted`, among rows in ascending order of their positions.

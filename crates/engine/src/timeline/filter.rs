@@ -68,7 +68,11 @@ impl RowFilter {
                 selected.extend(rows.start as u32..rows.end as u32);
             }
             (true, false) => select_where(rows, selected, has_event),
-            (false, true) => select_where(rows, selected, has_time),
+            (false, true) => {
+                if !block.select_times(rows.clone(), times, selected) {
+                    select_where(rows, selected, has_time);
+                }
+            }
             (true, true) => select_where(rows, selected, |row| has_event(row) & has_time(row)),
         }
     }

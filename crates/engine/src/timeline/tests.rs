@@ -50,6 +50,46 @@ fn a_block_returns_its_rows_at_every_width() {
     });
 }
 
+#[test]
+fn a_time_filter_selects_the_rows_within_its_bounds() {
+    for_seeds(400, |random| {
+        let (unit, reach) = (
+            *random.pick(&[1, 1_000, SECOND]),
+            (1 << random.below(28)) - 1,
+        );
+        let count = *random.pick(&[1, 63, 64, 700, 9_001]);
+        let events = Vec::from_iter((0..count).map(|row| Event {
+            position: row as u16 / 2 * 9,
+            time: random.between(-reach, reach) * unit,
+            arrival: 0,
+            code: 0,
+        }));
+        let [first, last] = [i64::MIN, i64::MAX].map(|open| {
+            let near = random.pick(&events).time + random.between(-1, 1);
+            *random.pick(&[near, near, near, open, open / -2])
+        });
+        let filter = RowFilter {
+            by_code: vec![RowFilter::SELECTED],
+            times: TimeRange { first, last },
+            timed_conditions: Vec::new(),
+        };
+        let rows = random.below(count / 2 + 1) as usize..(count - random.below(2)) as usize;
+        let (bytes, mut selected, mut people) = (encoded(&events), vec![7], ChunkSet::default());
+        let block = Block::parse(&bytes, events.len()).expect("a block");
+        filter.select(&block, rows.clone(), &mut selected);
+        let expected = rows.filter(|row| (first..=last).contains(&events[*row].time));
+        assert!(
+            expected
+                .clone()
+                .eq(selected.iter().map(|row| *row as usize))
+        );
+        block.add_people(&selected, &mut people);
+        let mut positions = Vec::from_iter(expected.map(|row| events[row].position));
+        positions.dedup();
+        assert!(people.iter().eq(positions));
+    });
+}
+
 fn random_matcher(random: &mut Random) -> (Matcher, bool) {
     if random.one_in(2) {
         let patterns = [
