@@ -211,6 +211,17 @@ impl ChunkSet {
         }
     }
 
+    /// Its positions as a list, ascending.
+    pub(crate) fn list(&self) -> Vec<u16> {
+        let mut list = Vec::with_capacity(self.count() as usize);
+        if self.is_scattered(CHUNK_ORDINALS) {
+            self.for_each_batch(CHUNK_ORDINALS, |batch| list.extend_from_slice(batch));
+        } else {
+            self.for_each(|position| list.push(position as u16));
+        }
+        list
+    }
+
     /// Whether the words below position `len` are mostly neither empty nor full, so that a loop
     /// over the ones of each word would be mispredicted. It is estimated from a few words.
     pub(crate) fn is_scattered(&self, len: u32) -> bool {

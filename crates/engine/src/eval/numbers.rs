@@ -11,6 +11,8 @@ use tagma_core::{
     segment::{ArithmeticOp, CompareOp},
 };
 
+use crate::kernel::vectorized;
+
 /// Bools as 0 and 1, days, microseconds, or the digits of decimals.
 #[derive(Debug, Clone)]
 pub(super) struct Numbers {
@@ -37,6 +39,14 @@ impl Numbers {
         }
     }
 
+    pub(super) fn without_nulls(values: Vec<i64>, scale: u8) -> Self {
+        Self {
+            valid: vec![true; values.len()],
+            values,
+            scale,
+        }
+    }
+
     pub(super) fn constant(value: Option<i64>, scale: u8, len: usize) -> Self {
         Self {
             values: vec![value.unwrap_or(0); len],
@@ -50,10 +60,16 @@ impl Numbers {
     fn with(mut self, other: &Self, mut of: impl FnMut(Slot, Slot) -> (i64, bool)) -> Self {
         let slot = |value, is_valid| Slot { value, is_valid };
         let own = self.values.iter_mut().zip(&mut self.valid);
-        for ((value, valid), other) in own.zip(other.values.iter().zip(&other.valid)) {
-            let (result, is_valid) = of(slot(*value, *valid), slot(*other.0, *other.1));
-            (*value, *valid) = (select_unpredictable(is_valid, result, 0), is_valid);
-        }
+        let pairs = own.zip(other.values.iter().zip(&other.valid));
+        vectorized(
+            #[inline(always)]
+            move || {
+                for ((value, valid), other) in pairs {
+                    let (result, is_valid) = of(slot(*value, *valid), slot(*other.0, *other.1));
+                    (*value, *valid) = (select_unpredictable(is_valid, result, 0), is_valid);
+                }
+            },
+        );
         self
     }
 
@@ -87,11 +103,12 @@ impl Numbers {
     }
 
     pub(super) fn compared(self, op: CompareOp, other: Self) -> Option<Self> {
-        let truths = [Less, Equal, Greater].map(|order| i64::from(op.holds(order)));
+        let [less, equal, greater] = [Less, Equal, Greater].map(|order| op.holds(order));
         let (left, right) = self.aligned(other)?;
-        let truths = left.with(&right, |left, right| {
-            let order = left.value.cmp(&right.value) as i8 + 1;
-            (truths[order as usize], left.is_valid & right.is_valid)
+        let truths = left.with(&right, move |left, right| {
+            let (a, b) = (left.value, right.value);
+            let holds = ((a < b) & less) | ((a == b) & equal) | ((a > b) & greater);
+            (i64::from(holds), left.is_valid & right.is_valid)
         });
         Some(Self { scale: 0, ..truths })
     }
@@ -132,9 +149,14 @@ impl Numbers {
     /// Takes the values of `other`, which has the same scale, where `condition` is TRUE.
     pub(super) fn replace_where(&mut self, condition: &Self, other: &Self) {
         fn blend<T: Copy>(own: &mut [T], truths: &[i64], others: &[T]) {
-            for (own, (truth, other)) in own.iter_mut().zip(truths.iter().zip(others)) {
-                *own = select_unpredictable(*truth == 1, *other, *own);
-            }
+            vectorized(
+                #[inline(always)]
+                move || {
+                    for (own, (truth, other)) in own.iter_mut().zip(truths.iter().zip(others)) {
+                        *own = select_unpredictable(*truth == 1, *other, *own);
+                    }
+                },
+            );
         }
         blend(&mut self.values, &condition.values, &other.values);
         blend(&mut self.valid, &condition.values, &other.valid);

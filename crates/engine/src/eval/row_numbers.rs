@@ -40,7 +40,10 @@ impl Block<'_> {
     fn eval(self, node: &Node) -> Option<Numbers> {
         let scale = node.value_type.scale();
         match &node.kind {
-            NodeKind::Rows(query) => Some(Numbers::new(&self.answers(*query)?, scale)),
+            NodeKind::Rows(query) => Some(match self.rows.totals(*query, self.positions) {
+                Some(values) => Numbers::without_nulls(values, scale),
+                None => Numbers::new(&self.answers(*query)?, scale),
+            }),
             NodeKind::Literal(value) => {
                 Some(self.constant(plain(value)?, value.value_type().scale()))
             }

@@ -75,18 +75,20 @@ impl RowChunk<'_> {
         found: &ChunkSet,
         holds: impl Fn(Option<u16>) -> Result<bool, Error>,
     ) -> Result<ChunkSet, Error> {
-        let (mut with, mut without) = (self.alive.clone(), self.alive.clone());
-        with.and(found);
-        without.and_not(found);
-        if !without.is_empty() && !holds(None)? {
-            without.clear();
+        let mut inside = found.clone();
+        inside.and(self.alive);
+        // `holds` may fail, so it is evaluated only for an answer that a living person has.
+        let is_any_absent = inside != *self.alive;
+        let holds_if_absent = is_any_absent && holds(None)?;
+        let first = inside.iter().next();
+        let holds_if_found = first.is_some() && holds(first)?;
+        if holds_if_absent {
+            inside.assign(self.alive);
         }
-        let first = with.iter().next();
-        if first.is_some() && !holds(first)? {
-            with.clear();
+        if !holds_if_found {
+            inside.and_not(found);
         }
-        with.or(&without);
-        Ok(with)
+        Ok(inside)
     }
 }
 

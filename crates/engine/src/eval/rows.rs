@@ -51,6 +51,11 @@ pub trait RowAnswers {
         None
     }
 
+    /// The same if no answer can be null, as for counts and sums. Else `None`.
+    fn totals(&self, _query: usize, _positions: &[u16]) -> Option<Vec<i64>> {
+        None
+    }
+
     /// The answer to a question of the plan, by its number; `None` is somebody without rows.
     ///
     /// # Errors
@@ -259,8 +264,7 @@ impl RowLeaf {
         if !inside.is_empty() && !values.holds(&self.node, None)? {
             inside.clear();
         }
-        let (rows, mut listed) = (people.rows, Vec::with_capacity(asked.count() as usize));
-        asked.for_each(|position| listed.push(position as u16));
+        let (rows, listed) = (people.rows, asked.list());
         for positions in listed.chunks(BLOCK_PEOPLE) {
             if (Block { rows, positions }).add_matching(&self.node, &mut inside) {
                 continue;

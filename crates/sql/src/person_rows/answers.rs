@@ -71,7 +71,7 @@ pub(super) struct ChunkAnswers<'p> {
     pub(super) plan: &'p RowPlan,
     /// By number of the question.
     pub(super) answers: Vec<Answer>,
-    /// People of whom a row counted, or failed to. Complete after [`Self::finish`].
+    /// People of whom a row counted, or failed to. Read it through [`RowAnswers::met`].
     pub(super) met: ChunkSet,
 }
 
@@ -99,6 +99,9 @@ impl<'p> ChunkAnswers<'p> {
 
     /// Adds the people to `met` whom the answers record themselves.
     pub(super) fn finish(&mut self) {
+        if self.only_exists().is_some() {
+            return;
+        }
         for answer in &self.answers {
             if let Tally::Exists(found) = &answer.tally {
                 self.met.or(found);
@@ -107,6 +110,11 @@ impl<'p> ChunkAnswers<'p> {
                 self.met.insert(*place as u16);
             }
         }
+    }
+
+    /// The result of a plan that is one `EXISTS`, which replaces `met` without a copy.
+    fn only_exists(&self) -> Option<&ChunkSet> {
+        self.exists(0).filter(|_| self.answers.len() == 1)
     }
 
     /// If the queries are the steps of a path: the labels after its start, or `None` without one.
@@ -132,7 +140,7 @@ impl<'p> ChunkAnswers<'p> {
 
 impl RowAnswers for ChunkAnswers<'_> {
     fn met(&self) -> &ChunkSet {
-        &self.met
+        self.only_exists().unwrap_or(&self.met)
     }
 
     fn few(&self, query: usize) -> Option<&[u8]> {
@@ -155,6 +163,12 @@ impl RowAnswers for ChunkAnswers<'_> {
         let answer = self.answers.get(query)?;
         let has_no_errors = answer.failed.is_empty();
         has_no_errors.then(|| answer.tally.numbers(positions))?
+    }
+
+    fn totals(&self, query: usize, positions: &[u16]) -> Option<Vec<i64>> {
+        let answer = self.answers.get(query)?;
+        let has_no_errors = answer.failed.is_empty();
+        has_no_errors.then(|| answer.tally.totals(positions))?
     }
 
     fn answer(&self, query: usize, position: Option<u16>) -> Result<Value, EvalError> {

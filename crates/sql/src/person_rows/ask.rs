@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::ops;
 use std::panic::resume_unwind;
+use std::time::{Duration, Instant};
 
 use datafusion::common::DataFusionError;
-use datafusion::execution::SessionState;
+use datafusion::execution::TaskContext;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::logical_expr::Expr;
 use tagma_core::insight::{GroupTally, VALUES_MAX};
@@ -21,8 +22,11 @@ use super::answers::ChunkAnswers;
 use super::error::Error;
 use super::pruning::{of_people, of_person};
 use super::reader::{ChunkPass, Range, Reader};
-use crate::session::{SqlRuntime, scan_state};
+use crate::session::{SqlRuntime, scan_context};
 use crate::tables::TableAt;
+
+/// After this time, other tasks get a turn and the query can be cancelled.
+const YIELD_INTERVAL: Duration = Duration::from_millis(1);
 
 /// A shard at an index, with the tables that a plan asks about.
 #[derive(Debug, Clone)]
@@ -85,7 +89,7 @@ async fn find_in_tasks(
     mut leaves: RowLeaves,
     parts: u32,
 ) -> Result<RowLeaves, Error> {
-    let (chunks, found) = (chunk_count(rows.ordinals), reserve(&scan_state(runtime)?));
+    let (chunks, found) = (chunk_count(rows.ordinals), reserve(&scan_context(runtime)));
     let bound = |part: u32| (u64::from(chunks) * u64::from(part) / u64::from(parts)) as u32;
     let mut tasks = Vec::new();
     for part in 0..parts {
@@ -124,7 +128,7 @@ async fn find_in_chunks(
     mut leaves: RowLeaves,
     chunks: ops::Range<u32>,
 ) -> Result<RowLeaves, Error> {
-    let state = scan_state(runtime)?;
+    let context = scan_context(runtime);
     let first = OneId::new(rows.shard, 0).get();
     let oneid = |chunk: u32| first + i64::from(chunk) * i64::from(CHUNK_ORDINALS);
     let pass = ChunkPass {
@@ -135,9 +139,9 @@ async fn find_in_chunks(
     };
     let is_part = chunks != (0..chunk_count(rows.ordinals));
     let own = is_part.then(|| of_people(&pass.oneids));
-    let mut readers = open(&state, rows, plan, own, Some(&pass)).await?;
-    let (memory, found) = (reserve(&state), reserve(&state));
-    let mut living = ChunkSet::default();
+    let mut readers = open(&context, rows, plan, own, Some(&pass)).await?;
+    let (memory, found) = (reserve(&context), reserve(&context));
+    let (mut living, mut turn) = (ChunkSet::default(), Instant::now());
     for chunk in chunks {
         let range = Range {
             shard: rows.shard,
@@ -153,8 +157,12 @@ async fn find_in_chunks(
         living.truncate(range.people);
         leaves.add_chunk(&living, sections, &answers)?;
         found.try_resize(leaves.bytes())?;
-        // Where nobody has rows nothing else waits, and the question could not be given up.
-        tokio::task::yield_now().await;
+        // The next task of this thread then reuses the memory while it is in the cache.
+        drop(answers);
+        if turn.elapsed() >= YIELD_INTERVAL {
+            tokio::task::yield_now().await;
+            turn = Instant::now();
+        }
     }
     Ok(leaves)
 }
@@ -170,9 +178,9 @@ pub async fn count_paths(
     plan: &RowPlan,
     people: &AliveView,
 ) -> Result<GroupTally, Error> {
-    let state = scan_state(runtime)?;
-    let mut readers = open(&state, rows, plan, None, None).await?;
-    let (memory, counted) = (reserve(&state), reserve(&state));
+    let context = scan_context(runtime);
+    let mut readers = open(&context, rows, plan, None, None).await?;
+    let (memory, counted) = (reserve(&context), reserve(&context));
     let mut paths: BTreeMap<Value, Vec<u64>> = BTreeMap::new();
     let mut members = ChunkSet::default();
     for chunk in 0..chunk_count(rows.ordinals) {
@@ -229,15 +237,15 @@ pub async fn ask_person(
         ordinals: rows.ordinals,
         tables: rows.tables.iter().map(own).collect::<Result<_, _>>()?,
     };
-    let state = scan_state(runtime)?;
+    let context = scan_context(runtime);
     let range = Range {
         shard: rows.shard,
         first: person,
         people: 1,
     };
-    let memory = reserve(&state);
+    let memory = reserve(&context);
     let mut answers = ChunkAnswers::new(plan, range.people, &memory)?;
-    for reader in &mut open(&state, &rows, plan, Some(of_person(oneid)), None).await? {
+    for reader in &mut open(&context, &rows, plan, Some(of_person(oneid)), None).await? {
         reader.read(range, &mut answers, &memory).await?;
     }
     let asked = plan.queries.iter().zip(&answers.answers);
@@ -245,7 +253,7 @@ pub async fn ask_person(
 }
 
 async fn open<'p>(
-    state: &SessionState,
+    context: &TaskContext,
     rows: &ShardRows,
     plan: &'p RowPlan,
     own: Option<Expr>,
@@ -253,12 +261,12 @@ async fn open<'p>(
 ) -> Result<Vec<Reader<'p>>, Error> {
     let mut readers = Vec::with_capacity(plan.sources.len());
     for number in 0..plan.sources.len() {
-        let reader = Reader::open(state, plan, number, &rows.tables, own.clone(), pass);
+        let reader = Reader::open(context, plan, number, &rows.tables, own.clone(), pass);
         readers.push(reader.await?);
     }
     Ok(readers)
 }
 
-fn reserve(state: &SessionState) -> MemoryReservation {
-    MemoryConsumer::new("subqueries").register(&state.runtime_env().memory_pool)
+fn reserve(context: &TaskContext) -> MemoryReservation {
+    MemoryConsumer::new("subqueries").register(context.memory_pool())
 }

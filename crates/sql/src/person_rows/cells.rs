@@ -122,8 +122,12 @@ fn each_number<T: ArrowPrimitiveType<Native: Into<i128>>>(
     rows: impl Iterator<Item = usize>,
     mut take: impl FnMut(usize, Cell<'_>),
 ) {
-    for row in rows.filter(|row| array.is_valid(*row)) {
-        take(row, Cell::Number(array.value(row).into()));
+    let values: &[T::Native] = array.values();
+    let nulls = array.nulls().filter(|nulls| nulls.null_count() > 0);
+    for row in rows {
+        if nulls.is_none_or(|nulls| nulls.is_valid(row)) {
+            take(row, Cell::Number(values[row].into()));
+        }
     }
 }
 

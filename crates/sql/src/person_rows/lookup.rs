@@ -9,7 +9,7 @@ use arrow::array::{
 use arrow::compute::{cast, concat_batches, take};
 use arrow::datatypes::{DataType, Int64Type};
 use arrow::row::{OwnedRow, RowConverter, SortField};
-use datafusion::execution::SessionState;
+use datafusion::execution::TaskContext;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use futures::TryStreamExt;
 use tagma_core::schema::Name;
@@ -40,7 +40,7 @@ pub(super) struct Lookup {
 
 impl Lookup {
     pub(super) async fn load(
-        state: &SessionState,
+        context: &TaskContext,
         source: &RowSource,
         join: &JoinedTable,
         at: &TableAt,
@@ -50,11 +50,11 @@ impl Lookup {
         let key = join.on.iter().map(|(_, of_reference)| of_reference);
         let names: Vec<&str> = key.clone().map(Name::as_str).chain(read).collect();
         let mut batches: Vec<RecordBatch> = Vec::new();
-        for stream in ShardTable::new(at.clone(), Zone::UTC).streams(state, &names, &[])? {
+        for stream in ShardTable::new(at.clone(), Zone::UTC).streams(context, &names, &[])? {
             batches.extend(stream.try_collect::<Vec<_>>().await?);
         }
         let memory = MemoryConsumer::new("a reference table in a subquery");
-        let memory = memory.register(&state.runtime_env().memory_pool);
+        let memory = memory.register(context.memory_pool());
         let bytes: usize = batches.iter().map(RecordBatch::get_array_memory_size).sum();
         let count: usize = batches.iter().map(RecordBatch::num_rows).sum();
         memory.try_resize(2 * bytes + count * ENTRY_BYTES)?;

@@ -3,7 +3,7 @@
 use std::ops;
 use std::sync::Arc;
 
-use datafusion::execution::SessionState;
+use datafusion::execution::TaskContext;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::logical_expr::Expr;
 use tagma_core::schema::{Name, TableSchema};
@@ -77,7 +77,7 @@ pub(super) struct Reader<'p> {
 impl<'p> Reader<'p> {
     /// Opens source number `number` of the plan; `own` bounds the rows that will be asked for.
     pub(super) async fn open(
-        state: &SessionState,
+        context: &TaskContext,
         plan: &'p RowPlan,
         number: usize,
         tables: &[TableAt],
@@ -100,12 +100,12 @@ impl<'p> Reader<'p> {
         let lookup = match &source.join {
             Some(join) => {
                 let at = table(tables, &join.table)?;
-                Some(Lookup::load(state, source, join, &at).await?)
+                Some(Lookup::load(context, source, join, &at).await?)
             }
             None => None,
         };
         let memory = MemoryConsumer::new("sequence and funnel rows");
-        let memory = memory.register(&state.runtime_env().memory_pool);
+        let memory = memory.register(context.memory_pool());
         let (mut at, mut index) = (table(tables, &source.table)?, None);
         if let Some(pass) = pass
             && paths.is_empty()
@@ -125,7 +125,7 @@ impl<'p> Reader<'p> {
         let names: Vec<&str> = read.chain(keys).map(Name::as_str).collect();
         let filters: Vec<Expr> = needed(source, &asked).into_iter().chain(own).collect();
         let streams = match at.may_have_rows() {
-            true => ShardTable::new(at, Zone::UTC).streams(state, &names, &filters)?,
+            true => ShardTable::new(at, Zone::UTC).streams(context, &names, &filters)?,
             false => Vec::new(),
         };
         let zone = source.table.timezone.as_deref().unwrap_or("UTC");

@@ -14,7 +14,7 @@ use super::feed::Feed;
 use super::pruning::of_person;
 use crate::arrow_types::SEQ;
 use crate::columns::numbers;
-use crate::session::{SqlRuntime, scan_state};
+use crate::session::{SqlRuntime, scan_context};
 use crate::tables::{ShardTable, TableAt};
 
 /// A row of somebody.
@@ -58,9 +58,10 @@ pub async fn recent_rows(
     }
     let schema = TableSchema::clone(&own.schema);
     let zone = own.zone;
-    let state = scan_state(runtime)?;
+    let context = scan_context(runtime);
     let names: Vec<&str> = schema.columns.iter().map(|c| c.name.as_str()).collect();
-    let streams = ShardTable::new(own, Zone::UTC).streams(&state, &names, &[of_person(person)])?;
+    let streams =
+        ShardTable::new(own, Zone::UTC).streams(&context, &names, &[of_person(person)])?;
     let mut newest: Vec<Ordered> = Vec::new();
     for stream in streams {
         let mut feed = Feed::new(stream);

@@ -4,30 +4,41 @@ use tagma_core::number::{Decimal, NumberError, avg};
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::{Value, ValueType};
 
-/// Sums by place. Nearly all stay within Int64, and then those of a chunk fit into a processor's
-/// cache; room for what goes beyond is made when it first does.
+/// Sums by position, each the total of up to three parts. Most fit into 32 bits, which keeps a
+/// chunk in the processor's cache. A wider part is empty until a number overflows the narrower one.
 #[derive(Debug)]
 pub(super) struct Sums {
-    narrow: Vec<i64>,
-    /// What is to be added to these: empty, or as long.
+    small: Vec<i32>,
+    medium: Vec<i64>,
     wide: Vec<Sum>,
 }
 
 impl Sums {
     pub(super) fn new(people: usize) -> Self {
         Self {
-            narrow: vec![0; people],
+            small: vec![0; people],
+            medium: Vec::new(),
             wide: Vec::new(),
         }
     }
 
     #[inline]
     pub(super) fn add(&mut self, place: usize, number: i128) {
-        let narrow = i64::try_from(number).ok();
-        match narrow.and_then(|number| number.checked_add(self.narrow[place])) {
-            Some(sum) => self.narrow[place] = sum,
+        let small = i32::try_from(number).ok();
+        match small.and_then(|number| number.checked_add(self.small[place])) {
+            Some(sum) => self.small[place] = sum,
+            None => self.add_large(place, number),
+        }
+    }
+
+    #[inline(never)]
+    fn add_large(&mut self, place: usize, number: i128) {
+        self.medium.resize(self.small.len(), 0);
+        let medium = i64::try_from(number).ok();
+        match medium.and_then(|number| number.checked_add(self.medium[place])) {
+            Some(sum) => self.medium[place] = sum,
             None => {
-                self.wide.resize(self.narrow.len(), Sum::default());
+                self.wide.resize(self.small.len(), Sum::default());
                 self.wide[place].add(number);
             }
         }
@@ -35,17 +46,28 @@ impl Sums {
 
     pub(super) fn of(&self, place: usize) -> Sum {
         let mut sum = self.wide.get(place).copied().unwrap_or_default();
-        sum.add(self.narrow[place].into());
+        sum.add(self.medium.get(place).copied().unwrap_or(0).into());
+        sum.add(self.small[place].into());
         sum
     }
 
-    /// All sums, as long as they are narrow.
-    pub(super) fn narrow(&self) -> Option<&[i64]> {
-        self.wide.is_empty().then_some(&self.narrow)
+    /// The sums at `places`; `None` if any sum may exceed Int64.
+    pub(super) fn narrow(&self, places: &[u16]) -> Option<Vec<i64>> {
+        if !self.wide.is_empty() {
+            return None;
+        }
+        let places = places.iter().map(|place| usize::from(*place));
+        let mut sums = Vec::from_iter(places.clone().map(|place| i64::from(self.small[place])));
+        if !self.medium.is_empty() {
+            for (sum, place) in sums.iter_mut().zip(places) {
+                *sum = sum.checked_add(self.medium[place])?;
+            }
+        }
+        Some(sums)
     }
 
     pub(super) fn bytes(&self) -> usize {
-        size_of_val(&*self.narrow) + size_of_val(&*self.wide)
+        size_of_val(&*self.small) + size_of_val(&*self.medium) + size_of_val(&*self.wide)
     }
 }
 
@@ -145,13 +167,20 @@ mod tests {
     #[test]
     fn a_sum_is_exact_however_it_is_held() {
         let most = i128::from(i64::MAX);
-        let people = [&[5, -7][..], &[most, most, -3], &[-most * 9, 4, most * 9]];
+        let people = [
+            &[5, -7][..],
+            &[i32::MAX.into(), 1, 1 << 40, -2],
+            &[most, 1],
+            &[most, most, -3],
+            &[-most * 9, 4, most * 9],
+        ];
         let mut sums = Sums::new(people.len());
         for (place, numbers) in people.iter().enumerate() {
             numbers.iter().for_each(|number| sums.add(place, *number));
             let total = sums.of(place).total(ValueType::Int, "s");
             assert_eq!(total, Ok(Value::Int(numbers.iter().sum())));
-            assert_eq!(sums.narrow().is_some(), place == 0);
+            let narrow = (place < 2).then(|| vec![numbers.iter().sum::<i128>() as i64]);
+            assert_eq!(sums.narrow(&[place as u16]), narrow);
         }
     }
 

@@ -133,20 +133,23 @@ impl Tally {
 
     /// The answers at some places as [`tagma_engine::eval::RowAnswers::numbers`] has them.
     pub(super) fn numbers(&self, places: &[u16]) -> Option<Vec<Option<i64>>> {
+        let Self::Extreme(extremes) = self else {
+            return None;
+        };
         let places = places.iter().map(|place| usize::from(*place));
+        Some(places.map(extremes.narrow()?).collect())
+    }
+
+    /// The same for [`tagma_engine::eval::RowAnswers::totals`].
+    pub(super) fn totals(&self, places: &[u16]) -> Option<Vec<i64>> {
+        let each = places.iter().copied();
         Some(match self {
-            Self::Exists(found) => places
-                .map(|place| Some(found.contains(place as u16).into()))
+            Self::Exists(found) => each.map(|place| found.contains(place).into()).collect(),
+            Self::Count(counts) => each
+                .map(|place| counts[usize::from(place)].cast_signed())
                 .collect(),
-            Self::Count(counts) => places
-                .map(|place| Some(counts[place].cast_signed()))
-                .collect(),
-            Self::Sum(sums) => {
-                let sums = sums.narrow()?;
-                places.map(|place| Some(sums[place])).collect()
-            }
-            Self::Extreme(extremes) => places.map(extremes.narrow()?).collect(),
-            Self::Steps(_) | Self::Distinct(_) | Self::Average(..) | Self::Edge(_) => return None,
+            Self::Sum(sums) => sums.narrow(places)?,
+            _ => return None,
         })
     }
 

@@ -1,5 +1,6 @@
 //! Builds sessions.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use datafusion::common::config::Dialect;
 use datafusion::common::{Result, TableReference};
 use datafusion::execution::context::{SessionConfig, SessionContext};
 use datafusion::execution::runtime_env::RuntimeEnv;
-use datafusion::execution::{SessionState, SessionStateBuilder, SessionStateDefaults};
+use datafusion::execution::{SessionStateBuilder, SessionStateDefaults, TaskContext};
 use datafusion::functions::core::planner::CoreFunctionPlanner;
 use datafusion::functions::datetime::planner::DatetimeFunctionPlanner;
 use datafusion::functions::unicode::planner::UnicodeFunctionPlanner;
@@ -100,12 +101,18 @@ fn session(
     Ok(context)
 }
 
-/// A state that scans runs and knows no function: for queries that are not SQL.
-pub(crate) fn scan_state(runtime: &SqlRuntime) -> Result<SessionState> {
-    let state = SessionStateBuilder::new()
-        .with_config(reading_config(runtime))
-        .with_runtime_env(runtime.env());
-    Ok(state.build())
+/// A context that scans runs and has no functions, for queries that are not SQL.
+pub(crate) fn scan_context(runtime: &SqlRuntime) -> TaskContext {
+    TaskContext::new(
+        None,
+        String::new(),
+        reading_config(runtime),
+        HashMap::new(),
+        HashMap::new(),
+        HashMap::new(),
+        HashMap::new(),
+        runtime.env(),
+    )
 }
 
 /// The configuration of a session that reads runs: scans take the verified reader from it.

@@ -39,7 +39,7 @@ mod variables;
 
 pub(crate) use self::bounded::bounded;
 pub use self::build::{CATALOG, SCHEMA};
-pub(crate) use self::build::{SessionSpec, build_session, planning_session, scan_state};
+pub(crate) use self::build::{SessionSpec, build_session, planning_session, scan_context};
 pub(crate) use self::classify::kind_of;
 pub use self::functions::{aggregate_names, function_reference, scalar_names, window_names};
 pub(crate) use self::functions::{exact_sum, is_arithmetic, mean, register_operators};

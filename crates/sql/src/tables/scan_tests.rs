@@ -18,7 +18,7 @@ use tagma_core::time::Zone;
 use super::exposure::Exposure;
 use super::scan::{BATCH_ROWS, StoredRows};
 use crate::columns::numbers;
-use crate::session::scan_state;
+use crate::session::scan_context;
 use crate::test_world::{MARCH, Row, World, block_on, person, row, table};
 
 /// `qty` of the merged rows that a scan with `filter` returns.
@@ -30,8 +30,8 @@ fn scanned(world: &World, filter: Expr) -> Vec<i64> {
         &[filter],
     );
     let columns = ["oneid", "qty"].map(|name| stored.schema.index_of(name).expect("a column"));
-    let state = scan_state(&world.runtime).expect("a state");
-    let rows = stored.merged(&columns, &state.task_ctx()).expect("opens");
+    let context = scan_context(&world.runtime);
+    let rows = stored.merged(&columns, &context).expect("opens");
     let schema = rows.schema();
     let batches: Vec<RecordBatch> = block_on(rows.try_collect()).expect("reads");
     assert!(batches.iter().all(|batch| batch.num_rows() <= BATCH_ROWS));

@@ -7,7 +7,7 @@ use arrow::datatypes::SchemaRef;
 use async_trait::async_trait;
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::common::Result;
-use datafusion::execution::SessionState;
+use datafusion::execution::TaskContext;
 use datafusion::logical_expr::{Expr, TableProviderFilterPushDown, TableType};
 use datafusion::physical_plan::ExecutionPlan;
 use tagma_core::schema::CLEAR_COLUMN;
@@ -105,7 +105,7 @@ impl ShardTable {
     /// rows, which nobody merges. `filters` may skip rows.
     pub(crate) fn streams(
         &self,
-        state: &SessionState,
+        context: &TaskContext,
         names: &[&str],
         filters: &[Expr],
     ) -> Result<Vec<Counting>> {
@@ -121,10 +121,9 @@ impl ShardTable {
         let filters: Vec<Expr> = filters.cloned().collect();
         let combine = self.combine();
         let stored = StoredRows::new(&self.at, &self.exposure, &filters);
-        let context = state.task_ctx();
         let parts = match combine {
-            Combine::Each => stored.parts(&stored.with_sort_columns(&columns)?, &context)?,
-            _ => vec![stored.merged(&columns, &context)?],
+            Combine::Each => stored.parts(&stored.with_sort_columns(&columns)?, context)?,
+            _ => vec![stored.merged(&columns, context)?],
         };
         let absent = Absent::of(&self.at, self.row_scope.clone());
         let counting = |rows| combine.counting(rows, &absent, context.memory_pool());
