@@ -3,8 +3,9 @@
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
-use arrow::array::{AsArray, RecordBatch};
+use arrow::array::{ArrayRef, AsArray, RecordBatch};
 use arrow::compute::concat_batches;
 use arrow::datatypes::{Int64Type, SchemaRef};
 use datafusion::common::Result;
@@ -18,7 +19,7 @@ use datafusion::physical_plan::{
 use futures::stream::Fuse;
 use futures::{StreamExt, TryStreamExt, stream};
 
-use super::program::Program;
+use super::program::{Program, WHOLE_BYTES_PER_PERSON};
 use super::window::Window;
 use crate::tables::{BATCH_ROWS, WindowSize, slice_bytes};
 
@@ -27,6 +28,9 @@ use crate::tables::{BATCH_ROWS, WindowSize, slice_bytes};
 const BUFFERED_ROWS_PER_SELECTION: usize = 64;
 const BUFFERED_ROWS_MAX: usize = 32_768;
 const BUFFERED_BYTES_MAX: usize = 4 << 20;
+
+/// After this time within a window, other tasks get a turn and the query can be cancelled.
+const YIELD_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Aggregates by `oneid`. The input is ordered by window, and the output by `oneid`.
 #[derive(Debug, Clone)]
@@ -95,6 +99,7 @@ impl ExecutionPlan for DenseAggregateExec {
             size: self.size,
             window: Window::new(Arc::clone(&self.program), self.size)?,
             buffered_rows: buffered_rows.min(BUFFERED_ROWS_MAX),
+            is_unfiltered: self.program.is_unfiltered(),
             unread: None,
             output: None,
         };
@@ -115,6 +120,7 @@ struct Aggregation {
     size: WindowSize,
     window: Window,
     buffered_rows: usize,
+    is_unfiltered: bool,
     /// Input rows of later windows.
     unread: Option<RecordBatch>,
     /// Results that have not been returned.
@@ -141,6 +147,7 @@ impl Aggregation {
     async fn next_window(&mut self) -> Result<Option<RecordBatch>> {
         let mut current: Option<Range<i64>> = None;
         let (mut buffer, mut rows, mut bytes) = (Vec::new(), 0, 0);
+        let mut is_whole = self.is_unfiltered;
         while self.unread.is_none() || current.is_none() {
             let Some(batch) = self.next_input().await? else {
                 break;
@@ -157,7 +164,10 @@ impl Aggregation {
             let batch = batch.slice(0, within);
             (rows, bytes) = (rows + within, bytes + slice_bytes(&batch));
             buffer.push(batch);
-            if rows >= self.buffered_rows || bytes >= BUFFERED_BYTES_MAX {
+            is_whole = is_whole
+                && bytes <= self.size.0 as usize * WHOLE_BYTES_PER_PERSON
+                && self.reserve(bytes).is_ok();
+            if !is_whole && (rows >= self.buffered_rows || bytes >= BUFFERED_BYTES_MAX) {
                 self.update(window.start, &std::mem::take(&mut buffer))?;
                 (rows, bytes) = (0, 0);
             }
@@ -165,13 +175,40 @@ impl Aggregation {
         let Some(window) = current else {
             return Ok(None);
         };
-        self.update(window.start, &buffer)?;
-        let columns = self.window.finish(window.start)?;
+        let columns = if is_whole {
+            self.whole_window(window.start, &buffer, bytes).await?
+        } else {
+            self.update(window.start, &buffer)?;
+            self.window.finish(window.start)?
+        };
+        drop(buffer);
         let output = RecordBatch::try_new(Arc::clone(&self.schema), columns)?;
         self.reserve(output.get_array_memory_size())?;
         // With many aggregates, the input's own limit on consecutive batches is too long a time.
         tokio::task::yield_now().await;
         Ok(Some(output))
+    }
+
+    /// The output columns for all input of a window, which takes `bytes`.
+    async fn whole_window(
+        &mut self,
+        start: i64,
+        batches: &[RecordBatch],
+        bytes: usize,
+    ) -> Result<Vec<ArrayRef>> {
+        let oneids = self.window.rank(start, batches)?;
+        self.reserve(bytes)?;
+        let mut yielded = Instant::now();
+        for batch in batches {
+            if batch.num_rows() > 0 {
+                self.window.update_ranked(start, batch, oneids.len())?;
+            }
+            if yielded.elapsed() >= YIELD_INTERVAL {
+                tokio::task::yield_now().await;
+                yielded = Instant::now();
+            }
+        }
+        Ok([vec![oneids], self.window.finish_ranked()?].concat())
     }
 
     async fn next_input(&mut self) -> Result<Option<RecordBatch>> {
@@ -185,6 +222,9 @@ impl Aggregation {
         let batch = match buffer {
             [] => return Ok(()),
             [batch] => batch.clone(),
+            _ if self.is_unfiltered => {
+                return buffer.chunks(1).try_for_each(|one| self.update(start, one));
+            }
             [first, ..] => concat_batches(first.schema_ref(), buffer)?,
         };
         if batch.num_rows() > 0 {

@@ -15,6 +15,10 @@ use super::router::Router;
 /// Fewer filters are evaluated one by one, which is faster than a lookup.
 const ROUTED_FILTERS_MIN: usize = 4;
 
+/// An unfiltered program buffers this much input for each ordinal of a window, to aggregate the
+/// window as a whole. A window with more input is aggregated as it arrives.
+pub(super) const WHOLE_BYTES_PER_PERSON: usize = 64;
+
 /// An aggregate's result for a person who has rows, but none that pass its filter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Unmatched {
@@ -171,6 +175,11 @@ impl Program {
         })
     }
 
+    /// Whether every aggregate reads every row.
+    pub(super) fn is_unfiltered(&self) -> bool {
+        matches!(&*self.selections, [only] if !only.is_routed && only.residual.is_none())
+    }
+
     /// An estimate of the memory that a window uses for each of its ordinals.
     pub(super) fn bytes_per_person(&self) -> usize {
         let selections = self.selections.iter();
@@ -179,7 +188,8 @@ impl Program {
             DataType::Boolean => 1,
             other => other.primitive_width().unwrap_or(0) + 8,
         });
-        results.sum::<usize>() + self.selections.len() * size_of::<u32>() + 24
+        let input = usize::from(self.is_unfiltered()) * WHOLE_BYTES_PER_PERSON;
+        input + results.sum::<usize>() + self.selections.len() * size_of::<u32>() + 24
     }
 }
 

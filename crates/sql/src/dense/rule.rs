@@ -218,6 +218,14 @@ fn in_windows(plan: &Plan, size: WindowSize) -> Result<Option<Plan>> {
     let Some(input) = rowwise_input(plan) else {
         return Ok(None);
     };
+    if let Some(filter) = plan.downcast_ref::<FilterExec>()
+        && let Some(cooperative) = input.downcast_ref::<CooperativeExec>()
+        && let Some(scan) = cooperative.input().downcast_ref::<ShardScanExec>()
+        && let Some(scan) = scan.absorbing(filter)?
+    {
+        let scan = Arc::new(scan.in_windows(size));
+        return Ok(Some(Arc::new(CooperativeExec::new(scan))));
+    }
     let input = in_windows(input, size)?;
     input.map(|input| with_input(plan, input)).transpose()
 }

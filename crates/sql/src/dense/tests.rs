@@ -330,3 +330,46 @@ fn groups_of_booleans_equal_those_of_the_general_operator() {
     let (_, empty) = run(&world, &classes("WHERE kind = 'unknown'"), true);
     assert_eq!(empty.expect("runs").num_rows(), 0);
 }
+
+#[test]
+fn a_person_with_only_nulls_in_a_later_batch_has_a_null_result() {
+    let one = |ordinal| Row {
+        qty: (ordinal != 19_000).then_some(1),
+        ..row(ordinal, 1, "pay")
+    };
+    let world = world_of(TableKind::Events, 9, &Vec::from_iter((0..20_000).map(one)));
+    let calls = ["max(qty)", "bit_and(qty)", "bool_or(qty > 0)", "sum(qty)"];
+    assert_same(&world, &by_person(&calls.map(str::to_owned), ""));
+}
+
+#[test]
+fn a_scan_selects_one_event_from_hot_rows_and_every_kind_of_section() {
+    let mut rows = random_rows(&mut StdRng::seed_from_u64(10), 20_000);
+    // Too few for a section of their own.
+    for (number, one) in rows.iter_mut().step_by(2_000).enumerate() {
+        one.event = row(0, 1, ["rare", "other"][number % 2]).event;
+    }
+    for (kind, index) in [
+        (TableKind::Events, 1_000),
+        (TableKind::Events, 60),
+        (TableKind::Attributes, 80),
+    ] {
+        let world = world_of(kind, index, &rows);
+        for rest in [
+            "WHERE kind = 'pay'",
+            "WHERE 'rare' = kind",
+            "WHERE kind <> 'pay'",
+        ] {
+            let is_absorbed = kind == TableKind::Events && !rest.contains("<>");
+            let mut queries = vec![format!("SELECT count(*) FROM t {rest}")];
+            if kind == TableKind::Events {
+                queries
+                    .extend([calls(), vec!["count(kind)".into()]].map(|own| by_person(&own, rest)));
+            }
+            for sql in queries {
+                let plan = assert_same(&world, &sql);
+                assert_eq!(plan.contains("FilterExec"), !is_absorbed, "{plan}");
+            }
+        }
+    }
+}

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use arrow::array::{
-    Array, ArrayRef, AsArray, Int64Array, RecordBatch, UInt32Array, new_empty_array,
+    Array, ArrayRef, AsArray, BooleanArray, Int64Array, RecordBatch, UInt32Array, new_empty_array,
 };
 use arrow::compute::prep_null_mask_filter;
 use arrow::datatypes::Int64Type;
@@ -104,13 +104,8 @@ impl Window {
 
     /// Adds `batch`, all of whose rows are in the window that begins at the OneID `start`.
     pub(super) fn update(&mut self, start: i64, batch: &RecordBatch) -> Result<()> {
-        let oneids = batch.column(self.program.key).as_primitive::<Int64Type>();
-        let oneids = oneids.values().iter();
-        let offsets: Vec<usize> = oneids.map(|oneid| (oneid - start) as usize).collect();
-        let present = self.present.as_mut_slice();
-        for offset in &offsets {
-            present[offset / 64] |= 1 << (offset % 64);
-        }
+        let offsets = Vec::from_iter(offsets_of(batch, self.program.key, start));
+        self.mark(offsets.iter().copied());
         if !self.row_counts.is_empty() {
             count_rows(&mut self.row_counts, &offsets);
         }
@@ -182,6 +177,63 @@ impl Window {
         Ok(columns)
     }
 
+    /// For an unfiltered program: ranks the people of `batches`, which are all rows of a window,
+    /// and returns their ascending OneIDs. With ranks as group indexes, results need no spreading.
+    pub(super) fn rank(&mut self, start: i64, batches: &[RecordBatch]) -> Result<ArrayRef> {
+        for batch in batches {
+            self.mark(offsets_of(batch, self.program.key, start));
+        }
+        let oneids = self.take_people(start);
+        // Without a filter, DataFusion assumes that a batch has a row for every new group.
+        let none = BooleanArray::from(Vec::<bool>::new());
+        self.accumulate(&batches[0].slice(0, 1), &[], Some(&none), oneids.len())?;
+        Ok(Arc::new(Int64Array::from(oneids)))
+    }
+
+    /// Adds one of the batches that were ranked, which together have `people`.
+    pub(super) fn update_ranked(
+        &mut self,
+        start: i64,
+        batch: &RecordBatch,
+        people: usize,
+    ) -> Result<()> {
+        let (offsets, ranks) = (
+            offsets_of(batch, self.program.key, start),
+            self.ranks.as_slice(),
+        );
+        let indexes = Vec::from_iter(offsets.map(|offset| usize::from(ranks[offset])));
+        self.accumulate(batch, &indexes, None, people)
+    }
+
+    /// The aggregates of the ranked people. The window is empty afterwards.
+    pub(super) fn finish_ranked(&mut self) -> Result<Vec<ArrayRef>> {
+        let accumulators = self.groups[0].accumulators.iter_mut();
+        accumulators.map(|own| own.evaluate(EmitTo::All)).collect()
+    }
+
+    /// Adds as many rows of `batch` as there are `indexes`.
+    fn accumulate(
+        &mut self,
+        batch: &RecordBatch,
+        indexes: &[usize],
+        filter: Option<&BooleanArray>,
+        people: usize,
+    ) -> Result<()> {
+        let selection = &self.program.selections[0];
+        let arguments = selection.arguments.evaluate(batch, None)?;
+        let accumulators = self.groups[0].accumulators.iter_mut();
+        for (accumulator, aggregate) in accumulators.zip(&selection.aggregates) {
+            let argument = arguments[aggregate.argument].slice(0, indexes.len());
+            accumulator.update_batch(&[argument], indexes, filter, people)?;
+        }
+        Ok(())
+    }
+
+    fn mark(&mut self, offsets: impl Iterator<Item = usize>) {
+        let present = self.present.as_mut_slice();
+        offsets.for_each(|offset| present[offset / 64] |= 1 << (offset % 64));
+    }
+
     /// Clears `present` and sets `ranks`; the OneIDs of the people, ascending.
     fn take_people(&mut self, start: i64) -> Vec<i64> {
         let count: u32 = self.present.iter().map(|word| word.count_ones()).sum();
@@ -197,6 +249,11 @@ impl Window {
         }
         oneids
     }
+}
+
+fn offsets_of(batch: &RecordBatch, key: usize, start: i64) -> impl Iterator<Item = usize> {
+    let oneids = batch.column(key).as_primitive::<Int64Type>().values();
+    oneids.iter().map(move |oneid| (oneid - start) as usize)
 }
 
 fn count_rows(counts: &mut [u64], indexes: &[usize]) {

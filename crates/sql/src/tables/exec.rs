@@ -15,6 +15,7 @@ use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::physical_expr::expressions::Column;
 use datafusion::physical_expr::{EquivalenceProperties, PhysicalExpr, PhysicalSortExpr};
 use datafusion::physical_plan::execution_plan::{Boundedness, EmissionType};
+use datafusion::physical_plan::filter::FilterExec;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use datafusion::physical_plan::{
     DisplayAs, DisplayFormatType, ExecutionPlan, Partitioning, PlanProperties, StatisticsArgs,
@@ -22,13 +23,14 @@ use datafusion::physical_plan::{
 use futures::TryStreamExt;
 
 use super::combine::{Absent, Combine};
+use super::event_filter::EventFilter;
 use super::exposure::{Exposure, TS};
 use super::scan::StoredRows;
 use super::windows::WindowSize;
 use crate::arrow_types::ONEID;
 
 /// What a scan reads and how it shows it.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct ShardScan {
     pub(super) table: String,
     pub(super) stored: Arc<StoredRows>,
@@ -71,6 +73,26 @@ impl ShardScanExec {
         let columns = &self.scan.exposure.columns;
         let mut projection = self.scan.projection.iter();
         projection.position(|number| columns[*number].source == ONEID)
+    }
+
+    /// A scan with the output of `filter` over this one, if it selects one event of an event table.
+    pub(crate) fn absorbing(&self, filter: &FilterExec) -> Result<Option<Self>> {
+        let only = EventFilter::new(filter.predicate().as_ref(), &self.scan);
+        let is_plain = self.scan.combine == Combine::Each && self.scan.stored.only.is_none();
+        let Some(only) = only.filter(|_| is_plain) else {
+            return Ok(None);
+        };
+        let mut scan = ShardScan::clone(&self.scan);
+        if let Some(kept) = filter.projection() {
+            scan.projection = kept.iter().map(|column| scan.projection[*column]).collect();
+        }
+        let event = scan.stored.schema.field(only.column).name();
+        let is_event = |column: &usize| scan.exposure.columns[*column].source == *event;
+        if !scan.projection.iter().any(is_event) {
+            scan.columns.retain(|column| *column != only.column);
+        }
+        scan.stored = scan.stored.filtered(only);
+        Self::new(scan).map(Some)
     }
 
     /// The same rows, ordered only by their window of `size`, which needs no merge. A table whose
@@ -123,7 +145,9 @@ impl DisplayAs for ShardScanExec {
             f,
             "ShardScanExec: table={}, combine={:?}, windows={:?}",
             self.scan.table, self.scan.combine, self.windows
-        )
+        )?;
+        let only = self.scan.stored.only.as_ref();
+        only.map_or(Ok(()), |only| write!(f, ", event={}", only.event))
     }
 }
 

@@ -11,6 +11,7 @@ mod combine;
 mod departed;
 mod engine_people;
 mod error;
+mod event_filter;
 #[cfg(test)]
 mod evolution_tests;
 mod exec;

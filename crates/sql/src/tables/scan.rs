@@ -8,10 +8,12 @@ use arrow::datatypes::SchemaRef;
 use datafusion::common::{DataFusionError, Result};
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::logical_expr::Expr;
+use datafusion::physical_plan::coop::make_cooperative;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use futures::{Stream, stream};
 use tagma_core::schema::TableSchema;
 
+use super::event_filter::EventFilter;
 use super::exposure::Exposure;
 use super::feed::Feeds;
 use super::hot::visible_hot;
@@ -27,9 +29,14 @@ use crate::run::{BlockReader, sort_columns};
 /// The maximum number of rows in a batch.
 pub(crate) const BATCH_ROWS: usize = 8_192;
 
+/// A scan in windows holds a batch of every section. Its batches shrink, down to the minimum, so
+/// that together they have about this many rows and stay in the processor's cache.
+const WINDOWED_ROWS: usize = 65_536;
+const WINDOWED_BATCH_ROWS_MIN: usize = 2_048;
+
 /// What a scan of one table reads. Columns are given by their position in the stored schema, and
 /// must include `oneid`.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct StoredRows {
     pub(super) at: TableAt,
     /// The table's reading schema.
@@ -38,6 +45,8 @@ pub(super) struct StoredRows {
     pub(super) schema: SchemaRef,
     sections: Vec<Section>,
     pub(super) ranges: ColumnRanges,
+    /// If set, exactly the rows of one event are returned.
+    pub(super) only: Option<EventFilter>,
 }
 
 impl StoredRows {
@@ -53,7 +62,19 @@ impl StoredRows {
             table: Arc::new(table),
             sections: needed_sections(at, events.as_ref(), &ranges),
             ranges,
+            only: None,
         })
+    }
+
+    /// Exactly those of the rows that pass `filter`.
+    pub(super) fn filtered(&self, filter: EventFilter) -> Arc<Self> {
+        let mut rows = self.clone();
+        rows.sections.retain(|(run, section)| {
+            let event = run.sections[*section].event.as_ref();
+            event.is_none_or(|event| *event == filter.event)
+        });
+        rows.only = Some(filter);
+        Arc::new(rows)
     }
 
     /// `columns`, followed by those of the table's sort columns that are not among them.
@@ -72,7 +93,28 @@ impl StoredRows {
         columns: &[usize],
         context: &TaskContext,
     ) -> Result<Vec<SendableRecordBatchStream>> {
+        self.parts_in_batches(columns, BATCH_ROWS, context)
+    }
+
+    fn parts_in_batches(
+        self: &Arc<Self>,
+        columns: &[usize],
+        batch_rows: usize,
+        context: &TaskContext,
+    ) -> Result<Vec<SendableRecordBatchStream>> {
         let schema = self.projected(columns)?;
+        let mut with_event = columns.to_vec();
+        let event = self.only.as_ref().map(|only| only.column);
+        with_event.extend(event.filter(|event| !columns.contains(event)));
+        let unfiltered = self.projected(&with_event)?;
+        let filtered = |rows| match &self.only {
+            // A consumer skips empty batches without yielding.
+            Some(only) => with_schema(
+                &schema,
+                only.apply(make_cooperative(rows), &with_event, columns.len()),
+            ),
+            None => rows,
+        };
         let reader = context.session_config().get_extension::<BlockReader>();
         let mut parts = Vec::with_capacity(self.sections.len() + 1);
         for (run, section) in &self.sections {
@@ -80,21 +122,25 @@ impl StoredRows {
                 let reason = "this session cannot read runs";
                 return Err(DataFusionError::Internal(reason.into()));
             };
+            let all_pass = self.only.is_none() || run.sections[*section].event.is_some();
+            let schema = if all_pass { &schema } else { &unfiltered };
             let scan = SectionScan {
                 stored: Arc::clone(self),
                 run: Arc::clone(run),
                 section: *section,
-                schema: Arc::clone(&schema),
+                batch_rows,
+                schema: Arc::clone(schema),
             };
-            parts.push(with_schema(&schema, scan.rows(BlockReader::clone(reader))));
+            let rows = with_schema(schema, scan.rows(BlockReader::clone(reader)));
+            parts.push(if all_pass { rows } else { filtered(rows) });
         }
         let oneids = self.ranges.get(ONEID).copied();
-        let hot = visible_hot(&self.at, &self.table, columns, oneids);
+        let hot = visible_hot(&self.at, &self.table, &with_event, oneids);
         if let Some(hot) = hot.map_err(|error| DataFusionError::External(Box::new(error)))? {
             let rows = hot.num_rows();
             let starts = (0..rows).step_by(BATCH_ROWS);
             let batches = starts.map(move |at| Ok(hot.slice(at, BATCH_ROWS.min(rows - at))));
-            parts.push(with_schema(&schema, stream::iter(batches)));
+            parts.push(filtered(with_schema(&unfiltered, stream::iter(batches))));
         }
         Ok(parts)
     }
@@ -122,7 +168,9 @@ impl StoredRows {
         size: WindowSize,
         context: &TaskContext,
     ) -> Result<SendableRecordBatchStream> {
-        let mut parts = self.parts(columns, context)?;
+        let share = WINDOWED_ROWS / self.sections.len().next_power_of_two();
+        let batch_rows = share.clamp(WINDOWED_BATCH_ROWS_MIN, BATCH_ROWS);
+        let mut parts = self.parts_in_batches(columns, batch_rows, context)?;
         if parts.len() == 1 {
             return Ok(parts.remove(0));
         }

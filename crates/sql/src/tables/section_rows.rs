@@ -19,7 +19,7 @@ use parquet::errors::ParquetError;
 
 use super::hot::visible_rows;
 use super::pages::needed_pages;
-use super::scan::{BATCH_ROWS, StoredRows};
+use super::scan::StoredRows;
 use crate::arrow_types::{FROM, SEQ};
 use crate::run::{BlockReader, Error, RunMeta, SectionFile};
 
@@ -33,6 +33,7 @@ pub(super) struct SectionScan {
     pub(super) stored: Arc<StoredRows>,
     pub(super) run: Arc<RunMeta>,
     pub(super) section: usize,
+    pub(super) batch_rows: usize,
     /// The columns to return.
     pub(super) schema: SchemaRef,
 }
@@ -85,7 +86,7 @@ impl SectionScan {
         let pages = needed_pages(&footer, &self.stored.ranges);
         let remaining = pages.row_groups.len().saturating_sub(1);
         let mut builder = ParquetRecordBatchStreamBuilder::new_with_metadata(file, footer)
-            .with_batch_size(BATCH_ROWS)
+            .with_batch_size(self.batch_rows)
             .with_projection(mask)
             .with_row_groups(pages.row_groups)
             .with_row_selection_policy(RowSelectionPolicy::Selectors);
@@ -108,7 +109,7 @@ impl SectionScan {
         let meta = &self.run.sections[self.section];
         let name = self.stored.at.schema.event.as_ref()?.as_str();
         self.schema.column_with_name(name)?;
-        let rows = BATCH_ROWS.min(meta.rows as usize);
+        let rows = self.batch_rows.min(meta.rows as usize);
         let column: ArrayRef = Arc::new(StringArray::new_repeated(meta.event.as_ref()?, rows));
         Some((name.to_owned(), column))
     }
