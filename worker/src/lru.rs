@@ -9,7 +9,9 @@ use parking_lot::Mutex;
 struct Held<V> {
     value: V,
     weight: usize,
+    /// Its key in `by_age`, which only an eviction brings up to date.
     age: u64,
+    last_use: u64,
 }
 
 struct Inner<K, V> {
@@ -46,14 +48,8 @@ impl<K: Clone + Eq + Hash, V: Clone> Lru<K, V> {
     {
         let inner = &mut *self.inner.lock();
         let held = inner.by_key.get_mut(key)?;
-        if held.age == inner.clock {
-            return Some(held.value.clone());
-        }
         inner.clock += 1;
-        if let Some(key) = inner.by_age.remove(&held.age) {
-            inner.by_age.insert(inner.clock, key);
-        }
-        held.age = inner.clock;
+        held.last_use = inner.clock;
         Some(held.value.clone())
     }
 
@@ -68,13 +64,23 @@ impl<K: Clone + Eq + Hash, V: Clone> Lru<K, V> {
         inner.weight += weight;
         let age = inner.clock;
         inner.by_age.insert(age, key.clone());
-        inner.by_key.insert(key, Held { value, weight, age });
-        while inner.weight > self.limit {
-            let Some((_, oldest)) = inner.by_age.first_key_value() else {
-                return;
-            };
-            let oldest = oldest.clone();
-            inner.remove(&oldest);
+        let held = Held {
+            value,
+            weight,
+            age,
+            last_use: age,
+        };
+        inner.by_key.insert(key, held);
+        while inner.weight > self.limit
+            && let Some((age, oldest)) = inner.by_age.pop_first()
+        {
+            match inner.by_key.get_mut(&oldest) {
+                Some(held) if held.last_use > age => {
+                    held.age = held.last_use;
+                    inner.by_age.insert(held.age, oldest);
+                }
+                _ => inner.remove(&oldest),
+            }
         }
     }
 

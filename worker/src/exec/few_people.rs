@@ -1,6 +1,6 @@
 //! A few people among many: asked about for every row that might be theirs.
 
-/// Bits of the filter before the search: 128 KiB, which a processor's second-level cache holds.
+/// The maximum bits of the filter: 128 KiB, which fit into the second-level cache.
 const MARKS: usize = 1 << 20;
 
 /// People of one shard by OneID.
@@ -8,17 +8,16 @@ const MARKS: usize = 1 << 20;
 pub(super) struct FewPeople {
     /// Ascending.
     people: Vec<i64>,
-    /// By the last bits of a OneID, whether anybody has them: of up to [`MARKS`] people in a shard,
-    /// whose ordinals are dense, only those meant.
+    /// A filter before the search: by the last bits of a OneID, whether any person has them.
     marks: Vec<u64>,
 }
 
 impl FewPeople {
     /// `people`, ascending.
     pub(super) fn new(people: Vec<i64>) -> Self {
-        let mut marks = vec![0; MARKS / 64];
+        let mut marks = vec![0; (people.len() * 16).next_power_of_two().min(MARKS / 64)];
         for person in &people {
-            let (word, mark) = mark_of(*person);
+            let (word, mark) = mark_of(*person, marks.len());
             marks[word] |= mark;
         }
         Self { people, marks }
@@ -32,14 +31,15 @@ impl FewPeople {
     /// Whether somebody is among them.
     #[inline]
     pub(super) fn has(&self, oneid: i64) -> bool {
-        let (word, mark) = mark_of(oneid);
+        let (word, mark) = mark_of(oneid, self.marks.len());
         self.marks[word] & mark != 0 && self.people.binary_search(&oneid).is_ok()
     }
 }
 
+/// `words` is a power of two.
 #[inline]
-fn mark_of(oneid: i64) -> (usize, u64) {
-    let number = oneid.cast_unsigned() as usize % MARKS;
+fn mark_of(oneid: i64, words: usize) -> (usize, u64) {
+    let number = oneid.cast_unsigned() as usize & (words * 64 - 1);
     (number / 64, 1 << (number % 64))
 }
 

@@ -1,27 +1,31 @@
 //! The newest rows of one person, table by table.
 
+use std::panic::resume_unwind;
 use std::sync::Arc;
 
-use arrow::array::RecordBatch;
-use futures::{StreamExt, stream};
+use arrow::array::{ArrayRef, Int64Array, RecordBatch, StringArray};
+use futures::{StreamExt, TryStreamExt, stream};
+use parquet::arrow::{ParquetRecordBatchStreamBuilder, ProjectionMask};
 use tagma_core::OneId;
 use tagma_core::id::RowSeq;
 use tagma_core::schema::{HIDDEN_COLUMNS, TableSchema};
 use tagma_core::time::Zone;
 use tagma_sql::person_rows::{self, RecentRow, RowPosition};
-use tagma_sql::run::{BlockReader, SectionFile};
+use tagma_sql::run::{BlockReader, SectionFile, SectionMeta};
 use tagma_sql::{SqlThreads, TableAt};
+use tokio_util::task::AbortOnDropHandle;
 
 use super::error::Result;
-use super::few_people::FewPeople;
-use super::section_cursor::{Cursor, Wanted};
+use super::person_range::person_range;
+use super::section_cursor::groups_with;
 use super::snapshot::Snapshot;
 
 /// A person with more rows than this in one section is scanned instead of read into memory.
 const SECTION_ROWS_MAX: usize = 2_048;
 
-/// Sections that are read concurrently.
-const CONCURRENT_SECTIONS: usize = 16;
+/// Tasks that share the sections of a table, and the sections that each reads concurrently.
+const TASKS: usize = 4;
+const CONCURRENT_SECTIONS: usize = 4;
 
 /// Which rows are wanted.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -67,52 +71,131 @@ pub async fn recent_rows(
 }
 
 /// The table with the person's stored rows in place of its runs. Most sections have none, and cost
-/// only one page of OneIDs. `None` if there are too many rows or a read fails: the scan of the runs
-/// then handles the rows or reports the error.
+/// only one page of OneIDs. `None` if there are too many rows, a page index is missing or a read
+/// fails: the scan of the runs then handles the rows or reports the error.
 async fn in_memory(blocks: &BlockReader, table: &TableAt, person: OneId) -> Option<TableAt> {
     let (oneid, end) = (person.get(), RowSeq::end_of(table.index).0);
-    let people = Arc::new(FewPeople::new(vec![oneid]));
-    let [hidden @ .., _identifiers] = HIDDEN_COLUMNS;
-    let declared = table
-        .schema
-        .columns
-        .iter()
-        .map(|column| column.name.as_str());
-    let columns: Vec<&str> = hidden.into_iter().chain(declared).collect();
-    let mut reads = Vec::new();
+    let mut files = Vec::new();
     for run in &table.runs {
         for (number, section) in run.sections.iter().enumerate() {
             if section.seq.min < end && (section.oneid.min..=section.oneid.max).contains(&oneid) {
-                let file = SectionFile::new(blocks.clone(), Arc::clone(run), number);
-                reads.push(section_rows(file, &people, &columns));
+                files.push(SectionFile::new(blocks.clone(), Arc::clone(run), number));
             }
         }
     }
-    let mut reads = stream::iter(reads).buffered(CONCURRENT_SECTIONS);
+    let shared = Arc::new(TableAt {
+        runs: Vec::new(),
+        ..table.clone()
+    });
+    let (share, mut tasks) = (files.len().div_ceil(TASKS), Vec::new());
+    while !files.is_empty() {
+        let own = files.drain(..share.min(files.len())).collect();
+        let read = stored_rows(own, Arc::clone(&shared), oneid);
+        tasks.push(AbortOnDropHandle::new(tokio::spawn(read)));
+    }
     let mut hot = table.hot.clone();
-    while let Some(rows) = reads.next().await {
-        hot.extend(rows?);
+    for task in tasks {
+        match task.await {
+            Err(error) if error.is_panic() => resume_unwind(error.into_panic()),
+            rows => hot.extend(rows.ok()??),
+        }
     }
     Some(TableAt {
         hot,
-        runs: Vec::new(),
-        ..table.clone()
+        ..Arc::unwrap_or_clone(shared)
     })
 }
 
-async fn section_rows(
-    file: SectionFile,
-    people: &Arc<FewPeople>,
-    columns: &[&str],
+async fn stored_rows(
+    files: Vec<SectionFile>,
+    table: Arc<TableAt>,
+    oneid: i64,
 ) -> Option<Vec<RecordBatch>> {
-    let cursor = Cursor::open_columns(file, Wanted::These(people), Some(columns)).await;
-    let (mut cursor, mut batches, mut rows) = (cursor.ok()?, Vec::new(), 0);
-    while let Some(batch) = cursor.next().await.ok()? {
-        rows += batch.num_rows();
-        if rows > SECTION_ROWS_MAX {
-            return None;
-        }
-        batches.push(batch);
+    let mut reads = Vec::with_capacity(files.len());
+    for file in files {
+        reads.push(section_rows(file, &table, oneid));
+    }
+    let mut reads = stream::iter(reads).buffer_unordered(CONCURRENT_SECTIONS);
+    let mut batches = Vec::new();
+    while let Some(rows) = reads.next().await {
+        batches.extend(rows?);
     }
     Some(batches)
+}
+
+async fn section_rows(
+    mut file: SectionFile,
+    table: &TableAt,
+    oneid: i64,
+) -> Option<Vec<RecordBatch>> {
+    let footer = file.metadata().await.ok()?;
+    let rows = person_range(&mut file, footer.metadata(), oneid)
+        .await
+        .ok()??;
+    if rows.is_empty() {
+        return Some(Vec::new());
+    }
+    if rows.len() > SECTION_ROWS_MAX {
+        return None;
+    }
+    let known = known_columns(file.meta(), table, oneid, rows.len());
+    let [hidden @ .., _identifiers] = HIDDEN_COLUMNS;
+    let mut names = hidden.to_vec();
+    names.extend(
+        table
+            .schema
+            .columns
+            .iter()
+            .map(|column| column.name.as_str()),
+    );
+    names.retain(|name| known.iter().all(|(known, _)| known != name));
+    let mask = ProjectionMask::columns(footer.parquet_schema(), names);
+    let (groups, selection) = groups_with(footer.metadata(), &rows);
+    let reader = ParquetRecordBatchStreamBuilder::new_with_metadata(file, footer)
+        .with_projection(mask)
+        .with_row_groups(groups)
+        .with_row_selection(selection?)
+        .with_batch_size(rows.len());
+    let batches: Vec<RecordBatch> = Box::new(reader.build().ok()?).try_collect().await.ok()?;
+    let complete = batches.iter().map(|batch| {
+        let names = batch
+            .schema_ref()
+            .fields()
+            .iter()
+            .map(|own| own.name().as_str());
+        let read = names.zip(batch.columns().iter().cloned());
+        let known = known
+            .iter()
+            .map(|(name, all)| (*name, all.slice(0, batch.num_rows())));
+        RecordBatch::try_from_iter(read.chain(known)).ok()
+    });
+    complete.collect()
+}
+
+/// The columns of a person's rows that need not be read, which saves decompressing a page of each.
+fn known_columns<'t>(
+    section: &SectionMeta,
+    table: &'t TableAt,
+    person: i64,
+    rows: usize,
+) -> Vec<(&'t str, ArrayRef)> {
+    let [oneid, _seq, from, origin, _identifiers] = HIDDEN_COLUMNS;
+    let mut known: Vec<(&str, ArrayRef)> =
+        vec![(oneid, Arc::new(Int64Array::from_value(person, rows)))];
+    // `_origin` only decides which rows have left.
+    for (name, is_null) in [
+        (from, section.from.is_none()),
+        (origin, table.departed.is_empty()),
+    ] {
+        if is_null {
+            known.push((name, Arc::new(Int64Array::new_null(rows))));
+        }
+    }
+    if let (Some(name), Some(event)) = (&table.schema.event, &section.event) {
+        known.push((
+            name.as_str(),
+            Arc::new(StringArray::new_repeated(event, rows)),
+        ));
+    }
+    known
 }

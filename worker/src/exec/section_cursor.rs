@@ -267,7 +267,7 @@ fn only(people: &Arc<FewPeople>, columns: &SchemaDescriptor) -> RowFilter {
 }
 
 /// The row groups that have these rows of the section, and the rows within them.
-fn groups_with(
+pub(super) fn groups_with(
     parquet: &ParquetMetaData,
     rows: &Range<usize>,
 ) -> (Vec<usize>, Option<RowSelection>) {

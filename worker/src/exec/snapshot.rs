@@ -83,9 +83,8 @@ impl Snapshot {
         if slots.len() != manifests.len() {
             return Err(Error::Request("each tag must have exactly one manifest"));
         }
-        let cached = slots.iter().zip(manifests);
-        let cached = cached.map(|(slot, key)| tags.cached(key, &slot.name, self.shard, access));
-        let mut sections: Sections = cached.collect();
+        let names = slots.iter().map(|slot| &slot.name);
+        let mut sections = tags.cached(manifests.iter().zip(names), self.shard, access);
         let missing = (0..slots.len()).filter(|slot| sections[*slot].is_none());
         let missing: Vec<usize> = missing.collect();
         let load = |slot: &usize| self.section_for(tags, &slots[*slot], &manifests[*slot], access);

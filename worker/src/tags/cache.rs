@@ -161,18 +161,28 @@ impl Tags {
         }
     }
 
-    /// That section if it is ready without I/O. Always `None` for a live tag.
-    pub(crate) fn cached(
+    /// For each manifest key and tag, that section if it is ready without I/O. Always `None` for a
+    /// live tag.
+    pub(crate) fn cached<'a>(
         &self,
-        key: &str,
-        tag: &Name,
+        wanted: impl Iterator<Item = (&'a String, &'a Name)>,
         shard: ShardId,
         access: Access,
-    ) -> Option<Arc<TagSection>> {
-        let manifest = self.manifests.get(key)?;
-        let entry = manifest.get(tag).filter(|entry| entry.live.is_none())?;
-        let at = entry.shards.iter().find(|at| at.shard == shard)?;
-        self.cached_section(&(at.pack.clone(), at.section.offset), access)
+    ) -> Vec<Option<Arc<TagSection>>> {
+        // Consecutive tags usually have the same manifest.
+        let (mut manifest, mut section) = (("", None), SectionKey::default());
+        let sections = wanted.map(|(key, tag)| {
+            if manifest.0 != key {
+                manifest = (key, self.manifests.get(key));
+            }
+            let entries: &Arc<Manifest> = manifest.1.as_ref()?;
+            let entry = entries.get(tag).filter(|entry| entry.live.is_none())?;
+            let at = entry.shards.iter().find(|at| at.shard == shard)?;
+            section.0.clone_from(&at.pack);
+            section.1 = at.section.offset;
+            self.cached_section(&section, access)
+        });
+        sections.collect()
     }
 
     fn cached_section(&self, key: &SectionKey, access: Access) -> Option<Arc<TagSection>> {

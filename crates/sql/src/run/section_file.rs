@@ -12,7 +12,7 @@ use parquet::errors::{ParquetError, Result};
 use parquet::file::metadata::{PageIndexPolicy, ParquetMetaData, ParquetMetaDataReader};
 
 use super::error::Error;
-use super::meta::RunMeta;
+use super::meta::{RunMeta, SectionMeta};
 use super::verified::BlockReader;
 
 /// The bytes of one section.
@@ -36,6 +36,11 @@ impl SectionFile {
     /// Key of the object that it lies in.
     pub fn key(&self) -> &str {
         &self.run.key
+    }
+
+    /// What the manifest records about it.
+    pub fn meta(&self) -> &SectionMeta {
+        &self.run.sections[self.section]
     }
 
     /// The footer with its column and offset indexes, from the reader's cache if it is there.
