@@ -39,6 +39,10 @@ use crate::{
 /// Time for an answer, fail-over of a shard included.
 const DEADLINE: Duration = Duration::from_secs(15);
 
+/// Additional time for each tag that is counted or scored. Hundreds of tags can be gigabytes that
+/// must first be read from the object store.
+const TIME_PER_TAG: Duration = Duration::from_millis(100);
+
 /// Pause before holders that have failed are asked again.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
@@ -71,9 +75,12 @@ impl Router {
     /// # Errors
     /// Unavailable where a shard has no owner until the deadline, and the workers' own.
     pub(crate) async fn count(&self, question: &Question) -> Result<CountAnswer> {
-        let answers = self.ask_all(question, |address, read| async move {
-            self.calls.count(&address, read).await
-        });
+        let answers = self.ask_about(
+            self.shards(),
+            question,
+            DEADLINE,
+            |address, read| async move { self.calls.count(&address, read).await },
+        );
         let mut total = CountAnswer::default();
         answers.await?.iter().for_each(|answer| total.add(answer));
         Ok(total)
@@ -84,20 +91,16 @@ impl Router {
     /// # Errors
     /// As [`Router::count`].
     pub(crate) async fn tally(&self, question: &Question, spec: &TallySpec) -> Result<TallyAnswer> {
-        let answers = self.ask_all(question, |address, read| async move {
+        let scored = spec
+            .scores
+            .as_ref()
+            .map_or(0, |scores| scores.model.features.len());
+        let time = DEADLINE + TIME_PER_TAG * (spec.tags.len() + scored) as u32;
+        let answers = self.ask_about(self.shards(), question, time, |address, read| async move {
             self.calls.tally(&address, read, spec).await
         });
         let answers = answers.await?.into_iter();
         Ok(answers.reduce(TallyAnswer::and).unwrap_or_default())
-    }
-
-    /// Asks about all shards: see [`Router::ask_about`].
-    async fn ask_all<T, F, R>(&self, question: &Question, ask: F) -> Result<Vec<T>>
-    where
-        F: Fn(String, ShardRead) -> R,
-        R: Future<Output = Result<T>>,
-    {
-        self.ask_about(self.shards(), question, ask).await
     }
 
     /// Asks every worker about several of the shards `open` at once; what one does not answer,
@@ -106,13 +109,14 @@ impl Router {
         &self,
         mut open: Vec<ShardId>,
         question: &Question,
+        time: Duration,
         ask: F,
     ) -> Result<Vec<T>>
     where
         F: Fn(String, ShardRead) -> R,
         R: Future<Output = Result<T>>,
     {
-        let mut attempts = Attempts::new(question.index);
+        let mut attempts = Attempts::new(question.index, time);
         let mut answered = Vec::new();
         while !open.is_empty() {
             let groups = attempts.groups(&self.holders, &open).await?;
@@ -221,7 +225,7 @@ impl Router {
     ) -> Result<BTreeMap<OneId, PersonSets>> {
         let shards: BTreeSet<ShardId> = people.iter().map(|person| person.shard()).collect();
         let shards = shards.into_iter().collect();
-        let answers = self.ask_about(shards, question, |address, read| async move {
+        let answers = self.ask_about(shards, question, DEADLINE, |address, read| async move {
             let asked: BTreeSet<ShardId> = read.shards.iter().map(|(shard, _)| *shard).collect();
             let theirs = people.iter().copied();
             let theirs = theirs.filter(|person| asked.contains(&person.shard()));
@@ -425,7 +429,7 @@ impl Router {
         F: Fn(String, ShardEpoch) -> R,
         R: Future<Output = Result<T>>,
     {
-        let mut attempts = Attempts::new(index);
+        let mut attempts = Attempts::new(index, DEADLINE);
         loop {
             let groups = attempts.groups(&self.holders, &[shard]).await?;
             let group = only(groups, shard)?;
@@ -459,10 +463,10 @@ struct Attempts {
 }
 
 impl Attempts {
-    fn new(index: LogIndex) -> Self {
+    fn new(index: LogIndex, time: Duration) -> Self {
         Self {
             index,
-            deadline: Instant::now() + DEADLINE,
+            deadline: Instant::now() + time,
             failed: BTreeSet::new(),
             error: None,
         }

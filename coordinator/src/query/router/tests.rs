@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use tagma_core::{
     AsOf,
     catalog::{Command, FEATURE_LEVEL, ShardPlacement},
+    insight::Grouping,
     job::ShardPlan,
     segment::{Predicate, RowPlan},
 };
@@ -133,7 +134,8 @@ impl ShardCalls for Workers {
     }
 
     async fn tally(&self, _: &str, _: ShardRead, _: &TallySpec) -> Result<TallyAnswer> {
-        unasked()
+        sleep(DEADLINE + Duration::from_secs(5)).await;
+        Ok(TallyAnswer::default())
     }
 
     async fn members(&self, address: &str, call: MembersCall) -> Result<MemberParts> {
@@ -413,4 +415,19 @@ async fn members_go_on_after_the_last_one_where_a_worker_breaks_off() {
         people.collect::<Vec<_>>(),
         shards.flat_map(everybody).collect::<Vec<_>>()
     );
+}
+
+#[tokio::test]
+async fn counting_hundreds_of_tags_gets_more_time() {
+    for (tags, expected) in [(1, Err(ErrorKind::Unavailable)), (800, Ok(()))] {
+        let world = World::new([Manner::Answers; 2]).await;
+        let spec = TallySpec {
+            tags: vec![(0, Grouping::Values); tags],
+            ..TallySpec::default()
+        };
+        pause();
+        let counted = world.router.tally(&world.question(), &spec).await;
+        tokio::time::resume();
+        assert_eq!(counted.map(drop).map_err(|error| error.kind()), expected);
+    }
 }
