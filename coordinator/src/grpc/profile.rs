@@ -147,7 +147,7 @@ fn person_row(row: RecentRow) -> pb::PersonRow {
 
 fn profile_to_wire(profile: Profile) -> ProfileResponse {
     let tags = profile.tags.into_iter().map(|tag| pb::PersonTag {
-        name: tag.name.to_string(),
+        name: tag.name.into(),
         category: tag.category.unwrap_or_default(),
         display: tag.display.into_iter().collect(),
         value: tag.value,

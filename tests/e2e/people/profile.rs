@@ -107,6 +107,12 @@ fn a_profile_is_what_was_known_at_one_index() -> Result<()> {
     ensure!(names(&before) == Some(2), "{before}");
     let nobody = client.refused(&["profile", "phone:p3"])?;
     ensure!(nobody.kind == "not_found", "{nobody:?}");
+    // An unused ordinal, and a shard that does not exist and must not be waited for.
+    for oneid in [(1_i64 << 32) + 999, 99 << 32] {
+        let person = format!("oneid:{oneid}");
+        let nobody = client.with_timeout("12s").refused(&["profile", &person])?;
+        ensure!(nobody.message.contains("no person has OneID"), "{nobody:?}");
+    }
     Ok(())
 }
 

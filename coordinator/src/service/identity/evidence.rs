@@ -82,6 +82,15 @@ impl IdentityService {
     /// As [`IdentityService::resolve`].
     pub(crate) async fn explain(&self, name: &PersonName, index: LogIndex) -> Result<Explained> {
         let oneid = self.resolve(name, index).await?.oneid;
+        self.evidence(oneid, index).await
+    }
+
+    /// The same without checking that the person exists and is in the caller's row scope.
+    pub(in crate::service) async fn evidence(
+        &self,
+        oneid: OneId,
+        index: LogIndex,
+    ) -> Result<Explained> {
         let context = self.context();
         let leavers = Leavers {
             shard: oneid.shard(),

@@ -208,24 +208,33 @@ impl ReadPoint {
         names: &[String],
     ) -> Result<Vec<u32>> {
         let scope = CatalogScope::new(&self.catalog, self.index, &self.cluster_zone);
-        let mut slots = Vec::with_capacity(names.len());
-        let mut positions: HashMap<TagSlot, usize> = bound.tags.iter().cloned().zip(0..).collect();
-        for name in names {
-            let Some(slot) = scope.tag(&name.to_lowercase()) else {
+        let tags = names.iter().map(|name| {
+            scope.tag(&name.to_lowercase()).ok_or_else(|| {
                 let known = scope.tag_names();
                 let near = nearest(name, known.iter().map(String::as_str));
-                return Err(Error::unknown("tag", name, near));
-            };
-            let position = *positions.entry(slot).or_insert_with_key(|slot| {
-                bound.tags.push(slot.clone());
-                bound.tags.len() - 1
-            });
-            slots.push(position as u32);
-        }
-        if !names.is_empty() {
+                Error::unknown("tag", name, near)
+            })
+        });
+        let tags: Vec<TagSlot> = tags.collect::<Result<_>>()?;
+        Ok(self.add_slots(bound, &tags))
+    }
+
+    /// The same for tags that were already found in [`Self::catalog`].
+    pub(in crate::service) fn add_slots(&self, bound: &mut Bound, tags: &[TagSlot]) -> Vec<u32> {
+        let mut positions = HashMap::with_capacity(bound.tags.len() + tags.len());
+        positions.extend(bound.tags.iter().zip(0..));
+        let mut added = Vec::with_capacity(tags.len());
+        let slots = Vec::from_iter(tags.iter().map(|tag| {
+            *positions.entry(tag).or_insert_with(|| {
+                added.push(tag.clone());
+                (bound.tags.len() + added.len() - 1) as u32
+            })
+        }));
+        bound.tags.extend(added);
+        if !tags.is_empty() {
             self.note_shown(bound);
         }
-        Ok(slots)
+        slots
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use tagma_core::{
     ErrorKind, OneId,
-    segment::{Bound, Expr, Predicate},
+    segment::{Bound, Expr, Predicate, TagSlot},
 };
 
 use crate::{
@@ -38,12 +38,12 @@ impl PersonSetQuery {
     /// `sets`, and tags whose values are told with them.
     ///
     /// # Errors
-    /// NotFound for a tag that there is not; those of counting, where that is no fault of a set.
+    /// Those of counting, where that is no fault of a set.
     pub(super) async fn new(
         context: &Context,
         point: &ReadPoint,
         sets: &[Expr],
-        tags: &[String],
+        tags: &[TagSlot],
     ) -> Result<Self> {
         let mut places: Vec<Result<usize, String>> = Vec::with_capacity(sets.len());
         // Everybody stands first: a question has at least one set.
@@ -58,7 +58,7 @@ impl PersonSetQuery {
             });
         }
         let mut bound = point.bind_saved(&asked)?;
-        let slots = point.add_tags(&mut bound, tags)?;
+        let slots = point.add_slots(&mut bound, tags);
         let slots = slots.into_iter().map(|slot| slot as usize).collect();
         let mut question = selections::question(context, point, &bound).await;
         if question.as_ref().is_err_and(is_of_a_set) {

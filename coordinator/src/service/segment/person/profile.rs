@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use futures::future::try_join3;
+use futures::{FutureExt, future::try_join3};
 use tagma_core::{
     AsOf, Diagnostic, ErrorKind, LogIndex, OneId, TagVersion,
+    catalog::TagState,
     schema::{Name, TableKind, TableSchema, TemplateDefinition},
-    segment::Expr,
+    segment::{Expr, TagSlot},
 };
 
 use super::{
-    person_sets::{PersonResults, PersonSetQuery},
+    person_sets::PersonSetQuery,
     templates::{Fitting, fitting},
 };
 use crate::{
@@ -89,10 +90,9 @@ pub(crate) struct SegmentOfPerson {
     pub(crate) problem: Option<String>,
 }
 
-/// What is shown, in order; all of it is there at the index.
+/// The tables and segments that are shown, in order. All of them exist at the index.
 #[derive(Debug, Default)]
 struct Shown {
-    tags: Vec<Name>,
     tables: Vec<TableSchema>,
     segments: Vec<Name>,
 }
@@ -128,21 +128,23 @@ impl ProfileService {
             fitting(&self.context, &point, person, template).await?
         };
         let shown = Shown::new(&point, fitting.template.as_ref());
-        let name = PersonName::OneId(person);
-        let (explained, answers, rows) = try_join3(
-            identity.explain(&name, point.index),
-            self.answers(&point, person, &shown),
-            self.rows(&point, person, &shown, rows),
+        // The rows are requested first, so that workers read them while the tags are looked up.
+        // Only `answers` checks that the person exists, so only its error ends the others.
+        let (rows, explained, (tags, segments)) = try_join3(
+            self.rows(&point, person, &shown, rows).map(Ok),
+            identity.evidence(person, point.index).map(Ok),
+            self.answers(&point, person, &shown, fitting.template.as_ref()),
         )
         .await?;
+        let (explained, rows) = (explained?, rows?);
         let tables = shown.tables.iter().map(|table| table.name.clone());
         Ok(Profile {
             oneid: person,
             identifiers: explained.identifiers,
             merges: explained.merges,
-            tags: shown.tags_of(&point, answers.values),
+            tags,
             tables: tables.zip(rows).collect(),
-            segments: shown.segments_of(&point, answers.holds),
+            segments,
             template: fitting.template,
             problems: fitting.problems,
             index: point.index,
@@ -156,17 +158,22 @@ impl ProfileService {
         point: &ReadPoint,
         person: OneId,
         shown: &Shown,
-    ) -> Result<PersonResults> {
+        template: Option<&TemplateDefinition>,
+    ) -> Result<(Vec<TagOfPerson>, Vec<SegmentOfPerson>)> {
         let segments = shown.segments.iter().cloned().map(Expr::Segment);
         let segments: Vec<Expr> = segments.collect();
-        let tags: Vec<String> = shown.tags.iter().map(Name::to_string).collect();
-        let sets = PersonSetQuery::new(&self.context, point, &segments, &tags).await?;
+        let (slots, mut tags) = shown_tags(point, template);
+        let sets = PersonSetQuery::new(&self.context, point, &segments, &slots).await?;
         let mut found = sets.ask(&self.context, point, &[person]).await?;
-        found.remove(&person).ok_or_else(|| {
+        let answers = found.remove(&person).ok_or_else(|| {
             let message = format!("no person has OneID {person} at index {}", point.index);
             Error::new(ErrorKind::NotFound, message)
                 .with_diagnostic(Diagnostic::new("unknown_person"))
-        })
+        })?;
+        for (tag, value) in tags.iter_mut().zip(answers.values) {
+            tag.value = value;
+        }
+        Ok((tags, shown.segments_of(point, answers.holds)))
     }
 
     /// The newest rows of each table.
@@ -191,53 +198,61 @@ impl ProfileService {
     }
 }
 
+/// The template's tags, or else all tags by category, still without values. It visits each tag of
+/// the catalog once, because with hundreds of tags those lookups dominate the request.
+fn shown_tags(
+    point: &ReadPoint,
+    template: Option<&TemplateDefinition>,
+) -> (Vec<TagSlot>, Vec<TagOfPerson>) {
+    let shown = |state: &TagState| {
+        let definition = state.definitions.at(point.index)?;
+        let version = state.versions_at(point.index).next_back();
+        let slot = TagSlot {
+            name: definition.name.clone(),
+            kind: version.map_or(definition.kind, |published| published.definition.kind),
+            version: version.map(|published| published.version),
+        };
+        let tag = TagOfPerson {
+            name: definition.name.clone(),
+            category: definition.category.clone(),
+            display: definition.display.clone(),
+            value: None,
+            version: version.map(|published| (published.version, published.as_of)),
+        };
+        Some((slot, tag))
+    };
+    let all = &point.catalog.tags;
+    if let Some(template) = template {
+        let names = template.tags().into_iter();
+        return names.filter_map(|name| shown(all.get(name)?)).unzip();
+    }
+    let mut tags: Vec<_> = all.values().filter_map(shown).collect();
+    tags.sort_by(|(_, left), (_, right)| left.category.cmp(&right.category));
+    tags.into_iter().unzip()
+}
+
 impl Shown {
-    /// What the template names; without one all tags, segments and tables of events.
+    /// What the template names; without one all segments and tables of events.
     fn new(point: &ReadPoint, template: Option<&TemplateDefinition>) -> Self {
         let (catalog, index) = (&point.catalog, point.index);
         let Some(template) = template else {
-            let category = |name: &Name| {
-                let tag = catalog.tag_at(name.as_str(), index);
-                tag.and_then(|tag| tag.category.clone())
-            };
-            let mut tags: Vec<Name> = catalog.tag_names_at(index).into_iter().cloned().collect();
-            tags.sort_by_cached_key(category);
             let tables = catalog.table_names_at(index).into_iter();
             let tables = tables.filter_map(|name| point.table(name.as_str()));
             return Self {
-                tags,
                 tables: tables.filter(|t| t.kind == TableKind::Events).collect(),
                 segments: point.saved_segments(),
             };
         };
         // Definitions of an older index may not have all of it yet.
-        let tags = template.tags().into_iter();
-        let tags = tags.filter(|name| catalog.tag_at(name.as_str(), index).is_some());
         let tables = template.tables().into_iter();
         let segments = template.segments().into_iter();
         let segments = segments.filter(|name| catalog.segment_at(name.as_str(), index).is_some());
         Self {
-            tags: tags.cloned().collect(),
             tables: tables
                 .filter_map(|name| point.table(name.as_str()))
                 .collect(),
             segments: segments.cloned().collect(),
         }
-    }
-
-    fn tags_of(&self, point: &ReadPoint, values: Vec<Option<String>>) -> Vec<TagOfPerson> {
-        let tags = self.tags.iter().zip(values).filter_map(|(name, value)| {
-            let definition = point.catalog.tag_at(name.as_str(), point.index)?;
-            let version = point.catalog.version_at(name.as_str(), point.index);
-            Some(TagOfPerson {
-                name: name.clone(),
-                category: definition.category.clone(),
-                display: definition.display.clone(),
-                value,
-                version: version.map(|published| (published.version, published.as_of)),
-            })
-        });
-        tags.collect()
     }
 
     fn segments_of(
