@@ -199,3 +199,60 @@ fn known_columns<'t>(
     }
     known
 }
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::LogIndex;
+    use tagma_sql::run::{RunOptions, encode_run};
+    use tagma_sql::tables::{Departed, Left};
+    use tagma_store::Store;
+
+    use super::*;
+    use crate::testing::{orders, shard_id};
+
+    #[tokio::test]
+    async fn rows_that_moved_keep_the_columns_that_decide_their_visibility() {
+        let [person, merged] = [1, 2].map(|ordinal| OneId::new(shard_id(1), ordinal));
+        let columns = [
+            ("oneid", [Some(person.get()); 2]),
+            ("_seq", [Some(1), Some(2)]),
+            ("_from", [None, Some(5)]),
+            ("_origin", [None, Some(merged.get())]),
+        ];
+        let columns = columns
+            .map(|(name, values)| (name, Arc::new(Int64Array::from_iter(values)) as ArrayRef));
+        let rows = RecordBatch::try_from_iter(columns.clone()).expect("rows");
+        let options = RunOptions {
+            key: "run".to_owned(),
+            level: 0,
+            partition: None,
+            section_rows: usize::MAX,
+        };
+        let run = encode_run(&orders(), &[rows], &options).expect("a run");
+        let folder = tempfile::tempdir().expect("a folder");
+        let store = Store::open_local(folder.path()).expect("a store");
+        std::fs::write(folder.path().join("run"), run.bytes).expect("stored");
+        let mut departed = Departed::default();
+        let unmerge = Left {
+            at: LogIndex(7),
+            origins: Some(vec![merged]),
+            below: None,
+        };
+        departed.leave(person, unmerge);
+        let table = TableAt {
+            schema: Arc::new(orders()),
+            zone: Zone::UTC,
+            index: LogIndex(9),
+            since: LogIndex::ZERO,
+            hot: Vec::new(),
+            runs: vec![Arc::new(run.meta)],
+            departed: Arc::new(departed),
+            retracted: Arc::default(),
+        };
+        let blocks = BlockReader::new(store.object_store(), 16);
+        let read = in_memory(&blocks, &table, person).await.expect("two rows");
+        for (name, expected) in columns {
+            assert_eq!(&read.hot[0][name], &expected, "{name}");
+        }
+    }
+}
