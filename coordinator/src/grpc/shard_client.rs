@@ -26,7 +26,7 @@ use crate::{
     query::{
         CollectedRows, CountAnswer, ExchangeTransport, Leavers, Letters, MemberParts, MembersCall,
         Peers, PersonAnswer, PersonSets, Recent, RecentRow, RunTagsCall, ShardCalls, ShardRead,
-        SqlPartCall, SqlRows, TallyAnswer, UndoneLoad, Unsettled,
+        SqlPartCall, SqlRows, TallyAnswer, UndoneLoad, Unsettled, tally_time,
     },
     service::to_ipc,
 };
@@ -126,10 +126,12 @@ impl ShardCalls for ShardClients {
     }
 
     async fn tally(&self, address: &str, read: ShardRead, spec: &TallySpec) -> Result<TallyAnswer> {
-        let request = pb::TallyRequest {
+        let mut request = tonic::Request::new(pb::TallyRequest {
             read: Some(to_read(read)),
             spec: codec::encode(spec).into(),
-        };
+        });
+        // Without a timeout, the worker would give up after 30 s, which may be before the router.
+        request.set_timeout(2 * tally_time(spec));
         let answer = self
             .client(address)?
             .tally(request)

@@ -16,6 +16,6 @@ pub(crate) use self::calls::{
 pub(crate) use self::gather::ShardRows;
 pub(crate) use self::member_parts::{first_members, people_of};
 pub(crate) use self::question::Question;
-pub(crate) use self::router::Router;
+pub(crate) use self::router::{Router, tally_time};
 pub(crate) use self::scope::CatalogScope;
 pub(crate) use tagma_sql::everybody::Peers;

@@ -91,11 +91,7 @@ impl Router {
     /// # Errors
     /// As [`Router::count`].
     pub(crate) async fn tally(&self, question: &Question, spec: &TallySpec) -> Result<TallyAnswer> {
-        let scored = spec
-            .scores
-            .as_ref()
-            .map_or(0, |scores| scores.model.features.len());
-        let time = DEADLINE + TIME_PER_TAG * (spec.tags.len() + scored) as u32;
+        let time = tally_time(spec);
         let answers = self.ask_about(self.shards(), question, time, |address, read| async move {
             self.calls.tally(&address, read, spec).await
         });
@@ -445,6 +441,13 @@ impl Router {
             }
         }
     }
+}
+
+/// How long the router waits for the workers' results of `spec`.
+pub(crate) fn tally_time(spec: &TallySpec) -> Duration {
+    let scores = spec.scores.as_ref();
+    let scored = scores.map_or(0, |scores| scores.model.features.len());
+    DEADLINE + TIME_PER_TAG * (spec.tags.len() + scored) as u32
 }
 
 /// The one worker of a question about one shard.
