@@ -69,7 +69,9 @@ async function loadTwoPeople() {
 
 test.each(languages)("staff find a person and read the CLI's values (%s)", async (language) => {
   const t = useT.in(language);
-  const { oneid, phone } = await someone("city IS NOT NULL AND visit_days > 0");
+  const { oneid, phone } = await someone(
+    "city IS NOT NULL AND first_touch_on IS NOT NULL AND lifetime_value IS NOT NULL",
+  );
   const tab = await open({ language, user: "staff", path: "/people" });
   const { page } = tab;
   await find(tab, "nobody", t);
@@ -205,7 +207,7 @@ test.each(languages)("a template is created, used, edited and deleted (%s)", asy
   await act(common("edit"));
   await page.getByRole("textbox", { name: t("editor.priority") }).fill("1");
   await save();
-  await tab.visit(`/people/${(await someone("TRUE")).oneid}`);
+  await tab.visit(`/people/${(await someone("city IS NOT NULL")).oneid}`);
   expect(await page.getByRole("heading", { name: HOSTILE }).count()).toBe(1);
 
   await tab.visit("/people#tab=templates");
