@@ -162,6 +162,31 @@ fn a_date_without_a_midnight_fails_only_where_it_is_evaluated() {
     }
 }
 
+#[test]
+fn a_constant_that_decides_a_set_skips_the_other_operands() {
+    let world = random_world(11, WorldShape::SMALL);
+    let mut question = last_moment(&world);
+    question.zone = chrono_tz::Asia::Shanghai;
+    let cluster = Cluster::new(&world, 3);
+    let everybody = world.population(question.index).len();
+    let failing = "\"timestamp\" = DATE '0001-01-01'";
+    for (operator, other, expected) in [
+        ("AND", "today() < DATE '1900-01-01'", Some(0)),
+        ("OR", "today() > DATE '1900-01-01'", Some(everybody)),
+        ("AND", "today() > DATE '1900-01-01'", None),
+        ("OR", "today() < DATE '1900-01-01'", None),
+        ("AND", "age <> age", None),
+    ] {
+        for (left, right) in [(failing, other), (other, failing)] {
+            let text = format!("{left} {operator} {right}");
+            let expr = parse(&text).expect("parses");
+            let plan = plan(moment(&world, &question), &expr).expect("binds");
+            let found = cluster.members(&plan, question.index);
+            assert_eq!(found.ok().map(|people| people.len()), expected, "{text}");
+        }
+    }
+}
+
 /// Whether a part of the set reads no tag, or may not.
 fn has_constant(expr: &Expr) -> bool {
     match expr {

@@ -7,7 +7,7 @@ use rand::{Rng, SeedableRng, rngs::StdRng};
 use tagma_core::{
     LogIndex, OneId,
     schema::{Name, TagKind},
-    segment::{Amount, Expr, Scalar, conjuncts, leaves, parse, print},
+    segment::{Amount, Expr, Predicate, Scalar, conjuncts, leaves, parse, print},
 };
 use tagma_tests::{
     generate::{Coverage, Generator, Question, WorldShape, random_world},
@@ -16,7 +16,7 @@ use tagma_tests::{
 
 use crate::{
     cluster::Cluster,
-    scope::{Moment, plans},
+    scope::{Moment, plan, plans},
     seeds::{Named, command, runs},
 };
 
@@ -135,6 +135,26 @@ fn metrics(world: &World) -> Vec<Scalar> {
     texts.iter().map(metric).collect()
 }
 
+/// Whether constant folding removes a failing operand, as in `x AND FALSE`. The oracle evaluates
+/// every operand, so it has no answer for such a set; `errors.rs` tests the rule.
+fn folds_an_error(moment: Moment<'_>, expr: &Expr) -> bool {
+    match expr {
+        Expr::And(parts) | Expr::Or(parts) => match plan(moment, expr).expect("binds").root {
+            Predicate::All | Predicate::Nothing => {
+                let found = moment
+                    .world
+                    .evaluate(expr, moment.index, moment.as_of, moment.zone);
+                found.is_err()
+            }
+            _ => parts.iter().any(|part| folds_an_error(moment, part)),
+        },
+        Expr::Not(within) | Expr::Top { within, .. } | Expr::Sample { within, .. } => {
+            folds_an_error(moment, within)
+        }
+        _ => false,
+    }
+}
+
 /// Asks the shards and the oracle the same question.
 fn check(world: &World, cluster: &Cluster, question: &Question, rng: &mut StdRng) {
     let world = world.renamed(cluster.ids());
@@ -217,6 +237,9 @@ fn people_chosen_by_rank_and_by_lot_equal_the_oracle() {
                 let Question {
                     index, as_of, zone, ..
                 } = question;
+                let saved = rng.random_range(0..4) == 0;
+                // A saved segment is evaluated in the default zone.
+                let zone = if saved { world.zone } else { zone };
                 // The others were drawn for other moments, where they may be errors now.
                 let fits = |expr: &Expr| world.audit(expr, index, as_of, zone).is_ok();
                 let sets = questions.iter().map(|other| other.expr.clone());
@@ -226,8 +249,19 @@ fn people_chosen_by_rank_and_by_lot_equal_the_oracle() {
                     metrics: metrics.clone(),
                     drawn: &mut drawn,
                 };
-                question.expr = chooser.set(2).normalize();
-                if rng.random_range(0..4) == 0 {
+                let moment = Moment {
+                    world: &world,
+                    index,
+                    as_of,
+                    zone,
+                };
+                question.expr = loop {
+                    let expr = chooser.set(2).normalize();
+                    if !folds_an_error(moment, &expr) {
+                        break expr;
+                    }
+                };
+                if saved {
                     let expr = std::mem::replace(&mut question.expr, Expr::Segment(chosen.clone()));
                     let definition = SegmentDefinition { expr, zone: None };
                     world.save_segment(chosen.clone(), LogIndex(0), Some(definition));
