@@ -255,12 +255,9 @@ fn people_chosen_by_rank_and_by_lot_equal_the_oracle() {
                     as_of,
                     zone,
                 };
-                question.expr = loop {
-                    let expr = chooser.set(2).normalize();
-                    if !folds_an_error(moment, &expr) {
-                        break expr;
-                    }
-                };
+                question.expr = std::iter::repeat_with(|| chooser.set(2).normalize())
+                    .find(|expr| !folds_an_error(moment, expr))
+                    .expect("the iterator is endless");
                 if saved {
                     let expr = std::mem::replace(&mut question.expr, Expr::Segment(chosen.clone()));
                     let definition = SegmentDefinition { expr, zone: None };
