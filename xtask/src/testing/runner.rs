@@ -116,7 +116,7 @@ fn jobs<'a>(
 
 fn lane_of(suite: Suite) -> Lane {
     match suite {
-        Suite::E2e | Suite::Compatibility => Lane::Servers,
+        Suite::E2e | Suite::Compatibility | Suite::LongE2e => Lane::Servers,
         Suite::ChaosSmoke | Suite::Chaos | Suite::KnownBugs | Suite::DeliveryFaults => Lane::Alone,
         Suite::ConnectorFaults => Lane::Alone,
         _ => Lane::Computing,

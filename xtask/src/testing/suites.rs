@@ -19,6 +19,10 @@ pub(crate) enum Suite {
     Chart,
     /// The web console: lints, types, unit tests, current assets, and a short run in Chromium
     Console,
+    /// With --all: the longest end-to-end tests
+    LongE2e,
+    /// With --all: more random expressions compared with the oracle
+    MoreSegments,
     /// With --all: every journey and screen of the web console in Chromium
     Browser,
     /// With --all: the CDNOW demo, the demo on a cluster, an interrupted demo, `bench world`
@@ -57,7 +61,23 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
     ("e2e", "connectors::faults::", Suite::ConnectorFaults),
     ("e2e", "databases::", Suite::Postgres),
     ("e2e", "python::stubs::", Suite::Stubs),
+    ("e2e", "people::random::", Suite::LongE2e),
+    ("e2e", "project_templates::clinic_", Suite::LongE2e),
+    ("e2e", "rules::random::", Suite::LongE2e),
+    ("e2e", "served_demo::the_demo_ends_", Suite::LongE2e),
+    ("e2e", "single::crash_points::", Suite::LongE2e),
+    ("e2e", "system::moving::", Suite::LongE2e),
     ("e2e", "", Suite::E2e),
+    (
+        "segments",
+        "random::random_expressions_second",
+        Suite::MoreSegments,
+    ),
+    (
+        "segments",
+        "random::random_expressions_third",
+        Suite::MoreSegments,
+    ),
     ("segments", "order::clickhouse::", Suite::Clickhouse),
     ("demo", "every_figure_of_a_small_chain", Suite::Demo),
     ("demo", "", Suite::MoreDemos),
