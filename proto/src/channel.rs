@@ -10,11 +10,7 @@ use std::{convert::Infallible, error::Error, fmt, io, sync::Arc, time::Duration}
 use http::HeaderValue;
 pub use tonic::service::Routes;
 use tonic::{
-    ConnectError,
-    body::Body,
-    metadata::MetadataMap,
-    server::NamedService,
-    transport::{Channel, Endpoint},
+    ConnectError, body::Body, metadata::MetadataMap, server::NamedService, transport::Endpoint,
 };
 use tower::{Service, ServiceExt, util::BoxCloneSyncService};
 
@@ -98,8 +94,14 @@ impl fmt::Debug for Connector {
 }
 
 /// A tonic channel as a [`GrpcChannel`].
-pub fn boxed(channel: Channel) -> GrpcChannel {
-    BoxCloneSyncService::new(channel.map_err(ChannelError::from))
+pub fn boxed<S>(channel: S) -> GrpcChannel
+where
+    S: Service<http::Request<Body>, Response = http::Response<Body>>,
+    S: Clone + Send + Sync + 'static,
+    S::Error: Into<ChannelError>,
+    S::Future: Send + 'static,
+{
+    BoxCloneSyncService::new(channel.map_err(Into::into))
 }
 
 /// A plain TCP channel to `http://host:port`, connected when it is first used.

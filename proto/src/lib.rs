@@ -8,6 +8,7 @@ pub mod convert;
 pub mod gate;
 mod metrics;
 pub mod pb;
+pub mod rpc;
 mod status;
 
 pub use self::status::{

@@ -12,11 +12,11 @@ use rand::{Rng, SeedableRng, rngs::StdRng};
 use tagma_proto::pb::ingest::v1::{
     OpenProducerRequest, OpenProducerResponse, WriteRequest, ingest_service_client,
 };
+use tagma_tests::harness::open_channel;
 use tagma_tests::harness::{Client, Server, wait_until};
 use tokio::runtime::Runtime;
-use tonic::transport::Channel;
 
-type Ingest = ingest_service_client::IngestServiceClient<Channel>;
+type Ingest = ingest_service_client::IngestServiceClient;
 
 const DOCUMENTS: &str = "identifier: crm_id
 normalize: none
@@ -109,7 +109,7 @@ struct Stream {
 
 impl Stream {
     async fn open(endpoint: String) -> Result<Self> {
-        let mut ingest = Ingest::connect(endpoint).await?;
+        let mut ingest = Ingest::new(open_channel(endpoint).await?);
         let request = OpenProducerRequest {
             name: "visits".to_owned(),
         };

@@ -20,7 +20,7 @@ use tonic::Code;
 
 use crate::shop::{EXPRESSIONS, Expected, define};
 
-type Segments = SegmentServiceClient<GrpcChannel>;
+type Segments = SegmentServiceClient;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_tree_is_answered_as_its_text_is() -> Result<()> {
@@ -223,7 +223,7 @@ async fn saved(segments: &mut Segments, channel: GrpcChannel) -> Result<()> {
 
 /// Of two who change what they have read at the same time, the second has to read again.
 async fn changed_once(
-    catalog: &mut CatalogServiceClient<GrpcChannel>,
+    catalog: &mut CatalogServiceClient,
     document: &SegmentDocument,
     read: Option<u64>,
 ) -> Result<()> {

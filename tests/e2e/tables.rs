@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use tagma_proto::pb::ingest::v1::{
     self as ingest, ingest_service_client::IngestServiceClient, value::Kind,
 };
+use tagma_tests::harness::open_channel;
 use tagma_tests::harness::{Server, has_crash_points};
 
 const FLUSHING: [&str; 6] = [
@@ -131,7 +132,7 @@ fn a_deletion_finishes_after_a_crash() -> Result<()> {
 
 /// Streams one good row and one without an identifier to `visits`.
 async fn stream_visits(endpoint: String, name: &str) -> Result<ingest::WriteResponse> {
-    let mut client = IngestServiceClient::connect(endpoint).await?;
+    let mut client = IngestServiceClient::new(open_channel(endpoint).await?);
     let name = name.to_owned();
     let opened = client.open_producer(ingest::OpenProducerRequest { name });
     let opened = opened.await?.into_inner();

@@ -53,7 +53,7 @@ impl Accounts {
     pub(super) fn new(context: &Context) -> Self {
         Self {
             service: AccountService::new(context.clone()),
-            forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+            forwarder: Forwarder::new(context),
         }
     }
 
@@ -100,10 +100,7 @@ impl AuthService for Accounts {
             let (secret, token) = issued_token(issued.map_err(status)?);
             Ok(pb::LoginResponse { secret, token })
         };
-        let there = |leader, request: Request<pb::LoginRequest>| async move {
-            AuthServiceClient::new(leader).login(request).await
-        };
-        let response = self.forwarder.led(request, here, there).await?;
+        let response = self.forwarder.led(request, here).await?;
         note_token(caller, response.get_ref().token.as_ref());
         Ok(response)
     }
@@ -117,10 +114,7 @@ impl AuthService for Accounts {
             let session_ended = self.service.logout(caller).await.map_err(status)?;
             Ok(pb::LogoutResponse { session_ended })
         };
-        let there = |leader, request: Request<pb::LogoutRequest>| async move {
-            AuthServiceClient::new(leader).logout(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn who_am_i(
@@ -151,12 +145,7 @@ impl AuthService for Accounts {
                 .map(|()| pb::ChangePasswordResponse {})
                 .map_err(status)
         };
-        let there = |leader, request: Request<pb::ChangePasswordRequest>| async move {
-            AuthServiceClient::new(leader)
-                .change_password(request)
-                .await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 }
 
@@ -180,10 +169,7 @@ impl AccessService for Accounts {
             let user = Some(user(created.await.map_err(status)?));
             Ok(pb::CreateUserResponse { user })
         };
-        let there = |leader, request: Request<pb::CreateUserRequest>| async move {
-            AccessServiceClient::new(leader).create_user(request).await
-        };
-        let response = self.forwarder.led(request, here, there).await?;
+        let response = self.forwarder.led(request, here).await?;
         note_user(caller, response.get_ref().user.as_ref());
         Ok(response)
     }
@@ -214,10 +200,7 @@ impl AccessService for Accounts {
             let user = Some(user(updated.await.map_err(status)?));
             Ok(pb::UpdateUserResponse { user })
         };
-        let there = |leader, request: Request<pb::UpdateUserRequest>| async move {
-            AccessServiceClient::new(leader).update_user(request).await
-        };
-        let response = self.forwarder.led(request, here, there).await?;
+        let response = self.forwarder.led(request, here).await?;
         note_user(caller, response.get_ref().user.as_ref());
         Ok(response)
     }
@@ -233,10 +216,7 @@ impl AccessService for Accounts {
             let deleted = self.service.delete_user(caller, &request.name, id).await;
             deleted.map(|()| pb::DeleteUserResponse {}).map_err(status)
         };
-        let there = |leader, request: Request<pb::DeleteUserRequest>| async move {
-            AccessServiceClient::new(leader).delete_user(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn list_users(
@@ -264,10 +244,7 @@ impl AccessService for Accounts {
             let (secret, token) = issued_token(issued.await.map_err(status)?);
             Ok(pb::CreateTokenResponse { secret, token })
         };
-        let there = |leader, request: Request<pb::CreateTokenRequest>| async move {
-            AccessServiceClient::new(leader).create_token(request).await
-        };
-        let response = self.forwarder.led(request, here, there).await?;
+        let response = self.forwarder.led(request, here).await?;
         note_token(caller, response.get_ref().token.as_ref());
         Ok(response)
     }
@@ -297,10 +274,7 @@ impl AccessService for Accounts {
             let token = Some(token(revoked.map_err(status)?));
             Ok(pb::RevokeTokenResponse { token })
         };
-        let there = |leader, request: Request<pb::RevokeTokenRequest>| async move {
-            AccessServiceClient::new(leader).revoke_token(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 }
 

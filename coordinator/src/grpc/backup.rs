@@ -36,10 +36,6 @@ impl Backups {
     }
 }
 
-fn client(channel: GrpcChannel) -> BackupServiceClient<GrpcChannel> {
-    BackupServiceClient::new(channel)
-}
-
 fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
@@ -85,10 +81,7 @@ impl BackupService for Backups {
         request: Request<BeginBackupRequest>,
     ) -> Result<Response<BeginBackupResponse>, Status> {
         let here = |request| self.begin_here(request);
-        let there = |leader, request: Request<BeginBackupRequest>| async move {
-            client(leader).begin_backup(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn extend_backup(
@@ -96,10 +89,7 @@ impl BackupService for Backups {
         request: Request<ExtendBackupRequest>,
     ) -> Result<Response<ExtendBackupResponse>, Status> {
         let here = |request| self.extend_here(request);
-        let there = |leader, request: Request<ExtendBackupRequest>| async move {
-            client(leader).extend_backup(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn read_object(
@@ -124,9 +114,6 @@ impl BackupService for Backups {
         request: Request<EndBackupRequest>,
     ) -> Result<Response<EndBackupResponse>, Status> {
         let here = |request| self.end_here(request);
-        let there = |leader, request: Request<EndBackupRequest>| async move {
-            client(leader).end_backup(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 }

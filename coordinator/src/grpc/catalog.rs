@@ -53,10 +53,6 @@ impl Catalog {
     }
 }
 
-fn client(channel: GrpcChannel) -> CatalogServiceClient<GrpcChannel> {
-    CatalogServiceClient::new(channel).max_encoding_message_size(MESSAGE_BYTES_MAX)
-}
-
 /// What the leader does itself.
 impl Catalog {
     async fn apply_here(
@@ -150,10 +146,7 @@ impl CatalogService for Catalog {
     ) -> Result<Response<ApplyResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::apply_here(&service, request);
-        let there = |leader, request: Request<ApplyRequest>| async move {
-            client(leader).apply(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn list_tables(
@@ -195,10 +188,7 @@ impl CatalogService for Catalog {
     ) -> Result<Response<AddColumnsResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::add_columns_here(&service, request);
-        let there = |leader, request: Request<AddColumnsRequest>| async move {
-            client(leader).add_columns(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn delete_table(
@@ -207,10 +197,7 @@ impl CatalogService for Catalog {
     ) -> Result<Response<DeleteTableResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::delete_table_here(&service, request);
-        let there = |leader, request: Request<DeleteTableRequest>| async move {
-            client(leader).delete_table(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn list_identifier_types(
@@ -263,10 +250,7 @@ impl CatalogService for Catalog {
     ) -> Result<Response<DeleteSegmentResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::delete_segment_here(&service, request);
-        let there = |leader, request: Request<DeleteSegmentRequest>| async move {
-            client(leader).delete_segment(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 }
 

@@ -78,7 +78,7 @@ impl Cluster {
     }
 }
 
-fn client(channel: GrpcChannel) -> ClusterServiceClient<GrpcChannel> {
+fn client(channel: GrpcChannel) -> ClusterServiceClient {
     ClusterServiceClient::new(channel)
 }
 
@@ -235,10 +235,7 @@ impl ClusterService for Cluster {
         request: Request<AddCoordinatorRequest>,
     ) -> Result<Response<AddCoordinatorResponse>, Status> {
         let here = |request| self.add_coordinator_here(request);
-        let there = |leader, request: Request<AddCoordinatorRequest>| async move {
-            client(leader).add_coordinator(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn remove_coordinator(
@@ -247,10 +244,7 @@ impl ClusterService for Cluster {
     ) -> Result<Response<RemoveCoordinatorResponse>, Status> {
         self.coordinators.make_way(request.get_ref().node).await;
         let here = |request| self.remove_coordinator_here(request);
-        let there = |leader, request: Request<RemoveCoordinatorRequest>| async move {
-            client(leader).remove_coordinator(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn drain_worker(
@@ -258,10 +252,7 @@ impl ClusterService for Cluster {
         request: Request<DrainWorkerRequest>,
     ) -> Result<Response<DrainWorkerResponse>, Status> {
         let here = |request| self.drain_here(request);
-        let there = |leader, request: Request<DrainWorkerRequest>| async move {
-            client(leader).drain_worker(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn remove_worker(
@@ -269,10 +260,7 @@ impl ClusterService for Cluster {
         request: Request<RemoveWorkerRequest>,
     ) -> Result<Response<RemoveWorkerResponse>, Status> {
         let here = |request| self.remove_worker_here(request);
-        let there = |leader, request: Request<RemoveWorkerRequest>| async move {
-            client(leader).remove_worker(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn set_replication(
@@ -280,10 +268,7 @@ impl ClusterService for Cluster {
         request: Request<SetReplicationRequest>,
     ) -> Result<Response<SetReplicationResponse>, Status> {
         let here = |request| self.set_replication_here(request);
-        let there = |leader, request: Request<SetReplicationRequest>| async move {
-            client(leader).set_replication(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn skip_entry(
@@ -291,10 +276,7 @@ impl ClusterService for Cluster {
         request: Request<SkipEntryRequest>,
     ) -> Result<Response<SkipEntryResponse>, Status> {
         let here = |request| self.skip_entry_here(request);
-        let there = |leader, request: Request<SkipEntryRequest>| async move {
-            client(leader).skip_entry(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn scale(
@@ -302,10 +284,7 @@ impl ClusterService for Cluster {
         request: Request<ScaleRequest>,
     ) -> Result<Response<ScaleResponse>, Status> {
         let here = |request| self.scale_here(request);
-        let there = |leader, request: Request<ScaleRequest>| async move {
-            client(leader).scale(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 }
 

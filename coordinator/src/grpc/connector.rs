@@ -4,12 +4,11 @@ use serde_json::Value as Json;
 use tagma_core::LogIndex;
 use tagma_proto::pb::ingest::v1::{
     self as pb,
-    connector_service_client::ConnectorServiceClient,
     connector_service_server::{ConnectorService, ConnectorServiceServer},
 };
-use tonic::{Request, Response, Status, service::Routes};
+use tonic::service::Routes;
 
-use super::{convert::status, forward::Forwarder, guard::PerCaller};
+use super::leader_calls::{LeaderCalls, served_by_leader};
 use crate::{
     clock::now_micros,
     error::Result,
@@ -20,46 +19,14 @@ use crate::{
 };
 
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
-    routes.add_service(ConnectorServiceServer::new(Connectors {
-        context: PerCaller::new(context, |context| context),
-        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
-    }))
+    routes.add_service(ConnectorServiceServer::new(LeaderCalls::new(context)))
 }
 
-struct Connectors {
-    context: PerCaller<Context>,
-    forwarder: Forwarder,
-}
-
-/// Implements each call by the function of the same name, on the leader.
-macro_rules! served_by_leader {
-    ($($method:ident($request:ident) -> $response:ident;)+) => {
-        #[tagma_macros::async_impl]
-        impl ConnectorService for Connectors {$(
-            async fn $method(
-                &self,
-                request: Request<pb::$request>,
-            ) -> Result<Response<pb::$response>, Status> {
-                let context = self.context.of(&request)?;
-                let context = &context;
-                let here = |request: pb::$request| async move {
-                    context.in_touch().map_err(status)?;
-                    $method(context, request).await.map_err(status)
-                };
-                let there = |leader, request: Request<pb::$request>| async move {
-                    ConnectorServiceClient::new(leader).$method(request).await
-                };
-                self.forwarder.led(request, here, there).await
-            }
-        )+}
-    };
-}
-
-served_by_leader! {
-    list_connectors(ListConnectorsRequest) -> ListConnectorsResponse;
-    save_connector(SaveConnectorRequest) -> SaveConnectorResponse;
-    control_connector(ControlConnectorRequest) -> ControlConnectorResponse;
-    delete_connector(DeleteConnectorRequest) -> DeleteConnectorResponse;
+served_by_leader! { ConnectorService;
+    list_connectors(pb::ListConnectorsRequest) => list_connectors;
+    save_connector(pb::SaveConnectorRequest) => save_connector;
+    control_connector(pb::ControlConnectorRequest) => control_connector;
+    delete_connector(pb::DeleteConnectorRequest) => delete_connector;
 }
 
 async fn list_connectors(

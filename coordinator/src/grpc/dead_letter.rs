@@ -39,10 +39,6 @@ impl DeadLetters {
     }
 }
 
-fn client(channel: GrpcChannel) -> DeadLetterServiceClient<GrpcChannel> {
-    DeadLetterServiceClient::new(channel)
-}
-
 /// What the leader does itself.
 impl DeadLetters {
     async fn replay_here(
@@ -108,10 +104,7 @@ impl DeadLetterService for DeadLetters {
     ) -> Result<Response<ReplayDeadLettersResponse>, Status> {
         let service = self.service.acting_for(caller(&request)?);
         let here = |request| Self::replay_here(&service, request);
-        let there = |leader, request: Request<ReplayDeadLettersRequest>| async move {
-            client(leader).replay_dead_letters(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 }
 

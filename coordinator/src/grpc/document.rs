@@ -38,7 +38,7 @@ use crate::service::{
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     let documents = Documents {
         service: PerCaller::new(context, CatalogService::new),
-        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+        forwarder: Forwarder::new(context),
     };
     let server = DocumentServiceServer::new(documents);
     routes.add_service(server.max_encoding_message_size(MESSAGE_BYTES_MAX))
@@ -109,12 +109,7 @@ impl DocumentService for Documents {
     ) -> Result<Response<DeleteViewResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| delete_view_here(&service, request);
-        let there = |leader, request: Request<DeleteViewRequest>| async move {
-            DocumentServiceClient::new(leader)
-                .delete_view(request)
-                .await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 }
 

@@ -28,7 +28,7 @@ const ENVELOPE_BYTES_MAX: usize = 1024;
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     let server = EventServiceServer::new(Events {
         context: context.clone(),
-        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+        forwarder: Forwarder::new(context),
         senders: FirstRequests::default(),
     });
     routes.add_service(server.max_decoding_message_size(REQUEST_BYTES_MAX + ENVELOPE_BYTES_MAX))
@@ -80,9 +80,6 @@ impl EventService for Events {
             .await
             .map_err(status)?;
         let here = |request| self.collect_here(&source, request);
-        let there = |leader: GrpcChannel, request: Request<CollectRequest>| async move {
-            EventServiceClient::new(leader).collect(request).await
-        };
-        self.forwarder.on_leader(request, here, there).await
+        self.forwarder.on_leader(request, here).await
     }
 }

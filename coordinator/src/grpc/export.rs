@@ -24,6 +24,7 @@ use tagma_proto::{
         segment::v1::segment_service_server::SegmentService,
         sql::v1::sql_service_server::SqlService,
     },
+    rpc::ResponseStream,
 };
 use tonic::{Request, Response, Status};
 
@@ -51,13 +52,10 @@ struct Exports {
 
 #[tagma_macros::async_impl]
 impl ExportService for Exports {
-    type ExportMembersStream = BoxStream<'static, Result<ExportMembersResponse, Status>>;
-    type ExportQueryStream = BoxStream<'static, Result<ExportQueryResponse, Status>>;
-
     async fn export_members(
         &self,
         request: Request<ExportMembersRequest>,
-    ) -> Result<Response<Self::ExportMembersStream>, Status> {
+    ) -> Result<Response<ResponseStream<ExportMembersResponse>>, Status> {
         let caller = caller(&request)?;
         let (metadata, extensions, request) = request.into_parts();
         let (mut download, mut name) = file(request.file, "people")?;
@@ -87,7 +85,7 @@ impl ExportService for Exports {
     async fn export_query(
         &self,
         request: Request<ExportQueryRequest>,
-    ) -> Result<Response<Self::ExportQueryStream>, Status> {
+    ) -> Result<Response<ResponseStream<ExportQueryResponse>>, Status> {
         let caller = caller(&request)?;
         let (metadata, extensions, request) = request.into_parts();
         let (download, mut name) = file(request.file, "result")?;

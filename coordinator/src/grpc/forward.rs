@@ -2,9 +2,14 @@
 
 use std::{collections::HashMap, error::Error as _, sync::Arc, time::Duration};
 
+use futures::TryFutureExt;
 use parking_lot::Mutex;
 use tagma_core::{ErrorKind, Term};
-use tagma_proto::channel::{GrpcChannel, is_for_cluster, was_refused, within_cluster};
+use tagma_proto::{
+    MESSAGE_BYTES_MAX,
+    channel::{GrpcChannel, is_for_cluster, was_refused, within_cluster},
+    rpc::{AnyMessage, Call, Client, Method, Reply, UnaryRequest, downcast, erase},
+};
 use tokio::time::{Instant, timeout};
 use tonic::{Code, Request, Response, Status, metadata::MetadataMap};
 
@@ -14,7 +19,7 @@ use super::{
 };
 use crate::{
     error::Error,
-    service::{Caller, Leader, LeaderService},
+    service::{Caller, Context, Leader, LeaderService},
 };
 
 /// Metadata that marks a request as passed on once: it is not passed on again.
@@ -32,6 +37,22 @@ const LOOK_AGAIN: Duration = Duration::from_millis(100);
 #[derive(Default)]
 struct Search(Option<((Term, bool), Instant)>);
 
+/// Serves one RPC on this node. Its types are hidden, so that all RPCs share the code around it.
+struct Handler<'a>(Box<dyn Fn(AnyMessage) -> Reply<'a, AnyMessage> + Send + Sync + 'a>);
+
+impl<'a> Handler<'a> {
+    fn new<Q, H>(here: impl Fn(Q) -> H + Send + Sync + 'a) -> Self
+    where
+        Q: UnaryRequest,
+        H: Future<Output = Result<Q::Response, Status>> + Send + 'a,
+    {
+        Self(Box::new(move |request| {
+            let response = here(downcast(request));
+            Box::pin(response.map_ok(|response| Response::new(erase(response))))
+        }))
+    }
+}
+
 /// Channels to other coordinators.
 pub(super) struct Forwarder {
     leader: LeaderService,
@@ -39,7 +60,11 @@ pub(super) struct Forwarder {
 }
 
 impl Forwarder {
-    pub(super) fn new(leader: LeaderService) -> Self {
+    pub(super) fn new(context: &Context) -> Self {
+        Self::following(LeaderService::new(context.raft.clone()))
+    }
+
+    fn following(leader: LeaderService) -> Self {
         Self {
             leader,
             channels: Mutex::default(),
@@ -80,45 +105,69 @@ impl Forwarder {
         address.map(|address| self.channel(&address)).transpose()
     }
 
-    /// Lets the leader take a request: this node by `here`, another one by `there`. Whoever leads
-    /// no longer has done nothing, and the next leader is asked, so that a change of leaders fails
-    /// no request.
+    /// Serves a request on the leader: with `here` if that is this node, else by forwarding it.
+    /// A node that has lost its leadership has done nothing, so the request is retried on the next
+    /// leader. The call's audit record is written first.
     ///
     /// # Errors
-    /// Those of whoever took it; NotLeader where nobody leads for a long time.
-    pub(super) async fn led<Q, R, H, T>(
-        &self,
+    /// Those of the leader; NotLeader if there is none for a long time.
+    pub(super) fn led<'a, Q, H>(
+        &'a self,
         request: Request<Q>,
-        here: impl Fn(Q) -> H,
-        there: impl Fn(GrpcChannel, Request<Q>) -> T,
-    ) -> Result<Response<R>, Status>
+        here: impl Fn(Q) -> H + Send + Sync + 'a,
+    ) -> Call<'a, Q::Response>
     where
-        Q: Clone + 'static,
-        R: 'static,
-        H: Future<Output = Result<R, Status>>,
-        T: Future<Output = Result<Response<R>, Status>>,
+        Q: UnaryRequest,
+        H: Future<Output = Result<Q::Response, Status>> + Send + 'a,
     {
-        let caller = request.extensions().get::<Arc<Caller>>().cloned();
-        let caller = caller.unwrap_or_default();
-        note_subject(&caller, request.get_ref());
-        caller.record_start().await.map_err(status)?;
-        let response = self.on_leader(request, here, there).await?;
-        note_subject(&caller, response.get_ref());
-        Ok(response)
+        Call::new(self.audited(Q::method(), request.map(erase), Handler::new(here)))
     }
 
     /// As [`Forwarder::led`], for a request whose handler writes the audit record.
-    pub(super) async fn on_leader<Q, R, H, T>(
-        &self,
+    pub(super) fn on_leader<'a, Q, H>(
+        &'a self,
         request: Request<Q>,
-        here: impl Fn(Q) -> H,
-        there: impl Fn(GrpcChannel, Request<Q>) -> T,
-    ) -> Result<Response<R>, Status>
+        here: impl Fn(Q) -> H + Send + Sync + 'a,
+    ) -> Call<'a, Q::Response>
     where
-        Q: Clone,
-        H: Future<Output = Result<R, Status>>,
-        T: Future<Output = Result<Response<R>, Status>>,
+        Q: UnaryRequest,
+        H: Future<Output = Result<Q::Response, Status>> + Send + 'a,
     {
+        Call::new(self.unaudited(Q::method(), request.map(erase), Handler::new(here)))
+    }
+
+    fn audited<'a>(
+        &'a self,
+        method: &'static Method,
+        request: Request<AnyMessage>,
+        here: Handler<'a>,
+    ) -> Reply<'a, AnyMessage> {
+        Box::pin(async move {
+            let caller = request.extensions().get::<Arc<Caller>>().cloned();
+            let caller = caller.unwrap_or_default();
+            note_subject(&caller, request.get_ref().as_any());
+            caller.record_start().await.map_err(status)?;
+            let response = self.unaudited(method, request, here).await?;
+            note_subject(&caller, response.get_ref().as_any());
+            Ok(response)
+        })
+    }
+
+    fn unaudited<'a>(
+        &'a self,
+        method: &'static Method,
+        request: Request<AnyMessage>,
+        here: Handler<'a>,
+    ) -> Reply<'a, AnyMessage> {
+        Box::pin(self.find_leader_and_call(method, request, here))
+    }
+
+    async fn find_leader_and_call(
+        &self,
+        method: &'static Method,
+        request: Request<AnyMessage>,
+        here: Handler<'_>,
+    ) -> Result<Response<AnyMessage>, Status> {
         self.check_cluster(request.metadata())?;
         let mut search = Search::default();
         let mut changes = self.leader.changes();
@@ -131,12 +180,14 @@ impl Forwarder {
             let outcome = match leader {
                 Leader::Here => {
                     self.leader.leads().await;
-                    here(message.clone()).await.map(Response::new)
+                    (here.0)(method.clone_request(&message)).await
                 }
                 Leader::At(address) if !is_passed_on => {
-                    let mut request = Request::new(message.clone());
+                    let mut request = Request::new(method.clone_request(&message));
                     *request.metadata_mut() = metadata.clone();
-                    let passed = there(self.channel(&address)?, forwarded(request));
+                    let client = Client::new(self.channel(&address)?);
+                    let mut client = client.max_decoding_message_size(MESSAGE_BYTES_MAX);
+                    let passed = client.call_method(method, forwarded(request));
                     passed.await.map_err(relayed)
                 }
                 Leader::At(address) => Err(status(Error::not_leader(Some(address)))),
@@ -233,34 +284,39 @@ mod tests {
     };
 
     use futures::FutureExt;
+    use tagma_proto::pb::tag::v1::{CancelRunRequest, CancelRunResponse};
     use tokio::time::{advance, pause};
 
     use super::*;
     use crate::testing::Alone;
 
+    const REQUEST: CancelRunRequest = CancelRunRequest { run: 7 };
+
+    fn cancelled(request: CancelRunRequest) -> CancelRunResponse {
+        let log_index = request.run;
+        CancelRunResponse { log_index }
+    }
+
     #[tokio::test]
     async fn a_request_is_taken_by_the_next_leader_unless_somebody_has_passed_it_on() {
         let node = Alone::start().await;
-        let forwarder = Forwarder::new(LeaderService::new(node.raft.clone()));
+        let forwarder = Forwarder::following(LeaderService::new(node.raft.clone()));
         let asked = AtomicU32::new(0);
         // The first time it has just lost its leadership.
-        let here = |number: u32| {
+        let here = |request: CancelRunRequest| {
             let leads = asked.fetch_add(1, Ordering::Relaxed) > 0;
             async move {
                 match leads {
-                    true => Ok(number),
+                    true => Ok(cancelled(request)),
                     false => Err(status(Error::not_leader(None))),
                 }
             }
         };
-        let there = |_: GrpcChannel, _: Request<u32>| async {
-            Err::<Response<u32>, Status>(Status::internal("there is no other one"))
-        };
-        let answer = forwarder.led(Request::new(7), &here, &there).await;
-        assert_eq!(answer.expect("taken").into_inner(), 7);
+        let answer = forwarder.led(Request::new(REQUEST), &here).await;
+        assert_eq!(answer.expect("taken").into_inner(), cancelled(REQUEST));
         assert_eq!(asked.swap(0, Ordering::Relaxed), 2);
-        let passed_on = forwarded(Request::new(7));
-        let refused = forwarder.led(passed_on, &here, &there).await;
+        let passed_on = forwarded(Request::new(REQUEST));
+        let refused = forwarder.led(passed_on, &here).await;
         let refused = error(&refused.expect_err("whoever passed it on asks the next one"));
         assert_eq!(refused.kind(), ErrorKind::NotLeader);
         assert_eq!(asked.load(Ordering::Relaxed), 1);
@@ -288,23 +344,20 @@ mod tests {
     #[tokio::test]
     async fn the_next_leader_is_asked_however_long_the_last_one_has_taken_to_stop() {
         let node = Alone::start().await;
-        let forwarder = Forwarder::new(LeaderService::new(node.raft.clone()));
+        let forwarder = Forwarder::following(LeaderService::new(node.raft.clone()));
         pause();
         let asked = AtomicU32::new(0);
-        let here = |number: u32| {
+        let here = |request: CancelRunRequest| {
             let stops = asked.fetch_add(1, Ordering::Relaxed) == 0;
             let took = LEADER_PATIENCE * if stops { 2 } else { 0 };
             let said = match stops {
                 true => Err(status(Error::not_leader(None))),
-                false => Ok(number),
+                false => Ok(cancelled(request)),
             };
             advance(took).map(move |()| said)
         };
-        let there = |_: GrpcChannel, _: Request<u32>| async {
-            Err::<Response<u32>, Status>(Status::internal("there is no other one"))
-        };
-        let answer = forwarder.led(Request::new(7), here, there).await;
-        assert_eq!(answer.expect("taken").into_inner(), 7);
+        let answer = forwarder.led(Request::new(REQUEST), here).await;
+        assert_eq!(answer.expect("taken").into_inner(), cancelled(REQUEST));
     }
 
     #[tokio::test]

@@ -30,7 +30,7 @@ const DEFAULT_BRANCHES: u32 = 5;
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     let history = History {
         service: PerCaller::new(context, InsightService::new),
-        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+        forwarder: Forwarder::new(context),
     };
     let server = HistoryServiceServer::new(history)
         .max_decoding_message_size(2 * SEGMENT_MESSAGE_BYTES_MAX)
@@ -75,12 +75,7 @@ impl HistoryService for History {
     ) -> Result<Response<pb::RecordTrendsResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| record_here(&service, request);
-        let there = |leader, request: Request<pb::RecordTrendsRequest>| async move {
-            HistoryServiceClient::new(leader)
-                .record_trends(request)
-                .await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn transitions(

@@ -48,10 +48,6 @@ async fn operate(
     settled.await.map_err(status)
 }
 
-fn client(channel: GrpcChannel) -> IdentityServiceClient<GrpcChannel> {
-    IdentityServiceClient::new(channel)
-}
-
 #[allow(clippy::result_large_err, reason = "tonic's own error type")]
 fn person(name: &str) -> Result<PersonName, Status> {
     PersonName::parse(name).map_err(status)
@@ -274,10 +270,7 @@ impl IdentityService for Identity {
     ) -> Result<Response<pb::MergeResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::merge_here(&service, request);
-        let there = |leader, request: Request<pb::MergeRequest>| async move {
-            client(leader).merge(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn unmerge(
@@ -286,10 +279,7 @@ impl IdentityService for Identity {
     ) -> Result<Response<pb::UnmergeResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::unmerge_here(&service, request);
-        let there = |leader, request: Request<pb::UnmergeRequest>| async move {
-            client(leader).unmerge(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn lift(
@@ -298,10 +288,7 @@ impl IdentityService for Identity {
     ) -> Result<Response<pb::LiftResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::lift_here(&service, request);
-        let there = |leader, request: Request<pb::LiftRequest>| async move {
-            client(leader).lift(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn unbind(
@@ -310,10 +297,7 @@ impl IdentityService for Identity {
     ) -> Result<Response<pb::UnbindResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::unbind_here(&service, request);
-        let there = |leader, request: Request<pb::UnbindRequest>| async move {
-            client(leader).unbind(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn release(
@@ -322,10 +306,7 @@ impl IdentityService for Identity {
     ) -> Result<Response<pb::ReleaseResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::release_here(&service, request);
-        let there = |leader, request: Request<pb::ReleaseRequest>| async move {
-            client(leader).release(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn reresolve(
@@ -334,10 +315,7 @@ impl IdentityService for Identity {
     ) -> Result<Response<pb::ReresolveResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::reresolve_here(&service, request);
-        let there = |leader, request: Request<pb::ReresolveRequest>| async move {
-            client(leader).reresolve(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 }
 

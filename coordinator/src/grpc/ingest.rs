@@ -166,7 +166,7 @@ impl Ingest {
     }
 }
 
-fn client(channel: GrpcChannel) -> IngestServiceClient<GrpcChannel> {
+fn client(channel: GrpcChannel) -> IngestServiceClient {
     IngestServiceClient::new(channel)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX)
@@ -180,8 +180,6 @@ type Answers = Pin<Box<dyn Stream<Item = Result<StreamResponse, Status>> + Send>
 
 #[tagma_macros::async_impl]
 impl IngestService for Ingest {
-    type StreamStream = Answers;
-
     async fn stream(
         &self,
         request: Request<Streaming<StreamRequest>>,
@@ -230,10 +228,7 @@ impl IngestService for Ingest {
         request: Request<OpenLoadRequest>,
     ) -> Result<Response<OpenLoadResponse>, Status> {
         let here = |request| self.take_load(request);
-        let there = |leader, request: Request<OpenLoadRequest>| async move {
-            client(leader).open_load(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn open_producer(
@@ -241,10 +236,7 @@ impl IngestService for Ingest {
         request: Request<OpenProducerRequest>,
     ) -> Result<Response<OpenProducerResponse>, Status> {
         let here = |request| self.take_producer(request);
-        let there = |leader, request: Request<OpenProducerRequest>| async move {
-            client(leader).open_producer(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn write(
@@ -252,9 +244,6 @@ impl IngestService for Ingest {
         request: Request<WriteRequest>,
     ) -> Result<Response<WriteResponse>, Status> {
         let here = |request| self.take_write(request);
-        let there = |leader, request: Request<WriteRequest>| async move {
-            client(leader).write(request).await
-        };
         let (caller, write) = (caller(&request)?, request.get_ref());
         let subject = [
             ("producer", &write.producer as _),
@@ -262,7 +251,7 @@ impl IngestService for Ingest {
         ];
         let recorded = self.writers.record(&caller, &subject).await;
         recorded.map_err(status)?;
-        self.forwarder.on_leader(request, here, there).await
+        self.forwarder.on_leader(request, here).await
     }
 
     async fn close_load(
@@ -271,10 +260,7 @@ impl IngestService for Ingest {
     ) -> Result<Response<CloseLoadResponse>, Status> {
         let reports = self.quality.of(&request)?;
         let here = |request| self.finish_load(&reports, request);
-        let there = |leader, request: Request<CloseLoadRequest>| async move {
-            client(leader).close_load(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn await_merges(
@@ -283,10 +269,7 @@ impl IngestService for Ingest {
     ) -> Result<Response<AwaitMergesResponse>, Status> {
         let identity = self.identity.of(&request)?;
         let here = |request| self.await_merges_here(&identity, request);
-        let there = |leader, request: Request<AwaitMergesRequest>| async move {
-            client(leader).await_merges(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn list_loads(
@@ -304,10 +287,7 @@ impl IngestService for Ingest {
         request: Request<UndoLoadRequest>,
     ) -> Result<Response<UndoLoadResponse>, Status> {
         let here = |request| self.undo_load_here(request);
-        let there = |leader, request: Request<UndoLoadRequest>| async move {
-            client(leader).undo_load(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 }
 

@@ -7,6 +7,7 @@ use tagma_core::LogIndex;
 use tagma_proto::pb::journal::v1::{
     TailEntry, TailRequest, TailResponse, journal_service_server::JournalService,
 };
+use tagma_proto::rpc::ResponseStream;
 use tonic::{Request, Response, Status};
 
 use super::convert::{invalid, shard_id, status};
@@ -36,12 +37,10 @@ async fn is_leaving(context: Context) {
 
 #[tagma_macros::async_impl]
 impl JournalService for Journal {
-    type TailStream = BoxStream<'static, Result<TailResponse, Status>>;
-
     async fn tail(
         &self,
         request: Request<TailRequest>,
-    ) -> Result<Response<Self::TailStream>, Status> {
+    ) -> Result<Response<ResponseStream<TailResponse>>, Status> {
         let request = request.into_inner();
         let cluster = self.context.cluster().map_err(status)?;
         if cluster.cluster_id != request.cluster_id {

@@ -33,7 +33,7 @@ impl Lists {
     }
 }
 
-fn client(channel: GrpcChannel) -> ListServiceClient<GrpcChannel> {
+fn client(channel: GrpcChannel) -> ListServiceClient {
     ListServiceClient::new(channel).max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
@@ -133,10 +133,7 @@ impl ListService for Lists {
     ) -> Result<Response<DeleteListResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::delete_list_here(&service, request);
-        let there = |leader, request: Request<DeleteListRequest>| async move {
-            client(leader).delete_list(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn freeze_segment(
@@ -145,10 +142,7 @@ impl ListService for Lists {
     ) -> Result<Response<FreezeSegmentResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::freeze_segment_here(&service, request);
-        let there = |leader, request: Request<FreezeSegmentRequest>| async move {
-            client(leader).freeze_segment(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 }
 

@@ -34,7 +34,7 @@ const FEATURES_DEFAULT: usize = 20;
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     let server = LookalikeServiceServer::new(Lookalikes {
         service: PerCaller::new(context, LookalikeService::new),
-        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+        forwarder: Forwarder::new(context),
     });
     routes.add_service(server.max_encoding_message_size(MESSAGE_BYTES_MAX))
 }
@@ -67,12 +67,7 @@ impl server::LookalikeService for Lookalikes {
     ) -> Result<Response<pb::SaveLookalikeResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| save_here(&service, request);
-        let there = |leader, request: Request<pb::SaveLookalikeRequest>| async move {
-            LookalikeServiceClient::new(leader)
-                .save_lookalike(request)
-                .await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 }
 

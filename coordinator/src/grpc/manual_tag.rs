@@ -23,7 +23,7 @@ use crate::service::{
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     routes.add_service(ManualTagServiceServer::new(ManualTags {
         context: PerCaller::new(context, |context| context),
-        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+        forwarder: Forwarder::new(context),
     }))
 }
 
@@ -44,11 +44,7 @@ impl ManualTagService for ManualTags {
             context.caller.note_query(|| audience.clone());
         }
         let here = |request| set_value(&context, request);
-        let there = |leader, request: Request<pb::SetManualValueRequest>| async move {
-            let mut client = ManualTagServiceClient::new(leader);
-            client.set_manual_value(request).await
-        };
-        let response = self.forwarder.led(request, here, there).await?;
+        let response = self.forwarder.led(request, here).await?;
         // The next read through a follower should see the change, which is stored in any case.
         let index = LogIndex(response.get_ref().log_index);
         let _is_served = context.served_at(index, Duration::from_secs(5)).await;

@@ -23,6 +23,7 @@ mod identity;
 mod ingest;
 mod insight;
 mod journal;
+mod leader_calls;
 mod list;
 mod lookalike;
 mod manual_tag;

@@ -25,7 +25,7 @@ use crate::service::{
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     let server = PartnerServiceServer::new(Partners {
         service: PerCaller::new(context, PartnerService::new),
-        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+        forwarder: Forwarder::new(context),
     });
     routes.add_service(server.max_decoding_message_size(MESSAGE_BYTES_MAX))
 }
@@ -43,12 +43,7 @@ impl server::PartnerService for Partners {
     ) -> Result<Response<pb::ImportPartnerResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| import_here(&service, request);
-        let there = |leader, request: Request<pb::ImportPartnerRequest>| async move {
-            PartnerServiceClient::new(leader)
-                .import_partner(request)
-                .await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn list_partners(
@@ -95,12 +90,7 @@ impl server::PartnerService for Partners {
     ) -> Result<Response<pb::DeletePartnerResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| delete_here(&service, request);
-        let there = |leader, request: Request<pb::DeletePartnerRequest>| async move {
-            PartnerServiceClient::new(leader)
-                .delete_partner(request)
-                .await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 }
 

@@ -29,7 +29,7 @@ use crate::service::{
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     let server = PolicyServiceServer::new(Policies {
         service: PerCaller::new(context, CatalogService::new),
-        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+        forwarder: Forwarder::new(context),
     });
     routes.add_service(server.max_encoding_message_size(MESSAGE_BYTES_MAX))
 }
@@ -37,10 +37,6 @@ pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
 struct Policies {
     service: PerCaller<CatalogService>,
     forwarder: Forwarder,
-}
-
-fn client(leader: GrpcChannel) -> PolicyServiceClient<GrpcChannel> {
-    PolicyServiceClient::new(leader).max_decoding_message_size(MESSAGE_BYTES_MAX)
 }
 
 #[tagma_macros::async_impl]
@@ -92,10 +88,7 @@ impl PolicyService for Policies {
     ) -> Result<Response<pb::SaveChangeResponse>, Status> {
         let (service, caller) = (self.service.of(&request)?, caller(&request)?);
         let here = |request| save_here(&service, request);
-        let there = |leader, request: Request<pb::SaveChangeRequest>| async move {
-            client(leader).save_change(request).await
-        };
-        let response = self.forwarder.led(request, here, there).await?;
+        let response = self.forwarder.led(request, here).await?;
         note_change(&caller, response.get_ref().change.as_ref());
         Ok(response)
     }
@@ -122,10 +115,7 @@ impl PolicyService for Policies {
         caller.note("id", request.get_ref().id);
         caller.note("action", &request.get_ref().action);
         let here = |request| control_here(&service, request);
-        let there = |leader, request: Request<pb::ControlChangeRequest>| async move {
-            client(leader).control_change(request).await
-        };
-        let response = self.forwarder.led(request, here, there).await?;
+        let response = self.forwarder.led(request, here).await?;
         note_change(&caller, response.get_ref().change.as_ref());
         Ok(response)
     }

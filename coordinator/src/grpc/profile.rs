@@ -46,10 +46,6 @@ impl Profiles {
     }
 }
 
-fn client(channel: GrpcChannel) -> ProfileServiceClient<GrpcChannel> {
-    ProfileServiceClient::new(channel)
-}
-
 /// What the leader does itself.
 impl Profiles {
     async fn delete_template_here(
@@ -129,10 +125,7 @@ impl ProfileService for Profiles {
     ) -> Result<Response<DeleteTemplateResponse>, Status> {
         let catalog = self.catalog.of(&request)?;
         let here = |request| Self::delete_template_here(&catalog, request);
-        let there = |leader, request: Request<DeleteTemplateRequest>| async move {
-            client(leader).delete_template(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 }
 

@@ -45,7 +45,7 @@ impl Registry {
     }
 }
 
-fn client(channel: GrpcChannel) -> RegistryServiceClient<GrpcChannel> {
+fn client(channel: GrpcChannel) -> RegistryServiceClient {
     RegistryServiceClient::new(channel)
 }
 

@@ -70,7 +70,7 @@ pub(crate) fn internal_routes(context: &Context, slow_query: Option<Duration>) -
     let registry = Registry::new(
         service::RegistryService::new(context.clone()),
         service::CoordinatorService::new(context.clone()),
-        forwarder(context),
+        Forwarder::new(context),
     );
     let journal = JournalServiceServer::new(Journal::new(context.clone()))
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
@@ -78,10 +78,6 @@ pub(crate) fn internal_routes(context: &Context, slow_query: Option<Duration>) -
         .add_service(RegistryServiceServer::new(registry))
         .add_service(journal)
         .add_service(context.raft.service())
-}
-
-fn forwarder(context: &Context) -> Forwarder {
-    Forwarder::new(service::LeaderService::new(context.raft.clone()))
 }
 
 fn client_services(context: &Context, port: Port, slow_query: Option<Duration>) -> Routes {
@@ -110,14 +106,14 @@ fn add_queries(routes: Routes, context: &Context) -> Routes {
     let sql = || PerCaller::new(context, service::SqlService::new);
     let insights = Insights::new(PerCaller::new(context, service::InsightService::new));
     let identity = PerCaller::new(context, service::IdentityService::new);
-    let identity = Identity::new(identity, segments(), forwarder(context));
+    let identity = Identity::new(identity, segments(), Forwarder::new(context));
     let profiles = Profiles::new(
         PerCaller::new(context, service::person::ProfileService::new),
         PerCaller::new(context, service::CatalogService::new),
-        forwarder(context),
+        Forwarder::new(context),
     );
     let lists = PerCaller::new(context, service::ListService::new);
-    let lists = Lists::new(lists, forwarder(context));
+    let lists = Lists::new(lists, Forwarder::new(context));
     routes
         .add_service(
             SegmentServiceServer::new(Segments::new(segments()))
@@ -147,25 +143,25 @@ fn add_management(routes: Routes, context: &Context) -> Routes {
     let quality = || PerCaller::new(context, service::QualityService::new);
     let ingest = service::IngestService::new(context.clone());
     let identity = PerCaller::new(context, service::IdentityService::new);
-    let ingest = Ingest::new(ingest, quality(), identity, forwarder(context));
+    let ingest = Ingest::new(ingest, quality(), identity, Forwarder::new(context));
     let ingest = IngestServiceServer::new(ingest)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let letters = DeadLetters::new(
         service::DeadLetterService::new(context.clone()),
         service::SegmentService::new(context.clone()),
-        forwarder(context),
+        Forwarder::new(context),
     );
     let definitions = PerCaller::new(context, service::CatalogService::new);
-    let catalog = Catalog::new(definitions, forwarder(context));
+    let catalog = Catalog::new(definitions, Forwarder::new(context));
     let cluster = Cluster::new(
         service::ClusterService::new(context.clone()),
         service::CoordinatorService::new(context.clone()),
-        forwarder(context),
+        Forwarder::new(context),
     );
     let backups = Backups::new(
         service::BackupService::new(context.clone()),
-        forwarder(context),
+        Forwarder::new(context),
     );
     routes
         .add_service(ingest)
@@ -178,7 +174,7 @@ fn add_management(routes: Routes, context: &Context) -> Routes {
         )
         .add_service(TagServiceServer::new(Tags::new(
             context,
-            forwarder(context),
+            Forwarder::new(context),
         )))
         .add_service(ClusterServiceServer::new(cluster))
         .add_service(BackupServiceServer::new(backups).max_encoding_message_size(MESSAGE_BYTES_MAX))

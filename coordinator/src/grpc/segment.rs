@@ -17,6 +17,7 @@ use tagma_proto::{
         WatchRequest, WatchResponse, WaterfallStep, parse_response,
         segment_service_server::SegmentService,
     },
+    rpc::ResponseStream,
 };
 use tonic::{Request, Response, Status};
 
@@ -119,12 +120,10 @@ impl SegmentService for Segments {
         }))
     }
 
-    type MembersStream = BoxStream<'static, Result<MembersResponse, Status>>;
-
     async fn members(
         &self,
         request: Request<MembersRequest>,
-    ) -> Result<Response<Self::MembersStream>, Status> {
+    ) -> Result<Response<ResponseStream<MembersResponse>>, Status> {
         let service = self.service.of(&request)?;
         let request = request.into_inner();
         let after = match request.after_oneid {
@@ -220,12 +219,10 @@ impl SegmentService for Segments {
         }))
     }
 
-    type WatchStream = BoxStream<'static, Result<WatchResponse, Status>>;
-
     async fn watch(
         &self,
         request: Request<WatchRequest>,
-    ) -> Result<Response<Self::WatchStream>, Status> {
+    ) -> Result<Response<ResponseStream<WatchResponse>>, Status> {
         let service = self.service.of(&request)?;
         let request = request.into_inner();
         let since = request.since.map(|since| Moment {

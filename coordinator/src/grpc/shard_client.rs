@@ -67,7 +67,7 @@ fn part_request(call: SqlPartCall) -> Result<pb::SqlPartRequest> {
 pub(crate) struct ShardClients {
     connector: WorkerConnector,
     peers: Peers,
-    clients: Mutex<HashMap<String, ShardServiceClient<GrpcChannel>>>,
+    clients: Mutex<HashMap<String, ShardServiceClient>>,
 }
 
 impl ShardClients {
@@ -80,7 +80,7 @@ impl ShardClients {
         }
     }
 
-    fn client(&self, address: &str) -> Result<ShardServiceClient<GrpcChannel>> {
+    fn client(&self, address: &str) -> Result<ShardServiceClient> {
         let mut clients = self.clients.lock();
         if let Some(client) = clients.get(address) {
             return Ok(client.clone());

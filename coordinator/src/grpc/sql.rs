@@ -9,6 +9,7 @@ use futures::{
 };
 use tagma_core::ErrorKind;
 use tagma_proto::pb::sql::v1::{QueryRequest, QueryResponse, sql_service_server::SqlService};
+use tagma_proto::rpc::ResponseStream;
 use tonic::{Request, Response, Status};
 
 use super::{
@@ -44,12 +45,10 @@ pub(super) fn query(request: QueryRequest) -> SqlQuery {
 
 #[tagma_macros::async_impl]
 impl SqlService for Sql {
-    type QueryStream = BoxStream<'static, Result<QueryResponse, Status>>;
-
     async fn query(
         &self,
         request: Request<QueryRequest>,
-    ) -> Result<Response<Self::QueryStream>, Status> {
+    ) -> Result<Response<ResponseStream<QueryResponse>>, Status> {
         let service = self.service.of(&request)?;
         let request = request.into_inner();
         let as_text = request.as_text;

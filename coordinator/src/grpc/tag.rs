@@ -40,10 +40,6 @@ impl Tags {
     }
 }
 
-fn client(channel: GrpcChannel) -> TagServiceClient<GrpcChannel> {
-    TagServiceClient::new(channel)
-}
-
 /// What the leader does itself.
 impl Tags {
     async fn list_runs_here(
@@ -132,9 +128,7 @@ impl TagService for Tags {
     async fn run(&self, request: Request<RunRequest>) -> Result<Response<RunResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::run_here(&service, request);
-        let there =
-            |leader, request: Request<RunRequest>| async move { client(leader).run(request).await };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn list(&self, request: Request<ListRequest>) -> Result<Response<ListResponse>, Status> {
@@ -171,10 +165,7 @@ impl TagService for Tags {
     ) -> Result<Response<ListRunsResponse>, Status> {
         let runs = self.runs.of(&request)?;
         let here = |request| Self::list_runs_here(&runs, request);
-        let there = |leader, request: Request<ListRunsRequest>| async move {
-            client(leader).list_runs(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn cancel_run(
@@ -183,10 +174,7 @@ impl TagService for Tags {
     ) -> Result<Response<CancelRunResponse>, Status> {
         let runs = self.runs.of(&request)?;
         let here = |request| Self::cancel_run_here(&runs, request);
-        let there = |leader, request: Request<CancelRunRequest>| async move {
-            client(leader).cancel_run(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn rollback(
@@ -195,10 +183,7 @@ impl TagService for Tags {
     ) -> Result<Response<RollbackResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::rollback_here(&service, request);
-        let there = |leader, request: Request<RollbackRequest>| async move {
-            client(leader).rollback(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 
     async fn delete(
@@ -207,10 +192,7 @@ impl TagService for Tags {
     ) -> Result<Response<DeleteResponse>, Status> {
         let service = self.service.of(&request)?;
         let here = |request| Self::delete_here(&service, request);
-        let there = |leader, request: Request<DeleteRequest>| async move {
-            client(leader).delete(request).await
-        };
-        self.forwarder.led(request, here, there).await
+        self.forwarder.led(request, here).await
     }
 }
 

@@ -2,20 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use futures::FutureExt;
 use tagma_core::time::print_date;
 use tagma_delivery::report::PeopleNumber;
-use tagma_proto::{
-    MESSAGE_BYTES_MAX,
-    pb::tag::v1::{
-        self as pb,
-        tag_health_service_client::TagHealthServiceClient,
-        tag_health_service_server::{TagHealthService, TagHealthServiceServer},
-    },
+use tagma_proto::pb::tag::v1::{
+    self as pb,
+    tag_health_service_server::{TagHealthService, TagHealthServiceServer},
 };
-use tonic::{Request, Response, Status, service::Routes};
+use tonic::service::Routes;
 
-use super::{convert::status, forward::Forwarder, guard::PerCaller};
+use super::leader_calls::{LeaderCalls, served_by_leader};
 use crate::{
     error::Result,
     service::{
@@ -26,47 +21,14 @@ use crate::{
 
 /// Adds the service to a coordinator's routes.
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
-    routes.add_service(TagHealthServiceServer::new(HealthCalls {
-        context: PerCaller::new(context, |context| context),
-        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
-    }))
+    routes.add_service(TagHealthServiceServer::new(LeaderCalls::new(context)))
 }
 
-struct HealthCalls {
-    context: PerCaller<Context>,
-    forwarder: Forwarder,
-}
-
-/// Implements each method by the function of the same name, on the leader.
-macro_rules! served_by_leader {
-    ($($method:ident($request:ident) -> $response:ident;)+) => {
-        #[tagma_macros::async_impl]
-        impl TagHealthService for HealthCalls {$(
-            async fn $method(
-                &self,
-                request: Request<pb::$request>,
-            ) -> Result<Response<pb::$response>, Status> {
-                let context = self.context.of(&request)?;
-                let context = &context;
-                let here = |request: pb::$request| async move {
-                    context.in_touch().map_err(status)?;
-                    $method(context, request).boxed().await.map_err(status)
-                };
-                let there = |leader, request: Request<pb::$request>| async move {
-                    let client = TagHealthServiceClient::new(leader);
-                    client.max_decoding_message_size(MESSAGE_BYTES_MAX).$method(request).await
-                };
-                self.forwarder.led(request, here, there).await
-            }
-        )+}
-    };
-}
-
-served_by_leader! {
-    list_health(ListHealthRequest) -> ListHealthResponse;
-    check_health(CheckHealthRequest) -> CheckHealthResponse;
-    get_lineage(GetLineageRequest) -> GetLineageResponse;
-    export_lineage(ExportLineageRequest) -> ExportLineageResponse;
+served_by_leader! { TagHealthService;
+    list_health(pb::ListHealthRequest) => list_health;
+    check_health(pb::CheckHealthRequest) => check_health;
+    get_lineage(pb::GetLineageRequest) => get_lineage;
+    export_lineage(pb::ExportLineageRequest) => export_lineage;
 }
 
 async fn list_health(

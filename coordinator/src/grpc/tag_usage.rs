@@ -17,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs until `stop`, and reports once more then. Counts that are not acknowledged are sent again.
 pub(crate) async fn report_tag_usage(context: Context, stop: CancellationToken) {
-    let forwarder = Forwarder::new(LeaderService::new(context.raft.clone()));
+    let forwarder = Forwarder::new(&context);
     let usage = &context.tag_health().usage;
     while !stop.is_cancelled() {
         stop.run_until_cancelled(sleep(INTERVAL)).await;

@@ -49,7 +49,7 @@ macro_rules! forward_to_holder {
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     routes.add_service(UploadServiceServer::new(UploadCalls {
         context: context.clone(),
-        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
+        forwarder: Forwarder::new(context),
         public: OnceLock::new(),
     }))
 }

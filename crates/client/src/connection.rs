@@ -15,6 +15,7 @@ mod endpoints;
 mod history;
 mod lookalike;
 mod manual_tag;
+mod pending_response;
 mod policy;
 mod setup;
 mod tag_health;
@@ -38,12 +39,13 @@ use tagma_proto::{
             segment_service_client::SegmentServiceClient,
         },
         sql::v1::{self as sql, sql_service_client::SqlServiceClient},
-        tag::v1::{self as tag, tag_service_client::TagServiceClient},
+        tag::v1 as tag,
     },
 };
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use tonic::{Request, Response, Status, Streaming, metadata::AsciiMetadataValue};
 
+pub use self::pending_response::PendingResponse;
 use self::{
     endpoints::Endpoints,
     transport_errors::{
@@ -81,18 +83,15 @@ pub struct Messages<T> {
     patience: Duration,
 }
 
-impl Connection {
-    /// Computes and publishes tags. Never repeated by itself: a second call is a second run.
-    ///
-    /// # Errors
-    /// What the coordinator says; `Timeout` and `Unavailable` mean that the run may go on.
-    pub async fn run_tags(
-        &self,
-        request: tag::RunRequest,
-    ) -> Result<tag::RunResponse, RemoteError> {
-        call!(self, Never, TagServiceClient.run(request))
-    }
+calls! { Never;
+    /// Computes and publishes tags. Not retried, because a second call is a second run. After
+    /// `Timeout` or `Unavailable`, the run may still be in progress.
+    run_tags(tag::RunRequest) -> tag::RunResponse;
+    /// Cancels a tag run. Not retried, because a retry would not find the run.
+    cancel_tag_run(tag::CancelRunRequest) -> tag::CancelRunResponse;
+}
 
+impl Connection {
     /// How many people, asked once: whoever measures has to see what fails. A question that nobody
     /// has taken goes to the next coordinator.
     ///
@@ -102,7 +101,7 @@ impl Connection {
         &self,
         request: segment::CountRequest,
     ) -> Result<segment::CountResponse, RemoteError> {
-        let asked = async { call!(self, Never, SegmentServiceClient.count(request)) };
+        let asked = self.unary(request, Repeat::Never);
         let limit = self.limit(Repeat::Freely);
         let answer = timeout(limit, asked).await;
         answer.unwrap_or_else(|_| Err(silence("the cluster", limit)))
@@ -113,6 +112,7 @@ impl Connection {
     ///
     /// # Errors
     /// As for every call.
+    #[tagma_macros::boxed]
     pub async fn write_list(
         &self,
         messages: Vec<segment::WriteListRequest>,
@@ -126,21 +126,11 @@ impl Connection {
         .await
     }
 
-    /// Cancels a run of tags. Not repeated by itself: the second time it would not be found.
-    ///
-    /// # Errors
-    /// What the coordinator says.
-    pub async fn cancel_tag_run(
-        &self,
-        request: tag::CancelRunRequest,
-    ) -> Result<tag::CancelRunResponse, RemoteError> {
-        call!(self, Never, TagServiceClient.cancel_run(request))
-    }
-
     /// Opens a stream of members. It is as slow as its reader: only silence times out.
     ///
     /// # Errors
     /// As for every call.
+    #[tagma_macros::boxed]
     pub async fn members(
         &self,
         request: segment::MembersRequest,
@@ -161,6 +151,7 @@ impl Connection {
     ///
     /// # Errors
     /// As for every call.
+    #[tagma_macros::boxed]
     pub async fn sql(
         &self,
         request: sql::QueryRequest,
@@ -187,6 +178,7 @@ impl Connection {
     ///
     /// # Errors
     /// As for every call.
+    #[tagma_macros::boxed]
     pub async fn watch(
         &self,
         request: segment::WatchRequest,

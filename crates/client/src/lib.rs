@@ -24,7 +24,7 @@ mod request_id;
 mod retries;
 
 pub use self::address::with_scheme;
-pub use self::connection::{Connection, Messages, REQUEST_TIMEOUT};
+pub use self::connection::{Connection, Messages, PendingResponse, REQUEST_TIMEOUT};
 pub use self::failure::Failure;
 pub use self::progress::{Progress, ProgressSink, thousands};
 pub use self::request_id::request_id;

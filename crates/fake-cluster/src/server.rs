@@ -186,12 +186,10 @@ impl ingest::ingest_service_server::IngestService for Fake {
         Ok(Response::new(producers.open(&request.into_inner().name)))
     }
 
-    type StreamStream = futures::stream::Empty<Result<ingest::StreamResponse, Status>>;
-
     async fn stream(
         &self,
         _: Request<tonic::Streaming<ingest::StreamRequest>>,
-    ) -> Result<Response<Self::StreamStream>, Status> {
+    ) -> Result<Response<tagma_proto::rpc::ResponseStream<ingest::StreamResponse>>, Status> {
         Err(Status::unimplemented("not scripted"))
     }
 

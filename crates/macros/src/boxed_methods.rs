@@ -4,9 +4,11 @@ use proc_macro::TokenStream;
 use quote::{format_ident, quote};
 use syn::{
     Error, FnArg, Ident, ImplItem, ImplItemFn, ItemImpl, Lifetime, Path, ReturnType, Type,
-    TypePath, TypeReference, parse_quote,
+    TypePath, parse_quote,
     visit_mut::{self, VisitMut},
 };
+
+use crate::lifetimes::ElidedLifetimes;
 
 pub(crate) fn expand(mut item: ItemImpl) -> TokenStream {
     let Some((_, path, _)) = item.trait_.clone() else {
@@ -78,33 +80,11 @@ fn split(method: &mut ImplItemFn) -> [ImplItemFn; 2] {
 /// `types` with a name for each elided lifetime, and those names in order.
 fn name_lifetimes(types: &[Type], name: impl Fn(usize) -> Lifetime) -> (Vec<Type>, Vec<Lifetime>) {
     let mut types = types.to_vec();
-    let mut elided = ElidedLifetimes {
-        name,
-        named: Vec::new(),
-    };
+    let mut elided = ElidedLifetimes::new(name);
     types
         .iter_mut()
         .for_each(|each| elided.visit_type_mut(each));
     (types, elided.named)
-}
-
-struct ElidedLifetimes<F> {
-    name: F,
-    named: Vec<Lifetime>,
-}
-
-impl<F: Fn(usize) -> Lifetime> VisitMut for ElidedLifetimes<F> {
-    fn visit_type_reference_mut(&mut self, reference: &mut TypeReference) {
-        reference.lifetime.get_or_insert_with(|| parse_quote!('_));
-        visit_mut::visit_type_reference_mut(self, reference);
-    }
-
-    fn visit_lifetime_mut(&mut self, lifetime: &mut Lifetime) {
-        if lifetime.ident == "_" {
-            *lifetime = (self.name)(self.named.len());
-            self.named.push(lifetime.clone());
-        }
-    }
 }
 
 /// Qualifies `Self::Name` with the trait, because it is ambiguous in an inherent method.

@@ -1,9 +1,11 @@
-//! An attribute that implements `async_trait` traits with less compile time.
+//! Attributes that make async code cheaper to compile.
 
+mod boxed_function;
 mod boxed_methods;
+mod lifetimes;
 
 use proc_macro::TokenStream;
-use syn::{ItemImpl, parse_macro_input};
+use syn::{ItemFn, ItemImpl, parse_macro_input};
 
 /// Replaces `#[async_trait]` on an `impl` without generics whose methods take `&self`.
 ///
@@ -13,4 +15,14 @@ use syn::{ItemImpl, parse_macro_input};
 #[proc_macro_attribute]
 pub fn async_impl(_arguments: TokenStream, item: TokenStream) -> TokenStream {
     boxed_methods::expand(parse_macro_input!(item as ItemImpl))
+}
+
+/// Makes an `async fn` without generics return a boxed `Send` future.
+///
+/// rustc compiles the body of an `async fn` again, with everything that it awaits, in each crate
+/// that awaits it. Behind a box it is compiled once, in its own crate and at that crate's
+/// optimization level. Use this on the large async functions that other crates call.
+#[proc_macro_attribute]
+pub fn boxed(_arguments: TokenStream, item: TokenStream) -> TokenStream {
+    boxed_function::expand(parse_macro_input!(item as ItemFn))
 }

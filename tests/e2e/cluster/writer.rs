@@ -8,6 +8,7 @@ use tagma_proto::pb::ingest::v1::{
     OpenProducerRequest, Row, Value, WriteRequest, ingest_service_client::IngestServiceClient,
     value::Kind,
 };
+use tagma_tests::harness::open_channel;
 use tagma_tests::harness::{Client, Cluster, wait_until};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
@@ -82,7 +83,7 @@ impl Writer {
 /// Rows of people of their own; how many were written.
 async fn write(mut whom: watch::Receiver<String>, written: watch::Sender<u64>) -> Result<u64> {
     let url = whom.borrow_and_update().clone();
-    let mut client = IngestServiceClient::connect(url).await?;
+    let mut client = IngestServiceClient::new(open_channel(url).await?);
     let open = OpenProducerRequest {
         name: "visits".to_owned(),
     };
@@ -93,7 +94,7 @@ async fn write(mut whom: watch::Receiver<String>, written: watch::Sender<u64>) -
             Ok(false) => {}
             Ok(true) => {
                 let url = whom.borrow_and_update().clone();
-                client = IngestServiceClient::connect(url).await?;
+                client = IngestServiceClient::new(open_channel(url).await?);
             }
             Err(_) => return Ok(sequence),
         }

@@ -7,6 +7,7 @@ use tagma_proto::pb::ingest::v1::{
     value::Kind,
 };
 use tagma_tests::harness::Client;
+use tagma_tests::harness::open_channel;
 use tokio::runtime::Runtime;
 
 /// Sends `PRODUCER SEQUENCE POSITION TABLE ROW…` and waits until the rows can be queried. Returns
@@ -23,7 +24,8 @@ pub(super) fn write(client: &Client, arguments: &[&str]) -> Result<Json> {
         ..WriteRequest::default()
     };
     let (opened, ack) = Runtime::new()?.block_on(async {
-        let mut ingest = IngestServiceClient::connect(client.endpoint().to_owned()).await?;
+        let mut ingest =
+            IngestServiceClient::new(open_channel(client.endpoint().to_owned()).await?);
         let name = (*name).to_owned();
         let opened = ingest.open_producer(OpenProducerRequest { name }).await?;
         let opened = opened.into_inner();

@@ -69,7 +69,7 @@ impl Editor {
         Ok(request)
     }
 
-    fn documents(&self) -> DocumentServiceClient<GrpcChannel> {
+    fn documents(&self) -> DocumentServiceClient {
         DocumentServiceClient::new(self.channel.clone())
     }
 

@@ -29,7 +29,7 @@ pub(super) struct Row {
 /// The only worker of a cluster.
 pub(super) struct Worker {
     runtime: Runtime,
-    client: ShardServiceClient<GrpcChannel>,
+    client: ShardServiceClient,
     cluster_id: String,
     epochs: BTreeMap<i64, pb::ShardEpoch>,
 }

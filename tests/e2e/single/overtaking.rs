@@ -11,9 +11,10 @@ use tagma_proto::pb::ingest::v1::{
     OpenProducerRequest, OpenProducerResponse, WriteRequest, ingest_service_client,
 };
 use tagma_tests::harness::Server;
-use tonic::{Code, transport::Channel};
+use tagma_tests::harness::open_channel;
+use tonic::Code;
 
-type Client = ingest_service_client::IngestServiceClient<Channel>;
+type Client = ingest_service_client::IngestServiceClient;
 
 const TABLE: &str = "table: visits
 kind: events
@@ -45,7 +46,7 @@ fn writes_that_overtake_are_taken_in_order_and_gaps_are_refused() -> Result<()> 
 
 /// Sends 8 to 1 at once; answers the index of each, in order of their sequences.
 async fn overtake(endpoint: String) -> Result<Vec<u64>> {
-    let mut client = Client::connect(endpoint).await?;
+    let mut client = Client::new(open_channel(endpoint).await?);
     let request = OpenProducerRequest {
         name: "visits".to_owned(),
     };

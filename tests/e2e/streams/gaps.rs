@@ -5,6 +5,7 @@ use futures::{StreamExt, stream};
 use tagma_core::{ErrorKind, ErrorReason};
 use tagma_proto::pb::ingest::v1::{OpenProducerRequest, WriteRequest, stream_response::Message};
 use tagma_tests::harness::Server;
+use tagma_tests::harness::open_channel;
 use tokio::runtime::Runtime;
 
 use super::visits::{Ingest, declare, each_once, next, open, told, visits};
@@ -22,7 +23,7 @@ fn what_is_sent_behind_a_lost_request_is_refused_until_it_comes() -> Result<()> 
 }
 
 async fn lose_one(endpoint: String) -> Result<u64> {
-    let mut client = Ingest::connect(endpoint).await?;
+    let mut client = Ingest::new(open_channel(endpoint).await?);
     let name = "pipelined".to_owned();
     let opened = client.open_producer(OpenProducerRequest { name });
     let opened = opened.await?.into_inner();
@@ -67,7 +68,7 @@ fn a_stream_ends_at_its_first_gap_and_goes_on_there_when_it_is_opened_again() ->
 }
 
 async fn stream_with_a_gap(endpoint: String) -> Result<u64> {
-    let mut client = Ingest::connect(endpoint).await?;
+    let mut client = Ingest::new(open_channel(endpoint).await?);
     let writes = |sequences: Vec<u64>| {
         let writes = sequences.into_iter().map(|s| next(visits(s, s..s + 1)));
         stream::iter(
@@ -131,7 +132,7 @@ fn a_stream_begins_with_its_producer() -> Result<()> {
     declare(&server)?;
     let endpoint = server.client().endpoint().to_owned();
     Runtime::new()?.block_on(async {
-        let mut client = Ingest::connect(endpoint).await?;
+        let mut client = Ingest::new(open_channel(endpoint).await?);
         for messages in [vec![], vec![next(visits(1, 0..1))]] {
             let answers = client.stream(stream::iter(messages)).await?.into_inner();
             let answers: Vec<_> = answers.collect().await;

@@ -11,8 +11,8 @@ use tagma_core::ErrorKind;
 use tagma_proto::pb::ingest::v1::{ListProducersRequest, stream_response::Message};
 use tagma_tests::findings::{command, fresh_seed};
 use tagma_tests::harness::Server;
+use tagma_tests::harness::open_channel;
 use tokio::{runtime::Runtime, sync::mpsc};
-use tonic::transport::Channel;
 
 use super::visits::{Ingest, declare, each_once, next, open, told, visits};
 
@@ -43,7 +43,7 @@ fn a_client_that_is_killed_at_random_sends_each_row_once() -> Result<()> {
 
 /// Lives and dies; in the end it lives until everything is sent. Answers the last index.
 async fn live(endpoint: String, mut random: StdRng) -> Result<u64> {
-    let channel = Channel::from_shared(endpoint)?.connect().await?;
+    let channel = open_channel(endpoint).await?;
     for _ in 0..KILLS {
         let acks = random.random_range(0..8);
         let life = Life {

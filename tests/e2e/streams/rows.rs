@@ -4,6 +4,7 @@ use anyhow::{Context, Result};
 use tagma_core::{ErrorKind, ErrorReason};
 use tagma_proto::pb::ingest::v1::{OpenProducerRequest, WriteRequest, value::Kind};
 use tagma_tests::harness::Server;
+use tagma_tests::harness::open_channel;
 use tokio::runtime::Runtime;
 
 use super::visits::{Ingest, declare, each_once, producer, row, told, visits};
@@ -30,7 +31,7 @@ fn a_backend_service_sends_rows_and_finds_again_where_it_stood() -> Result<()> {
 
 /// Answers the last index.
 async fn serve(endpoint: String) -> Result<u64> {
-    let mut client = Ingest::connect(endpoint).await?;
+    let mut client = Ingest::new(open_channel(endpoint).await?);
     let name = "backend".to_owned();
     let open = || OpenProducerRequest { name: name.clone() };
     let opened = client.open_producer(open()).await?.into_inner();

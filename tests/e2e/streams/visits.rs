@@ -9,10 +9,10 @@ use tagma_proto::pb::ingest::v1::{
     ingest_service_client::IngestServiceClient, stream_request::Message, value::Kind,
 };
 use tagma_tests::harness::{Client, Server};
-use tonic::{Status, transport::Channel};
+use tonic::Status;
 
 /// The client of the API.
-pub(super) type Ingest = IngestServiceClient<Channel>;
+pub(super) type Ingest = IngestServiceClient;
 
 /// The table, and how often each person was there.
 const DEFINITIONS: &str = "table: visits

@@ -93,7 +93,7 @@ impl Files {
         Ok(request)
     }
 
-    fn uploads(&self) -> UploadServiceClient<GrpcChannel> {
+    fn uploads(&self) -> UploadServiceClient {
         UploadServiceClient::new(self.channel.clone())
     }
 

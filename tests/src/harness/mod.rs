@@ -7,6 +7,7 @@
 
 mod binary;
 mod certificates;
+mod channel;
 mod clickhouse;
 mod client;
 mod cluster;
@@ -20,6 +21,7 @@ mod wait;
 
 pub use binary::{binary, has_crash_points};
 pub use certificates::{Authority, Identity};
+pub use channel::open_channel;
 pub use clickhouse::ClickHouse;
 pub use client::{Client, Refused};
 pub use cluster::{Cluster, Flags};

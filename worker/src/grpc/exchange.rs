@@ -7,7 +7,7 @@ use futures::{StreamExt, TryFutureExt};
 use prost::Message;
 use tagma_core::ErrorKind;
 use tagma_proto::MESSAGE_BYTES_MAX;
-use tagma_proto::channel::{Connector, errors_as_status, in_process};
+use tagma_proto::channel::{Connector, boxed, errors_as_status, in_process};
 use tagma_proto::kind_of;
 use tagma_proto::pb::shard::v1::{self as pb, shard_service_client::ShardServiceClient};
 use tonic::Status;
@@ -63,7 +63,7 @@ async fn open(
         shard: location.shard.get().into(),
         epoch: location.epoch.0,
     });
-    let mut client = ShardServiceClient::new(peers.channel(&location.address)?)
+    let mut client = ShardServiceClient::new(boxed(peers.channel(&location.address)?))
         .max_decoding_message_size(MESSAGE_BYTES_MAX);
     let messages = client.sql_part(request).await.map_err(failed)?.into_inner();
     let rows =

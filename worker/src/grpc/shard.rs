@@ -10,6 +10,7 @@ use tagma_core::{AsOf, OneId};
 use tagma_proto::MESSAGE_BYTES_MAX;
 use tagma_proto::pb::shard::v1 as pb;
 use tagma_proto::pb::shard::v1::shard_service_server::ShardServiceServer;
+use tagma_proto::rpc::ResponseStream;
 use tonic::{Request, Response, Status};
 
 use super::convert::{
@@ -34,7 +35,7 @@ impl ShardGrpc {
 }
 
 /// What a worker serves: for a listener, or for a channel within the process.
-pub fn shard_service(worker: &WorkerHandle) -> ShardServiceServer<ShardGrpc> {
+pub fn shard_service(worker: &WorkerHandle) -> ShardServiceServer {
     ShardServiceServer::new(ShardGrpc::new(Arc::clone(worker.service())))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX)
@@ -53,9 +54,6 @@ fn answer<T>(
 
 #[tagma_macros::async_impl]
 impl pb::shard_service_server::ShardService for ShardGrpc {
-    type MembersStream = BoxStream<'static, Result<pb::MembersResponse, Status>>;
-    type SqlPartStream = BoxStream<'static, Result<pb::SqlPartResponse, Status>>;
-
     async fn count(
         &self,
         request: Request<pb::CountRequest>,
@@ -92,7 +90,7 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
     async fn members(
         &self,
         request: Request<pb::MembersRequest>,
-    ) -> Result<Response<Self::MembersStream>, Status> {
+    ) -> Result<Response<ResponseStream<pb::MembersResponse>>, Status> {
         let start = Instant::now();
         let deadline = deadline(request.metadata(), start);
         let request = request.into_inner();
@@ -293,7 +291,7 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
     async fn sql_part(
         &self,
         request: Request<pb::SqlPartRequest>,
-    ) -> Result<Response<Self::SqlPartStream>, Status> {
+    ) -> Result<Response<ResponseStream<pb::SqlPartResponse>>, Status> {
         let start = Instant::now();
         let deadline = deadline(request.metadata(), start);
         let request = request.into_inner();

@@ -5,22 +5,17 @@ use tagma_proto::{
     MESSAGE_BYTES_MAX,
     pb::delivery::v1::{
         self as pb,
-        callback_service_client::CallbackServiceClient,
         callback_service_server::{CallbackService, CallbackServiceServer},
-        campaign_service_client::CampaignServiceClient,
         campaign_service_server::{CampaignService, CampaignServiceServer},
-        channel_service_client::ChannelServiceClient,
         channel_service_server::{ChannelService, ChannelServiceServer},
-        delivery_service_client::DeliveryServiceClient,
         delivery_service_server::{DeliveryService, DeliveryServiceServer},
-        task_service_client::TaskServiceClient,
         task_service_server::{TaskService, TaskServiceServer},
     },
 };
-use tonic::{Request, Response, Status, service::Routes};
+use tonic::service::Routes;
 
 use super::{
-    super::{convert::status, forward::Forwarder, guard::PerCaller},
+    super::leader_calls::{LeaderCalls, served_by_leader},
     callbacks, campaigns, channels, deliveries, reports, tasks,
 };
 use crate::{
@@ -33,10 +28,7 @@ const CALLBACK_BYTES_MAX: usize = 2 << 20;
 
 /// Adds the services to a coordinator's routes.
 pub(in crate::grpc) fn add_services(routes: Routes, context: &Context) -> Routes {
-    let service = || LeaderCalls {
-        context: PerCaller::new(context, |context| context),
-        forwarder: Forwarder::new(LeaderService::new(context.raft.clone())),
-    };
+    let service = || LeaderCalls::new(context);
     let callbacks = CallbackServiceServer::new(service());
     let channels = ChannelServiceServer::new(service());
     routes
@@ -53,75 +45,43 @@ pub(super) fn person(raw: i64) -> Result<OneId> {
     OneId::from_i64(raw).ok_or_else(invalid)
 }
 
-struct LeaderCalls {
-    context: PerCaller<Context>,
-    forwarder: Forwarder,
+served_by_leader! { ChannelService;
+    list_channel_kinds(pb::ListChannelKindsRequest) => channels::list_channel_kinds;
+    list_channels(pb::ListChannelsRequest) => channels::list_channels;
+    save_channel(pb::SaveChannelRequest) => channels::save_channel;
+    delete_channel(pb::DeleteChannelRequest) => channels::delete_channel;
+    test_channel(pb::TestChannelRequest) => channels::test_channel;
+    set_consent(pb::SetConsentRequest) => channels::set_consent;
+    get_consent(pb::GetConsentRequest) => channels::get_consent;
+    list_inbox(pb::ListInboxRequest) => channels::list_inbox;
+    list_contacts(pb::ListContactsRequest) => channels::list_contacts;
 }
 
-/// Implements a service by the handlers `module::method(&Context, request)`.
-macro_rules! served_by_leader {
-    ($service:ident, $client:ident;
-     $($module:ident :: $method:ident($request:ident) -> $response:ident;)+) => {
-        #[tagma_macros::async_impl]
-        impl $service for LeaderCalls {$(
-            async fn $method(
-                &self,
-                request: Request<pb::$request>,
-            ) -> Result<Response<pb::$response>, Status> {
-                let context = self.context.of(&request)?;
-                let context = &context;
-                let here = |request: pb::$request| async move {
-                    // A leader that is cut off from the others must not serve stale state.
-                    context.in_touch().map_err(status)?;
-                    $module::$method(context, request).await.map_err(status)
-                };
-                let there = |leader, request: Request<pb::$request>| async move {
-                    let client = $client::new(leader);
-                    client.max_decoding_message_size(MESSAGE_BYTES_MAX).$method(request).await
-                };
-                self.forwarder.led(request, here, there).await
-            }
-        )+}
-    };
+served_by_leader! { DeliveryService;
+    plan_delivery(pb::PlanDeliveryRequest) => deliveries::plan_delivery;
+    preview_message(pb::PreviewMessageRequest) => deliveries::preview_message;
+    send_test(pb::SendTestRequest) => deliveries::send_test;
+    create_delivery(pb::CreateDeliveryRequest) => deliveries::create_delivery;
+    list_deliveries(pb::ListDeliveriesRequest) => deliveries::list_deliveries;
+    get_delivery(pb::GetDeliveryRequest) => deliveries::get_delivery;
+    control_delivery(pb::ControlDeliveryRequest) => deliveries::control_delivery;
+    get_report(pb::GetReportRequest) => reports::get_report;
 }
 
-served_by_leader! { ChannelService, ChannelServiceClient;
-    channels::list_channel_kinds(ListChannelKindsRequest) -> ListChannelKindsResponse;
-    channels::list_channels(ListChannelsRequest) -> ListChannelsResponse;
-    channels::save_channel(SaveChannelRequest) -> SaveChannelResponse;
-    channels::delete_channel(DeleteChannelRequest) -> DeleteChannelResponse;
-    channels::test_channel(TestChannelRequest) -> TestChannelResponse;
-    channels::set_consent(SetConsentRequest) -> SetConsentResponse;
-    channels::get_consent(GetConsentRequest) -> GetConsentResponse;
-    channels::list_inbox(ListInboxRequest) -> ListInboxResponse;
-    channels::list_contacts(ListContactsRequest) -> ListContactsResponse;
+served_by_leader! { CampaignService;
+    list_campaigns(pb::ListCampaignsRequest) => campaigns::list_campaigns;
+    get_campaign(pb::GetCampaignRequest) => campaigns::get_campaign;
+    save_campaign(pb::SaveCampaignRequest) => campaigns::save_campaign;
+    control_campaign(pb::ControlCampaignRequest) => campaigns::control_campaign;
+    delete_campaign(pb::DeleteCampaignRequest) => campaigns::delete_campaign;
 }
 
-served_by_leader! { DeliveryService, DeliveryServiceClient;
-    deliveries::plan_delivery(PlanDeliveryRequest) -> PlanDeliveryResponse;
-    deliveries::preview_message(PreviewMessageRequest) -> PreviewMessageResponse;
-    deliveries::send_test(SendTestRequest) -> SendTestResponse;
-    deliveries::create_delivery(CreateDeliveryRequest) -> CreateDeliveryResponse;
-    deliveries::list_deliveries(ListDeliveriesRequest) -> ListDeliveriesResponse;
-    deliveries::get_delivery(GetDeliveryRequest) -> GetDeliveryResponse;
-    deliveries::control_delivery(ControlDeliveryRequest) -> ControlDeliveryResponse;
-    reports::get_report(GetReportRequest) -> GetReportResponse;
+served_by_leader! { TaskService;
+    list_tasks(pb::ListTasksRequest) => tasks::list_tasks;
+    complete_task(pb::CompleteTaskRequest) => tasks::complete_task;
 }
 
-served_by_leader! { CampaignService, CampaignServiceClient;
-    campaigns::list_campaigns(ListCampaignsRequest) -> ListCampaignsResponse;
-    campaigns::get_campaign(GetCampaignRequest) -> GetCampaignResponse;
-    campaigns::save_campaign(SaveCampaignRequest) -> SaveCampaignResponse;
-    campaigns::control_campaign(ControlCampaignRequest) -> ControlCampaignResponse;
-    campaigns::delete_campaign(DeleteCampaignRequest) -> DeleteCampaignResponse;
-}
-
-served_by_leader! { TaskService, TaskServiceClient;
-    tasks::list_tasks(ListTasksRequest) -> ListTasksResponse;
-    tasks::complete_task(CompleteTaskRequest) -> CompleteTaskResponse;
-}
-
-served_by_leader! { CallbackService, CallbackServiceClient;
-    callbacks::receive(ReceiveRequest) -> ReceiveResponse;
-    callbacks::unsubscribe(UnsubscribeRequest) -> UnsubscribeResponse;
+served_by_leader! { CallbackService;
+    receive(pb::ReceiveRequest) => callbacks::receive;
+    unsubscribe(pb::UnsubscribeRequest) => callbacks::unsubscribe;
 }

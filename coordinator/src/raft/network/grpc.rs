@@ -19,7 +19,7 @@ const CONNECT_TIME: Duration = Duration::from_secs(1);
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 const KEEP_ALIVE_TIME: Duration = Duration::from_secs(2);
 
-type Client = RaftServiceClient<GrpcChannel>;
+type Client = RaftServiceClient;
 
 /// Shared connections.
 #[derive(Clone)]

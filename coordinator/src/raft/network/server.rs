@@ -8,7 +8,7 @@ use tonic::{Request, Response, Status, Streaming};
 use super::receiver::Receiver;
 
 /// The service to add to the coordinator's server.
-pub type RaftServer = RaftServiceServer<RaftCalls>;
+pub type RaftServer = RaftServiceServer;
 
 /// Implementation of the service.
 pub struct RaftCalls(Receiver);

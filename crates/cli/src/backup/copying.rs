@@ -15,7 +15,10 @@ use tagma_core::{
     ErrorKind,
     catalog::{Catalog, NamedObject, Names, codec},
 };
-use tagma_proto::pb::cluster::v1::{BeginBackupResponse, ReadObjectRequest};
+use tagma_proto::pb::cluster::v1::{
+    BeginBackupRequest, BeginBackupResponse, EndBackupRequest, ExtendBackupRequest,
+    ReadObjectRequest,
+};
 use tagma_store::{ObjectKind, crash_point, decode_single, verify_object};
 use tokio::time::sleep;
 
@@ -51,7 +54,7 @@ pub(crate) async fn copy(
     progress: &Bar,
 ) -> Result<Copied, Failure> {
     let (earlier, present) = (place.backups().await?, place.copies().await?);
-    let begun = connection.begin_backup().await?;
+    let begun = connection.begin_backup(BeginBackupRequest {}).await?;
     let copying = Copying {
         connection,
         place,
@@ -65,7 +68,8 @@ pub(crate) async fn copy(
         ended = stay(connection, busy, &begun) => Err(ended),
     };
     // Where this is not heard, the backup expires.
-    let _ended = connection.end_backup(begun.backup).await;
+    let backup = begun.backup;
+    let _ended = connection.end_backup(EndBackupRequest { backup }).await;
     copied
 }
 
@@ -83,9 +87,13 @@ async fn stay(
     begun: &BeginBackupResponse,
 ) -> Failure {
     let pause = Duration::from_millis(begun.expires_after_ms / 5);
+    let backup = begun.backup;
     loop {
         sleep(pause).await;
-        match connection.extend_backup(begun.backup).await {
+        match connection
+            .extend_backup(ExtendBackupRequest { backup })
+            .await
+        {
             Err(error) if error.kind == ErrorKind::NotFound => {
                 let message = "the backup expired because the cluster received no heartbeat \
                                for it: run the command again; objects already copied are kept";

@@ -1,8 +1,8 @@
 //! Calls of the cluster services.
 
-use tagma_proto::pb::cluster::v1::{self as cluster, cluster_service_client::ClusterServiceClient};
+use tagma_proto::pb::cluster::v1 as cluster;
 
-calls! {
+calls! { Freely;
     /// Declares the number of coordinators and workers, and returns what is still pending.
-    scale: ClusterServiceClient.scale(cluster::ScaleRequest) -> cluster::ScaleResponse;
+    scale(cluster::ScaleRequest) -> cluster::ScaleResponse;
 }

@@ -1,95 +1,57 @@
 //! Calls for channels, consent, deliveries, campaigns and staff tasks.
 
-use tagma_proto::{
-    RemoteError,
-    pb::delivery::v1::{
-        self as delivery, campaign_service_client::CampaignServiceClient,
-        channel_service_client::ChannelServiceClient,
-        delivery_service_client::DeliveryServiceClient, task_service_client::TaskServiceClient,
-    },
-};
+use tagma_proto::pb::delivery::v1 as delivery;
 
-calls! {
+calls! { Freely;
     /// Lists the kinds of channel, with their settings and content fields.
-    list_channel_kinds: ChannelServiceClient.list_channel_kinds(delivery::ListChannelKindsRequest)
-        -> delivery::ListChannelKindsResponse;
+    list_channel_kinds(delivery::ListChannelKindsRequest) -> delivery::ListChannelKindsResponse;
     /// Lists the defined channels.
-    list_channels: ChannelServiceClient.list_channels(delivery::ListChannelsRequest)
-        -> delivery::ListChannelsResponse;
+    list_channels(delivery::ListChannelsRequest) -> delivery::ListChannelsResponse;
     /// Creates or changes a channel. If a response is lost, the retry fails with a conflict.
-    save_channel: ChannelServiceClient.save_channel(delivery::SaveChannelRequest)
-        -> delivery::SaveChannelResponse;
+    save_channel(delivery::SaveChannelRequest) -> delivery::SaveChannelResponse;
     /// Deletes a channel. If a response is lost, the retry does not find the channel.
-    delete_channel: ChannelServiceClient.delete_channel(delivery::DeleteChannelRequest)
-        -> delivery::DeleteChannelResponse;
+    delete_channel(delivery::DeleteChannelRequest) -> delivery::DeleteChannelResponse;
     /// Checks a channel's credentials without sending a message.
-    test_channel: ChannelServiceClient.test_channel(delivery::TestChannelRequest)
-        -> delivery::TestChannelResponse;
+    test_channel(delivery::TestChannelRequest) -> delivery::TestChannelResponse;
     /// Records opt-ins or opt-outs.
-    set_consent: ChannelServiceClient.set_consent(delivery::SetConsentRequest)
-        -> delivery::SetConsentResponse;
+    set_consent(delivery::SetConsentRequest) -> delivery::SetConsentResponse;
     /// Returns the consent of an address or a person.
-    get_consent: ChannelServiceClient.get_consent(delivery::GetConsentRequest)
-        -> delivery::GetConsentResponse;
+    get_consent(delivery::GetConsentRequest) -> delivery::GetConsentResponse;
     /// Returns the newest messages of a sandbox channel.
-    list_inbox: ChannelServiceClient.list_inbox(delivery::ListInboxRequest)
-        -> delivery::ListInboxResponse;
+    list_inbox(delivery::ListInboxRequest) -> delivery::ListInboxResponse;
     /// Returns one page of a WeCom channel's contacts.
-    list_contacts: ChannelServiceClient.list_contacts(delivery::ListContactsRequest)
-        -> delivery::ListContactsResponse;
+    list_contacts(delivery::ListContactsRequest) -> delivery::ListContactsResponse;
     /// Counts the people that each rule would remove from a delivery.
-    plan_delivery: DeliveryServiceClient.plan_delivery(delivery::PlanDeliveryRequest)
-        -> delivery::PlanDeliveryResponse;
+    plan_delivery(delivery::PlanDeliveryRequest) -> delivery::PlanDeliveryResponse;
     /// Renders a delivery's message for one person.
-    preview_message: DeliveryServiceClient.preview_message(delivery::PreviewMessageRequest)
-        -> delivery::PreviewMessageResponse;
+    preview_message(delivery::PreviewMessageRequest) -> delivery::PreviewMessageResponse;
     /// Starts a delivery. Set `request_id`, or a retry can start a second one.
-    create_delivery: DeliveryServiceClient.create_delivery(delivery::CreateDeliveryRequest)
-        -> delivery::CreateDeliveryResponse;
+    create_delivery(delivery::CreateDeliveryRequest) -> delivery::CreateDeliveryResponse;
     /// Lists deliveries, newest first.
-    list_deliveries: DeliveryServiceClient.list_deliveries(delivery::ListDeliveriesRequest)
-        -> delivery::ListDeliveriesResponse;
+    list_deliveries(delivery::ListDeliveriesRequest) -> delivery::ListDeliveriesResponse;
     /// Returns a delivery and its progress.
-    get_delivery: DeliveryServiceClient.get_delivery(delivery::GetDeliveryRequest)
-        -> delivery::GetDeliveryResponse;
+    get_delivery(delivery::GetDeliveryRequest) -> delivery::GetDeliveryResponse;
     /// Pauses, resumes, cancels or retries a delivery, or runs a sync.
-    control_delivery: DeliveryServiceClient.control_delivery(delivery::ControlDeliveryRequest)
-        -> delivery::ControlDeliveryResponse;
+    control_delivery(delivery::ControlDeliveryRequest) -> delivery::ControlDeliveryResponse;
     /// Returns the conversions and the uplift of a delivery or a campaign.
-    get_report: DeliveryServiceClient.get_report(delivery::GetReportRequest)
-        -> delivery::GetReportResponse;
+    get_report(delivery::GetReportRequest) -> delivery::GetReportResponse;
     /// Lists the campaigns.
-    list_campaigns: CampaignServiceClient.list_campaigns(delivery::ListCampaignsRequest)
-        -> delivery::ListCampaignsResponse;
+    list_campaigns(delivery::ListCampaignsRequest) -> delivery::ListCampaignsResponse;
     /// Returns a campaign and its progress.
-    get_campaign: CampaignServiceClient.get_campaign(delivery::GetCampaignRequest)
-        -> delivery::GetCampaignResponse;
+    get_campaign(delivery::GetCampaignRequest) -> delivery::GetCampaignResponse;
     /// Creates or changes a campaign. If a response is lost, the retry fails with a conflict.
-    save_campaign: CampaignServiceClient.save_campaign(delivery::SaveCampaignRequest)
-        -> delivery::SaveCampaignResponse;
+    save_campaign(delivery::SaveCampaignRequest) -> delivery::SaveCampaignResponse;
     /// Starts, pauses, resumes or ends a campaign.
-    control_campaign: CampaignServiceClient.control_campaign(delivery::ControlCampaignRequest)
-        -> delivery::ControlCampaignResponse;
+    control_campaign(delivery::ControlCampaignRequest) -> delivery::ControlCampaignResponse;
     /// Deletes a campaign. If a response is lost, the retry does not find the campaign.
-    delete_campaign: CampaignServiceClient.delete_campaign(delivery::DeleteCampaignRequest)
-        -> delivery::DeleteCampaignResponse;
+    delete_campaign(delivery::DeleteCampaignRequest) -> delivery::DeleteCampaignResponse;
     /// Lists staff tasks.
-    list_tasks: TaskServiceClient.list_tasks(delivery::ListTasksRequest)
-        -> delivery::ListTasksResponse;
+    list_tasks(delivery::ListTasksRequest) -> delivery::ListTasksResponse;
     /// Records the outcome of a staff task.
-    complete_task: TaskServiceClient.complete_task(delivery::CompleteTaskRequest)
-        -> delivery::CompleteTaskResponse;
+    complete_task(delivery::CompleteTaskRequest) -> delivery::CompleteTaskResponse;
 }
 
-impl crate::Connection {
+calls! { Never;
     /// Sends one message to a given address. Not retried, because a retry could send it twice.
-    ///
-    /// # Errors
-    /// The coordinator's error, or `Unavailable` if none responds.
-    pub async fn send_test(
-        &self,
-        request: delivery::SendTestRequest,
-    ) -> Result<delivery::SendTestResponse, RemoteError> {
-        call!(self, Never, DeliveryServiceClient.send_test(request))
-    }
+    send_test(delivery::SendTestRequest) -> delivery::SendTestResponse;
 }

@@ -1,28 +1,10 @@
-//! Macros that declare the methods of a connection.
+//! The macro that declares the unary methods of a connection.
 
-/// One call of a generated client's method, retried as `$repeat` allows.
-macro_rules! call {
-    ($self:ident, $repeat:ident, $client:ident.$method:ident($request:ident)) => {
-        $self
-            .call(
-                $request,
-                $crate::retries::Repeat::$repeat,
-                |channel, request| async move {
-                    let client = $client::new(channel)
-                        .max_decoding_message_size(tagma_proto::MESSAGE_BYTES_MAX)
-                        .max_encoding_message_size(tagma_proto::MESSAGE_BYTES_MAX);
-                    { client }.$method(request).await
-                },
-            )
-            .await
-    };
-}
-
-/// A public method for each call that has one response and is safe to retry.
+/// A public method for each unary RPC. `$repeat` says whether the calls are safe to retry.
 macro_rules! calls {
-    ($(
+    ($repeat:ident; $(
         $(#[$doc:meta])*
-        $name:ident: $client:ident.$method:ident($request:ty) -> $response:ty;
+        $name:ident($request:ty) -> $response:ty;
     )*) => {
         impl $crate::Connection {
             $(
@@ -30,11 +12,8 @@ macro_rules! calls {
                 ///
                 /// # Errors
                 /// The coordinator's error, or `Unavailable` if none responds.
-                pub async fn $name(
-                    &self,
-                    request: $request,
-                ) -> Result<$response, tagma_proto::RemoteError> {
-                    call!(self, Freely, $client.$method(request))
+                pub fn $name(&self, request: $request) -> $crate::PendingResponse<'_, $response> {
+                    self.unary(request, $crate::retries::Repeat::$repeat)
                 }
             )*
         }

@@ -237,8 +237,6 @@ type Members = Pin<Box<dyn Stream<Item = Result<segment::MembersResponse, Status
 
 #[tonic::async_trait]
 impl segment::segment_service_server::SegmentService for Fake {
-    type MembersStream = Members;
-
     async fn count_many(
         &self,
         _: Request<segment::CountManyRequest>,
@@ -372,12 +370,10 @@ impl segment::segment_service_server::SegmentService for Fake {
         }))
     }
 
-    type WatchStream = Changes;
-
     async fn watch(
         &self,
         request: Request<segment::WatchRequest>,
-    ) -> Result<Response<Self::WatchStream>, Status> {
+    ) -> Result<Response<Changes>, Status> {
         self.enter("watch")?;
         let mut requests = self.watch_requests.lock().expect("not poisoned");
         requests.push(request.into_inner());

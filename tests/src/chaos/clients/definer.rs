@@ -11,6 +11,7 @@ use rand::Rng;
 use rand::rngs::StdRng;
 use tagma_core::ErrorKind;
 use tagma_proto::RemoteError;
+use tagma_proto::channel::GrpcChannel;
 use tagma_proto::pb::catalog::v1::{
     ApplyRequest, ListSegmentsRequest, SegmentDocument,
     catalog_service_client::CatalogServiceClient, segment_document::Expression,
@@ -20,7 +21,6 @@ use tagma_proto::pb::segment::v1::{
     list_service_client::ListServiceClient, write_list_request::Message,
 };
 use tokio::time::sleep;
-use tonic::transport::Channel;
 use tonic::{Response, Status};
 
 use super::reader::ask;
@@ -121,7 +121,7 @@ impl Definer {
             request_id: format!("chaos-{value}"),
             ..ApplyRequest::default()
         };
-        let apply = |channel: Channel| {
+        let apply = |channel: GrpcChannel| {
             let request = request.clone();
             async move { CatalogServiceClient::new(channel).apply(request).await }
         };
@@ -165,7 +165,7 @@ impl Definer {
         let messages = messages.map(|message| WriteListRequest {
             message: Some(message),
         });
-        let write = |channel: Channel| {
+        let write = |channel: GrpcChannel| {
             let messages = stream::iter(messages.clone());
             async move { ListServiceClient::new(channel).write_list(messages).await }
         };
@@ -191,7 +191,7 @@ impl Definer {
         &mut self,
         key: &str,
         forgets: bool,
-        change: impl Fn(Channel) -> F,
+        change: impl Fn(GrpcChannel) -> F,
     ) -> Changed
     where
         F: Future<Output = std::result::Result<Response<T>, Status>>,
@@ -246,13 +246,17 @@ enum Changed {
 }
 
 /// An index that holds everything acknowledged before the call.
-async fn index_now(shared: &Shared, channel: Channel) -> Result<Option<u64>> {
+async fn index_now(shared: &Shared, channel: GrpcChannel) -> Result<Option<u64>> {
     let answer = ask(shared, channel, Question::Everybody, true).await?;
     Ok(answer.map(|answer| answer.index))
 }
 
 /// The value of a segment, `Some(None)` where there is none; `None` where nobody answers.
-async fn segment_now(shared: &Shared, channel: Channel, key: &str) -> Result<Option<Option<u64>>> {
+async fn segment_now(
+    shared: &Shared,
+    channel: GrpcChannel,
+    key: &str,
+) -> Result<Option<Option<u64>>> {
     let Some(index) = index_now(shared, channel.clone()).await? else {
         return Ok(None);
     };
@@ -273,7 +277,7 @@ async fn segment_now(shared: &Shared, channel: Channel, key: &str) -> Result<Opt
 }
 
 /// The size of a list, as [`segment_now`].
-async fn list_now(shared: &Shared, channel: Channel, key: &str) -> Result<Option<Option<u64>>> {
+async fn list_now(shared: &Shared, channel: GrpcChannel, key: &str) -> Result<Option<Option<u64>>> {
     let Some(index) = index_now(shared, channel.clone()).await? else {
         return Ok(None);
     };

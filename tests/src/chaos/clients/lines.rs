@@ -8,9 +8,10 @@ use anyhow::Result;
 use rand::Rng;
 use rand::rngs::StdRng;
 use tagma_core::ErrorKind;
+use tagma_proto::channel::{GrpcChannel, boxed};
 use tagma_proto::{RemoteError, from_status};
 use tokio::time::timeout;
-use tonic::transport::{Channel, Endpoint};
+use tonic::transport::Endpoint;
 use tonic::{Code, Response, Status};
 
 /// How long a call may take; after that nobody knows what became of it.
@@ -19,7 +20,7 @@ const PATIENCE: Duration = Duration::from_secs(4);
 /// A line to each coordinator.
 #[derive(Debug, Clone)]
 pub(in crate::chaos) struct Lines {
-    channels: Vec<Channel>,
+    channels: Vec<GrpcChannel>,
 }
 
 /// What became of a call.
@@ -55,13 +56,13 @@ impl<T> Told<T> {
 impl Lines {
     /// To the comma-separated addresses; connects when it is first used. Needs a runtime.
     pub(in crate::chaos) fn open(addresses: &str) -> Result<Self> {
-        let open = |address: &str| -> Result<Channel> {
+        let open = |address: &str| -> Result<GrpcChannel> {
             let endpoint = Endpoint::from_shared(address.to_owned())?
                 .connect_timeout(Duration::from_secs(1))
                 .http2_keep_alive_interval(Duration::from_secs(2))
                 .keep_alive_timeout(Duration::from_secs(2))
                 .keep_alive_while_idle(true);
-            Ok(endpoint.connect_lazy())
+            Ok(boxed(endpoint.connect_lazy()))
         };
         let channels = addresses.split(',').map(open);
         Ok(Self {
@@ -75,7 +76,7 @@ impl Lines {
     }
 
     /// To any of them.
-    pub(in crate::chaos) fn any(&self, random: &mut StdRng) -> Channel {
+    pub(in crate::chaos) fn any(&self, random: &mut StdRng) -> GrpcChannel {
         self.to(self.draw(random))
     }
 
@@ -85,7 +86,7 @@ impl Lines {
     }
 
     /// To coordinator `id`, from 1.
-    pub(in crate::chaos) fn to(&self, id: u64) -> Channel {
+    pub(in crate::chaos) fn to(&self, id: u64) -> GrpcChannel {
         let place = usize::try_from(id).unwrap_or(1).saturating_sub(1);
         self.channels[place % self.channels.len()].clone()
     }

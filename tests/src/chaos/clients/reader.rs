@@ -7,11 +7,11 @@ use anyhow::{Result, bail};
 use rand::Rng;
 use rand::rngs::StdRng;
 use tagma_core::ErrorKind;
+use tagma_proto::channel::GrpcChannel;
 use tagma_proto::pb::segment::v1::{
     CountRequest, ReadAt, count_request::Expression, segment_service_client::SegmentServiceClient,
 };
 use tokio::time::sleep;
-use tonic::transport::Channel;
 
 use super::{Shared, Told, call};
 use crate::chaos::history::{Answer, Question};
@@ -82,7 +82,7 @@ fn question(random: &mut StdRng) -> Question {
 /// A refusal that no fault explains.
 pub(in crate::chaos) async fn ask(
     shared: &Shared,
-    channel: Channel,
+    channel: GrpcChannel,
     question: Question,
     linearizable: bool,
 ) -> Result<Option<Answer>> {
@@ -96,7 +96,7 @@ pub(in crate::chaos) async fn ask(
 /// A refusal that no fault explains.
 pub(in crate::chaos) async fn tell(
     shared: &Shared,
-    channel: Channel,
+    channel: GrpcChannel,
     question: Question,
     linearizable: bool,
 ) -> Result<Told<Answer>> {
@@ -113,7 +113,7 @@ pub(in crate::chaos) async fn tell(
 /// # Errors
 /// A refusal that no fault explains: one of an index that is kept for a day, for example.
 pub(in crate::chaos) async fn ask_again(
-    channel: Channel,
+    channel: GrpcChannel,
     earlier: &Answer,
 ) -> Result<Option<Answer>> {
     let at = ReadAt {
@@ -125,7 +125,7 @@ pub(in crate::chaos) async fn ask_again(
 }
 
 async fn count(
-    channel: Channel,
+    channel: GrpcChannel,
     question: Question,
     at: ReadAt,
     at_least: u64,

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rand::rngs::StdRng;
+use tagma_proto::channel::GrpcChannel;
 use tagma_proto::pb::tag::v1::{RunRequest, ShowRequest, tag_service_client::TagServiceClient};
 use tokio::time::sleep;
-use tonic::transport::Channel;
 
 use super::{Shared, Told, call};
 use crate::chaos::history::Version;
@@ -53,7 +53,7 @@ impl Tagger {
 }
 
 /// The versions that a coordinator knows; `None` where it does not answer.
-pub(in crate::chaos) async fn versions(channel: Channel) -> Option<Vec<Version>> {
+pub(in crate::chaos) async fn versions(channel: GrpcChannel) -> Option<Vec<Version>> {
     let name = TAGS[0].to_owned();
     let mut client = TagServiceClient::new(channel);
     let Told::Answer(shown) = call(client.show(ShowRequest { name })).await else {

@@ -8,11 +8,11 @@ use anyhow::{Result, bail};
 use rand::Rng;
 use rand::rngs::StdRng;
 use tagma_core::{ErrorKind, ErrorReason};
+use tagma_proto::channel::GrpcChannel;
 use tagma_proto::pb::ingest::v1::{
     OpenProducerRequest, WriteRequest, WriteResponse, ingest_service_client::IngestServiceClient,
 };
 use tokio::time::sleep;
-use tonic::transport::Channel;
 
 use super::waits::Wait;
 use super::{Shared, Told, call};
@@ -211,7 +211,7 @@ impl Writer {
     }
 }
 
-async fn attempt(channel: Channel, write: WriteRequest) -> Told<WriteResponse> {
+async fn attempt(channel: GrpcChannel, write: WriteRequest) -> Told<WriteResponse> {
     let mut client = IngestServiceClient::new(channel);
     call(client.write(write)).await
 }

@@ -13,7 +13,7 @@ use tagma_proto::pb::cluster::v1::registry_service_server::{
 };
 use tagma_proto::pb::journal::v1::TailEntry as PbEntry;
 use tagma_proto::pb::journal::v1::journal_service_server::{JournalService, JournalServiceServer};
-use tagma_proto::{RemoteError, to_status};
+use tagma_proto::{RemoteError, rpc::ResponseStream, to_status};
 
 use super::*;
 
@@ -120,9 +120,7 @@ impl RegistryService for Fake {
 
 #[async_trait]
 impl JournalService for Fake {
-    type TailStream = BoxStream<'static, Result<TailResponse, Status>>;
-
-    async fn tail(&self, request: Request<TailRequest>) -> Answer<Self::TailStream> {
+    async fn tail(&self, request: Request<TailRequest>) -> Answer<ResponseStream<TailResponse>> {
         let after = request.into_inner().after_log_index;
         let entry = PbEntry {
             log_index: after + 1,

@@ -52,7 +52,7 @@ const FENCES: &[Fence] = &[
         ],
         holds: Holds::Outside(&[
             "crates/store/",
-            "proto/build.rs",
+            "proto/build/",
             "crates/web/build.rs",
             "coordinator/src/raft/log_store/",
             "crates/identity/src/file/",

@@ -1,5 +1,7 @@
 //! Compiles the protos without a system `protoc`, and keeps the descriptor set for reflection.
 
+mod services;
+
 use std::{env, error::Error, fs, path::PathBuf};
 
 use prost::Message;
@@ -51,8 +53,9 @@ fn main() -> Result<(), Box<dyn Error>> {
     let descriptors = protox::compile(FILES, ["."])?;
     let out = PathBuf::from(env::var("OUT_DIR")?);
     fs::write(out.join("descriptors.bin"), descriptors.encode_to_vec())?;
-    tonic_prost_build::configure()
-        .bytes(".")
+    prost_build::Config::new()
+        .bytes(["."])
+        .service_generator(Box::new(services::Generator))
         .compile_fds(descriptors)?;
     Ok(())
 }

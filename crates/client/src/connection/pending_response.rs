@@ -1,0 +1,62 @@
+//! Unary calls. They share one copy of the retry loop, which sees no message types.
+
+use std::{
+    marker::PhantomData,
+    pin::Pin,
+    task::{Context, Poll},
+};
+
+use futures::future::BoxFuture;
+use tagma_proto::{
+    MESSAGE_BYTES_MAX, RemoteError,
+    rpc::{AnyMessage, Client, Method, UnaryRequest, WireMessage, downcast, erase},
+};
+use tonic::Request;
+
+use crate::{Connection, retries::Repeat};
+
+/// A call in progress, retries included, whose response has the type `R`.
+#[must_use = "a call is sent only when it is awaited"]
+pub struct PendingResponse<'a, R> {
+    reply: BoxFuture<'a, Result<AnyMessage, RemoteError>>,
+    response: PhantomData<fn() -> R>,
+}
+
+impl<R: WireMessage> Future for PendingResponse<'_, R> {
+    type Output = Result<R, RemoteError>;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        self.reply.as_mut().poll(context).map_ok(downcast)
+    }
+}
+
+impl Connection {
+    /// Calls the RPC that a request belongs to.
+    pub(super) fn unary<Q: UnaryRequest>(
+        &self,
+        request: Q,
+        repeat: Repeat,
+    ) -> PendingResponse<'_, Q::Response> {
+        PendingResponse {
+            reply: self.call_method(Q::method(), erase(request), repeat),
+            response: PhantomData,
+        }
+    }
+
+    #[tagma_macros::boxed]
+    async fn call_method(
+        &self,
+        method: &'static Method,
+        request: AnyMessage,
+        repeat: Repeat,
+    ) -> Result<AnyMessage, RemoteError> {
+        let attempt = |channel, headers: Request<()>| {
+            let request = headers.map(|()| method.clone_request(&request));
+            let mut client = Client::new(channel)
+                .max_decoding_message_size(MESSAGE_BYTES_MAX)
+                .max_encoding_message_size(MESSAGE_BYTES_MAX);
+            async move { client.call_method(method, request).await }
+        };
+        self.call((), repeat, attempt).await
+    }
+}
