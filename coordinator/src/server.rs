@@ -19,18 +19,18 @@ use tracing::{info, warn};
 
 use crate::{
     backup,
+    concurrency_limits::Gates,
+    disk_space::DiskSpace,
     error::{Error, Result},
-    gates::Gates,
     grpc::{self, OverNetwork, ShardClients, WorkerConnector},
     health::HealthCheck,
     identity::{Checkpoints, Directory, follow_journal, stand_on_checkpoints},
     journal::JournalCache,
     lists::Lists,
+    node_identity::{application, mark_founded, raft_folder, take_seat},
     proposal::propose,
     query::Router,
-    raft::{Applied, RaftNode, RaftSettings, Seat},
-    room::Room,
-    seat::{application, mark_founded, raft_folder, take_seat},
+    raft::{Applied, NodeIdentity, RaftNode, RaftSettings},
     sequencer::Sequencer,
     served::Served,
     service::access::{Access, create_first_admin},
@@ -357,10 +357,10 @@ fn check(settings: &Settings) -> Result<()> {
 }
 
 /// The disks that this node writes to: its own folder's, and that of objects where it is a folder.
-fn room(settings: &Settings, store: &Store) -> Room {
+fn room(settings: &Settings, store: &Store) -> DiskSpace {
     let folders = [Some(settings.data.as_path()), store.folder()];
     let folders = folders.into_iter().flatten().map(Path::to_owned);
-    Room::new(folders.collect(), settings.keep_free_bytes, free_space)
+    DiskSpace::new(folders.collect(), settings.keep_free_bytes, free_space)
 }
 
 fn journal_cache(settings: &Settings, store: &Store) -> Arc<JournalCache> {
@@ -409,7 +409,7 @@ async fn as_restored(settings: Settings, store: &Store) -> Result<Settings> {
 
 /// Starts the log. Whoever founds a cluster on a restored store begins with what is there; one that
 /// comes later gets the log from the others.
-async fn start_raft(settings: &Settings, seat: &Seat, store: &Store) -> Result<RaftNode> {
+async fn start_raft(settings: &Settings, seat: &NodeIdentity, store: &Store) -> Result<RaftNode> {
     let node = seat.node().ok_or_else(|| {
         let message = "this coordinator's data directory has no node ID";
         Error::new(ErrorKind::Internal, message)

@@ -19,7 +19,7 @@ use tokio::task::spawn_blocking;
 
 use crate::{
     error::{Error, Result},
-    seat::founded,
+    node_identity::founded,
     settings::CLUSTER,
 };
 

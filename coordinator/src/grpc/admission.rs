@@ -50,7 +50,7 @@ impl AdmissionClient for OverNetwork {
             (0, true) if answer.may_rejoin => Admission::MayRejoin(answer.reason),
             (0, true) => Admission::Removed(answer.reason),
             (0, false) => Admission::Wait(answer.reason),
-            (node, _) => Admission::Seat(node),
+            (node, _) => Admission::Admitted(node),
         })
     }
 }

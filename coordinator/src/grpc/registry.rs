@@ -193,7 +193,7 @@ impl RegistryService for Registry {
         let admission = admission.map_err(status)?;
         let may_rejoin = matches!(admission, Admission::MayRejoin(_));
         let (node, reason, removed) = match admission {
-            Admission::Seat(node) => (node, String::new(), false),
+            Admission::Admitted(node) => (node, String::new(), false),
             Admission::Wait(reason) => (0, reason, false),
             Admission::Removed(reason) | Admission::MayRejoin(reason) => (0, reason, true),
         };

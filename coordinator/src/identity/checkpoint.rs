@@ -23,7 +23,7 @@ use tagma_store::{Nonce, ObjectKind, Store, crash_point, decode_single, encode_s
 use tokio::sync::Mutex;
 use tracing::info;
 
-use super::{directory::Directory, folders::Folders};
+use super::{directory::Directory, prefixes::CheckpointPrefixes};
 use crate::{
     error::{Error, Result},
     journal::OverdueEntries,
@@ -70,7 +70,7 @@ impl Checkpoints {
         let files: CheckpointFiles = codec::decode(&bytes, "identity checkpoint")
             .map_err(|error| Error::wrap(error.kind(), &error))?;
         let mut whole = self.whole.lock().await;
-        let folders = Folders::of(published);
+        let folders = CheckpointPrefixes::of(published);
         for file in &files.files {
             if whole.get(&file.name) != Some(file) {
                 self.fetch(folders.holding(file), file).await?;
@@ -177,7 +177,8 @@ impl Checkpoints {
         let folder = format!("identity/{:020}-{}", files.index.0, Nonce::random());
         let mut older: Vec<String> = Vec::new();
         for file in &files.files {
-            let stored = stands.and_then(|stands| Folders::of(stands).written_with(file));
+            let stored =
+                stands.and_then(|stands| CheckpointPrefixes::of(stands).written_with(file));
             match stored {
                 Some(stored) if older.iter().any(|known| known == stored) => {}
                 Some(stored) => older.push(stored.to_owned()),

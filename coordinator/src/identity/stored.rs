@@ -7,7 +7,7 @@ use tagma_core::catalog::{CheckpointRef, codec};
 use tagma_identity::CheckpointFiles;
 use tagma_store::{ObjectKind, decode_single};
 
-use super::folders::Folders;
+use super::prefixes::CheckpointPrefixes;
 use crate::error::{Error, Result};
 
 /// Keys of the map files of a published checkpoint, ascending; `object` is the one that lists them.
@@ -19,7 +19,7 @@ pub fn map_files(published: &CheckpointRef, object: Bytes) -> Result<BTreeSet<St
     let (_, bytes) = decode_single(ObjectKind::IdentityCheckpoint, object, key)?;
     let listed: CheckpointFiles = codec::decode(&bytes, "identity checkpoint")
         .map_err(|error| Error::wrap(error.kind(), &error))?;
-    let folders = Folders::of(published);
+    let folders = CheckpointPrefixes::of(published);
     let files = listed.files.iter();
     let keys = files.map(|file| format!("{}/{}", folders.holding(file), file.name));
     Ok(keys.collect())

@@ -4,7 +4,7 @@ mod calls;
 mod gather;
 mod holders;
 mod member_parts;
-mod question;
+mod request;
 mod router;
 mod scope;
 
@@ -15,7 +15,7 @@ pub(crate) use self::calls::{
 };
 pub(crate) use self::gather::ShardRows;
 pub(crate) use self::member_parts::{first_members, people_of};
-pub(crate) use self::question::Question;
+pub(crate) use self::request::Question;
 pub(crate) use self::router::{Router, tally_time};
 pub(crate) use self::scope::CatalogScope;
 pub(crate) use tagma_sql::everybody::Peers;

@@ -28,7 +28,7 @@ use super::{
         Unsettled,
     },
     holders::{Group, Holders, hedged, homeless},
-    question::Question,
+    request::Question,
 };
 use crate::{
     error::{Error, Result},

@@ -10,7 +10,7 @@
 //! - `network`: the calls between coordinators;
 //! - `node`: the handle.
 
-mod aside;
+mod blocking;
 mod codec;
 mod error;
 mod log_store;
@@ -23,7 +23,7 @@ mod state_machine;
 mod types;
 
 pub use self::error::{Error, Result};
-pub use self::log_store::Seat;
+pub use self::log_store::NodeIdentity;
 pub use self::network::{Introduction, RaftCalls, RaftServer};
 #[cfg(test)]
 pub(crate) use self::node::TestCluster;

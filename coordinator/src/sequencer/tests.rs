@@ -1,8 +1,8 @@
 //! The sequencer as a whole, on a cluster of one node.
 
+mod dead_letters;
 mod definitions;
 mod desk;
-mod letters;
 mod merges;
 mod people;
 mod queue;

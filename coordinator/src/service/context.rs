@@ -19,14 +19,14 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use crate::{
+    concurrency_limits::Gates,
+    disk_space::DiskSpace,
     error::{Error, Result},
-    gates::Gates,
     identity::Directory,
     journal::JournalCache,
     lists::Lists,
     query::Router,
     raft::{Leadership, RaftNode},
-    room::Room,
     sequencer::SequencerHandle,
     served::Served,
     service::{
@@ -76,7 +76,7 @@ pub(crate) struct Context {
     /// Tag runs of this process.
     pub(crate) runs: Arc<ActiveRuns>,
     /// Whether there is room for what is written.
-    pub(crate) room: Arc<Room>,
+    pub(crate) room: Arc<DiskSpace>,
     /// How much is worked on at once.
     pub(crate) gates: Arc<Gates>,
     /// Segments that are watched here.

@@ -76,7 +76,7 @@ async fn admit(context: Context, incarnation: u64) -> Option<u64> {
         assigned_node: None,
     };
     match CoordinatorService::new(context).admit(application).await {
-        Ok(Admission::Seat(node)) => Some(node),
+        Ok(Admission::Admitted(node)) => Some(node),
         _ => None,
     }
 }

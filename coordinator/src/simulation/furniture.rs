@@ -10,14 +10,14 @@ use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    gates::Gates,
+    concurrency_limits::Gates,
+    disk_space::DiskSpace,
     grpc::{ShardClients, WorkerConnector},
     identity::Directory,
     journal::JournalCache,
     lists::Lists,
     query::Router,
     raft::RaftNode,
-    room::Room,
     sequencer::Sequencer,
     served::Served,
     service::delivery::LeaderEngine,
@@ -75,7 +75,7 @@ impl Furniture {
             committed_at_start: Arc::default(),
             sequencer: handle,
             runs: Arc::new(ActiveRuns::default()),
-            room: Arc::new(Room::new(Vec::new(), 0, |_| Ok(0))),
+            room: Arc::new(DiskSpace::new(Vec::new(), 0, |_| Ok(0))),
             gates: Arc::new(Gates::new(&AtOnce::default(), 1)),
             looks: Arc::new(SegmentPolls::new()),
             moves: Arc::new(MergeWaiters::new()),

@@ -17,14 +17,14 @@
 mod commit_slots;
 mod database;
 mod files;
+mod node_identity;
 mod record;
-mod seat;
 mod snapshot_file;
 mod snapshots;
 mod storage;
 mod store;
 
-pub use self::seat::Seat;
+pub use self::node_identity::NodeIdentity;
 pub(crate) use self::snapshot_file::{SnapshotHeader, SnapshotImage};
 pub(crate) use self::snapshots::Snapshots;
 pub(crate) use self::store::LogStore;

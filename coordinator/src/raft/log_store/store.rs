@@ -13,7 +13,7 @@ use tagma_core::known_bug;
 use super::database::{Change, Database};
 use super::files;
 use super::record::Record;
-use crate::raft::aside::aside;
+use crate::raft::blocking::run_blocking;
 use crate::raft::error::{Error, Result};
 use crate::raft::types::{LogId, RaftEntry, Vote};
 
@@ -174,7 +174,7 @@ where
     T: Send + 'static,
     F: FnOnce() -> Result<T> + Send + 'static,
 {
-    aside(work).await.unwrap_or_else(|error| {
+    run_blocking(work).await.unwrap_or_else(|error| {
         Err(Error::Stopped {
             reason: format!("a disk task failed: {error}"),
         })

@@ -20,9 +20,9 @@ use tonic::{Code, Status};
 use tracing::{info, warn};
 
 use super::convert;
-use super::silences::Silences;
-use super::told::{Introduction, Told};
+use super::peer_status::{Introduction, PeerStatus};
 use super::transport::{Lane, Route, Transport};
+use super::unreachable_peers::UnreachablePeers;
 use crate::raft::log_store::SnapshotImage;
 use crate::raft::types::{Peer, Snapshot, TypeConfig, Vote};
 
@@ -40,8 +40,8 @@ pub(crate) struct Callers<T> {
     cluster_id: String,
     node_id: u64,
     transport: T,
-    told: Arc<Told>,
-    silences: Arc<Silences>,
+    told: Arc<PeerStatus>,
+    silences: Arc<UnreachablePeers>,
 }
 
 impl<T: Transport> Callers<T> {
@@ -51,8 +51,8 @@ impl<T: Transport> Callers<T> {
         cluster_id: &str,
         node_id: u64,
         transport: T,
-        told: Arc<Told>,
-        silences: Arc<Silences>,
+        told: Arc<PeerStatus>,
+        silences: Arc<UnreachablePeers>,
     ) -> Self {
         Self {
             cluster_id: cluster_id.into(),
@@ -101,8 +101,8 @@ pub(crate) struct Caller<T> {
     from: u64,
     to: Route,
     transport: T,
-    told: Arc<Told>,
-    silences: Arc<Silences>,
+    told: Arc<PeerStatus>,
+    silences: Arc<UnreachablePeers>,
 }
 
 impl<T: Transport> Caller<T> {

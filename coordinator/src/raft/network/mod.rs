@@ -14,26 +14,26 @@ mod convert;
 #[cfg(test)]
 pub(crate) mod direct;
 mod grpc;
-mod heard;
-#[cfg(test)]
-pub(crate) mod line;
+mod leader_contact;
+mod peer_status;
 mod peers;
 mod receiver;
 mod server;
-mod silences;
-mod told;
+#[cfg(test)]
+pub(crate) mod simulated_link;
 mod transport;
+mod unreachable_peers;
 
 pub(crate) use self::caller::Callers;
 pub(crate) use self::grpc::GrpcTransport;
-pub(crate) use self::heard::LeaderHeard;
+pub(crate) use self::leader_contact::LeaderHeard;
+pub use self::peer_status::Introduction;
+pub(crate) use self::peer_status::PeerStatus;
 pub(crate) use self::peers::{Peers, PeersOver};
 pub(crate) use self::receiver::Receiver;
 #[cfg(test)]
 pub(crate) use self::server::serve;
 pub(crate) use self::server::server;
 pub use self::server::{RaftCalls, RaftServer};
-pub(crate) use self::silences::Silences;
-pub use self::told::Introduction;
-pub(crate) use self::told::Told;
 pub(crate) use self::transport::Transport;
+pub(crate) use self::unreachable_peers::UnreachablePeers;

@@ -11,9 +11,9 @@ use tagma_proto::pb::raft::v1 as pb;
 use tonic::Status;
 
 use super::convert;
-use super::heard::LeaderHeard;
-use super::told::Introduction;
-use crate::raft::aside::aside;
+use super::leader_contact::LeaderHeard;
+use super::peer_status::Introduction;
+use crate::raft::blocking::run_blocking;
 use crate::raft::log_store::SnapshotImage;
 use crate::raft::types::{Raft, Snapshot, TypeConfig};
 
@@ -118,7 +118,7 @@ impl Receiver {
 
     /// Verifies a snapshot aside: it may be large.
     async fn image(&self, bytes: Vec<u8>) -> Result<SnapshotImage, Status> {
-        let parsing = aside(move || SnapshotImage::parse(bytes.into()));
+        let parsing = run_blocking(move || SnapshotImage::parse(bytes.into()));
         let parsed = parsing
             .await
             .map_err(|error| Status::internal(chain(&error)))?;

@@ -17,7 +17,7 @@ use super::runtime::RaftRuntime;
 use crate::raft::error::{Error, Result};
 use crate::raft::log_store::LogStore;
 use crate::raft::network::{
-    Introduction, LeaderHeard, Peers, RaftServer, Receiver, Silences, Told, server,
+    Introduction, LeaderHeard, PeerStatus, Peers, RaftServer, Receiver, UnreachablePeers, server,
 };
 use crate::raft::settings::RaftSettings;
 use crate::raft::state_machine::{Feed, Published};
@@ -41,8 +41,8 @@ pub(super) struct Inner {
     pub(super) leadership: watch::Receiver<Leadership>,
     pub(super) peers: Box<dyn Peers>,
     pub(super) heard: Arc<LeaderHeard>,
-    pub(super) told: Arc<Told>,
-    pub(super) silences: Arc<Silences>,
+    pub(super) told: Arc<PeerStatus>,
+    pub(super) silences: Arc<UnreachablePeers>,
     /// Why this node takes no part any more, once it knows.
     pub(super) retired: OnceLock<String>,
     /// Let go when the node stops, so that the file can be opened again.
@@ -146,7 +146,7 @@ impl RaftNode {
         }
     }
 
-    pub(super) fn told(&self) -> &Told {
+    pub(super) fn told(&self) -> &PeerStatus {
         &self.inner.told
     }
 

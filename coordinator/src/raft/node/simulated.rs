@@ -8,7 +8,7 @@ use super::runtime::RaftRuntime;
 use super::start::Parts;
 use crate::raft::error::{Error, Result};
 use crate::raft::log_store::Snapshots;
-use crate::raft::network::line::Line;
+use crate::raft::network::simulated_link::Line;
 use crate::raft::settings::RaftSettings;
 use crate::raft::simulated::Disk;
 use crate::raft::types::Raft;

@@ -12,7 +12,9 @@ use super::leadership::{Leadership, follow};
 use super::runtime::RaftRuntime;
 use crate::raft::error::{Error, Result};
 use crate::raft::log_store::{LogStore, Snapshots};
-use crate::raft::network::{Callers, GrpcTransport, PeersOver, Silences, Told, Transport};
+use crate::raft::network::{
+    Callers, GrpcTransport, PeerStatus, PeersOver, Transport, UnreachablePeers,
+};
 use crate::raft::settings::RaftSettings;
 use crate::raft::state_machine::{Published, StateMachine};
 use crate::raft::types::Raft;
@@ -65,8 +67,8 @@ pub(super) struct Parts<T> {
     settings: RaftSettings,
     transport: T,
     published: Arc<Published>,
-    told: Arc<Told>,
-    silences: Arc<Silences>,
+    told: Arc<PeerStatus>,
+    silences: Arc<UnreachablePeers>,
 }
 
 impl<T: Transport> Parts<T> {
@@ -75,7 +77,7 @@ impl<T: Transport> Parts<T> {
             settings,
             transport,
             published: Arc::new(Published::new()),
-            told: Arc::new(Told::default()),
+            told: Arc::new(PeerStatus::default()),
             silences: Arc::default(),
         }
     }

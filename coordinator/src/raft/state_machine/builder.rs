@@ -6,7 +6,7 @@ use openraft::storage::RaftSnapshotBuilder;
 use tagma_core::catalog::Catalog;
 use tagma_core::error::chain;
 
-use crate::raft::aside::aside;
+use crate::raft::blocking::run_blocking;
 use crate::raft::log_store::{SnapshotHeader, SnapshotImage, Snapshots};
 use crate::raft::types::{Snapshot, TypeConfig};
 
@@ -32,7 +32,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         let (catalog, header) = (self.catalog.clone(), self.header.clone());
-        let encoding = aside(move || SnapshotImage::encode(&header, &catalog));
+        let encoding = run_blocking(move || SnapshotImage::encode(&header, &catalog));
         let image = encoding
             .await?
             .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, chain(&error)))?;

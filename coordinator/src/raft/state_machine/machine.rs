@@ -14,7 +14,7 @@ use tagma_store::crash_point;
 use super::builder::Builder;
 use super::feed::AppliedEntry;
 use super::published::{Position, Published};
-use crate::raft::aside::aside;
+use crate::raft::blocking::run_blocking;
 use crate::raft::error::{Error, Result};
 use crate::raft::log_store::{SnapshotHeader, SnapshotImage, Snapshots};
 use crate::raft::types::{
@@ -191,7 +191,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
 /// Decodes aside: a large catalog must not hold up heartbeats.
 async fn decode(image: SnapshotImage) -> io::Result<(Catalog, SnapshotImage)> {
-    let decoding = aside(move || Ok((image.catalog()?, image)));
+    let decoding = run_blocking(move || Ok((image.catalog()?, image)));
     let decoded: crate::raft::codec::Result<_> = decoding.await?;
     decoded.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, chain(&error)))
 }

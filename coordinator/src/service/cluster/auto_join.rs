@@ -96,7 +96,7 @@ pub(super) fn judge_pod(
         // The pod discards its log and its vote when it hears of its removal, so it must not hear
         // of it while a quorum may still depend on them.
         return JoinDecision::Answer(if !is_removed(node) || raft.needed.contains(&node) {
-            Admission::Seat(node)
+            Admission::Admitted(node)
         } else if is_surplus || !holders.is_empty() {
             Admission::Removed(removal_notice(node))
         } else {
@@ -106,7 +106,7 @@ pub(super) fn judge_pod(
     // The pod may have been admitted without getting the response.
     let mut current = catalog.coordinators.iter().filter(|(_, c)| !c.removed);
     if let Some((node, _)) = current.find(|(_, c)| c.incarnation == application.incarnation) {
-        return JoinDecision::Answer(Admission::Seat(*node));
+        return JoinDecision::Answer(Admission::Admitted(*node));
     }
     if let Some(node) = reserved_id(application, catalog, &raft.members) {
         return JoinDecision::Claim(node);
@@ -227,7 +227,7 @@ mod tests {
         let third = catalog.coordinators[&3].clone();
         catalog.coordinators[&3].removed = true;
         catalog.size.coordinators = Some(2);
-        let keeps_id = JoinDecision::Answer(Admission::Seat(3));
+        let keeps_id = JoinDecision::Answer(Admission::Admitted(3));
         assert_eq!(decide(2, Some(3), &catalog, &raft), keeps_id);
 
         raft.needed.remove(&3);

@@ -44,7 +44,7 @@ pub(crate) struct JoinApplication {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Admission {
     /// Its number in the cluster.
-    Seat(u64),
+    Admitted(u64),
     /// It has none, and somebody has to act.
     Wait(String),
     /// It had one, and never gets one again.
@@ -233,7 +233,7 @@ impl CoordinatorService {
         let seated = propose_accepted(&self.context.raft, command, None).await;
         // Whatever it is, it passes: a new cluster, for one, gives places after a second.
         seated.map_err(|error| Error::new(ErrorKind::Unavailable, error.to_string()))?;
-        Ok(Admission::Seat(node))
+        Ok(Admission::Admitted(node))
     }
 
     fn check_known(&self, node: u64, members: &[MemberState]) -> Result<()> {
@@ -289,7 +289,7 @@ fn judge(
     if let Some((node, known)) = own {
         return JoinDecision::Answer(match known.removed {
             true => Admission::Removed(removal_notice(*node)),
-            false => Admission::Seat(*node),
+            false => Admission::Admitted(*node),
         });
     }
     if nameless.is_some() {

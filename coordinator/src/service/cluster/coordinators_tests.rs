@@ -91,7 +91,7 @@ fn a_founder_may_come_late_and_only_once() {
     assert_eq!(late, JoinDecision::Claim(2));
     let seated = catalog(vec![seat(1, "a", 11), seat(2, "b", 12)]);
     let again = judge(&application(2, "b", 12), &seated, &members);
-    assert_eq!(again, JoinDecision::Answer(Admission::Seat(2)));
+    assert_eq!(again, JoinDecision::Answer(Admission::Admitted(2)));
     let emptied = told_to_wait(judge(&application(2, "b", 99), &seated, &members));
     let remedy = "tagma cluster replace-coordinator 2 b";
     assert!(emptied.contains(remedy), "{emptied}");

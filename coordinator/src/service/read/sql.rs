@@ -20,8 +20,8 @@ use super::{
     selections::sql_row_scope,
 };
 use crate::{
+    concurrency_limits::{holding, until},
     error::Result,
-    gates::{holding, until},
     service::{Context, ReadRequest},
 };
 

@@ -10,8 +10,8 @@ use tagma_core::{
 };
 
 use crate::{
+    concurrency_limits::holding,
     error::{Error, Result},
-    gates::holding,
     lists::HeldPeople,
     query::{MemberParts, first_members},
     service::{

@@ -15,11 +15,11 @@ pub struct Introduction {
 
 /// What was told last, by the number of the node.
 #[derive(Debug, Default)]
-pub(crate) struct Told {
+pub(crate) struct PeerStatus {
     nodes: Mutex<BTreeMap<u64, Introduction>>,
 }
 
-impl Told {
+impl PeerStatus {
     /// A node has answered.
     pub(crate) fn note(&self, node: u64, introduction: Introduction) {
         self.nodes.lock().insert(node, introduction);

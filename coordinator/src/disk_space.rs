@@ -21,7 +21,7 @@ use crate::{
 type Measure = Box<dyn Fn(&Path) -> io::Result<u64> + Send + Sync>;
 
 /// What was found when the disks were last looked at.
-pub(crate) struct Room {
+pub(crate) struct DiskSpace {
     folders: Vec<PathBuf>,
     /// Bytes that are to stay free on each.
     kept: u64,
@@ -31,7 +31,7 @@ pub(crate) struct Room {
     shortage: Mutex<Option<(PathBuf, u64)>>,
 }
 
-impl Room {
+impl DiskSpace {
     /// Looks at the disks of `folders`, for the first time now.
     pub(crate) fn new(
         folders: Vec<PathBuf>,
@@ -116,7 +116,7 @@ mod tests {
             false => Err(io::Error::from(io::ErrorKind::NotFound)),
         };
         let folders = vec![PathBuf::from("/gone"), PathBuf::from("/log")];
-        let room = Room::new(folders, 100, measure);
+        let room = DiskSpace::new(folders, 100, measure);
         assert_eq!(room.check(), Ok(()));
         free.store(99, Ordering::Relaxed);
         room.look();

@@ -5,13 +5,13 @@ use std::{sync::Arc, time::Duration};
 use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
-use crate::room::Room;
+use crate::disk_space::DiskSpace;
 
 /// How often: what is kept free is more than is written meanwhile.
 const TICK: Duration = Duration::from_millis(500);
 
 /// Runs until `stop`.
-pub(crate) async fn watch_room(room: Arc<Room>, stop: CancellationToken) {
+pub(crate) async fn watch_room(room: Arc<DiskSpace>, stop: CancellationToken) {
     let mut ticks = interval(TICK);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {

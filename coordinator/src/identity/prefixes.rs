@@ -1,14 +1,14 @@
-//! `Folders`: where in the store the files of a checkpoint lie.
+//! `CheckpointPrefixes`: where in the store the files of a checkpoint lie.
 
 use tagma_core::catalog::CheckpointRef;
 use tagma_identity::CheckpointFile;
 
 /// The folders that a published checkpoint reads: `identity/{index}-{nonce}` of each generation.
-pub(super) struct Folders<'a> {
+pub(super) struct CheckpointPrefixes<'a> {
     published: &'a CheckpointRef,
 }
 
-impl<'a> Folders<'a> {
+impl<'a> CheckpointPrefixes<'a> {
     pub(super) fn of(published: &'a CheckpointRef) -> Self {
         Self { published }
     }
@@ -49,7 +49,7 @@ mod tests {
             index: LogIndex(255),
             older: vec!["identity/00000000000000000016-a".to_owned()],
         };
-        let folders = Folders::of(&published);
+        let folders = CheckpointPrefixes::of(&published);
         let file = |name: &str| CheckpointFile {
             name: name.to_owned(),
             bytes: 1,

@@ -63,7 +63,10 @@ async fn a_cluster_is_founded_once() {
     assert!(nobody.asked.lock().is_empty());
     // From here on an empty folder has to ask.
     let wait = Admission::Wait("not yet".to_owned());
-    let others = Others::answering(vec![("http://1", wait), ("http://3", Admission::Seat(7))]);
+    let others = Others::answering(vec![
+        ("http://1", wait),
+        ("http://3", Admission::Admitted(7)),
+    ]);
     let seat = take_seat(&settings(&folder, 2), &store, &others).await;
     let seat = seat.expect("a place");
     assert_eq!((seat.node(), seat.founds()), (Some(7), false));
@@ -114,7 +117,7 @@ impl AdmissionClient for AfterRemoval {
         assert_eq!(application.ordinal, Some(1));
         Ok(match application.assigned_node {
             Some(_) => Admission::MayRejoin("removed".to_owned()),
-            None => Admission::Seat(9),
+            None => Admission::Admitted(9),
         })
     }
 }

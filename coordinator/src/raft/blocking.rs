@@ -6,7 +6,7 @@ use tokio::task::{JoinError, spawn_blocking};
 ///
 /// # Errors
 /// It has panicked.
-pub(super) async fn aside<T, F>(work: F) -> Result<T, JoinError>
+pub(super) async fn run_blocking<T, F>(work: F) -> Result<T, JoinError>
 where
     T: Send + 'static,
     F: FnOnce() -> T + Send + 'static,

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use crate::{
-    seat::ask_any,
+    node_identity::ask_any,
     service::{
         Admission, AdmissionClient, Context, CoordinatorService, JoinApplication, removal_notice,
     },

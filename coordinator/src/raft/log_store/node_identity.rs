@@ -3,7 +3,7 @@
 //! Owns the rule that an empty folder has no number. A node that has lost its log has lost its
 //! vote, too: were it to vote again in the same term, two leaders could be elected.
 //!
-//! The file `seat` is a sealed [`Seat`]; it is replaced as a whole.
+//! The file `seat` is a sealed [`NodeIdentity`]; it is replaced as a whole.
 
 use std::fs;
 use std::path::Path;
@@ -26,7 +26,7 @@ const REMOVED: &str = "removed";
 
 /// What the folder of a coordinator says of it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Seat {
+pub struct NodeIdentity {
     /// The cluster's name.
     cluster_id: String,
     /// The number in the settings that the folder was made with; 0: there was none.
@@ -39,7 +39,7 @@ pub struct Seat {
     founds: bool,
 }
 
-impl Seat {
+impl NodeIdentity {
     /// Reads the seat of `folder`, or makes one without a number. `configured` is the number in the
     /// settings, 0 for none.
     ///
@@ -102,7 +102,7 @@ impl Seat {
         self.write(folder)
     }
 
-    /// Renames the directory of a removed coordinator, so that [`Seat::open`] starts a new
+    /// Renames the directory of a removed coordinator, so that [`NodeIdentity::open`] starts a new
     /// incarnation. The node ID, vote and log move in one atomic step. Only the last such directory
     /// is kept.
     ///
@@ -146,13 +146,13 @@ mod tests {
     #[test]
     fn an_empty_folder_has_no_number_until_it_takes_one() {
         let folder = TempDir::new().expect("temporary folder");
-        let mut seat = Seat::open(folder.path(), "c", 2).expect("new");
+        let mut seat = NodeIdentity::open(folder.path(), "c", 2).expect("new");
         assert_eq!((seat.node(), seat.founds()), (None, false));
-        let again = Seat::open(folder.path(), "c", 2).expect("there");
+        let again = NodeIdentity::open(folder.path(), "c", 2).expect("there");
         assert_eq!(again, seat, "the folder keeps its random number");
         seat.take(folder.path(), 7, false).expect("written");
         for configured in [0, 2, 7] {
-            let there = Seat::open(folder.path(), "c", configured).expect("there");
+            let there = NodeIdentity::open(folder.path(), "c", configured).expect("there");
             assert_eq!(there, seat);
         }
     }
@@ -160,9 +160,9 @@ mod tests {
     #[test]
     fn a_folder_of_somebody_else_is_refused() {
         let folder = TempDir::new().expect("temporary folder");
-        Seat::open(folder.path(), "c", 2).expect("new");
+        NodeIdentity::open(folder.path(), "c", 2).expect("new");
         for (cluster, node) in [("c", 1), ("d", 2)] {
-            let error = Seat::open(folder.path(), cluster, node).expect_err("foreign");
+            let error = NodeIdentity::open(folder.path(), cluster, node).expect_err("foreign");
             assert_eq!(error.kind(), ErrorKind::Invalid, "{error}");
         }
     }
@@ -172,16 +172,16 @@ mod tests {
         let folder = TempDir::new().expect("temporary folder");
         drop(LogStore::open(&folder.path().join(LOG), "c", 3).expect("a log"));
         for (cluster, node) in [("d", 3), ("c", 2)] {
-            let error = Seat::open(folder.path(), cluster, node).expect_err("foreign");
+            let error = NodeIdentity::open(folder.path(), cluster, node).expect_err("foreign");
             assert_eq!(error.kind(), ErrorKind::Invalid, "{error}");
         }
-        let seat = Seat::open(folder.path(), "c", 3).expect("taken over");
+        let seat = NodeIdentity::open(folder.path(), "c", 3).expect("taken over");
         assert_eq!((seat.node(), seat.founds()), (Some(3), true));
     }
 
     #[test]
     fn the_seat_is_pinned_by_golden_bytes() {
-        let seat = Seat {
+        let seat = NodeIdentity {
             cluster_id: "c".into(),
             configured: 2,
             node: 7,
@@ -189,7 +189,7 @@ mod tests {
             founds: true,
         };
         assert_eq!(hex::encode(seat.encode()), GOLDEN);
-        assert_eq!(Seat::decode(&seat.encode()).expect("whole"), seat);
+        assert_eq!(NodeIdentity::decode(&seat.encode()).expect("whole"), seat);
     }
 
     const GOLDEN: &str = concat!(

@@ -16,7 +16,7 @@ use tracing::{info, warn};
 
 use crate::{
     error::{Error, Result},
-    raft::Seat,
+    raft::NodeIdentity,
     service::{Admission, AdmissionClient, JoinApplication},
     settings::Settings,
 };
@@ -45,14 +45,14 @@ pub(crate) async fn take_seat(
     settings: &Settings,
     store: &Store,
     others: &dyn AdmissionClient,
-) -> Result<Seat> {
+) -> Result<NodeIdentity> {
     if settings.auto_join && ordinal(settings).is_none() {
         let message = "--auto-join requires --id with the pod's name, and --peers";
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     let folder = raft_folder(settings);
     let open = || {
-        let seat = Seat::open(&folder, &settings.cluster, settings.node);
+        let seat = NodeIdentity::open(&folder, &settings.cluster, settings.node);
         seat.map_err(|error| Error::wrap(error.kind(), &error))
     };
     let mut seat = open()?;
@@ -62,7 +62,7 @@ pub(crate) async fn take_seat(
             return Ok(seat);
         }
         warn!(node, "setting aside the state of a removed coordinator");
-        Seat::set_aside(&folder).map_err(|error| Error::wrap(error.kind(), &error))?;
+        NodeIdentity::set_aside(&folder).map_err(|error| Error::wrap(error.kind(), &error))?;
         seat = open()?;
         founder = false;
     }
@@ -84,7 +84,11 @@ pub(crate) async fn take_seat(
 
 /// Whether the cluster confirms that it has removed this node ID and no longer needs its vote.
 /// Without a response, the coordinator starts under its ID and asks again while it runs.
-async fn is_removed(settings: &Settings, seat: &Seat, others: &dyn AdmissionClient) -> bool {
+async fn is_removed(
+    settings: &Settings,
+    seat: &NodeIdentity,
+    others: &dyn AdmissionClient,
+) -> bool {
     let application = JoinApplication {
         assigned_node: seat.node(),
         ..application(settings, seat.incarnation())
@@ -117,7 +121,11 @@ pub(crate) async fn ask_any(
 }
 
 /// Asks the other coordinators until one of them gives a number.
-async fn apply(settings: &Settings, seat: &Seat, others: &dyn AdmissionClient) -> Result<u64> {
+async fn apply(
+    settings: &Settings,
+    seat: &NodeIdentity,
+    others: &dyn AdmissionClient,
+) -> Result<u64> {
     let application = application(settings, seat.incarnation());
     let peers = settings.members.values().chain(&settings.join);
     let peers: Vec<&String> = peers.filter(|peer| **peer != settings.address).collect();
@@ -130,7 +138,7 @@ async fn apply(settings: &Settings, seat: &Seat, others: &dyn AdmissionClient) -
     loop {
         for peer in &peers {
             let reason = match others.ask(peer, &application).await {
-                Ok(Admission::Seat(node)) => {
+                Ok(Admission::Admitted(node)) => {
                     info!(node, "coordinator admitted to the cluster");
                     return Ok(node);
                 }
@@ -207,5 +215,5 @@ pub(crate) async fn mark_founded(store: &Store, cluster: &str) -> Result<()> {
 }
 
 #[cfg(test)]
-#[path = "seat_tests.rs"]
+#[path = "node_identity_tests.rs"]
 mod tests;

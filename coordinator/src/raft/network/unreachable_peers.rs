@@ -11,7 +11,7 @@ const NOTICED_AFTER: Duration = Duration::from_secs(1);
 
 /// Nodes whose last call has failed, by number.
 #[derive(Debug, Default)]
-pub(crate) struct Silences {
+pub(crate) struct UnreachablePeers {
     nodes: Mutex<BTreeMap<u64, Silence>>,
 }
 
@@ -21,7 +21,7 @@ struct Silence {
     is_reported: bool,
 }
 
-impl Silences {
+impl UnreachablePeers {
     /// A call has failed; whether it is the one to tell of.
     pub(super) fn is_news(&self, node: u64, now: Instant) -> bool {
         let mut nodes = self.nodes.lock();
@@ -54,7 +54,7 @@ mod tests {
 
     #[test]
     fn a_long_silence_is_told_once_and_a_short_one_never() {
-        let (silences, start) = (Silences::default(), Instant::now());
+        let (silences, start) = (UnreachablePeers::default(), Instant::now());
         let fails = |after: u32| silences.is_news(2, start + after * NOTICED_AFTER);
         assert!(!fails(0) && !silences.end(2));
         assert_eq!([5, 5, 6, 7].map(fails), [false, false, true, false]);
