@@ -21,7 +21,7 @@ mod testing;
 #[cfg(test)]
 mod tests;
 
-pub use self::grpc::{GrpcHome, exchange_service, shard_service};
+pub use self::grpc::{GrpcCoordinatorClient, exchange_service, shard_service};
 pub use self::health::HealthCheck;
 pub use self::server::{Worker, WorkerHandle};
 pub use self::settings::Settings;

@@ -13,7 +13,9 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::agent::{Announcement, BeatAnswer, Contact, Heartbeats, Home, Owned, register};
+use crate::agent::{
+    Announcement, BeatAnswer, Contact, CoordinatorClient, Heartbeats, Owned, register,
+};
 use crate::exec::{Pool, SqlThreads};
 use crate::health::HealthCheck;
 use crate::metrics;
@@ -72,7 +74,7 @@ impl Worker {
     pub fn start(
         settings: Settings,
         store: Store,
-        home: Arc<dyn Home>,
+        home: Arc<dyn CoordinatorClient>,
     ) -> Result<WorkerHandle, Error> {
         if let Some(fault) = settings.upkeep.fault() {
             return Err(Error::Settings(fault));
@@ -185,7 +187,7 @@ fn sql(settings: &Settings, store: &Store) -> Result<SqlRuntime, Error> {
 /// Registers, then keeps heartbeats and ownership going.
 async fn live(
     settings: Settings,
-    home: Arc<dyn Home>,
+    home: Arc<dyn CoordinatorClient>,
     service: Arc<Service>,
     answers: watch::Sender<Arc<BeatAnswer>>,
     supervisor: Supervisor,

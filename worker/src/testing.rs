@@ -21,8 +21,9 @@ use tagma_store::{Nonce, ObjectKind, Store, encode_single};
 use tokio::sync::watch;
 
 use crate::agent::{
-    Announcement, Beat, BeatAnswer, Home, HomeError, ManifestCommit, OwnedShard, Registration,
-    ShardProgress, StoredTable, TailEntry, TailFrom, TailMessage, TailStream,
+    Announcement, Beat, BeatAnswer, CoordinatorClient, CoordinatorError, ManifestCommit,
+    OwnedShard, Registration, ShardProgress, StoredTable, TailEntry, TailFrom, TailMessage,
+    TailStream,
 };
 use crate::exec::Pack;
 
@@ -214,8 +215,8 @@ pub(crate) struct FakeHome {
     beats: watch::Sender<Vec<ShardProgress>>,
 }
 
-fn failed(kind: ErrorKind) -> HomeError {
-    HomeError {
+fn failed(kind: ErrorKind) -> CoordinatorError {
+    CoordinatorError {
         kind,
         message: kind.name().to_owned(),
     }
@@ -371,7 +372,7 @@ impl FakeHome {
         self.answers.send_replace(Arc::new(answer));
     }
 
-    fn take(&self, commit: &ManifestCommit) -> Result<LogIndex, HomeError> {
+    fn take(&self, commit: &ManifestCommit) -> Result<LogIndex, CoordinatorError> {
         let mut taken = Err(failed(ErrorKind::NotFound));
         self.change(|known| {
             let Some(owned) = known.owned.get_mut(&commit.shard) else {
@@ -390,7 +391,11 @@ impl FakeHome {
     }
 }
 
-fn message(known: &Known, shard: ShardId, after: LogIndex) -> Result<TailMessage, HomeError> {
+fn message(
+    known: &Known,
+    shard: ShardId,
+    after: LogIndex,
+) -> Result<TailMessage, CoordinatorError> {
     let readable = known
         .unreadable
         .map_or(known.through, |at| LogIndex(at.0 - 1));
@@ -407,19 +412,23 @@ fn message(known: &Known, shard: ShardId, after: LogIndex) -> Result<TailMessage
 }
 
 #[async_trait]
-impl Home for FakeHome {
+impl CoordinatorClient for FakeHome {
     fn coordinators(&self) -> Vec<usize> {
         vec![0]
     }
 
-    async fn register(&self, _worker: &Announcement) -> Result<Registration, HomeError> {
+    async fn register(&self, _worker: &Announcement) -> Result<Registration, CoordinatorError> {
         Ok(Registration {
             node: NodeId(1),
             cluster_id: CLUSTER.to_owned(),
         })
     }
 
-    async fn heartbeat(&self, _coordinator: usize, beat: Beat) -> Result<BeatAnswer, HomeError> {
+    async fn heartbeat(
+        &self,
+        _coordinator: usize,
+        beat: Beat,
+    ) -> Result<BeatAnswer, CoordinatorError> {
         self.beats.send_replace(beat.shards);
         Ok(BeatAnswer {
             leader_silence: Some(Duration::ZERO),
@@ -427,7 +436,7 @@ impl Home for FakeHome {
         })
     }
 
-    async fn commit_manifest(&self, commit: ManifestCommit) -> Result<LogIndex, HomeError> {
+    async fn commit_manifest(&self, commit: ManifestCommit) -> Result<LogIndex, CoordinatorError> {
         let lie = self.known.lock().lies.pop();
         match lie {
             None => self.take(&commit),
@@ -446,7 +455,11 @@ impl Home for FakeHome {
         }
     }
 
-    async fn tail(&self, _coordinator: usize, from: TailFrom) -> Result<TailStream, HomeError> {
+    async fn tail(
+        &self,
+        _coordinator: usize,
+        from: TailFrom,
+    ) -> Result<TailStream, CoordinatorError> {
         let (known, news) = (Arc::clone(&self.known), self.answers.subscribe());
         let start = Some((known, news, from.after, true));
         let stream = futures::stream::unfold(start, move |at| async move {
@@ -464,7 +477,7 @@ impl Home for FakeHome {
         Ok(stream.boxed())
     }
 
-    async fn tables(&self, _cluster_id: &str) -> Result<Vec<StoredTable>, HomeError> {
+    async fn tables(&self, _cluster_id: &str) -> Result<Vec<StoredTable>, CoordinatorError> {
         let known = self.known.lock();
         Ok(vec![StoredTable {
             schema: known.declared.clone().unwrap_or_else(orders),

@@ -14,14 +14,14 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::contact::Contact;
-use super::home::{Announcement, Beat, BeatAnswer, Home, Registration};
+use super::coordinator_client::{Announcement, Beat, BeatAnswer, CoordinatorClient, Registration};
 use super::owned::Owned;
 use super::register::register;
 
 /// What the loops share.
 pub struct Heartbeats {
     /// The coordinators.
-    pub home: Arc<dyn Home>,
+    pub home: Arc<dyn CoordinatorClient>,
     /// Who this worker is. The node ID changes when it registers again after a removal.
     pub registration: Mutex<Registration>,
     /// What it registers with.

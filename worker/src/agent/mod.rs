@@ -2,19 +2,20 @@
 //! to hold.
 //!
 //! Owns which shards are open here and under which epoch. Speaks to coordinators only
-//! through [`Home`].
+//! through [`CoordinatorClient`].
 
 mod contact;
+mod coordinator_client;
 mod heartbeat;
-mod home;
 mod owned;
 mod register;
 
 pub use self::contact::Contact;
-pub use self::heartbeat::Heartbeats;
-pub use self::home::{
-    Announcement, Beat, BeatAnswer, Home, HomeError, ManifestCommit, OwnedShard, Registration,
-    Role, ShardProgress, StoredTable, TailEntry, TailFrom, TailMessage, TailStream,
+pub use self::coordinator_client::{
+    Announcement, Beat, BeatAnswer, CoordinatorClient, CoordinatorError, ManifestCommit,
+    OwnedShard, Registration, Role, ShardProgress, StoredTable, TailEntry, TailFrom, TailMessage,
+    TailStream,
 };
+pub use self::heartbeat::Heartbeats;
 pub use self::owned::{Owned, Slot};
 pub use self::register::register;

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use tagma_core::{LogIndex, ShardEpoch, ShardId};
 use tokio_util::sync::CancellationToken;
 
-use super::home::{BeatAnswer, OwnedShard, ShardProgress};
+use super::coordinator_client::{BeatAnswer, OwnedShard, ShardProgress};
 use crate::shard::{Shard, Status};
 
 /// A shard in the hands of this worker.

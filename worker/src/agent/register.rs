@@ -6,14 +6,14 @@ use std::time::Duration;
 use tagma_core::ErrorKind;
 use tokio_util::sync::CancellationToken;
 
-use super::home::{Announcement, Home, Registration};
+use super::coordinator_client::{Announcement, CoordinatorClient, Registration};
 
 const PAUSE_FIRST: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// The worker's number and cluster; `None` if it was stopped before.
 pub async fn register(
-    home: &Arc<dyn Home>,
+    home: &Arc<dyn CoordinatorClient>,
     worker: &Announcement,
     stop: &CancellationToken,
 ) -> Option<Registration> {

@@ -2,14 +2,14 @@
 //!
 //! Converts and calls; decides nothing.
 
+mod connections;
 mod convert;
+mod coordinator_client;
 mod deadline;
 mod exchange;
-mod home;
-mod lines;
 mod shard;
 mod tables;
 
+pub use self::coordinator_client::GrpcCoordinatorClient;
 pub use self::exchange::exchange_service;
-pub use self::home::GrpcHome;
 pub use self::shard::{ShardGrpc, shard_service};

@@ -3,11 +3,11 @@
 //! Owns the checks. Knows no wire type.
 
 mod admission;
+mod concurrency_limits;
 mod error;
-mod gates;
-mod held;
 mod jobs;
-mod questions;
+mod list_cache;
+mod queries;
 mod sql;
 
 use std::sync::{Arc, OnceLock};
@@ -15,11 +15,11 @@ use std::sync::{Arc, OnceLock};
 use tagma_store::Store;
 
 pub use self::admission::Address;
+pub use self::concurrency_limits::Gates;
 pub use self::error::{Error, Result};
-pub use self::gates::Gates;
-pub use self::held::HeldPeople;
 pub use self::jobs::RunTags;
-pub use self::questions::{IdentifiersAnswer, Read};
+pub use self::list_cache::HeldPeople;
+pub use self::queries::{IdentifiersAnswer, Read};
 use crate::agent::{Contact, Owned};
 use crate::exec::{Pool, SqlThreads};
 use crate::tags::Tags;

@@ -15,9 +15,9 @@ use tagma_core::{ErrorKind, ShardEpoch};
 use tagma_store::crash_point;
 
 use super::error::Result;
+use super::maintenance::Maintenance;
 use super::manifest::{ShardManifest, shard_folder};
 use super::replaced::ReplacedObjects;
-use super::upkeep::Upkeep;
 
 /// Safety margin between the last known reader of an object and its deletion.
 const UNUSED_GRACE: Duration = Duration::from_secs(60);
@@ -60,7 +60,7 @@ impl Dead {
 ///
 /// # Errors
 /// [`super::Error::Store`]; what was deleted until then is gone.
-pub async fn clean(upkeep: &mut Upkeep, now: Instant) -> Result<usize> {
+pub async fn clean(upkeep: &mut Maintenance, now: Instant) -> Result<usize> {
     let answer = Arc::clone(&upkeep.owned.borrow());
     if answer.keep_objects {
         return Ok(0);
@@ -90,7 +90,7 @@ pub async fn clean(upkeep: &mut Upkeep, now: Instant) -> Result<usize> {
 }
 
 /// Deletes the objects `keys`, which are sorted, and omits them from the next manifest.
-async fn delete(upkeep: &mut Upkeep, keys: &[String]) -> Result<usize> {
+async fn delete(upkeep: &mut Maintenance, keys: &[String]) -> Result<usize> {
     for key in keys {
         crash_point("clean.before_delete");
         match upkeep.store.delete(key).await {

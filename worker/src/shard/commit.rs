@@ -11,8 +11,8 @@ use tagma_core::{ErrorKind, LogIndex, ShardId};
 use tokio::sync::watch;
 
 use super::error::{Error, Result};
-use super::upkeep::Upkeep;
-use crate::agent::{BeatAnswer, HomeError, ManifestCommit};
+use super::maintenance::Maintenance;
+use crate::agent::{BeatAnswer, CoordinatorError, ManifestCommit};
 
 /// What a coordinator says about the shard.
 #[derive(Debug, PartialEq, Eq)]
@@ -26,7 +26,7 @@ enum Standing {
 }
 
 /// Commits `manifest` over the upkeep's base; an index at which it stands.
-pub(super) async fn commit(upkeep: &mut Upkeep, manifest: ManifestRef) -> Result<LogIndex> {
+pub(super) async fn commit(upkeep: &mut Maintenance, manifest: ManifestRef) -> Result<LogIndex> {
     let (shard, epoch) = (upkeep.shard.id(), upkeep.epoch);
     let lost = || Error::Lost { shard, epoch };
     loop {
@@ -76,7 +76,7 @@ async fn next_answer(
     }
 }
 
-fn standing(upkeep: &Upkeep, shard: ShardId, answer: &BeatAnswer, new: &str) -> Standing {
+fn standing(upkeep: &Maintenance, shard: ShardId, answer: &BeatAnswer, new: &str) -> Standing {
     let Some(owned) = answer.owned.iter().find(|owned| owned.shard == shard) else {
         return Standing::Lost;
     };
@@ -91,7 +91,7 @@ fn standing(upkeep: &Upkeep, shard: ShardId, answer: &BeatAnswer, new: &str) -> 
 }
 
 /// Whether the same commit may be taken later.
-fn passes(error: &HomeError) -> bool {
+fn passes(error: &CoordinatorError) -> bool {
     use ErrorKind as K;
     matches!(
         error.kind,

@@ -21,9 +21,9 @@ use tagma_store::{Nonce, crash_point};
 use super::error::{Error, Result};
 use super::flush::framed;
 use super::limits::UpkeepLimits;
+use super::maintenance::Maintenance;
 use super::manifest::{ShardManifest, run_key};
 use super::rewrite::{POINTS, keys, or_take_back, replace_runs};
-use super::upkeep::Upkeep;
 
 /// Level of a run that a merge ended at the maximum size. Such runs are not merged again, so every
 /// merge reduces the number of candidates and compaction terminates.
@@ -43,7 +43,7 @@ struct Merge {
 ///
 /// # Errors
 /// See [`Error`]. After any but `Lost`, everything is as before.
-pub async fn compact(upkeep: &mut Upkeep) -> Result<bool> {
+pub async fn compact(upkeep: &mut Maintenance) -> Result<bool> {
     let due = choose(&upkeep.checkpoint.manifest, &upkeep.limits);
     if due.is_empty() {
         return Ok(false);
@@ -74,7 +74,7 @@ pub async fn compact(upkeep: &mut Upkeep) -> Result<bool> {
 
 /// Merges the runs and stores the outputs, usually one, adding their keys to `put`. No manifest
 /// references them yet.
-async fn merge(upkeep: &Upkeep, merge: &Merge, put: &mut Vec<String>) -> Result<Vec<RunMeta>> {
+async fn merge(upkeep: &Maintenance, merge: &Merge, put: &mut Vec<String>) -> Result<Vec<RunMeta>> {
     let (section_rows, max_bytes) = (upkeep.limits.section_rows, upkeep.limits.run_bytes);
     let (schema, runs) = (merge.schema.clone(), merge.runs.clone());
     let blocks = upkeep.blocks.clone();
@@ -111,7 +111,7 @@ async fn merge(upkeep: &Upkeep, merge: &Merge, put: &mut Vec<String>) -> Result<
 
 /// Runs CPU-heavy `work` outside the async runtime's threads.
 async fn on_blocking_thread<T: Send + 'static>(
-    upkeep: &Upkeep,
+    upkeep: &Maintenance,
     work: impl Future<Output = Result<T>> + Send + 'static,
 ) -> Result<T> {
     let (runtime, shard) = (tokio::runtime::Handle::current(), upkeep.shard.id());

@@ -3,7 +3,7 @@
 use tagma_core::{ErrorKind, LogIndex, ShardEpoch, ShardId, catalog::codec};
 
 use super::{section, state::OutOfStep};
-use crate::agent::HomeError;
+use crate::agent::CoordinatorError;
 
 /// Result of work on a shard.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -32,7 +32,7 @@ pub enum Error {
         index: LogIndex,
         /// What the last coordinator said.
         #[source]
-        source: HomeError,
+        source: CoordinatorError,
     },
     /// A journal entry does not follow the one before it.
     #[error(
@@ -80,11 +80,11 @@ pub enum Error {
         shard: ShardId,
         /// Its answer.
         #[source]
-        source: HomeError,
+        source: CoordinatorError,
     },
     /// The declared tables could not be learnt.
     #[error("the table definitions cannot be fetched")]
-    Tables(#[source] HomeError),
+    Tables(#[source] CoordinatorError),
     /// Rows came for a table that the coordinator asked does not know yet.
     #[error("table `{table}` is not yet known to the coordinator that was queried")]
     UnknownTable {

@@ -15,14 +15,14 @@ use tagma_sql::columns::numbers;
 use tagma_sql::run::RunMeta;
 
 use super::error::Result;
+use super::maintenance::Maintenance;
 use super::rewrite::{POINTS, keys, largest_bytes, or_take_back, replace_runs, rewrite};
-use super::upkeep::Upkeep;
 
 /// Drops letters that arrived up to `through`; whether there were any.
 ///
 /// # Errors
 /// See [`super::Error`]. After any but `Lost`, everything is as before.
-pub async fn expire_letters(upkeep: &mut Upkeep, through: LogIndex) -> Result<bool> {
+pub async fn expire_letters(upkeep: &mut Maintenance, through: LogIndex) -> Result<bool> {
     let end = RowSeq::end_of(through).0;
     let mut tables = upkeep.checkpoint.manifest.tables.iter();
     let table = tables.find(|table| table.schema.name.as_str() == DEAD_LETTERS);

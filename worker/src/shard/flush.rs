@@ -16,11 +16,11 @@ use tagma_sql::run::{self, EncodedRun, Partition, RunMeta, RunOptions, encode_ru
 use tagma_store::{Nonce, ObjectBuilder, ObjectKind, crash_point};
 
 use super::error::{Error, Result};
+use super::maintenance::Maintenance;
 use super::manifest::{Checkpoint, Garbage, TableManifest, run_key};
 use super::partition;
 use super::rewrite::or_take_back;
 use super::state::{HotRows, ShardState};
-use super::upkeep::Upkeep;
 
 /// Rows for one run.
 struct Part {
@@ -41,7 +41,7 @@ pub(super) struct NewRun {
 ///
 /// # Errors
 /// See [`Error`]. After any but `Lost`, everything is as before and a later flush can succeed.
-pub async fn flush(upkeep: &mut Upkeep) -> Result<()> {
+pub async fn flush(upkeep: &mut Maintenance) -> Result<()> {
     let before = upkeep.shard.state();
     crash_point("flush.before_encode");
     let parts = hot_parts(upkeep, &before).await?;
@@ -90,7 +90,7 @@ pub async fn flush(upkeep: &mut Upkeep) -> Result<()> {
 }
 
 /// The rows in memory by table.
-async fn hot_parts(upkeep: &Upkeep, state: &ShardState) -> Result<Vec<Part>> {
+async fn hot_parts(upkeep: &Maintenance, state: &ShardState) -> Result<Vec<Part>> {
     let mut parts = Vec::new();
     for (name, table) in &state.tables {
         let hot = table.hot.iter().flat_map(|hot| &hot.batches);

@@ -14,8 +14,8 @@ use tagma_store::Nonce;
 
 use super::error::{Error, Result};
 use super::flush::framed;
+use super::maintenance::Maintenance;
 use super::manifest::{Checkpoint, Garbage, run_key};
-use super::upkeep::Upkeep;
 
 /// Crash points of the manifest that names the new runs: it is a compaction that leaves rows out.
 pub(super) const POINTS: [&str; 3] = [
@@ -27,7 +27,7 @@ pub(super) const POINTS: [&str; 3] = [
 /// Puts the rows of `run` that `stays` leaves of each batch as another run, which nothing names
 /// yet; `None`: there are none.
 pub(super) async fn rewrite(
-    upkeep: &Upkeep,
+    upkeep: &Maintenance,
     schema: &TableSchema,
     run: &Arc<RunMeta>,
     stays: impl Fn(RecordBatch) -> Result<RecordBatch, ArrowError> + Send + 'static,
@@ -66,7 +66,7 @@ pub(super) async fn rewrite(
 /// # Errors
 /// That of writing it.
 pub(super) async fn or_take_back<T>(
-    upkeep: &Upkeep,
+    upkeep: &Maintenance,
     put: &[String],
     written: Result<T>,
 ) -> Result<T> {

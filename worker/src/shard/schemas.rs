@@ -15,7 +15,7 @@ use tagma_core::schema::{Column, HIDDEN_COLUMNS, Name, TableKind, TableSchema};
 use tagma_sql::column_type;
 
 use super::error::{Error, Result};
-use crate::agent::{Home, StoredTable};
+use crate::agent::{CoordinatorClient, StoredTable};
 
 /// The tables known so far, by name and generation.
 #[derive(Debug, Default)]
@@ -36,7 +36,7 @@ impl Schemas {
     /// both pass.
     pub async fn of(
         &self,
-        (home, cluster_id): (&Arc<dyn Home>, &str),
+        (home, cluster_id): (&Arc<dyn CoordinatorClient>, &str),
         table: &Name,
         generation: LogIndex,
         rows: &[SchemaRef],
@@ -127,7 +127,7 @@ mod tests {
     #[tokio::test]
     async fn a_schema_is_asked_for_again_where_the_known_one_does_not_hold_the_rows() {
         let fake = FakeHome::new();
-        let home = Arc::clone(&fake) as Arc<dyn Home>;
+        let home = Arc::clone(&fake) as Arc<dyn CoordinatorClient>;
         let schemas = Schemas::default();
         let narrow = rows(&[("amount", DataType::Int64)]);
         let wide = rows(&[("amount", DataType::Decimal128(21, 2))]);

@@ -15,7 +15,7 @@ use tagma_core::{ErrorKind, LogIndex};
 use super::error::Error;
 use super::handle::Shard;
 use super::section::{self, Section};
-use crate::agent::{Home, HomeError, TailEntry, TailFrom, TailMessage};
+use crate::agent::{CoordinatorClient, CoordinatorError, TailEntry, TailFrom, TailMessage};
 
 const PAUSE_FIRST: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
@@ -26,13 +26,13 @@ const FLUSH_POLL: Duration = Duration::from_millis(20);
 /// Why following ended at one coordinator.
 enum Ended {
     /// The line broke.
-    Line(Option<HomeError>),
+    Line(Option<CoordinatorError>),
     /// An entry cannot be applied.
     Entry(LogIndex, Error),
 }
 
 /// Follows the journal until the shard is closed or stands still.
-pub async fn follow(shard: Arc<Shard>, home: Arc<dyn Home>, cluster_id: String) {
+pub async fn follow(shard: Arc<Shard>, home: Arc<dyn CoordinatorClient>, cluster_id: String) {
     let known = home.coordinators();
     // Each shard begins at another one.
     let mut known = known.iter().cycle().skip(shard.id().get().into());
@@ -97,7 +97,7 @@ fn report(error: &Error) {
 
 async fn follow_one(
     shard: &Arc<Shard>,
-    home: &Arc<dyn Home>,
+    home: &Arc<dyn CoordinatorClient>,
     coordinator: usize,
     cluster_id: &str,
 ) -> Ended {
@@ -125,7 +125,7 @@ async fn follow_one(
 }
 
 /// A coordinator that cannot read the next entry is not a broken line.
-fn ended(shard: &Shard, source: HomeError) -> Ended {
+fn ended(shard: &Shard, source: CoordinatorError) -> Ended {
     if source.kind != ErrorKind::Corrupt {
         return Ended::Line(Some(source));
     }

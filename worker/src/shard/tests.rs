@@ -12,15 +12,15 @@ use tagma_sql::run::{BlockReader, RunOptions, merge_runs};
 use tagma_store::Store;
 
 use super::*;
-use crate::agent::{Home, TailEntry};
+use crate::agent::{CoordinatorClient, TailEntry};
 use crate::testing::{CLUSTER, FakeHome, Order, dead_letter_stream, entry, name, orders, shard_id};
 
+mod dead_letters;
 mod deleted;
 mod keyed;
-mod landing;
-mod letters;
 mod live;
 mod memory;
+mod moved_rows;
 mod parting;
 mod replaced;
 mod replicas;
@@ -59,16 +59,16 @@ impl World {
         BlockReader::new(self.store.object_store(), 16)
     }
 
-    async fn open(&self, epoch: u64) -> Upkeep {
+    async fn open(&self, epoch: u64) -> Maintenance {
         let key = self.home.manifest(shard_id(1));
         let opened = load(&self.store, (1, epoch), key.as_deref()).await;
         let (shard, checkpoint) = opened.expect("opens");
-        Upkeep {
+        Maintenance {
             shard,
             epoch: ShardEpoch(epoch),
             store: self.store.clone(),
             blocks: self.blocks(),
-            home: Arc::clone(&self.home) as Arc<dyn Home>,
+            home: Arc::clone(&self.home) as Arc<dyn CoordinatorClient>,
             cluster_id: CLUSTER.to_owned(),
             schemas: Arc::default(),
             owned: self.home.answers.subscribe(),
@@ -83,7 +83,7 @@ impl World {
 
     /// Follows the journal until everything appended is applied.
     async fn catch_up(&self, shard: &Arc<Shard>, index: u64) {
-        let home = Arc::clone(&self.home) as Arc<dyn Home>;
+        let home = Arc::clone(&self.home) as Arc<dyn CoordinatorClient>;
         let tail = tokio::spawn(follow(Arc::clone(shard), home, CLUSTER.to_owned()));
         let mut news = shard.news();
         let done = |news: &(LogIndex, Status)| {

@@ -9,15 +9,15 @@ use tagma_core::journal::{DEAD_LETTERS, is_about_people};
 use tagma_sql::run::RunMeta;
 
 use super::error::Result;
+use super::maintenance::Maintenance;
 use super::manifest::TableManifest;
 use super::rewrite::{POINTS, keys, largest_bytes, or_take_back, replace_runs, rewrite};
-use super::upkeep::Upkeep;
 
 /// Drops them; whether there were any.
 ///
 /// # Errors
 /// See [`super::Error`]. After any but `Lost`, everything is as before.
-pub async fn drop_undone(upkeep: &mut Upkeep) -> Result<bool> {
+pub async fn drop_undone(upkeep: &mut Maintenance) -> Result<bool> {
     let manifest = &upkeep.checkpoint.manifest;
     // What came before an undoing is in runs once that is.
     let through = upkeep.shard.state().floor().min(manifest.flushed);

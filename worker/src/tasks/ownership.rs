@@ -15,11 +15,11 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::maintenance::{keep_up, keep_up_live_for_a_while};
 use super::supervisor::Supervisor;
-use super::upkeep::{keep_up, keep_up_live_for_a_while};
-use crate::agent::{BeatAnswer, Home, Owned, OwnedShard, Role, Slot};
+use crate::agent::{BeatAnswer, CoordinatorClient, Owned, OwnedShard, Role, Slot};
 use crate::shard::{
-    self, Checkpoint, CompactionMemory, Dead, Schemas, Shard, Status, Upkeep, UpkeepLimits,
+    self, Checkpoint, CompactionMemory, Dead, Maintenance, Schemas, Shard, Status, UpkeepLimits,
 };
 use crate::tags::Tags;
 
@@ -29,7 +29,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(5);
 /// What the tasks of shards need.
 pub struct Ownership {
     /// The coordinators.
-    pub home: Arc<dyn Home>,
+    pub home: Arc<dyn CoordinatorClient>,
     /// Name of the cluster.
     pub cluster_id: String,
     /// Where objects lie.
@@ -254,8 +254,8 @@ impl Ownership {
         })
     }
 
-    fn upkeep(&self, shard: Arc<Shard>, epoch: ShardEpoch, standing: Standing) -> Upkeep {
-        Upkeep {
+    fn upkeep(&self, shard: Arc<Shard>, epoch: ShardEpoch, standing: Standing) -> Maintenance {
+        Maintenance {
             shard,
             epoch,
             store: self.store.clone(),

@@ -22,7 +22,7 @@ use super::job::{Computed, JobOf, Pack, tables};
 use super::plan::{Method, RunPlan, split};
 use super::sql::SqlRunner;
 use crate::exec::error::Result;
-use crate::exec::given::by_given;
+use crate::exec::global_values::by_given;
 use crate::exec::keep_last::keep_last;
 use crate::exec::packs::PackWriter;
 use crate::exec::rules::by_rules;

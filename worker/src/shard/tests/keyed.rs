@@ -15,7 +15,7 @@ use tagma_core::{AsOf, Value};
 use tagma_sql::tables::EnginePeople;
 use tagma_sql::{ShardAt, SqlRuntime, SqlRuntimeOptions, TagPart, TagSpec, run_tag};
 
-use super::landing::{LANDING, LOSERS, SURVIVOR, collected, landing};
+use super::moved_rows::{LANDING, LOSERS, SURVIVOR, collected, landing};
 use super::*;
 use crate::exec::{Snapshot, SqlThreads, tables};
 use crate::testing::{ids, stream, wide_orders};

@@ -17,7 +17,7 @@ use tagma_sql::tables::EnginePeople;
 use tagma_sql::{ShardAt, TagPart, TagSpec, run_tag};
 
 use super::keyed::Sql;
-use super::landing::{moved_to, person};
+use super::moved_rows::{moved_to, person};
 use super::*;
 use crate::exec::{
     Collect, JobOf, Leaver, Moving, Pack, Snapshot, collect_rows, keep_up_live, run_tags, tables,
@@ -77,7 +77,7 @@ struct Run {
 
 struct Life {
     world: World,
-    upkeep: Upkeep,
+    upkeep: Maintenance,
     epoch: u64,
     sql: Sql,
     tags: Tags,

@@ -16,7 +16,7 @@ fn append_orders(world: &World, person: u32, rows: usize) -> u64 {
     index
 }
 
-fn run_sizes(upkeep: &Upkeep) -> Vec<usize> {
+fn run_sizes(upkeep: &Maintenance) -> Vec<usize> {
     let state = upkeep.shard.state();
     let runs = state.tables["orders"].runs.iter();
     runs.map(|run| run.bytes as usize).collect()
@@ -77,7 +77,7 @@ async fn replaying_a_backlog_waits_for_flushes_at_the_memory_limit() {
     let indexes: Vec<u64> = (0..5)
         .map(|person| append_orders(&world, person, 1_000))
         .collect();
-    let home = Arc::clone(&world.home) as Arc<dyn Home>;
+    let home = Arc::clone(&world.home) as Arc<dyn CoordinatorClient>;
     let tail = tokio::spawn(follow(Arc::clone(&shard), home, CLUSTER.to_owned()));
     let mut news = shard.news();
     for index in indexes {

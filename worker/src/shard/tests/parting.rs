@@ -10,7 +10,7 @@ use tagma_core::OneId;
 use tagma_core::id::RowSeq;
 use tagma_core::journal::Departure;
 
-use super::landing::{moved_to, person};
+use super::moved_rows::{moved_to, person};
 use super::*;
 use crate::exec::{Collect, Leaver, Moving, Snapshot, collect_rows};
 use crate::testing::order_stream;
@@ -41,7 +41,7 @@ enum Between {
 
 struct Life {
     world: World,
-    upkeep: Upkeep,
+    upkeep: Maintenance,
     between: Between,
 }
 

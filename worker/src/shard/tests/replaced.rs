@@ -12,7 +12,7 @@ fn respond(world: &World, change: impl FnOnce(&mut BeatAnswer)) {
 }
 
 /// Flushes one order of a new person, at index 100 + 10 × `person`.
-async fn flush_order(world: &World, upkeep: &mut Upkeep, person: u32) {
+async fn flush_order(world: &World, upkeep: &mut Maintenance, person: u32) {
     let index = 100 + u64::from(person) * 10;
     let rows = [order(person, 5, 7)];
     let entry = entry(shard_id(1), index, (person, 1), &rows, &[]);
@@ -22,7 +22,7 @@ async fn flush_order(world: &World, upkeep: &mut Upkeep, person: u32) {
 }
 
 /// The number of objects that the owner deletes within the next two minutes of `clock`.
-async fn deleted(upkeep: &mut Upkeep, clock: &mut Instant) -> usize {
+async fn deleted(upkeep: &mut Maintenance, clock: &mut Instant) -> usize {
     let first = clean(upkeep, *clock).await.expect("cleans");
     *clock += 2 * MINUTE;
     first + clean(upkeep, *clock).await.expect("cleans")

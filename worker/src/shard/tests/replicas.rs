@@ -3,7 +3,7 @@
 
 use tagma_core::journal::Departure;
 
-use super::landing::{LOSERS, collected, holders, landing};
+use super::moved_rows::{LOSERS, collected, holders, landing};
 use super::undone::{retraction, seq};
 use super::*;
 
@@ -24,7 +24,7 @@ async fn assert_same(world: &World, owner: &Shard, replica: &Shard) {
 }
 
 /// The owner flushes and merges; the replica answers alike before and after it has heard of that.
-async fn write(world: &World, owner: &mut Upkeep, replica: &Arc<Shard>, index: u64) {
+async fn write(world: &World, owner: &mut Maintenance, replica: &Arc<Shard>, index: u64) {
     world.catch_up(&owner.shard, index).await;
     world.catch_up(replica, index).await;
     assert_same(world, &owner.shard, replica).await;

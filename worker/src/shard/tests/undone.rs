@@ -5,7 +5,7 @@ use tagma_core::catalog::{CreatedPeople, ProducerId};
 use tagma_core::id::RowSeq;
 use tagma_core::journal::{IDENTITIES, Retraction};
 
-use super::landing::{holders, person};
+use super::moved_rows::{holders, person};
 use super::*;
 use crate::exec::{Snapshot, UndoneLoad, Unsettled, unsettled};
 use crate::testing::{ids, stream};
@@ -183,7 +183,7 @@ async fn rows_that_no_readable_index_has_leave_the_runs() {
         let state = shard.state();
         ["orders", "identities"].map(|table| state.tables[table].rows())
     };
-    let drop_below = async |upkeep: &mut Upkeep, floor| {
+    let drop_below = async |upkeep: &mut Maintenance, floor| {
         upkeep.shard.raise_floor(LogIndex(floor));
         let dropped = drop_undone(upkeep).await.expect("readable");
         (dropped, stored(&upkeep.shard))

@@ -10,7 +10,7 @@ use tagma_client::Failure;
 use tagma_coordinator::{Coordinator, WorkerConnector};
 use tagma_core::limits::SHARDS_DEFAULT;
 use tagma_proto::channel::{GrpcChannel, in_process, in_process_routes};
-use tagma_worker::{GrpcHome, Worker, WorkerHandle, shard_service};
+use tagma_worker::{GrpcCoordinatorClient, Worker, WorkerHandle, shard_service};
 
 use super::{
     channels::ChannelArgs,
@@ -181,7 +181,7 @@ async fn start_up(
     let coordinator = coordinator
         .map_err(|error| failed("the coordinator cannot start", error.kind(), &error))?;
     let internal = in_process_routes(coordinator.internal_routes());
-    let home = Arc::new(GrpcHome::new(vec![internal]));
+    let home = Arc::new(GrpcCoordinatorClient::new(vec![internal]));
     let mut settings = tagma_worker::Settings::new("local", &url, data.path().join("spill"));
     settings.shared_sql = Some(coordinator.sql().clone());
     pools.set_worker(&mut settings);

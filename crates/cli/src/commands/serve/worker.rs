@@ -4,7 +4,9 @@ use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
 use tagma_client::Failure;
 use tagma_proto::channel::{Connector, Routes};
-use tagma_worker::{GrpcHome, Settings, Worker, WorkerHandle, exchange_service, shard_service};
+use tagma_worker::{
+    GrpcCoordinatorClient, Settings, Worker, WorkerHandle, exchange_service, shard_service,
+};
 
 use super::{
     grpc::Listener,
@@ -135,7 +137,7 @@ async fn start_worker(
     let store = open_store(args.store.clone(), &args.bucket).await?;
     let cluster = tagma_coordinator::backup::cluster_of(&store).await;
     let cluster = cluster.map_err(|error| failed("cannot use the store", error.kind(), &error))?;
-    let home = GrpcHome::following(&trimmed(&args.coordinators), connector);
+    let home = GrpcCoordinatorClient::following(&trimmed(&args.coordinators), connector);
     let home = home.map_err(|wrong| Failure::Usage(format!("--coordinators: {wrong}")))?;
     let mut settings = Settings::new(&args.name, &args.advertise, data.path().join("spill"));
     settings.store_cluster = cluster;

@@ -1,4 +1,4 @@
-//! `Home`: a worker's line to its coordinators, as a trait without wire types.
+//! `CoordinatorClient`: a worker's line to its coordinators, as a trait without wire types.
 //!
 //! Owns the words of that conversation. Implemented over gRPC in `grpc/home.rs`, and by fakes in
 //! tests. Must not decide anything: who owns what is told, never concluded here.
@@ -24,14 +24,14 @@ pub struct StoredTable {
 /// Why a coordinator gave no answer that can be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
-pub struct HomeError {
+pub struct CoordinatorError {
     /// What to do about it.
     pub kind: ErrorKind,
     /// The coordinator's words, or the transport's.
     pub message: String,
 }
 
-impl HomeError {
+impl CoordinatorError {
     /// What the caller should do.
     pub fn kind(&self) -> ErrorKind {
         self.kind
@@ -209,11 +209,11 @@ pub struct TailEntry {
 }
 
 /// News of the journal without end, until the line breaks.
-pub type TailStream = BoxStream<'static, Result<TailMessage, HomeError>>;
+pub type TailStream = BoxStream<'static, Result<TailMessage, CoordinatorError>>;
 
 /// The coordinators of the cluster.
 #[async_trait]
-pub trait Home: Send + Sync + 'static {
+pub trait CoordinatorClient: Send + Sync + 'static {
     /// Numbers of the coordinators that there are now, ascending, at least one. A number is never
     /// given to another one.
     fn coordinators(&self) -> Vec<usize>;
@@ -222,29 +222,37 @@ pub trait Home: Send + Sync + 'static {
     ///
     /// # Errors
     /// Unavailable while nobody leads; Invalid where a worker of its name was removed.
-    async fn register(&self, worker: &Announcement) -> Result<Registration, HomeError>;
+    async fn register(&self, worker: &Announcement) -> Result<Registration, CoordinatorError>;
 
     /// Tells one coordinator what is applied, and learns what to hold.
     ///
     /// # Errors
     /// Unavailable where it does not answer; Invalid where it is of another cluster.
-    async fn heartbeat(&self, coordinator: usize, beat: Beat) -> Result<BeatAnswer, HomeError>;
+    async fn heartbeat(
+        &self,
+        coordinator: usize,
+        beat: Beat,
+    ) -> Result<BeatAnswer, CoordinatorError>;
 
     /// Puts a manifest in the place of its base; the entry's index.
     ///
     /// # Errors
     /// Conflict where epoch or base have moved; Timeout where the outcome is unknown.
-    async fn commit_manifest(&self, commit: ManifestCommit) -> Result<LogIndex, HomeError>;
+    async fn commit_manifest(&self, commit: ManifestCommit) -> Result<LogIndex, CoordinatorError>;
 
     /// Follows the journal at one coordinator.
     ///
     /// # Errors
     /// Unavailable where it does not answer.
-    async fn tail(&self, coordinator: usize, from: TailFrom) -> Result<TailStream, HomeError>;
+    async fn tail(
+        &self,
+        coordinator: usize,
+        from: TailFrom,
+    ) -> Result<TailStream, CoordinatorError>;
 
     /// Every table declared so far, including deleted ones.
     ///
     /// # Errors
     /// Unavailable where nobody answers, Invalid from a coordinator of another cluster.
-    async fn tables(&self, cluster_id: &str) -> Result<Vec<StoredTable>, HomeError>;
+    async fn tables(&self, cluster_id: &str) -> Result<Vec<StoredTable>, CoordinatorError>;
 }

@@ -21,13 +21,13 @@ use super::limits::UpkeepLimits;
 use super::manifest::{Checkpoint, Garbage, manifest_key};
 use super::replaced::ManifestChange;
 use super::schemas::Schemas;
-use crate::agent::{BeatAnswer, Home};
+use crate::agent::{BeatAnswer, CoordinatorClient};
 
 /// Interval between checks for a due flush while a shard waits for compaction memory.
 const FLUSH_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Upkeep of one shard.
-pub struct Upkeep {
+pub struct Maintenance {
     /// The shard.
     pub shard: Arc<Shard>,
     /// The epoch under which it is owned: that of the shard may have moved on.
@@ -37,7 +37,7 @@ pub struct Upkeep {
     /// Reads its runs.
     pub blocks: BlockReader,
     /// The coordinators.
-    pub home: Arc<dyn Home>,
+    pub home: Arc<dyn CoordinatorClient>,
     /// Name of the cluster.
     pub cluster_id: String,
     /// Declared tables.
@@ -58,7 +58,7 @@ pub struct Upkeep {
     pub dead: Dead,
 }
 
-impl Upkeep {
+impl Maintenance {
     /// Whether a flush, even without rows, would let the coordinators truncate an old entry.
     pub fn pins_overdue_journal(&self) -> bool {
         let (due, state) = (self.owned.borrow().flush_through, self.shard.state());

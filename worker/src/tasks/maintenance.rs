@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use crate::exec::keep_up_live;
 use crate::metrics;
-use crate::shard::{Error, Shard, Upkeep, clean, compact, drop_undone, expire_letters, flush};
+use crate::shard::{Error, Maintenance, Shard, clean, compact, drop_undone, expire_letters, flush};
 use crate::tags::Tags;
 
 /// How often a shard without news is looked at, at most.
@@ -18,7 +18,7 @@ const PAUSE_FIRST: Duration = Duration::from_millis(200);
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
 /// Keeps the shard in shape until it is closed or lost; whether it was lost.
-pub(super) async fn keep_up(mut upkeep: Upkeep, tags: &Tags) -> bool {
+pub(super) async fn keep_up(mut upkeep: Maintenance, tags: &Tags) -> bool {
     let closed = upkeep.shard.closed().clone();
     let mut news = upkeep.shard.news();
     let mut pause = PAUSE_FIRST;
@@ -63,7 +63,7 @@ pub(super) async fn keep_up_live_for_a_while(tags: &Tags, shard: &Shard) {
     }
 }
 
-async fn work(upkeep: &mut Upkeep, tags: &Tags) -> Result<(), Error> {
+async fn work(upkeep: &mut Maintenance, tags: &Tags) -> Result<(), Error> {
     if upkeep.limits.reached(&upkeep.shard, Instant::now()) || upkeep.pins_overdue_journal() {
         let start = Instant::now();
         flush(upkeep).await?;

@@ -236,7 +236,7 @@ fn commit(base: Option<&str>) -> ManifestCommit {
 
 #[tokio::test]
 async fn the_next_coordinator_is_asked_where_one_does_not_lead() {
-    let home = GrpcHome::new(vec![Fake::channel(false), Fake::channel(true)]);
+    let home = GrpcCoordinatorClient::new(vec![Fake::channel(false), Fake::channel(true)]);
     let registration = home.register(&worker()).await.expect("registered");
     assert_eq!(
         (registration.node, registration.cluster_id.as_str()),
@@ -248,14 +248,15 @@ async fn the_next_coordinator_is_asked_where_one_does_not_lead() {
         .await
         .expect_err("another base");
     assert_eq!(error.kind, ErrorKind::Conflict);
-    let nobody = GrpcHome::new(vec![Fake::channel(false)]);
+    let nobody = GrpcCoordinatorClient::new(vec![Fake::channel(false)]);
     let error = nobody.register(&worker()).await.expect_err("nobody leads");
     assert_eq!(error.kind, ErrorKind::NotLeader);
 }
 
 #[tokio::test]
 async fn heartbeats_tails_and_tables_come_back_in_domain_types() {
-    let home: Arc<dyn Home> = Arc::new(GrpcHome::new(vec![Fake::channel(true)]));
+    let home: Arc<dyn CoordinatorClient> =
+        Arc::new(GrpcCoordinatorClient::new(vec![Fake::channel(true)]));
     let progress = crate::agent::ShardProgress {
         shard: shard(),
         epoch: ShardEpoch(4),

@@ -118,13 +118,13 @@ async fn letters_that_have_expired_leave_the_runs_and_no_other_does() {
             flush(&mut upkeep).await.expect("flushes");
         }
     }
-    let stored = |upkeep: &Upkeep| {
+    let stored = |upkeep: &Maintenance| {
         let tables = upkeep.checkpoint.manifest.tables.iter();
         let runs = tables.flat_map(|table| &table.runs);
         runs.map(|run| run.rows).collect::<Vec<_>>()
     };
     assert_eq!(stored(&upkeep), [2 * EACH, EACH]);
-    let expire = async |upkeep: &mut Upkeep, through| {
+    let expire = async |upkeep: &mut Maintenance, through| {
         let expired = expire_letters(upkeep, LogIndex(through)).await;
         expired.expect("everything is readable")
     };

@@ -10,7 +10,7 @@ use tagma_core::LogIndex;
 use tagma_proto::channel::{Connector, GrpcChannel};
 
 /// All lines.
-pub(super) struct Lines {
+pub(super) struct Connections {
     known: Mutex<Known>,
     /// Connects to coordinators as they are discovered; `None`: the initial channels are kept.
     connector: Option<Connector>,
@@ -29,7 +29,7 @@ struct Line {
     channel: GrpcChannel,
 }
 
-impl Lines {
+impl Connections {
     /// These, for ever.
     pub(super) fn fixed(channels: Vec<GrpcChannel>) -> Self {
         let lines = channels.into_iter().map(|channel| Line {
@@ -143,13 +143,13 @@ mod tests {
         known.iter().map(|at| format!("http://{at}:7700")).collect()
     }
 
-    fn numbers(lines: &Lines) -> Vec<usize> {
+    fn numbers(lines: &Connections) -> Vec<usize> {
         lines.all().into_iter().map(|(number, _)| number).collect()
     }
 
     #[tokio::test]
     async fn coordinators_come_and_go_under_numbers_of_their_own() {
-        let lines = Lines::following(&addresses(&["a", "b"]), Connector::default());
+        let lines = Connections::following(&addresses(&["a", "b"]), Connector::default());
         let lines = lines.expect("addresses");
         lines.told(&addresses(&["b", "c"]), LogIndex(5));
         assert_eq!(numbers(&lines), [1, 2]);
@@ -166,10 +166,10 @@ mod tests {
     #[tokio::test]
     async fn lines_within_the_process_stay() {
         let channel = connect("http://a:7700").expect("an address");
-        let lines = Lines::fixed(vec![channel]);
+        let lines = Connections::fixed(vec![channel]);
         lines.told(&addresses(&["b"]), LogIndex(5));
         assert_eq!(numbers(&lines), [0]);
-        assert!(Lines::following(&["no address".to_owned()], Connector::default()).is_err());
+        assert!(Connections::following(&["no address".to_owned()], Connector::default()).is_err());
     }
 
     #[tokio::test]
@@ -182,7 +182,8 @@ mod tests {
                 .extend(endpoint.uri().host().map(str::to_owned));
             boxed(endpoint.connect_lazy())
         });
-        let lines = Lines::following(&addresses(&["service"]), connector).expect("an address");
+        let lines =
+            Connections::following(&addresses(&["service"]), connector).expect("an address");
         lines.reconnect_seed(0);
         lines.told(&addresses(&["a"]), LogIndex(5));
         assert_eq!(numbers(&lines), [1]);

@@ -1,4 +1,4 @@
-//! [`Home`] over gRPC.
+//! [`CoordinatorClient`] over gRPC.
 //!
 //! Owns which coordinator is asked: heartbeats and tails go to the one named, everything else to
 //! the one that answered last, then to the others. Coordinators pass on what only the leader may
@@ -21,12 +21,12 @@ use tagma_proto::pb::journal::v1::{TailRequest, TailResponse};
 use tagma_proto::{MESSAGE_BYTES_MAX, from_status};
 use tonic::{Request, Response, Status, async_trait};
 
+use super::connections::Connections;
 use super::convert::shard_id;
-use super::lines::Lines;
 use super::tables;
 use crate::agent::{
-    Announcement, Beat, BeatAnswer, Home, HomeError, ManifestCommit, OwnedShard, Registration,
-    StoredTable, TailEntry, TailFrom, TailMessage, TailStream,
+    Announcement, Beat, BeatAnswer, CoordinatorClient, CoordinatorError, ManifestCommit,
+    OwnedShard, Registration, StoredTable, TailEntry, TailFrom, TailMessage, TailStream,
 };
 
 /// A heartbeat that takes longer counts as unanswered.
@@ -37,19 +37,19 @@ const ENTRY_TIMEOUT: Duration = Duration::from_secs(20);
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The coordinators of a cluster.
-pub struct GrpcHome {
-    lines: Lines,
+pub struct GrpcCoordinatorClient {
+    lines: Connections,
     /// The one that answered last.
     last: AtomicUsize,
 }
 
 type Answer<T> = Result<Response<T>, Status>;
 
-impl GrpcHome {
+impl GrpcCoordinatorClient {
     /// Reaches the coordinators through `coordinators`, at least one, for ever: channels into this
     /// process.
     pub fn new(coordinators: Vec<GrpcChannel>) -> Self {
-        Self::over(Lines::fixed(coordinators))
+        Self::over(Connections::fixed(coordinators))
     }
 
     /// Reaches the coordinators at these addresses, at least one, and then those that they tell of.
@@ -58,25 +58,27 @@ impl GrpcHome {
     /// # Errors
     /// A sentence about what is no address.
     pub fn following(addresses: &[String], connector: Connector) -> Result<Self, String> {
-        Ok(Self::over(Lines::following(addresses, connector)?))
+        Ok(Self::over(Connections::following(addresses, connector)?))
     }
 
-    fn over(lines: Lines) -> Self {
+    fn over(lines: Connections) -> Self {
         Self {
             lines,
             last: AtomicUsize::new(0),
         }
     }
 
-    fn channel(&self, coordinator: usize) -> Result<GrpcChannel, HomeError> {
-        self.lines.channel(coordinator).ok_or_else(|| HomeError {
-            kind: ErrorKind::Unavailable,
-            message: "the node is no longer a coordinator".to_owned(),
-        })
+    fn channel(&self, coordinator: usize) -> Result<GrpcChannel, CoordinatorError> {
+        self.lines
+            .channel(coordinator)
+            .ok_or_else(|| CoordinatorError {
+                kind: ErrorKind::Unavailable,
+                message: "the node is no longer a coordinator".to_owned(),
+            })
     }
 
     /// Asks one coordinator after the other; the answer of the first that gives a definite one.
-    async fn ask<T, F, Fut>(&self, limit: Duration, call: F) -> Result<T, HomeError>
+    async fn ask<T, F, Fut>(&self, limit: Duration, call: F) -> Result<T, CoordinatorError>
     where
         F: Fn(GrpcChannel) -> Fut,
         Fut: Future<Output = Answer<T>>,
@@ -85,7 +87,7 @@ impl GrpcHome {
         let last = self.last.load(Ordering::Relaxed);
         let first = lines.iter().position(|(number, _)| *number == last);
         let in_turn = lines.iter().cycle().skip(first.unwrap_or(0));
-        let mut failed = HomeError {
+        let mut failed = CoordinatorError {
             kind: ErrorKind::Unavailable,
             message: "no coordinator is known".to_owned(),
         };
@@ -110,11 +112,14 @@ fn elsewhere(kind: ErrorKind) -> bool {
     matches!(kind, ErrorKind::NotLeader | ErrorKind::Unavailable)
 }
 
-async fn within<T>(limit: Duration, call: impl Future<Output = Answer<T>>) -> Result<T, HomeError> {
+async fn within<T>(
+    limit: Duration,
+    call: impl Future<Output = Answer<T>>,
+) -> Result<T, CoordinatorError> {
     match tokio::time::timeout(limit, call).await {
         Ok(Ok(response)) => Ok(response.into_inner()),
         Ok(Err(status)) => Err(home_error(&status)),
-        Err(_) => Err(HomeError {
+        Err(_) => Err(CoordinatorError {
             kind: ErrorKind::Timeout,
             message: format!(
                 "the coordinator did not respond within {} s",
@@ -124,11 +129,11 @@ async fn within<T>(limit: Duration, call: impl Future<Output = Answer<T>>) -> Re
     }
 }
 
-fn home_error(status: &Status) -> HomeError {
+fn home_error(status: &Status) -> CoordinatorError {
     let error = from_status(status);
     // A coordinator says more: the line has broken, and nobody knows what became of the call.
     let is_broken = error.kind == ErrorKind::Internal && status.details().is_empty();
-    HomeError {
+    CoordinatorError {
         kind: if is_broken {
             ErrorKind::Timeout
         } else {
@@ -138,8 +143,8 @@ fn home_error(status: &Status) -> HomeError {
     }
 }
 
-fn unreadable(message: String) -> HomeError {
-    HomeError {
+fn unreadable(message: String) -> CoordinatorError {
+    CoordinatorError {
         kind: ErrorKind::Incompatible,
         message,
     }
@@ -153,13 +158,13 @@ fn timed<T>(message: T, limit: Duration) -> Request<T> {
 }
 
 #[async_trait]
-impl Home for GrpcHome {
+impl CoordinatorClient for GrpcCoordinatorClient {
     fn coordinators(&self) -> Vec<usize> {
         let lines = self.lines.all().into_iter();
         lines.map(|(number, _)| number).collect()
     }
 
-    async fn register(&self, worker: &Announcement) -> Result<Registration, HomeError> {
+    async fn register(&self, worker: &Announcement) -> Result<Registration, CoordinatorError> {
         let request = pb::RegisterRequest {
             name: worker.name.clone(),
             address: worker.address.clone(),
@@ -179,7 +184,11 @@ impl Home for GrpcHome {
         })
     }
 
-    async fn heartbeat(&self, coordinator: usize, beat: Beat) -> Result<BeatAnswer, HomeError> {
+    async fn heartbeat(
+        &self,
+        coordinator: usize,
+        beat: Beat,
+    ) -> Result<BeatAnswer, CoordinatorError> {
         let channel = self.channel(coordinator)?;
         let shards = beat.shards.iter().map(|shard| pb::ShardProgress {
             shard: u32::from(shard.shard.get()),
@@ -219,7 +228,7 @@ impl Home for GrpcHome {
         })
     }
 
-    async fn commit_manifest(&self, commit: ManifestCommit) -> Result<LogIndex, HomeError> {
+    async fn commit_manifest(&self, commit: ManifestCommit) -> Result<LogIndex, CoordinatorError> {
         let request = pb::CommitManifestRequest {
             cluster_id: commit.cluster_id,
             shard: u32::from(commit.shard.get()),
@@ -240,7 +249,11 @@ impl Home for GrpcHome {
         Ok(LogIndex(self.ask(ENTRY_TIMEOUT, call).await?.log_index))
     }
 
-    async fn tail(&self, coordinator: usize, from: TailFrom) -> Result<TailStream, HomeError> {
+    async fn tail(
+        &self,
+        coordinator: usize,
+        from: TailFrom,
+    ) -> Result<TailStream, CoordinatorError> {
         let request = TailRequest {
             cluster_id: from.cluster_id,
             shard: u32::from(from.shard.get()),
@@ -255,7 +268,7 @@ impl Home for GrpcHome {
             .boxed())
     }
 
-    async fn tables(&self, cluster_id: &str) -> Result<Vec<StoredTable>, HomeError> {
+    async fn tables(&self, cluster_id: &str) -> Result<Vec<StoredTable>, CoordinatorError> {
         let call = |channel| {
             let request = catalog::ListTablesRequest { for_writing: true };
             let request = timed(request, READ_TIMEOUT);
@@ -277,7 +290,7 @@ impl Home for GrpcHome {
     }
 }
 
-fn held(shards: Vec<pb::OwnedShard>) -> Result<Vec<OwnedShard>, HomeError> {
+fn held(shards: Vec<pb::OwnedShard>) -> Result<Vec<OwnedShard>, CoordinatorError> {
     let held = shards.into_iter().map(|held| {
         Ok(OwnedShard {
             shard: shard_id(held.shard).map_err(unreadable)?,
