@@ -8,7 +8,7 @@ use std::{future::pending, num::NonZeroUsize, time::Instant};
 
 use futures::stream::{BoxStream, StreamExt};
 use tagma_core::segment::Bound;
-use tagma_proto::gate::{Full, Gate, GateLimits, Place};
+use tagma_proto::admission::{Full, Gate, GateLimits, Place};
 use tokio::time::sleep_until;
 use tokio_util::task::AbortOnDropHandle;
 

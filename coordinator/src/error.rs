@@ -2,7 +2,7 @@
 
 use tagma_core::error::chain;
 use tagma_core::{Diagnostic, ErrorKind, ErrorReason, catalog::Refusal};
-use tagma_proto::gate::Full;
+use tagma_proto::admission::Full;
 
 /// Wait before what found no room on a disk is tried again, ms.
 pub(crate) const FULL_DISK_RETRY_MS: u64 = 1_000;

@@ -3,9 +3,9 @@
 //! Wire types stop at the `grpc/` folders of the servers: inside, everything speaks the domain's
 //! types. Conversions stand in `convert`, one file per family.
 
+pub mod admission;
 pub mod channel;
 pub mod convert;
-pub mod gate;
 mod metrics;
 pub mod pb;
 pub mod rpc;

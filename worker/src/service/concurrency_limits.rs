@@ -4,7 +4,7 @@
 //! asks another holder, or here again. What coordinators themselves ask one at a time (tag runs,
 //! landings, parts of SQL) is never rejected.
 
-use tagma_proto::gate::{Gate, GateLimits};
+use tagma_proto::admission::{Gate, GateLimits};
 use tokio::sync::Semaphore;
 
 /// Role of this node in metrics.

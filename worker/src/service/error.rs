@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use tagma_core::{ErrorKind, ErrorReason, LogIndex, ShardEpoch, ShardId};
-use tagma_proto::gate::Full;
+use tagma_proto::admission::Full;
 
 use crate::{exec, shard};
 

@@ -11,11 +11,11 @@ use futures::TryStreamExt;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, OneId, TagVersion, Value,
     catalog::FailedTest,
-    gate::{Evidence, groups, judge, offenders, stability},
     insight::{GroupTally, Grouping, TallySpec, Tenths},
     job::{ShardPlan, TagManifestEntry, TagStats},
     schema::{TagDefinition, TagKind, TagTest},
     segment::{Predicate, RowPlan, TagSlot},
+    tag_checks::{Evidence, groups, judge, offenders, stability},
 };
 
 use crate::{

@@ -11,12 +11,12 @@ use tagma_core::{
         Catalog, Command, FailedTag, FailureReason, JobId, ObjectRef, PublishTags, PublishedTag,
         TagFailure, codec,
     },
-    gate::held,
     job::{
         RulePlan, ShardJobResult, TagInputs, TagJobSpec, TagManifest, TagManifestEntry, TagStats,
     },
     schedule::DueRun,
     schema::{Name, TagDefinition, TagTest},
+    tag_checks::held,
 };
 use tagma_store::{Nonce, ObjectKind, Store, crash_point, encode_single};
 use tokio::time::Instant;

@@ -7,12 +7,12 @@ use parking_lot::Mutex;
 use tagma_core::{
     ErrorKind, Value,
     catalog::Published,
-    gate::{groups, stability},
     insight::TallySpec,
     job::{ShardPlan, TagStats},
     quality::Share,
     schema::{Name, TagKind},
     segment::{Bound, Expr, Predicate, RowPlan, TagSlot, parse},
+    tag_checks::{groups, stability},
     time::MICROS_PER_DAY,
 };
 

@@ -11,13 +11,13 @@ use super::{
     authorship::Author,
     change_people::ChangePeople,
     coordinator::AddCoordinator,
-    kept_list::KeepList,
     objects::{CheckpointRef, ManifestRef, ObjectRef, SectionRef},
     readers::DefinitionRef,
     records::RecordChange,
     scaling::ScalingChange,
     skipped::SkipEntry,
     state::{Expired, FailureReason, JobId, ProducerId},
+    static_list::KeepList,
     worker::{ShardPlacement, is_one, one},
 };
 use crate::{

@@ -13,7 +13,6 @@ pub mod codec;
 mod command;
 mod coordinator;
 mod history;
-mod kept_list;
 mod layout;
 mod level;
 mod lineage;
@@ -30,6 +29,7 @@ mod records;
 mod scaling;
 mod skipped;
 mod state;
+mod static_list;
 mod table_deletion;
 mod tag_lives;
 mod tag_reuse;
@@ -46,7 +46,6 @@ pub use self::command::{
 };
 pub use self::coordinator::{AddCoordinator, Coordinator};
 pub use self::history::History;
-pub use self::kept_list::{Frozen, KeepList, KeptList, PartnerImport};
 pub use self::level::{
     COMPACT_SECTIONS_LEVEL, COMPRESSED_JOURNAL_LEVEL, FEATURE_LEVEL, GOVERNANCE_LEVEL,
     UNBIND_LEVEL, WORKER_FORMATS_LEVEL,
@@ -72,6 +71,7 @@ pub use self::state::{
     Published, Recorded, Reresolution, ReresolvedPeople, RowCount, RunEnd, SettledPeople,
     TagFailure, TagState, Undone,
 };
+pub use self::static_list::{Frozen, KeepList, KeptList, PartnerImport};
 pub use self::table_deletion::{DeleteTable, DropTable, TableDeletion};
 pub use self::tag_reuse::{InputChanges, ReusedValues, TAG_REUSE_LEVEL};
 pub use self::worker::{Assignment, ShardPlacement, Worker, WorkerState};

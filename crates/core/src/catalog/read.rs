@@ -2,8 +2,8 @@
 
 use super::{
     history::History,
-    kept_list::KeptList,
     state::{Catalog, FailureReason, JobId, Published, RowCount, TagFailure},
+    static_list::KeptList,
     worker::{Worker, WorkerState},
 };
 use crate::{

@@ -8,6 +8,7 @@ mod fields;
 mod form;
 mod identifier;
 mod json;
+mod key_values;
 mod limit;
 mod lookalike;
 mod manual;
@@ -17,7 +18,6 @@ mod origin;
 mod policy;
 mod read;
 mod recommend;
-mod said;
 mod segment;
 mod table;
 mod tag;
@@ -33,11 +33,11 @@ pub use self::error::{DocumentError, Fault};
 pub use self::fields::is_language;
 pub use self::identifier::{IdentifierSpec, SharingLimit};
 pub use self::json::parse_json_document;
+pub use self::key_values::{Definition, KeyChange, Said, key_changes};
 pub use self::node::Node;
 pub use self::opaque::{OpaqueDocument, yaml_to_json};
 pub use self::policy::{TagPolicy, Violation};
 pub use self::read::{Document, declared_tables, parse_documents, parse_documents_with};
-pub use self::said::{Definition, KeyChange, Said, key_changes};
 pub use self::write::ToDocument;
 
 #[cfg(test)]

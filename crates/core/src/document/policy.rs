@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     fields::is_language,
-    said::{Definition, Said},
+    key_values::{Definition, Said},
 };
 use crate::{
     diagnostic::Diagnostic,

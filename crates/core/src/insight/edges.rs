@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     number::Decimal,
-    places::Span,
+    order_statistics::Span,
     schema::TagKind,
     segment::TagSlot,
     time::{TimestampText, Zone, local_to_utc, parse_date, parse_timestamp},

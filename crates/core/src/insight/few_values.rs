@@ -1,6 +1,6 @@
 //! Finds out whether there are few different values, and which, from counts between cuts alone.
 
-use crate::places::Span;
+use crate::order_statistics::Span;
 
 /// So many different values are shown one by one.
 const FEW: usize = 32;

@@ -7,6 +7,7 @@
 //! counts follow distributions, [`tgi()`] and overlaps. Must not know how a set is evaluated.
 
 mod contrast;
+mod deciles;
 mod discovery;
 mod edges;
 mod error;
@@ -19,10 +20,10 @@ mod overlap;
 mod retention;
 mod suppression;
 mod tally;
-mod tenths;
 mod tgi;
 
 pub use self::contrast::{Contrast, Interval, Part, Significance};
+pub use self::deciles::{Tenths, decile_ranks, decile_value};
 pub use self::discovery::adjusted;
 pub use self::error::InsightError;
 pub use self::group::{Group, GroupBy};
@@ -32,7 +33,6 @@ pub use self::overlap::{COMBINED_SETS_MAX, Cell, cells};
 pub use self::retention::{PERIODS_MAX, Periods, shared, within};
 pub use self::suppression::withheld;
 pub use self::tally::{GroupTally, Grouping, TagTally, Tally, TallySpec, VALUES_MAX, raw_deciles};
-pub use self::tenths::{Tenths, decile_ranks, decile_value};
 pub use self::tgi::{Against, SUPPORT_MIN, Tgi, ValueTgi, tgi};
 
 #[cfg(test)]

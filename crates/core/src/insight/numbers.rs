@@ -11,7 +11,7 @@ use super::{
     tally::{GroupTally, Grouping, TagTally},
 };
 use crate::{
-    places::{Ranks, Span, cuts_through},
+    order_statistics::{Ranks, Span, cuts_through},
     schema::TagKind,
     segment::TagSlot,
     time::Zone,

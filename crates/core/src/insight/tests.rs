@@ -1,5 +1,5 @@
 //! Statistics against figures of others; groups against values that are sorted and counted.
 
+mod deciles;
 mod groups;
 mod statistics;
-mod tenths;

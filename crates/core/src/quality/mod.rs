@@ -6,7 +6,7 @@
 
 mod counts;
 mod drift;
-mod judge;
+mod drift_rules;
 mod load;
 mod profile;
 mod reason;
@@ -14,7 +14,7 @@ mod share;
 
 pub use self::counts::{IdentifierCounts, LoadCounts};
 pub use self::drift::{Drift, DriftRule};
-pub use self::judge::drift;
+pub use self::drift_rules::drift;
 pub use self::load::LoadQuality;
 pub use self::profile::{ColumnProfile, FileProfile};
 pub use self::reason::Reason;

@@ -18,7 +18,7 @@ use super::{
     interval::IntervalSet,
     program::{BoolSet, Step},
     ruler::Ruler,
-    texts::by_every_text,
+    strings::by_every_text,
 };
 use crate::section::{Dictionary, TagSection};
 

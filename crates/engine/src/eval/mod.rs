@@ -37,9 +37,9 @@ mod row_values;
 mod rows;
 mod ruler;
 mod scan;
+mod strings;
 #[cfg(test)]
 mod tests;
-mod texts;
 mod threshold;
 mod values;
 

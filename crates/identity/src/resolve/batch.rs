@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use tagma_core::{LogIndex, OneId};
 
 use super::created::Created;
-use super::held::Held;
+use super::limit_cache::IdentifierLimitCache;
 use super::{
     CreationOrder, DropReason, Dropped, Error, Merge, Placement, RecordIdentifier, Records,
     Rejection, Resolution, Resolved, RuleCounts, Rules,
@@ -37,7 +37,7 @@ pub(super) struct Batch<'a> {
     first_new: u64,
     placement: Placement,
     pub(super) created: &'a mut Created,
-    pub(super) held: Held<'a>,
+    pub(super) held: IdentifierLimitCache<'a>,
     /// Whom a separation keeps apart from somebody.
     pub(super) separated: BTreeSet<OneId>,
     pub(super) layer: LayerBuilder,
@@ -91,7 +91,7 @@ impl<'a> Batch<'a> {
             layer: LayerBuilder::new(placement.shard_count, placement.creation_count),
             placement,
             created,
-            held: Held::new(map, rules),
+            held: IdentifierLimitCache::new(map, rules),
             separated,
             forest,
             merges: Vec::new(),

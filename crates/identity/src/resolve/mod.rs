@@ -9,14 +9,14 @@ mod candidates;
 mod created;
 mod creation_order;
 mod error;
-mod held;
+mod limit_cache;
 mod objection;
 mod placement;
 mod record;
+mod record_rules;
 mod resolution;
 mod resolver;
 mod rules;
-mod settle;
 mod sharing;
 
 pub use self::creation_order::CreationOrder;

@@ -12,7 +12,7 @@ use object_store::path::Path as ObjectPath;
 use object_store::prefix::PrefixStore;
 use object_store::{BackoffConfig, ClientOptions, ObjectStore, RetryConfig};
 
-use super::forbidding::Bucket;
+use super::create_only::Bucket;
 use super::options::{BucketOptions, Credentials, Patience};
 use super::url::{BucketUrl, Provider, aws_endpoint};
 use crate::error::{Error, Result};

@@ -10,13 +10,13 @@
 //! after a lost answer finds its own object, which `store/create.rs` knows how to tell.
 
 mod client;
+mod create_only;
 mod download;
-mod forbidding;
 mod options;
-mod refusal;
+mod rejection;
 mod url;
 
 pub(crate) use client::open;
 pub use options::{BucketOptions, Credentials, Patience};
-pub(crate) use refusal::advice;
+pub(crate) use rejection::advice;
 pub use url::{BucketUrl, Provider, WrongUrl};

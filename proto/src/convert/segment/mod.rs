@@ -6,7 +6,7 @@
 mod enums;
 mod error;
 mod from_wire;
-mod given;
+mod input;
 mod literal;
 mod place;
 mod rows;

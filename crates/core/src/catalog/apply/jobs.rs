@@ -10,11 +10,11 @@ use super::super::{
 };
 use crate::{
     error::ErrorKind,
-    gate::held,
     id::{AsOf, LogIndex, TagVersion},
     known_bug,
     limits::{ENDED_RUN_TAGS_MAX, ENDED_RUNS_MAX, TAG_FAILURES_MAX},
     schema::{Name, OnMissing, TagDefinition},
+    tag_checks::held,
 };
 
 /// Failed runs that are remembered.

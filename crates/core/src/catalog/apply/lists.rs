@@ -2,9 +2,9 @@
 
 use super::super::{
     history::History,
-    kept_list::{KeepList, KeptList},
     outcome::{Outcome, Refusal},
     state::Catalog,
+    static_list::{KeepList, KeptList},
 };
 use crate::{diagnostic::Diagnostic, error::ErrorKind, id::LogIndex, schema::Name, segment::lists};
 

@@ -3,11 +3,11 @@
 mod backups;
 mod batch;
 mod coordinators;
+mod dead_letters;
 mod definitions;
 mod due;
 mod entry;
 mod jobs;
-mod letters;
 mod lists;
 mod loads;
 mod manual_tables;

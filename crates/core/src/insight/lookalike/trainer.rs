@@ -9,7 +9,7 @@ use crate::{
         inquiry::{CUTS_MAX, CUTS_PER_TAG_MAX},
         numbers::cuts_at_deciles,
     },
-    places::{Ranks, Span, cuts_through},
+    order_statistics::{Ranks, Span, cuts_through},
     schema::TagKind,
     value::Value,
 };

@@ -7,7 +7,7 @@ use super::{
 use crate::{
     id::{OneId, ShardId},
     limits::SHARDS_MAX,
-    places::Span,
+    order_statistics::Span,
     segment::plan::Predicate,
 };
 

@@ -6,17 +6,17 @@
 
 mod amount;
 mod decision;
-mod lot;
 mod place;
 mod ranking;
+mod sampling_hash;
 mod search;
 mod undecided;
 
 pub use self::amount::Amount;
 pub use self::decision::{Decision, Next};
-pub use self::lot::{bucket_lots, lot};
 pub use self::place::{Key, KeyCuts, Order, Selection};
 pub use self::ranking::Ranking;
+pub use self::sampling_hash::{bucket_lots, lot};
 
 #[cfg(test)]
 mod tests;

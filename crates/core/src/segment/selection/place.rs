@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{amount::Amount, search::Search};
 use crate::{
-    places::Span,
+    order_statistics::Span,
     segment::{
         plan::{Node, NodeKind, Predicate},
         row_plan::RowPlan,

@@ -1,6 +1,6 @@
 //! Finds where an order is cut after so many people, from counts between cuts alone.
 
-use crate::places::{Span, cuts_through};
+use crate::order_statistics::{Span, cuts_through};
 
 /// Cuts of one round.
 const CUTS: usize = 8_192;

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use super::{lot::lot, place::Selection};
+use super::{place::Selection, sampling_hash::lot};
 use crate::{id::OneId, schema::Name, segment::plan::Predicate};
 
 impl Predicate {

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     job::TagStats,
-    places::{Ranks, Span, cuts_through},
+    order_statistics::{Ranks, Span, cuts_through},
     schema::TagKind,
     value::Value,
 };

@@ -1,4 +1,4 @@
-//! `Held`: what the map says that people have of limited types, asked once in a batch.
+//! `IdentifierLimitCache`: what the map says that people have of limited types, asked once in a batch.
 //!
 //! The map stays as it is while a batch is resolved, and the same people come again and again: with
 //! each identifier that a record loses, and with each record that names them beside something new.
@@ -15,17 +15,17 @@ use crate::map::IdentityMap;
 use crate::table::Entry;
 
 /// Answers of the map, by origin.
-pub(super) struct Held<'a> {
+pub(super) struct IdentifierLimitCache<'a> {
     map: &'a IdentityMap,
     rules: &'a Rules,
     /// Where each answer stands in `entries`.
     asked: HashMap<OneId, Range<usize>>,
     entries: Vec<Entry>,
-    /// What [`Held::attached_on`] has answered, by position in `entries`.
+    /// What [`IdentifierLimitCache::attached_on`] has answered, by position in `entries`.
     days: HashMap<usize, Option<i32>>,
 }
 
-impl<'a> Held<'a> {
+impl<'a> IdentifierLimitCache<'a> {
     /// Nothing is asked yet.
     pub(super) fn new(map: &'a IdentityMap, rules: &'a Rules) -> Self {
         Self {

@@ -4,12 +4,12 @@
 //! Owns what a test asks and when it fails, as a function of counts over all shards. Who counts,
 //! and what becomes of the tag, is the coordinator's.
 
-mod held;
+mod blocked;
 mod offenders;
 mod stability;
 mod verdict;
 
-pub use self::held::held;
+pub use self::blocked::held;
 pub use self::offenders::offenders;
 pub use self::stability::{groups, stability};
 pub use self::verdict::{Evidence, judge};
