@@ -10,7 +10,7 @@ use tagma_core::{
     schema::{Name, TableSchema},
     segment::Warning,
 };
-use tagma_sql::everybody::{PartRef, Peers};
+use tagma_sql::global::{PartRef, Peers};
 
 use crate::{
     error::{Error, Result},

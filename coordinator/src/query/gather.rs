@@ -10,8 +10,9 @@ use futures::{StreamExt, TryStreamExt, stream};
 use tagma_core::{ErrorKind, LogIndex, catalog::codec, job::SqlQuestion};
 use tagma_proto::channel::CallContext;
 use tagma_sql::{
-    everybody::{Gather, GatherError, GatheredRows, PartRef, ShardLocation, Topology},
-    from_ipc, metrics,
+    from_ipc,
+    global::{Gather, GatherError, GatheredRows, PartRef, ShardLocation, Topology},
+    metrics,
 };
 use tokio::runtime::Handle;
 use tokio_util::task::AbortOnDropHandle;

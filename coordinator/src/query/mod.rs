@@ -18,4 +18,4 @@ pub(crate) use self::member_parts::{first_members, people_of};
 pub(crate) use self::request::Question;
 pub(crate) use self::router::{Router, tally_time};
 pub(crate) use self::scope::CatalogScope;
-pub(crate) use tagma_sql::everybody::Peers;
+pub(crate) use tagma_sql::global::Peers;

@@ -23,7 +23,7 @@ pub mod analyse;
 mod arrow_types;
 pub mod columns;
 mod dense;
-pub mod everybody;
+pub mod global;
 pub mod guard;
 mod ipc;
 pub mod metrics;

@@ -4,7 +4,7 @@ use tagma_core::ErrorKind;
 use tagma_core::catalog::codec;
 use tagma_core::time::TimeError;
 use tagma_engine::{alive, eval};
-use tagma_sql::{BrokenOff, Late, everybody, person_rows};
+use tagma_sql::{BrokenOff, Late, global, person_rows};
 
 use super::run_tags;
 use super::snapshot::TableError;
@@ -44,7 +44,7 @@ pub enum Error {
     PersonRows(#[from] person_rows::Error),
     /// A part of a query over everybody has no answer here.
     #[error("the shard cannot execute the SQL")]
-    Everybody(#[from] everybody::Error),
+    Everybody(#[from] global::Error),
     /// A zone is not known here.
     #[error("unknown time zone")]
     Zone(#[from] TimeError),

@@ -7,7 +7,7 @@ use futures::stream::{BoxStream, StreamExt};
 use tagma_core::job::SqlQuestion;
 use tagma_core::time;
 use tagma_engine::OrdinalSet;
-use tagma_sql::everybody::{PartRef, Question, answer_part};
+use tagma_sql::global::{PartRef, Question, answer_part};
 use tagma_sql::tables::{EnginePeople, EngineTag};
 use tagma_sql::{ShardAt, SqlThreads, Stop, to_ipc};
 

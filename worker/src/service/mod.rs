@@ -24,10 +24,10 @@ use crate::agent::{Contact, Owned};
 use crate::exec::{Pool, SqlThreads};
 use crate::tags::Tags;
 pub(crate) use tagma_sql::{
-    everybody::{
+    from_ipc,
+    global::{
         ExchangeServer, GatherError, GatheredRows, PartReader, PartRef, Peers, ShardLocation,
     },
-    from_ipc,
 };
 
 /// Answers for the shards of this worker.

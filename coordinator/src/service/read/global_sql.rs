@@ -12,7 +12,7 @@ use tagma_core::{
     segment::{Scope, TagSlot},
     time::zone,
 };
-use tagma_sql::everybody::{self, Answer, Question, answer_columns, ask, table_columns};
+use tagma_sql::global::{self, Answer, Question, answer_columns, ask, table_columns};
 
 use crate::{
     error::{Error, Result},
@@ -156,6 +156,6 @@ fn planned_here(question: SqlQuestion) -> Result<Question> {
 }
 
 /// An error of SQL, in its own words and those of its causes.
-pub(in crate::service) fn failed(error: everybody::Error) -> Error {
+pub(in crate::service) fn failed(error: global::Error) -> Error {
     Error::wrap(error.kind(), &error).with_diagnostic(error.diagnostic())
 }

@@ -9,7 +9,7 @@ use arrow::{
 };
 use futures::TryStreamExt;
 use tagma_core::{ErrorKind, OneId, ShardId, catalog::JobId};
-use tagma_sql::{everybody::Answer, to_ipc};
+use tagma_sql::{global::Answer, to_ipc};
 use tagma_store::{Nonce, ObjectKind, Store, encode_single};
 
 use crate::{

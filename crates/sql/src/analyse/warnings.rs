@@ -13,7 +13,7 @@ use tagma_core::schema::{Name, TableSchema, TagKind};
 use tagma_core::time::Zone;
 
 use super::lists::input_schema;
-use crate::everybody::Question;
+use crate::global::Question;
 use crate::guard::read_query;
 use crate::session::{Family, family, in_sql_terms, planning_session, written_plan};
 

@@ -15,11 +15,11 @@ use tagma_core::time::{Zone, local_midnight, print_date};
 use tagma_engine::eval::RowLeaves;
 use tagma_engine::timeline::{IndexedRows, Matcher, TiedRow, TimelineSearch, Workspace};
 
-use super::answers::ChunkAnswers;
 use super::batch::RowBatch;
 use super::conditions::{certain, satisfying, uncertain};
 use super::error::Error;
 use super::indexed::SourceIndex;
+use super::results::ChunkAnswers;
 use super::tally::Tally;
 use crate::arrow_types::SEQ;
 use crate::columns::numbers;

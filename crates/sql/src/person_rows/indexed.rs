@@ -14,12 +14,12 @@ use tagma_core::schema::{ColumnType, Name};
 use tagma_core::segment::RowQuery;
 use tagma_engine::timeline::{Block, RowFilter};
 
-use super::answers::ChunkAnswers;
 use super::batch::{RowBatch, declared};
 use super::conditions::certain;
 use super::error::Error;
 use super::index_plan::IndexPlan;
 use super::reader::Range;
+use super::results::ChunkAnswers;
 use super::tally::Tally;
 use crate::arrow_types::{SEQ, column_data_type};
 use crate::columns::numbers;

@@ -14,14 +14,13 @@
 //! the engine chunk by chunk. Conditions and arguments mean what they mean for tags: what the
 //! columns-at-a-time forms do not cover is computed by [`tagma_core::segment::scalar`].
 
-mod answers;
-mod ask;
 mod batch;
 mod cells;
 mod conditions;
 mod distinct;
 mod edge;
 mod error;
+mod evaluate;
 mod extremes;
 mod feed;
 mod in_order;
@@ -36,6 +35,7 @@ mod paths;
 mod pruning;
 mod reader;
 mod recent;
+mod results;
 mod span;
 mod sums;
 mod tally;
@@ -43,6 +43,6 @@ mod tally;
 mod tests;
 mod uniform;
 
-pub use self::ask::{ShardRows, ask_person, count_paths, find_people, find_people_in_parts};
 pub use self::error::Error;
+pub use self::evaluate::{ShardRows, ask_person, count_paths, find_people, find_people_in_parts};
 pub use self::recent::{RecentRow, RowPosition, recent_rows};

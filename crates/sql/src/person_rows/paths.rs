@@ -9,12 +9,12 @@ use tagma_core::segment::scalar::EvalError;
 use tagma_core::segment::{PathRule, RowFigure, RowPath, RowQuery};
 use tagma_core::time::Zone;
 
-use super::answers::ChunkAnswers;
 use super::batch::RowBatch;
 use super::cells::Cell;
 use super::conditions::{certain, satisfying, uncertain};
 use super::error::Error;
 use super::in_order::instants;
+use super::results::ChunkAnswers;
 use super::tally::Tally;
 
 /// Approximate bytes of a distinct label, without its text.

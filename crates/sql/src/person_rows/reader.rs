@@ -14,7 +14,6 @@ use tagma_engine::alive::AliveView;
 use tagma_engine::eval::RowLeaves;
 use tagma_engine::timeline::Workspace;
 
-use super::answers::ChunkAnswers;
 use super::batch::{RowBatch, declared};
 use super::conditions::certain;
 use super::error::Error;
@@ -25,6 +24,7 @@ use super::indexed::SourceIndex;
 use super::lookup::Lookup;
 use super::paths::PathRows;
 use super::pruning::needed;
+use super::results::ChunkAnswers;
 use crate::run::BlockReader;
 use crate::tables::{ShardTable, TableAt};
 

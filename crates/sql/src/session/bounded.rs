@@ -12,7 +12,7 @@ use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
 use datafusion::physical_plan::{ChildrenPropertiesMode, ExecutionPlan, ReplaceChildrenOptions};
 use datafusion_distributed::NetworkBoundaryExt;
 
-use super::held::{Held, Rows};
+use super::reservation::{Held, Rows};
 use super::stop::Stop;
 use super::stoppable::Stoppable;
 

@@ -4,7 +4,7 @@ use datafusion::common::DataFusionError;
 use tagma_core::ErrorKind;
 
 use super::stop::Stopped;
-use crate::everybody::GatherError;
+use crate::global::GatherError;
 use crate::run;
 use crate::tables::PeopleError;
 

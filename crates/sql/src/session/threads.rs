@@ -162,7 +162,7 @@ mod tests {
     use tokio::sync::oneshot;
 
     use super::*;
-    use crate::everybody::Error;
+    use crate::global::Error;
     use crate::test_world::{World, block_on};
 
     #[test]

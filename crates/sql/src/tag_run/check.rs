@@ -8,7 +8,7 @@ use super::error::Error;
 use super::job::TagSpec;
 use super::plan::plan;
 use crate::analyse::{Reach, TagQuery};
-use crate::everybody::Question;
+use crate::global::Question;
 use crate::session::SqlRuntime;
 
 /// Plans the tag's SQL over empty `tables` and `people` with `tags`: what `validate` and `plan`

@@ -21,7 +21,7 @@ use super::job::{TagPart, TagSpec};
 use super::shape::TagShape;
 use super::shared_plan::shared_plan;
 use crate::analyse::{Reach, check_written, reads_clock, warnings};
-use crate::everybody::Question;
+use crate::global::Question;
 use crate::guard::read_query;
 use crate::session::{SqlRuntime, Stop, build_session, on_deep_stack, written_plan_in};
 use crate::tables::PEOPLE;

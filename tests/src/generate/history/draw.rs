@@ -16,7 +16,7 @@ use super::{
     super::{Coverage, Generator, values::Source, world::random_zone},
     aggregate::Aggregate,
     definitions,
-    everybody::Everybody,
+    global::Everybody,
     ledger::Ledger,
     list::Listed,
     named,

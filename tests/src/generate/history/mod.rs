@@ -13,7 +13,7 @@
 mod aggregate;
 mod definitions;
 mod draw;
-mod everybody;
+mod global;
 mod ledger;
 mod list;
 mod rows;

@@ -5,7 +5,7 @@ use tagma_core::{
     segment::Expr,
 };
 
-use super::{aggregate::Aggregate, everybody::Everybody, table::Table};
+use super::{aggregate::Aggregate, global::Everybody, table::Table};
 
 /// A tag's definition at some time.
 #[derive(Debug, Clone)]

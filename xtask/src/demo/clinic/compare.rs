@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use anyhow::{Context, Result, bail, ensure};
 
 use super::people::{IDENTIFIERS, oneid, text};
+use super::reference::{Chosen, Somebody, Tags, World, is_in};
 use super::run::{AS_OF, Stand, members};
-use super::second::{Chosen, Somebody, Tags, World, is_in};
 use crate::demo::text::thousands;
 
 /// Differences that an error names.

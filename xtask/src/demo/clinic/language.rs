@@ -11,8 +11,8 @@ use anyhow::{Context, Result, bail, ensure};
 
 use super::compare::owner;
 use super::people::{IDENTIFIERS, oneid};
+use super::reference::{Facts, Listed, World, chosen};
 use super::run::{AS_OF, Stand, members};
-use super::second::{Facts, Listed, World, chosen};
 use crate::demo::text::thousands;
 
 /// The folder of the definitions.

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
+use super::reference::World;
 use super::run::Stand;
-use super::second::World;
 use crate::demo::client::number;
 use crate::demo::text::{thousands, took};
 

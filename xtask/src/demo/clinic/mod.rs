@@ -6,8 +6,8 @@ mod compare;
 mod language;
 mod load;
 mod people;
+mod reference;
 mod run;
-mod second;
 mod summary;
 
 pub(crate) use self::run::{Processes, Settings, run};

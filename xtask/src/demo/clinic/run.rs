@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 
-use super::second::World;
+use super::reference::World;
 use super::summary::Summary;
 use super::{audiences, compare, language, load, people};
 use crate::cargo::Workspace;

@@ -13,7 +13,7 @@ use tagma_core::{
     segment::Expr,
 };
 use tagma_sql::{
-    everybody::Answer,
+    global::Answer,
     tag_run::{PersonValues, inferred_tag_kind},
 };
 

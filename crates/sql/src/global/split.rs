@@ -19,7 +19,7 @@ use super::gather::{Gather, PartRef, PartTable};
 use super::ordered::is_sorted;
 use super::pushdown::TagAggregate;
 use super::ranked::ranked;
-use super::two_steps::{TwoSteps, renamed};
+use super::two_phase::{TwoSteps, renamed};
 use crate::analyse::{Rows, rows_of};
 use crate::arrow_types::ONEID;
 use crate::tables::PEOPLE;

@@ -21,7 +21,7 @@ use super::error::Error;
 use super::exchange::{Prefetch, Topology, distribute, needs_exchange};
 use super::gather::{Gather, GatherError};
 use super::plan::{physical, with_warnings};
-use super::question::Question;
+use super::query::Question;
 use super::scalars::{answered, row_of, subqueries};
 use super::split::{Part, Splitter};
 use crate::analyse::{Reach, describe};

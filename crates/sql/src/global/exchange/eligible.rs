@@ -9,7 +9,7 @@ use datafusion::physical_plan::ExecutionPlan;
 use crate::session::is_arithmetic;
 
 /// Whether the plan has an operator that can be partitioned by a key.
-pub(in crate::everybody) fn needs_exchange(plan: &LogicalPlan) -> Result<bool> {
+pub(in crate::global) fn needs_exchange(plan: &LogicalPlan) -> Result<bool> {
     let is_partitioned = |expr: &Expr| match expr.clone().unalias() {
         Expr::WindowFunction(call) => !call.params.partition_by.is_empty(),
         _ => false,

@@ -16,7 +16,7 @@ use super::rows::PeopleRows;
 /// Unknown fields are rejected, so a worker plans the SQL if a later version adds one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(in crate::everybody) struct TagAggregate {
+pub(in crate::global) struct TagAggregate {
     /// The tags that are read, by slot.
     pub(super) tags: Vec<TagSlot>,
     pub(super) filter: Predicate,
@@ -45,7 +45,7 @@ pub(super) enum Function {
 
 impl TagAggregate {
     /// `None` if the part has another form.
-    pub(in crate::everybody) fn of(part: &LogicalPlan) -> Option<Self> {
+    pub(in crate::global) fn of(part: &LogicalPlan) -> Option<Self> {
         let LogicalPlan::Aggregate(aggregate) = part else {
             return None;
         };
@@ -67,13 +67,13 @@ impl TagAggregate {
         })
     }
 
-    /// The bytes of [`crate::everybody::PartRef::people_aggregate`].
-    pub(in crate::everybody) fn encode(&self) -> Bytes {
+    /// The bytes of [`crate::global::PartRef::people_aggregate`].
+    pub(in crate::global) fn encode(&self) -> Bytes {
         codec::encode(self).into()
     }
 
     /// `None` for no bytes, and for those of a version that this one does not understand.
-    pub(in crate::everybody) fn decode(bytes: &[u8]) -> Option<Self> {
+    pub(in crate::global) fn decode(bytes: &[u8]) -> Option<Self> {
         let aggregate: Self = codec::decode(bytes, "aggregate of tags").ok()?;
         let measured = aggregate.outputs.iter().filter_map(|output| match output {
             Output::People => None,

@@ -22,7 +22,7 @@ use crate::tag_run::ShardAt;
 ///
 /// Subquery expressions are left alone. DataFusion compares them by their plans, and two scans
 /// with different sources compare equal.
-pub(in crate::everybody) fn with_filtered_scans(
+pub(in crate::global) fn with_filtered_scans(
     plan: LogicalPlan,
     shard: &ShardAt,
     stop: &Stop,

@@ -17,8 +17,8 @@ use tagma_engine::alive::LiveBitmap;
 use tagma_engine::section::{SectionBuilder, SectionFormat, TagSection};
 
 use super::cluster::{asked_of, chance, texts};
-use crate::everybody::Question;
-use crate::everybody::pushdown::TagAggregate;
+use crate::global::Question;
+use crate::global::pushdown::TagAggregate;
 use crate::session::Stop;
 use crate::tables::{EnginePeople, EngineTag, PeopleError, PeopleSource, TagReader};
 use crate::tag_run::ShardAt;

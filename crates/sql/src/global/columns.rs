@@ -10,7 +10,7 @@ use datafusion::logical_expr::LogicalPlan;
 
 use super::error::Error;
 use super::plan::optimised;
-use super::question::Question;
+use super::query::Question;
 use crate::session::{BrokenOff, SqlRuntime, build_session, on_deep_stack};
 use crate::tables::{PEOPLE, PeopleTable, ShardTable};
 

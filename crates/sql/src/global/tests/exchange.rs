@@ -13,7 +13,7 @@ use tower::ServiceExt;
 use super::cluster::{Cluster, asked, cluster, people, texts};
 use super::same::drawn;
 use crate::SqlThreads;
-use crate::everybody::{
+use crate::global::{
     Error, ExchangeServer, Gather, GatherError, GatheredRows, PartReader, PartRef, PeerChannel,
     Peers, ShardLocation, Topology, ask,
 };

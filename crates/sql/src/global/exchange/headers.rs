@@ -7,7 +7,7 @@ use datafusion::common::{DataFusionError, Result};
 use http::{HeaderMap, HeaderValue};
 use tagma_core::AsOf;
 
-use crate::everybody::Question;
+use crate::global::Question;
 use crate::session::Stop;
 
 const BUILD: &str = "tagma-sql-build";

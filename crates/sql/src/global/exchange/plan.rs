@@ -21,16 +21,16 @@ use super::eligible::{has_reversed_function, is_portable};
 use super::headers;
 use super::scan::{PARTITIONS, PartScan, ScanCodec};
 use super::topology::Topology;
-use crate::everybody::Question;
-use crate::everybody::ordered::{is_sorted, sorted};
-use crate::everybody::split::Part;
+use crate::global::Question;
+use crate::global::ordered::{is_sorted, sorted};
+use crate::global::split::Part;
 use crate::session::{Stop, bounded, register_operators, stopping};
 
 /// Bytes that a task receives ahead of its consumer, per partition and sending worker.
 const BUFFER_BYTES: usize = 1024 * 1024;
 
 /// Starts `rest`, the plan above `parts`, on the workers. `None` if it cannot run there.
-pub(in crate::everybody) async fn distribute(
+pub(in crate::global) async fn distribute(
     state: SessionState,
     question: &Question,
     rest: LogicalPlan,

@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use tagma_core::catalog::codec;
 
 use super::topology::{PartReader, ShardLocation};
-use crate::everybody::gather::with_schema;
+use crate::global::gather::with_schema;
 use crate::{from_ipc, to_ipc};
 
 /// Partitions of each task. With one, DataFusion would plan no exchange at all.

@@ -17,7 +17,7 @@ use tokio::runtime::Handle;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::aggregate::{Function, Output, TagAggregate};
-use crate::everybody::{Error, PartRows};
+use crate::global::{Error, PartRows};
 use crate::session::{BrokenOff, SqlRuntime, Stop};
 use crate::tables::{PeopleError, raw_array};
 use crate::tag_run::ShardAt;
@@ -49,7 +49,7 @@ struct Execution {
 impl TagAggregate {
     /// The rows over `shard`, in the order in which their groups first appear. Returns `None` if
     /// the keys have too many combinations in this shard or too little memory is free.
-    pub(in crate::everybody) fn rows(
+    pub(in crate::global) fn rows(
         self,
         runtime: &SqlRuntime,
         shard: &ShardAt,

@@ -14,28 +14,28 @@
 //! Rows of parts come through [`Gather`]. If they are many, the workers run the rest together, and
 //! only that plan is serialized (`exchange`).
 
-mod ask;
 mod columns;
+mod empty_population;
 mod error;
 mod exchange;
+mod execute;
 mod gather;
-mod nobody;
 mod ordered;
 mod part;
 mod plan;
 mod pushdown;
-mod question;
+mod query;
 mod ranked;
 mod scalars;
 mod split;
 #[cfg(test)]
 mod tests;
-mod two_steps;
+mod two_phase;
 
-pub use self::ask::{Answer, ask};
 pub use self::columns::{answer_columns, table_columns};
 pub use self::error::Error;
 pub use self::exchange::{ExchangeServer, PartReader, PeerChannel, Peers, ShardLocation, Topology};
+pub use self::execute::{Answer, ask};
 pub use self::gather::{Gather, GatherError, GatheredRows, PartRef};
 pub use self::part::{PartRows, answer_part};
-pub use self::question::Question;
+pub use self::query::Question;

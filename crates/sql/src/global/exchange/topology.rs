@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use tagma_core::{ShardEpoch, ShardId};
 
 use super::peers::Peers;
-use crate::everybody::{GatherError, GatheredRows, PartRef};
+use crate::global::{GatherError, GatheredRows, PartRef};
 
 /// A shard and the worker that serves it for one query.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

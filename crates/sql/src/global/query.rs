@@ -6,7 +6,7 @@ use tagma_core::schema::{Name, TableSchema, TagKind};
 use tagma_core::time::Zone;
 use tagma_core::{AsOf, LogIndex, ShardId};
 
-use super::nobody::Nobody;
+use super::empty_population::Nobody;
 use crate::session::SessionSpec;
 use crate::tables::TableAt;
 

@@ -12,7 +12,7 @@ use tagma_core::schema::{TableKind, TagKind};
 use tagma_core::time::Zone;
 use tagma_core::{AsOf, LogIndex, OneId, ShardId, Value};
 
-use crate::everybody::{
+use crate::global::{
     Error, Gather, GatherError, GatheredRows, PartRef, Question, answer_columns, answer_part, ask,
 };
 use crate::session::SqlRuntime;

@@ -17,7 +17,7 @@ use tagma_core::schema::{Column, ColumnType, TableKind, TableSchema};
 use tagma_core::{AsOf, LogIndex, ShardId};
 
 use super::cluster::{asked_of, oneid};
-use crate::everybody::Question;
+use crate::global::Question;
 use crate::tables::TableAt;
 use crate::tag_run::ShardAt;
 use crate::test_world::{FakePeople, MARCH, World, chain, name, table, zone};

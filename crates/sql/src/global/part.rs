@@ -12,7 +12,7 @@ use super::error::Error;
 use super::gather::PartRef;
 use super::plan::{optimised, physical};
 use super::pushdown::{TagAggregate, with_filtered_scans};
-use super::question::Question;
+use super::query::Question;
 use super::scalars::{answered, subqueries};
 use super::split::{Part, Splitter};
 use crate::session::{SessionSpec, SqlRuntime, Stop, build_session, on_deep_stack};

@@ -10,7 +10,7 @@ use datafusion::prelude::SessionContext;
 use super::columns::table_columns;
 use super::error::Error;
 use super::ordered::ordered;
-use super::question::Question;
+use super::query::Question;
 use crate::analyse::{check_lists, check_times, reach, warnings};
 use crate::arrow_types::ONEID;
 use crate::guard::{read_ad_hoc_query, read_query};

@@ -21,7 +21,7 @@ use tagma_core::ErrorKind;
 use tokio::runtime::Handle;
 use url::Url;
 
-use crate::everybody::GatherError;
+use crate::global::GatherError;
 use crate::metrics;
 
 /// A gRPC channel to a worker.

@@ -18,10 +18,10 @@ use tagma_engine::chunk::{CHUNK_ORDINALS, ChunkSet, chunk_count, chunk_len, join
 use tagma_engine::eval::{RowLeaves, Sections};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::answers::ChunkAnswers;
 use super::error::Error;
 use super::pruning::{of_people, of_person};
 use super::reader::{ChunkPass, Range, Reader};
+use super::results::ChunkAnswers;
 use crate::session::{SqlRuntime, scan_context};
 use crate::tables::TableAt;
 

@@ -8,8 +8,8 @@ use std::sync::{Arc, OnceLock};
 use arrow::array::RecordBatch;
 use futures::{StreamExt, TryStreamExt, stream};
 
-use crate::everybody::split::Part;
-use crate::everybody::{Gather, GatherError, GatheredRows, PartRef};
+use crate::global::split::Part;
+use crate::global::{Gather, GatherError, GatheredRows, PartRef};
 use crate::tables::slice_bytes;
 
 /// An input of this size is large, however few rows it has.
@@ -17,19 +17,19 @@ const BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// A [`Gather`] for one plan that serves prefetched parts from memory.
 #[derive(Debug)]
-pub(in crate::everybody) struct Prefetch {
+pub(in crate::global) struct Prefetch {
     shards: Arc<dyn Gather>,
     parts: OnceLock<BTreeMap<u32, Vec<RecordBatch>>>,
 }
 
 impl Prefetch {
-    pub(in crate::everybody) fn new(shards: Arc<dyn Gather>) -> Self {
+    pub(in crate::global) fn new(shards: Arc<dyn Gather>) -> Self {
         let parts = OnceLock::new();
         Self { shards, parts }
     }
 
     /// Whether `parts` together have fewer than `limit` rows.
-    pub(in crate::everybody) async fn is_small(
+    pub(in crate::global) async fn is_small(
         &self,
         parts: &[Part],
         limit: usize,
