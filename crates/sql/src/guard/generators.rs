@@ -5,11 +5,10 @@
 //! the join's left side after planning.
 
 use std::mem::take as take_all;
-use std::ops::ControlFlow;
 
 use sqlparser::ast::{
     Expr, FunctionArg, Ident, Join, JoinConstraint, JoinOperator, LateralView, Query, Select,
-    SelectItem, SetExpr, TableAlias, TableFactor, TableWithJoins, Value, visit_expressions,
+    SelectItem, SetExpr, TableAlias, TableFactor, TableWithJoins, Value,
 };
 use sqlparser::dialect::GenericDialect;
 use sqlparser::parser::Parser;
@@ -17,6 +16,7 @@ use sqlparser::parser::Parser;
 use super::error::{Error, Place, place_of, refused, syntax};
 use super::rewrite::Rewriter;
 use super::syntax::{arguments, call, number, plain_name, positional, take};
+use super::walk::{Node, Step, walk_expr};
 use crate::session::UNNEST_ELEMENT;
 
 const GENERATORS: [&str; 8] = [
@@ -345,10 +345,14 @@ impl Generator {
 }
 
 fn reads_columns(array: &Expr) -> bool {
-    let found = visit_expressions(array, |expr| match expr {
-        Expr::Identifier(name) if name.value.starts_with('@') => ControlFlow::Continue(()),
-        Expr::Identifier(_) | Expr::CompoundIdentifier(_) => ControlFlow::Break(()),
-        _ => ControlFlow::Continue(()),
+    let mut found = false;
+    let _never_fails = walk_expr(&mut array.clone(), &mut |step| {
+        found |= match step {
+            Step::Enter(Node::Expr(Expr::Identifier(name))) => !name.value.starts_with('@'),
+            Step::Enter(Node::Expr(Expr::CompoundIdentifier(_))) => true,
+            _ => false,
+        };
+        Ok(())
     });
-    found.is_break()
+    found
 }

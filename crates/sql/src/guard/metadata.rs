@@ -2,26 +2,32 @@
 //!
 //! Only ad-hoc queries get these. A tag's values must not depend on the server or the caller.
 
-use std::ops::ControlFlow;
-
 use arrow::datatypes::SchemaRef;
 use sqlparser::ast::{
     Expr, Ident, ObjectNamePart, Query, Select, SelectItem, TableAlias, TableFactor, Value,
-    VisitMut, VisitorMut,
 };
 use sqlparser::parser::Parser;
 
 use super::dialect::TagmaDialect;
 use super::error::{self, Error, place_of, refused};
 use super::information_schema::{NAME, VIEWS, view_sql};
+use super::walk::{Node, Step, walk_query};
 use crate::session::{CATALOG, SCHEMA};
 
 /// Lists the tables that the caller may read, with their columns.
 pub(crate) type TableList<'a> = dyn Fn() -> Vec<(String, SchemaRef)> + 'a;
 
 pub(super) fn expand(query: &mut Query, tables: &TableList<'_>) -> Result<(), Error> {
-    let outcome = query.visit(&mut Expander { tables });
-    outcome.break_value().map_or(Ok(()), Err)
+    let expander = Expander { tables };
+    walk_query(query, &mut |step| {
+        match step {
+            Step::Enter(Node::Select(select)) => name_columns(select),
+            Step::Leave(Node::Table(table)) => expander.expand_view(table)?,
+            Step::Leave(Node::Expr(expr)) => expand_expr(expr),
+            _ => {}
+        }
+        Ok(())
+    })
 }
 
 struct Expander<'a> {
@@ -67,36 +73,25 @@ impl Expander<'_> {
     }
 }
 
-impl VisitorMut for Expander<'_> {
-    type Break = Error;
-
-    /// Names a column after the call, not after its value.
-    fn pre_visit_select(&mut self, select: &mut Select) -> ControlFlow<Error> {
-        for item in &mut select.projection {
-            if let SelectItem::UnnamedExpr(call) = item
-                && let Some(expr) = constant(call)
-            {
-                let alias = Ident::with_quote('"', call.to_string());
-                *item = SelectItem::ExprWithAlias { expr, alias };
-            }
-        }
-        ControlFlow::Continue(())
-    }
-
-    fn post_visit_table_factor(&mut self, table: &mut TableFactor) -> ControlFlow<Error> {
-        let outcome = self.expand_view(table);
-        outcome.map_or_else(ControlFlow::Break, ControlFlow::Continue)
-    }
-
-    fn post_visit_expr(&mut self, expr: &mut Expr) -> ControlFlow<Error> {
-        if let Some(value) = constant(expr) {
-            *expr = value;
-        } else if let Expr::CompoundIdentifier(parts) = expr
-            && let Some(column @ [_, _]) = within_schema(parts)
+/// Names a column after the call, not after its value.
+fn name_columns(select: &mut Select) {
+    for item in &mut select.projection {
+        if let SelectItem::UnnamedExpr(call) = item
+            && let Some(expr) = constant(call)
         {
-            *parts = column.to_vec();
+            let alias = Ident::with_quote('"', call.to_string());
+            *item = SelectItem::ExprWithAlias { expr, alias };
         }
-        ControlFlow::Continue(())
+    }
+}
+
+fn expand_expr(expr: &mut Expr) {
+    if let Some(value) = constant(expr) {
+        *expr = value;
+    } else if let Expr::CompoundIdentifier(parts) = expr
+        && let Some(column @ [_, _]) = within_schema(parts)
+    {
+        *parts = column.to_vec();
     }
 }
 

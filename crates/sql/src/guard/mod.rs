@@ -30,6 +30,7 @@ mod tables;
 #[cfg(test)]
 mod tests;
 mod tokens;
+mod walk;
 
 pub(crate) use self::aliases::ALIASES;
 pub use self::error::{Error, Place};

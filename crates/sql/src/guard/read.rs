@@ -28,9 +28,9 @@ pub fn check_text(sql: &str) -> Result<(), Error> {
 /// # Errors
 /// [`Error`] says what is not allowed, where, and what to write instead.
 pub(crate) fn read_query(sql: &str) -> Result<Box<Query>, Error> {
-    let query = rewritten(sql)?;
-    allowed::check(&query)?;
-    tables::check(&query)?;
+    let mut query = rewritten(sql)?;
+    allowed::check(&mut query)?;
+    tables::check(&mut query)?;
     Ok(query)
 }
 
@@ -38,9 +38,9 @@ pub(crate) fn read_query(sql: &str) -> Result<Box<Query>, Error> {
 pub(crate) fn read_ad_hoc_query(sql: &str, visible: &TableList<'_>) -> Result<Box<Query>, Error> {
     let mut query = rewritten(sql)?;
     // Views count as tables, which bounds their expansion.
-    tables::check(&query)?;
+    tables::check(&mut query)?;
     metadata::expand(&mut query, visible)?;
-    allowed::check(&query)?;
+    allowed::check(&mut query)?;
     Ok(query)
 }
 

@@ -1,17 +1,12 @@
 //! Rewrites forms that DataFusion lacks, or would plan with another meaning or too deeply.
 
-use std::convert::Infallible;
-use std::ops::ControlFlow;
-
-use sqlparser::ast::{
-    BinaryOperator, Expr, Ident, Query, Select, SelectItem, UnaryOperator, VisitMut, VisitorMut,
-    visit_expressions, visit_expressions_mut,
-};
+use sqlparser::ast::{BinaryOperator, Expr, Ident, Query, Select, SelectItem, UnaryOperator};
 use tagma_core::limits::SEGMENT_NODES_MAX;
 
 use super::aliases::{self, Alias};
 use super::error::{Error, place_of};
 use super::syntax::{arguments, binary, call, nested, null, number, plain_name, rename, take};
+use super::walk::{Node, Step, walk_expr, walk_query};
 use super::{calls, generators, grouping, operators};
 
 /// Levels of expressions, chains of AND and OR balanced.
@@ -24,7 +19,7 @@ pub(super) fn rewrite(query: &mut Query) -> Result<(), Error> {
         depth: 0,
         copied: 0,
     };
-    query.visit(&mut rewriter).break_value().map_or(Ok(()), Err)
+    walk_query(query, &mut |step| rewriter.step(step))
 }
 
 pub(super) struct Rewriter {
@@ -33,52 +28,55 @@ pub(super) struct Rewriter {
     copied: usize,
 }
 
-fn stop_at(result: Result<(), Error>) -> ControlFlow<Error> {
-    result.map_or_else(ControlFlow::Break, ControlFlow::Continue)
+/// Names a column after the alias that was written, not after the SQL that replaces it.
+fn name_columns(select: &mut Select) {
+    for item in &mut select.projection {
+        if let SelectItem::UnnamedExpr(expr) = item
+            && let Expr::Function(function) = expr
+            && aliases::contains(&plain_name(&function.name))
+        {
+            let alias = Ident::with_quote('"', function.to_string());
+            *item = SelectItem::ExprWithAlias {
+                expr: take(expr),
+                alias,
+            };
+        }
+    }
 }
 
-impl VisitorMut for Rewriter {
-    type Break = Error;
-
-    /// Names a column after the alias that was written, not after the SQL that replaces it.
-    fn pre_visit_select(&mut self, select: &mut Select) -> ControlFlow<Error> {
-        for item in &mut select.projection {
-            if let SelectItem::UnnamedExpr(expr) = item
-                && let Expr::Function(function) = expr
-                && aliases::contains(&plain_name(&function.name))
-            {
-                let alias = Ident::with_quote('"', function.to_string());
-                *item = SelectItem::ExprWithAlias {
-                    expr: take(expr),
-                    alias,
-                };
+impl Rewriter {
+    fn step(&mut self, step: Step<'_>) -> Result<(), Error> {
+        match step {
+            Step::Enter(Node::Select(select)) => name_columns(select),
+            Step::Leave(Node::Select(select)) => {
+                grouping::rewrite(select)?;
+                generators::rewrite(select, self)?;
             }
+            Step::Enter(Node::Expr(expr)) => self.enter_expr(expr)?,
+            Step::Leave(Node::Expr(expr)) => self.leave_expr(expr)?,
+            _ => {}
         }
-        ControlFlow::Continue(())
+        Ok(())
     }
 
-    fn post_visit_select(&mut self, select: &mut Select) -> ControlFlow<Error> {
-        stop_at(grouping::rewrite(select).and_then(|()| generators::rewrite(select, self)))
-    }
-
-    fn pre_visit_expr(&mut self, expr: &mut Expr) -> ControlFlow<Error> {
+    fn enter_expr(&mut self, expr: &mut Expr) -> Result<(), Error> {
         self.depth += 1;
         if self.depth > DEPTH_MAX {
-            return ControlFlow::Break(Error::TooDeep {
+            return Err(Error::TooDeep {
                 max: DEPTH_MAX,
                 place: Default::default(),
             });
         }
         balance(expr);
-        ControlFlow::Continue(())
+        Ok(())
     }
 
-    fn post_visit_expr(&mut self, expr: &mut Expr) -> ControlFlow<Error> {
+    fn leave_expr(&mut self, expr: &mut Expr) -> Result<(), Error> {
         self.depth -= 1;
         operators::as_call(expr);
         match expr {
-            Expr::Between { .. } => stop_at(self.between(expr)),
-            Expr::Function(_) => stop_at(self.expand(expr)),
+            Expr::Between { .. } => self.between(expr),
+            Expr::Function(_) => self.expand(expr),
             Expr::UnaryOp {
                 op: UnaryOperator::Minus,
                 expr: operand,
@@ -86,27 +84,26 @@ impl VisitorMut for Rewriter {
                 if !matches!(**operand, Expr::Value(_) | Expr::Interval(_)) {
                     *expr = nested(binary(number(0), BinaryOperator::Minus, take(operand)));
                 }
-                ControlFlow::Continue(())
+                Ok(())
             }
-            _ => ControlFlow::Continue(()),
+            _ => Ok(()),
         }
     }
-}
 
-impl Rewriter {
     /// A copy of `expr`. Copies are limited, since nested ones grow exponentially.
     pub(super) fn copy(&mut self, expr: &Expr) -> Result<Expr, Error> {
-        let _ = visit_expressions(expr, |_| {
-            self.copied += 1;
-            ControlFlow::<Infallible>::Continue(())
-        });
+        let mut copy = expr.clone();
+        walk_expr(&mut copy, &mut |step| {
+            self.copied += usize::from(matches!(step, Step::Enter(Node::Expr(_))));
+            Ok(())
+        })?;
         if self.copied > SEGMENT_NODES_MAX {
             return Err(Error::TooDeep {
                 max: DEPTH_MAX,
                 place: place_of(expr),
             });
         }
-        Ok(expr.clone())
+        Ok(copy)
     }
 
     /// A rewritten call of `name` with arguments that are already rewritten.
@@ -148,16 +145,17 @@ impl Rewriter {
     /// The rewritten `body` of an alias, with `args` in place of its parameters.
     fn fill(&mut self, body: &Expr, parameters: &[&str], args: Vec<Expr>) -> Result<Expr, Error> {
         let mut body = body.clone();
-        if let ControlFlow::Break(error) = body.visit(self) {
-            return Err(error);
-        }
+        walk_expr(&mut body, &mut |step| self.step(step))?;
         let mut is_used = vec![false; args.len()];
-        let filled = visit_expressions_mut(&mut body, |part| {
+        walk_expr(&mut body, &mut |step| {
+            let Step::Leave(Node::Expr(part)) = step else {
+                return Ok(());
+            };
             let Expr::Identifier(name) = part else {
-                return ControlFlow::Continue(());
+                return Ok(());
             };
             let Some(position) = parameters.iter().position(|own| *own == name.value) else {
-                return ControlFlow::Continue(());
+                return Ok(());
             };
             let is_copy = std::mem::replace(&mut is_used[position], true);
             let arg = &args[position];
@@ -166,9 +164,9 @@ impl Rewriter {
             } else {
                 Ok(arg.clone())
             };
-            stop_at(arg.map(|arg| *part = arg))
-        });
-        filled.break_value().map_or(Ok(body), Err)
+            arg.map(|arg| *part = arg)
+        })?;
+        Ok(body)
     }
 
     fn between(&mut self, between: &mut Expr) -> Result<(), Error> {

@@ -2,21 +2,27 @@
 //! few, each reading the one before twice, is millions of tables to the planner.
 
 use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 
-use sqlparser::ast::{ObjectNamePart, Query, TableFactor, Visit, Visitor};
+use sqlparser::ast::{ObjectNamePart, Query, TableFactor};
 
 use super::error::{Error, place_of};
+use super::walk::{Node, Step, walk_query};
 
 /// Each join has the columns of all tables before it.
 const TABLES_MAX: usize = 100;
 
 /// Refuses a query that reads more.
-pub(super) fn check(query: &Query) -> Result<(), Error> {
-    match query.visit(&mut Count::default()) {
-        ControlFlow::Continue(()) => Ok(()),
-        ControlFlow::Break(error) => Err(error),
-    }
+pub(super) fn check(query: &mut Query) -> Result<(), Error> {
+    let mut count = Count::default();
+    walk_query(query, &mut |step| {
+        match step {
+            Step::Enter(Node::Query(query)) => count.enter_query(query),
+            Step::Enter(Node::Table(table)) => count.add_table(table),
+            Step::Leave(Node::Query(query)) => count.leave_query(query)?,
+            _ => {}
+        }
+        Ok(())
+    })
 }
 
 #[derive(Default)]
@@ -37,18 +43,15 @@ fn address(query: &Query) -> usize {
     std::ptr::from_ref(query).addr()
 }
 
-impl Visitor for Count {
-    type Break = Error;
-
-    fn pre_visit_query(&mut self, query: &Query) -> ControlFlow<Error> {
+impl Count {
+    fn enter_query(&mut self, query: &Query) {
         let with = query.with.iter().flat_map(|with| &with.cte_tables);
         let with = with.map(|cte| (address(&cte.query), cte.alias.name.value.to_lowercase()));
         let with = with.collect();
         self.open.push(Reading { tables: 0, with });
-        ControlFlow::Continue(())
     }
 
-    fn pre_visit_table_factor(&mut self, table: &TableFactor) -> ControlFlow<Error> {
+    fn add_table(&mut self, table: &TableFactor) {
         if let TableFactor::Table { name, .. } = table
             && let Some(reading) = self.open.last_mut()
         {
@@ -58,15 +61,14 @@ impl Visitor for Count {
             let behind = self.named.get(&parts.join("."));
             reading.tables += behind.copied().unwrap_or(1);
         }
-        ControlFlow::Continue(())
     }
 
-    fn post_visit_query(&mut self, query: &Query) -> ControlFlow<Error> {
+    fn leave_query(&mut self, query: &Query) -> Result<(), Error> {
         let Some(Reading { tables, .. }) = self.open.pop() else {
-            return ControlFlow::Continue(());
+            return Ok(());
         };
         if tables > TABLES_MAX {
-            return ControlFlow::Break(Error::TooManyTables {
+            return Err(Error::TooManyTables {
                 max: TABLES_MAX,
                 place: place_of(query),
             });
@@ -82,6 +84,6 @@ impl Visitor for Count {
                 None => outer.tables += tables,
             }
         }
-        ControlFlow::Continue(())
+        Ok(())
     }
 }
