@@ -17,6 +17,7 @@ pub mod journal;
 pub mod known_bug;
 pub mod limits;
 pub mod live;
+pub mod msgpack;
 pub mod number;
 mod order_statistics;
 pub mod quality;

@@ -23,7 +23,7 @@ pub(crate) fn encode<T: Serialize>(value: &T) -> Bytes {
 
 /// Reads and decodes an object.
 pub(crate) async fn load<T: DeserializeOwned>(host: &dyn Host, object: &ObjectRef) -> Result<T> {
-    rmp_serde::from_slice(&host.get(object).await?)
+    tagma_core::msgpack::from_slice(&host.get(object).await?)
         .map_err(|error| Error::corrupt(format!("cannot decode `{}`: {error}", object.key)))
 }
 

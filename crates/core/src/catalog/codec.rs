@@ -8,7 +8,7 @@
 use serde::{Serialize, de::DeserializeOwned};
 
 use super::{Catalog, Entry};
-use crate::{error::ErrorKind, known_bug};
+use crate::{error::ErrorKind, known_bug, msgpack};
 
 const FORMAT: u8 = 1;
 
@@ -30,7 +30,7 @@ pub enum Error {
         what: &'static str,
         /// The decoder's word.
         #[source]
-        source: rmp_serde::decode::Error,
+        source: msgpack::DecodeError,
     },
     /// No bytes at all.
     #[error("cannot decode the {what}: the data is empty")]
@@ -67,7 +67,7 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8], what: &'static str) -> Result<T
     if *format != FORMAT {
         return Err(Error::Format { found: *format });
     }
-    rmp_serde::from_slice(rest).map_err(|source| Error::Damaged { what, source })
+    msgpack::from_slice(rest).map_err(|source| Error::Damaged { what, source })
 }
 
 /// Encodes an entry.

@@ -125,7 +125,7 @@ impl Members {
             let (nonce, rest) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
             let nonce = Nonce::assume_unique_for_key(*nonce);
             let plain = self.key.open_in_place(nonce, Aad::empty(), rest).ok()?;
-            let (oneid, address, staff) = rmp_serde::from_slice(plain).ok()?;
+            let (oneid, address, staff) = tagma_core::msgpack::from_slice(plain).ok()?;
             Some(Member {
                 oneid,
                 address,

@@ -16,9 +16,9 @@ use crate::{
 #[track_caller]
 fn assert_stable<T: Serialize + DeserializeOwned + Debug>(stored: &Value) {
     let bytes = rmp_serde::to_vec_named(stored).expect("any JSON");
-    let value: T = rmp_serde::from_slice(&bytes).expect("a released format");
+    let value: T = crate::msgpack::from_slice(&bytes).expect("a released format");
     let bytes = rmp_serde::to_vec_named(&value).expect("just read");
-    let again: Value = rmp_serde::from_slice(&bytes).expect("just written");
+    let again: Value = crate::msgpack::from_slice(&bytes).expect("just written");
     assert_eq!(&again, stored);
 }
 
