@@ -6,7 +6,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use imbl::{OrdMap, Vector};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de::IgnoredAny};
 
 use super::{level::GOVERNANCE_LEVEL, objects::ObjectRef, outcome::Refusal, state::Catalog};
 use crate::{error::ErrorKind, id::LogIndex, schema::Name};
@@ -74,6 +74,19 @@ pub enum ObjectChange {
     Replace(Vec<ObjectRef>),
 }
 
+/// The part of a `channel/NAME` record that decides its feature level. `tagma-delivery` defines the
+/// whole body.
+#[derive(Deserialize)]
+struct ChannelBody {
+    document: ChannelKeys,
+}
+
+/// The keys of a channel document that were added after [`RECORDS_LEVEL`].
+#[derive(Deserialize)]
+struct ChannelKeys {
+    tag_alerts: Option<IgnoredAny>,
+}
+
 impl RecordChange {
     /// Sets the body of a record and keeps its objects.
     pub fn put(key: impl Into<String>, expected: Expected, body: String) -> Self {
@@ -113,16 +126,24 @@ impl RecordChange {
 
     /// The feature level from which it may be proposed.
     pub(super) fn level(&self) -> u32 {
-        let has_key = |key: &str| match &self.action {
-            RecordAction::Put { body, .. } => body.as_ref().is_some_and(|body| body.contains(key)),
-            RecordAction::Delete => false,
-        };
         match self.key.split_once('/') {
             Some(("policy" | "connector" | "change" | "retired", _)) => GOVERNANCE_LEVEL,
             // Older versions reject a channel that has an unknown key.
-            Some(("channel", _)) if has_key("\"tag_alerts\":") => GOVERNANCE_LEVEL,
+            Some(("channel", _)) if self.sets_tag_alerts() => GOVERNANCE_LEVEL,
             _ => RECORDS_LEVEL,
         }
+    }
+
+    /// Whether the new body is that of a channel with `tag_alerts`.
+    fn sets_tag_alerts(&self) -> bool {
+        let RecordAction::Put {
+            body: Some(body), ..
+        } = &self.action
+        else {
+            return false;
+        };
+        serde_json::from_str::<ChannelBody>(body)
+            .is_ok_and(|body| body.document.tag_alerts.is_some())
     }
 
     fn conflict(&self, problem: &str) -> Refusal {

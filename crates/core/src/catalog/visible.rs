@@ -9,7 +9,7 @@ use imbl::{OrdMap, Vector};
 
 use super::{
     lineage::DataObject,
-    state::{Catalog, FailureReason, RunEnd},
+    state::{Catalog, EndedRun, FailureReason, Job, JobId, RunEnd, TagState},
 };
 use crate::{
     access::mask_identifier,
@@ -20,30 +20,60 @@ use crate::{
 const RUN_ERROR: &str = "the run failed: ask an admin for the error message";
 
 impl Catalog {
-    /// A copy without the `hidden` objects and without every mention of them.
+    /// A copy without the `hidden` objects, in which no table, template or tag run mentions them.
     #[must_use]
     pub fn hiding(&self, hidden: &BTreeSet<DataObject>) -> Self {
         let mut visible = self.clone();
+        if hidden.is_empty() {
+            return visible;
+        }
+        // Never add `..`: a new field must not compile until it is assigned to one of these groups.
+        #[rustfmt::skip]
+        let Self {
+            // Filtered below.
+            tags, segments, lists, templates, tables, load_quality, jobs, ended_runs, failed_jobs,
+            // Not filtered, although they can name hidden objects. Code that shows them to a caller
+            // must filter them, or require a permission.
+            table_rows: _, producers: _, producer_names: _, load_counts: _, table_deletions: _,
+            views: _, last_changes: _, records: _, outcomes_table: _, input_changes: _,
+            requests: _, accounts: _, skipped: _, pins: _,
+            // Identifier types and the state of people, which cannot be hidden.
+            identifiers: _, implicit_identifiers: _, deleted_identifiers: _, people: _, rules: _,
+            pending_merges: _, moved_portions: _, pending_unmerges: _, rows_moved: _,
+            rows_returned: _, pending_undos: _, reresolution: _,
+            // The state of the log, the storage and the cluster, which names no definition.
+            applied: _, term: _, stamp: _, stamps: _, old_stamps: _, floor: _, chain: _, level: _,
+            defined: _, expired_letters: _, journal: _, trimmed: _, checkpoint: _, rows_end: _,
+            unnamed_producers: _, forgotten_producers: _, backups: _, dropped_objects: _,
+            cluster: _, size: _, coordinators: _, workers: _, replication: _, shards: _,
+        } = &mut visible;
         for object in hidden {
             match object {
-                DataObject::Tag(name) => drop(visible.tags.remove(name)),
-                DataObject::Segment(name) => drop(visible.segments.remove(name)),
-                DataObject::List(name) => drop(visible.lists.remove(name)),
-                DataObject::Template(name) => drop(visible.templates.remove(name)),
+                DataObject::Tag(name) => drop(tags.remove(name)),
+                DataObject::Segment(name) => drop(segments.remove(name)),
+                DataObject::List(name) => drop(lists.remove(name)),
+                DataObject::Template(name) => drop(templates.remove(name)),
                 DataObject::Table(name) => {
-                    visible.tables.remove(name);
-                    visible.load_quality.remove(name);
+                    tables.remove(name);
+                    load_quality.remove(name);
                 }
-                DataObject::Column(table, column) => visible.hide_column(table, column),
+                DataObject::Column(table, column) => {
+                    if let Some(history) = tables.get_mut(table) {
+                        *history = history.map(|schema| without_column(schema, column));
+                    }
+                    let loads = load_quality.get_mut(table).into_iter();
+                    for load in loads.flat_map(Vector::iter_mut) {
+                        load.profile.columns.retain(|other| other.name != *column);
+                    }
+                }
                 DataObject::Rows(_) => {}
             }
         }
-        if !hidden.is_empty() {
-            visible.templates = changed(&visible.templates, |history| {
-                *history = history.map(|template| template_hiding(template, hidden));
-            });
-            visible.hide_runs(hidden);
-        }
+        *templates = changed(templates, |history| {
+            *history = history.map(|template| template_hiding(template, hidden));
+        });
+        hide_runs(jobs, ended_runs, tags, hidden);
+        failed_jobs.clear();
         visible
     }
 
@@ -71,52 +101,44 @@ impl Catalog {
             }
         });
     }
+}
 
-    fn hide_column(&mut self, table: &Name, column: &Name) {
-        if let Some(history) = self.tables.get_mut(table) {
-            *history = history.map(|schema| without_column(schema, column));
-        }
-        let loads = self.load_quality.get_mut(table).into_iter();
-        for load in loads.flat_map(Vector::iter_mut) {
-            load.profile.columns.retain(|other| other.name != *column);
+fn hide_runs(
+    jobs: &mut OrdMap<JobId, Job>,
+    ended_runs: &mut Vector<EndedRun>,
+    tags: &mut OrdMap<Name, TagState>,
+    hidden: &BTreeSet<DataObject>,
+) {
+    let is_visible = |name: &Name| !hidden.contains(&DataObject::Tag(name.clone()));
+    let open = changed(jobs, |job| job.tags.retain(|tag| is_visible(&tag.name)));
+    let open = open.into_iter().filter(|(_, job)| !job.tags.is_empty());
+    *jobs = open.collect();
+    // Runs in which a hidden tag took part, or may have: only the first names are recorded.
+    let mut shared = BTreeSet::new();
+    for run in ended_runs.iter_mut() {
+        run.tags
+            .retain(|name| is_visible(name) && tags.contains_key(name));
+        if run.tags.len() != run.tag_count as usize {
+            run.tag_count = run.tags.len() as u32;
+            shared.insert(run.job);
+            if matches!(run.end, RunEnd::Failed(_)) {
+                run.end = RunEnd::Failed(RUN_ERROR.to_owned());
+            }
         }
     }
-
-    fn hide_runs(&mut self, hidden: &BTreeSet<DataObject>) {
-        let is_visible = |name: &Name| !hidden.contains(&DataObject::Tag(name.clone()));
-        let jobs = changed(&self.jobs, |job| {
-            job.tags.retain(|tag| is_visible(&tag.name))
-        });
-        let jobs = jobs.into_iter().filter(|(_, job)| !job.tags.is_empty());
-        self.jobs = jobs.collect();
-        // Runs in which a hidden tag took part, or may have: only the first names are recorded.
-        let mut shared = BTreeSet::new();
-        for run in self.ended_runs.iter_mut() {
-            run.tags
-                .retain(|name| is_visible(name) && self.tags.contains_key(name));
-            if run.tags.len() != run.tag_count as usize {
-                run.tag_count = run.tags.len() as u32;
-                shared.insert(run.job);
-                if matches!(run.end, RunEnd::Failed(_)) {
-                    run.end = RunEnd::Failed(RUN_ERROR.to_owned());
-                }
+    ended_runs.retain(|run| !run.tags.is_empty());
+    let runs = ended_runs.iter().map(|run| run.job);
+    let visible_runs: BTreeSet<_> = runs.filter(|job| !shared.contains(job)).collect();
+    let before = tags.clone();
+    for (name, tag) in before.iter().filter(|(_, tag)| !tag.failures.is_empty()) {
+        let mut tag = tag.clone();
+        for failure in tag.failures.iter_mut() {
+            let is_error = matches!(failure.reason, FailureReason::Error(_));
+            if is_error && !visible_runs.contains(&failure.job) {
+                failure.reason = FailureReason::Error(RUN_ERROR.to_owned());
             }
         }
-        self.ended_runs.retain(|run| !run.tags.is_empty());
-        let runs = self.ended_runs.iter().map(|run| run.job);
-        let visible_runs: BTreeSet<_> = runs.filter(|job| !shared.contains(job)).collect();
-        let tags = self.tags.clone();
-        for (name, tag) in tags.iter().filter(|(_, tag)| !tag.failures.is_empty()) {
-            let mut tag = tag.clone();
-            for failure in tag.failures.iter_mut() {
-                let is_error = matches!(failure.reason, FailureReason::Error(_));
-                if is_error && !visible_runs.contains(&failure.job) {
-                    failure.reason = FailureReason::Error(RUN_ERROR.to_owned());
-                }
-            }
-            self.tags.insert(name.clone(), tag);
-        }
-        self.failed_jobs.clear();
+        tags.insert(name.clone(), tag);
     }
 }
 

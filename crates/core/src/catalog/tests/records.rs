@@ -101,6 +101,42 @@ fn a_policy_needs_its_level_and_rejects_documents_that_were_checked_before_it() 
 }
 
 #[test]
+fn only_a_channel_with_tag_alerts_needs_the_governance_level() {
+    let level = |key, keys: &str| {
+        let body = format!(r#"{{"document":{{"channel":"a",{keys}}},"from_repository":true}}"#);
+        put(key, Expected::Any, &body).level()
+    };
+    let alerts = r#""tag_alerts":{"default":"desk","language":"en"}"#;
+    for (keys, expected) in [
+        (alerts, GOVERNANCE_LEVEL),
+        (r#""tag_alerts" : {}"#, GOVERNANCE_LEVEL),
+        (r#""kind":"webhook""#, RECORDS_LEVEL),
+        (r#""title":"\"tag_alerts\":{}""#, RECORDS_LEVEL),
+        (r#""settings":{"tag_alerts":"x"}"#, RECORDS_LEVEL),
+    ] {
+        assert_eq!(level("channel/a", keys), expected, "{keys}");
+    }
+    assert_eq!(level("campaign/a", alerts), RECORDS_LEVEL);
+    for change in [
+        put("channel/a", Expected::Any, "not JSON"),
+        with_objects("channel/a", ObjectChange::Append(Vec::new())),
+        RecordChange::delete("channel/a", Expected::Any),
+    ] {
+        assert_eq!(change.level(), RECORDS_LEVEL);
+    }
+}
+
+#[test]
+fn a_committed_record_is_applied_whatever_its_level() {
+    let mut log = Log::new();
+    let body = r#"{"document":{"tag_alerts":{}}}"#;
+    let change = put("channel/a", Expected::Absent, body);
+    assert!(change.level() > log.catalog.level);
+    assert_eq!(commit(&mut log, &[change]), Outcome::Done);
+    assert_eq!(&*log.catalog.records["channel/a"].body, body);
+}
+
+#[test]
 fn documents_in_records_are_applied_with_definitions_or_not_at_all() {
     let mut log = Log::new();
     let apply = |log: &mut Log, segments, record| {
