@@ -1,7 +1,8 @@
 //! The release that must not break: `proto/released.binpb`.
 //!
 //! `cargo xtask proto --update` writes it anew, which belongs to making a release: from then on
-//! nothing in it may change.
+//! nothing in it may change. It is replaced only after the check has passed, so it includes every
+//! earlier release.
 
 use prost::Message;
 use prost_types::FileDescriptorSet;
@@ -16,10 +17,6 @@ const UPDATE: &str = "TAGMA_PROTO_UPDATE";
 
 #[test]
 fn what_was_released_is_still_there() {
-    if std::env::var_os(UPDATE).is_some() {
-        let bytes = without_comments(current()).encode_to_vec();
-        std::fs::write(PATH, bytes).expect("released.binpb is written");
-    }
     let bytes = std::fs::read(PATH).expect("proto/released.binpb");
     let released = FileDescriptorSet::decode(bytes.as_slice()).expect("a descriptor set");
     assert!(!released.file.is_empty());
@@ -29,4 +26,8 @@ fn what_was_released_is_still_there() {
         "clients of the last release break:\n{}",
         broken.join("\n")
     );
+    if std::env::var_os(UPDATE).is_some() {
+        let bytes = without_comments(current()).encode_to_vec();
+        std::fs::write(PATH, bytes).expect("released.binpb is written");
+    }
 }
