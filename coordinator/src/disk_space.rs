@@ -10,11 +10,11 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use tagma_core::{ErrorKind, ErrorReason};
+use tagma_core::ErrorKind;
 use tracing::{debug, info, warn};
 
 use crate::{
-    error::{Error, FULL_DISK_RETRY_MS, Result},
+    error::{Error, Result},
     metrics,
 };
 
@@ -78,9 +78,7 @@ impl DiskSpace {
             self.kept
         );
         let error = Error::new(ErrorKind::Exhausted, message);
-        Err(error
-            .retry_after_ms(FULL_DISK_RETRY_MS)
-            .because(ErrorReason::DiskFull))
+        Err(error.because_disk_is_full())
     }
 
     fn shortage(&self, folder: &Path) -> Option<(PathBuf, u64)> {
@@ -104,6 +102,8 @@ mod tests {
         Arc,
         atomic::{AtomicU64, Ordering},
     };
+
+    use tagma_core::ErrorReason;
 
     use super::*;
 

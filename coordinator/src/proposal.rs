@@ -24,6 +24,7 @@ const AGAIN: Duration = Duration::from_millis(20);
 ///
 /// # Errors
 /// NotLeader, Conflict for a changed term, Timeout where the outcome is unknown.
+#[tagma_macros::boxed]
 pub(crate) async fn propose(
     raft: &RaftNode,
     command: Command,
@@ -49,6 +50,7 @@ pub(crate) async fn propose(
 ///
 /// # Errors
 /// As [`propose`], and the refusal's kind.
+#[tagma_macros::boxed]
 pub(crate) async fn propose_accepted(
     raft: &RaftNode,
     command: Command,

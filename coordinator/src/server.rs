@@ -33,9 +33,10 @@ use crate::{
     raft::{Applied, NodeIdentity, RaftNode, RaftSettings},
     sequencer::Sequencer,
     served::Served,
-    service::access::{Access, create_first_admin},
-    service::delivery::LeaderEngine,
-    service::{ActiveRuns, AdmissionClient, Context, MergeWaiters, SegmentPolls, hand_over},
+    service::{
+        ActiveRuns, AdmissionClient, Context, access::create_first_admin, authn::Access, hand_over,
+        project,
+    },
     settings::Settings,
     tasks,
 };
@@ -92,32 +93,22 @@ impl Coordinator {
             served,
             committed_at_start: Arc::default(),
             sequencer: handle,
-            runs: Arc::new(ActiveRuns::default()),
             room: Arc::new(room(&settings, &store)),
             gates: Arc::new(Gates::new(&settings.at_once, processors())),
-            looks: Arc::new(SegmentPolls::new()),
-            moves: Arc::new(MergeWaiters::new()),
-            people_left: Arc::default(),
-            reresolve_left: Arc::default(),
-            split_through: Arc::default(),
             lists: Arc::new(lists),
             node: raft.settings().node_id,
             leaving: CancellationToken::new(),
             access,
             caller: Arc::default(),
-            lineage: Arc::default(),
             uploads: uploads(&settings, raft.settings().node_id)?,
-            results: Arc::default(),
-            deliveries: Arc::new(LeaderEngine::new(raft.clone())),
-            connectors: Arc::default(),
-            manual_clock: Arc::default(),
-            events: Arc::default(),
+            states: Arc::default(),
             raft,
             store,
             directory,
             journal,
             keep_journal: settings.keep_journal,
         };
+        project::install(&context, settings.project_templates);
         let mut coordinator = Self {
             health: HealthCheck::new(context.clone()),
             context,
@@ -267,7 +258,7 @@ impl Coordinator {
             .spawn(tasks::run_live_tags(context.clone(), stop.clone()));
         self.tasks.spawn(tasks::close_orphans(
             context.raft.clone(),
-            context.runs.clone(),
+            ActiveRuns::shared(&context),
             stop.clone(),
         ));
         self.spawn_storage_tasks(settings, checkpoints);

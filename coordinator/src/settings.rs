@@ -8,7 +8,7 @@ use tagma_core::limits::{
 };
 use tagma_proto::channel::Connector;
 
-use crate::service::AuthSettings;
+use crate::service::{AuthSettings, project::ProjectTemplates};
 
 /// Name of every cluster that was not restored from a backup.
 pub(crate) const CLUSTER: &str = "tagma";
@@ -69,6 +69,8 @@ pub struct Settings {
     pub slow_query: Option<Duration>,
     /// What channels may use. Every coordinator needs the same settings, because any may lead.
     pub delivery: DeliverySettings,
+    /// The project templates that clients can request; `None`: there are none.
+    pub project_templates: Option<&'static dyn ProjectTemplates>,
 }
 
 /// The operator's policy for channels.
@@ -190,6 +192,7 @@ impl Settings {
             auth: None,
             slow_query: None,
             delivery: DeliverySettings::default(),
+            project_templates: None,
         }
     }
 

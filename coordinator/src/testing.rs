@@ -10,12 +10,12 @@ use tagma_core::{
     document::{Document, parse_documents},
     schema::Name,
 };
+use tagma_journal::JournalObject;
 use tagma_store::Store;
 use tempfile::TempDir;
 use tokio::time::timeout;
 
 use crate::{
-    journal::JournalObject,
     proposal::propose,
     raft::{RaftNode, RaftSettings},
 };
@@ -77,8 +77,7 @@ impl Alone {
     ) -> (LogIndex, String) {
         let chain = self.raft.catalog().chain + 1;
         let term = self.raft.leadership().borrow().term;
-        let shards = shards.iter().map(|(shard, bytes)| (*shard, vec![bytes]));
-        let object = JournalObject::of_pieces((term, chain), &shards.collect::<Vec<_>>(), identity);
+        let object = JournalObject::of_sections((term, chain), shards, identity);
         let JournalObject { bytes, layout } = object;
         let key = layout.object.key.clone();
         store

@@ -13,6 +13,7 @@ use std::{
 };
 
 use metrics::Gauge;
+use tagma_core::{ErrorKind, ErrorReason, error::ServiceError};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::timeout,
@@ -137,6 +138,14 @@ impl Full {
     /// Milliseconds to wait before the same request.
     pub fn retry_after_ms(&self) -> u64 {
         RETRY_MS
+    }
+}
+
+impl From<Full> for ServiceError {
+    fn from(full: Full) -> Self {
+        Self::new(ErrorKind::Exhausted, full.to_string())
+            .retry_after_ms(full.retry_after_ms())
+            .because(ErrorReason::QueueFull)
     }
 }
 

@@ -3,10 +3,10 @@
 use std::fs;
 use std::process::{Command, Output};
 
+use crate::bucket::{BucketServer, Fault};
 use anyhow::{Context, Result, ensure};
 use hyper::Method;
 use serde_json::Value;
-use tagma_tests::bucket::{BucketServer, Fault};
 use tagma_tests::harness::{Server, binary};
 
 const FLAGS: [&str; 6] = ["--table", "members", "--id", "phone", "--type", "n=int"];

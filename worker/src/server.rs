@@ -148,6 +148,7 @@ impl WorkerHandle {
     /// Asks for other workers to take over what this one holds, and waits until they have, for
     /// `limit` at most, and only while there is a leader who can see to it; how many shards are
     /// left. Where there is no other worker, none are.
+    #[tagma_macros::boxed]
     pub async fn hand_over(&self, limit: Duration) -> usize {
         let Service { owned, contact, .. } = self.service.as_ref();
         owned.leave();
@@ -161,6 +162,7 @@ impl WorkerHandle {
 
     /// Ends all tasks: shards are closed as they are, what is not flushed is in the journal. End
     /// the listener first, so that requests finish.
+    #[tagma_macros::boxed]
     pub async fn shutdown(self) {
         self.stop.cancel();
         self.service.owned.close_all();

@@ -8,6 +8,8 @@ use std::process::Command;
 use anyhow::{Context, Result, bail};
 use serde::Deserialize;
 
+use crate::package::Package;
+
 /// Flags of every build for tests and the demo. Cargo unifies features over the selected packages,
 /// so a command with other flags compiles the dependencies again.
 pub(crate) const TEST_BUILD: &[&str] = &[
@@ -22,6 +24,7 @@ pub(crate) struct Workspace {
     cargo: OsString,
     root: PathBuf,
     target: PathBuf,
+    packages: Vec<Package>,
 }
 
 /// The part of `cargo metadata` that is used here.
@@ -29,6 +32,7 @@ pub(crate) struct Workspace {
 struct Metadata {
     workspace_root: PathBuf,
     target_directory: PathBuf,
+    packages: Vec<Package>,
 }
 
 impl Workspace {
@@ -51,6 +55,7 @@ impl Workspace {
             cargo,
             root: metadata.workspace_root,
             target: metadata.target_directory,
+            packages: metadata.packages,
         })
     }
 
@@ -62,6 +67,11 @@ impl Workspace {
     /// The folder that cargo builds into.
     pub(crate) fn target(&self) -> &Path {
         &self.target
+    }
+
+    /// Its members.
+    pub(crate) fn packages(&self) -> &[Package] {
+        &self.packages
     }
 
     /// A cargo command at the root, without the variables that `cargo run` gave to xtask itself.

@@ -11,7 +11,9 @@ mod bench;
 mod cargo;
 mod commands;
 mod demo;
+mod machine_code;
 mod npm;
+mod package;
 mod program;
 mod random;
 mod scratch;
@@ -24,8 +26,8 @@ use std::process::ExitCode;
 use clap::{Parser, Subcommand};
 
 use crate::commands::{
-    bench as bench_command, chaos, ci, cluster, console, demo as demo_command, proto, simulate,
-    test, tidy as tidy_command,
+    bench as bench_command, chaos, check, ci, cluster, console, demo as demo_command, proto,
+    simulate, test, tidy as tidy_command,
 };
 
 /// Develop, test and check Tagma.
@@ -54,11 +56,13 @@ enum Verb {
     Bench(bench_command::Arguments),
     /// Check size limits, dependency rules and code conventions (a few seconds, builds nothing)
     Tidy,
+    /// Run Clippy on the workspace or on one crate, tests included
+    Check(check::Arguments),
     /// Lint the .proto files and check them for breaking changes
     Proto(proto::Arguments),
     /// Rebuild the web console's API client and assets (needs Node.js)
     Console,
-    /// Run the tests: the default tier, every suite (--all), or suites by name
+    /// Run the tests: the default tier, every suite (--all), suites by name, or one crate (-p)
     Test(test::Arguments),
     /// Run what continuous integration runs: tidy, format, lints, the default test tier
     Ci,
@@ -72,6 +76,7 @@ fn main() -> ExitCode {
         Verb::Simulate(arguments) => simulate::run(&arguments),
         Verb::Bench(arguments) => bench_command::run(&arguments),
         Verb::Tidy => tidy_command::run(),
+        Verb::Check(arguments) => check::run(&arguments),
         Verb::Proto(arguments) => proto::run(&arguments),
         Verb::Console => console::run(),
         Verb::Test(arguments) => test::run(&arguments),

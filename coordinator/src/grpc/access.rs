@@ -10,9 +10,7 @@ use tagma_core::{
 };
 use tagma_proto::pb::access::v1::{
     self as pb,
-    access_service_client::AccessServiceClient,
     access_service_server::{AccessService, AccessServiceServer},
-    auth_service_client::AuthServiceClient,
     auth_service_server::{AuthService, AuthServiceServer},
 };
 use tonic::{Request, Response, Status, metadata::AsciiMetadataValue, service::Routes};
@@ -25,7 +23,7 @@ use super::{
 use crate::{
     error::Error,
     service::{
-        Caller, Context, LeaderService,
+        Caller, Context,
         access::{AccountService, GrantPatch, IssuedToken, TokenEntry, UserPatch},
     },
 };
@@ -70,7 +68,7 @@ impl Accounts {
         let header = request.metadata_mut().remove(AUTHORIZATION);
         let text = header.as_ref().and_then(|header| header.to_str().ok());
         let basic = basic_credentials(text.unwrap_or_default());
-        let bearer = match basic.map_err(|error| status(error.into()))? {
+        let bearer = match basic.map_err(Into::into).map_err(status)? {
             Some((user, password)) => {
                 let password = password.expose().to_owned();
                 let login = request.map(|()| pb::LoginRequest { user, password });

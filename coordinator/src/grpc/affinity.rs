@@ -1,5 +1,6 @@
 //! AffinityService.
 
+use tagma_insight::{AffinityQuery, ItemSource};
 use tagma_proto::pb::insight::v1::{
     AffinityItem, AffinityRequest, AffinityResponse, AffinityRule,
     affinity_service_server::{AffinityService, AffinityServiceServer},
@@ -11,18 +12,18 @@ use super::{
     expression::written,
     guard::PerCaller,
 };
-use crate::service::{AffinityQuery, Context, InsightService, ItemSource};
+use crate::service::{Context, InsightHost};
 
 const ITEMS_DEFAULT: u32 = 50;
 const PEOPLE_MIN_DEFAULT: u64 = 10;
 
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
-    let service = PerCaller::new(context, InsightService::new);
-    routes.add_service(AffinityServiceServer::new(Affinities { service }))
+    let host = PerCaller::new(context, InsightHost::new);
+    routes.add_service(AffinityServiceServer::new(Affinities { host }))
 }
 
 struct Affinities {
-    service: PerCaller<InsightService>,
+    host: PerCaller<InsightHost>,
 }
 
 #[tagma_macros::async_impl]
@@ -31,10 +32,12 @@ impl AffinityService for Affinities {
         &self,
         request: Request<AffinityRequest>,
     ) -> Result<Response<AffinityResponse>, Status> {
-        let service = self.service.of(&request)?;
-        let request = request.into_inner();
+        let host = self.host.of(&request)?;
+        let mut request = request.into_inner();
+        let host = host.at(read_request(request.at.take()));
         let limit = request.limit.unwrap_or(u32::MAX) as usize;
-        let found = service.affinity(query(request)?).await.map_err(status)?;
+        let found = tagma_insight::affinity(&host, query(request)?).await;
+        let found = found.map_err(status)?;
         let items = found.items.into_iter().map(|item| AffinityItem {
             value: item.value,
             people: item.people,
@@ -82,6 +85,5 @@ fn query(request: AffinityRequest) -> Result<AffinityQuery, Status> {
         item: Some(request.item).filter(|item| !item.is_empty()),
         items_max: request.items_max.unwrap_or(ITEMS_DEFAULT) as usize,
         people_min: request.people_min.unwrap_or(PEOPLE_MIN_DEFAULT),
-        read: read_request(request.at),
     })
 }

@@ -33,10 +33,7 @@ impl AuditService for Audit {
     ) -> Result<Response<pb::ListAuditRecordsResponse>, Status> {
         let log = self.0.audit().map_err(status)?;
         let query = query(request.into_inner())?;
-        let page = log
-            .list(&query)
-            .await
-            .map_err(|error| status(error.into()))?;
+        let page = log.list(&query).await.map_err(Into::into).map_err(status)?;
         Ok(Response::new(pb::ListAuditRecordsResponse {
             records: page.records.into_iter().map(record).collect(),
             next_page_token: page.next_page_token.unwrap_or_default(),
@@ -58,7 +55,7 @@ impl AuditService for Audit {
         let expected = request.expected_heads.into_iter().map(expected_head);
         let expected = expected.collect::<Result<_, _>>()?;
         let result = log.verify(request.since_unix_us, expected).await;
-        let result = result.map_err(|error| status(error.into()))?;
+        let result = result.map_err(Into::into).map_err(status)?;
         let heads = result.heads.into_iter().map(|head| pb::AuditChainHead {
             chain: head.chain,
             sequence: head.sequence,

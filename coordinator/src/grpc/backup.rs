@@ -3,13 +3,10 @@
 use std::time::Duration;
 
 use tagma_core::LogIndex;
-use tagma_proto::{
-    channel::GrpcChannel,
-    pb::cluster::v1::{
-        BeginBackupRequest, BeginBackupResponse, EndBackupRequest, EndBackupResponse,
-        ExtendBackupRequest, ExtendBackupResponse, ReadObjectRequest, ReadObjectResponse,
-        backup_service_client::BackupServiceClient, backup_service_server::BackupService,
-    },
+use tagma_proto::pb::cluster::v1::{
+    BeginBackupRequest, BeginBackupResponse, EndBackupRequest, EndBackupResponse,
+    ExtendBackupRequest, ExtendBackupResponse, ReadObjectRequest, ReadObjectResponse,
+    backup_service_server::BackupService,
 };
 use tonic::{Request, Response, Status};
 

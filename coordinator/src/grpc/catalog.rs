@@ -7,9 +7,8 @@ use tagma_core::{
     catalog::{ChangeKind, DefinitionKind, DefinitionRef},
     schema::{ColumnType, Name, NewColumn, Sensitivity},
 };
+use tagma_insight::DistinctiveValues;
 use tagma_proto::{
-    MESSAGE_BYTES_MAX,
-    channel::GrpcChannel,
     convert::segment::expr_to_wire,
     pb::catalog::v1::{
         AddColumnsRequest, AddColumnsResponse, AffectedDelivery, ApplyRequest, ApplyResponse,
@@ -19,7 +18,7 @@ use tagma_proto::{
         ListIdentifierTypesResponse, ListSegmentsRequest, ListSegmentsResponse, ListTablesRequest,
         ListTablesResponse, MergedPerson, PeopleEffect, PlanRequest, PlanResponse, PlannedChange,
         Reader, Segment, SegmentDocument, SegmentEffect, SourceFile, SplitPerson, Table,
-        catalog_service_client::CatalogServiceClient, catalog_service_server::CatalogService,
+        catalog_service_server::CatalogService,
     },
     pb::insight::v1::ValueTgi,
 };
@@ -34,8 +33,8 @@ use super::{
     table_description::description_to_wire,
 };
 use crate::service::{
-    self, DeclaredTable, DeletionProgress, DistinctiveValues, Drafts, PlanExtent, Planned,
-    ReresolvePreview, SegmentDraft,
+    self, DeclaredTable, DeletionProgress, Drafts, PlanExtent, Planned, ReresolvePreview,
+    SegmentDraft,
 };
 
 /// People that a plan names of those who enter a segment, and of those who leave it, and values

@@ -13,7 +13,7 @@ use crate::{
     clock::now_micros,
     error::Result,
     service::{
-        Context, LeaderService,
+        Context,
         connector::{self, StoredConnector},
     },
 };

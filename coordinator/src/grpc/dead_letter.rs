@@ -1,14 +1,9 @@
 //! `DeadLetterService` over gRPC.
 
 use tagma_core::{LogIndex, catalog::ProducerId};
-use tagma_proto::{
-    channel::GrpcChannel,
-    pb::ingest::v1::{
-        ListDeadLettersRequest, ListDeadLettersResponse, ReplayDeadLettersRequest,
-        ReplayDeadLettersResponse, StoredDeadLetter,
-        dead_letter_service_client::DeadLetterServiceClient,
-        dead_letter_service_server::DeadLetterService,
-    },
+use tagma_proto::pb::ingest::v1::{
+    ListDeadLettersRequest, ListDeadLettersResponse, ReplayDeadLettersRequest,
+    ReplayDeadLettersResponse, StoredDeadLetter, dead_letter_service_server::DeadLetterService,
 };
 use tonic::{Request, Response, Status};
 

@@ -13,7 +13,6 @@ use tagma_proto::{
             DeleteViewRequest, DeleteViewResponse, Document, DocumentRef, GetDocumentsRequest,
             GetDocumentsResponse, PersonValue, PreviewTagRequest, PreviewTagResponse, RfmMeasure,
             RfmPreview, RuleMatches, RulesPreview,
-            document_service_client::DocumentServiceClient,
             document_service_server::{DocumentService, DocumentServiceServer},
         },
         insight::v1::GroupCounts,
@@ -29,7 +28,7 @@ use super::{
     insight::group,
 };
 use crate::service::{
-    CatalogService, Context, LeaderService,
+    CatalogService, Context,
     documents::{DocumentQuery, StoredDocument},
     tag_preview::{Counts, RfmSummary, RuleSummary, TagPreview},
 };

@@ -2,13 +2,9 @@
 
 use tagma_core::schema::Name;
 use tagma_load::events::EventFormat;
-use tagma_proto::{
-    channel::GrpcChannel,
-    pb::ingest::v1::{
-        CollectRequest, CollectResponse,
-        event_service_client::EventServiceClient,
-        event_service_server::{EventService, EventServiceServer},
-    },
+use tagma_proto::pb::ingest::v1::{
+    CollectRequest, CollectResponse,
+    event_service_server::{EventService, EventServiceServer},
 };
 use tonic::{Request, Response, Status, service::Routes};
 
@@ -18,8 +14,8 @@ use super::{
     guard::{FirstRequests, caller},
 };
 use crate::service::{
-    Context, LeaderService,
-    events::{EventBatch, REQUEST_BYTES_MAX, source_of},
+    Context,
+    events::{Collector, EventBatch, REQUEST_BYTES_MAX, source_of},
 };
 
 /// Size of a request's fields other than the JSON.
@@ -55,7 +51,8 @@ impl Events {
             json: request.json,
             default_type: request.default_type,
         };
-        let collected = self.context.events.collect(&self.context, source, batch);
+        let collector = Collector::shared(&self.context);
+        let collected = collector.collect(&self.context, source, batch);
         let collected = collected.await.map_err(status)?;
         Ok(CollectResponse {
             accepted: collected.accepted,

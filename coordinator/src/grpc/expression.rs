@@ -1,6 +1,9 @@
 //! Text or tree, as requests give it.
 
-use tagma_core::{ErrorKind, segment::Expr};
+use tagma_core::{
+    ErrorKind,
+    segment::{Expr, ExpressionInput},
+};
 use tagma_proto::{
     convert::segment::expr_from_wire,
     pb::{
@@ -15,7 +18,7 @@ use tagma_proto::{
 use tonic::Status;
 
 use super::convert::{invalid, status};
-use crate::{error::Error, service::ExpressionInput};
+use crate::error::Error;
 
 /// The expression that a request must have.
 #[allow(clippy::result_large_err, reason = "tonic's own error type")]

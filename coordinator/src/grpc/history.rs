@@ -1,11 +1,11 @@
 //! HistoryService.
 
-use tagma_core::{AsOf, TagVersion, Value, time::print_date};
+use tagma_core::{AsOf, TagVersion, Value, segment::ExpressionInput, time::print_date};
+use tagma_insight::history::{self, Branch, BranchKind, TrendPoint, TrendSubject};
 use tagma_proto::{
     MESSAGE_BYTES_MAX, SEGMENT_MESSAGE_BYTES_MAX,
     pb::insight::v1::{
         self as pb,
-        history_service_client::HistoryServiceClient,
         history_service_server::{HistoryService, HistoryServiceServer},
         trend_request::Subject,
     },
@@ -19,17 +19,14 @@ use super::{
     forward::Forwarder,
     guard::PerCaller,
 };
-use crate::service::{
-    Context, ExpressionInput, InsightService, LeaderService,
-    history::{Branch, BranchKind, TrendPoint, TrendSubject},
-};
+use crate::service::{Context, InsightHost};
 
 const DEFAULT_DAYS: u32 = 30;
 const DEFAULT_BRANCHES: u32 = 5;
 
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     let history = History {
-        service: PerCaller::new(context, InsightService::new),
+        host: PerCaller::new(context, InsightHost::new),
         forwarder: Forwarder::new(context),
     };
     let server = HistoryServiceServer::new(history)
@@ -39,7 +36,7 @@ pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
 }
 
 struct History {
-    service: PerCaller<InsightService>,
+    host: PerCaller<InsightHost>,
     forwarder: Forwarder,
 }
 
@@ -49,18 +46,16 @@ impl HistoryService for History {
         &self,
         request: Request<pb::TrendRequest>,
     ) -> Result<Response<pb::TrendResponse>, Status> {
-        let service = self.service.of(&request)?;
+        let host = self.host.of(&request)?;
         let request = request.into_inner();
         let subject = match request.subject {
             None => TrendSubject::Population,
             Some(Subject::Segment(name)) => TrendSubject::Segment(parse_name(&name)?),
             Some(Subject::Tag(name)) => TrendSubject::Tag(name),
         };
-        let (days, read) = (
-            or_default(request.days, DEFAULT_DAYS),
-            read_request(request.at),
-        );
-        let trend = service.trend(subject, days, &read).await.map_err(status)?;
+        let days = or_default(request.days, DEFAULT_DAYS);
+        let host = host.at(read_request(request.at));
+        let trend = history::trend(&host, subject, days).await.map_err(status)?;
         Ok(Response::new(pb::TrendResponse {
             points: trend.points.into_iter().map(trend_point).collect(),
             history_withheld: trend.history_withheld,
@@ -73,8 +68,8 @@ impl HistoryService for History {
         &self,
         request: Request<pb::RecordTrendsRequest>,
     ) -> Result<Response<pb::RecordTrendsResponse>, Status> {
-        let service = self.service.of(&request)?;
-        let here = |request| record_here(&service, request);
+        let host = self.host.of(&request)?;
+        let here = |request| record_here(&host, request);
         self.forwarder.led(request, here).await
     }
 
@@ -82,12 +77,13 @@ impl HistoryService for History {
         &self,
         request: Request<pb::TransitionsRequest>,
     ) -> Result<Response<pb::TransitionsResponse>, Status> {
-        let service = self.service.of(&request)?;
+        let host = self.host.of(&request)?;
         let request = request.into_inner();
         let versions = [request.from_version, request.to_version];
         let [from, to] = versions.map(|number| (number > 0).then_some(TagVersion(number)));
-        let (audience, read) = (audience(request.audience)?, read_request(request.at));
-        let matrix = service.transitions(&request.tag, from, to, audience, &read);
+        let audience = audience(request.audience)?;
+        let host = host.at(read_request(request.at));
+        let matrix = history::transitions(&host, &request.tag, from, to, audience);
         let matrix = matrix.await.map_err(status)?;
         let text = |value: Value| (!value.is_null()).then(|| value.to_text());
         let cells = matrix.cells.into_iter().map(|cell| pb::TransitionCell {
@@ -113,12 +109,13 @@ impl HistoryService for History {
         &self,
         request: Request<pb::PathsRequest>,
     ) -> Result<Response<pb::PathsResponse>, Status> {
-        let service = self.service.of(&request)?;
+        let host = self.host.of(&request)?;
         let request = request.into_inner();
         let path = written(request.path.and_then(|path| path.expression))?;
-        let (audience, read) = (audience(request.audience)?, read_request(request.at));
+        let audience = audience(request.audience)?;
+        let host = host.at(read_request(request.at));
         let branches = or_default(request.branches, DEFAULT_BRANCHES) as usize;
-        let paths = service.paths(path, audience, branches, &read);
+        let paths = history::paths(&host, path, audience, branches);
         let paths = paths.await.map_err(status)?;
         Ok(Response::new(pb::PathsResponse {
             branches: paths.branches.into_iter().map(path_branch).collect(),
@@ -132,10 +129,10 @@ impl HistoryService for History {
 }
 
 async fn record_here(
-    service: &InsightService,
+    host: &InsightHost,
     request: pb::RecordTrendsRequest,
 ) -> Result<pb::RecordTrendsResponse, Status> {
-    let recorded = Box::pin(service.record_trends(request.as_of_unix_us.map(AsOf)));
+    let recorded = history::record_trends(host, request.as_of_unix_us.map(AsOf));
     let (day, index) = recorded.await.map_err(status)?;
     Ok(pb::RecordTrendsResponse {
         day: print_date(day),

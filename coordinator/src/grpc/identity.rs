@@ -1,12 +1,9 @@
 //! IdentityService.
 
 use tagma_core::{LogIndex, OneId};
-use tagma_proto::{
-    channel::GrpcChannel,
-    pb::identity::v1::{
-        self as pb, ExplainRequest, ExplainResponse, Identifier, ResolveRequest, ResolveResponse,
-        identity_service_client::IdentityServiceClient, identity_service_server::IdentityService,
-    },
+use tagma_proto::pb::identity::v1::{
+    self as pb, ExplainRequest, ExplainResponse, Identifier, ResolveRequest, ResolveResponse,
+    identity_service_server::IdentityService,
 };
 use tonic::{Request, Response, Status};
 

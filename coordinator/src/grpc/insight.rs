@@ -5,8 +5,9 @@ use std::time::Instant;
 use tagma_core::{
     insight::{Group, GroupBy, SUPPORT_MIN, TagCounts, ValueTgi, cells},
     schema::TagKind,
-    segment::DateUnit,
+    segment::{DateUnit, ExpressionInput},
 };
+use tagma_insight::{Baseline, CountedTag, RetentionQuery, TagGroups, ValueQuery, ValueSource};
 use tagma_proto::pb::insight::v1::{
     self as pb, CompareRequest, CompareResponse, DistributionRequest, DistributionResponse,
     FunnelRequest, FunnelResponse, RetentionRequest, RetentionResponse, TgiRequest, TgiResponse,
@@ -21,17 +22,15 @@ use super::{
     expression::written,
     guard::PerCaller,
 };
-use crate::service::{
-    self, Baseline, CountedTag, ExpressionInput, RetentionQuery, TagGroups, ValueQuery, ValueSource,
-};
+use crate::service::InsightHost;
 
 pub(super) struct Insights {
-    service: PerCaller<service::InsightService>,
+    host: PerCaller<InsightHost>,
 }
 
 impl Insights {
-    pub(super) fn new(service: PerCaller<service::InsightService>) -> Self {
-        Self { service }
+    pub(super) fn new(host: PerCaller<InsightHost>) -> Self {
+        Self { host }
     }
 }
 
@@ -41,13 +40,13 @@ impl InsightService for Insights {
         &self,
         request: Request<DistributionRequest>,
     ) -> Result<Response<DistributionResponse>, Status> {
-        let service = self.service.of(&request)?;
+        let host = self.host.of(&request)?;
         let started = Instant::now();
         let request = request.into_inner();
         let tags: Vec<TagGroups> = request.tags.into_iter().map(groups).collect();
         let audience = request.audience.map(audience).transpose()?;
-        let read = read_request(request.at);
-        let spread = service.distribution(&tags, audience, &read).await;
+        let host = host.at(read_request(request.at));
+        let spread = tagma_insight::distribution(&host, &tags, audience).await;
         let spread = spread.map_err(status)?;
         Ok(Response::new(DistributionResponse {
             count: spread.answer.sizes.first().copied().unwrap_or(0),
@@ -65,7 +64,7 @@ impl InsightService for Insights {
         &self,
         request: Request<pb::SuggestValuesRequest>,
     ) -> Result<Response<pb::SuggestValuesResponse>, Status> {
-        let service = self.service.of(&request)?;
+        let host = self.host.of(&request)?;
         let request = request.into_inner();
         let source = match request.source {
             Some(Source::Column(column)) => ValueSource::Column {
@@ -81,9 +80,10 @@ impl InsightService for Insights {
             source,
             search: request.search,
             limit: (request.limit > 0).then_some(request.limit),
-            read: read_request(request.at),
         };
-        let found = service.suggest_values(query).await.map_err(status)?;
+        let host = host.at(read_request(request.at));
+        let found = tagma_insight::suggest_values(&host, query).await;
+        let found = found.map_err(status)?;
         let values = found.values.into_iter().map(|one| pb::SuggestedValue {
             tag: one.tag.map(String::from).unwrap_or_default(),
             value: one.value,
@@ -99,7 +99,7 @@ impl InsightService for Insights {
     }
 
     async fn tgi(&self, request: Request<TgiRequest>) -> Result<Response<TgiResponse>, Status> {
-        let service = self.service.of(&request)?;
+        let host = self.host.of(&request)?;
         let started = Instant::now();
         let request = request.into_inner();
         let tags: Vec<TagGroups> = request.tags.into_iter().map(groups).collect();
@@ -110,8 +110,8 @@ impl InsightService for Insights {
             Some(tgi_request::Against::Audience(others)) => Baseline::Audience(audience(others)?),
         };
         let support_min = request.support_min.unwrap_or(SUPPORT_MIN);
-        let read = read_request(request.at);
-        let asked = service.tgi(&tags, (target, baseline), support_min, &read);
+        let host = host.at(read_request(request.at));
+        let asked = tagma_insight::tgi(&host, &tags, (target, baseline), support_min);
         let (found, left_out) = asked.await.map_err(status)?;
         let values = found
             .answer
@@ -137,14 +137,14 @@ impl InsightService for Insights {
         &self,
         request: Request<CompareRequest>,
     ) -> Result<Response<CompareResponse>, Status> {
-        let service = self.service.of(&request)?;
+        let host = self.host.of(&request)?;
         let started = Instant::now();
         let request = request.into_inner();
         let tags: Vec<TagGroups> = request.tags.into_iter().map(groups).collect();
         let audiences = request.audiences.into_iter().map(audience);
         let audiences = audiences.collect::<Result<Vec<_>, _>>()?;
-        let read = read_request(request.at);
-        let compared = service.compare(audiences, &tags, &read).await;
+        let host = host.at(read_request(request.at));
+        let compared = tagma_insight::compare(&host, audiences, &tags).await;
         let compared = compared.map_err(status)?;
         let (sizes, overlaps) = (&compared.answer.sizes, &compared.answer.overlaps);
         let overlaps = cells(sizes.len()).into_iter().zip(overlaps);
@@ -170,14 +170,14 @@ impl InsightService for Insights {
         &self,
         request: Request<FunnelRequest>,
     ) -> Result<Response<FunnelResponse>, Status> {
-        let service = self.service.of(&request)?;
+        let host = self.host.of(&request)?;
         let started = Instant::now();
         let request = request.into_inner();
         let funnel = written(request.expression)?;
         let audience = request.audience.map(audience).transpose()?;
         let tags: Vec<TagGroups> = request.tags.into_iter().map(groups).collect();
-        let read = read_request(request.at);
-        let came = service.funnel(funnel, audience, &tags, &read).await;
+        let host = host.at(read_request(request.at));
+        let came = tagma_insight::funnel(&host, funnel, audience, &tags).await;
         let came = came.map_err(status)?;
         let bars = came.answer.bars.iter().map(|bar| pb::FunnelBar {
             step: bar.step.clone(),
@@ -201,12 +201,12 @@ impl InsightService for Insights {
         &self,
         request: Request<RetentionRequest>,
     ) -> Result<Response<RetentionResponse>, Status> {
-        let service = self.service.of(&request)?;
+        let host = self.host.of(&request)?;
         let started = Instant::now();
         let mut request = request.into_inner();
-        let read = read_request(request.at.take());
+        let host = host.at(read_request(request.at.take()));
         let query = retention_query(request)?;
-        let came = service.retention(query, &read).await;
+        let came = tagma_insight::retention(&host, query).await;
         let came = came.map_err(status)?;
         let cohorts = came.answer.into_iter().map(|cohort| pb::Cohort {
             day: cohort.day,

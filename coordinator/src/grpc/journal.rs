@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use futures::{StreamExt, stream::BoxStream};
+use futures::StreamExt;
 use tagma_core::LogIndex;
 use tagma_proto::pb::journal::v1::{
     TailEntry, TailRequest, TailResponse, journal_service_server::JournalService,

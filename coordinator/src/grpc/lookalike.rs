@@ -3,16 +3,13 @@
 use std::time::Instant;
 
 use tagma_core::schema::LookalikeModel;
+use tagma_lookalike::{LookalikeQuery, LookalikeSource, Report, WeightedValue};
 use tagma_proto::{
     MESSAGE_BYTES_MAX,
-    pb::{
-        insight::v1::{
-            self as pb,
-            lookalike_service_client::LookalikeServiceClient,
-            lookalike_service_server::{self as server, LookalikeServiceServer},
-            lookalike_spec::Source,
-        },
-        segment::v1::ReadAt,
+    pb::insight::v1::{
+        self as pb,
+        lookalike_service_server::{self as server, LookalikeServiceServer},
+        lookalike_spec::Source,
     },
 };
 use tonic::{Request, Response, Status, service::Routes};
@@ -24,23 +21,20 @@ use super::{
     guard::PerCaller,
     insight::tag_info,
 };
-use crate::service::{
-    Context, LeaderService,
-    lookalike::{LookalikeQuery, LookalikeService, LookalikeSource, Report, WeightedValue},
-};
+use crate::service::{Context, InsightHost, lookalike::LookalikeHost};
 
 const FEATURES_DEFAULT: usize = 20;
 
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     let server = LookalikeServiceServer::new(Lookalikes {
-        service: PerCaller::new(context, LookalikeService::new),
+        host: PerCaller::new(context, InsightHost::new),
         forwarder: Forwarder::new(context),
     });
     routes.add_service(server.max_encoding_message_size(MESSAGE_BYTES_MAX))
 }
 
 struct Lookalikes {
-    service: PerCaller<LookalikeService>,
+    host: PerCaller<InsightHost>,
     forwarder: Forwarder,
 }
 
@@ -50,14 +44,15 @@ impl server::LookalikeService for Lookalikes {
         &self,
         request: Request<pb::LookalikeRequest>,
     ) -> Result<Response<pb::LookalikeResponse>, Status> {
-        let (service, started) = (self.service.of(&request)?, Instant::now());
+        let (host, started) = (self.host.of(&request)?, Instant::now());
         let request = request.into_inner();
         let features = match request.features {
             0 => FEATURES_DEFAULT,
             limit => limit as usize,
         };
-        let query = query(request.spec, request.at)?;
-        let report = service.report(query, features, &request.person).await;
+        let query = query(request.spec)?;
+        let host = LookalikeHost(host.at(read_request(request.at)));
+        let report = tagma_lookalike::report(&host, query, features, &request.person).await;
         Ok(Response::new(response(report.map_err(status)?, started)))
     }
 
@@ -65,21 +60,19 @@ impl server::LookalikeService for Lookalikes {
         &self,
         request: Request<pb::SaveLookalikeRequest>,
     ) -> Result<Response<pb::SaveLookalikeResponse>, Status> {
-        let service = self.service.of(&request)?;
-        let here = |request| save_here(&service, request);
+        let host = self.host.of(&request)?;
+        let here = |request| save_here(host.clone(), request);
         self.forwarder.led(request, here).await
     }
 }
 
 async fn save_here(
-    service: &LookalikeService,
+    host: InsightHost,
     request: pb::SaveLookalikeRequest,
 ) -> Result<pb::SaveLookalikeResponse, Status> {
-    let (query, id) = (
-        query(request.spec, request.at)?,
-        request_id(request.request_id),
-    );
-    let saved = Box::pin(service.save(query, request.size, &request.name, id));
+    let (query, id) = (query(request.spec)?, request_id(request.request_id));
+    let host = LookalikeHost(host.at(read_request(request.at)));
+    let saved = tagma_lookalike::save(&host, query, request.size, &request.name, id);
     let (index, count) = saved.await.map_err(status)?;
     Ok(pb::SaveLookalikeResponse {
         log_index: index.0,
@@ -88,7 +81,7 @@ async fn save_here(
 }
 
 #[allow(clippy::result_large_err, reason = "tonic's own error type")]
-fn query(spec: Option<pb::LookalikeSpec>, at: Option<ReadAt>) -> Result<LookalikeQuery, Status> {
+fn query(spec: Option<pb::LookalikeSpec>) -> Result<LookalikeQuery, Status> {
     let spec = spec.unwrap_or_default();
     let mut models = LookalikeModel::ALL.into_iter();
     let model = match models.find(|model| model.name() == spec.model) {
@@ -108,7 +101,6 @@ fn query(spec: Option<pb::LookalikeSpec>, at: Option<ReadAt>) -> Result<Lookalik
         exclude: spec.exclude,
         model,
         include_source: spec.include_source,
-        read: read_request(at),
     })
 }
 

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use tagma_core::{LogIndex, schema::TagDefinition};
+use tagma_manual_tags::{ManualTarget, ManualUpdate, PersonChange};
 use tagma_proto::pb::tag::v1::{
     self as pb,
-    manual_tag_service_client::ManualTagServiceClient,
     manual_tag_service_server::{ManualTagService, ManualTagServiceServer},
 };
 use tonic::{Request, Response, Status, service::Routes};
@@ -15,10 +15,7 @@ use super::{
     forward::Forwarder,
     guard::PerCaller,
 };
-use crate::service::{
-    Context, LeaderService,
-    manual::{self, ManualTarget, ManualUpdate, PersonChange},
-};
+use crate::service::{Context, manual::ManualHost};
 
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     routes.add_service(ManualTagServiceServer::new(ManualTags {
@@ -57,7 +54,8 @@ impl ManualTagService for ManualTags {
     ) -> Result<Response<pb::ListManualTagsResponse>, Status> {
         let context = self.context.of(&request)?;
         let person = Some(request.into_inner().person).filter(|person| !person.is_empty());
-        let listed = manual::list_tags(&context, person.as_deref()).await;
+        let host = ManualHost::new(context);
+        let listed = tagma_manual_tags::list_tags(&host, person.as_deref()).await;
         let tags = listed.map_err(status)?.into_iter();
         let tags = tags.filter_map(|(tag, changes)| tag_message(&tag, changes));
         let tags = tags.collect();
@@ -82,7 +80,9 @@ async fn set_value(
         expires: request.expires,
         note: request.note,
     };
-    let stored = manual::set_value(context, update).await.map_err(status)?;
+    let host = ManualHost::new(context.clone());
+    let stored = tagma_manual_tags::set_value(&host, update).await;
+    let stored = stored.map_err(status)?;
     Ok(pb::SetManualValueResponse {
         people: stored.people,
         log_index: stored.index.0,

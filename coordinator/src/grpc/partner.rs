@@ -1,10 +1,10 @@
 //! PartnerService.
 
+use tagma_partner::{PartnerAudience, PartnerUpload};
 use tagma_proto::{
     MESSAGE_BYTES_MAX,
     pb::insight::v1::{
         self as pb,
-        partner_service_client::PartnerServiceClient,
         partner_service_server::{self as server, PartnerServiceServer},
     },
 };
@@ -17,21 +17,18 @@ use super::{
     guard::PerCaller,
     insight::{tag_info, value_tgi},
 };
-use crate::service::{
-    Context, LeaderService,
-    partner::{PartnerAudience, PartnerService, PartnerUpload},
-};
+use crate::service::{Context, InsightHost, partner::PartnerHost};
 
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     let server = PartnerServiceServer::new(Partners {
-        service: PerCaller::new(context, PartnerService::new),
+        host: PerCaller::new(context, InsightHost::new),
         forwarder: Forwarder::new(context),
     });
     routes.add_service(server.max_decoding_message_size(MESSAGE_BYTES_MAX))
 }
 
 struct Partners {
-    service: PerCaller<PartnerService>,
+    host: PerCaller<InsightHost>,
     forwarder: Forwarder,
 }
 
@@ -41,8 +38,8 @@ impl server::PartnerService for Partners {
         &self,
         request: Request<pb::ImportPartnerRequest>,
     ) -> Result<Response<pb::ImportPartnerResponse>, Status> {
-        let service = self.service.of(&request)?;
-        let here = |request| import_here(&service, request);
+        let host = PartnerHost(self.host.of(&request)?);
+        let here = |request| import_here(&host, request);
         self.forwarder.led(request, here).await
     }
 
@@ -50,7 +47,8 @@ impl server::PartnerService for Partners {
         &self,
         request: Request<pb::ListPartnersRequest>,
     ) -> Result<Response<pb::ListPartnersResponse>, Status> {
-        let partners = self.service.of(&request)?.list().map_err(status)?;
+        let host = PartnerHost(self.host.of(&request)?);
+        let partners = tagma_partner::list(&host).map_err(status)?;
         let partners = partners.into_iter().map(to_wire).collect();
         Ok(Response::new(pb::ListPartnersResponse { partners }))
     }
@@ -59,14 +57,14 @@ impl server::PartnerService for Partners {
         &self,
         request: Request<pb::AnalyzePartnerRequest>,
     ) -> Result<Response<pb::AnalyzePartnerResponse>, Status> {
-        let service = self.service.of(&request)?;
+        let host = self.host.of(&request)?;
         let request = request.into_inner();
         let mut audiences = Vec::new();
         for audience in request.audiences {
             audiences.push(written(audience.expression)?);
         }
-        let read = read_request(request.at);
-        let found = service.analyze(&request.name, audiences, request.tags, &read);
+        let host = PartnerHost(host.at(read_request(request.at)));
+        let found = tagma_partner::analyze(&host, &request.name, audiences, request.tags);
         let found = found.await.map_err(status)?;
         let (counted, values) = (&found.counted, found.tgi.values.iter());
         let overlaps = found.overlaps.iter();
@@ -88,14 +86,14 @@ impl server::PartnerService for Partners {
         &self,
         request: Request<pb::DeletePartnerRequest>,
     ) -> Result<Response<pb::DeletePartnerResponse>, Status> {
-        let service = self.service.of(&request)?;
-        let here = |request| delete_here(&service, request);
+        let host = PartnerHost(self.host.of(&request)?);
+        let here = |request| delete_here(&host, request);
         self.forwarder.led(request, here).await
     }
 }
 
 async fn import_here(
-    service: &PartnerService,
+    host: &PartnerHost,
     request: pb::ImportPartnerRequest,
 ) -> Result<pb::ImportPartnerResponse, Status> {
     let upload = PartnerUpload {
@@ -104,7 +102,7 @@ async fn import_here(
         hashes: request.hashes,
         min_group_size: (request.min_group_size > 0).then_some(request.min_group_size),
     };
-    let imported = Box::pin(service.import(upload, request_id(request.request_id)));
+    let imported = tagma_partner::import(host, upload, request_id(request.request_id));
     let (index, partner) = imported.await.map_err(status)?;
     Ok(pb::ImportPartnerResponse {
         log_index: index.0,
@@ -113,10 +111,10 @@ async fn import_here(
 }
 
 async fn delete_here(
-    service: &PartnerService,
+    host: &PartnerHost,
     request: pb::DeletePartnerRequest,
 ) -> Result<pb::DeletePartnerResponse, Status> {
-    let deleted = service.delete(&request.name, request_id(request.request_id));
+    let deleted = tagma_partner::delete(host, &request.name, request_id(request.request_id));
     let log_index = deleted.await.map_err(status)?.0;
     Ok(pb::DeletePartnerResponse { log_index })
 }

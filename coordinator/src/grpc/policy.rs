@@ -2,12 +2,9 @@
 
 use tagma_core::{LogIndex, TagVersion, catalog::DefinitionKind, schema::Name};
 use tagma_proto::{
-    MESSAGE_BYTES_MAX,
-    channel::GrpcChannel,
-    diagnostic_to_wire,
+    MESSAGE_BYTES_MAX, diagnostic_to_wire,
     pb::catalog::v1::{
         self as pb,
-        policy_service_client::PolicyServiceClient,
         policy_service_server::{PolicyService, PolicyServiceServer},
     },
 };
@@ -20,7 +17,7 @@ use super::{
     guard::{PerCaller, caller},
 };
 use crate::service::{
-    Caller, CatalogService, Context, LeaderService,
+    Caller, CatalogService, Context,
     changes::{ChangeAction, ChangeControl, NewChange, Proposal, StoredPlan, VisibleChange},
     policy::TagOperation,
 };

@@ -4,13 +4,9 @@ use tagma_core::{
     LogIndex,
     schema::{Name, TemplateDefinition},
 };
-use tagma_proto::{
-    channel::GrpcChannel,
-    pb::profile::v1::{
-        self as pb, DeleteTemplateRequest, DeleteTemplateResponse, ListTemplatesRequest,
-        ListTemplatesResponse, ProfileRequest, ProfileResponse,
-        profile_service_client::ProfileServiceClient, profile_service_server::ProfileService,
-    },
+use tagma_proto::pb::profile::v1::{
+    self as pb, DeleteTemplateRequest, DeleteTemplateResponse, ListTemplatesRequest,
+    ListTemplatesResponse, ProfileRequest, ProfileResponse, profile_service_server::ProfileService,
 };
 use tonic::{Request, Response, Status};
 

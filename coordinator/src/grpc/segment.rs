@@ -2,10 +2,10 @@
 
 use std::time::Instant;
 
-use futures::{StreamExt, stream::BoxStream};
+use futures::StreamExt;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, OneId,
-    segment::{ParseError, print},
+    segment::{ExpressionInput, ParseError, parse, print},
 };
 use tagma_proto::{
     convert::segment::expr_to_wire,
@@ -27,10 +27,11 @@ use super::{
     guard::PerCaller,
     text_rows::{text_columns, text_pages},
 };
-use crate::error::Error;
-use crate::service::{
-    self, COUNTED_SEGMENTS_MAX, ExpressionInput, MembersQuery, Moment, Moved, SegmentAt,
-    person::Membership, read_text,
+use crate::{
+    error::Error,
+    service::{
+        self, COUNTED_SEGMENTS_MAX, MembersQuery, Moment, Moved, SegmentAt, person::Membership,
+    },
 };
 
 /// People of one message about a watched segment.
@@ -284,7 +285,7 @@ impl SegmentService for Segments {
         &self,
         request: Request<ParseRequest>,
     ) -> Result<Response<ParseResponse>, Status> {
-        let (outcome, normalized) = match read_text(&request.into_inner().expr) {
+        let (outcome, normalized) = match parse(&request.into_inner().expr) {
             Ok(expr) => {
                 let tree = parse_response::Outcome::Tree(expr_to_wire(&expr));
                 (tree, print(&expr))

@@ -5,7 +5,7 @@ use std::time::Duration;
 use arrow::{array::RecordBatch, error::ArrowError};
 use futures::{
     StreamExt,
-    stream::{self, BoxStream},
+    stream::{self},
 };
 use tagma_core::ErrorKind;
 use tagma_proto::pb::sql::v1::{QueryRequest, QueryResponse, sql_service_server::SqlService};

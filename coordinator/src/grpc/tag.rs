@@ -6,12 +6,12 @@ use tagma_core::{
     schema::TagRule,
 };
 use tagma_proto::{
-    channel::{CallContext, GrpcChannel},
+    channel::CallContext,
     pb::tag::v1::{
         CancelRunRequest, CancelRunResponse, DeleteRequest, DeleteResponse, FailedTest, Failure,
         ListRequest, ListResponse, ListRunsRequest, ListRunsResponse, RollbackRequest,
         RollbackResponse, Rule, RunRequest, RunResponse, ShowRequest, ShowResponse, Tag,
-        tag_service_client::TagServiceClient, tag_service_server::TagService,
+        tag_service_server::TagService,
     },
 };
 use tonic::{Request, Response, Status};

@@ -3,10 +3,13 @@
 use std::collections::BTreeSet;
 
 use tagma_core::time::print_date;
-use tagma_delivery::report::PeopleNumber;
 use tagma_proto::pb::tag::v1::{
     self as pb,
     tag_health_service_server::{TagHealthService, TagHealthServiceServer},
+};
+use tagma_tag_health::{
+    ImpactNode, PeopleNumber, TagHealth, alert_tag_owners, count_impact, health_report,
+    lineage_around, open_lineage,
 };
 use tonic::service::Routes;
 
@@ -14,8 +17,8 @@ use super::leader_calls::{LeaderCalls, served_by_leader};
 use crate::{
     error::Result,
     service::{
-        Context, LeaderService,
-        tag_health::{ImpactNode, TagHealth},
+        Context,
+        tag_health::{HealthHost, store_tag_health},
     },
 };
 
@@ -35,7 +38,7 @@ async fn list_health(
     context: &Context,
     request: pb::ListHealthRequest,
 ) -> Result<pb::ListHealthResponse> {
-    let report = context.health_report(&request.names).await?;
+    let report = health_report(&HealthHost::new(context), &request.names).await?;
     let with_history = !request.names.is_empty();
     Ok(pb::ListHealthResponse {
         tags: report
@@ -52,9 +55,9 @@ async fn check_health(
     context: &Context,
     _: pb::CheckHealthRequest,
 ) -> Result<pb::CheckHealthResponse> {
-    context.store_tag_health().await?;
+    store_tag_health(context).await?;
     Ok(pb::CheckHealthResponse {
-        alert_failures: context.alert_tag_owners().await?,
+        alert_failures: alert_tag_owners(&HealthHost::new(context)).await?,
     })
 }
 
@@ -67,9 +70,10 @@ async fn get_lineage(
     } else {
         request.depth
     };
-    let mut impact = context.lineage_around(&request.node, depth).await?;
+    let host = HealthHost::new(context);
+    let mut impact = lineage_around(&host, &request.node, depth).await?;
     if request.with_impact {
-        context.count_impact(&mut impact).await?;
+        count_impact(&host, &mut impact).await?;
     }
     Ok(pb::GetLineageResponse {
         nodes: impact.nodes.into_iter().map(node).collect(),
@@ -83,7 +87,7 @@ async fn export_lineage(
     request: pb::ExportLineageRequest,
 ) -> Result<pb::ExportLineageResponse> {
     Ok(pb::ExportLineageResponse {
-        events: context.open_lineage(&request.namespace).await?,
+        events: open_lineage(&HealthHost::new(context), &request.namespace).await?,
     })
 }
 
@@ -96,7 +100,7 @@ fn health(tag: &TagHealth, with_history: bool) -> pb::TagHealth {
         queries: queries.get(day).copied().unwrap_or(0),
     });
     let findings = tag.findings.iter().map(|finding| pb::HealthFinding {
-        reason: finding.rule.reason.to_owned(),
+        reason: finding.reason().to_owned(),
         points: finding.points,
         message: finding.message(),
         advice: finding.advice(),
@@ -139,7 +143,6 @@ fn people(PeopleNumber { count, expr }: PeopleNumber) -> pb::LineagePeople {
 }
 
 fn node(node: ImpactNode) -> pb::LineageNode {
-    let report = node.report.filter(|report| report.has_goal);
     pb::LineageNode {
         id: node.id.to_string(),
         kind: node.id.kind.to_owned(),
@@ -149,11 +152,11 @@ fn node(node: ImpactNode) -> pb::LineageNode {
         inputs: node.inputs.iter().map(ToString::to_string).collect(),
         has_more: node.has_more,
         people: node.people.map(people),
-        conversion: report.map(|report| pb::LineageConversion {
-            converted: Some(people(report.total.converted)),
-            rate: report.total.conversion_rate,
-            holdout_rate: report.holdout.map(|row| row.conversion_rate),
-            simulated: report.simulated,
+        conversion: node.conversion.map(|conversion| pb::LineageConversion {
+            converted: Some(people(conversion.converted)),
+            rate: conversion.rate,
+            holdout_rate: conversion.holdout_rate,
+            simulated: conversion.simulated,
         }),
     }
 }

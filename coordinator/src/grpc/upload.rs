@@ -29,7 +29,7 @@ use super::{
     guard::{caller, note_subject},
     public_routes,
 };
-use crate::service::{Context, LeaderService};
+use crate::service::Context;
 
 const WAIT_MAX: Duration = Duration::from_secs(10);
 

@@ -8,12 +8,9 @@ use tagma_core::{
     ErrorKind, LogIndex,
     catalog::{Catalog, JournalRef, SectionRef},
 };
+use tagma_journal::{JournalObject, ObjectLayout, decompress, is_compressed};
 use tagma_store::Store;
 
-use super::{
-    JournalObject, ObjectLayout,
-    compression::{decompress, is_compressed},
-};
 use crate::error::{Error, Result};
 
 /// Journal objects by key: those that a follower has yet to read in memory, all in the store.
@@ -132,9 +129,7 @@ impl Recent {
 
     fn section(&self, key: &str, part: &SectionRef) -> Option<(Bytes, u32)> {
         let CachedObject { plain, stored } = self.objects.get(key)?;
-        let mut parts = stored.parts().zip(plain.layout.parts());
-        let (_, found) = parts.find(|(stored, _)| *stored == part)?;
-        Some((plain.section(found), found.crc32c))
+        plain.find_section(stored, part)
     }
 }
 
@@ -148,10 +143,10 @@ mod tests {
     fn only_committed_objects_that_were_read_are_evicted() {
         let folder = tempfile::tempdir().expect("a directory");
         let cache = JournalCache::new(Store::open_local(folder.path()).expect("a store"));
-        let shards = [(ShardId::new(1).expect("a shard"), vec![b"rows"])];
+        let shards = [(ShardId::new(1).expect("a shard"), b"rows".to_vec())];
         let mut catalog = Catalog::default();
         for chain in 1..=4 {
-            let object = JournalObject::of_pieces((Term(1), chain), &shards, &[]);
+            let object = JournalObject::of_sections((Term(1), chain), &shards, &[]);
             let layout = object.layout.clone();
             cache.remember(object, layout.clone());
             let entry = JournalRef {

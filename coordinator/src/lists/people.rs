@@ -36,7 +36,12 @@ impl ListPeople {
         }
         let part = |(number, part): (usize, &[OneId])| HeldPeople {
             name: format!("{key}@{index}/{number}"),
-            people: PeopleList::new(part.iter().copied()),
+            // The only part shares the list instead of copying it.
+            people: if part.len() == people.len() {
+                people.clone()
+            } else {
+                PeopleList::new(part.iter().copied())
+            },
         };
         let parts = people.as_slice().chunks(PER_MESSAGE).enumerate();
         Self {

@@ -74,6 +74,7 @@ impl Router {
     ///
     /// # Errors
     /// Unavailable where a shard has no owner until the deadline, and the workers' own.
+    #[tagma_macros::boxed]
     pub(crate) async fn count(&self, question: &Question) -> Result<CountAnswer> {
         let answers = self.ask_about(
             self.shards(),
@@ -90,6 +91,7 @@ impl Router {
     ///
     /// # Errors
     /// As [`Router::count`].
+    #[tagma_macros::boxed]
     pub(crate) async fn tally(&self, question: &Question, spec: &TallySpec) -> Result<TallyAnswer> {
         let time = tally_time(spec);
         let answers = self.ask_about(self.shards(), question, time, |address, read| async move {
@@ -196,6 +198,7 @@ impl Router {
     ///
     /// # Errors
     /// As [`Router::count`].
+    #[tagma_macros::boxed]
     pub(crate) async fn person(&self, question: &Question, oneid: OneId) -> Result<PersonAnswer> {
         let shard = oneid.shard();
         self.ask(shard, question.index, |address, epoch| {
@@ -213,6 +216,7 @@ impl Router {
     ///
     /// # Errors
     /// As [`Router::count`]; a set that has no answer for somebody is no error.
+    #[tagma_macros::boxed]
     pub(crate) async fn people(
         &self,
         question: &Question,
@@ -237,6 +241,7 @@ impl Router {
     ///
     /// # Errors
     /// As [`Router::count`].
+    #[tagma_macros::boxed]
     pub(crate) async fn recent_rows(
         &self,
         catalog: &Catalog,
@@ -260,6 +265,7 @@ impl Router {
     ///
     /// # Errors
     /// As [`Router::count`].
+    #[tagma_macros::boxed]
     pub(crate) async fn identifiers(
         &self,
         catalog: &Catalog,
@@ -287,6 +293,7 @@ impl Router {
     ///
     /// # Errors
     /// As [`Router::count`].
+    #[tagma_macros::boxed]
     pub(crate) async fn collect_rows(
         &self,
         catalog: &Catalog,
@@ -310,6 +317,7 @@ impl Router {
     ///
     /// # Errors
     /// As [`Router::count`].
+    #[tagma_macros::boxed]
     pub(crate) async fn find_unsettled(
         &self,
         catalog: &Catalog,
@@ -332,6 +340,7 @@ impl Router {
     ///
     /// # Errors
     /// As [`Router::count`].
+    #[tagma_macros::boxed]
     pub(crate) async fn dead_letters(
         &self,
         catalog: &Catalog,
@@ -356,6 +365,7 @@ impl Router {
     }
 
     /// Rows of one shard for a query over everybody; an error as the stream's only item.
+    #[tagma_macros::boxed]
     pub(super) async fn sql_part(self, shard: ShardId, call: SqlPartCall) -> SqlRows {
         let opened = self.ask(shard, call.index, |address, epoch| {
             let (calls, call) = (self.calls.clone(), call.clone());
@@ -371,6 +381,7 @@ impl Router {
     ///
     /// # Errors
     /// The first shard's failure; a shard that moves is run again by its new owner.
+    #[tagma_macros::boxed]
     pub(crate) async fn run_tags(
         &self,
         call: &(dyn Fn(ShardId, ShardEpoch) -> RunTagsCall + Sync),

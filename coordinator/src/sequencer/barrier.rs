@@ -6,12 +6,10 @@
 //! answered, or a timeout is over.
 
 use tagma_core::{ErrorKind, LogIndex};
+use tagma_journal::{AffectedPeople, PeopleHistory};
 use tokio::sync::oneshot;
 
-use super::{
-    identity::{history::PeopleHistory, undo_repair::AffectedPeople},
-    waiting::IndexReply,
-};
+use super::waiting::IndexReply;
 use crate::error::{Error, Result};
 
 /// Where the sequencer says that it stands still.

@@ -6,6 +6,7 @@ use tagma_core::{
     ErrorKind, ErrorReason, LogIndex,
     catalog::{ApplyDocuments, Change, PeopleChanged, Recorded, RequestId},
 };
+use tagma_journal::{MergedRows, PeopleChange, PreparedWrite};
 use tokio::sync::{
     mpsc::{self, error::TrySendError},
     oneshot,
@@ -13,9 +14,7 @@ use tokio::sync::{
 
 use super::{
     barrier::{BarrierReply, WriteBarrier},
-    identity::{apply_merges::MergedRows, operations::PeopleChange},
     waiting::ChangeReply,
-    write::request::PreparedWrite,
 };
 use crate::error::{Error, Result};
 

@@ -9,12 +9,13 @@
 //!                             └ closes at 8 MiB, 1,000 requests, 50 ms, or when none is under way
 //! ```
 //!
-//! `write` and `identity` build entries and know nothing of the queue; the files beside them order
-//! those entries and commit them.
+//! `tagma_journal` builds entries and knows nothing of the queue; this module orders those entries
+//! and commits them.
 
 mod barrier;
+#[cfg(test)]
+mod fixture;
 mod handle;
-mod identity;
 mod out_of_order;
 mod pending;
 mod put;
@@ -24,19 +25,13 @@ mod term_loop;
 #[cfg(test)]
 mod tests;
 mod waiting;
-mod write;
+
+pub(crate) use tagma_journal::{
+    AffectedPeople, DeadRow, MergedRows, NamedIdentifier, NamedPerson, PeopleChange, PeopleHistory,
+    PreparedWrite, Preparer, RawWrite, ReplayedLetters, ReresolveContext, RowValue, SingleRow,
+    StoredDeadLetter, UnmergedRows, foresee,
+};
 
 pub(crate) use self::barrier::IdentityRepair;
 pub(crate) use self::handle::SequencerHandle;
-pub(crate) use self::identity::apply_merges::{MergedRows, UnmergedRows};
-pub(crate) use self::identity::history::{PeopleHistory, ReresolveContext, foresee};
-pub(crate) use self::identity::operations::{NamedIdentifier, NamedPerson, PeopleChange};
-pub(crate) use self::identity::undo_repair::AffectedPeople;
 pub(crate) use self::state::Sequencer;
-pub(crate) use self::write::dead_letter_rows::{ReplayedLetters, StoredDeadLetter};
-pub(crate) use self::write::single_rows::{RowValue, SingleRow};
-pub(crate) use self::write::{
-    dead_row::DeadRow,
-    prepare::Preparer,
-    request::{PreparedWrite, RawWrite},
-};

@@ -6,9 +6,10 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use tagma_core::{catalog::ProducerId, limits::BATCH_BYTES};
+use tagma_journal::PreparedWrite;
 use tokio::time::Instant;
 
-use super::{pending::Reply, write::request::PreparedWrite};
+use super::pending::Reply;
 use crate::error::Error;
 
 /// How long a write waits for its predecessor, which is on its way or never comes.

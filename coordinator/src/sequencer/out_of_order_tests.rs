@@ -4,7 +4,7 @@ use tagma_core::ErrorKind;
 use tokio::sync::oneshot;
 
 use super::*;
-use crate::sequencer::write::fixture::write;
+use crate::sequencer::fixture::write;
 
 fn refusal() -> Error {
     Error::new(ErrorKind::Conflict, "out of sequence")

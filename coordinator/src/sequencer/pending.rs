@@ -9,9 +9,9 @@ use tagma_core::{
     limits::{BATCH_BYTES, BATCH_REQUESTS, POSITIONS_PER_BATCH_BYTES, ROWS_PER_ENTRY_MAX},
     quality::LoadCounts,
 };
+use tagma_journal::PreparedWrite;
 use tokio::sync::oneshot;
 
-use super::write::request::PreparedWrite;
 use crate::error::{Error, Result};
 
 /// Where the answer to a write goes.
@@ -157,7 +157,7 @@ fn recorded(producer: &Producer, sequence: u64) -> Recorded {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sequencer::write::fixture::write;
+    use crate::sequencer::fixture::write;
 
     /// A catalog in which producer 1 has epoch 1 and has sent 1 and 2.
     fn catalog() -> Catalog {

@@ -1,11 +1,12 @@
 //! Stores a staged entry's journal object, while the sequencer builds the next one.
 
 use tagma_core::{ErrorKind, catalog::COMPRESSED_JOURNAL_LEVEL};
+use tagma_journal::{JournalObject, ObjectLayout};
 use tagma_store::{Store, crash_point};
 
 use crate::{
     error::{Error, Result},
-    journal::{JournalCache, JournalObject, ObjectLayout},
+    journal::JournalCache,
 };
 
 /// Stores and caches an object, compressed if the log's feature `level` allows it. Returns the
@@ -47,11 +48,11 @@ mod tests {
         let contents = [b"rows".repeat(9_000), b"few".to_vec(), b"layer".to_vec()];
         let shard = |number| ShardId::new(number).expect("a shard");
         let shards = [
-            (shard(1), vec![&contents[0]]),
-            (shard(3), vec![&contents[1]]),
+            (shard(1), contents[0].clone()),
+            (shard(3), contents[1].clone()),
         ];
         for level in [COMPRESSED_JOURNAL_LEVEL - 1, COMPRESSED_JOURNAL_LEVEL] {
-            let plain = JournalObject::of_pieces((Term(1), 1), &shards, &contents[2]);
+            let plain = JournalObject::of_sections((Term(1), 1), &shards, &contents[2]);
             let leader = JournalCache::new(store.clone());
             let layout = put_object(&store, &leader, plain.clone(), level).await;
             let layout = layout.expect("stored");

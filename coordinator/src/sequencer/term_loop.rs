@@ -14,6 +14,10 @@ use tagma_core::{
     limits::BATCHES_IN_FLIGHT,
 };
 use tagma_identity::{IdentityMap, Rules, utc_day};
+use tagma_journal::{
+    BatchContext, BuiltBatch, JournalObject, MergedRows, ObjectLayout, PreparedWrite, Preparer,
+    build_batch, build_landing,
+};
 use tagma_store::crash_point;
 use tokio::{
     task::JoinHandle,
@@ -22,23 +26,16 @@ use tokio::{
 
 use super::{
     handle::{Defined, Request},
-    identity::apply_merges::{MergedRows, build_landing},
     out_of_order::OutOfOrderWrites,
     pending::{Pending, Reply, Sequences, Verdict},
     put::put_object,
     state::Sequencer,
     waiting::{IndexReply, Waiting, answer},
-    write::{
-        build::{BatchContext, BuiltBatch, build},
-        prepare::Preparer,
-        request::PreparedWrite,
-    },
 };
 use crate::{
     clock::now_micros,
     error::{Error, Result},
     identity::Directory,
-    journal::{JournalObject, ObjectLayout},
     proposal::propose,
     raft::Applied,
 };
@@ -291,7 +288,9 @@ impl<'a> TermLoop<'a> {
             Err(error) => return Ok(Err(error)),
         };
         let day = ground.day;
-        let built = self.beside(move || build(&writes, &mut ground)).await?;
+        let built = self
+            .beside(move || build_batch(&writes, &mut ground))
+            .await?;
         Ok(built.and_then(|built| {
             let (nonce, layer) = (built.object.layout.nonce, built.layer.clone());
             self.sequencer.directory.stage(nonce, layer, day)?;
@@ -527,10 +526,9 @@ async fn by_current_definitions(
         return Ok(write);
     }
     let (catalog, directory) = (catalog.clone(), directory.clone());
-    let prepare = move || Preparer::new(&catalog, directory.key()).prepare(write.raw);
-    tokio::task::spawn_blocking(prepare)
-        .await
-        .map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
+    let prepare = move || Preparer::new(&catalog, directory.key()).prepare_again(write);
+    let prepared = tokio::task::spawn_blocking(prepare).await;
+    prepared.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
 }
 
 /// The error of a write that was never proposed, or refused as part of a batch.

@@ -1,9 +1,6 @@
 //! What every use-case stands on.
 
-use std::{
-    sync::{Arc, atomic::AtomicU64},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use tagma_core::{
     ErrorKind, LogIndex,
@@ -18,6 +15,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
+use super::area_states::AreaStates;
 use crate::{
     concurrency_limits::Gates,
     disk_space::DiskSpace,
@@ -29,10 +27,7 @@ use crate::{
     raft::{Leadership, RaftNode},
     sequencer::SequencerHandle,
     served::Served,
-    service::{
-        ActiveRuns, Caller, LineageCache, MergeWaiters, SegmentPolls, UndoProgress, access::Access,
-        delivery::LeaderEngine,
-    },
+    service::authn::{Access, Caller},
 };
 
 /// Time that a new leader has to apply what came before its term.
@@ -47,14 +42,6 @@ const ASK_AGAIN: Duration = Duration::from_millis(50);
 
 /// Time that an index asked for is waited for: a follower may be a little behind.
 pub(super) const INDEX_PATIENCE: Duration = Duration::from_secs(1);
-
-/// The caches of read results, shared by all requests.
-#[derive(Default)]
-pub(crate) struct ResultCaches {
-    pub(super) table_contents: super::catalog::table_contents::TableContentsCache,
-    pub(super) tag_values: super::insight::value_search::TagValuesCache,
-    pub(super) tag_health: super::tag_health::TagHealthState,
-}
 
 /// Parts of a running coordinator; cheap to clone.
 #[derive(Clone)]
@@ -73,23 +60,10 @@ pub(crate) struct Context {
     pub(crate) committed_at_start: Arc<OnceCell<LogIndex>>,
     pub(crate) sequencer: SequencerHandle,
     pub(crate) router: Router,
-    /// Tag runs of this process.
-    pub(crate) runs: Arc<ActiveRuns>,
     /// Whether there is room for what is written.
     pub(crate) room: Arc<DiskSpace>,
     /// How much is worked on at once.
     pub(crate) gates: Arc<Gates>,
-    /// Segments that are watched here.
-    pub(crate) looks: Arc<SegmentPolls>,
-    /// Who waits for merges to land.
-    pub(crate) moves: Arc<MergeWaiters>,
-    /// How far people are settled after loads were undone.
-    pub(crate) people_left: Arc<UndoProgress>,
-    /// People who are still to be resolved anew; known on the leader.
-    pub(crate) reresolve_left: Arc<AtomicU64>,
-    /// The people of all shared values that were quarantined up to this index have been split;
-    /// advances on the leader.
-    pub(crate) split_through: Arc<watch::Sender<LogIndex>>,
     /// Files that clients have staged here.
     pub(crate) uploads: Arc<Uploads>,
     /// Plans SQL, and runs what takes everybody.
@@ -102,18 +76,8 @@ pub(crate) struct Context {
     pub(crate) access: Option<Arc<Access>>,
     /// On whose behalf the use case runs.
     pub(crate) caller: Arc<Caller>,
-    /// What definitions read, and what each clearance sees.
-    pub(crate) lineage: Arc<LineageCache>,
-    /// Recent results of expensive reads.
-    pub(crate) results: Arc<ResultCaches>,
-    /// The delivery engine, while this node leads.
-    pub(crate) deliveries: Arc<LeaderEngine>,
-    /// What the connectors report, while this node leads.
-    pub(crate) connectors: Arc<super::connector::ConnectorMonitors>,
-    /// The time of the last change of a manual tag. Its lock orders such changes.
-    pub(crate) manual_clock: Arc<tokio::sync::Mutex<i64>>,
-    /// Batches of events from SDKs, and the IDs of recent ones.
-    pub(crate) events: Arc<super::events::Collector>,
+    /// See [`Context::state`].
+    pub(crate) states: Arc<AreaStates>,
 }
 
 impl Context {
@@ -123,6 +87,11 @@ impl Context {
             caller,
             ..self.clone()
         }
+    }
+
+    /// The in-memory state of type `T`, such as a cache, which all requests to this node share.
+    pub(crate) fn state<T: Default + Send + Sync + 'static>(&self) -> Arc<T> {
+        self.states.get()
     }
 
     /// The whole catalog as of the last entry applied here. Responses use [`Context::view`].
@@ -137,24 +106,6 @@ impl Context {
     pub(crate) fn in_touch(&self) -> Result<()> {
         takes_part(&self.raft)?;
         judge_silence(self.raft.leader_silence())
-    }
-
-    /// The caller's catalog, and the index whose definitions are asked for; `None`: the newest.
-    ///
-    /// # Errors
-    /// Expired; Unavailable where no leader is heard of, or the index is not served in time.
-    pub(super) async fn defined_at(
-        &self,
-        index: Option<LogIndex>,
-    ) -> Result<(Arc<Catalog>, LogIndex)> {
-        if let Some(index) = index {
-            self.served_at(index, INDEX_PATIENCE).await?;
-        }
-        self.in_touch()?;
-        let catalog = self.listed_catalog().await;
-        let index = index.unwrap_or(catalog.applied);
-        check_readable(&catalog, index)?;
-        Ok((catalog, index))
     }
 
     /// The cluster, once it has been created.
@@ -227,6 +178,7 @@ impl Context {
     ///
     /// # Errors
     /// NotLeader, Unavailable where nobody leads for a long time.
+    #[tagma_macros::boxed]
     pub(crate) async fn read_index(&self) -> Result<LogIndex> {
         read_index(&self.raft).await
     }
@@ -235,6 +187,7 @@ impl Context {
     ///
     /// # Errors
     /// Unavailable where that takes longer than `patience`.
+    #[tagma_macros::boxed]
     pub(crate) async fn served_at(&self, index: LogIndex, patience: Duration) -> Result<()> {
         let mut served = self.served.watch();
         let waited = tokio::time::timeout(patience, served.wait_for(|at| *at >= index)).await;

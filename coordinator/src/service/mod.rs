@@ -1,9 +1,15 @@
 //! The use cases, by area: domain types in, domain types out; no wire type, no transport.
 //!
-//! Each area's `mod.rs` says what it serves. `read` has what every query needs, and `authz` decides
-//! what a caller may see and change.
+//! An area imports only from earlier areas, as the tidy rule `service-area` checks. The base, which
+//! alone adds methods to [`Context`], is `authn`, `area_states`, `context`, `staging` and `authz`.
+//! Then come `approval`, `read`, `identity`, `ingest`, `segment`, `delivery`, `insight`, `partner`,
+//! `lookalike`, `manual`, `tag`, `tag_health`, `connector`, `catalog`, `events`, `access`,
+//! `cluster` and `project`. Of the re-exports below, the areas themselves use only `Context`.
 
 pub(crate) mod access;
+mod approval;
+mod area_states;
+pub(crate) mod authn;
 mod authz;
 mod catalog;
 mod cluster;
@@ -20,11 +26,12 @@ pub(crate) mod partner;
 pub(crate) mod project;
 mod read;
 mod segment;
+mod staging;
 mod tag;
 pub(crate) mod tag_health;
 
-pub use self::access::AuthSettings;
-pub(crate) use self::authz::{AuditTrail, Caller, Identity, LineageCache};
+pub use self::authn::AuthSettings;
+pub(crate) use self::authn::{AuditTrail, Caller, Identity};
 pub(crate) use self::catalog::definitions::{CatalogService, DeclaredTable};
 pub(crate) use self::catalog::drafts::Drafts;
 pub(crate) use self::catalog::plan::{PlanExtent, Planned};
@@ -48,31 +55,25 @@ pub(crate) use self::identity::history_scan::{Groups, HistoryScan, halve};
 pub(crate) use self::identity::lookup::{IdentityService, PersonName};
 pub(crate) use self::identity::merge_waiters::MergeWaiters;
 pub(crate) use self::identity::operations::{AppliedChange, Operation};
-pub(crate) use self::identity::reresolve::{ReresolvePreview, ReresolveProgress, population};
-pub(crate) use self::identity::search::LookupOutcome;
+pub(crate) use self::identity::reresolve::{
+    ReresolveBacklog, ReresolvePreview, ReresolveProgress, population,
+};
+pub(crate) use self::identity::{search::LookupOutcome, shared_values::SplitProgress};
 pub(crate) use self::ingest::dead_letters::{DeadLetter, DeadLetterFilter, DeadLetterService};
 pub(crate) use self::ingest::loads::{
     IngestService, Load, MergeProgress, MergeWait, OpenedProducer,
 };
 pub(crate) use self::ingest::quality::{EvaluatedLoad, QualityService};
 pub(crate) use self::ingest::undo::UndoProgress;
-pub(crate) use self::insight::affinity::{AffinityQuery, ItemSource};
-pub(crate) use self::insight::distinctive_values::DistinctiveValues;
-pub(crate) use self::insight::distributions::{
-    Baseline, CountedTag, Insight, InsightService, TagGroups,
-};
-pub(crate) use self::insight::value_search::{ValueQuery, ValueSource};
-pub(crate) use self::insight::{history, retention::RetentionQuery};
-pub(crate) use self::read::expression_input::{ExpressionInput, read_text};
+pub(crate) use self::insight::InsightHost;
 pub(crate) use self::read::point::ReadRequest;
 pub(crate) use self::read::sql::{CATALOG, SCHEMA, SqlQuery, SqlRows, SqlService};
 pub(crate) use self::read::sql::{from_ipc, to_ipc};
-pub(crate) use self::segment::changes::{Moment, Moved, SegmentAt, SegmentPolls};
-pub(crate) use self::segment::count_many::COUNTED_SEGMENTS_MAX;
-pub(crate) use self::segment::list_draft::ListDraft;
+pub(crate) use self::segment::changes::{Moment, Moved, SegmentAt};
 pub(crate) use self::segment::lists::{ListChange, ListService, NamedList};
 pub(crate) use self::segment::person;
 pub(crate) use self::segment::queries::{MembersQuery, SegmentService};
+pub(crate) use self::segment::{count_many::COUNTED_SEGMENTS_MAX, list_draft::ListDraft};
 pub(crate) use self::tag::active_runs::ActiveRuns;
 pub(crate) use self::tag::{
     DueTags, ListedTag, OpenRun, OpenTagRun, PublishedVersion, TagRunService, TagService,

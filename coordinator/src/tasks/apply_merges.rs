@@ -53,7 +53,7 @@ pub(crate) async fn land_merges(context: Context, stop: CancellationToken) {
     loop {
         tokio::select! {
             () = stop.cancelled() => return,
-            () = pace.next_round(&context.moves) => {}
+            () = pace.next_round(&context) => {}
         }
         let begin = Instant::now();
         let is_leader = context.raft.leadership().borrow().is_leader;
@@ -89,7 +89,8 @@ impl Pace {
         }
     }
 
-    async fn next_round(self, moves: &MergeWaiters) {
+    async fn next_round(self, context: &Context) {
+        let moves = MergeWaiters::shared(context);
         sleep_until(self.earliest).await;
         tokio::select! {
             () = sleep_until(self.latest) => {}

@@ -24,7 +24,7 @@ use crate::{
     proposal::propose_accepted,
     service::{
         Context,
-        connector::{self, OperatorLimits, StoredConnector},
+        connector::{self, ConnectorMonitors, OperatorLimits, StoredConnector},
     },
 };
 
@@ -96,7 +96,7 @@ impl Supervisor {
         if now.is_leader && now.first_index_of_term.is_some() {
             connectors = StoredConnector::all(&catalog)?;
         }
-        self.context.connectors.retain(&connectors, catalog.applied);
+        ConnectorMonitors::shared(&self.context).retain(&connectors, catalog.applied);
         self.stop_outdated(&connectors, &catalog);
         let mut runs = Vec::new();
         for connector in &connectors {
@@ -127,7 +127,9 @@ impl Supervisor {
             if job.stop.take().is_some()
                 && let Some(connector) = active
             {
-                self.context.connectors.of(connector).request_run();
+                ConnectorMonitors::shared(&self.context)
+                    .of(connector)
+                    .request_run();
             }
         }
         self.jobs.retain(|_, job| !job.thread.is_finished());
@@ -148,7 +150,7 @@ impl Supervisor {
             last_run: last_run.map(|run| run.started),
             connection: Arc::clone(&self.connection),
             environment: self.limits.clone(),
-            monitor: self.context.connectors.of(connector),
+            monitor: ConnectorMonitors::shared(&self.context).of(connector),
             stop: stop.clone(),
         };
         RunningJob {

@@ -11,7 +11,10 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     raft::Leadership,
-    service::{Context, delivery::ClusterHost},
+    service::{
+        Context,
+        delivery::{ClusterHost, LeaderEngine},
+    },
     settings::DeliverySettings,
 };
 
@@ -23,7 +26,7 @@ pub(crate) async fn run_deliveries(
 ) {
     stop.run_until_cancelled(run_terms(&context, &settings))
         .await;
-    context.deliveries.set(None);
+    LeaderEngine::shared(&context).set(None);
 }
 
 /// Returns if the consensus stops.
@@ -38,7 +41,7 @@ async fn run_terms(context: &Context, settings: &DeliverySettings) -> Option<()>
         let term = leading.await.ok()?.term;
         let host = ClusterHost::new(context.clone(), settings.clone(), term);
         let engine = Engine::new(Arc::new(host));
-        context.deliveries.set(Some(Arc::clone(&engine)));
+        LeaderEngine::shared(context).set(Some(Arc::clone(&engine)));
         let ended = async {
             let ended = leadership.wait_for(|now| led_term(now) != Some(term));
             ended.await.ok().map(drop)
@@ -47,7 +50,7 @@ async fn run_terms(context: &Context, settings: &DeliverySettings) -> Option<()>
             _ = engine.run() => {}
             ended = ended => ended?,
         }
-        context.deliveries.set(None);
+        LeaderEngine::shared(context).set(None);
     }
 }
 

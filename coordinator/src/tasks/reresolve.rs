@@ -23,7 +23,7 @@ use crate::{
     error::Result,
     proposal::propose_accepted,
     sequencer::{IdentityRepair, PeopleHistory},
-    service::{Context, Groups, HistoryScan, halve, population},
+    service::{Context, Groups, HistoryScan, MergeWaiters, ReresolveBacklog, halve, population},
 };
 
 /// Pause after people could not be looked at, and longest wait for rows on their way.
@@ -72,7 +72,7 @@ pub(crate) async fn reresolve_people(context: Context, stop: CancellationToken) 
 /// # Errors
 /// NotLeader, Unavailable: the same again goes on.
 async fn carry_out(context: &Context, reresolution: &Reresolution) -> Result<()> {
-    let _waiting = context.moves.wait();
+    let _waiting = MergeWaiters::shared(context).wait();
     others_have_landed(context, reresolution.begun).await;
     crash_point("reresolve.after_begin");
     let parts = HistoryScan::new(context, &context.catalog()).await?;
@@ -85,7 +85,9 @@ async fn carry_out(context: &Context, reresolution: &Reresolution) -> Result<()>
     let mut left: u64 = parts.iter().map(people).sum();
     let mut kept = 0;
     for part in parts {
-        context.reresolve_left.store(left, Ordering::Relaxed);
+        ReresolveBacklog::shared(context)
+            .0
+            .store(left, Ordering::Relaxed);
         left -= people(&part);
         kept += change(context, Some(reresolution.begun), part).await?;
     }
@@ -97,7 +99,9 @@ async fn carry_out(context: &Context, reresolution: &Reresolution) -> Result<()>
     };
     let finished = propose_accepted(&context.raft, finish, None).await?;
     crash_point("reresolve.after_finish");
-    context.reresolve_left.store(0, Ordering::Relaxed);
+    ReresolveBacklog::shared(context)
+        .0
+        .store(0, Ordering::Relaxed);
     info!(log_index = finished.index.0, "re-resolution finished");
     Ok(())
 }

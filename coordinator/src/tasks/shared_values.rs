@@ -13,7 +13,7 @@ use tracing::{info, warn};
 use super::reresolve::{change, others_have_landed};
 use crate::{
     error::{Error, Result},
-    service::Context,
+    service::{Context, MergeWaiters, SplitProgress},
 };
 
 /// Delay before a failed split is retried.
@@ -50,10 +50,13 @@ pub(crate) async fn split_shared(context: Context, stop: CancellationToken) {
 
 /// Handles the values that were quarantined since [`Context::split_through`], and advances it.
 async fn split_pending(context: &Context) -> Result<()> {
-    let (after, through) = (*context.split_through.borrow(), context.catalog().applied);
+    let (after, through) = (
+        *SplitProgress::shared(context).0.borrow(),
+        context.catalog().applied,
+    );
     context.directory.reached(through).await?;
     if !owners(context, after, through)?.is_empty() {
-        let _waiting = context.moves.wait();
+        let _waiting = MergeWaiters::shared(context).wait();
         others_have_landed(context, through).await;
         // An undo may have moved the values meanwhile.
         context.directory.reached(context.catalog().applied).await?;
@@ -71,7 +74,7 @@ async fn split_pending(context: &Context) -> Result<()> {
             );
         }
     }
-    context.split_through.send_replace(through);
+    SplitProgress::shared(context).0.send_replace(through);
     Ok(())
 }
 

@@ -4,11 +4,15 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use tagma_core::catalog::GOVERNANCE_LEVEL;
+use tagma_tag_health::{alert_tag_owners, store_tag_usage};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
-use crate::service::Context;
+use crate::service::{
+    Context,
+    tag_health::{HealthHost, store_tag_health},
+};
 
 const STORE_INTERVAL: Duration = Duration::from_secs(600);
 const ALERT_INTERVAL: Duration = Duration::from_secs(5);
@@ -23,7 +27,8 @@ pub(crate) async fn watch_tag_health(context: Context, stop: CancellationToken) 
         () = send_alerts(&context).boxed() => {}
     }
     if leads(&context) {
-        let _best_effort = timeout(SHUTDOWN_TIMEOUT, context.store_tag_usage().boxed()).await;
+        let host = HealthHost::new(&context);
+        let _best_effort = timeout(SHUTDOWN_TIMEOUT, store_tag_usage(&host)).await;
     }
 }
 
@@ -40,7 +45,7 @@ async fn store_scores(context: &Context) {
         // Each round measures for a limited time: continue while that makes progress.
         let mut unmeasured = usize::MAX;
         while unmeasured > 0 && leads(context) {
-            match context.store_tag_health().await {
+            match store_tag_health(context).await {
                 Ok(left) if left < unmeasured => unmeasured = left,
                 Ok(_) => break,
                 Err(error) => {
@@ -58,7 +63,7 @@ async fn send_alerts(context: &Context) {
         if !leads(context) || context.catalog().records.is_empty() {
             continue;
         }
-        let failures = context.alert_tag_owners().await;
+        let failures = alert_tag_owners(&HealthHost::new(context)).await;
         let failures = failures.unwrap_or_else(|error| vec![error.to_string()]);
         if !failures.is_empty() {
             warn!(error = %failures.join("; "), "failed to alert tag owners");

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use tagma_insight::history::{self, is_snapshot_due};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use crate::{
     clock::now_micros,
-    service::{Context, InsightService, history::is_snapshot_due},
+    service::{Context, InsightHost},
 };
 
 /// Time between checks, and before the first one, so that a start is not slowed down.
@@ -28,8 +29,8 @@ async fn tick(context: &Context) {
     if !is_leader || !is_due {
         return;
     }
-    let service = InsightService::new(context.clone());
-    if let Err(error) = Box::pin(service.record_trends(None)).await {
+    let host = InsightHost::new(context.clone());
+    if let Err(error) = history::record_trends(&host, None).await {
         warn!(%error, "failed to record the daily figures of segments and tags");
     }
 }

@@ -28,7 +28,7 @@ use crate::{
     proposal::propose_accepted,
     query::{CollectedRows, Leavers, UndoneLoad, named},
     sequencer::{AffectedPeople, IdentityRepair, PeopleChange},
-    service::Context,
+    service::{Context, MergeWaiters, UndoProgress},
 };
 
 /// Pause after people could not be settled.
@@ -126,13 +126,11 @@ impl Look {
     /// # Errors
     /// NotLeader, Unavailable: the same look may go on.
     async fn settle(&mut self, context: &Context) -> Result<()> {
-        let _waiting = context.moves.wait();
+        let _waiting = MergeWaiters::shared(context).wait();
         self.others_have_landed(context).await;
         crash_point("undo.after_retract");
         while let Some(shard) = self.shards.first().copied() {
-            context
-                .people_left
-                .set(self.load, self.left(&context.catalog()));
+            UndoProgress::shared(context).set(self.load, self.left(&context.catalog()));
             let catalog = context.catalog();
             let page = UndoneLoad {
                 load: self.load,
@@ -154,7 +152,7 @@ impl Look {
         crash_point("undo.before_finish");
         let finished = self.finish(context).await?;
         crash_point("undo.after_finish");
-        context.people_left.set(self.load, 0);
+        UndoProgress::shared(context).set(self.load, 0);
         info!(
             load = self.load.0,
             table = %self.table,

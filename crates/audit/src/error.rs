@@ -1,6 +1,7 @@
 //! The error of this crate.
 
 use tagma_core::ErrorKind;
+use tagma_core::error::ServiceError;
 
 /// Why the audit log could not be written or read.
 #[derive(Debug, thiserror::Error)]
@@ -24,5 +25,11 @@ impl AuditError {
             Self::Store(error) => error.kind(),
             Self::PageToken => ErrorKind::Invalid,
         }
+    }
+}
+
+impl From<AuditError> for ServiceError {
+    fn from(error: AuditError) -> Self {
+        Self::wrap(error.kind(), &error)
     }
 }

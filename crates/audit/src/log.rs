@@ -72,6 +72,7 @@ impl AuditLog {
     ///
     /// # Errors
     /// `Unwritable` after 5 seconds. The record may still be written later.
+    #[tagma_macros::boxed]
     pub async fn record_durably(&self, event: AuditEvent) -> Result<(), AuditError> {
         self.commit(Some(event)).await
     }
@@ -80,6 +81,7 @@ impl AuditLog {
     ///
     /// # Errors
     /// `Unwritable` after 5 seconds.
+    #[tagma_macros::boxed]
     pub async fn flush(&self) -> Result<(), AuditError> {
         self.commit(None).await
     }
@@ -88,6 +90,7 @@ impl AuditLog {
     ///
     /// # Errors
     /// `PageToken`, `Store`.
+    #[tagma_macros::boxed]
     pub async fn list(&self, query: &AuditQuery) -> Result<AuditPage, AuditError> {
         if query.page_token.is_none() {
             // A store that cannot be written may still be readable.
@@ -101,6 +104,7 @@ impl AuditLog {
     ///
     /// # Errors
     /// `Store`. Tampering is reported in the result.
+    #[tagma_macros::boxed]
     pub async fn verify(
         &self,
         since_us: Option<i64>,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tagma_core::error::ServiceError;
 use tagma_core::{ErrorKind, ErrorReason};
 
 /// Why credentials or their settings were not accepted.
@@ -85,6 +86,19 @@ impl AuthError {
             Self::Throttled(delay) => Some(*delay),
             Self::Busy => Some(Duration::from_secs(1)),
             _ => None,
+        }
+    }
+}
+
+impl From<AuthError> for ServiceError {
+    fn from(error: AuthError) -> Self {
+        let mut converted = Self::new(error.kind(), error.to_string());
+        if let Some(reason) = error.reason() {
+            converted = converted.because(reason);
+        }
+        match error.retry_after() {
+            Some(delay) => converted.retry_after_ms(delay.as_millis() as u64 + 1),
+            None => converted,
         }
     }
 }

@@ -101,6 +101,7 @@ impl Passwords {
     ///
     /// # Errors
     /// `BadInput`, `Busy`.
+    #[tagma_macros::boxed]
     pub async fn hash(&self, password: Password) -> Result<SecretHash, AuthError> {
         password.check()?;
         self.run(move || salted_hash(&password)).await
@@ -111,6 +112,7 @@ impl Passwords {
     ///
     /// # Errors
     /// `Invalid`, `Throttled`, `Busy`.
+    #[tagma_macros::boxed]
     pub async fn verify(
         &self,
         attempt: LoginAttempt,

@@ -17,3 +17,20 @@ pub fn column_data_type(column: ColumnType) -> DataType {
         ColumnType::Timestamp => DataType::Timestamp(TimeUnit::Microsecond, Some("UTC".into())),
     }
 }
+
+/// The type of a column whose values are stored so; `None` where no column's are.
+pub fn column_type(data_type: &DataType) -> Option<ColumnType> {
+    Some(match data_type {
+        DataType::Boolean => ColumnType::Bool,
+        DataType::Int64 => ColumnType::Int,
+        DataType::Float64 => ColumnType::Float,
+        DataType::Decimal128(precision, scale) => ColumnType::Decimal {
+            precision: *precision,
+            scale: u8::try_from(*scale).ok()?,
+        },
+        DataType::Utf8 => ColumnType::Text,
+        DataType::Date32 => ColumnType::Date,
+        DataType::Timestamp(_, _) => ColumnType::Timestamp,
+        _ => return None,
+    })
+}

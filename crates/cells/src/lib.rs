@@ -6,11 +6,13 @@
 
 mod column;
 mod column_name;
+pub mod columns;
 mod data_type;
 mod date_text;
 mod formatted_number;
 mod full_width;
 mod identifier;
+mod ipc;
 mod members;
 mod null_marker;
 mod numeric_time;
@@ -20,9 +22,10 @@ mod spelling;
 
 pub use self::column::{CellRules, ColumnBuilder, parse_compact_date};
 pub use self::column_name::column_name;
-pub use self::data_type::column_data_type;
+pub use self::data_type::{column_data_type, column_type};
 pub use self::formatted_number::FormattedNumber;
 pub use self::identifier::identifier;
+pub use self::ipc::{from_ipc, ipc_batches, to_ipc};
 pub use self::members::{Members, elements};
 pub use self::null_marker::is_null_marker;
 pub use self::numeric_time::NumericTime;

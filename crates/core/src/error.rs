@@ -4,6 +4,11 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::{Diagnostic, ErrorReason, catalog::Refusal};
+
+/// Milliseconds to wait before retrying a write that found a disk full.
+const FULL_DISK_RETRY_MS: u64 = 1_000;
+
 /// Kind of an error, named after what the caller should do.
 ///
 /// Every public error of the workspace has `kind()`; the mapping to gRPC and HTTP codes stands
@@ -90,4 +95,120 @@ impl fmt::Display for ErrorKind {
 pub fn chain(error: &dyn std::error::Error) -> String {
     let errors = std::iter::successors(Some(error), |&error| error.source());
     Vec::from_iter(errors.map(ToString::to_string)).join(": ")
+}
+
+/// The result of a use case.
+pub type ServiceResult<T, E = ServiceError> = Result<T, E>;
+
+/// Why a use case failed. The coordinator and the crates that hold its use cases share it.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct ServiceError {
+    kind: ErrorKind,
+    message: String,
+    leader: Option<String>,
+    retry_after_ms: Option<u64>,
+    reason: Option<ErrorReason>,
+    diagnostic: Option<Box<Diagnostic>>,
+}
+
+impl ServiceError {
+    /// An error of a kind, in words for people.
+    pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
+        Self {
+            kind,
+            message: message.into(),
+            leader: None,
+            retry_after_ms: None,
+            reason: None,
+            diagnostic: None,
+        }
+    }
+
+    /// Wraps another layer's error: its kind, its words and its causes' words.
+    pub fn wrap(kind: ErrorKind, source: &dyn std::error::Error) -> Self {
+        Self::new(kind, chain(source))
+    }
+
+    /// Another node leads.
+    pub fn not_leader(leader: Option<String>) -> Self {
+        let message = match &leader {
+            Some(address) => format!("this node is not the leader: send the request to {address}"),
+            None => "no leader is known yet: try again".to_owned(),
+        };
+        Self {
+            leader,
+            ..Self::new(ErrorKind::NotLeader, message)
+        }
+    }
+
+    /// Adds how long to wait before a retry.
+    #[must_use]
+    pub fn retry_after_ms(mut self, ms: u64) -> Self {
+        self.retry_after_ms = Some(ms);
+        self
+    }
+
+    /// Adds what exactly is wrong, for programs.
+    #[must_use]
+    pub fn because(mut self, reason: ErrorReason) -> Self {
+        self.reason = Some(reason);
+        self
+    }
+
+    /// Adds that a disk is full, and when to retry.
+    #[must_use]
+    pub fn because_disk_is_full(self) -> Self {
+        self.retry_after_ms(FULL_DISK_RETRY_MS)
+            .because(ErrorReason::DiskFull)
+    }
+
+    /// A name that does not exist, with the most similar one that does.
+    pub fn unknown(kind: &str, name: &str, nearest: Option<&str>) -> Self {
+        let hint = nearest.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
+        let message = format!("{kind} `{name}` does not exist{hint}");
+        let diagnostic = Diagnostic::unknown(kind, name, nearest);
+        Self::new(ErrorKind::NotFound, message).with_diagnostic(diagnostic)
+    }
+
+    /// Adds the message for translation, unless it has no ID.
+    #[must_use]
+    pub fn with_diagnostic(mut self, diagnostic: Diagnostic) -> Self {
+        self.diagnostic = (!diagnostic.id.is_empty()).then(|| Box::new(diagnostic));
+        self
+    }
+
+    /// The message for translation.
+    pub fn diagnostic(&self) -> Option<&Diagnostic> {
+        self.diagnostic.as_deref()
+    }
+
+    /// What the caller should do.
+    pub fn kind(&self) -> ErrorKind {
+        self.kind
+    }
+
+    /// Address of the leader, for `NotLeader`.
+    pub fn leader(&self) -> Option<&str> {
+        self.leader.as_deref()
+    }
+
+    /// Milliseconds to wait before a retry.
+    pub fn retry_after(&self) -> Option<u64> {
+        self.retry_after_ms
+    }
+
+    /// What exactly is wrong, where a program can act on it.
+    pub fn reason(&self) -> Option<ErrorReason> {
+        self.reason
+    }
+}
+
+impl From<Refusal> for ServiceError {
+    fn from(refusal: Refusal) -> Self {
+        Self {
+            diagnostic: refusal.diagnostic,
+            ..Self::new(refusal.kind, refusal.message)
+        }
+    }
 }

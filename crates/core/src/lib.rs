@@ -24,6 +24,7 @@ pub mod quality;
 pub mod schedule;
 pub mod schema;
 pub mod segment;
+pub mod sql_text;
 pub mod tag_checks;
 pub mod time;
 pub mod value;

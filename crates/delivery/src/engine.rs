@@ -72,6 +72,7 @@ impl Engine {
     }
 
     /// Runs deliveries and campaigns. Never returns: dropping the future aborts all of its tasks.
+    #[tagma_macros::boxed]
     pub async fn run(self: Arc<Self>) {
         let _gauges = StateGauges;
         let mut tasks = JoinSet::new();

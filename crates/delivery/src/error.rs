@@ -2,6 +2,7 @@
 
 use tagma_channels::ChannelError;
 use tagma_core::ErrorKind;
+use tagma_core::error::ServiceError;
 
 /// The result of an operation on deliveries.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -84,6 +85,18 @@ impl Error {
 
 impl From<ChannelError> for Error {
     fn from(error: ChannelError) -> Self {
+        Self::new(error.kind(), error.to_string())
+    }
+}
+
+impl From<Error> for ServiceError {
+    fn from(error: Error) -> Self {
+        Self::new(error.kind(), error.to_string())
+    }
+}
+
+impl From<ServiceError> for Error {
+    fn from(error: ServiceError) -> Self {
         Self::new(error.kind(), error.to_string())
     }
 }

@@ -40,6 +40,7 @@ pub struct TagAlert {
 impl Engine {
     /// Sends each address one message with those of the current `problems` that are new to it.
     /// Returns why messages failed; the next call retries them. Calls must not overlap.
+    #[tagma_macros::boxed]
     pub async fn alert_tag_owners(&self, problems: &[TagAlert]) -> Result<Vec<String>> {
         let known = self
             .host

@@ -89,6 +89,7 @@ struct Writer {
 ///
 /// # Errors
 /// A directory that is not empty, without `force`; what the volume refuses.
+#[tagma_macros::boxed]
 pub async fn generate(
     settings: Settings,
     format: FileFormat,

@@ -47,6 +47,7 @@ pub(crate) const DEFINITIONS: &[(&str, &str)] = example_files![
 ///
 /// # Errors
 /// `Conflict` if the cluster has a table or an identifier type, which all data needs.
+#[tagma_macros::boxed]
 pub async fn require_empty(connection: &Connection) -> Result<(), Failure> {
     let tables = connection.list_tables(ListTablesRequest { for_writing: true });
     let types = connection.list_identifier_types(ListIdentifierTypesRequest {});
@@ -63,6 +64,7 @@ pub async fn require_empty(connection: &Connection) -> Result<(), Failure> {
 ///
 /// # Errors
 /// Those of the cluster, and of the temporary directory for the generated files.
+#[tagma_macros::boxed(?Send)]
 pub async fn install(
     connection: &Connection,
     settings: Settings,
@@ -97,6 +99,7 @@ pub async fn install(
 ///
 /// # Errors
 /// Those of the cluster.
+#[tagma_macros::boxed]
 pub async fn has_clinic(connection: &Connection) -> Result<bool, Failure> {
     let tables = connection.list_tables(ListTablesRequest { for_writing: true });
     let tables = tables.await?.tables;

@@ -212,6 +212,7 @@ fn catalog() -> Vec<GeneratedTag> {
 ///
 /// # Errors
 /// Those of the cluster.
+#[tagma_macros::boxed(?Send)]
 pub async fn grow_tags(
     connection: &Connection,
     wanted: usize,

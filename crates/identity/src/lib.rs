@@ -17,6 +17,7 @@ pub mod key;
 pub mod layer;
 pub mod listed;
 pub mod map;
+pub mod members;
 pub mod normalize;
 pub mod operate;
 pub mod reresolve;

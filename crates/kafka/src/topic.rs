@@ -89,6 +89,7 @@ impl Topic {
     }
 
     /// Refreshes the metadata. Returns the partitions in ascending order; there is at least one.
+    #[tagma_macros::boxed]
     pub async fn partitions(&self) -> Result<Vec<i32>> {
         let started = Instant::now();
         let mut last = self.refreshed.lock().await;
@@ -105,12 +106,14 @@ impl Topic {
     }
 
     /// The readable offsets of a partition. They end before its oldest open transaction.
+    #[tagma_macros::boxed]
     pub async fn offsets(&self, partition: i32) -> Result<Range<i64>> {
         let first = self.offset(partition, EARLIEST).await?;
         Ok(first..self.offset(partition, LATEST).await?)
     }
 
     /// Reads committed messages from `offset` on.
+    #[tagma_macros::boxed]
     pub async fn fetch(&self, partition: i32, offset: i64, limits: FetchLimits) -> Result<Fetched> {
         let wanted = FetchPartition::default()
             .with_partition(partition)
@@ -146,6 +149,7 @@ impl Topic {
 
     /// Appends at least one message, and waits for all in-sync replicas. After
     /// [`Error::Transient`], the messages may or may not have been appended.
+    #[tagma_macros::boxed]
     pub async fn produce(&self, partition: i32, messages: Vec<NewMessage>) -> Result<()> {
         let data = PartitionProduceData::default()
             .with_index(partition)

@@ -6,7 +6,12 @@ use syn::{Error, FnArg, ItemFn, Lifetime, ReturnType, Type, parse_quote, visit_m
 
 use crate::lifetimes::ElidedLifetimes;
 
-pub(crate) fn expand(mut function: ItemFn) -> TokenStream {
+pub(crate) fn expand(arguments: &TokenStream, mut function: ItemFn) -> TokenStream {
+    let send = match arguments.to_string().replace(' ', "").as_str() {
+        "" => quote!(+ ::core::marker::Send),
+        "?Send" => quote!(),
+        _ => return quote!(compile_error!("expected `?Send` or no argument");).into(),
+    };
     let signature = &mut function.sig;
     if signature.asyncness.take().is_none() || !signature.generics.params.is_empty() {
         let error = Error::new_spanned(signature, "expected an `async fn` without generics");
@@ -44,7 +49,7 @@ pub(crate) fn expand(mut function: ItemFn) -> TokenStream {
         signature.generics = parse_quote!(<'call>);
         parse_quote!('call)
     };
-    let future = quote!(::core::future::Future<Output = #output> + ::core::marker::Send);
+    let future = quote!(::core::future::Future<Output = #output> #send);
     signature.output = parse_quote!(-> ::core::pin::Pin<Box<dyn #future + #lifetime>>);
     let body = &function.block.stmts;
     function.block = parse_quote!({

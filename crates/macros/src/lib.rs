@@ -22,7 +22,8 @@ pub fn async_impl(_arguments: TokenStream, item: TokenStream) -> TokenStream {
 /// rustc compiles the body of an `async fn` again, with everything that it awaits, in each crate
 /// that awaits it. Behind a box it is compiled once, in its own crate and at that crate's
 /// optimization level. Use this on the large async functions that other crates call.
+/// `#[boxed(?Send)]` is for a future that is not `Send`.
 #[proc_macro_attribute]
-pub fn boxed(_arguments: TokenStream, item: TokenStream) -> TokenStream {
-    boxed_function::expand(parse_macro_input!(item as ItemFn))
+pub fn boxed(arguments: TokenStream, item: TokenStream) -> TokenStream {
+    boxed_function::expand(&arguments, parse_macro_input!(item as ItemFn))
 }

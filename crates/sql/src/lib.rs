@@ -4,6 +4,7 @@
 //! - [`run`]: the format of flushed rows, its compaction and its verified reading;
 //! - [`tables`]: what a query can read, at one index;
 //! - [`columns`]: columns of stored rows by name and type;
+//! - [`values`]: columns of results as OneIDs and values;
 //! - [`session`]: what SQL may use and what it means;
 //! - `dense`: aggregation by `oneid` without a merge or a hash table;
 //! - [`guard`]: which texts become queries at all;
@@ -21,11 +22,9 @@
 
 pub mod analyse;
 mod arrow_types;
-pub mod columns;
 mod dense;
 pub mod global;
 pub mod guard;
-mod ipc;
 pub mod metrics;
 pub mod person_rows;
 pub mod run;
@@ -34,11 +33,12 @@ pub mod tables;
 pub mod tag_run;
 #[cfg(test)]
 mod test_world;
+pub mod values;
 
 pub use analyse::sql_warnings;
-pub use arrow_types::{column_data_type, column_type, hidden_data_type, stored_schema};
-pub use ipc::{from_ipc, ipc_batches, to_ipc};
+pub use arrow_types::{column_data_type, hidden_data_type, stored_schema};
 pub use run::{EncodedRun, RunMeta, RunOptions, encode_run, merge_runs};
 pub use session::{BrokenOff, Late, SqlRuntime, SqlRuntimeOptions, SqlThreads, Stop};
 pub use tables::{PeopleSource, TableAt, TagReader, tag_array};
 pub use tag_run::{RunReport, ShardAt, TagPart, TagSpec, check_tag, run_tag};
+pub use tagma_cells::{column_type, columns, from_ipc, ipc_batches, to_ipc};

@@ -6,7 +6,7 @@
 use std::error::Error as StdError;
 use std::io;
 
-use tagma_core::ErrorKind;
+use tagma_core::{ErrorKind, error::ServiceError};
 
 /// Result of store and frame operations.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -195,6 +195,16 @@ fn io_cause<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a io::Error> {
         cause = current.source();
     }
     None
+}
+
+impl From<Error> for ServiceError {
+    fn from(error: Error) -> Self {
+        let wrapped = Self::wrap(error.kind(), &error);
+        match error.kind() {
+            ErrorKind::Exhausted => wrapped.because_disk_is_full(),
+            _ => wrapped,
+        }
+    }
 }
 
 #[cfg(test)]

@@ -110,6 +110,7 @@ impl Store {
     /// `Exists` if another writer's object is there, `OutcomeUnknown` if the store could not tell
     /// (repeat it with the same nonce), `WrongNonce` if `object` does not carry `nonce`,
     /// `Access` (kind `Exhausted` on a full disk) if nothing was created.
+    #[tagma_macros::boxed]
     pub async fn create(&self, key: &str, object: Bytes, nonce: Nonce) -> Result<Created> {
         create::create(self.inner.as_ref(), key, object, nonce).await
     }
@@ -119,6 +120,7 @@ impl Store {
     ///
     /// # Errors
     /// `InvalidKey` or `Access`.
+    #[tagma_macros::boxed]
     pub async fn write_file(&self, key: &str, bytes: Bytes) -> Result<()> {
         let written = self.inner.put(&object_path(key)?, bytes.into()).await;
         written
@@ -130,6 +132,7 @@ impl Store {
     ///
     /// # Errors
     /// `NotFound` if there is none.
+    #[tagma_macros::boxed]
     pub async fn read(&self, key: &str) -> Result<Bytes> {
         let location = object_path(key)?;
         let failed = |source| Error::access("read", key, source);
@@ -146,6 +149,7 @@ impl Store {
     ///
     /// # Errors
     /// `NotFound` if there is none; `Access`, in the stream as well.
+    #[tagma_macros::boxed]
     pub async fn read_stream(&self, key: &str) -> Result<BoxStream<'static, Result<Bytes>>> {
         let location = object_path(key)?;
         let found = self.inner.get(&location).await;
@@ -160,6 +164,7 @@ impl Store {
     /// # Errors
     /// `NotFound` if there is none; `Corrupt` if it ends before the range does, since ranges come
     /// from references to immutable objects.
+    #[tagma_macros::boxed]
     pub async fn read_range(&self, key: &str, range: Range<u64>) -> Result<Bytes> {
         let location = object_path(key)?;
         if range.is_empty() {
@@ -179,6 +184,7 @@ impl Store {
     ///
     /// # Errors
     /// `NotFound` if there is no such object, `Corrupt` if the section is damaged.
+    #[tagma_macros::boxed]
     pub async fn read_section(&self, key: &str, section: &SectionRef) -> Result<Bytes> {
         let bytes = self.read_range(key, section.range()).await?;
         verify_section(bytes, section, key)
@@ -188,6 +194,7 @@ impl Store {
     ///
     /// # Errors
     /// `NotFound` if there is none.
+    #[tagma_macros::boxed]
     pub async fn head(&self, key: &str) -> Result<u64> {
         let location = object_path(key)?;
         let meta = self.inner.head(&location).await;
@@ -202,6 +209,7 @@ impl Store {
     ///
     /// # Errors
     /// `InvalidKey` or `Access`.
+    #[tagma_macros::boxed]
     pub async fn list(&self, prefix: &str) -> Result<Vec<(String, u64)>> {
         let location = match prefix.trim_end_matches('/') {
             "" => None,
@@ -221,6 +229,7 @@ impl Store {
     ///
     /// # Errors
     /// `InvalidKey` or `Access`.
+    #[tagma_macros::boxed]
     pub async fn list_children(&self, prefix: &str) -> Result<Vec<String>> {
         let location = object_path(prefix)?;
         let listed = self.inner.list_with_delimiter(Some(&location)).await;
@@ -239,6 +248,7 @@ impl Store {
     ///
     /// # Errors
     /// `NotFound` if there is none (S3 does not tell, and succeeds).
+    #[tagma_macros::boxed]
     pub async fn delete(&self, key: &str) -> Result<()> {
         let location = object_path(key)?;
         let outcome = self.inner.delete(&location).await;
@@ -251,6 +261,7 @@ impl Store {
     /// # Errors
     /// `NotCreateOnly` if the second create succeeds: such a store must not be used.
     /// `NotFaithful` if other bytes come back. `Access` if it cannot be written or read.
+    #[tagma_macros::boxed]
     pub async fn probe(&self) -> Result<()> {
         probe::probe(self.inner.as_ref()).await
     }

@@ -26,6 +26,8 @@ use super::{
 /// The messages with which a handler responds to a streaming RPC.
 pub type ResponseStream<R> = BoxStream<'static, Result<R, Status>>;
 
+type StreamReply<R> = Reply<'static, ResponseStream<R>>;
+
 pub(crate) type HttpReply = BoxFuture<'static, http::Response<Body>>;
 
 /// A service of the protos. The generated code implements this for `dyn …Service`.
@@ -133,7 +135,7 @@ impl IncomingCall {
 
     pub(crate) fn server_streaming<Q, R>(
         self,
-        handler: impl Fn(Request<Q>) -> Reply<'static, ResponseStream<R>> + Send + 'static,
+        handler: impl Fn(Request<Q>) -> StreamReply<R> + Send + 'static,
     ) -> HttpReply
     where
         Q: Message + Default + 'static,
@@ -163,7 +165,7 @@ impl IncomingCall {
 
     pub(crate) fn streaming<Q, R>(
         self,
-        handler: impl Fn(Request<Streaming<Q>>) -> Reply<'static, ResponseStream<R>> + Send + 'static,
+        handler: impl Fn(Request<Streaming<Q>>) -> StreamReply<R> + Send + 'static,
     ) -> HttpReply
     where
         Q: Message + Default + 'static,

@@ -2,10 +2,10 @@
 
 use std::process::Command;
 
+use crate::bucket::{BucketServer, Fault};
 use anyhow::{Result, ensure};
 use hyper::Method;
 use serde_json::Value;
-use tagma_tests::bucket::{BucketServer, Fault};
 use tagma_tests::harness::{Server, binary};
 
 use super::number;

@@ -2,8 +2,8 @@
 
 use std::fs;
 
+use crate::bucket::BucketServer;
 use anyhow::{Result, ensure};
-use tagma_tests::bucket::BucketServer;
 use tagma_tests::harness::{Client, Server, wait_until};
 
 use super::project::{Project, check_rows, wait_for};

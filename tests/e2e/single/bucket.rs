@@ -2,9 +2,9 @@
 
 use std::fs;
 
+use crate::bucket::{BucketServer, Fault, SECRET_KEY};
 use anyhow::{Context, Result, ensure};
 use hyper::Method;
-use tagma_tests::bucket::{BucketServer, Fault, SECRET_KEY};
 use tagma_tests::harness::{Server, wait_until};
 
 use crate::shop::{Expected, check, define, load, run_tags};

@@ -39,6 +39,7 @@ pub struct Heartbeats {
 impl Heartbeats {
     /// Tells every coordinator that there is, until `stop`: new ones from when they are known, and
     /// those that are gone no more.
+    #[tagma_macros::boxed]
     pub async fn run(self: Arc<Self>, tracker: TaskTracker, stop: CancellationToken) {
         tracker.spawn(Arc::clone(&self).rejoin_after_removals(stop.clone()));
         let mut answers = self.answers.subscribe();

@@ -12,6 +12,7 @@ const PAUSE_FIRST: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// The worker's number and cluster; `None` if it was stopped before.
+#[tagma_macros::boxed]
 pub async fn register(
     home: &Arc<dyn CoordinatorClient>,
     worker: &Announcement,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use fastrace::future::FutureExt as _;
-use futures::stream::{BoxStream, StreamExt};
+use futures::stream::StreamExt;
 use tagma_core::catalog::{JobId, ProducerId, codec};
 use tagma_core::{AsOf, OneId};
 use tagma_proto::MESSAGE_BYTES_MAX;

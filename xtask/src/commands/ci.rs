@@ -5,8 +5,9 @@ use std::time::Instant;
 
 use anyhow::Result;
 
-use crate::cargo::{TEST_BUILD, Workspace};
-use crate::commands::{test, tidy};
+use crate::cargo::Workspace;
+use crate::commands::{check, test, tidy};
+use crate::machine_code;
 use crate::stage::{Stage, timed};
 use crate::testing::{self, Suite};
 
@@ -16,15 +17,12 @@ pub(crate) fn run() -> Result<()> {
     let workspace = Workspace::locate()?;
     timed("tidy", "cargo xtask tidy", tidy::run)?;
     Stage::cargo(&workspace, "format", &["fmt", "--all", "--check"]).run()?;
-    let clippy = [
-        &["clippy"],
-        TEST_BUILD,
-        &["--all-targets", "--", "-D", "warnings"],
-    ]
-    .concat();
-    Stage::cargo(&workspace, "lints", &clippy).run()?;
+    check::lint(&workspace, None)?;
     let totals = testing::run(&workspace, Suite::DEFAULT, &[])?;
     test::refuse_gaps(&totals, true)?;
+    timed("machine code", "cargo xtask ci", || {
+        machine_code::check(&workspace)
+    })?;
     println!(
         "ci: every stage passed in {:.0} s",
         started.elapsed().as_secs_f64()

@@ -2,6 +2,7 @@
 
 pub(crate) mod bench;
 pub(crate) mod chaos;
+pub(crate) mod check;
 pub(crate) mod ci;
 pub(crate) mod cluster;
 pub(crate) mod console;

@@ -9,7 +9,8 @@ use anyhow::Result;
 use serde_json::json;
 
 use super::chaos::{commit, figures_of, keep};
-use crate::cargo::{TEST_BUILD, Workspace};
+use crate::cargo::Workspace;
+use crate::package::Package;
 use crate::stage::Stage;
 
 /// The test, as its binary names it.
@@ -35,7 +36,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     let workspace = Workspace::locate()?;
     let commit = commit(&workspace)?;
     let file = workspace.target().join("simulation-figures.json");
-    let command = [&["test"], TEST_BUILD, &["--lib", "--", "--exact", TEST]].concat();
+    let coordinator = Package::find(&workspace, "coordinator")?.flags();
+    let command = [&["test"], coordinator.as_slice(), &["--", "--exact", TEST]].concat();
     let test = Stage::cargo(&workspace, "simulation", &command)
         .env("TAGMA_SEED", arguments.seed.to_string())
         .env("TAGMA_SEEDS", arguments.seeds.to_string())

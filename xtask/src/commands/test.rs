@@ -1,9 +1,10 @@
-//! `cargo xtask test`: the default tier, every suite, or suites by name.
+//! `cargo xtask test`: the default tier, every suite, suites by name, or one crate.
 
 use anyhow::{Result, bail};
 use clap::ValueEnum;
 
 use crate::cargo::Workspace;
+use crate::package::Package;
 use crate::testing::{self, Suite, Totals};
 
 /// What `cargo xtask test` takes.
@@ -15,6 +16,9 @@ pub(crate) struct Arguments {
     /// Run every suite
     #[arg(long, conflicts_with = "suites")]
     all: bool,
+    /// Build and run only the tests of this crate, e.g. `core` or `tagma-core`
+    #[arg(short, long, value_name = "CRATE", conflicts_with = "suites")]
+    package: Option<String>,
     /// Fail if a test is ignored or prints `skipped: …` (also when the variable CI is set)
     #[arg(long)]
     no_skip: bool,
@@ -34,7 +38,13 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
     } else {
         &arguments.suites
     };
-    let totals = testing::run(&workspace, suites, &arguments.filters)?;
+    let totals = match &arguments.package {
+        Some(name) => {
+            let package = Package::find(&workspace, name)?;
+            testing::run_package(&workspace, package, suites, &arguments.filters)?
+        }
+        None => testing::run(&workspace, suites, &arguments.filters)?,
+    };
     refuse_gaps(&totals, strict)?;
     println!("{totals}");
     Ok(())

@@ -6,5 +6,5 @@ mod runner;
 mod suites;
 
 pub(crate) use self::output::Totals;
-pub(crate) use self::runner::run;
+pub(crate) use self::runner::{run, run_package};
 pub(crate) use self::suites::Suite;

@@ -8,6 +8,7 @@ use serde::Deserialize;
 
 use super::Suite;
 use crate::cargo::{TEST_BUILD, Workspace};
+use crate::package::Package;
 use crate::stage::Stage;
 
 /// A compiled test program.
@@ -48,8 +49,20 @@ pub(super) fn build(workspace: &Workspace, suites: &[Suite]) -> Result<Vec<TestP
         arguments.extend(programs.flat_map(|program| ["--test", program]));
     }
     if suites.contains(&Suite::Kafka) {
-        arguments.extend(["--features", "tagma-tests/kafka"]);
+        arguments.extend(["--features", "tagma-e2e/kafka"]);
     }
+    compile(workspace, arguments)
+}
+
+/// Builds the test programs of one crate, and nothing else.
+pub(super) fn build_package(workspace: &Workspace, package: &Package) -> Result<Vec<TestProgram>> {
+    compile(
+        workspace,
+        [vec!["test", "--no-run"], package.flags()].concat(),
+    )
+}
+
+fn compile(workspace: &Workspace, mut arguments: Vec<&str>) -> Result<Vec<TestProgram>> {
     arguments.push("--message-format=json-render-diagnostics");
     let mut programs = Vec::new();
     Stage::cargo(workspace, "build", &arguments).run_watched(|line| {

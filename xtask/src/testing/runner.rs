@@ -12,6 +12,7 @@ use super::output::{Totals, Watcher};
 use super::programs::{self, TestProgram};
 use crate::cargo::{TEST_BUILD, Workspace};
 use crate::npm;
+use crate::package::Package;
 use crate::stage::Stage;
 
 /// The tests of one suite in one program.
@@ -47,6 +48,12 @@ pub(crate) fn run(workspace: &Workspace, suites: &[Suite], filters: &[String]) -
         programs::build(workspace, suites)?
     };
     let jobs = jobs(&programs, suites, filters)?;
+    if filters.is_empty() {
+        for suite in suites.iter().filter(|suite| suite.has_rust_tests()) {
+            let has_tests = jobs.iter().any(|job| job.suite == *suite);
+            ensure!(has_tests, "suite `{}` has no tests", suite.name());
+        }
+    }
     let lane = |lane| run_lane(workspace, &jobs, lane);
     let mut outcome = Outcome::default();
     thread::scope(|scope| {
@@ -71,13 +78,23 @@ pub(crate) fn run(workspace: &Workspace, suites: &[Suite], filters: &[String]) -
     if suites.contains(&Suite::Docs) {
         outcome.add(documentation(workspace));
     }
-    if outcome.failures.is_empty() {
-        return Ok(outcome.totals);
-    }
-    println!("{}", outcome.totals.failure_lines.join("\n"));
-    println!("{}", outcome.totals);
-    let failures: Vec<String> = outcome.failures.iter().map(ToString::to_string).collect();
-    bail!("{}", failures.join("\n"))
+    outcome.finish()
+}
+
+/// Builds and runs the tests of one crate that belong to `suites` and match `filters`.
+///
+/// # Errors
+/// The build fails, a test fails (after all have run), or no test is selected.
+pub(crate) fn run_package(
+    workspace: &Workspace,
+    package: &Package,
+    suites: &[Suite],
+    filters: &[String],
+) -> Result<Totals> {
+    let programs = programs::build_package(workspace, package)?;
+    let jobs = jobs(&programs, suites, filters)?;
+    ensure!(!jobs.is_empty(), "{} has no tests", package.name());
+    run_lane(workspace, &jobs, Lane::Computing).finish()
 }
 
 fn jobs<'a>(
@@ -103,12 +120,7 @@ fn jobs<'a>(
         jobs.extend(by_suite.into_iter().map(job));
     }
     jobs.sort_by_key(|job| job.suite);
-    if filters.is_empty() {
-        for suite in suites.iter().filter(|suite| suite.has_rust_tests()) {
-            let has_tests = jobs.iter().any(|job| job.suite == *suite);
-            ensure!(has_tests, "suite `{}` has no tests", suite.name());
-        }
-    } else {
+    if !filters.is_empty() {
         ensure!(!jobs.is_empty(), "no test name contains any of {filters:?}");
     }
     Ok(jobs)
@@ -199,7 +211,7 @@ fn lints(workspace: &Workspace) -> Result<()> {
         "--workspace",
         "--locked",
         "--features",
-        "tagma-tests/kafka",
+        "tagma-e2e/kafka",
     ];
     let targets = ["--lib", "--bins", "--test", "e2e", "--", "-D", "warnings"];
     Stage::cargo(workspace, "lints", &[&build[..], &targets].concat()).run()
@@ -223,6 +235,16 @@ impl Outcome {
             totals: watcher.totals(),
             failures: failure.into_iter().collect(),
         }
+    }
+
+    fn finish(self) -> Result<Totals> {
+        if self.failures.is_empty() {
+            return Ok(self.totals);
+        }
+        println!("{}", self.totals.failure_lines.join("\n"));
+        println!("{}", self.totals);
+        let failures: Vec<String> = self.failures.iter().map(ToString::to_string).collect();
+        bail!("{}", failures.join("\n"))
     }
 
     fn add(&mut self, other: Self) {

@@ -28,6 +28,7 @@ const SOURCE_RULES: &[SourceRule] = &[
     (rules::path_fences::RULE, rules::path_fences::check),
     (rules::pure_core::RULE, rules::pure_core::check),
     (rules::server_layers::RULE, rules::server_layers::check),
+    (rules::service_areas::RULE, rules::service_areas::check),
     (rules::store_imports::RULE, rules::store_imports::check),
     (rules::unsafe_code::RULE, rules::unsafe_code::check),
 ];

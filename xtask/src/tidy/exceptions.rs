@@ -12,6 +12,7 @@
 //! An exception without a reason, of an unknown rule, or that excuses nothing is a finding too.
 
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use toml::Spanned;
 
 use super::finding::Finding;
@@ -25,6 +26,9 @@ const RULE: &str = "exception";
 struct Document {
     #[serde(default, rename = "exception")]
     exceptions: Vec<Exception>,
+    /// Read by `crate::machine_code`.
+    #[serde(default, rename = "machine_code")]
+    _machine_code: IgnoredAny,
 }
 
 #[derive(Debug, Deserialize)]

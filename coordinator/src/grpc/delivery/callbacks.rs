@@ -3,13 +3,16 @@
 use tagma_channels::Callback;
 use tagma_proto::pb::delivery::v1 as pb;
 
-use crate::{error::Result, service::Context};
+use crate::{
+    error::Result,
+    service::{Context, delivery::LeaderEngine},
+};
 
 pub(super) async fn receive(
     context: &Context,
     request: pb::ReceiveRequest,
 ) -> Result<pb::ReceiveResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let callback = Callback {
         method: request.method,
         query: request.query,
@@ -27,7 +30,7 @@ pub(super) async fn unsubscribe(
     context: &Context,
     request: pb::UnsubscribeRequest,
 ) -> Result<pb::UnsubscribeResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     engine.unsubscribe(&request.token).await?;
     Ok(pb::UnsubscribeResponse {})
 }

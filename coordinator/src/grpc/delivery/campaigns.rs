@@ -3,13 +3,16 @@
 use tagma_delivery::campaign::{CampaignInfo, CampaignSpec};
 use tagma_proto::pb::delivery::v1 as pb;
 
-use crate::{error::Result, service::Context};
+use crate::{
+    error::Result,
+    service::{Context, delivery::LeaderEngine, policy::refuse_deprecated_in_campaign},
+};
 
 pub(super) async fn list_campaigns(
     context: &Context,
     _: pb::ListCampaignsRequest,
 ) -> Result<pb::ListCampaignsResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
     let all = engine.list_campaigns()?.into_iter();
     let visible = all.filter(|one| access.sees_campaign(one));
@@ -21,7 +24,7 @@ pub(super) async fn get_campaign(
     context: &Context,
     request: pb::GetCampaignRequest,
 ) -> Result<pb::GetCampaignResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
     let campaign = Some(campaign(access.campaign(&engine, &request.name)?));
     Ok(pb::GetCampaignResponse { campaign })
@@ -31,12 +34,12 @@ pub(super) async fn save_campaign(
     context: &Context,
     request: pb::SaveCampaignRequest,
 ) -> Result<pb::SaveCampaignResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
     let spec = CampaignSpec::parse(&request.json)?;
     access.authorize_campaign_edit(&engine, &spec.name)?;
     access.check_layer(spec.layer.as_deref())?;
-    context.refuse_deprecated_in_campaign(&spec).await?;
+    refuse_deprecated_in_campaign(context, &spec).await?;
     let author = context.author();
     let saved = engine
         .save_campaign(&author, &request.json, request.revision)
@@ -49,7 +52,7 @@ pub(super) async fn control_campaign(
     context: &Context,
     request: pb::ControlCampaignRequest,
 ) -> Result<pb::ControlCampaignResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
     let known = access.controlled_campaign(&engine, &request.name)?;
     if request.action == "start" {
@@ -67,7 +70,7 @@ pub(super) async fn delete_campaign(
     context: &Context,
     request: pb::DeleteCampaignRequest,
 ) -> Result<pb::DeleteCampaignResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
     access.controlled_campaign(&engine, &request.name)?;
     engine.delete_campaign(&request.name).await?;

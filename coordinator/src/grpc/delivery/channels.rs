@@ -8,7 +8,10 @@ use tagma_delivery::{ChannelView, Consent, spec::ChannelDocument};
 use tagma_proto::pb::delivery::v1 as pb;
 
 use super::leader::person;
-use crate::{error::Result, service::Context};
+use crate::{
+    error::Result,
+    service::{Context, delivery::LeaderEngine},
+};
 
 pub(super) fn list_channel_kinds(
     _: &Context,
@@ -22,7 +25,7 @@ pub(super) async fn list_channels(
     context: &Context,
     _: pb::ListChannelsRequest,
 ) -> Result<pb::ListChannelsResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
     let channels = engine.list_channels()?.into_iter();
     let channels = channels.map(|one| channel(access.redacted(one))).collect();
@@ -33,7 +36,7 @@ pub(super) async fn save_channel(
     context: &Context,
     request: pb::SaveChannelRequest,
 ) -> Result<pb::SaveChannelResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     context.authorize_channel_edit(&ChannelDocument::from_json(&request.json)?.name)?;
     let saved = engine.save_channel(&request.json, request.revision).await?;
     let channel = Some(channel(saved));
@@ -44,7 +47,7 @@ pub(super) async fn delete_channel(
     context: &Context,
     request: pb::DeleteChannelRequest,
 ) -> Result<pb::DeleteChannelResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     engine.delete_channel(&request.name).await?;
     Ok(pb::DeleteChannelResponse {})
 }
@@ -53,7 +56,7 @@ pub(super) async fn test_channel(
     context: &Context,
     request: pb::TestChannelRequest,
 ) -> Result<pb::TestChannelResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let problem = engine
         .test_channel(&request.name)
         .await?
@@ -65,7 +68,7 @@ pub(super) async fn set_consent(
     context: &Context,
     request: pb::SetConsentRequest,
 ) -> Result<pb::SetConsentResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let consent: Consent = request.status.parse()?;
     if !request.addresses.is_empty() {
         context.authorize_addresses()?;
@@ -86,7 +89,7 @@ pub(super) async fn get_consent(
     context: &Context,
     request: pb::GetConsentRequest,
 ) -> Result<pb::GetConsentResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let consent = if request.address.is_empty() {
         let (author, person) = (context.author(), person(request.oneid)?);
         engine
@@ -106,7 +109,7 @@ pub(super) async fn list_inbox(
     context: &Context,
     request: pb::ListInboxRequest,
 ) -> Result<pb::ListInboxResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let (viewer, limit) = (context.author(), request.limit as usize);
     let access = context.delivery_access().await;
     let is_visible = |id: &str| access.delivery(&engine, id).is_ok();
@@ -128,7 +131,7 @@ pub(super) async fn list_contacts(
     context: &Context,
     request: pb::ListContactsRequest,
 ) -> Result<pb::ListContactsResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let cursor = Some(request.cursor.as_str()).filter(|cursor| !cursor.is_empty());
     let page = engine.list_contacts(&request.channel, cursor).await?;
     let contacts = page.contacts.into_iter().map(|contact| pb::Contact {

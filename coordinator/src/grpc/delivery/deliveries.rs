@@ -5,19 +5,22 @@ use tagma_delivery::{Action, DeliveryView, OutcomeCount, TestSend, spec::Deliver
 use tagma_proto::pb::delivery::v1 as pb;
 
 use super::{channels::mode, leader::person};
-use crate::{error::Result, service::Context};
+use crate::{
+    error::Result,
+    service::{Context, delivery::LeaderEngine, policy::refuse_deprecated_in_delivery},
+};
 
 pub(super) async fn plan_delivery(
     context: &Context,
     request: pb::PlanDeliveryRequest,
 ) -> Result<pb::PlanDeliveryResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let spec = DeliverySpec::from_json(&request.json)?;
     context
         .delivery_access()
         .await
         .check_layer(spec.layer.as_deref())?;
-    context.refuse_deprecated_in_delivery(&spec).await?;
+    refuse_deprecated_in_delivery(context, &spec).await?;
     let plan = engine.plan_delivery(&context.author(), &spec).await?;
     Ok(pb::PlanDeliveryResponse {
         audience: plan.audience,
@@ -32,7 +35,7 @@ pub(super) async fn preview_message(
     context: &Context,
     request: pb::PreviewMessageRequest,
 ) -> Result<pb::PreviewMessageResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let spec = DeliverySpec::from_json(&request.json)?;
     let (author, oneid) = (context.author(), optional_person(request.oneid)?);
     let variant = non_empty(request.variant);
@@ -51,7 +54,7 @@ pub(super) async fn send_test(
     context: &Context,
     request: pb::SendTestRequest,
 ) -> Result<pb::SendTestResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let spec = DeliverySpec::from_json(&request.json)?;
     let test = TestSend {
         address: request.address,
@@ -68,13 +71,13 @@ pub(super) async fn create_delivery(
     context: &Context,
     request: pb::CreateDeliveryRequest,
 ) -> Result<pb::CreateDeliveryResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let (author, spec) = (context.author(), DeliverySpec::from_json(&request.json)?);
     context
         .delivery_access()
         .await
         .check_layer(spec.layer.as_deref())?;
-    context.refuse_deprecated_in_delivery(&spec).await?;
+    refuse_deprecated_in_delivery(context, &spec).await?;
     let created = engine
         .create_delivery(&author, spec, &request.request_id)
         .await?;
@@ -86,7 +89,7 @@ pub(super) async fn list_deliveries(
     context: &Context,
     request: pb::ListDeliveriesRequest,
 ) -> Result<pb::ListDeliveriesResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
     let limit = match request.limit {
         0 => usize::MAX,
@@ -102,7 +105,7 @@ pub(super) async fn get_delivery(
     context: &Context,
     request: pb::GetDeliveryRequest,
 ) -> Result<pb::GetDeliveryResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
     let delivery = Some(delivery(access.delivery(&engine, &request.id)?));
     Ok(pb::GetDeliveryResponse { delivery })
@@ -112,7 +115,7 @@ pub(super) async fn control_delivery(
     context: &Context,
     request: pb::ControlDeliveryRequest,
 ) -> Result<pb::ControlDeliveryResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let action: Action = request.action.parse()?;
     let access = context.delivery_access().await;
     access.delivery(&engine, &request.id)?;

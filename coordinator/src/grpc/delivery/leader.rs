@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
-    service::{Context, LeaderService},
+    service::Context,
 };
 
 /// Maximum size of a callback: a body of 1 MiB, and its headers.

@@ -7,14 +7,14 @@ use tagma_proto::pb::delivery::v1 as pb;
 use super::deliveries::outcome_count;
 use crate::{
     error::{Error, Result},
-    service::Context,
+    service::{Context, delivery::LeaderEngine},
 };
 
 pub(super) async fn get_report(
     context: &Context,
     request: pb::GetReportRequest,
 ) -> Result<pb::GetReportResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let (access, viewer) = (context.delivery_access().await, context.author());
     if request.delivery.is_empty() == request.campaign.is_empty() {
         let message = "set exactly one of `delivery` and `campaign`";

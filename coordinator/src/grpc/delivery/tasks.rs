@@ -3,13 +3,16 @@
 use tagma_delivery::task::{Task, TaskQuery};
 use tagma_proto::pb::delivery::v1 as pb;
 
-use crate::{error::Result, service::Context};
+use crate::{
+    error::Result,
+    service::{Context, delivery::LeaderEngine},
+};
 
 pub(super) async fn list_tasks(
     context: &Context,
     request: pb::ListTasksRequest,
 ) -> Result<pb::ListTasksResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let viewer = context.delivery_access().await.task_viewer(&engine)?;
     let query = TaskQuery {
         assignee: request.assignee,
@@ -27,7 +30,7 @@ pub(super) async fn complete_task(
     context: &Context,
     request: pb::CompleteTaskRequest,
 ) -> Result<pb::CompleteTaskResponse> {
-    let engine = context.deliveries.engine().await?;
+    let engine = LeaderEngine::get(context).await?;
     let viewer = context.delivery_access().await.task_viewer(&engine)?;
     let pb::CompleteTaskRequest { id, outcome, note } = request;
     let task = Some(task(

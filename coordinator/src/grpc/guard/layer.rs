@@ -13,6 +13,7 @@ use futures::{FutureExt, future::BoxFuture};
 use http::{HeaderMap, HeaderValue, Request, Response, header::AUTHORIZATION, request::Parts};
 use tagma_core::{ErrorKind, ErrorReason};
 use tagma_proto::from_status;
+use tagma_tag_health::TagHealthState;
 use tonic::{Code, Status, body::Body, service::Routes, transport::server::TcpConnectInfo};
 use tower::{Service, ServiceExt, layer::layer_fn};
 
@@ -24,7 +25,7 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
-    service::{AuditTrail, Caller, Context, Identity, access::Access},
+    service::{AuditTrail, Caller, Context, Identity, authn::Access},
 };
 
 /// Carries the client's address when a request is forwarded to the leader.
@@ -124,7 +125,7 @@ where
             let Ok(response) = inner.oneshot(Request::from_parts(parts, body)).await;
             let response = response.map(Body::new);
             for tag in caller.take_tags() {
-                guard.context.tag_health().usage.add(tag, 1);
+                guard.context.state::<TagHealthState>().usage.add(tag, 1);
             }
             if let Err(error) = guard.record(&caller, failure(response.headers())).await {
                 return Ok(status(error).into_http());

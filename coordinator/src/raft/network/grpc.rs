@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::Stream;
 use parking_lot::Mutex;
 use tagma_proto::MESSAGE_BYTES_MAX;
-use tagma_proto::channel::{Connector, GrpcChannel};
+use tagma_proto::channel::Connector;
 use tagma_proto::pb::raft::v1 as pb;
 use tagma_proto::pb::raft::v1::raft_service_client::RaftServiceClient;
 use tonic::Status;

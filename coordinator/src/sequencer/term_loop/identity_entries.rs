@@ -1,5 +1,5 @@
 //! How the leader's loop stages entries that change people: applied merges, operator changes, and
-//! repairs behind a write barrier. `identity` builds their content.
+//! repairs behind a write barrier. `tagma_journal` builds their content.
 
 use std::time::Duration;
 
@@ -8,6 +8,10 @@ use tagma_core::{
     catalog::{Command, Outcome, PeopleChanged, RequestId},
 };
 use tagma_identity::IdentityMap;
+use tagma_journal::{
+    BuiltPeople, PeopleChange, PeopleContext, ReresolveContext, build_change, build_reresolution,
+    build_settling,
+};
 use tokio::sync::oneshot;
 
 use super::{TermLoop, not_committed};
@@ -15,14 +19,6 @@ use crate::{
     error::{Error, Result},
     sequencer::{
         barrier::{BarrierReply, IdentityRepair, WriteBarrier},
-        identity::{
-            entry::BuiltPeople,
-            history::ReresolveContext,
-            operations::{PeopleChange, build_change},
-            people_rows::PeopleContext,
-            reresolve::build_reresolution,
-            undo_repair::build_settling,
-        },
         waiting::{ChangeReply, Waiting},
     },
 };
@@ -106,13 +102,13 @@ impl TermLoop<'_> {
         let build = move |map: &IdentityMap, place| match *looked {
             IdentityRepair::Undone(touched) => build_settling(
                 &touched,
-                &PeopleContext::new(&catalog, &directory),
+                &PeopleContext::new(&catalog, directory.key()),
                 map,
                 place,
             ),
             IdentityRepair::Anew(remembered) => build_reresolution(
                 &remembered,
-                &ReresolveContext::new(&catalog, &directory)?,
+                &ReresolveContext::new(&catalog, directory.key())?,
                 map,
                 place,
             ),

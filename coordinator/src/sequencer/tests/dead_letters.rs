@@ -14,9 +14,7 @@ use super::desk::Desk;
 use crate::{
     journal::JournalCache,
     proposal::propose,
-    sequencer::{
-        Preparer, RawWrite, ReplayedLetters, StoredDeadLetter, write::request::PreparedWrite,
-    },
+    sequencer::{PreparedWrite, Preparer, RawWrite, ReplayedLetters, StoredDeadLetter},
 };
 
 const ORDERS: &str = "table: orders

@@ -17,7 +17,7 @@ use crate::{
     identity::{Checkpoints, Directory, follow_journal},
     journal::JournalCache,
     proposal::propose,
-    sequencer::{Preparer, RawWrite, Sequencer, SequencerHandle, write::request::PreparedWrite},
+    sequencer::{PreparedWrite, Preparer, RawWrite, Sequencer, SequencerHandle},
     testing::{Alone, documents},
 };
 

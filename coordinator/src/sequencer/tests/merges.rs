@@ -2,14 +2,11 @@
 
 use tagma_core::{OneId, ShardId, Term, catalog::PeopleList, journal::decode_section};
 use tagma_identity::{Rules, utc_day};
+use tagma_journal::{BatchContext, PreparedWrite, build_batch};
 
 use super::{
     desk::Desk,
     tables::{prepare, raw, text},
-};
-use crate::sequencer::write::{
-    build::{BatchContext, build},
-    request::PreparedWrite,
 };
 
 /// Rows that may name a person twice.
@@ -52,7 +49,7 @@ async fn who_is_merged_away_lives_until_the_rows_have_moved() {
         chain: catalog.chain + 1,
     };
     let joining = [contact(&desk, 3, Some("100"))];
-    let built = build(&joining, &mut ground).expect("built");
+    let built = build_batch(&joining, &mut ground).expect("built");
     let loser = OneId::new(ShardId::new(2).expect("a shard"), 0);
     assert_eq!(built.decided, PeopleList::new([loser]));
     for (shard, part) in &built.object.layout.sections {

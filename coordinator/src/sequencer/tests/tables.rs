@@ -16,7 +16,7 @@ use tagma_core::{
 use super::desk::Desk;
 use crate::{
     error::Result,
-    sequencer::{Preparer, RawWrite, write::request::PreparedWrite},
+    sequencer::{PreparedWrite, Preparer, RawWrite},
 };
 
 const LINES: &str = "table: lines

@@ -6,11 +6,13 @@ use tagma_core::{
     catalog::{Command, RequestId, accounts::AccountChange},
 };
 
-use super::{authenticator::Principal, state::Access};
 use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
-    service::{Caller, Context},
+    service::{
+        Context,
+        authn::{Access, Caller, Principal},
+    },
 };
 
 /// Serves logins, users and tokens. Changes must run on the leader.

@@ -19,8 +19,12 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-use super::state::Access;
-use crate::{clock::now_micros, error::Result, proposal::propose_accepted, service::Context};
+use crate::{
+    clock::now_micros,
+    error::Result,
+    proposal::propose_accepted,
+    service::{Context, authn::Access},
+};
 
 const NAME: &str = "admin";
 const ACTOR: &str = "system:bootstrap";

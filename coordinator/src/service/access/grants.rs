@@ -12,7 +12,7 @@ use tagma_core::{
 use super::accounts::{AccountService, principal};
 use crate::{
     error::{Error, Result},
-    service::Caller,
+    service::authn::Caller,
 };
 
 /// The parts of a grant that a request sets, by name. An empty clearance or scope removes it.

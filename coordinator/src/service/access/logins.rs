@@ -8,13 +8,12 @@ use tagma_core::{
 
 use super::{
     accounts::{AccountService, principal},
-    authenticator::Principal,
     tokens::{IssuedToken, TokenDraft, TokenEntry, expiry},
 };
 use crate::{
     clock::now_micros,
     error::{Error, Result},
-    service::Caller,
+    service::authn::{Caller, Principal},
 };
 
 impl AccountService {

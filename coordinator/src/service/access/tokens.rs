@@ -11,14 +11,16 @@ use tagma_core::{
 
 use super::{
     accounts::{AccountService, principal},
-    authenticator::Principal,
     grants::GrantPatch,
     users::normalized,
 };
 use crate::{
     clock::now_micros,
     error::{Error, Result},
-    service::{Caller, events::source_name},
+    service::{
+        authn::{Caller, Principal},
+        events::source_name,
+    },
 };
 
 const DAY_SECONDS: u64 = 24 * 60 * 60;

@@ -18,7 +18,7 @@ use super::{
 use crate::{
     clock::now_micros,
     error::{Error, Result},
-    service::Caller,
+    service::authn::Caller,
 };
 
 /// Changes to a user. A field that is `None` stays as it is.

@@ -6,7 +6,7 @@ use tagma_core::{
     AsOf, ErrorKind, LogIndex,
     access::Permission,
     catalog::{ApplyDocuments, Catalog, DataObject, DefinitionKind},
-    segment::{bind, parse, print},
+    segment::{ExpressionInput, bind, parse, print},
 };
 
 use super::view::{View, described};
@@ -14,7 +14,7 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     query::CatalogScope,
-    service::{Context, ExpressionInput},
+    service::Context,
 };
 
 impl Context {

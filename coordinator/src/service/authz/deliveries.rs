@@ -22,7 +22,7 @@ use crate::{
     error::{Error, Result},
     service::{
         Context,
-        catalog::delivery_inputs::{DeliveryInputs, address_objects},
+        staging::delivery_inputs::{DeliveryInputs, address_objects},
     },
 };
 

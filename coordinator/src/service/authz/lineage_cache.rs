@@ -17,14 +17,14 @@ use tagma_sql::{SqlRuntime, tables::PEOPLE};
 use tokio::sync::Mutex;
 
 use super::View;
-use crate::service::catalog::{
+use crate::service::staging::{
     sql_dependencies::{planned_reads, presumed_reads},
     staged::StagedCatalog,
 };
 
 /// Shared by all requests of a coordinator.
 #[derive(Default)]
-pub(crate) struct LineageCache(Mutex<State>);
+pub(super) struct LineageCache(Mutex<State>);
 
 /// The last changes of what a lineage is computed from.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -1,17 +1,16 @@
 //! Authorization below the level of RPCs: what a caller sees, and what a caller may change.
 //!
-//! A use case runs in a [`super::Context`] that carries its [`Caller`]. It reads definitions from
+//! A use case runs in a [`super::Context`] that carries its `Caller`. It reads definitions from
 //! the caller's [`View`], and evaluates expressions through `ReadPoint`, which applies the view and
 //! the row scope. `grpc::guard` checks the permission of each RPC before that.
 
-mod caller;
+mod author;
 mod changes;
 mod console;
 mod deliveries;
+pub(super) mod delivery_readers;
 mod lineage_cache;
 mod masking;
 mod view;
 
-pub(crate) use self::caller::{AuditTrail, Caller, Identity};
-pub(crate) use self::lineage_cache::LineageCache;
 pub(in crate::service) use self::view::View;

@@ -3,15 +3,19 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, LogIndex,
     access::{Label, Permission},
     catalog::{Catalog, DataObject, Lineage},
     schema::{Name, Sensitivity},
 };
 
+use super::lineage_cache::LineageCache;
 use crate::{
     error::{Error, Result},
-    service::Context,
+    service::{
+        Context,
+        context::{INDEX_PATIENCE, check_readable},
+    },
 };
 
 /// One state of the catalog, with and without what is hidden from a caller.
@@ -123,7 +127,9 @@ impl Context {
         if limit == Label::HIGHEST {
             return Arc::new(View::hiding(catalog, Arc::default()));
         }
-        self.lineage.view(self.sql.sql(), catalog, limit).await
+        self.state::<LineageCache>()
+            .view(self.sql.sql(), catalog, limit)
+            .await
     }
 
     /// The view that hides only what is derived from raw identifiers, if the audit log must record
@@ -138,7 +144,11 @@ impl Context {
             return None;
         }
         let (catalog, limit) = (Arc::clone(&of.whole), Label::of(Sensitivity::Restricted));
-        Some(self.lineage.view(self.sql.sql(), catalog, limit).await)
+        Some(
+            self.state::<LineageCache>()
+                .view(self.sql.sql(), catalog, limit)
+                .await,
+        )
     }
 
     /// The current catalog for listing definitions to the caller.
@@ -150,8 +160,28 @@ impl Context {
         catalog
     }
 
+    /// The caller's catalog, and the index whose definitions are asked for; `None`: the newest.
+    ///
+    /// # Errors
+    /// Expired; Unavailable where no leader is heard of, or the index is not served in time.
+    pub(in crate::service) async fn defined_at(
+        &self,
+        index: Option<LogIndex>,
+    ) -> Result<(Arc<Catalog>, LogIndex)> {
+        if let Some(index) = index {
+            self.served_at(index, INDEX_PATIENCE).await?;
+        }
+        self.in_touch()?;
+        let catalog = self.listed_catalog().await;
+        let index = index.unwrap_or(catalog.applied);
+        check_readable(&catalog, index)?;
+        Ok((catalog, index))
+    }
+
     /// The lineage of a catalog.
     pub(in crate::service) async fn lineage_of(&self, catalog: &Catalog) -> Arc<Lineage> {
-        self.lineage.lineage(self.sql.sql(), catalog).await
+        self.state::<LineageCache>()
+            .lineage(self.sql.sql(), catalog)
+            .await
     }
 }

@@ -6,12 +6,11 @@ use tagma_core::{
     schema::{Name, NewColumn, TableSchema, TagDefinition},
 };
 
-use super::{
-    definitions::{CatalogService, DeclaredTable},
-    sql_dependencies::sql_reads,
-    staged::StagedCatalog,
+use super::definitions::{CatalogService, DeclaredTable};
+use crate::{
+    error::{Error, Result},
+    service::staging::{sql_dependencies::sql_reads, staged::StagedCatalog},
 };
-use crate::error::{Error, Result};
 
 /// Attempts per call while other clients change definitions.
 const ATTEMPTS: u32 = 8;

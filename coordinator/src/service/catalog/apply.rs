@@ -8,10 +8,10 @@ use tagma_core::{
     catalog::{ApplyDocuments, Change, Outcome, RequestId},
 };
 
-use super::{add_columns::keep_added_columns, policy::Approvals};
+use super::{add_columns::keep_added_columns, definitions::CatalogService, drafts::Drafts};
 use crate::{
     error::Result,
-    service::{CatalogService, Drafts, authz::View},
+    service::{approval::rules::Approvals, authz::View},
 };
 
 /// How often a change is checked again because other definitions changed in the meantime.

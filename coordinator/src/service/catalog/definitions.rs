@@ -12,13 +12,14 @@ use tagma_core::{
     schema::{ColumnType, IdentifierType, Name, TableSchema},
     segment::{Expr, SegmentDefinition, bind},
 };
+use tagma_tag_health::repeated_definitions;
 
-use super::{origins::takeover_warnings, staged::StagedCatalog};
+use super::origins::takeover_warnings;
 use crate::{
     clock::now_micros,
     error::{Error, Result},
     proposal::propose_accepted,
-    service::{Context, authz::View, tag_health::repeated_definitions},
+    service::{Context, authz::View, staging::staged::StagedCatalog},
 };
 
 /// A table as it is now.

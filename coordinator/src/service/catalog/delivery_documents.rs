@@ -23,15 +23,18 @@ use tagma_delivery::{
     spec::ChannelDocument,
 };
 
-use super::{
-    delivery_inputs::{DeliveryInputs, address_objects},
-    origins::takeover_warning,
-    staged::StagedCatalog,
-};
+use super::policy::refuse_deprecated_in_campaign;
 use crate::{
     clock::now_micros,
     error::{Error, Result},
-    service::{Context, connector},
+    service::{
+        Context, connector,
+        staging::{
+            delivery_inputs::{DeliveryInputs, address_objects},
+            staged::StagedCatalog,
+            takeover::takeover_warning,
+        },
+    },
 };
 
 /// The keys that a plan compares.
@@ -104,7 +107,7 @@ impl DeliveryDocuments {
             }
             access.authorize_repository_campaigns()?;
             access.check_layer(spec.layer.as_deref())?;
-            context.refuse_deprecated_in_campaign(spec).await?;
+            refuse_deprecated_in_campaign(context, spec).await?;
             if let Some(stored) = stored {
                 access.authorize_replacing(stored)?;
                 if stored.origin != origin {

@@ -12,9 +12,10 @@ use tagma_core::{
     segment::{Expr, lists},
 };
 
+use super::definitions::CatalogService;
 use crate::{
     error::{Error, Result},
-    service::{CatalogService, authz::View},
+    service::authz::View,
 };
 
 /// How long `at_least` waits.

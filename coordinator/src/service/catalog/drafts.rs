@@ -14,10 +14,12 @@ use tagma_core::{
 use tagma_delivery::{campaign::CampaignSpec, spec::ChannelDocument};
 use tagma_identity::NORMALIZE_VERSION;
 
-use super::{delivery_documents::DeliveryDocuments, policy::TagOperation};
+use super::{
+    delivery_documents::DeliveryDocuments, policy::TagOperation, segment_draft::SegmentDraft,
+};
 use crate::{
     error::{Error, Result},
-    service::{Context, SegmentDraft},
+    service::Context,
 };
 
 /// What is to be defined.

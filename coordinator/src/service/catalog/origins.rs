@@ -7,9 +7,10 @@ use tagma_core::{
     catalog::{ApplyDocuments, Catalog, DefinitionRef, Origin},
 };
 
+use super::definitions::CatalogService;
 use crate::{
     error::{Error, Result},
-    service::CatalogService,
+    service::staging::takeover::takeover_warning,
 };
 
 impl CatalogService {
@@ -57,13 +58,6 @@ pub(super) fn takeover_warnings(catalog: &Catalog, documents: &ApplyDocuments) -
     let taken = taken.filter(|one| catalog.origin(one) == Some(Origin::Console));
     let warning = |one: DefinitionRef| takeover_warning(one.kind.document(), one.name.as_str());
     taken.map(warning).collect()
-}
-
-pub(in crate::service) fn takeover_warning(kind: &str, name: &str) -> String {
-    format!(
-        "{kind} `{name}` was made in the console: this definition replaces it, and the console can \
-         no longer edit it"
-    )
 }
 
 fn described(definition: &DefinitionRef) -> String {

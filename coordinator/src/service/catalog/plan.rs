@@ -10,25 +10,28 @@ use tagma_core::{
     schema::{Name, TagDefinition},
     segment::{Bound, Expr, Predicate},
 };
+use tagma_insight::{DistinctiveValues, distinctive_values};
 
 use super::{
     apply::{CheckedChange, Purpose},
+    definitions::CatalogService,
     delivery_documents::add_key_changes,
-    delivery_readers::DeliveryReader,
+    drafts::Drafts,
     policy::add_policy_keys,
-    sql_dependencies::sql_reads,
-    staged::StagedCatalog,
 };
 use crate::{
     clock::now_micros,
     error::{Error, Result},
     query::CatalogScope,
     service::{
-        CatalogService, Context, DistinctiveValues, Drafts, InsightService, ReresolvePreview,
-        authz::View,
-        identity::reresolve::foretell,
+        Context,
+        authz::{View, delivery_readers::DeliveryReader},
+        identity::reresolve::{ReresolvePreview, foretell},
+        insight::InsightSnapshot,
         read::{point::ReadPoint, selections},
         segment::changes::Difference,
+        staging::{sql_dependencies::sql_reads, staged::StagedCatalog},
+        tag_health::repeated_values,
     },
 };
 
@@ -119,9 +122,7 @@ impl CatalogService {
         context.served_at(index, PATIENCE).await?;
         let (at, zone) = ((index, AsOf(now_micros())), context.cluster()?.zone);
         let point = ReadPoint::at(context, &checked.view, at, &zone);
-        Ok(context
-            .repeated_values(&point, &checked.documents.tags)
-            .await)
+        Ok(repeated_values(context, point, &checked.documents.tags).await)
     }
 
     /// The plan of documents that have passed their checks.
@@ -148,7 +149,6 @@ impl CatalogService {
             preview: &preview,
             point: ReadPoint::at(&self.context, view, (index, AsOf(now_micros())), &zone),
             extent,
-            insights: InsightService::new(self.context.clone()),
         };
         let effects = preview.segments.iter().map(|name| comparison.effect(name));
         let effects: Vec<_> = effects.collect();
@@ -208,7 +208,6 @@ struct Comparison<'a> {
     preview: &'a Preview,
     point: ReadPoint,
     extent: PlanExtent,
-    insights: InsightService,
 }
 
 impl Comparison<'_> {
@@ -293,8 +292,8 @@ impl Comparison<'_> {
         match (self.extent.values, size) {
             (0, _) | (_, 0) => Ok(DistinctiveValues::default()),
             (values, _) => {
-                let set = (bound, set);
-                self.insights.telling(&self.point, set, values).await
+                let point = InsightSnapshot::new(self.context.clone(), self.point.clone());
+                Ok(distinctive_values(&point, bound, set, values).await?)
             }
         }
     }

@@ -6,14 +6,11 @@ use tagma_core::{
     ErrorKind,
     document::is_language,
     schema::Name,
-    segment::{SegmentDefinition, print},
+    segment::{ExpressionInput, SegmentDefinition, print},
     time::zone,
 };
 
-use crate::{
-    error::{Error, Result},
-    service::ExpressionInput,
-};
+use crate::error::{Error, Result};
 
 /// What a client wants to save.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -7,18 +7,17 @@ use tagma_core::{
     AsOf, ErrorKind, LogIndex, Value,
     catalog::Catalog,
     schema::{Column, Name, TableSchema},
+    sql_text::{count_in, people_count, quoted},
     time::{Zone, local_midnight, zone},
 };
 
+use super::definitions::{CatalogService, DeclaredTable};
 use crate::{
     error::{Error, Result},
-    service::{
-        CatalogService, DeclaredTable, ReadRequest,
-        read::{
-            internal_sql::{Row, count_in, people_count, quoted, select},
-            point::ReadPoint,
-            result_cache::ResultCache,
-        },
+    service::read::{
+        internal_sql::{Row, select},
+        point::{ReadPoint, ReadRequest},
+        result_cache::ResultCache,
     },
 };
 
@@ -32,7 +31,7 @@ const COLUMNS_PER_QUERY: usize = 400;
 const FIXED_COLUMNS: usize = 5;
 
 /// Contents by visible schema, time zone and [`rows_version`].
-pub(crate) type TableContentsCache = ResultCache<(TableSchema, Zone, LogIndex), TableContents, 128>;
+type TableContentsCache = ResultCache<(TableSchema, Zone, LogIndex), TableContents, 128>;
 
 /// Counts and the time range of some rows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -87,7 +86,7 @@ impl CatalogService {
         let version = rows_version(&point.catalog, point.index);
         let key = (schema.clone(), zone, version);
         let scan = Box::pin(self.scan(&point, &schema, zone));
-        let cache = &context.results.table_contents;
+        let cache = context.state::<TableContentsCache>();
         Ok(TableDescription {
             contents: cache.get(&context.caller, key, scan).await?,
             table,

@@ -16,11 +16,16 @@ use tagma_core::{
     segment::parse,
 };
 
-use super::{definitions::CatalogService, sql_dependencies::sql_reads, staged::StagedCatalog};
+use super::definitions::CatalogService;
 use crate::{
     clock::now_micros,
     error::{Error, Result},
     sequencer::PeopleChange,
+    service::{
+        identity::merge_waiters::MergeWaiters,
+        ingest::undo::UndoProgress,
+        staging::{sql_dependencies::sql_reads, staged::StagedCatalog},
+    },
 };
 
 /// The feature level from which tables can be deleted.
@@ -57,7 +62,7 @@ impl CatalogService {
         self.context.leads().await;
         self.context.in_touch()?;
         // Pending merges are applied immediately while a client waits.
-        let _waiting = self.context.moves.wait();
+        let _waiting = MergeWaiters::shared(&self.context).wait();
         let catalog = self.context.catalog();
         let outcome = request.as_ref().and_then(|id| catalog.requests.get(id));
         let mut own = match outcome {
@@ -75,7 +80,7 @@ impl CatalogService {
         let catalog = self.context.catalog();
         let deletion = catalog.table_deletions.get(&id).cloned();
         let deletion = deletion.ok_or_else(|| not_found(name))?;
-        let left = self.context.people_left.of(id);
+        let left = UndoProgress::shared(&self.context).of(id);
         Ok(DeletionProgress {
             people_left: match deletion.undone.settled {
                 Some(_) => 0,

@@ -9,6 +9,7 @@ use tagma_core::{
         WorkerState,
     },
 };
+use tagma_tag_health::TagHealthState;
 
 use crate::{
     clock::now_micros,
@@ -90,7 +91,8 @@ pub(crate) struct Ownership {
 impl RegistryService {
     /// Adds the requests for a tag that another coordinator has counted.
     pub(crate) fn add_tag_usage(&self, tag: tagma_core::schema::Name, requests: u64) {
-        self.context.tag_health().usage.add(tag, requests);
+        let state = self.context.state::<TagHealthState>();
+        state.usage.add(tag, requests);
     }
 
     pub(crate) fn new(context: Context) -> Self {

@@ -22,6 +22,11 @@ use crate::{
 pub(crate) struct ConnectorMonitors(Mutex<BTreeMap<(Name, LogIndex), Arc<ConnectorMonitor>>>);
 
 impl ConnectorMonitors {
+    /// The instance of this coordinator.
+    pub(crate) fn shared(context: &Context) -> Arc<Self> {
+        context.state()
+    }
+
     pub(crate) fn of(&self, connector: &StoredConnector) -> Arc<ConnectorMonitor> {
         let key = (connector.document.name.clone(), connector.revision);
         Arc::clone(self.0.lock().entry(key).or_default())
@@ -40,7 +45,7 @@ impl ConnectorMonitors {
 
 /// What a connector reports, together with what its records say.
 pub(crate) fn status(context: &Context, connector: &StoredConnector) -> ConnectorStatus {
-    let mut status = context.connectors.of(connector).status();
+    let mut status = ConnectorMonitors::shared(context).of(connector).status();
     status.synced = status.synced.max(connector.last_run.map(|run| run.started));
     if connector.is_paused {
         (status.state, status.next_run, status.backlog) = (ConnectorState::Paused, None, None);
@@ -84,7 +89,9 @@ pub(crate) async fn control(context: &Context, name: &str, action: &str) -> Resu
             let message = format!("connector `{name}` is paused: resume it first");
             return Err(Error::new(ErrorKind::Conflict, message));
         }
-        "run" => context.connectors.of(&connector).request_run(),
+        "run" => ConnectorMonitors::shared(context)
+            .of(&connector)
+            .request_run(),
         _ => {
             let message = "`action` must be pause, resume or run";
             return Err(Error::new(ErrorKind::Invalid, message));

@@ -14,7 +14,7 @@ use tagma_load::connector::ConnectorDocument;
 use super::StoredConnector;
 use crate::{
     error::{Error, Result},
-    service::{Context, catalog::origins::takeover_warning},
+    service::{Context, staging::takeover::takeover_warning},
 };
 
 /// Adds the changes of connectors to `documents`, and returns warnings.

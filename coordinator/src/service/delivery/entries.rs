@@ -14,12 +14,13 @@ use tagma_core::{
     schema::Name,
     segment::{Expr, references},
 };
+use tagma_identity::members;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::people::PeopleReader;
 use crate::{
     error::{Error, Result},
-    service::{Context, ReadRequest, SegmentService},
+    service::{Context, read::point::ReadRequest, segment::queries::SegmentService},
 };
 
 /// How long one call waits for a new log entry.
@@ -177,17 +178,8 @@ async fn at_redefinition(
 async fn newcomers(context: &Context, last: &Poll, next: &Poll) -> Result<Vec<OneId>> {
     context.directory.reached_soon(next.index).await?;
     let map = context.directory.snapshot();
-    let forest = map.forest();
-    let survivors = last.members.iter().filter_map(|member| {
-        Some(forest.alias_at(*member, next.index)).filter(|survivor| survivor != member)
-    });
-    let mut survivors: Vec<OneId> = survivors.collect();
-    survivors.sort_unstable();
-    let is_new = |member: &OneId| {
-        let earlier = forest.alias_at(*member, last.index);
-        last.members.binary_search(&earlier).is_err() && survivors.binary_search(member).is_err()
-    };
-    Ok(next.members.iter().copied().filter(is_new).collect())
+    let [last, next] = [last, next].map(|poll| (poll.members.as_slice(), poll.index));
+    Ok(members::newcomers(map.forest(), last, next))
 }
 
 fn position(reader: &PeopleReader) -> String {

@@ -13,6 +13,7 @@ use tagma_core::{
     ErrorKind, OneId,
     schema::{ColumnType, RowSelection, TableSchema},
     segment::{Expr, Scalar},
+    sql_text::quoted,
     time::print_timestamp,
 };
 use tagma_delivery::spec::Goal;
@@ -22,10 +23,7 @@ use super::{
     table_rows::stored_column,
     values::{malformed, oneids},
 };
-use crate::{
-    error::{Error, Result},
-    service::read::internal_sql::quoted,
-};
+use crate::error::{Error, Result};
 
 /// The first and last microsecond that a timestamp literal can express in every time zone.
 const TIME_MIN: i64 = -62_135_000_000_000_000;

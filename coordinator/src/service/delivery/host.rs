@@ -105,7 +105,7 @@ impl Host for ClusterHost {
         self.context.reaches(command.level()).await;
         let applied = propose(&self.context.raft, command, None, Some(self.term)).await?;
         match applied.outcome {
-            Outcome::Refused(refusal) => Err(Error::from(refusal).into()),
+            Outcome::Refused(refusal) => Err(crate::Error::from(refusal).into()),
             _ => Ok(applied.index),
         }
     }
@@ -132,7 +132,7 @@ impl Host for ClusterHost {
 
     async fn scan(&self, author: &str, expr: &str, fields: &[Field]) -> Result<Pages<Person>> {
         let pages = self.reader(author).await?.scan(expr, fields).await?;
-        Ok(pages.err_into().boxed())
+        Ok(pages.map_err(Into::into).boxed())
     }
 
     async fn read(
@@ -146,7 +146,7 @@ impl Host for ClusterHost {
             _ => self.context.acting_for_author(author)?,
         };
         let reader = PeopleReader::latest(context).await?;
-        Ok(reader.read(people, fields).await?)
+        reader.read(people, fields).await.map_err(Into::into)
     }
 
     async fn rows(
@@ -157,11 +157,19 @@ impl Host for ClusterHost {
         columns: &[String],
     ) -> Result<Pages<Person>> {
         let reader = self.reader(author).await?;
-        Ok(reader.rows(expr, table, columns).await?.err_into().boxed())
+        Ok(reader
+            .rows(expr, table, columns)
+            .await?
+            .map_err(Into::into)
+            .boxed())
     }
 
     async fn survivors(&self, people: &[OneId]) -> Result<Vec<Option<OneId>>> {
-        Ok(self.reader("").await?.survivors(people).await?)
+        self.reader("")
+            .await?
+            .survivors(people)
+            .await
+            .map_err(Into::into)
     }
 
     async fn aliases(&self, people: &[OneId]) -> Result<Vec<Vec<OneId>>> {
@@ -185,7 +193,7 @@ impl Host for ClusterHost {
     ) -> Result<Pages<(OneId, i64, f64)>> {
         let reader = self.reader(author).await?;
         let pages = reader.goal_rows(goal, from, until).await?;
-        Ok(pages.err_into().boxed())
+        Ok(pages.map_err(Into::into).boxed())
     }
 
     async fn entered(
@@ -195,7 +203,10 @@ impl Host for ClusterHost {
         after: Option<&str>,
     ) -> Result<(Vec<OneId>, String)> {
         let context = self.context.acting_for_author(author)?;
-        Ok(self.polls.entered(context, segment, after).await?)
+        self.polls
+            .entered(context, segment, after)
+            .await
+            .map_err(Into::into)
     }
 
     fn outcomes_table(&self) -> String {
@@ -203,10 +214,16 @@ impl Host for ClusterHost {
     }
 
     async fn outcomes_position(&self) -> Result<String> {
-        Ok(self.outcomes.open(&self.context, self.term).await?)
+        self.outcomes
+            .open(&self.context, self.term)
+            .await
+            .map_err(Into::into)
     }
 
     async fn write_outcomes(&self, rows: &[OutcomeRow], position: &str) -> Result<()> {
-        Ok(self.outcomes.write(&self.context, rows, position).await?)
+        self.outcomes
+            .write(&self.context, rows, position)
+            .await
+            .map_err(Into::into)
     }
 }

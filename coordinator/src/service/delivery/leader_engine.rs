@@ -8,32 +8,32 @@ use tokio::{sync::watch, time::timeout};
 
 use crate::{
     error::{Error, Result},
-    raft::RaftNode,
+    service::Context,
 };
 
 /// How long a request waits for the engine of a new leader.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The engine that runs on this coordinator while it leads.
+#[derive(Default)]
 pub(crate) struct LeaderEngine {
-    raft: RaftNode,
     running: watch::Sender<Option<Arc<Engine>>>,
 }
 
 impl LeaderEngine {
-    pub(crate) fn new(raft: RaftNode) -> Self {
-        Self {
-            raft,
-            running: watch::Sender::new(None),
-        }
+    /// The instance of this coordinator.
+    pub(crate) fn shared(context: &Context) -> Arc<Self> {
+        context.state()
     }
 
     /// The engine of this term.
     ///
     /// # Errors
     /// NotLeader; Unavailable if the engine does not start in time.
-    pub(crate) async fn engine(&self) -> Result<Arc<Engine>> {
-        let (mut running, mut leadership) = (self.running.subscribe(), self.raft.leadership());
+    #[tagma_macros::boxed]
+    pub(crate) async fn get(context: &Context) -> Result<Arc<Engine>> {
+        let mut running = Self::shared(context).running.subscribe();
+        let mut leadership = context.raft.leadership();
         let found = async {
             loop {
                 let now = leadership.borrow_and_update().clone();
@@ -60,17 +60,5 @@ impl LeaderEngine {
     /// Publishes the engine of a term that begins, or withdraws that of a term that ends.
     pub(crate) fn set(&self, engine: Option<Arc<Engine>>) {
         self.running.send_replace(engine);
-    }
-}
-
-impl From<tagma_delivery::Error> for Error {
-    fn from(error: tagma_delivery::Error) -> Self {
-        Self::new(error.kind(), error.to_string())
-    }
-}
-
-impl From<Error> for tagma_delivery::Error {
-    fn from(error: Error) -> Self {
-        Self::new(error.kind(), error.to_string())
     }
 }

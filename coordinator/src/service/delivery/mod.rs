@@ -4,7 +4,6 @@
 //! it, and stores its records, objects and outcome rows.
 
 mod addresses;
-mod author;
 mod entries;
 mod goals;
 mod host;

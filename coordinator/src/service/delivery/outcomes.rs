@@ -24,7 +24,7 @@ use crate::{
     error::{Error, Result},
     proposal::propose,
     sequencer::RawWrite,
-    service::{Context, IngestService},
+    service::{Context, ingest::loads::IngestService},
 };
 
 /// How long a write waits for workers that cannot flush fast enough.

@@ -13,21 +13,24 @@ use futures::{
 use tagma_core::{
     OneId, Value,
     id::PeopleList,
-    segment::{Bound, Expr, Predicate},
+    segment::{Bound, Expr, ExpressionInput, Predicate},
 };
 use tagma_delivery::{Field, Person, READ_PEOPLE_MAX};
 use tagma_sql::from_ipc;
 
 use super::{
     addresses::AddressSource,
-    values::{cell, malformed, oneids},
+    values::{malformed, oneids},
 };
 use crate::{
     error::{Error, Result},
     query::{Question, people_of},
     service::{
-        Context, ExpressionInput, ReadRequest,
-        read::{point::ReadPoint, selections},
+        Context,
+        read::{
+            point::{ReadPoint, ReadRequest},
+            selections,
+        },
     },
 };
 
@@ -296,11 +299,5 @@ fn all_oneids(batches: &[RecordBatch]) -> Result<Vec<OneId>> {
 
 /// One column of consecutive batches.
 pub(super) fn column_values(batches: &[RecordBatch], column: usize) -> Result<Vec<Value>> {
-    let mut values = Vec::with_capacity(batches.iter().map(RecordBatch::num_rows).sum());
-    for batch in batches {
-        for row in 0..batch.num_rows() {
-            values.push(cell(batch.column(column), row)?);
-        }
-    }
-    Ok(values)
+    tagma_sql::values::column_values(batches, column).map_err(malformed)
 }

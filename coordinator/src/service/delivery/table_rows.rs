@@ -11,6 +11,7 @@ use tagma_core::{
     ErrorKind, OneId, Value,
     schema::{Name, TableKind, TableSchema},
     segment::nearest,
+    sql_text::quoted,
 };
 use tagma_delivery::Person;
 
@@ -23,7 +24,6 @@ use crate::{
     error::{Error, Result},
     service::read::{
         global_sql::{SqlSnapshot, failed},
-        internal_sql::quoted,
         selections::sql_row_scope,
     },
 };

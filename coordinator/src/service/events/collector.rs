@@ -72,6 +72,11 @@ impl Default for Collector {
 }
 
 impl Collector {
+    /// The instance of this coordinator.
+    pub(crate) fn shared(context: &Context) -> Arc<Self> {
+        context.state()
+    }
+
     /// Commits a batch to the tables of `source`. `context` must act for Tagma itself.
     ///
     /// # Errors

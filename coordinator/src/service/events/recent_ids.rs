@@ -18,10 +18,10 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     service::{
-        Context, ReadRequest,
+        Context,
         read::{
             global_sql::{SqlSnapshot, failed},
-            point::ReadPoint,
+            point::{ReadPoint, ReadRequest},
         },
     },
 };

@@ -12,7 +12,11 @@ use tagma_load::events::{EventTable, Records};
 
 use crate::{
     error::{Error, Result},
-    service::{Caller, CatalogService, Context, Drafts},
+    service::{
+        Context,
+        authn::Caller,
+        catalog::{definitions::CatalogService, drafts::Drafts},
+    },
 };
 
 /// The source of a write key's name: `my-shop.ios` writes to `my_shop`.

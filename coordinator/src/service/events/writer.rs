@@ -19,7 +19,10 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     sequencer::{DeadRow, RawWrite},
-    service::{Context, IngestService, OpenedProducer},
+    service::{
+        Context,
+        ingest::loads::{IngestService, OpenedProducer},
+    },
 };
 
 pub(super) struct Writer {

@@ -18,10 +18,10 @@ use tagma_core::{
 use tagma_identity::Forest;
 use tagma_sql::columns::{numbers, texts};
 
+use super::lookup::{IdentityService, PersonName};
 use crate::{
     error::{Error, Result},
     query::Leavers,
-    service::{IdentityService, PersonName},
 };
 
 /// Where something came from.

@@ -21,7 +21,6 @@ use tagma_identity::{
     reresolve::{Concerned, Outcome, concerned},
 };
 
-use super::dropped_identifiers::identifiers_of;
 use crate::{
     error::{Error, Result},
     query::{CollectedRows, Leavers, named},
@@ -70,7 +69,7 @@ impl<'a> HistoryScan<'a> {
             context,
             index,
             catalog: context.catalog(),
-            ground: Arc::new(ReresolveContext::new(rules, &context.directory)?),
+            ground: Arc::new(ReresolveContext::new(rules, context.directory.key())?),
         })
     }
 
@@ -122,29 +121,10 @@ impl<'a> HistoryScan<'a> {
             // Of one who has more than fits, the first rows are enough to know who is concerned.
             next += u32::try_from(found.people.max(1)).unwrap_or(last - next);
             for (table, stream) in &found.tables {
-                self.judge(table, &identifiers_of(stream)?, (left_out, blocked));
+                self.ground.classify(table, stream, left_out, blocked)?;
             }
         }
         Ok(())
-    }
-
-    /// Sorts the identifiers that the rows of a table name.
-    fn judge(
-        &self,
-        table: &str,
-        identifiers: &[(OneId, String, String)],
-        (left_out, blocked): (
-            &mut BTreeSet<(OneId, IdentifierHash)>,
-            &mut BTreeSet<IdentifierHash>,
-        ),
-    ) {
-        for (person, kind, value) in identifiers {
-            match self.ground.judge(kind, value) {
-                Some((hash, _)) if table == LEFT_OUT => drop(left_out.insert((*person, hash))),
-                Some((hash, true)) => drop(blocked.insert(hash)),
-                _ => {}
-            }
-        }
     }
 
     /// What the rules make of some people, as far as their rows are known; with these, for an entry

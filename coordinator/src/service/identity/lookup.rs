@@ -7,8 +7,11 @@ use crate::{
     error::{Error, Result},
     sequencer::NamedIdentifier,
     service::{
-        Context, ReadRequest,
-        read::{point::ReadPoint, selections},
+        Context,
+        read::{
+            point::{ReadPoint, ReadRequest},
+            selections,
+        },
     },
 };
 

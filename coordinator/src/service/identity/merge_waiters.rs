@@ -2,10 +2,13 @@
 //!
 //! Owns the count of those who wait. Moves nothing itself.
 
+use std::sync::Arc;
 use tokio::sync::watch;
 
+use crate::service::Context;
+
 /// Everybody on this node who waits for rows to move.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct MergeWaiters {
     waiting: watch::Sender<usize>,
 }
@@ -15,10 +18,9 @@ pub(crate) struct MergeWaiters {
 pub(crate) struct MergeWaitGuard(watch::Sender<usize>);
 
 impl MergeWaiters {
-    pub(crate) fn new() -> Self {
-        Self {
-            waiting: watch::Sender::new(0),
-        }
+    /// The instance of this coordinator.
+    pub(crate) fn shared(context: &Context) -> Arc<Self> {
+        context.state()
     }
 
     /// From here on somebody waits.
@@ -49,7 +51,7 @@ mod tests {
 
     #[tokio::test]
     async fn moves_are_awaited_as_long_as_somebody_waits() {
-        let moves = MergeWaiters::new();
+        let moves = MergeWaiters::default();
         assert!(moves.are_awaited().now_or_never().is_none());
         let (one, other) = (moves.wait(), moves.wait());
         drop(one);

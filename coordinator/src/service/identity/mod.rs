@@ -1,6 +1,5 @@
 //! People: lookup by identifier, evidence, operator changes and re-resolution.
 
-mod dropped_identifiers;
 pub(super) mod evidence;
 pub(super) mod history_scan;
 pub(super) mod lookup;
@@ -9,4 +8,4 @@ pub(super) mod operations;
 mod quarantine;
 pub(super) mod reresolve;
 pub(super) mod search;
-mod shared_values;
+pub(super) mod shared_values;

@@ -9,10 +9,13 @@ use tagma_core::{
 };
 use tokio::time::{Instant, timeout_at};
 
+use super::{
+    lookup::{IdentityService, PersonName},
+    merge_waiters::MergeWaiters,
+};
 use crate::{
     error::{Error, Result},
     sequencer::{NamedIdentifier, NamedPerson, PeopleChange},
-    service::{IdentityService, PersonName},
 };
 
 /// Time for rows to move, those of an earlier merge included. Who asks may have less patience.
@@ -61,7 +64,7 @@ impl IdentityService {
         let request = request
             .unwrap_or_else(|| RequestId(format!("people-{}", tagma_store::Nonce::random())));
         let deadline = Instant::now() + MOVING_PATIENCE;
-        let _waiting = context.moves.wait();
+        let _waiting = MergeWaiters::shared(context).wait();
         let is_unmerge = matches!(operation, Operation::Unmerge(_));
         let change = self.change(&operation)?;
         if let Operation::Merge(a, b) = &operation {

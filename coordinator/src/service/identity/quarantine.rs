@@ -10,12 +10,13 @@ use tagma_core::{
     limits::PERSON_BYTES_MAX,
 };
 use tagma_identity::{IdentifierHash, SharedValue};
+use tagma_journal::identifiers_of;
 
-use super::dropped_identifiers::identifiers_of;
+use super::lookup::IdentityService;
 use crate::{
     error::{Error, Result},
     query::Leavers,
-    service::{Context, IdentityService},
+    service::Context,
 };
 
 const LIMIT_DEFAULT: u32 = 100;

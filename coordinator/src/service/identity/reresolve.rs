@@ -3,7 +3,13 @@
 //!
 //! The work itself is `tasks::reresolve_people`'s, and goes on whether or not anybody waits.
 
-use std::{sync::atomic::Ordering, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
 
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, OneId,
@@ -13,13 +19,17 @@ use tagma_core::{
 };
 use tagma_identity::reresolve::Outcome;
 
-use super::history_scan::{Groups, HistoryScan, halve};
+use super::{
+    history_scan::{Groups, HistoryScan, halve},
+    lookup::IdentityService,
+    merge_waiters::MergeWaiters,
+};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
     proposal::propose_accepted,
     query::Question,
-    service::{Context, IdentityService},
+    service::Context,
 };
 
 /// Longest time for which one call waits.
@@ -139,7 +149,7 @@ impl IdentityService {
         let context = self.context();
         context.leads().await;
         // Merges that are on their way land first, and at once.
-        let _waiting = context.moves.wait();
+        let _waiting = MergeWaiters::shared(context).wait();
         let begun = match begun {
             Some(begun) => begun,
             None => {
@@ -176,8 +186,19 @@ impl IdentityService {
             reresolution,
             people_left: match reresolution.finished {
                 Some(_) => 0,
-                None => context.reresolve_left.load(Ordering::Relaxed),
+                None => ReresolveBacklog::shared(context).0.load(Ordering::Relaxed),
             },
         })
+    }
+}
+
+/// The number of people who are still to be resolved anew; known on the leader.
+#[derive(Default)]
+pub(crate) struct ReresolveBacklog(pub(crate) AtomicU64);
+
+impl ReresolveBacklog {
+    /// The instance of this coordinator.
+    pub(crate) fn shared(context: &Context) -> Arc<Self> {
+        context.state()
     }
 }

@@ -2,10 +2,8 @@
 
 use tagma_core::{ErrorKind, LogIndex, OneId, schema::IdentifierType};
 
-use crate::{
-    error::{Error, Result},
-    service::{IdentityService, PersonName},
-};
+use super::lookup::{IdentityService, PersonName};
+use crate::error::{Error, Result};
 
 const VALUE_CHARS_MAX: usize = 1_000;
 

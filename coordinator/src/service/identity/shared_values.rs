@@ -1,6 +1,6 @@
 //! Identifiers that exceeded their sharing limit: waiting for their splits, and reporting them.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 use tagma_core::{
     LogIndex, OneId,
@@ -11,12 +11,14 @@ use tagma_core::{
     schema::{IdentifierType, Normalizer},
 };
 use tagma_identity::SharedValue;
+use tagma_journal::identifiers_of;
+use tokio::sync::watch;
 
-use super::dropped_identifiers::identifiers_of;
+use super::lookup::IdentityService;
 use crate::{
     error::{Error, Result},
     query::Leavers,
-    service::{Context, IdentityService},
+    service::Context,
 };
 
 /// Values that one report describes.
@@ -42,24 +44,37 @@ pub(crate) struct QuarantinedValue {
     pub(crate) stronger_type: String,
 }
 
-impl Context {
-    /// Shared values that were quarantined up to `through` and have not been handled yet.
-    pub(in crate::service) fn pending_splits(&self, through: LogIndex) -> u64 {
-        let (map, after) = (self.directory.snapshot(), *self.split_through.borrow());
-        let shared = map.committed_sharing().shared_after(after);
-        shared.take_while(|(index, _)| *index <= through).count() as u64
-    }
+/// The people of all shared values that were quarantined up to this index have been split.
+/// It advances on the leader.
+#[derive(Default)]
+pub(crate) struct SplitProgress(pub(crate) watch::Sender<LogIndex>);
 
-    /// Waits until no split up to `through` is pending; `None` if the node stops.
-    pub(in crate::service) async fn splits_applied(&self, through: LogIndex) -> Option<()> {
-        let through = through.min(self.catalog().applied);
-        self.directory.reached(through).await.ok()?;
-        let mut progress = self.split_through.subscribe();
-        while self.pending_splits(through) > 0 {
-            progress.changed().await.ok()?;
-        }
-        Some(())
+impl SplitProgress {
+    /// The instance of this coordinator.
+    pub(crate) fn shared(context: &Context) -> Arc<Self> {
+        context.state()
     }
+}
+
+/// Shared values that were quarantined up to `through` and have not been handled yet.
+pub(in crate::service) fn pending_splits(context: &Context, through: LogIndex) -> u64 {
+    let (map, after) = (
+        context.directory.snapshot(),
+        *SplitProgress::shared(context).0.borrow(),
+    );
+    let shared = map.committed_sharing().shared_after(after);
+    shared.take_while(|(index, _)| *index <= through).count() as u64
+}
+
+/// Waits until no split up to `through` is pending; `None` if the node stops.
+pub(in crate::service) async fn splits_applied(context: &Context, through: LogIndex) -> Option<()> {
+    let through = through.min(context.catalog().applied);
+    context.directory.reached(through).await.ok()?;
+    let mut progress = SplitProgress::shared(context).0.subscribe();
+    while pending_splits(context, through) > 0 {
+        progress.changed().await.ok()?;
+    }
+    Some(())
 }
 
 impl IdentityService {

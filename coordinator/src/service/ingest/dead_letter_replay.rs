@@ -17,12 +17,12 @@ use tagma_core::{
     id::RowSeq,
 };
 
-use super::dead_letters::{DeadLetterFilter, Page};
+use super::dead_letters::{DeadLetter, DeadLetterFilter, DeadLetterService, Page};
 use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
     sequencer::{Preparer, RawWrite, ReplayedLetters, StoredDeadLetter},
-    service::{Context, DeadLetter, DeadLetterService},
+    service::Context,
 };
 
 /// Letters of a page that does not say how many: a page takes a few seconds at most.

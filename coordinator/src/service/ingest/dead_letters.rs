@@ -18,7 +18,7 @@ use tokio::sync::Mutex;
 use crate::{
     error::{Error, Result},
     query::Letters,
-    service::{Caller, Context},
+    service::{Context, authn::Caller},
 };
 
 /// Letters of a page that does not say how many.

@@ -18,7 +18,13 @@ use crate::{
     proposal::propose_accepted,
     raft::RaftNode,
     sequencer::{PreparedWrite, Preparer, RawWrite, SequencerHandle},
-    service::Context,
+    service::{
+        Context,
+        identity::{
+            merge_waiters::MergeWaiters,
+            shared_values::{pending_splits, splits_applied},
+        },
+    },
 };
 
 /// Time for merges to land once all rows of a load are in.
@@ -311,7 +317,7 @@ impl IngestService {
                 let catalog = self.context.catalog();
                 let pending = catalog.pending_merges.values();
                 let due = pending.filter(|decided| **decided <= through);
-                let due = due.count() as u64 + self.context.pending_splits(through);
+                let due = due.count() as u64 + pending_splits(&self.context, through);
                 // The identity map may be behind, and 0 would mean that nothing is pending.
                 Ok(MergeProgress::Pending(due.max(1)))
             }
@@ -321,8 +327,8 @@ impl IngestService {
     /// The index at which no merge or split decided up to `through` is pending; `None` where the
     /// node stops.
     async fn landed(&self, through: LogIndex) -> Option<LogIndex> {
-        let _waiting = self.context.moves.wait();
-        self.context.splits_applied(through).await?;
+        let _waiting = MergeWaiters::shared(&self.context).wait();
+        splits_applied(&self.context, through).await?;
         let mut applied = self.context.raft.applied();
         loop {
             applied.borrow_and_update();

@@ -5,6 +5,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     time::Duration,
 };
 
@@ -14,10 +15,11 @@ use tagma_core::{
     catalog::{ProducerId, RequestId, Undone},
 };
 
+use super::loads::{IngestService, Load};
 use crate::{
     error::{Error, Result},
     sequencer::PeopleChange,
-    service::{IngestService, Load},
+    service::{Context, identity::merge_waiters::MergeWaiters},
 };
 
 /// Longest time for which one call waits.
@@ -28,6 +30,11 @@ const SETTLING_STEP: Duration = Duration::from_secs(2);
 pub(crate) struct UndoProgress(Mutex<BTreeMap<ProducerId, u64>>);
 
 impl UndoProgress {
+    /// The instance of this coordinator.
+    pub(crate) fn shared(context: &Context) -> Arc<Self> {
+        context.state()
+    }
+
     /// So many are left; 0: none.
     pub(crate) fn set(&self, load: ProducerId, people: u64) {
         let mut left = self.0.lock();
@@ -63,7 +70,7 @@ impl IngestService {
         let context = self.context();
         context.leads().await;
         // Merges that are on their way land first, and at once.
-        let _waiting = context.moves.wait();
+        let _waiting = MergeWaiters::shared(context).wait();
         let was_undone = self.undone(id).is_some();
         if !was_undone {
             context.catalog().undoable(id)?;
@@ -98,8 +105,7 @@ impl IngestService {
             people_left: match undone.settled {
                 Some(_) => 0,
                 // Nobody has begun to look.
-                None => context
-                    .people_left
+                None => UndoProgress::shared(context)
                     .of(id)
                     .unwrap_or(context.catalog().people.created),
             },

@@ -1,9 +1,8 @@
-//! Analysis of audiences: distributions, TGI, overlaps, funnels and retention.
+//! The host of `tagma-insight`, which has the use cases.
 
-pub(super) mod affinity;
-pub(super) mod distinctive_values;
-pub(super) mod distributions;
-mod funnel;
-pub(crate) mod history;
-pub(super) mod retention;
-pub(super) mod value_search;
+mod audience_sql;
+mod host;
+mod snapshot;
+
+pub(crate) use self::host::InsightHost;
+pub(super) use self::snapshot::{InsightSnapshot, RoutedQuery};

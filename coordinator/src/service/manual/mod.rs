@@ -1,10 +1,7 @@
-//! Manual tags: storing a change, and reading a person's changes.
+//! Connects `tagma-manual-tags` to this coordinator.
 //!
 //! `tasks::manual_tags` publishes the tags' versions.
 
-mod change;
-mod history;
-mod rows;
+mod host;
 
-pub(crate) use self::change::{ManualTarget, ManualUpdate, set_value};
-pub(crate) use self::history::{ChangeSummary, PersonChange, list_tags};
+pub(crate) use self::host::ManualHost;

@@ -74,33 +74,6 @@ fn value(column: &dyn Array, row: usize) -> Result<Value> {
     })
 }
 
-/// The result of a `count()` in a row.
-pub(in crate::service) fn count_in(row: &[Value], column: usize) -> u64 {
-    match row.get(column) {
-        Some(Value::Int(count)) => u64::try_from(*count).unwrap_or(0),
-        _ => 0,
-    }
-}
-
-/// A name as a quoted SQL identifier. Names contain no quotes.
-pub(in crate::service) fn quoted(name: &Name) -> String {
-    format!("\"{name}\"")
-}
-
-/// A string as an SQL literal.
-pub(in crate::service) fn literal(text: &str) -> String {
-    format!("'{}'", text.replace('\'', "''"))
-}
-
-/// The aggregate that counts the people who have rows in a table.
-pub(in crate::service) fn people_count(table: &TableSchema) -> &'static str {
-    if table.kind.is_of_people() {
-        "count(DISTINCT oneid)"
-    } else {
-        "0"
-    }
-}
-
 impl ReadPoint {
     /// A table that the caller has named.
     ///

@@ -1,6 +1,5 @@
-//! What every query needs: a snapshot, a parsed expression, resolved selections, global SQL.
+//! What every query needs: a snapshot, resolved selections, global SQL.
 
-pub(super) mod expression_input;
 pub(super) mod global_sql;
 pub(super) mod internal_sql;
 pub(super) mod point;

@@ -12,16 +12,17 @@ use tagma_core::{
         print,
     },
 };
+use tagma_tag_health::{is_coverage_query, tags_in_sql};
 
 use crate::{
     clock::now_micros,
     error::{Error, Result},
     query::{CatalogScope, Question},
     service::{
-        Caller, Context,
+        Context,
+        authn::Caller,
         authz::View,
         context::{INDEX_PATIENCE, check_readable},
-        tag_health::is_coverage_query,
     },
 };
 
@@ -73,6 +74,7 @@ impl ReadPoint {
     ///
     /// # Errors
     /// Expired, NotFound or Unavailable indexes.
+    #[tagma_macros::boxed]
     pub(in crate::service) async fn resolve(context: &Context, read: &ReadRequest) -> Result<Self> {
         context.in_touch()?;
         let cluster = context.cluster()?;
@@ -236,6 +238,12 @@ impl ReadPoint {
         }
         slots
     }
+}
+
+/// Notes the tags that SQL over `people` names, for their usage counts.
+pub(super) fn note_sql_tags(context: &Context, point: &ReadPoint, sql: &str) {
+    let tags = tags_in_sql(&point.catalog, point.index, sql);
+    context.caller.note_tags(tags.into_iter());
 }
 
 pub(super) fn shard_plan(bound: &Bound) -> ShardPlan {

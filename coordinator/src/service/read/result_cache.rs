@@ -5,7 +5,7 @@ use std::{collections::VecDeque, sync::Arc};
 use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
-use crate::{error::Result, service::Caller};
+use crate::{error::Result, service::authn::Caller};
 
 type Entry<K, V> = (K, Arc<OnceCell<Arc<V>>>);
 

@@ -24,6 +24,7 @@ use crate::{
 ///
 /// # Errors
 /// Those of finding the people of lists, and of counting.
+#[tagma_macros::boxed]
 pub(in crate::service) async fn question(
     context: &Context,
     point: &ReadPoint,
@@ -36,6 +37,7 @@ pub(in crate::service) async fn question(
 ///
 /// # Errors
 /// As [`question`].
+#[tagma_macros::boxed]
 pub(in crate::service) async fn question_naming(
     context: &Context,
     point: &ReadPoint,
@@ -50,6 +52,7 @@ pub(in crate::service) async fn question_naming(
 ///
 /// # Errors
 /// As [`question`].
+#[tagma_macros::boxed]
 pub(in crate::service) async fn count(
     context: &Context,
     point: &ReadPoint,
@@ -77,6 +80,7 @@ pub(in crate::service) async fn count(
 ///
 /// # Errors
 /// As [`question`].
+#[tagma_macros::boxed]
 pub(in crate::service) async fn first_people(
     context: &Context,
     point: &ReadPoint,
@@ -101,6 +105,7 @@ pub(in crate::service) async fn first_people(
 ///
 /// # Errors
 /// As [`question`].
+#[tagma_macros::boxed]
 pub(in crate::service) async fn sql_row_scope(
     context: &Context,
     point: &ReadPoint,
@@ -116,6 +121,7 @@ pub(in crate::service) async fn sql_row_scope(
 ///
 /// # Errors
 /// As [`question`].
+#[tagma_macros::boxed]
 pub(in crate::service) async fn sql_audience(
     context: &Context,
     point: &ReadPoint,
@@ -139,6 +145,7 @@ pub(in crate::service) async fn sql_audience(
 
 /// The sets as shards can evaluate them, each intersected with the caller's row scope, and the
 /// people whom they name.
+#[tagma_macros::boxed]
 pub(in crate::service) async fn resolved(
     context: &Context,
     point: &ReadPoint,
@@ -164,17 +171,18 @@ pub(in crate::service) async fn resolved(
     Ok((bound, held))
 }
 
+#[tagma_macros::boxed]
 async fn resolve_sets(
     context: &Context,
     point: &ReadPoint,
     bound: &mut Bound,
     held: &mut Vec<HeldPeople>,
 ) -> Result<()> {
-    let keep = |people: &ListPeople| {
+    let mut keep = |people: &ListPeople| {
         held.extend(people.held.iter().cloned());
         people.predicate()
     };
-    name_people(context, point, &mut bound.predicates, keep).await?;
+    name_people(context, point, &mut bound.predicates, &mut keep).await?;
     while let Some(selection) = first_open(bound) {
         let (mut inputs, mut candidates) = (bound.asking(Vec::new()), selection.clone());
         match &bound.within {
@@ -212,11 +220,12 @@ fn intersection(scope: &Predicate, set: Predicate) -> Predicate {
 ///
 /// # Errors
 /// Those of finding them.
+#[tagma_macros::boxed]
 pub(in crate::service) async fn name_people(
     context: &Context,
     point: &ReadPoint,
     sets: &mut [Predicate],
-    mut set: impl FnMut(&ListPeople) -> Predicate,
+    set: &mut (dyn FnMut(&ListPeople) -> Predicate + Send),
 ) -> Result<()> {
     while let Some(name) = sets.iter().find_map(Predicate::list).cloned() {
         let list = point.whole.list_at(name.as_str(), point.index);

@@ -16,13 +16,13 @@ pub(crate) use tagma_sql::{
 
 use super::{
     global_sql::{SqlSnapshot, failed},
-    point::ReadPoint,
+    point::{ReadPoint, ReadRequest, note_sql_tags},
     selections::sql_row_scope,
 };
 use crate::{
     concurrency_limits::{holding, until},
     error::Result,
-    service::{Context, ReadRequest},
+    service::Context,
 };
 
 /// Answers SQL over the tables and `people`.
@@ -80,7 +80,7 @@ impl SqlService {
     pub(crate) async fn query(&self, query: SqlQuery) -> Result<SqlAnswer> {
         self.context.caller.note_query(|| query.sql.clone());
         let point = ReadPoint::resolve(&self.context, &query.read).await?;
-        self.context.note_sql_tags(&point, &query.sql);
+        note_sql_tags(&self.context, &point, &query.sql);
         let place = self.context.gates.sql.enter().await?;
         let at = (point.index, point.as_of);
         let mut seen = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);

@@ -1,14 +1,17 @@
 //! Counts several segments at one snapshot, each independently of the others.
 
 use futures::{StreamExt, TryStreamExt, stream};
-use tagma_core::{AsOf, ErrorKind, LogIndex, segment::Expr};
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex,
+    segment::{Expr, ExpressionInput},
+};
 
-use super::queries::Counted;
+use super::queries::{Counted, SegmentService};
 use crate::{
     error::{Error, Result},
-    service::{
-        ExpressionInput, ReadRequest, SegmentService,
-        read::{point::ReadPoint, selections},
+    service::read::{
+        point::{ReadPoint, ReadRequest},
+        selections,
     },
 };
 

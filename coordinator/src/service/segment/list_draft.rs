@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tagma_core::{ErrorKind, OneId, catalog::Catalog, limits::LIST_IDENTIFIERS_MAX};
-use tagma_identity::{Entries, HashKey, IdentifierHash, Normalized, TypeRule};
+use tagma_identity::{Entries, HashKey, IdentifierHash, TypeRule, listed::hash_values};
 
 use crate::{
     error::{Error, Result},
@@ -53,17 +53,9 @@ impl ListDraft {
             let rule = type_rule(catalog, &type_name)?;
             self.rules.insert(type_name.clone(), rule);
         }
-        for value in values {
-            match self.rules[&type_name].normalize(value) {
-                Normalized::Value(normal) => {
-                    let number = self.rules[&type_name].number();
-                    self.identifiers.push(key.hash(number, normal.as_bytes()));
-                }
-                Normalized::Empty => self.reject(&type_name, value, "an empty value"),
-                Normalized::Blocked(reason) | Normalized::Invalid(reason) => {
-                    self.reject(&type_name, value, reason);
-                }
-            }
+        let rule = &self.rules[&type_name];
+        for (value, reason) in hash_values(rule, key, values, &mut self.identifiers) {
+            self.reject(&type_name, value, reason);
         }
         if self.identifiers.len() > LIST_IDENTIFIERS_MAX {
             let message = format!("a list can have at most {LIST_IDENTIFIERS_MAX} identifiers");

@@ -8,17 +8,21 @@ use tagma_core::{
     catalog::{Catalog, Command, DataObject, Frozen, KeepList, KeptList, Outcome, RequestId},
     known_bug,
     schema::Name,
-    segment::{Bound, Expr, nearest, print},
+    segment::{Bound, Expr, ExpressionInput, nearest, print},
 };
 use tagma_identity::Entries;
 
+use super::list_draft::ListDraft;
 use crate::{
     error::{Error, Result},
     proposal::{propose, propose_accepted},
     query::people_of,
     service::{
-        Context, ExpressionInput, ListDraft, ReadRequest,
-        read::{point::ReadPoint, selections},
+        Context,
+        read::{
+            point::{ReadPoint, ReadRequest},
+            selections,
+        },
     },
 };
 

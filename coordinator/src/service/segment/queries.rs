@@ -6,17 +6,24 @@ use tagma_core::{
     AsOf, Diagnostic, ErrorKind, LogIndex, OneId,
     access::Permission,
     schema::Name,
-    segment::{Bound, Expr, Order, Predicate, TagSlot, Warning, conjuncts, leaves, print},
+    segment::{
+        Bound, Expr, ExpressionInput, Order, Predicate, TagSlot, Warning, conjuncts, leaves, print,
+    },
 };
 
+use super::changes::SegmentAt;
 use crate::{
     concurrency_limits::holding,
     error::{Error, Result},
     lists::HeldPeople,
     query::{MemberParts, first_members},
     service::{
-        Context, ExpressionInput, IdentityService, PersonName, ReadRequest, SegmentAt,
-        read::{point::ReadPoint, selections},
+        Context,
+        identity::lookup::{IdentityService, PersonName},
+        read::{
+            point::{ReadPoint, ReadRequest},
+            selections,
+        },
     },
 };
 

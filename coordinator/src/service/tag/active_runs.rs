@@ -18,6 +18,8 @@ use tagma_core::{
 };
 use tokio_util::sync::CancellationToken;
 
+use crate::service::Context;
+
 /// The runs.
 #[derive(Debug, Default)]
 pub(crate) struct ActiveRuns {
@@ -57,6 +59,11 @@ pub(crate) struct Running {
 }
 
 impl ActiveRuns {
+    /// The instance of this coordinator.
+    pub(crate) fn shared(context: &Context) -> Arc<Self> {
+        context.state()
+    }
+
     /// A run begins; to be called before its job is proposed.
     pub(crate) fn opening(self: &Arc<Self>) -> Opening {
         self.known.lock().opening += 1;

@@ -13,7 +13,10 @@ use super::TagService;
 use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
-    service::catalog::{sql_dependencies::sql_reads, staged::StagedCatalog},
+    service::{
+        approval::rules::refuse_unapproved,
+        staging::{sql_dependencies::sql_reads, staged::StagedCatalog},
+    },
 };
 
 /// How often definitions may change while somebody looks who reads a tag.
@@ -43,7 +46,7 @@ impl TagService {
             // Where there is no such tag, the catalog says so, or that this request has deleted it.
             if catalog.tag_at(name.as_str(), catalog.applied).is_some() {
                 self.refuse_used(&catalog, &name).await?;
-                self.context.refuse_unapproved(&catalog, &name).await?;
+                refuse_unapproved(&self.context, &catalog, &name).await?;
             }
             let command = Command::DeleteTag {
                 name: name.clone(),

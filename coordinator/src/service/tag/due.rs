@@ -11,9 +11,10 @@ use tagma_core::{
 use super::{
     super::Context,
     inputs::{job_spec, run_reads},
-    rules::rule_plans,
 };
-use crate::{clock::now_micros, error::Result, query::CatalogScope};
+use crate::{
+    clock::now_micros, error::Result, query::CatalogScope, service::staging::tag_rules::rule_plans,
+};
 
 /// Looks what is due.
 pub(crate) struct DueTags {

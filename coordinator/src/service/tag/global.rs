@@ -19,15 +19,19 @@ use tagma_core::{
     schema::{LookalikeForm, Name, TagDefinition},
     segment::Predicate,
 };
+use tagma_lookalike::scoring_plan;
 use tagma_store::{Nonce, ObjectKind, encode_single};
 
-use super::{super::Context, global_rows::RowWriter, inputs::RunReads, values::empty_entry};
+use super::{
+    super::Context, active_runs::ActiveRuns, global_rows::RowWriter, inputs::RunReads,
+    values::empty_entry,
+};
 use crate::{
     error::{Error, Result},
     query::RunTagsCall,
     service::{
         authz::View,
-        lookalike::scoring_plan,
+        insight::InsightSnapshot,
         read::{global_sql::SqlSnapshot, point::ReadPoint},
     },
 };
@@ -154,7 +158,7 @@ struct Run<'a> {
 impl Run<'_> {
     /// Tells whoever looks which tag is being computed.
     fn tell(&self, tag: Option<&Name>) {
-        if let Some(progress) = self.context.runs.progress(self.job) {
+        if let Some(progress) = ActiveRuns::shared(self.context).progress(self.job) {
             progress.is_over_everybody(tag.cloned());
         }
     }
@@ -250,7 +254,8 @@ impl Run<'_> {
             &seen.cluster_zone,
         );
         let point = point.in_zone(tag.timezone.as_ref().unwrap_or(&seen.cluster_zone).clone());
-        let trained = Box::pin(scoring_plan(&context, point, &tag.name, form)).await;
+        let point = InsightSnapshot::new(context, point);
+        let trained = scoring_plan(&point, &tag.name, form).await;
         let plan = self
             .given
             .rules

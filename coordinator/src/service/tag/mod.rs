@@ -11,14 +11,12 @@ mod global;
 mod global_rows;
 mod inputs;
 pub(super) mod manifests;
-mod rules;
 mod runs;
 mod skip;
 mod values;
 mod versions;
 
 pub(crate) use self::due::DueTags;
-pub(super) use self::rules::check_rules;
 pub(crate) use self::runs::{OpenTagRun, TagRunService};
 pub(crate) use self::values::OpenRun;
 pub(crate) use self::versions::{ListedTag, PublishedVersion, TagService};

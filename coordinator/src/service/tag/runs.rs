@@ -9,7 +9,10 @@ use tagma_core::{
     schema::Name,
 };
 
-use super::{super::Context, active_runs::Progress};
+use super::{
+    super::Context,
+    active_runs::{ActiveRuns, Progress},
+};
 use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
@@ -60,7 +63,7 @@ impl TagRunService {
                 is_due: run.is_due,
                 opened: run.opened,
                 shards: count(catalog.shards.len()),
-                progress: self.context.runs.progress(*job),
+                progress: ActiveRuns::shared(&self.context).progress(*job),
             }
         });
         let ended = catalog.ended_runs.iter().rev().cloned();
@@ -73,7 +76,7 @@ impl TagRunService {
     /// NotFound where it is not open, and those of proposing.
     pub(crate) async fn cancel(&self, job: JobId) -> Result<LogIndex> {
         self.context.leads().await;
-        let progress = self.context.runs.progress(job);
+        let progress = ActiveRuns::shared(&self.context).progress(job);
         let view = self.context.view().await;
         if !view.visible().jobs.contains_key(&job) {
             let message = format!("run {} is not in progress: see `tagma tag runs`", job.0);

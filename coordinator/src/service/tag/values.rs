@@ -23,13 +23,12 @@ use tokio::time::Instant;
 
 use super::{
     PublishedVersion, TagService,
-    active_runs::Running,
+    active_runs::{ActiveRuns, Running},
     checks::{LiveVersion, PublicationChecks},
     finalize::settle,
     global::given_tags,
     inputs::{RunReads, job_spec, run_reads},
     manifests::ManifestReader,
-    rules::rule_plans,
     skip::ChangeDetector,
 };
 use crate::{
@@ -41,6 +40,7 @@ use crate::{
     service::{
         authz::View,
         read::{global_sql::SqlSnapshot, point::ReadPoint, selections},
+        staging::tag_rules::rule_plans,
     },
 };
 
@@ -126,7 +126,7 @@ impl TagService {
 
     async fn open(&self, command: Command, as_of: AsOf, may_skip: bool) -> Result<OpenRun> {
         self.context.room.check()?;
-        let opening = self.context.runs.opening();
+        let opening = ActiveRuns::shared(&self.context).opening();
         let opened = propose_accepted(&self.context.raft, command, None).await?;
         let catalog = self.context.catalog();
         let job = JobId(opened.index.0);
@@ -356,7 +356,7 @@ impl TagService {
         let point = ReadPoint::at(&self.context, &view, (run.index, run.as_of), zone);
         for plan in &mut rules {
             let conditions = &mut plan.conditions.predicates;
-            let said = ListPeople::said_predicate;
+            let said = &mut ListPeople::said_predicate;
             selections::name_people(&self.context, &point, conditions, said).await?;
         }
         Ok(rules)

@@ -13,6 +13,7 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     proposal::propose_accepted,
+    service::approval::rules::refuse_unapproved,
 };
 
 /// Runs tags and tells their versions.
@@ -134,7 +135,7 @@ impl TagService {
             .await?;
         self.context.leads().await;
         let whole = self.context.catalog();
-        self.context.refuse_unapproved(&whole, &name).await?;
+        refuse_unapproved(&self.context, &whole, &name).await?;
         let command = Command::RollbackTag {
             name: name.clone(),
             version,

@@ -102,6 +102,7 @@ impl OidcClient {
     ///
     /// # Errors
     /// `SignInUnavailable`.
+    #[tagma_macros::boxed]
     pub async fn authorization_url(
         &self,
         attempt: &OidcAttempt,
@@ -127,6 +128,7 @@ impl OidcClient {
     ///
     /// # Errors
     /// `Invalid` if the provider rejects the code or the nonce differs; `SignInUnavailable`.
+    #[tagma_macros::boxed]
     pub async fn redeem(
         &self,
         attempt: &OidcAttempt,
@@ -152,6 +154,7 @@ impl OidcClient {
     ///
     /// # Errors
     /// `Invalid` if the provider rejects it; `SignInUnavailable`.
+    #[tagma_macros::boxed]
     pub async fn refresh(&self, token: &str) -> Result<OidcTokens, AuthError> {
         let form = vec![("grant_type", "refresh_token"), ("refresh_token", token)];
         let mut tokens = self.request_tokens(form).await?;

@@ -61,6 +61,7 @@ impl OidcVerifier {
     ///
     /// # Errors
     /// `Invalid`, `Expired`, `NoRole`, `ProviderUnavailable`.
+    #[tagma_macros::boxed]
     pub async fn verify(&self, token: &str) -> Result<OidcIdentity, AuthError> {
         self.verify_at(token, Instant::now()).await
     }

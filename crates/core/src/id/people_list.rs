@@ -15,7 +15,11 @@ pub struct PeopleList(Arc<[OneId]>);
 impl PeopleList {
     /// The list of `people`, in any order.
     pub fn new(people: impl IntoIterator<Item = OneId>) -> Self {
-        let mut people: Vec<OneId> = people.into_iter().collect();
+        Self::sorted(people.into_iter().collect())
+    }
+
+    /// Not generic, so that the sort is compiled once and optimized.
+    fn sorted(mut people: Vec<OneId>) -> Self {
         people.sort_unstable();
         people.dedup();
         Self(people.into())

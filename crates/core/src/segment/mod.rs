@@ -9,6 +9,7 @@ mod bind;
 mod calendar_field;
 mod conjuncts;
 mod definition;
+mod expression_input;
 mod like;
 mod lower;
 mod measure;
@@ -35,6 +36,7 @@ pub use self::bind::{
 pub use self::calendar_field::{CalendarField, DatePart};
 pub use self::conjuncts::{conjuncts, leaves, lists, references};
 pub use self::definition::SegmentDefinition;
+pub use self::expression_input::ExpressionInput;
 pub use self::like::LikePattern;
 pub use self::measure::{Measure, TreeError};
 pub use self::nearest::nearest;

@@ -26,6 +26,7 @@ const ATTEMPT_DELAY: Duration = Duration::from_millis(30);
 
 impl Engine {
     /// Creates a draft if `revision` is 0, and otherwise changes that revision of the document.
+    #[tagma_macros::boxed]
     pub async fn save_campaign(
         &self,
         author: &str,
@@ -54,12 +55,14 @@ impl Engine {
     }
 
     /// Deletes a draft or an ended campaign, with its tasks.
+    #[tagma_macros::boxed]
     pub async fn delete_campaign(&self, name: &str) -> Result<()> {
         let changes = CampaignRecords::read(&*self.host, name).stage_delete(name)?;
         self.host.commit(changes).await.map(drop)
     }
 
     /// Performs `start`, `pause`, `resume` or `end`. Repeating an action changes nothing.
+    #[tagma_macros::boxed]
     pub async fn control_campaign(
         &self,
         author: &str,

@@ -150,6 +150,7 @@ impl Engine {
 
     /// Records the consent of addresses and of people. For a person, an opt-in covers the current
     /// address, and an opt-out all of them.
+    #[tagma_macros::boxed]
     pub async fn set_consent(
         &self,
         author: &str,
@@ -183,6 +184,7 @@ impl Engine {
     }
 
     /// The consent of an address.
+    #[tagma_macros::boxed]
     pub async fn address_consent(&self, channel: &str, address: &str) -> Result<Option<Consent>> {
         let channel = self.open_channel(channel)?;
         let address = channel.client.normalize(address);
@@ -195,6 +197,7 @@ impl Engine {
     }
 
     /// The consent that applies to a person.
+    #[tagma_macros::boxed]
     pub async fn person_consent(
         &self,
         author: &str,

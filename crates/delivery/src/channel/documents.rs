@@ -136,6 +136,7 @@ impl Engine {
     }
 
     /// Changes the channel that has `revision`, or creates one if `revision` is 0.
+    #[tagma_macros::boxed]
     pub async fn save_channel(&self, json: &str, revision: u64) -> Result<ChannelView> {
         let document = ChannelDocument::from_json(json)?;
         let name = document.name.to_string();
@@ -165,6 +166,7 @@ impl Engine {
     }
 
     /// Deletes a channel that no active delivery uses.
+    #[tagma_macros::boxed]
     pub async fn delete_channel(&self, name: &str) -> Result<()> {
         let _serial = self.changing.lock().await;
         let records = self.host.records("");
@@ -173,6 +175,7 @@ impl Engine {
     }
 
     /// Reads a channel's secrets again and checks them with its service. Returns what is wrong.
+    #[tagma_macros::boxed]
     pub async fn test_channel(&self, name: &str) -> Result<Option<String>> {
         self.close_channel(name);
         match self.open_channel(name) {
@@ -188,6 +191,7 @@ impl Engine {
     }
 
     /// A page of a WeCom channel's contacts.
+    #[tagma_macros::boxed]
     pub async fn list_contacts(&self, name: &str, cursor: Option<&str>) -> Result<ContactPage> {
         Ok(self
             .open_channel(name)?

@@ -69,6 +69,7 @@ fn verify(key: &[u8; 32], token: &str) -> Option<(String, AddressHash, Option<On
 
 impl Engine {
     /// Opts out the recipient of an unsubscribe link.
+    #[tagma_macros::boxed]
     pub async fn unsubscribe(&self, token: &str) -> Result<()> {
         let (channel, address, oneid) = verify(&signing_key(&*self.host), token)
             .ok_or_else(|| Error::invalid("this unsubscribe link is not valid"))?;

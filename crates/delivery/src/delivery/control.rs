@@ -59,6 +59,7 @@ impl Engine {
     }
 
     /// Carries out an action. Calls that have already started are completed.
+    #[tagma_macros::boxed]
     pub async fn control_delivery(&self, id: &str, action: Action) -> Result<DeliveryView> {
         let _serial = self.changing.lock().await;
         if let Some(change) = self.stage_control(id, action)? {

@@ -68,6 +68,7 @@ impl Engine {
     }
 
     /// Checks that `author` can send a campaign's message.
+    #[tagma_macros::boxed]
     pub async fn check_step(&self, author: &str, spec: &DeliverySpec) -> Result<()> {
         if self.channel_view(&spec.channel)?.is_sync {
             let name = &spec.channel;
@@ -102,6 +103,7 @@ impl Engine {
     }
 
     /// Starts a delivery. The same author and non-empty `request_id` return the same delivery.
+    #[tagma_macros::boxed]
     pub async fn create_delivery(
         &self,
         author: &str,
@@ -177,6 +179,7 @@ impl Engine {
 
     /// The change that appends people to the step of a campaign. It conflicts with nothing, so
     /// the caller must commit it at most once. Call [`Self::wake`] afterwards.
+    #[tagma_macros::boxed]
     pub async fn stage_append(&self, id: &str, people: &[OneId]) -> Result<RecordChange> {
         let object = self.host.put(codec::encode(&people)).await?;
         let key = format!("{}{:020}", queue_prefix(id), self.tick());

@@ -88,6 +88,7 @@ impl Engine {
 
     /// Up to `limit` entries of a send, from position `from`, in the order of freezing or
     /// appending. They are durable.
+    #[tagma_macros::boxed]
     pub async fn ledger(&self, id: &str, from: usize, limit: usize) -> Result<Vec<LedgerEntry>> {
         self.load_delivery(id)?;
         let mut ledger = self.lock_current_ledger(id).await?;

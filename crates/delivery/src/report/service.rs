@@ -193,6 +193,7 @@ impl Results {
 
 impl Engine {
     /// The report of a send, over the people in the row scope of `viewer`.
+    #[tagma_macros::boxed]
     pub async fn delivery_report(&self, viewer: &str, id: &str) -> Result<Report> {
         let delivery = self.delivery(id)?;
         if delivery.sync.is_some() {
@@ -229,6 +230,7 @@ impl Engine {
     ///
     /// It compares everyone who entered with the hold-out group, whether or not a message reached
     /// them, because only that split is random.
+    #[tagma_macros::boxed]
     pub async fn campaign_report(&self, viewer: &str, name: &str) -> Result<Report> {
         let _one_at_a_time = self.campaigns.report.lock().await;
         let Some((run, record)) = Run::read(&*self.host, name)? else {

@@ -45,6 +45,7 @@ impl Earlier for HashSet<AddressHash> {
 impl Engine {
     /// Applies all rules to the audience as it is now. Nothing is sent or stored. The hold-out
     /// group and the variants are drawn again when the delivery is created.
+    #[tagma_macros::boxed]
     pub async fn plan_delivery(&self, author: &str, spec: &DeliverySpec) -> Result<DeliveryPlan> {
         let channel = self.check_delivery(author, spec).await?;
         let mut tally = Tally::default();

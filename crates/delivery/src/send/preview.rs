@@ -119,6 +119,7 @@ impl Engine {
     }
 
     /// Renders the message for a person, or for a member of the audience.
+    #[tagma_macros::boxed]
     pub async fn preview(
         &self,
         author: &str,
@@ -166,6 +167,7 @@ impl Engine {
 
     /// Sends one message to a given address, unless that is opted out. Returns the outcome and its
     /// reason, and records neither.
+    #[tagma_macros::boxed]
     pub async fn send_test(
         &self,
         author: &str,
@@ -226,6 +228,7 @@ impl Engine {
     }
 
     /// The newest messages of a sandbox channel that `viewer` may see. A `limit` of 0 means 100.
+    #[tagma_macros::boxed]
     pub async fn inbox(&self, viewer: &str, name: &str, limit: usize) -> Result<Vec<InboxMessage>> {
         self.filtered_inbox(viewer, name, limit, |_| true).await
     }

@@ -31,6 +31,7 @@ type Receipt<'a> = (&'a ReceiptTarget, Option<AddressHash>, &'a Status);
 
 impl Engine {
     /// Verifies a request from a channel's service, and stores its receipts and opt-outs.
+    #[tagma_macros::boxed]
     pub async fn receive_callback(&self, name: &str, request: &Callback) -> Result<CallbackReply> {
         // The caller is anonymous, and the error can name a secret's source or an internal host.
         let channel = self.open_channel(name).map_err(|error| {

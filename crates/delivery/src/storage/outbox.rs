@@ -55,6 +55,7 @@ pub(crate) async fn stage(host: &dyn Host, groups: Vec<RowGroup>) -> Result<Vec<
 
 impl Engine {
     /// The changes that add rows to the outcomes table. Commit them at most once.
+    #[tagma_macros::boxed]
     pub async fn stage_outcomes(&self, rows: &[OutcomeRow]) -> Result<Vec<RecordChange>> {
         let mut groups: Vec<RowGroup> = Vec::new();
         for row in rows {

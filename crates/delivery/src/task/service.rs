@@ -47,6 +47,7 @@ impl Engine {
     }
 
     /// The tasks that `viewer` may see, with the current OneIDs of their people.
+    #[tagma_macros::boxed]
     pub async fn list_tasks(&self, viewer: &TaskViewer, query: &TaskQuery) -> Result<TaskList> {
         let matches = |task: &&Task| {
             task.completed.is_some() == query.completed
@@ -96,6 +97,7 @@ impl Engine {
     ///
     /// # Errors
     /// `NotFound` unless `viewer` may see the task; `Conflict` if it has another outcome.
+    #[tagma_macros::boxed]
     pub async fn complete_task(
         &self,
         viewer: &TaskViewer,

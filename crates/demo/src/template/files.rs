@@ -87,6 +87,7 @@ impl ProjectTemplate {
     ///
     /// # Errors
     /// Those of the temporary directory that the clinic's generator needs.
+    #[tagma_macros::boxed]
     pub async fn samples(self, today: i32) -> Result<Vec<SampleTable>, Failure> {
         match self {
             Self::Clinic => Box::pin(clinic_samples(today)).await,

@@ -25,6 +25,7 @@ impl Project {
     ///
     /// # Errors
     /// As [`ProjectTemplate::samples`].
+    #[tagma_macros::boxed]
     pub async fn generate(template: ProjectTemplate, today: i32) -> Result<Self, Failure> {
         let samples = template.samples(today).await?;
         Ok(Self { template, samples })
@@ -91,6 +92,7 @@ impl Project {
     ///
     /// # Errors
     /// Those of the cluster.
+    #[tagma_macros::boxed(?Send)]
     pub async fn install(
         &self,
         connection: &Connection,

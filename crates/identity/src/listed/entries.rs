@@ -42,10 +42,12 @@ impl Damaged {
 
 impl Entries {
     /// The entries, in any order.
-    pub fn new(
-        mut identifiers: Vec<IdentifierHash>,
-        people: impl IntoIterator<Item = OneId>,
-    ) -> Self {
+    pub fn new(identifiers: Vec<IdentifierHash>, people: impl IntoIterator<Item = OneId>) -> Self {
+        Self::sorted(identifiers, people.into_iter().collect())
+    }
+
+    /// Not generic, so that the sorts are compiled in this crate and not in the caller's.
+    fn sorted(mut identifiers: Vec<IdentifierHash>, people: Vec<OneId>) -> Self {
         identifiers.sort_unstable();
         identifiers.dedup();
         Self {

@@ -4,9 +4,11 @@
 //! change anything about people.
 
 mod entries;
+mod hashing;
 mod meant;
 #[cfg(test)]
 mod tests;
 
 pub use self::entries::{Damaged, Entries};
+pub use self::hashing::hash_values;
 pub use self::meant::Meant;

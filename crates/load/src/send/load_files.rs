@@ -58,6 +58,7 @@ pub struct Session<'a> {
 /// As for every call; what concerns all files, such as a column that is an int in one and a text in
 /// another; the first file that cannot be loaded, where it is the only one or stops all others;
 /// [`Failure::Interrupted`].
+#[tagma_macros::boxed(?Send)]
 pub async fn load_files(
     session: &Session<'_>,
     files: &[PathBuf],
@@ -78,6 +79,7 @@ pub async fn load_files(
 ///
 /// # Errors
 /// As [`load_files`]; no file that can be loaded.
+#[tagma_macros::boxed(?Send)]
 pub async fn draft_table(
     session: &Session<'_>,
     files: &[PathBuf],

@@ -10,6 +10,7 @@ use crate::{LoadProgress, LoadStep};
 ///
 /// # Errors
 /// Those of the server.
+#[tagma_macros::boxed]
 pub async fn merges_landed(
     connection: &Connection,
     progress: &dyn LoadProgress,

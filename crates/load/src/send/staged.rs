@@ -30,6 +30,7 @@ pub struct NamedFile {
 ///
 /// # Errors
 /// Likewise.
+#[tagma_macros::boxed(?Send)]
 pub async fn load_named(
     session: &Session<'_>,
     files: &[NamedFile],

@@ -19,6 +19,7 @@ use crate::{LoadOptions, read::scan::Scan};
 ///
 /// # Errors
 /// As for every call; options that contradict the table.
+#[tagma_macros::boxed]
 pub async fn declared_table(
     connection: &Connection,
     options: &LoadOptions,

@@ -181,6 +181,7 @@ pub(crate) fn check(options: &LoadOptions, table: &TableSchema) -> Result<(), Lo
 ///
 /// # Errors
 /// As for every call.
+#[tagma_macros::boxed]
 pub async fn zone(connection: &Connection, table: &TableSchema) -> Result<Zone, Failure> {
     let name = match &table.timezone {
         Some(name) => name.clone(),

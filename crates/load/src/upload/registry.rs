@@ -145,6 +145,7 @@ impl Uploads {
     }
 
     /// Cancels all loads, and waits a few seconds for their rows to be undone.
+    #[tagma_macros::boxed]
     pub async fn cancel_all(&self) {
         let upload = |entry: &Entry| Arc::clone(&entry.upload);
         let uploads: Vec<_> = self.entries().values().map(upload).collect();

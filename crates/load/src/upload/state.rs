@@ -73,6 +73,7 @@ impl StagedUpload {
     }
 
     /// Its state once no load is running, or after `limit`.
+    #[tagma_macros::boxed]
     pub async fn wait(&self, limit: Duration) -> Upload {
         let mut changes = self.state.subscribe();
         let ended = changes.wait_for(|upload| upload.state() != UploadState::Loading);
@@ -84,6 +85,7 @@ impl StagedUpload {
     ///
     /// # Errors
     /// `Conflict` for a gap; `Invalid` for a part that is too large or ends beyond the file.
+    #[tagma_macros::boxed]
     pub async fn put(self: Arc<Self>, offset: u64, data: Bytes) -> Result<Upload, Failure> {
         if data.len() > PART_BYTES_MAX {
             let message = format!("a part can have at most {PART_BYTES_MAX} bytes");
@@ -107,6 +109,7 @@ impl StagedUpload {
     ///
     /// # Errors
     /// `Conflict` if parts are missing; `Invalid` if the file as a whole cannot be read.
+    #[tagma_macros::boxed]
     pub async fn preview(
         self: Arc<Self>,
         request: PreviewUploadRequest,
@@ -122,6 +125,7 @@ impl StagedUpload {
     ///
     /// # Errors
     /// As [`Self::preview`] and `WriteList`; `Invalid` for the first row that cannot be parsed.
+    #[tagma_macros::boxed]
     pub async fn write_list(
         self: Arc<Self>,
         request: WriteListFromUploadRequest,

@@ -19,6 +19,7 @@ use crate::tables::{PEOPLE, PeopleTable, ShardTable};
 ///
 /// # Errors
 /// Those of [`super::ask`] that do not depend on rows.
+#[tagma_macros::boxed]
 pub async fn answer_columns(runtime: &SqlRuntime, question: &Question) -> Result<SchemaRef, Error> {
     let stop = runtime.stop_after(Duration::MAX);
     let context = build_session(runtime, &question.of_nobody(), &stop);

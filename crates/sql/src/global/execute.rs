@@ -53,6 +53,7 @@ struct Asking {
 ///
 /// # Errors
 /// [`Error`], also in the place of later rows: those before it are no answer then.
+#[tagma_macros::boxed]
 pub async fn ask(
     runtime: &SqlRuntime,
     question: &Question,

@@ -28,6 +28,7 @@ pub type PartRows = BoxStream<'static, Result<RecordBatch, Error>>;
 /// # Errors
 /// [`Error::OtherVersion`] where the question has another part of that number here, and those of
 /// planning.
+#[tagma_macros::boxed]
 pub async fn answer_part(
     runtime: &SqlRuntime,
     question: &Question,

@@ -44,6 +44,7 @@ pub struct ShardRows {
 ///
 /// # Errors
 /// See [`Error`]; also where a leaf has no value for somebody alive.
+#[tagma_macros::boxed]
 pub async fn find_people(
     runtime: &SqlRuntime,
     rows: &ShardRows,
@@ -60,6 +61,7 @@ pub async fn find_people(
 ///
 /// # Errors
 /// That of the first part with one.
+#[tagma_macros::boxed]
 pub async fn find_people_in_parts(
     runtime: &SqlRuntime,
     rows: &ShardRows,
@@ -172,6 +174,7 @@ async fn find_in_chunks(
 ///
 /// # Errors
 /// See [`Error`]; also if a step cannot be evaluated for one of the people.
+#[tagma_macros::boxed]
 pub async fn count_paths(
     runtime: &SqlRuntime,
     rows: &ShardRows,
@@ -221,6 +224,7 @@ pub async fn count_paths(
 ///
 /// # Errors
 /// See [`Error`]; where the person's rows have no answer, that is the answer.
+#[tagma_macros::boxed]
 pub async fn ask_person(
     runtime: &SqlRuntime,
     rows: &ShardRows,

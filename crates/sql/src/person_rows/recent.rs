@@ -45,6 +45,7 @@ type Ordered = (RowPosition, RecentRow);
 ///
 /// # Errors
 /// See [`Error`].
+#[tagma_macros::boxed]
 pub async fn recent_rows(
     runtime: &SqlRuntime,
     table: &TableAt,

@@ -15,7 +15,8 @@ use super::keys::{Key, Keys};
 use super::properties::ROW_GROUP_ROWS;
 use super::run_writer::{EncodedRun, RunOptions, RunWriter};
 use super::split::{events, least_rows};
-use crate::arrow_types::{column_type, stored_schema};
+use crate::arrow_types::stored_schema;
+use crate::column_type;
 
 /// What a row is ordered by, the number of its batch, and its number there.
 type Place = (Key, u32, u32);

@@ -34,6 +34,7 @@ const METADATA_DIVISOR: usize = 16;
 /// # Errors
 /// `Damaged`, `Mismatch` and `Decode` name the object that cannot be trusted; then nothing of
 /// the result exists.
+#[tagma_macros::boxed]
 pub async fn merge_runs(
     table: &TableSchema,
     runs: &[Arc<RunMeta>],
@@ -91,6 +92,7 @@ impl RunMerger {
     ///
     /// # Errors
     /// As [`merge_runs`].
+    #[tagma_macros::boxed]
     pub async fn open(
         table: &TableSchema,
         runs: &[Arc<RunMeta>],
@@ -122,6 +124,7 @@ impl RunMerger {
     ///
     /// # Errors
     /// As [`merge_runs`].
+    #[tagma_macros::boxed]
     pub async fn next_run(
         &mut self,
         options: &RunOptions,

@@ -47,6 +47,7 @@ impl SectionFile {
     ///
     /// # Errors
     /// The section cannot be read, or is corrupt.
+    #[tagma_macros::boxed]
     pub async fn metadata(&mut self) -> Result<ArrowReaderMetadata> {
         if let Some(footer) = self.reader.footer(&self.run, self.section) {
             return Ok(footer);

@@ -16,6 +16,7 @@ use crate::session::SqlRuntime;
 ///
 /// # Errors
 /// Those of [`super::run_tag`] that do not depend on rows.
+#[tagma_macros::boxed]
 pub async fn check_tag(
     runtime: &SqlRuntime,
     spec: &TagSpec,

@@ -121,6 +121,7 @@ pub struct RunReport {
 ///
 /// # Errors
 /// [`Error`]; what the sink took until then is to be dropped.
+#[tagma_macros::boxed]
 pub async fn run_tag(
     runtime: &SqlRuntime,
     spec: &TagSpec,

@@ -63,6 +63,7 @@ pub struct TagOutline {
 
 /// The outline of each tag. `people_columns` gives the columns of `people` as a tag sees them. SQL
 /// with an outline may still be invalid. Stack as for [`super::run_tag`].
+#[tagma_macros::boxed]
 pub async fn outline_tags(
     runtime: &SqlRuntime,
     specs: &[TagSpec],
@@ -90,6 +91,7 @@ pub async fn outline_tags(
 
 /// Validates the tags that can share scans by planning those scans. Returns the warnings about each
 /// valid tag; `None`: the tag needs [`check_tag`]. Stack as for [`super::run_tag`].
+#[tagma_macros::boxed]
 pub async fn check_tags_together(
     runtime: &SqlRuntime,
     specs: &[TagSpec],

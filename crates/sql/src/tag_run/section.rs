@@ -32,6 +32,7 @@ pub struct SectionTarget {
 ///
 /// # Errors
 /// Those of [`super::run_tag`]. The source of `Sink` is a [`section::Error`].
+#[tagma_macros::boxed]
 pub async fn tag_section(
     runtime: &SqlRuntime,
     spec: &TagSpec,

@@ -56,6 +56,7 @@ impl SharedScanError {
 ///
 /// # Errors
 /// [`SharedScanError`]; the tags may still succeed in smaller groups.
+#[tagma_macros::boxed]
 pub async fn run_shared_scan(
     runtime: &SqlRuntime,
     specs: &[TagSpec],

@@ -61,6 +61,7 @@ impl TraceExporter {
     }
 
     /// Exports the remaining spans, for at most two seconds.
+    #[tagma_macros::boxed]
     pub async fn shutdown(self) {
         let flushed = async {
             spawn_blocking(fastrace::flush).await.ok()?;

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures::stream::BoxStream;
 use tagma_core::catalog::{ManifestRef, ObjectRef};
 use tagma_core::{ErrorKind, ShardId};
 use tagma_proto::channel::{Routes, in_process_routes};

@@ -12,107 +12,68 @@ const FAKE_CHANNELS: &str = "tagma-fake-channels";
 /// A dev-dependency of any crate, and never a dependency.
 const TEST_SUPPORT: [&str; 2] = [FAKE_CLUSTER, FAKE_CHANNELS];
 
-/// Crate, and what it may depend on; `*` is everything.
-const ARROWS: &[(&str, &[&str])] = &[
-    ("tagma-core", &[]),
-    ("tagma-store", &[]),
-    ("tagma-macros", &[]),
-    ("tagma-kafka", &[]),
-    ("tagma-identity", &["tagma-core"]),
-    ("tagma-proto", &["tagma-core"]),
-    ("tagma-engine", &["tagma-core"]),
-    ("tagma-cells", &["tagma-core"]),
-    ("tagma-auth", &["tagma-core"]),
-    ("tagma-audit", &["tagma-store", "tagma-core"]),
-    ("tagma-transport", &["tagma-proto", "tagma-core"]),
-    (
-        "tagma-client",
-        &["tagma-transport", "tagma-proto", "tagma-core"],
-    ),
-    (
-        "tagma-web",
-        &["tagma-auth", "tagma-transport", "tagma-proto", "tagma-core"],
-    ),
-    (FAKE_CLUSTER, &["tagma-proto", "tagma-core"]),
+/// Crate, and the crates that it may depend on, all without the prefix.
+const ARROWS: &[(&str, &str)] = &[
+    ("core", ""),
+    ("store", "macros"),
+    ("macros", ""),
+    ("kafka", "macros"),
+    ("identity", "core"),
+    ("proto", "core"),
+    ("engine", "core"),
+    ("cells", "core"),
+    ("auth", "macros core"),
+    ("audit", "macros store core"),
+    ("transport", "macros proto core"),
+    ("client", "macros transport proto core"),
+    ("web", "auth transport proto core"),
+    ("fake-cluster", "proto core"),
     // The doubles share no code with the channels that they check.
-    (FAKE_CHANNELS, &[]),
-    (
-        "tagma-channels",
-        &["tagma-kafka", "tagma-store", "tagma-core"],
-    ),
-    ("tagma-delivery", &["tagma-channels", "tagma-core"]),
+    ("fake-channels", ""),
+    ("channels", "kafka store core"),
+    ("delivery", "channels macros core"),
+    ("insight", "macros core"),
+    ("lookalike", "insight macros core"),
+    ("partner", "identity insight macros core"),
+    ("manual-tags", "macros core"),
+    ("tag-health", "macros core"),
+    ("journal", "cells identity store core"),
     // Nothing here reaches DataFusion or a server, so that a server can depend on it.
+    ("load", "cells client kafka macros proto store core"),
+    ("demo", "client load macros proto core"),
+    ("sql", "cells engine macros core"),
+    ("worker", "engine macros proto sql store core"),
     (
-        "tagma-load",
-        &[
-            "tagma-cells",
-            "tagma-client",
-            "tagma-kafka",
-            "tagma-proto",
-            "tagma-store",
-            "tagma-core",
-        ],
+        "coordinator",
+        "audit auth cells channels client delivery identity insight journal load \
+         lookalike macros manual-tags partner proto sql store tag-health core",
     ),
     (
-        "tagma-demo",
-        &["tagma-client", "tagma-load", "tagma-proto", "tagma-core"],
+        "cli",
+        "coordinator worker cells client delivery demo load proto sql store transport web core",
     ),
-    ("tagma-sql", &["tagma-engine", "tagma-core"]),
-    (
-        "tagma-worker",
-        &[
-            "tagma-macros",
-            "tagma-proto",
-            "tagma-sql",
-            "tagma-store",
-            "tagma-core",
-            "tagma-engine",
-        ],
-    ),
-    (
-        "tagma-coordinator",
-        &[
-            "tagma-macros",
-            "tagma-proto",
-            "tagma-sql",
-            "tagma-store",
-            "tagma-core",
-            "tagma-identity",
-            "tagma-auth",
-            "tagma-audit",
-            "tagma-channels",
-            "tagma-delivery",
-            "tagma-demo",
-            "tagma-cells",
-            "tagma-client",
-            "tagma-load",
-        ],
-    ),
-    (
-        "tagma-cli",
-        &[
-            "tagma-coordinator",
-            "tagma-worker",
-            "tagma-cells",
-            "tagma-client",
-            "tagma-demo",
-            "tagma-delivery",
-            "tagma-transport",
-            "tagma-web",
-            "tagma-load",
-            "tagma-proto",
-            "tagma-sql",
-            "tagma-store",
-            "tagma-core",
-        ],
-    ),
-    ("tagma-tests", &["*"]),
-    ("xtask", &[]),
+    ("tests", "proto store transport core"),
+    ("segment-tests", "engine proto sql store tests core"),
+    // `cli` is never compiled for it; see the feature `unify`.
+    ("e2e", "cli fake-channels proto store tests core"),
+    ("xtask", ""),
 ];
+
+fn short_name(package: &str) -> &str {
+    package.strip_prefix(PREFIX).unwrap_or(package)
+}
+
+/// The crates that a crate may depend on; `None` if the table lacks it.
+fn allowed(package: &str) -> Option<Vec<&'static str>> {
+    let (_, allowed) = ARROWS
+        .iter()
+        .find(|(name, _)| *name == short_name(package))?;
+    Some(allowed.split_whitespace().collect())
+}
 
 pub(crate) fn check(manifest: &Manifest) -> Vec<Finding> {
     let package = manifest.package.as_str();
-    let Some((_, allowed)) = ARROWS.iter().find(|(name, _)| *name == package) else {
+    let Some(allowed) = allowed(package) else {
         let message = format!("`{package}` is in no arrow; add it to the table of {RULE} in xtask");
         return vec![Finding::new(RULE, &manifest.path, 1, package, message)];
     };
@@ -121,8 +82,8 @@ pub(crate) fn check(manifest: &Manifest) -> Vec<Finding> {
         let name = dependency.package.as_str();
         let ours = name.starts_with(PREFIX) || OURS_WITHOUT_PREFIX.contains(&name);
         let is_test_support = TEST_SUPPORT.contains(&name) && dependency.is_dev;
-        if ours && !is_test_support && !allowed.contains(&"*") && !allowed.contains(&name) {
-            let message = format!("`{package}` must not depend on `{name}`; {}", may(allowed));
+        if ours && !is_test_support && !allowed.contains(&short_name(name)) {
+            let message = format!("`{package}` must not depend on `{name}`; {}", may(&allowed));
             found.push(Finding::new(
                 RULE,
                 &manifest.path,
@@ -160,28 +121,25 @@ mod tests {
             .collect()
     }
 
-    #[test]
-    fn every_allowed_arrow_passes() {
-        for (package, allowed) in ARROWS {
-            let allowed: Vec<&str> = allowed
-                .iter()
-                .copied()
-                .filter(|name| *name != "*")
-                .collect();
-            assert_eq!(items(package, &allowed), [""; 0], "{package}");
-        }
-        assert_eq!(
-            items("tagma-tests", &["tagma-worker", "tagma-engine"]),
-            [""; 0]
-        );
+    fn full_name(name: &str) -> String {
+        let prefix = if OURS_WITHOUT_PREFIX.contains(&name) {
+            ""
+        } else {
+            PREFIX
+        };
+        format!("{prefix}{name}")
     }
 
     #[test]
-    fn every_other_arrow_is_found() {
-        for (package, allowed) in ARROWS.iter().filter(|(_, allowed)| !allowed.contains(&"*")) {
-            let others = ARROWS.iter().map(|(name, _)| *name);
-            let others: Vec<&str> = others.filter(|name| !allowed.contains(name)).collect();
-            let mut found = items(package, &others);
+    fn exactly_the_arrows_outside_the_table_are_found() {
+        let all: Vec<String> = ARROWS.iter().map(|(name, _)| full_name(name)).collect();
+        let all: Vec<&str> = all.iter().map(String::as_str).collect();
+        for package in &all {
+            let allowed = allowed(package).expect("in the table");
+            let mut others = all.clone();
+            others.retain(|name| !allowed.contains(&short_name(name)));
+            assert_eq!(others.len() + allowed.len(), all.len(), "{package}");
+            let mut found = items(package, &all);
             found.sort_by_key(|name| others.iter().position(|other| other == name));
             assert_eq!(found, others, "{package}");
         }
@@ -210,15 +168,11 @@ mod tests {
 
     #[test]
     fn no_arrow_leads_from_the_loader_to_datafusion_or_a_server() {
-        let mut reached = vec!["tagma-load", FAKE_CLUSTER];
+        let mut reached = vec!["load", "fake-cluster", "tests", "journal"];
         let mut next = 0;
         while let Some(package) = reached.get(next).copied() {
-            assert!(!["tagma-sql", "tagma-coordinator", "tagma-worker"].contains(&package));
-            let (_, allowed) = ARROWS
-                .iter()
-                .find(|(name, _)| *name == package)
-                .expect("a crate");
-            reached.extend(*allowed);
+            assert!(!["sql", "coordinator", "worker"].contains(&package));
+            reached.extend(allowed(package).expect("a crate"));
             next += 1;
         }
     }

@@ -61,7 +61,13 @@ const LIBRARIES: &[Library] = &[
     },
     Library {
         name: "anyhow",
-        users: &["tagma-cli", "tagma-tests", "xtask"],
+        users: &[
+            "tagma-cli",
+            "tagma-e2e",
+            "tagma-segment-tests",
+            "tagma-tests",
+            "xtask",
+        ],
         free_in_tests: true,
     },
 ];

@@ -1,4 +1,4 @@
-//! The store knows nothing of Tagma but the kinds of errors, so that its bytes mean the same
+//! The store knows nothing of Tagma but its shared errors, so that its bytes mean the same
 //! whatever is built above; and the bugs that tests put back.
 
 use crate::tidy::finding::Finding;
@@ -6,7 +6,7 @@ use crate::tidy::source::SourceFile;
 
 pub(crate) const RULE: &str = "store-imports";
 const FOLDER: &str = "crates/store/";
-const ALLOWED: [&str; 2] = ["ErrorKind", "known_bug"];
+const ALLOWED: [&str; 3] = ["ErrorKind", "ServiceError", "known_bug"];
 
 pub(crate) fn check(file: &SourceFile) -> Vec<Finding> {
     if !file.path.starts_with(FOLDER) {
@@ -27,7 +27,7 @@ pub(crate) fn check(file: &SourceFile) -> Vec<Finding> {
             let path = mention.path.join("::");
             let message = format!(
                 "`{path}` here: the store takes only `{}` from core; pass plain values",
-                ALLOWED.join("` and `")
+                ALLOWED.join("`, `")
             );
             found.push(Finding::new(RULE, &file.path, mention.line, path, message));
         }
@@ -41,8 +41,9 @@ mod tests {
     use crate::tidy::rules::snippet::lines;
 
     #[test]
-    fn the_store_takes_only_error_kinds_and_known_bugs() {
-        let text = "use tagma_core::{ErrorKind, known_bug};\nfn a() { ErrorKind::Corrupt; }\n";
+    fn the_store_takes_only_errors_and_known_bugs() {
+        let text = "use tagma_core::{ErrorKind, error::ServiceError, known_bug};\n\
+                    fn a() { ErrorKind::Corrupt; }\n";
         assert_eq!(lines(check, "crates/store/src/x.rs", text), [0; 0]);
         assert_eq!(
             lines(check, "crates/store/src/x.rs", "use tagma_core::OneId;"),

@@ -18,9 +18,9 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     service::{
-        CatalogService,
-        authz::View,
-        catalog::{delivery_readers::DeliveryReader, policy::data_object},
+        approval::graph::data_object,
+        authz::{View, delivery_readers::DeliveryReader},
+        catalog::definitions::CatalogService,
     },
 };
 

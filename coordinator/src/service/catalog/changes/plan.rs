@@ -21,13 +21,13 @@ use super::record::ChangeRequest;
 use crate::{
     error::{Error, Result},
     service::{
-        CatalogService, PlanExtent, Planned,
-        authz::View,
+        approval::graph::Transition,
+        authz::{View, delivery_readers::DeliveryReader},
         catalog::{
             apply::CheckedChange,
-            delivery_readers::DeliveryReader,
-            plan::SegmentEffect,
-            policy::{TagOperation, Transition},
+            definitions::CatalogService,
+            plan::{PlanExtent, Planned, SegmentEffect},
+            policy::TagOperation,
         },
         read::point::ReadPoint,
         segment::lists::members_of,

@@ -11,7 +11,7 @@ use tagma_core::{
 use super::plan::StoredPlan;
 use crate::{
     error::{Error, Result},
-    service::{Drafts, catalog::policy::TagOperation},
+    service::catalog::{drafts::Drafts, policy::TagOperation},
 };
 
 const PREFIX: &str = "change/";

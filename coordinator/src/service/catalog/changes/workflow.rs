@@ -16,12 +16,10 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     proposal::propose_accepted,
-    service::{
-        CatalogService,
-        catalog::{
-            apply::{Purpose, random_request},
-            policy::TagOperation,
-        },
+    service::catalog::{
+        apply::{Purpose, random_request},
+        definitions::CatalogService,
+        policy::TagOperation,
     },
 };
 

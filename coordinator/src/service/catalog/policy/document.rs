@@ -11,20 +11,11 @@ use tagma_core::{
 
 use crate::{
     error::{Error, Result},
-    service::{CatalogService, catalog::delivery_documents::unchanged},
+    service::{
+        approval::rules::stored_policy,
+        catalog::{definitions::CatalogService, delivery_documents::unchanged},
+    },
 };
-
-/// The policy of a catalog.
-pub(super) fn stored_policy(catalog: &Catalog) -> Result<Option<TagPolicy>> {
-    let record = catalog.records_under(POLICY_PREFIX).next();
-    let policy = record.map(|(_, record)| TagPolicy::from_json(&record.body));
-    policy.transpose().map_err(|problem| {
-        Error::new(
-            ErrorKind::Corrupt,
-            format!("cannot read the policy: {problem}"),
-        )
-    })
-}
 
 impl CatalogService {
     /// Adds a policy to `documents`. It replaces the stored one, whatever its name. An unchanged

@@ -6,15 +6,17 @@ use tagma_core::{
     document::{TagPolicy, Violation},
 };
 
-use super::{
-    approval::Approvals,
-    document::stored_policy,
-    graph::{DefinitionGraph, Transition, current_tags},
-    life_cycle::check_deprecations,
-};
+use super::life_cycle::check_deprecations;
 use crate::{
     error::{Error, Result},
-    service::{CatalogService, authz::View},
+    service::{
+        approval::{
+            graph::{DefinitionGraph, Transition, current_tags},
+            rules::{Approvals, stored_policy},
+        },
+        authz::View,
+        catalog::definitions::CatalogService,
+    },
 };
 
 /// The policy with the visible tags that break it.

@@ -20,10 +20,15 @@ use tagma_delivery::{
     spec::DeliverySpec,
 };
 
-use super::graph::{Transition, current_tags, data_object, tag_ref};
 use crate::{
     error::{Error, Result},
-    service::{CatalogService, Context, authz::View, catalog::delivery_inputs::DeliveryInputs},
+    service::{
+        Context,
+        approval::graph::{Transition, current_tags, data_object, tag_ref},
+        authz::View,
+        catalog::definitions::CatalogService,
+        staging::delivery_inputs::DeliveryInputs,
+    },
 };
 
 const RETIRED_PREFIX: &str = "retired/";
@@ -278,46 +283,54 @@ fn new_reader(reader: &str, warning: &Warning) -> Error {
     Error::new(ErrorKind::Invalid, message).with_diagnostic(warning.diagnostic())
 }
 
-impl Context {
-    /// Rejects a campaign that starts to read a deprecated tag.
-    ///
-    /// # Errors
-    /// Invalid.
-    pub(crate) async fn refuse_deprecated_in_campaign(&self, spec: &CampaignSpec) -> Result<()> {
-        let stored = campaign::list(self.catalog().records.iter())?;
-        let known = stored.iter().find(|one| one.spec.name == spec.name);
-        let known = known.map(|one| DeliveryInputs::of_campaign(&one.spec));
-        let reader = format!("campaign `{}`", spec.name);
-        self.refuse_deprecated_inputs(&reader, DeliveryInputs::of_campaign(spec), known)
-            .await
-    }
+/// Rejects a campaign that starts to read a deprecated tag.
+///
+/// # Errors
+/// Invalid.
+pub(crate) async fn refuse_deprecated_in_campaign(
+    context: &Context,
+    spec: &CampaignSpec,
+) -> Result<()> {
+    let stored = campaign::list(context.catalog().records.iter())?;
+    let known = stored.iter().find(|one| one.spec.name == spec.name);
+    let known = known.map(|one| DeliveryInputs::of_campaign(&one.spec));
+    let reader = format!("campaign `{}`", spec.name);
+    refuse_deprecated_inputs(context, &reader, DeliveryInputs::of_campaign(spec), known).await
+}
 
-    /// Rejects a new delivery that reads a deprecated tag.
-    ///
-    /// # Errors
-    /// Invalid.
-    pub(crate) async fn refuse_deprecated_in_delivery(&self, spec: &DeliverySpec) -> Result<()> {
-        self.refuse_deprecated_inputs("the delivery", DeliveryInputs::of_delivery(spec), None)
-            .await
-    }
+/// Rejects a new delivery that reads a deprecated tag.
+///
+/// # Errors
+/// Invalid.
+pub(crate) async fn refuse_deprecated_in_delivery(
+    context: &Context,
+    spec: &DeliverySpec,
+) -> Result<()> {
+    refuse_deprecated_inputs(
+        context,
+        "the delivery",
+        DeliveryInputs::of_delivery(spec),
+        None,
+    )
+    .await
+}
 
-    async fn refuse_deprecated_inputs(
-        &self,
-        reader: &str,
-        inputs: DeliveryInputs,
-        known: Option<DeliveryInputs>,
-    ) -> Result<()> {
-        let view = self.view().await;
-        let (lineage, catalog) = (self.lineage_of(view.whole()).await, view.visible());
-        let known = known.map(|old| old.objects(&lineage)).unwrap_or_default();
-        for object in inputs.objects(&lineage).difference(&known) {
-            if let DataObject::Tag(name) = object
-                && let Some(tag) = catalog.tag_at(name.as_str(), catalog.applied)
-                && let Some(warning) = tag.deprecation()
-            {
-                return Err(new_reader(reader, &warning));
-            }
+async fn refuse_deprecated_inputs(
+    context: &Context,
+    reader: &str,
+    inputs: DeliveryInputs,
+    known: Option<DeliveryInputs>,
+) -> Result<()> {
+    let view = context.view().await;
+    let (lineage, catalog) = (context.lineage_of(view.whole()).await, view.visible());
+    let known = known.map(|old| old.objects(&lineage)).unwrap_or_default();
+    for object in inputs.objects(&lineage).difference(&known) {
+        if let DataObject::Tag(name) = object
+            && let Some(tag) = catalog.tag_at(name.as_str(), catalog.applied)
+            && let Some(warning) = tag.deprecation()
+        {
+            return Err(new_reader(reader, &warning));
         }
-        Ok(())
     }
+    Ok(())
 }

@@ -25,13 +25,14 @@ use super::{
 use crate::{
     error::{Error, Result},
     service::{
-        CatalogService, Context, ReadRequest,
-        catalog::{drafts::read_json, sql_dependencies::planned_reads, staged::StagedCatalog},
+        Context,
+        catalog::{definitions::CatalogService, drafts::read_json},
         read::{
             global_sql::{SqlSnapshot, failed},
-            point::ReadPoint,
+            point::{ReadPoint, ReadRequest},
             selections,
         },
+        staging::{sql_dependencies::planned_reads, staged::StagedCatalog},
     },
 };
 

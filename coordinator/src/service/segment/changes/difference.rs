@@ -1,6 +1,9 @@
 //! Who enters, who leaves, who stays: two sets over the same people at the same moment.
 
-use tagma_core::{AsOf, ErrorKind, LogIndex, segment::Bound};
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex,
+    segment::{Bound, ExpressionInput},
+};
 use tagma_identity::{Entries, Meant};
 use tagma_store::Nonce;
 
@@ -8,9 +11,12 @@ use crate::{
     error::{Error, Result},
     lists::{HeldPeople, ListPeople},
     service::{
-        Context, ExpressionInput, ReadRequest, SegmentService,
-        read::{point::ReadPoint, selections},
-        segment::lists::members_of,
+        Context,
+        read::{
+            point::{ReadPoint, ReadRequest},
+            selections,
+        },
+        segment::{lists::members_of, queries::SegmentService},
     },
 };
 

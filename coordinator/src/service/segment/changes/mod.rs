@@ -6,5 +6,4 @@ mod watch;
 
 pub(in crate::service) use self::difference::Difference;
 pub(crate) use self::difference::SegmentAt;
-pub(crate) use self::polls::SegmentPolls;
 pub(crate) use self::watch::{Moment, Moved};

@@ -21,7 +21,10 @@ use tokio::{
 };
 
 use super::Moment;
-use crate::error::{Error, Result};
+use crate::{
+    error::{Error, Result},
+    service::Context,
+};
 
 /// Least time between two looks.
 pub(super) const PACE: Duration = Duration::from_secs(1);
@@ -66,12 +69,19 @@ pub(crate) struct SegmentPolls {
     segments: Mutex<BTreeMap<WatchedSegment, LatestPoll>>,
 }
 
-impl SegmentPolls {
-    pub(crate) fn new() -> Self {
+impl Default for SegmentPolls {
+    fn default() -> Self {
         Self {
             places: Arc::new(Semaphore::new(WATCHERS_MAX)),
             segments: Mutex::default(),
         }
+    }
+}
+
+impl SegmentPolls {
+    /// The instance of this coordinator.
+    pub(crate) fn shared(context: &Context) -> Arc<Self> {
+        context.state()
     }
 
     /// A place for one more who watches.
@@ -198,7 +208,10 @@ mod tests {
 
     #[tokio::test]
     async fn all_who_watch_a_segment_share_its_looks() {
-        let (looks, count) = (Arc::new(SegmentPolls::new()), Arc::new(AtomicU64::new(0)));
+        let (looks, count) = (
+            Arc::new(SegmentPolls::default()),
+            Arc::new(AtomicU64::new(0)),
+        );
         let mut first = join(&looks, "a", &count).expect("a place");
         let mut second = join(&looks, "a", &count).expect("a place");
         for receiver in [&mut first, &mut second] {
@@ -217,7 +230,10 @@ mod tests {
 
     #[tokio::test]
     async fn no_more_may_watch_than_there_are_places() {
-        let (looks, count) = (Arc::new(SegmentPolls::new()), Arc::new(AtomicU64::new(4)));
+        let (looks, count) = (
+            Arc::new(SegmentPolls::default()),
+            Arc::new(AtomicU64::new(4)),
+        );
         let mut places: Vec<WatchPermit> = Vec::new();
         places.extend((0..WATCHERS_MAX).map(|_| looks.place().expect("a place")));
         let refused = looks.place().map(drop).expect_err("refused");

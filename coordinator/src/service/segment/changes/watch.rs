@@ -13,6 +13,7 @@ use tagma_core::{
     schema::Name,
     segment::{Expr, SegmentDefinition},
 };
+use tagma_identity::members::without;
 use tokio::{
     sync::watch::Receiver,
     time::{Instant, sleep_until, timeout_at},
@@ -22,7 +23,10 @@ use super::polls::{CLOCK_PACE, PACE, SegmentPoll, SegmentPolls, WatchPermit, Wat
 use crate::{
     clock::now_micros,
     error::{Error, Result},
-    service::{ReadRequest, SegmentService, read::point::ReadPoint, segment::lists::members_of},
+    service::{
+        read::point::{ReadPoint, ReadRequest},
+        segment::{lists::members_of, queries::SegmentService},
+    },
 };
 
 /// A moment of a segment.
@@ -65,7 +69,7 @@ impl SegmentService {
     ) -> Result<BoxStream<'static, Result<Moved>>> {
         let segment = Name::new(segment).map_err(|e| Error::wrap(ErrorKind::Invalid, &e))?;
         self.check_standing(&segment).await?;
-        let looks = &self.context().looks;
+        let looks = &SegmentPolls::shared(self.context());
         let place = looks.place()?;
         let people = match since {
             Some(moment) => self.people_at(&segment, moment).await?,
@@ -206,37 +210,9 @@ fn is_news(look: Option<&Result<SegmentPoll>>, last: Option<Moment>) -> bool {
     }
 }
 
-/// Those of ascending `people` who are not among the ascending `others`.
-fn without(people: &[OneId], others: &[OneId]) -> Vec<OneId> {
-    let mut others = others.iter().peekable();
-    let mut alone = Vec::new();
-    for person in people {
-        while others.next_if(|other| *other < person).is_some() {}
-        if others.peek() != Some(&person) {
-            alone.push(*person);
-        }
-    }
-    alone
-}
-
 #[cfg(test)]
 mod tests {
-    use tagma_core::ShardId;
-
     use super::*;
-
-    #[test]
-    fn who_is_only_in_one_of_two_is_found() {
-        let shard = ShardId::new(1).expect("a shard");
-        let people = |ordinals: &[u32]| -> Vec<OneId> {
-            let people = ordinals.iter();
-            people.map(|ordinal| OneId::new(shard, *ordinal)).collect()
-        };
-        let (a, b) = (people(&[1, 2, 5, 9]), people(&[0, 2, 4, 5, 7]));
-        assert_eq!(without(&a, &b), people(&[1, 9]));
-        assert_eq!(without(&b, &a), people(&[0, 4, 7]));
-        assert_eq!((without(&a, &[]), without(&[], &a)), (a, Vec::new()));
-    }
 
     #[test]
     fn a_look_that_is_behind_what_was_taken_is_no_news() {

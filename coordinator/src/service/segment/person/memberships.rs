@@ -2,14 +2,19 @@
 
 use std::collections::BTreeSet;
 
-use tagma_core::{AsOf, ErrorKind, LogIndex, OneId, schema::Name, segment::Expr};
+use tagma_core::{
+    AsOf, ErrorKind, LogIndex, OneId,
+    schema::Name,
+    segment::{Expr, ExpressionInput},
+};
 
 use super::person_sets::PersonSetQuery;
 use crate::{
     error::{Error, Result},
     service::{
-        ExpressionInput, IdentityService, PersonName, ReadRequest, SegmentService,
-        identity::lookup::type_rule, read::point::ReadPoint,
+        identity::lookup::{IdentityService, PersonName, type_rule},
+        read::point::{ReadPoint, ReadRequest},
+        segment::queries::SegmentService,
     },
 };
 

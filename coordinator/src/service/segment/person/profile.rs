@@ -18,8 +18,12 @@ use crate::{
     error::{Error, Result},
     query::{Recent, RecentRow},
     service::{
-        Context, IdentityService, KnownIdentifier, KnownMerge, PersonName, ReadRequest,
-        read::point::ReadPoint,
+        Context,
+        identity::{
+            evidence::{KnownIdentifier, KnownMerge},
+            lookup::{IdentityService, PersonName},
+        },
+        read::point::{ReadPoint, ReadRequest},
     },
 };
 

@@ -12,7 +12,10 @@ use super::ProfileService;
 use crate::{
     error::{Error, Result},
     query::{Recent, RecentRow},
-    service::{IdentityService, PersonName, ReadRequest, read::point::ReadPoint},
+    service::{
+        identity::lookup::{IdentityService, PersonName},
+        read::point::{ReadPoint, ReadRequest},
+    },
 };
 
 const PAGE_SIZE_DEFAULT: u32 = 50;

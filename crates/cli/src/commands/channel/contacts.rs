@@ -79,7 +79,7 @@ pub(super) async fn run(
             stop: CancellationToken::new(),
         };
         let options = args.options(connection).await?;
-        let done = Box::pin(load_files(&session, &[path], &options, &mut |_| {})).await?;
+        let done = load_files(&session, &[path], &options, &mut |_| {}).await?;
         if let Some(failed) = done.failed.into_iter().next() {
             return Err(failed.failure);
         }

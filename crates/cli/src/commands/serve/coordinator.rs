@@ -19,6 +19,7 @@ use super::{
     memory::Pools,
     peers::{parse_id, parse_peers},
     process::{Process, ProcessArgs},
+    project_templates::BuiltInTemplates,
     sql_limits::SqlLimitArgs,
     status::Roles,
     tls::InternalTlsArgs,
@@ -249,6 +250,7 @@ async fn start_coordinator(
         auto_join: args.auto_join,
         shards: args.shards,
         zone: args.timezone.clone(),
+        project_templates: Some(&BuiltInTemplates),
         connector: connector.clone(),
         ..Settings::single(data.path().to_owned(), args.advertise.clone())
     };

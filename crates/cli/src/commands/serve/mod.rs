@@ -16,6 +16,7 @@ mod memory;
 pub(crate) mod metrics;
 mod peers;
 mod process;
+mod project_templates;
 pub(crate) mod signals;
 mod sql_limits;
 mod status;

@@ -23,6 +23,7 @@ use super::{
     load_limits::LoadLimitArgs,
     memory::Pools,
     process::{Process, ProcessArgs},
+    project_templates::BuiltInTemplates,
     sql_limits::SqlLimitArgs,
     status::Roles,
     tuning::{CoordinatorTuning, WorkerTuning},
@@ -168,6 +169,7 @@ async fn start_up(
     let mut settings = tagma_coordinator::Settings {
         shards: args.shards,
         zone: args.timezone.clone(),
+        project_templates: Some(&BuiltInTemplates),
         ..tagma_coordinator::Settings::single(data.path().join("coordinator"), url.clone())
     };
     pools.set_coordinator(&mut settings);

@@ -3,21 +3,11 @@
 //! The SQL is printed from the syntax tree, so no text of a document reaches it unquoted.
 
 use crate::{
-    schema::Name,
     segment::{ArithmeticOp, CompareOp, DatePart, DateUnit, Literal, Scalar, print_scalar},
+    sql_text::{quoted, string_literal},
 };
 
 type Sql = Result<String, String>;
-
-/// A name as a quoted identifier. Names contain no quotes.
-pub(super) fn quoted(name: &Name) -> String {
-    format!("\"{name}\"")
-}
-
-/// A string literal.
-pub(super) fn string(text: &str) -> String {
-    format!("'{}'", text.replace('\'', "''"))
-}
 
 /// The value as an operand: in parentheses if it has an operator.
 ///
@@ -74,7 +64,7 @@ fn operation(scalar: &Scalar) -> Result<Option<String>, String> {
             pattern,
             negated,
         } => {
-            let (value, pattern) = (operand(value)?, string(pattern));
+            let (value, pattern) = (operand(value)?, string_literal(pattern));
             format!("{value} {}LIKE {pattern}", not(negated))
         }
         Scalar::IsNull { value, negated } => format!("{} IS {}NULL", operand(value)?, not(negated)),
@@ -102,10 +92,14 @@ fn primary(scalar: &Scalar) -> Sql {
         Scalar::Lower(value) => format!("lower({})", operand(value)?),
         Scalar::Coalesce(items) => format!("coalesce({})", joined(items, ", ")?),
         Scalar::Prefix { value, start } => {
-            format!("starts_with({}, {})", operand(value)?, string(start))
+            format!(
+                "starts_with({}, {})",
+                operand(value)?,
+                string_literal(start)
+            )
         }
         Scalar::Contains { value, part } => {
-            format!("contains({}, {})", operand(value)?, string(part))
+            format!("contains({}, {})", operand(value)?, string_literal(part))
         }
         Scalar::DaysBetween { from, to } => {
             format!("days_between({}, {})", operand(from)?, operand(to)?)

@@ -5,12 +5,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    condition_sql::{quoted, string},
-    definition::RowSelection,
-    sql::nested,
+use super::{definition::RowSelection, sql::nested};
+use crate::{
+    schema::{Name, TagKind},
+    sql_text::{quoted, string_literal},
 };
-use crate::schema::{Name, TagKind};
 
 /// The keys of `recommend`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,10 +98,10 @@ impl RecommendForm {
             "recommend(\n  \
              (SELECT recommendation_model(oneid, {inputs}) FROM model_inputs \
              WHERE items IS NOT NULL),\n  {}, {inputs}\n)",
-            string(&options)
+            string_literal(&options)
         );
         if kind != TagKind::Set {
-            let separator = string(self.separator.as_deref().unwrap_or(", "));
+            let separator = string_literal(self.separator.as_deref().unwrap_or(", "));
             value = format!("array_to_string({value}, {separator})");
         }
         Ok(format!(

@@ -4,13 +4,16 @@
 //! plan.
 
 use super::{
-    condition_sql::{operand, quoted, string},
+    condition_sql::operand,
     definition::{
         AggregateForm, AggregateFunction, Computation, EventValue, PreferenceForm, RfmForm,
         RowForm, RowSelection, Threshold,
     },
 };
-use crate::schema::{Name, TagKind};
+use crate::{
+    schema::{Name, TagKind},
+    sql_text::{quoted, string_literal},
+};
 
 const COUNT_DAYS: &str = "count(DISTINCT CAST(ts AS DATE))";
 
@@ -63,7 +66,11 @@ impl RowSelection {
     ) -> Result<String, String> {
         let mut conditions = Vec::new();
         if !self.events.is_empty() {
-            let events: Vec<String> = self.events.iter().map(|event| string(event)).collect();
+            let events: Vec<String> = self
+                .events
+                .iter()
+                .map(|event| string_literal(event))
+                .collect();
             conditions.push(format!("event IN ({})", events.join(", ")));
         }
         if let Some(days) = self.days {
@@ -122,8 +129,11 @@ impl AggregateForm {
             };
         }
         let branches = self.bins.iter().map(|bin| match &bin.below {
-            Some(below) => format!("  WHEN {number} < {below} THEN {}\n", string(&bin.value)),
-            None => format!("  ELSE {}\n", string(&bin.value)),
+            Some(below) => format!(
+                "  WHEN {number} < {below} THEN {}\n",
+                string_literal(&bin.value)
+            ),
+            None => format!("  ELSE {}\n", string_literal(&bin.value)),
         });
         format!("CASE\n{}END", branches.collect::<String>())
     }
@@ -233,12 +243,12 @@ impl RfmForm {
         let scores = nested(&format!("SELECT oneid{tests}\nFROM buyers"));
         let branches = CLASS_CONDITIONS.iter().zip(&self.classes);
         let branches =
-            branches.map(|(when, name)| format!("  WHEN {when} THEN {}\n", string(name)));
+            branches.map(|(when, name)| format!("  WHEN {when} THEN {}\n", string_literal(name)));
         let branches: String = branches.collect();
         let [.., worst] = &self.classes;
         let classes = format!(
             "SELECT oneid, CASE\n{branches}  ELSE {}\nEND AS value\nFROM {scores}",
-            string(worst)
+            string_literal(worst)
         );
         let buyers = self.buyers(rows)?;
         Ok(match &self.non_buyers {
@@ -246,7 +256,7 @@ impl RfmForm {
             Some(value) => format!(
                 "{buyers}\nSELECT people.oneid, coalesce(classes.value, {}) AS value\n\
                  FROM people LEFT JOIN {} classes ON classes.oneid = people.oneid",
-                string(value),
+                string_literal(value),
                 nested(&classes)
             ),
         })

@@ -51,6 +51,7 @@ impl BlockReader {
     /// # Errors
     /// `Damaged` where a block that the range touches fails its checksum; `Mismatch` where the
     /// range leaves the sections; `Read` where the store does not deliver.
+    #[tagma_macros::boxed]
     pub async fn read(&self, run: &RunMeta, range: Range<u64>) -> Result<Bytes, Error> {
         if range.start > range.end || range.end > run.data_bytes {
             return Err(Error::Mismatch {
@@ -75,6 +76,7 @@ impl BlockReader {
     ///
     /// # Errors
     /// As [`BlockReader::read`].
+    #[tagma_macros::boxed]
     pub async fn read_ranges(
         &self,
         run: &RunMeta,

@@ -1,0 +1,45 @@
+//! A prepared write without rows, for tests of the order of writes.
+
+use tagma_core::{
+    LogIndex,
+    catalog::{Catalog, ProducerId},
+};
+use tagma_identity::HashKey;
+use tagma_journal::{PreparedWrite, Preparer, RawWrite, ReplayedLetters};
+
+use crate::testing::documents;
+
+const TABLE: &str = "table: t\nkind: reference\nkey: [id]\ncolumns: {id: text}\n";
+
+/// A write under epoch 1 that counts as `bytes`.
+pub(super) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite {
+    let mut catalog = Catalog::default();
+    for table in documents(TABLE).tables {
+        let history = catalog.tables.entry(table.name.clone()).or_default();
+        history.set(LogIndex::ZERO, Some(table));
+    }
+    let raw = RawWrite {
+        producer: ProducerId(producer),
+        epoch: 1,
+        sequence,
+        table: "t".to_owned(),
+        rows_ipc: bytes::Bytes::new(),
+        first_row: 0,
+        source_rows: Vec::new(),
+        rejected: Vec::new(),
+        rows: Vec::new(),
+        position: None,
+        people: None,
+        // A replay names its source itself, so the catalog needs no producer.
+        letters: Some(ReplayedLetters {
+            of: None,
+            source: String::new(),
+            letters: Default::default(),
+        }),
+    };
+    let key = HashKey::from_bytes(&[5; 32]).expect("a key");
+    let prepared = Preparer::new(&catalog, &key).prepare(raw);
+    let mut write = prepared.expect("prepared");
+    write.bytes = bytes;
+    write
+}

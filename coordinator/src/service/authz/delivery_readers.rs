@@ -1,0 +1,180 @@
+//! Active deliveries and campaigns as readers of definitions: plans name them, and what they read
+//! cannot be deleted.
+
+use std::collections::BTreeSet;
+
+use tagma_core::{
+    ErrorKind,
+    catalog::{Catalog, ChangeKind, DataObject, DefinitionRef, PlannedChange},
+    schema::Name,
+};
+use tagma_delivery::{
+    campaign::{self, CampaignState},
+    channel, list_specs,
+};
+
+use crate::{
+    error::{Error, Result},
+    service::{
+        Context,
+        staging::delivery_inputs::{DeliveryInputs, address_objects},
+    },
+};
+
+/// An active delivery or campaign.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct DeliveryReader {
+    /// `delivery` or `campaign`.
+    pub(crate) kind: &'static str,
+    /// The delivery's ID or the campaign's name.
+    pub(crate) name: String,
+    pub(crate) title: String,
+    /// The definitions and channels that it reads, such as `tag city`.
+    pub(crate) reads: BTreeSet<String>,
+    pub(in crate::service) is_visible: bool,
+}
+
+impl Context {
+    /// Rejects deleting what an active delivery or campaign reads directly. Whatever it reads
+    /// indirectly is protected by the definition in between.
+    ///
+    /// # Errors
+    /// Conflict, naming the readers that the caller may see.
+    pub(in crate::service) async fn refuse_delivered(&self, kind: &str, name: &Name) -> Result<()> {
+        refuse_read(&self.delivery_readers(&self.catalog()).await?, kind, name)
+    }
+
+    /// As [`Context::refuse_delivered`], for the definitions that pruning removes.
+    pub(in crate::service) async fn refuse_pruning_delivered(
+        &self,
+        removed: &[DefinitionRef],
+    ) -> Result<()> {
+        if removed.is_empty() {
+            return Ok(());
+        }
+        let readers = self.delivery_readers(&self.catalog()).await?;
+        let mut removed = removed.iter();
+        removed.try_for_each(|gone| refuse_read(&readers, gone.kind.document(), &gone.name))
+    }
+
+    /// The visible readers that `changes` affect, each with the changed definitions that it reads.
+    pub(in crate::service) async fn affected_deliveries(
+        &self,
+        catalog: &Catalog,
+        changes: &[PlannedChange],
+    ) -> Result<Vec<DeliveryReader>> {
+        let mut readers = self.delivery_readers(catalog).await?;
+        for reader in &mut readers {
+            let direct = std::mem::take(&mut reader.reads);
+            let is_read =
+                |one: &DefinitionRef| direct.contains(&key(one.kind.document(), &one.name));
+            for PlannedChange {
+                change,
+                readers: between,
+                ..
+            } in changes
+            {
+                let changed = key(&change.document, &change.name);
+                let reaches = direct.contains(&changed) || between.iter().any(is_read);
+                if reaches && change.change != ChangeKind::Unchanged {
+                    reader.reads.insert(changed);
+                }
+            }
+        }
+        readers.retain(|reader| reader.is_visible && !reader.reads.is_empty());
+        Ok(readers)
+    }
+
+    /// All readers, by kind and name.
+    pub(in crate::service) async fn delivery_readers(
+        &self,
+        catalog: &Catalog,
+    ) -> Result<Vec<DeliveryReader>> {
+        if catalog.records.is_empty() {
+            return Ok(Vec::new());
+        }
+        let access = self.delivery_access().await;
+        let channels = channel::list(catalog.records.iter())?;
+        let reader = |kind, name, title: &str, inputs: DeliveryInputs, used: &[&str]| {
+            let mut objects = inputs.objects(access.lineage());
+            let mut reads = BTreeSet::new();
+            for channel in channels.iter().map(|one| &one.document) {
+                if used
+                    .iter()
+                    .any(|name| name.to_lowercase() == channel.name.as_str())
+                {
+                    reads.insert(key("channel", &channel.name));
+                    let sources = channel.address.iter().chain(&channel.staff);
+                    objects.extend(sources.flat_map(|source| address_objects(source)));
+                }
+            }
+            reads.extend(objects.iter().filter_map(object_key));
+            DeliveryReader {
+                kind,
+                name,
+                title: title.to_owned(),
+                reads,
+                is_visible: self.caller.row_scope().is_none() && access.sees_inputs(&inputs),
+            }
+        };
+        let mut readers = Vec::new();
+        for stored in campaign::list(catalog.records.iter())? {
+            if matches!(stored.state, CampaignState::Running | CampaignState::Paused) {
+                let (spec, name) = (&stored.spec, stored.spec.name.clone());
+                let inputs = DeliveryInputs::of_campaign(spec);
+                readers.push(reader(
+                    "campaign",
+                    name,
+                    &spec.title,
+                    inputs,
+                    &spec.channels(),
+                ));
+            }
+        }
+        for (id, spec) in list_specs(catalog.records.iter())? {
+            let inputs = DeliveryInputs::of_delivery(&spec);
+            readers.push(reader(
+                "delivery",
+                id,
+                &spec.title,
+                inputs,
+                &[spec.channel.as_str()],
+            ));
+        }
+        readers.sort_by(|one, other| (one.kind, &one.name).cmp(&(other.kind, &other.name)));
+        Ok(readers)
+    }
+}
+
+fn refuse_read(readers: &[DeliveryReader], kind: &str, name: &Name) -> Result<()> {
+    let read = key(kind, name);
+    let users = readers.iter().filter(|one| one.reads.contains(&read));
+    let users = users.map(|one| {
+        if one.is_visible {
+            format!("{} {}", one.kind, one.name)
+        } else {
+            format!("a {} that you may not see", one.kind)
+        }
+    });
+    let users = Vec::from_iter(users.collect::<BTreeSet<_>>());
+    if users.is_empty() {
+        return Ok(());
+    }
+    let users = users.join(", ");
+    let message = format!("{kind} `{name}` is used by {users}: cancel or end them first");
+    Err(Error::new(ErrorKind::Conflict, message))
+}
+
+fn key(kind: &str, name: &Name) -> String {
+    format!("{kind} {name}")
+}
+
+fn object_key(object: &DataObject) -> Option<String> {
+    match object {
+        DataObject::Table(name) => Some(key("table", name)),
+        DataObject::Tag(name) => Some(key("tag", name)),
+        DataObject::Segment(name) => Some(key("segment", name)),
+        DataObject::List(name) => Some(key("list", name)),
+        DataObject::Rows(_) | DataObject::Column(..) | DataObject::Template(_) => None,
+    }
+}

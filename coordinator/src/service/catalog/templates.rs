@@ -1,0 +1,46 @@
+//! Listing and deleting profile templates.
+
+use tagma_core::{
+    ErrorKind, LogIndex,
+    catalog::{Command, DataObject, RequestId},
+    schema::{Name, TemplateDefinition},
+};
+
+use super::definitions::CatalogService;
+use crate::{
+    error::{Error, Result},
+    proposal::propose_accepted,
+};
+
+impl CatalogService {
+    /// Templates of an index, those first that are used first; `None`: as they are now.
+    ///
+    /// # Errors
+    /// Expired; Unavailable where no leader is heard of.
+    pub(crate) async fn templates(
+        &self,
+        index: Option<LogIndex>,
+    ) -> Result<Vec<TemplateDefinition>> {
+        let (catalog, index) = self.context.defined_at(index).await?;
+        Ok(catalog.templates_at(index).into_iter().cloned().collect())
+    }
+
+    /// Removes a template.
+    ///
+    /// # Errors
+    /// NotFound, and those of proposing.
+    pub(crate) async fn delete_template(
+        &self,
+        name: &str,
+        request: Option<RequestId>,
+    ) -> Result<LogIndex> {
+        let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        self.context
+            .authorize_change(DataObject::Template(name.clone()))
+            .await?;
+        let command = Command::DeleteTemplate { name };
+        self.context.reaches(command.level()).await;
+        let applied = propose_accepted(&self.context.raft, command, request).await?;
+        Ok(applied.index)
+    }
+}

@@ -1,0 +1,139 @@
+//! Implements [`Host`] and [`Snapshot`]: resolves a source audience, and reads and saves people.
+
+use std::sync::Arc;
+
+use futures::TryStreamExt;
+use tagma_core::{
+    LogIndex, OneId, Value,
+    access::Permission,
+    catalog::{Frozen, Lineage, RequestId},
+    schema::Name,
+    segment::{Bound, Predicate},
+};
+use tagma_identity::Entries;
+use tagma_insight::{PreparedQuery, Result};
+use tagma_lookalike::{Host, PartnerSource, ResolvedLists, Snapshot, ValueVisitor};
+use tagma_partner::PartnerAudience;
+use tagma_sql::from_ipc;
+
+use crate::{
+    error::Error,
+    lists::HeldPeople,
+    service::{
+        delivery::values::{cell, malformed},
+        identity::lookup::{IdentityService, PersonName},
+        insight::{InsightHost, InsightSnapshot, RoutedQuery},
+        partner::PartnerHost,
+        read::selections,
+        segment::lists::ListService,
+    },
+};
+
+/// This coordinator, acting for one request about lookalikes.
+pub(crate) struct LookalikeHost(pub(crate) InsightHost);
+
+#[tagma_macros::async_impl]
+impl Host for LookalikeHost {
+    async fn snapshot(&self) -> Result<Box<dyn Snapshot>> {
+        Ok(self.0.open().await?)
+    }
+
+    async fn await_leadership(&self) {
+        self.0.context.leads().await;
+    }
+
+    async fn create_list(
+        &self,
+        name: Name,
+        people: Vec<OneId>,
+        frozen: Frozen,
+        request: Option<RequestId>,
+    ) -> Result<(LogIndex, u64)> {
+        let lists = ListService::new(self.0.context.clone());
+        let entries = Entries::new(Vec::new(), people);
+        let kept = lists.keep(name, None, (&entries, Some(frozen)), request);
+        let (index, (_, list)) = kept.await?;
+        Ok((index, list.people))
+    }
+}
+
+#[tagma_macros::async_impl]
+impl Snapshot for InsightSnapshot {
+    fn in_zone(self: Box<Self>, zone: String) -> Box<dyn Snapshot> {
+        Box::new(Self::new(self.context, self.point.in_zone(zone)))
+    }
+
+    async fn current_lineage(&self) -> Arc<Lineage> {
+        self.context.lineage_of(&self.context.catalog()).await
+    }
+
+    fn partner_source(&self, name: &str) -> Result<PartnerSource> {
+        let host = PartnerHost(InsightHost::new(self.context.clone()));
+        let partner = PartnerAudience::find(&host, name, self.point.index)?;
+        Ok(PartnerSource {
+            bound: partner.bind(self, &[])?,
+            name: partner.name,
+            min_group_size: partner.import.min_group_size,
+        })
+    }
+
+    async fn find_person(&self, person: &str) -> Result<OneId> {
+        self.context.caller.require(Permission::Lookup)?;
+        let people = IdentityService::new(self.context.clone());
+        let name = PersonName::parse(person)?;
+        people.existing_person(&name, self.point.index).await
+    }
+
+    async fn resolve(&self, sets: &Bound) -> Result<(Bound, Box<dyn ResolvedLists>)> {
+        let (bound, lists) = selections::resolved(&self.context, &self.point, sets, &[]).await?;
+        let snapshot = self.clone();
+        Ok((bound, Box::new(SourceLists { snapshot, lists })))
+    }
+}
+
+/// The lists that a source audience names, at its snapshot.
+struct SourceLists {
+    snapshot: InsightSnapshot,
+    lists: Vec<HeldPeople>,
+}
+
+impl SourceLists {
+    async fn query(&self, sets: &Bound) -> Result<RoutedQuery> {
+        let InsightSnapshot { context, point } = &self.snapshot;
+        let question = selections::question_naming(context, point, sets, &self.lists).await?;
+        let router = context.router.clone();
+        Ok(RoutedQuery { router, question })
+    }
+}
+
+#[tagma_macros::async_impl]
+impl ResolvedLists for SourceLists {
+    async fn prepare(&self, sets: &Bound) -> Result<Box<dyn PreparedQuery>> {
+        Ok(Box::new(self.query(sets).await?))
+    }
+
+    async fn read_values(
+        &self,
+        set: &Bound,
+        slots: Vec<u32>,
+        visit: &mut ValueVisitor<'_>,
+    ) -> Result<()> {
+        let RoutedQuery { router, question } = self.query(set).await?;
+        let mut parts = router.members(question, slots, Vec::new(), None);
+        while let Some(part) = parts.try_next().await? {
+            let batch = from_ipc(part).map_err(malformed)?;
+            for row in 0..batch.num_rows() {
+                let values = batch.columns().iter().skip(1).map(|tag| cell(tag, row));
+                visit(&values.collect::<Result<Vec<Value>, Error>>()?);
+            }
+        }
+        Ok(())
+    }
+
+    fn inline(self: Box<Self>, mut set: Predicate) -> Predicate {
+        for list in self.lists {
+            set = set.with_held(&list.name, &Predicate::People(list.people));
+        }
+        set
+    }
+}

@@ -1,0 +1,202 @@
+//! Implements the host of manual tags: reads people and rows, and writes changes as Arrow batches.
+
+use std::{sync::Arc, time::Duration};
+
+use arrow::{
+    array::{RecordBatch, UInt32Array},
+    compute::take,
+    error::ArrowError,
+};
+use futures::{StreamExt, TryFutureExt};
+use tagma_cells::{CellRules, ColumnBuilder, Spelling};
+use tagma_core::{
+    ErrorKind, LogIndex, OneId,
+    access::Permission,
+    catalog::{Catalog, DataObject},
+    schema::Name,
+    segment::ExpressionInput,
+    time::Zone,
+};
+use tagma_manual_tags::{
+    Audience, ChangeBatch, ChangeClock, Freshness, Host, Result, Row, Snapshot, SnapshotReader,
+    WritePosition,
+};
+use tagma_sql::to_ipc;
+use tokio::sync::watch;
+
+use crate::{
+    backlog::until_stored,
+    clock::now_micros,
+    error::Error,
+    query::people_of,
+    sequencer::RawWrite,
+    service::{
+        Context,
+        identity::lookup::{IdentityService, PersonName},
+        ingest::loads::IngestService,
+        read::{
+            internal_sql::select,
+            point::{ReadPoint, ReadRequest},
+            selections,
+        },
+    },
+};
+
+const BACKPRESSURE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// This coordinator, acting for the caller of its context.
+pub(crate) struct ManualHost {
+    context: Context,
+}
+
+impl ManualHost {
+    pub(crate) fn new(context: Context) -> Self {
+        Self { context }
+    }
+}
+
+#[tagma_macros::async_impl]
+impl Host for ManualHost {
+    fn now(&self) -> i64 {
+        now_micros()
+    }
+
+    fn catalog(&self) -> Arc<Catalog> {
+        self.context.catalog()
+    }
+
+    fn served(&self) -> watch::Receiver<LogIndex> {
+        self.context.served.watch()
+    }
+
+    fn change_clock(&self) -> Arc<ChangeClock> {
+        self.context.state()
+    }
+
+    fn author(&self) -> Option<String> {
+        let principal = self.context.caller.principal();
+        principal.map(|known| known.actor.clone())
+    }
+
+    fn require(&self, permission: Permission) -> Result<()> {
+        self.context.caller.require(permission)
+    }
+
+    async fn authorize_write(&self, table: &Name) -> Result<()> {
+        let rows = DataObject::Rows(table.clone());
+        self.context.authorize_change(rows).await?;
+        Ok(())
+    }
+
+    async fn snapshot(&self, freshness: Freshness) -> Result<Snapshot> {
+        let mut read = ReadRequest::default();
+        match freshness {
+            Freshness::AtLeast(index) => read.at_least = Some(index),
+            Freshness::Linearizable => read.linearizable = true,
+        }
+        let point = ReadPoint::resolve(&self.context, &read).await?;
+        let context = self.context.clone();
+        Ok(Snapshot {
+            catalog: Arc::clone(&point.catalog),
+            index: point.index,
+            as_of: point.as_of,
+            cluster_zone: point.cluster_zone.clone(),
+            reader: Box::new(PointReader { context, point }),
+        })
+    }
+
+    async fn wait_for_capacity(&self) -> Result<()> {
+        until_stored(&self.context.served, BACKPRESSURE_TIMEOUT).await
+    }
+
+    async fn open_producer(&self, name: &str) -> Result<WritePosition> {
+        let ingest = IngestService::new(self.context.clone());
+        let opened = ingest.open_producer(name.to_owned()).await?;
+        Ok(WritePosition {
+            producer: opened.producer,
+            epoch: opened.epoch,
+            sequence: opened.last_sequence + 1,
+        })
+    }
+
+    async fn write(&self, position: WritePosition, batch: ChangeBatch) -> Result<LogIndex> {
+        let rows_ipc = record_batch(&batch).and_then(|rows| to_ipc(&rows));
+        let write = RawWrite {
+            producer: position.producer,
+            epoch: position.epoch,
+            sequence: position.sequence,
+            table: batch.table.name.to_string(),
+            rows_ipc: rows_ipc.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?,
+            first_row: 0,
+            source_rows: Vec::new(),
+            rejected: Vec::new(),
+            rows: Vec::new(),
+            position: None,
+            people: Some(batch.people.repeat(batch.rows.len())),
+            letters: None,
+        };
+        let ingest = IngestService::new(self.context.clone());
+        let prepared = ingest.prepare(write).await?;
+        Ok(self.context.sequencer.write(prepared).await?.index)
+    }
+}
+
+/// The first row for all people, then the second, and so on.
+fn record_batch(batch: &ChangeBatch) -> Result<RecordBatch, ArrowError> {
+    let rows = 0..batch.rows.len() as u32;
+    let rows = rows.flat_map(|row| std::iter::repeat_n(row, batch.people.len()));
+    let rows = UInt32Array::from(rows.collect::<Vec<u32>>());
+    let mut columns = Vec::new();
+    for (position, column) in batch.table.columns.iter().enumerate() {
+        let mut builder = ColumnBuilder::new(CellRules {
+            column_type: column.column_type,
+            zone: Zone::UTC,
+            has_compact_dates: false,
+            is_identifier: false,
+            spelling: Spelling::default(),
+        });
+        for row in &batch.rows {
+            match &row[position] {
+                Some(text) => builder.append(text).map_err(ArrowError::ParseError)?,
+                None => builder.append_null(),
+            }
+        }
+        columns.push((column.name.as_str(), take(&builder.finish(), &rows, None)?));
+    }
+    RecordBatch::try_from_iter(columns)
+}
+
+struct PointReader {
+    context: Context,
+    point: ReadPoint,
+}
+
+#[tagma_macros::async_impl]
+impl SnapshotReader for PointReader {
+    async fn person(&self, name: &str) -> Result<OneId> {
+        let name = PersonName::parse(name)?;
+        let identity = IdentityService::new(self.context.clone());
+        identity.existing_person(&name, self.point.index).await
+    }
+
+    async fn audience(&self, expr: &str) -> Result<Audience> {
+        let (context, point) = (self.context.clone(), self.point.clone());
+        let expr = ExpressionInput::Text(expr.to_owned()).read()?;
+        let bound = point.bind_saved(&[&expr])?;
+        let lineage = context.lineage_of(&context.catalog()).await;
+        let parts = async move {
+            let question = selections::question(&context, &point, &bound).await?;
+            let router = &context.router;
+            Ok::<_, Error>(router.members(question, Vec::new(), Vec::new(), None))
+        };
+        let parts = parts.try_flatten_stream();
+        Ok(Audience {
+            label: lineage.label_of(&expr),
+            members: parts.map(|part| people_of(&part?)).boxed(),
+        })
+    }
+
+    async fn select(&self, sql: &str) -> Result<Vec<Row>> {
+        select(&self.context, &self.point, sql).await
+    }
+}

@@ -1,0 +1,358 @@
+//! Definitions as they will be once documents are applied, for checks before that.
+
+use std::collections::BTreeMap;
+
+use tagma_core::{
+    AsOf, ErrorKind,
+    catalog::{ApplyDocuments, Catalog, RecordChange},
+    schema::{
+        Name, TableKind, TableSchema, TagDefinition, TagForm, TagSource, TemplateDefinition,
+        ViewDefinition,
+    },
+    segment::{Expr, SavedSegment, Scalar, Scope, TagSlot, bind, nearest},
+};
+use tagma_sql::{
+    SqlRuntime, SqlThreads, TagSpec, analyse::TagQuery, guard::check_text,
+    tag_run::check_tags_together,
+};
+
+use super::tag_rules::check_rules;
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    query::CatalogScope,
+};
+
+/// The catalog with the documents on top.
+pub(in crate::service) struct StagedCatalog<'a> {
+    current: CatalogScope<'a>,
+    catalog: &'a Catalog,
+    documents: &'a ApplyDocuments,
+    /// The documents' tags by name. The check of each SQL tag looks up every other tag.
+    staged_tags: BTreeMap<&'a str, &'a TagDefinition>,
+    zone: &'a str,
+}
+
+impl<'a> StagedCatalog<'a> {
+    pub(in crate::service) fn new(
+        catalog: &'a Catalog,
+        documents: &'a ApplyDocuments,
+        zone: &'a str,
+    ) -> Self {
+        let current = CatalogScope::new(catalog, catalog.applied, zone);
+        let tags = documents.tags.iter();
+        let staged_tags = tags.map(|tag| (tag.name.as_str(), tag)).collect();
+        Self {
+            current,
+            catalog,
+            documents,
+            staged_tags,
+            zone,
+        }
+    }
+
+    /// Whether the tag can be computed. Its SQL: one SELECT, known names, person-local, a fitting
+    /// type. Its rules: known names and types that fit. Its source: a column of attributes.
+    /// Returns the warnings about its SQL.
+    ///
+    /// # Errors
+    /// Invalid with what is wrong and what to do.
+    pub(in crate::service) async fn check_tag(
+        &self,
+        sql: &SqlRuntime,
+        tag: &TagDefinition,
+    ) -> Result<Vec<String>> {
+        self.check_tag_with(sql, tag, None).await
+    }
+
+    /// [`StagedCatalog::check_tag`] for each tag. Those that can share a scan are planned together.
+    pub(in crate::service) async fn check_tags(
+        &self,
+        sql: &SqlRuntime,
+        tags: &[TagDefinition],
+    ) -> Vec<Result<Vec<String>>> {
+        let sql_tags = tags.iter().filter(|tag| !tag.has_conditions());
+        let specs = sql_tags.filter_map(|tag| TagSpec::of(tag, self.zone).ok());
+        let specs: Vec<TagSpec> = specs.collect();
+        let valid = check_tags_together(sql, &specs, &self.tables()).await;
+        let mut specs = specs.iter().zip(valid).peekable();
+        let mut results = Vec::with_capacity(tags.len());
+        for tag in tags {
+            let own = specs.next_if(|(spec, _)| spec.name == tag.name && spec.sql == tag.sql);
+            let warnings = own.and_then(|(_, warnings)| warnings);
+            results.push(self.check_tag_with(sql, tag, warnings).await);
+        }
+        results
+    }
+
+    /// `known` has the warnings about SQL that has already been found valid.
+    async fn check_tag_with(
+        &self,
+        sql: &SqlRuntime,
+        tag: &TagDefinition,
+        known: Option<Vec<String>>,
+    ) -> Result<Vec<String>> {
+        if tag.has_conditions() {
+            return check_rules(tag, self, AsOf(now_micros()), self.zone).map(|()| Vec::new());
+        }
+        if let Some(source) = &tag.source {
+            self.check_source(source)?;
+        }
+        if let Some(form) = &tag.form {
+            self.check_form(form, tag.timezone.as_deref().unwrap_or(self.zone))?;
+        }
+        let warnings = match known {
+            Some(warnings) => warnings.into_iter(),
+            None => self.query(sql, tag).await?.warnings.into_iter(),
+        };
+        let named = warnings.map(|warning| format!("tag `{}`: {warning}", tag.name));
+        Ok(named.collect())
+    }
+
+    /// What a tag's SQL is found to be.
+    ///
+    /// # Errors
+    /// As [`StagedCatalog::check_tag`].
+    pub(in crate::service) async fn query(
+        &self,
+        sql: &SqlRuntime,
+        tag: &TagDefinition,
+    ) -> Result<TagQuery> {
+        let names = self.tag_names();
+        let slots = names.iter().filter_map(|name| self.tag(name));
+        let tags = slots.map(|slot| (slot.name, slot.kind)).collect();
+        let spec = TagSpec::of(tag, self.zone);
+        let spec = spec.map_err(|error| Error::wrap(error.kind(), &error))?;
+        let checked = tagma_sql::check_tag(sql, &spec, &self.tables(), tags).await;
+        checked
+            .map_err(|error| Error::wrap(error.kind(), &error).with_diagnostic(error.diagnostic()))
+    }
+
+    /// Whether the template has a condition that can be asked, and shows what there is.
+    ///
+    /// # Errors
+    /// Invalid with what is wrong and what to do.
+    pub(in crate::service) fn check_template(
+        &self,
+        template: &TemplateDefinition,
+        as_of: AsOf,
+    ) -> Result<()> {
+        let bound = bind(&template.expr, self, as_of, self.zone);
+        bound.map_err(|error| Error::wrap(error.kind(), &error))?;
+        let tables = self.tables();
+        let tables = tables.iter().filter(|table| table.kind.is_of_people());
+        let tables: Vec<String> = tables.map(|table| table.name.to_string()).collect();
+        known(template.tags(), "tag", &self.tag_names())?;
+        known(template.tables(), "non-reference table", &tables)?;
+        known(template.segments(), "segment", &self.segment_names())
+    }
+
+    /// Checks the expressions of a saved view, or that its SQL is one allowed query.
+    ///
+    /// # Errors
+    /// Invalid with what is wrong and what to do.
+    pub(in crate::service) async fn check_view(
+        &self,
+        threads: &SqlThreads,
+        view: &ViewDefinition,
+        as_of: AsOf,
+    ) -> Result<()> {
+        for (key, expr) in view.expressions() {
+            if let Err(error) = bind(&expr, self, as_of, self.zone) {
+                let problem = Error::wrap(error.kind(), &error);
+                return Err(Error::new(error.kind(), format!("`{key}`: {problem}")));
+            }
+        }
+        let Some(sql) = view.sql().map(str::to_owned) else {
+            return Ok(());
+        };
+        // The parser needs the stack of these threads.
+        let checked = threads.run(async move { check_text(&sql) }).await;
+        let checked = checked.map_err(|broken| Error::wrap(ErrorKind::Internal, &broken))?;
+        checked.map_err(|error| {
+            Error::wrap(ErrorKind::Invalid, &error).with_diagnostic(error.diagnostic())
+        })
+    }
+
+    /// Checks a form in its own terms, so that errors do not point into the derived SQL.
+    fn check_form(&self, form: &TagForm, zone: &str) -> Result<()> {
+        let Some(form) = form.over_rows() else {
+            return Ok(());
+        };
+        let invalid = |problem: String| Error::new(ErrorKind::Invalid, problem);
+        let rows = form.rows.filtered().map_err(invalid)?;
+        let exists = Expr::Leaf(Scalar::Exists(Box::new(rows)));
+        let bound = bind(&exists, self, AsOf(now_micros()), zone);
+        bound.map_err(|error| {
+            Error::wrap(ErrorKind::Invalid, &error).with_diagnostic(error.diagnostic())
+        })?;
+        match self.table(form.rows.table.as_str()) {
+            Some(table) => form.check_table(&table).map_err(Error::from),
+            None => Ok(()),
+        }
+    }
+
+    /// Names of the staged tags, and of deleted tags that old snapshots still have.
+    pub(super) fn retained_tag_names(&self) -> Vec<String> {
+        let staged = self.documents.tags.iter().map(|tag| &tag.name);
+        let names = self.catalog.tags.keys().chain(staged);
+        names.map(ToString::to_string).collect()
+    }
+
+    fn check_source(&self, source: &TagSource) -> Result<()> {
+        let tables = self.tables();
+        let (table, column) = (source.table.as_str(), source.column.as_str());
+        let attributes = tables.iter().filter(|t| t.kind == TableKind::Attributes);
+        let found = tables.iter().find(|known| known.name == source.table);
+        let problem = match found {
+            None => {
+                let names = attributes.map(|known| known.name.as_str());
+                format!("table `{table}` does not exist{}", hint(table, names))
+            }
+            Some(known) if known.kind != TableKind::Attributes => format!(
+                "`source` requires a table of kind attributes, but `{table}` is of kind {}: use \
+                 `sql` instead",
+                known.kind.name()
+            ),
+            Some(known) if known.column(column).is_none() => {
+                let names = known.columns.iter().map(|known| known.name.as_str());
+                format!(
+                    "table `{table}` has no column `{column}`{}",
+                    hint(column, names)
+                )
+            }
+            Some(_) => return Ok(()),
+        };
+        Err(Error::new(ErrorKind::Invalid, problem))
+    }
+
+    fn tables(&self) -> Vec<TableSchema> {
+        let known = self
+            .catalog
+            .tables
+            .values()
+            .filter_map(|table| table.current());
+        let replaced = |t: &&TableSchema| !self.documents.tables.iter().any(|d| d.name == t.name);
+        let manual = self.documents.tags.iter();
+        let manual: Vec<TableSchema> = manual.filter_map(TagDefinition::manual_table).collect();
+        known
+            .filter(replaced)
+            .chain(&self.documents.tables)
+            .filter(|table| manual.iter().all(|own| own.name != table.name))
+            .chain(&manual)
+            .cloned()
+            .chain(self.new_outcomes_table())
+            .collect()
+    }
+
+    /// The outcomes table, if these documents create it with the first channel or campaign.
+    fn new_outcomes_table(&self) -> Option<TableSchema> {
+        let mut records = self.documents.records.iter();
+        if self.catalog.outcomes_table.is_some() || !records.any(RecordChange::is_delivery_document)
+        {
+            return None;
+        }
+        let (schema, mut tables) = (self.catalog.outcomes_schema(), self.documents.tables.iter());
+        tables
+            .all(|table| table.name != schema.name)
+            .then_some(schema)
+    }
+}
+
+/// Refuses the first of `names` that is not among those that there are.
+fn known(names: Vec<&Name>, what: &str, there: &[String]) -> Result<()> {
+    let mut names = names.into_iter().map(Name::as_str);
+    let Some(name) = names.find(|name| !there.iter().any(|known| known == name)) else {
+        return Ok(());
+    };
+    let hint = hint(name, there.iter().map(String::as_str));
+    let message = format!("{what} `{name}` does not exist{hint}");
+    Err(Error::new(ErrorKind::Invalid, message))
+}
+
+fn hint<'n>(name: &str, known: impl Iterator<Item = &'n str>) -> String {
+    nearest(name, known).map_or(String::new(), |near| format!("; did you mean `{near}`?"))
+}
+
+impl Scope for StagedCatalog<'_> {
+    fn tag(&self, name: &str) -> Option<TagSlot> {
+        let slot = self.staged_tags.get(name).map(|tag| TagSlot {
+            name: tag.name.clone(),
+            kind: tag.kind,
+            version: None,
+        });
+        slot.or_else(|| self.current.tag(name))
+    }
+
+    fn tag_names(&self) -> Vec<String> {
+        let mut names = self.current.tag_names();
+        names.extend(self.documents.tags.iter().map(|tag| tag.name.to_string()));
+        names.sort();
+        names.dedup();
+        names
+    }
+
+    fn segment(&self, name: &str) -> Option<SavedSegment> {
+        let new = self
+            .documents
+            .segments
+            .iter()
+            .find(|segment| segment.name.as_str() == name);
+        match new {
+            Some(segment) => {
+                let zone = segment
+                    .timezone
+                    .clone()
+                    .unwrap_or_else(|| self.zone.to_owned());
+                Some(SavedSegment {
+                    expr: segment.expr.clone(),
+                    zone: Some(zone),
+                })
+            }
+            None => self.current.segment(name),
+        }
+    }
+
+    fn segment_names(&self) -> Vec<String> {
+        let mut names = self.current.segment_names();
+        names.extend(
+            self.documents
+                .segments
+                .iter()
+                .map(|segment| segment.name.to_string()),
+        );
+        names.sort();
+        names.dedup();
+        names
+    }
+
+    fn list_names(&self) -> Vec<String> {
+        self.current.list_names()
+    }
+
+    fn table(&self, name: &str) -> Option<TableSchema> {
+        let mut documents = self.documents.tables.iter();
+        let new = documents.find(|table| table.name.as_str() == name);
+        let manual = || {
+            let tag = name.strip_prefix(tagma_core::schema::ManualForm::TABLE_PREFIX)?;
+            self.staged_tags.get(tag)?.manual_table()
+        };
+        let outcomes = || {
+            self.new_outcomes_table()
+                .filter(|table| table.name.as_str() == name)
+        };
+        let Some(mut table) = new.cloned().or_else(outcomes).or_else(manual) else {
+            return self.current.table(name);
+        };
+        let zone = || self.zone.to_owned();
+        table.timezone.get_or_insert_with(zone);
+        Some(table)
+    }
+
+    fn table_names(&self) -> Vec<String> {
+        self.tables()
+            .iter()
+            .map(|table| table.name.to_string())
+            .collect()
+    }
+}

@@ -1,0 +1,110 @@
+//! The conditions of rule and lookalike tags: checked with every definition, bound for every run.
+
+use tagma_core::{
+    AsOf, Diagnostic, ErrorKind,
+    job::{RulePlan, ShardPlan},
+    schema::TagDefinition,
+    segment::{Expr, Scope, bind, bind_many, references},
+};
+use tagma_lookalike::check_score_tag;
+
+use crate::{
+    error::{Error, Result},
+    query::CatalogScope,
+};
+
+const OVER_EVERYBODY: &str = "top() and sample() cannot be used in a rule, which evaluates one \
+                              person at a time: compare with a value, or use bucket() to sample";
+
+pub(in crate::service) const VERSION_IN_RULE: &str = "previous() and at_version() cannot be used \
+    to compute a tag, even through a segment: freeze their people as a list instead";
+
+/// Whether an expression that binds, or a segment in it, selects a tag version. A tag run reads
+/// only one version of each input.
+pub(in crate::service) fn selects_versions(expr: &Expr, scope: &dyn Scope) -> bool {
+    let nested = references(expr).into_iter();
+    let mut nested = nested.filter_map(|name| scope.segment(name.as_str()));
+    !expr.tag_versions().is_empty() || nested.any(|saved| selects_versions(&saved.expr, scope))
+}
+
+/// Binds each condition by itself.
+///
+/// # Errors
+/// Invalid with everything that is wrong, each with the number and line of its rule.
+pub(in crate::service) fn check_rules(
+    tag: &TagDefinition,
+    scope: &dyn Scope,
+    as_of: AsOf,
+    zone: &str,
+) -> Result<()> {
+    let zone = tag.timezone.as_deref().unwrap_or(zone);
+    if let Some(form) = tag.lookalike() {
+        check_score_tag(&tag.name, form, scope, as_of, zone)?;
+        if selects_versions(&form.source_expr, scope) {
+            let diagnostic = Diagnostic::new("version_in_rule");
+            return Err(Error::new(ErrorKind::Invalid, VERSION_IN_RULE).with_diagnostic(diagnostic));
+        }
+    }
+    let (mut wrong, mut first) = (Vec::new(), Diagnostic::default());
+    for (number, rule) in (1_usize..).zip(&tag.rules) {
+        let (told, diagnostic) = match bind(&rule.expr, scope, as_of, zone) {
+            Ok(_) if selects_versions(&rule.expr, scope) => (
+                Error::new(ErrorKind::Invalid, VERSION_IN_RULE),
+                Diagnostic::new("version_in_rule"),
+            ),
+            Ok((plan, _)) if plan.root.selection().is_none() => continue,
+            Ok(_) => (
+                Error::new(ErrorKind::Invalid, OVER_EVERYBODY),
+                Diagnostic::new("selection_in_rule"),
+            ),
+            Err(error) => (Error::wrap(error.kind(), &error), error.diagnostic()),
+        };
+        if wrong.is_empty() {
+            first = diagnostic.with("rule", number);
+        }
+        let line = match rule.line {
+            // A definition that is kept has no file any more.
+            0 => String::new(),
+            line => format!(" (line {line})"),
+        };
+        wrong.push(format!("rule {number}{line}: {told}"));
+    }
+    match wrong.is_empty() {
+        true => Ok(()),
+        false => Err(Error::new(ErrorKind::Invalid, wrong.join("\n")).with_diagnostic(first)),
+    }
+}
+
+/// The conditions of those of a run's tags that have any. Training replaces a lookalike's plan.
+///
+/// # Errors
+/// As [`check_rules`]: what they name may have changed since they were defined.
+pub(in crate::service) fn rule_plans(
+    tags: &[TagDefinition],
+    scope: &CatalogScope<'_>,
+    as_of: AsOf,
+    zone: &str,
+) -> Result<Vec<RulePlan>> {
+    let mut plans = Vec::new();
+    for tag in tags.iter().filter(|tag| tag.has_conditions()) {
+        let told = |error: Error| Error::new(error.kind(), format!("tag `{}`: {error}", tag.name));
+        let scope = scope.in_run(tags, tag);
+        check_rules(tag, &scope, as_of, zone).map_err(told)?;
+        let own = tag.timezone.as_deref().unwrap_or(zone);
+        let conditions: Vec<&Expr> = tag.conditions().collect();
+        let bound = bind_many(&conditions, &scope, as_of, own);
+        let bound = bound.map_err(|error| Error::wrap(error.kind(), &error))?;
+        plans.push(RulePlan {
+            tag: tag.name.clone(),
+            conditions: ShardPlan {
+                predicates: bound.predicates,
+                tags: bound.tags,
+                rows: bound.rows,
+                as_of,
+                within: None,
+            },
+            model: None,
+        });
+    }
+    Ok(plans)
+}

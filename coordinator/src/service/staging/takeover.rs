@@ -1,0 +1,8 @@
+//! The warning for a console definition that a document from a repository replaces.
+
+pub(in crate::service) fn takeover_warning(kind: &str, name: &str) -> String {
+    format!(
+        "{kind} `{name}` was made in the console: this definition replaces it, and the console can \
+         no longer edit it"
+    )
+}

@@ -1,0 +1,25 @@
+//! From the texts of a list to the hashes that it stores.
+
+use crate::key::{HashKey, IdentifierHash};
+use crate::normalize::{Normalized, TypeRule};
+
+/// Normalizes `values` by `rule` and appends their hashes to `hashes`. Returns the values that
+/// identify nobody, each with the reason.
+pub fn hash_values<'v>(
+    rule: &TypeRule,
+    key: &HashKey,
+    values: &'v [String],
+    hashes: &mut Vec<IdentifierHash>,
+) -> Vec<(&'v str, &'static str)> {
+    let mut rejected = Vec::new();
+    for value in values.iter().map(String::as_str) {
+        match rule.normalize(value) {
+            Normalized::Value(normal) => hashes.push(key.hash(rule.number(), normal.as_bytes())),
+            Normalized::Empty => rejected.push((value, "an empty value")),
+            Normalized::Blocked(reason) | Normalized::Invalid(reason) => {
+                rejected.push((value, reason));
+            }
+        }
+    }
+    rejected
+}

@@ -1,0 +1,12 @@
+//! Change over time: daily trends, transitions between tag versions, and paths of events.
+
+mod audiences;
+mod daily_figures;
+mod paths;
+mod transitions;
+mod trends;
+
+pub use self::daily_figures::{Figures, GroupSize, is_snapshot_due};
+pub use self::paths::{Branch, BranchKind, Paths, paths};
+pub use self::transitions::{TransitionCell, Transitions, transitions};
+pub use self::trends::{Trend, TrendPoint, TrendSubject, record_trends, trend};

@@ -1,0 +1,306 @@
+//! `PeopleHistory`: the rows of people who hang together, and what they named when they arrived.
+//!
+//! Rows know their identifiers by the beginnings of their hashes, and what rules have left out by
+//! the built-in table of that: together they are the records as they came.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use arrow::error::ArrowError;
+use bytes::Bytes;
+use tagma_cells::columns::{Ids, numbers, texts};
+use tagma_core::{
+    ErrorKind, LogIndex, OneId,
+    catalog::Catalog,
+    groups::MARK_BYTES,
+    id::RowSeq,
+    journal::LEFT_OUT,
+    schema::{HIDDEN_COLUMNS, IdentifierType, Name},
+};
+use tagma_identity::{
+    HashKey, IdentifierHash, IdentityMap, LayerBuilder, Normalized, TypeRule,
+    reresolve::{Outcome, Past, PastRow, reresolve},
+    resolve::{RecordIdentifier, Rules},
+};
+
+use super::{
+    dropped_identifiers::identifiers_of,
+    people_rows::{About, ArrowResult, Batch, PeopleContext, Rows, read_all},
+};
+use crate::{Error, Result};
+
+/// People whom rules could join or part only together, with their rows.
+#[derive(Debug, Clone, Default)]
+pub struct PeopleHistory {
+    /// Living people.
+    pub people: BTreeSet<OneId>,
+    /// Those of them whom nothing may join with others.
+    pub alone: BTreeSet<OneId>,
+    /// Index at which their rows were read.
+    pub read_at: LogIndex,
+    /// Index of the entry that began the re-resolution; `None` in a preview, and when people are
+    /// split after a shared value was quarantined.
+    pub begun: Option<LogIndex>,
+    /// Rows without the columns of declared tables, (table, Arrow IPC stream).
+    pub hidden: Vec<(Name, Bytes)>,
+    /// Of whom `whole` has every row.
+    pub written: BTreeSet<OneId>,
+    /// Whole rows, (table, Arrow IPC stream).
+    pub whole: Vec<(Name, Bytes)>,
+}
+
+/// The rules by which people are resolved anew.
+pub struct ReresolveContext {
+    pub(crate) ground: PeopleContext,
+    rules: Rules,
+    /// By number.
+    types: BTreeMap<u16, TypeRule>,
+    names: BTreeMap<u16, Name>,
+    /// Declared values that mean nobody.
+    blocked: BTreeSet<IdentifierHash>,
+    has_patterns: bool,
+}
+
+impl ReresolveContext {
+    /// The rules of a catalog, whose identifiers are hashed with `key`.
+    ///
+    /// # Errors
+    /// Incompatible where a type was normalised by another version.
+    pub fn new(catalog: &Catalog, key: &HashKey) -> Result<Self> {
+        let declared = || catalog.identifiers.values();
+        let rule = |one: &IdentifierType| -> Result<(u16, TypeRule)> {
+            let rule = TypeRule::new(one).map_err(|e| Error::wrap(e.kind(), &e))?;
+            Ok((one.number, rule))
+        };
+        let names = declared().map(|one| (one.number, one.name.clone()));
+        let types: BTreeMap<u16, TypeRule> = declared().map(rule).collect::<Result<_>>()?;
+        let blocked = types.iter().flat_map(|(number, rule)| {
+            let values = rule.blocked_values();
+            values.map(|value| key.hash(*number, value.as_bytes()))
+        });
+        Ok(Self {
+            ground: PeopleContext::new(catalog, key),
+            rules: Rules::new(declared()),
+            blocked: blocked.collect(),
+            types,
+            names: names.collect(),
+            has_patterns: declared().any(|one| !one.blocked_patterns.is_empty()),
+        })
+    }
+
+    /// Identifiers that mean nobody since their values are declared so.
+    pub fn blocked(&self) -> &BTreeSet<IdentifierHash> {
+        &self.blocked
+    }
+
+    /// Whether values may mean nobody that are not declared one by one.
+    pub fn has_patterns(&self) -> bool {
+        self.has_patterns
+    }
+
+    /// The rules alone.
+    pub fn rules(&self) -> &Rules {
+        &self.rules
+    }
+
+    /// Reads the rows of a built-in table about identifiers. Adds those that rules have dropped to
+    /// `left_out`, with their people, and others that mean nobody any more to `blocked`.
+    ///
+    /// # Errors
+    /// Corrupt where these are no such rows.
+    pub fn classify(
+        &self,
+        table: &str,
+        stream: &[u8],
+        left_out: &mut BTreeSet<(OneId, IdentifierHash)>,
+        blocked: &mut BTreeSet<IdentifierHash>,
+    ) -> Result<()> {
+        for (person, kind, value) in identifiers_of(stream)? {
+            match self.judge(&kind, &value) {
+                Some((hash, _)) if table == LEFT_OUT => drop(left_out.insert((person, hash))),
+                Some((hash, true)) => drop(blocked.insert(hash)),
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Name of a type.
+    pub(crate) fn name(&self, type_number: u16) -> String {
+        let name = self.names.get(&type_number);
+        name.map(Name::to_string).unwrap_or_default()
+    }
+
+    /// Whether a normalised value means nobody, and what it is known by.
+    fn judge(&self, kind: &str, value: &str) -> Option<(IdentifierHash, bool)> {
+        let number = *self.ground.types.get(kind)?;
+        let rule = self.types.get(&number)?;
+        let is_blocked = !matches!(rule.normalize(value), Normalized::Value(_));
+        let hash = self.ground.key.hash(number, value.as_bytes());
+        Some((hash, is_blocked))
+    }
+
+    fn record(&self, type_number: u16, hash: IdentifierHash) -> RecordIdentifier {
+        let rule = self.types.get(&type_number);
+        RecordIdentifier {
+            type_number,
+            priority: rule.map_or(u16::MAX, TypeRule::priority),
+            hash,
+        }
+    }
+}
+
+/// What the rules make of people: the difference that an entry would make, without making it.
+///
+/// # Errors
+/// Corrupt where rows are not as workers send them; those of the identity map.
+pub fn foresee(
+    remembered: &PeopleHistory,
+    ground: &ReresolveContext,
+    map: &IdentityMap,
+) -> Result<Outcome> {
+    let rows = read_all(&remembered.hidden, &ground.ground)?;
+    let (outcome, _) = decide(remembered, &rows, ground, map)?;
+    Ok(outcome)
+}
+
+/// The same with the layer that makes the difference.
+///
+/// # Errors
+/// As [`foresee`].
+pub(super) fn decide(
+    remembered: &PeopleHistory,
+    rows: &[Rows<'_>],
+    ground: &ReresolveContext,
+    map: &IdentityMap,
+) -> Result<(Outcome, LayerBuilder)> {
+    let shard_count = ground.ground.shard_count;
+    let placement = map.placement(shard_count);
+    let mut placement = placement.map_err(|error| Error::wrap(error.kind(), &error))?;
+    let mut layer = LayerBuilder::new(shard_count, map.creation_count());
+    let past = past(remembered, rows, ground, map)?;
+    let outcome = reresolve(map, &ground.rules, &past, (&mut placement, &mut layer));
+    let outcome = outcome.map_err(|error| Error::wrap(error.kind(), &error))?;
+    Ok((outcome, layer))
+}
+
+/// The records that the rows came from.
+fn past(
+    remembered: &PeopleHistory,
+    tables: &[Rows<'_>],
+    ground: &ReresolveContext,
+    map: &IdentityMap,
+) -> Result<Past> {
+    let mut past = Past {
+        people: remembered.people.clone(),
+        alone: remembered.alone.clone(),
+        blocked: ground.blocked.clone(),
+        ..Past::default()
+    };
+    let known = Known::of(&remembered.people, ground, map)?;
+    let damaged = |error: ArrowError| Error::wrap(ErrorKind::Corrupt, &error);
+    let mut lost: BTreeMap<RowSeq, Vec<RecordIdentifier>> = BTreeMap::new();
+    for rows in tables {
+        let is_lost = rows.table.as_str() == LEFT_OUT;
+        for batch in &rows.batches {
+            if is_lost || rows.about == Some(About::Identifiers) {
+                past.blocked
+                    .extend(blocked(batch, ground).map_err(damaged)?);
+            }
+            if is_lost {
+                for (seq, one) in left_out(batch, ground).map_err(damaged)? {
+                    lost.entry(seq).or_default().push(one);
+                }
+            } else if rows.about.is_none() {
+                past.rows.extend(known.rows(batch, map).map_err(damaged)?);
+            }
+        }
+    }
+    for row in &mut past.rows {
+        row.left_out = lost.remove(&row.seq).unwrap_or_default();
+    }
+    past.rows.sort_unstable_by_key(|row| row.seq);
+    Ok(past)
+}
+
+/// Identifiers of a batch that mean nobody any more.
+fn blocked(batch: &Batch, ground: &ReresolveContext) -> ArrowResult<Vec<IdentifierHash>> {
+    let (kinds, values) = (texts(&batch.rows, "type")?, texts(&batch.rows, "value")?);
+    let judged = (0..batch.rows.num_rows())
+        .filter_map(|row| ground.judge(kinds.value(row), values.value(row)));
+    let blocked = judged.filter(|(_, is_blocked)| *is_blocked);
+    Ok(blocked.map(|(hash, _)| hash).collect())
+}
+
+/// What rules have left out, by the arrival of its row.
+pub(crate) fn left_out(
+    batch: &Batch,
+    ground: &ReresolveContext,
+) -> ArrowResult<Vec<(RowSeq, RecordIdentifier)>> {
+    let [_, seq, ..] = HIDDEN_COLUMNS;
+    let (seqs, kinds) = (numbers(&batch.rows, seq)?, texts(&batch.rows, "type")?);
+    let lost = batch
+        .identifiers
+        .iter()
+        .enumerate()
+        .filter_map(|(row, hash)| {
+            let number = *ground.ground.types.get(kinds.value(row))?;
+            Some((RowSeq(seqs.value(row)), ground.record(number, (*hash)?)))
+        });
+    Ok(lost.collect())
+}
+
+/// Identifiers of people, as rows tell of them.
+struct Known {
+    by_mark: BTreeMap<(OneId, [u8; MARK_BYTES]), Vec<RecordIdentifier>>,
+    by_origin: BTreeMap<OneId, Vec<RecordIdentifier>>,
+}
+
+impl Known {
+    fn of(people: &BTreeSet<OneId>, ground: &ReresolveContext, map: &IdentityMap) -> Result<Self> {
+        let mut known = Self {
+            by_mark: BTreeMap::new(),
+            by_origin: BTreeMap::new(),
+        };
+        for person in people {
+            let identifiers = map.identifiers_of(*person);
+            for one in identifiers.map_err(|error| Error::wrap(error.kind(), &error))? {
+                let record = ground.record(one.type_number, one.hash);
+                let same = known.by_mark.entry((*person, one.hash.start()));
+                same.or_default().push(record);
+                known.by_origin.entry(one.origin).or_default().push(record);
+            }
+        }
+        Ok(known)
+    }
+
+    /// The rows of a batch. Those that were written before rows told what they named count as
+    /// naming all that their origin has; what an operator has unbound is not named any more.
+    fn rows(&self, batch: &Batch, map: &IdentityMap) -> ArrowResult<Vec<PastRow>> {
+        let [_, seq, ..] = HIDDEN_COLUMNS;
+        let (seqs, ids) = (numbers(&batch.rows, seq)?, Ids::of(&batch.rows));
+        let rows = batch
+            .places
+            .iter()
+            .enumerate()
+            .map(|(row, (person, origin))| {
+                // Rows of a merge that is on its way are the survivor's already.
+                let person = map.forest().root(*person);
+                let kept = match ids.row(row) {
+                    Some(ids) => {
+                        let marks = ids.as_chunks::<MARK_BYTES>().0.iter();
+                        let known = marks.filter_map(|mark| self.by_mark.get(&(person, *mark)));
+                        known.flatten().copied().collect()
+                    }
+                    None => self.by_origin.get(origin).cloned().unwrap_or_default(),
+                };
+                PastRow {
+                    seq: RowSeq(seqs.value(row)),
+                    person,
+                    origin: *origin,
+                    kept,
+                    left_out: Vec::new(),
+                }
+            });
+        Ok(rows.collect())
+    }
+}

@@ -1,0 +1,305 @@
+//! What an operator changes about people, as an entry of the chain.
+//!
+//! Owns how a person is named at that place in the log, and what the built-in tables learn. Decides
+//! nothing itself: [`tagma_identity::operate`] says what can be.
+
+use std::collections::BTreeMap;
+
+use arrow::{array::RecordBatch, error::ArrowError, ipc::writer::StreamWriter};
+use tagma_core::{
+    ErrorKind, OneId, ShardId, Term,
+    catalog::{
+        Catalog, DeleteTable, DropTable, PeopleList, PeopleOperation, ProducerId, TableDeletion,
+    },
+    journal::{DeletionStep, IDENTITIES, MERGES, Retraction, SectionParts},
+    limits::ORIGINS_PER_UNMERGE,
+    schema::Name,
+};
+use tagma_identity::{IdentifierHash, IdentityMap, Layer, operate};
+
+use super::entry::BuiltPeople;
+use crate::{
+    Error, Result,
+    write::built_in_rows::{Identities, Merges},
+};
+
+/// What an operator asks for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PeopleChange {
+    /// Two people become one.
+    Merge(NamedPerson, NamedPerson),
+    /// The merge of a person is undone: of the OneID, or of the one that an identifier came to
+    /// first.
+    Unmerge(NamedPerson),
+    /// Two people may be joined again.
+    Lift(NamedPerson, NamedPerson),
+    /// An identifier becomes nobody's.
+    Unbind(NamedIdentifier),
+    /// An identifier leaves quarantine.
+    Release(NamedIdentifier),
+    /// A load is undone: its rows are nobody's.
+    Retract(ProducerId),
+    /// A table is deleted: its rows no longer count.
+    DeleteTable(DeleteTable),
+    /// The rows of a deleted table are removed.
+    DropTable(DropTable),
+}
+
+/// A person, by whatever name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum NamedPerson {
+    /// By number.
+    OneId(OneId),
+    /// By an identifier.
+    Identifier(NamedIdentifier),
+}
+
+/// An identifier that somebody wrote.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NamedIdentifier {
+    /// Its type.
+    pub kind: String,
+    /// Its normalised value.
+    pub value: String,
+    /// What the map knows it by.
+    pub hash: IdentifierHash,
+}
+
+/// What a change is made of before it is laid out.
+type Parts = (Layer, PeopleOperation, BTreeMap<ShardId, SectionParts>);
+
+/// Lays out a change upon `map`; everything of the chain is applied in `catalog`.
+///
+/// # Errors
+/// Those of [`operate`], NotFound for a name that nobody has, those of [`Catalog::undoable`].
+pub fn build_change(
+    change: &PeopleChange,
+    catalog: &Catalog,
+    map: &IdentityMap,
+    place: (Term, u64),
+) -> Result<BuiltPeople> {
+    let (layer, operation, sections) = match change {
+        PeopleChange::Merge(a, b) => merge(map, a, b)?,
+        PeopleChange::Unmerge(_) if !catalog.pending_undos.is_empty() => {
+            return Err(unsettled(
+                "cannot unmerge while identities are being repaired after an undone load",
+            ));
+        }
+        PeopleChange::Unmerge(_) if catalog.running_reresolution().is_some() => {
+            return Err(unsettled("cannot unmerge while a re-resolution is running"));
+        }
+        PeopleChange::Unmerge(person) => unmerge(map, person)?,
+        PeopleChange::Lift(a, b) => lift(map, a, b)?,
+        PeopleChange::Unbind(identifier) => unbind(map, identifier)?,
+        PeopleChange::Release(identifier) => {
+            let layer = operate::release(map, identifier.hash);
+            let layer = layer.map_err(|error| refused(&error, Some(identifier)))?;
+            (layer, PeopleOperation::Release, BTreeMap::new())
+        }
+        PeopleChange::Retract(load) => retract(catalog, *load)?,
+        PeopleChange::DeleteTable(delete) => delete_table(catalog, delete, place.1)?,
+        PeopleChange::DropTable(step) => drop_table(catalog, step)?,
+    };
+    let layer = match undone_loads(change, catalog).as_slice() {
+        [] => layer,
+        loads => operate::release_shared(map, loads).map_err(|error| refused(&error, None))?,
+    };
+    let mut built = BuiltPeople::new(place, layer, &sections);
+    if let PeopleOperation::Merge { loser, .. } = operation {
+        built.entry.decided = PeopleList::new([loser]);
+    }
+    built.entry.operation = Some(operation);
+    Ok(built)
+}
+
+/// The loads whose rows a change retracts. The values that they quarantined are released, which is
+/// all that such a change does to the identity map.
+fn undone_loads(change: &PeopleChange, catalog: &Catalog) -> Vec<u64> {
+    match change {
+        PeopleChange::Retract(load) => vec![load.0],
+        PeopleChange::DeleteTable(delete) => catalog
+            .loads_of(&delete.table)
+            .map(|(id, _)| id.0)
+            .collect(),
+        _ => Vec::new(),
+    }
+}
+
+fn merge(map: &IdentityMap, a: &NamedPerson, b: &NamedPerson) -> Result<Parts> {
+    let (a, b) = (origin(map, a)?, origin(map, b)?);
+    let joined = operate::merge(map, a, b).map_err(|error| refused(&error, None))?;
+    let mut rows = Merges::default();
+    rows.push_said(joined.loser, joined.survivor, 0);
+    let rows = rows.into_batch().and_then(|rows| table(MERGES, &rows));
+    let mut section = SectionParts {
+        tables: vec![rows.map_err(internal)?],
+        ..SectionParts::default()
+    };
+    // Who gets rows lives, even where a load was undone that had made the person.
+    section.people.revived.push(joined.survivor.ordinal());
+    let operation = PeopleOperation::Merge {
+        loser: joined.loser,
+        survivor: joined.survivor,
+    };
+    let sections = BTreeMap::from([(joined.survivor.shard(), section)]);
+    Ok((joined.layer, operation, sections))
+}
+
+fn unmerge(map: &IdentityMap, person: &NamedPerson) -> Result<Parts> {
+    let loser = origin(map, person)?;
+    let parted = operate::unmerge(map, loser).map_err(|error| refused(&error, None))?;
+    if parted.origins.len() > ORIGINS_PER_UNMERGE {
+        let message = format!(
+            "{loser} consists of {} people, but one unmerge can restore at most \
+             {ORIGINS_PER_UNMERGE}: first unmerge the people who were merged into it",
+            parted.origins.len()
+        );
+        return Err(Error::new(ErrorKind::Exhausted, message));
+    }
+    let mut section = SectionParts::default();
+    section.people.revived.push(loser.ordinal());
+    let operation = PeopleOperation::Unmerge {
+        loser,
+        holder: parted.person,
+        origins: PeopleList::new(parted.origins),
+    };
+    let sections = BTreeMap::from([(loser.shard(), section)]);
+    Ok((parted.layer, operation, sections))
+}
+
+fn lift(map: &IdentityMap, a: &NamedPerson, b: &NamedPerson) -> Result<Parts> {
+    let (a, b) = (origin(map, a)?, origin(map, b)?);
+    let layer = operate::lift(map, a, b).map_err(|error| refused(&error, None))?;
+    let operation = PeopleOperation::Lift {
+        first: map.forest().root(a),
+        second: map.forest().root(b),
+    };
+    Ok((layer, operation, BTreeMap::new()))
+}
+
+fn unbind(map: &IdentityMap, identifier: &NamedIdentifier) -> Result<Parts> {
+    let unbound = operate::unbind(map, identifier.hash);
+    let unbound = unbound.map_err(|error| refused(&error, Some(identifier)))?;
+    let known = (identifier.kind.clone(), identifier.value.clone());
+    let mut rows = Identities::default();
+    let whose = (unbound.person, unbound.identifier.origin);
+    rows.push_unbound(known, identifier.hash, whose, 0);
+    let rows = rows.into_batch().and_then(|rows| table(IDENTITIES, &rows));
+    let section = SectionParts {
+        tables: vec![rows.map_err(internal)?],
+        ..SectionParts::default()
+    };
+    let operation = PeopleOperation::Unbind {
+        person: unbound.person,
+    };
+    let sections = BTreeMap::from([(unbound.person.shard(), section)]);
+    Ok((unbound.layer, operation, sections))
+}
+
+/// Every shard learns where the load's rows lie.
+fn retract(catalog: &Catalog, load: ProducerId) -> Result<Parts> {
+    let rows = catalog.undoable(load)?.rows_at.iter().flatten();
+    let retraction = Retraction {
+        load,
+        rows: rows.copied().collect(),
+    };
+    let section = SectionParts {
+        retracted: Some(retraction),
+        ..SectionParts::default()
+    };
+    let sections = catalog.shards.keys().map(|shard| (*shard, section.clone()));
+    let operation = PeopleOperation::Retract { load };
+    Ok((Layer::default(), operation, sections.collect()))
+}
+
+/// Every shard hides the table. The rows of its loads are retracted too, which covers what they
+/// added to built-in tables.
+fn delete_table(catalog: &Catalog, delete: &DeleteTable, chain: u64) -> Result<Parts> {
+    catalog.check_deletable(delete)?;
+    let loads = catalog.loads_of(&delete.table);
+    let rows = loads.flat_map(|(_, load)| load.rows_at.iter().flatten().copied());
+    let mut rows: Vec<(i64, i64)> = rows.collect();
+    rows.sort_unstable();
+    let load = TableDeletion::id(chain);
+    let section = SectionParts {
+        retracted: Some(Retraction { load, rows }),
+        deletion: Some(DeletionStep::Hide(delete.table.clone())),
+        ..SectionParts::default()
+    };
+    let sections = catalog.shards.keys().map(|shard| (*shard, section.clone()));
+    let operation = PeopleOperation::DeleteTable(Box::new(delete.clone()));
+    Ok((Layer::default(), operation, sections.collect()))
+}
+
+fn drop_table(catalog: &Catalog, step: &DropTable) -> Result<Parts> {
+    let deletion = catalog.table_deletions.get(&step.deletion);
+    let Some(deletion) = deletion.filter(|deletion| deletion.undone.settled.is_none()) else {
+        let message = "the deletion of the table has already finished";
+        return Err(Error::new(ErrorKind::Conflict, message));
+    };
+    let section = SectionParts {
+        deletion: Some(DeletionStep::Drop(deletion.schema.name.clone())),
+        ..SectionParts::default()
+    };
+    let sections = catalog.shards.keys().map(|shard| (*shard, section.clone()));
+    let operation = PeopleOperation::DropTable(step.clone());
+    Ok((Layer::default(), operation, sections.collect()))
+}
+
+/// While people are settled or resolved anew, nobody is given back: rows would have to go two ways
+/// at once.
+fn unsettled(why: &str) -> Error {
+    Error::new(ErrorKind::Unavailable, format!("{why}: try again shortly"))
+}
+
+/// The OneID that a name came to first.
+fn origin(map: &IdentityMap, name: &NamedPerson) -> Result<OneId> {
+    match name {
+        NamedPerson::OneId(oneid) => Ok(*oneid),
+        NamedPerson::Identifier(identifier) => {
+            let known = map.lookup(identifier.hash);
+            let known = known.map_err(|error| Error::wrap(error.kind(), &error))?;
+            known
+                .map(|known| known.oneid)
+                .ok_or_else(|| unknown(identifier))
+        }
+    }
+}
+
+fn unknown(identifier: &NamedIdentifier) -> Error {
+    let message = format!(
+        "no person has the identifier {}:{}",
+        identifier.kind, identifier.value
+    );
+    Error::new(ErrorKind::NotFound, message)
+}
+
+fn refused(error: &operate::Error, identifier: Option<&NamedIdentifier>) -> Error {
+    match (error, identifier) {
+        (operate::Error::UnknownIdentifier, Some(identifier)) => unknown(identifier),
+        (operate::Error::NotQuarantined(_), Some(identifier)) => {
+            let NamedIdentifier { kind, value, .. } = identifier;
+            let message = format!("{kind}:{value} is not in quarantine");
+            Error::new(error.kind(), message)
+        }
+        _ => Error::wrap(error.kind(), error),
+    }
+}
+
+/// A built-in table with its stream.
+///
+/// # Errors
+/// Those of Arrow.
+pub(crate) fn table(
+    name: &str,
+    rows: &RecordBatch,
+) -> std::result::Result<(Name, Vec<u8>), ArrowError> {
+    let mut writer = StreamWriter::try_new(Vec::new(), rows.schema_ref())?;
+    writer.write(rows)?;
+    let name = Name::new(name).expect("a name");
+    Ok((name, writer.into_inner()?))
+}
+
+fn internal(error: ArrowError) -> Error {
+    Error::wrap(ErrorKind::Internal, &error)
+}

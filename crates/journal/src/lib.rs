@@ -1,0 +1,35 @@
+//! Builds the journal's objects and entries from rows. Pure and synchronous: the only input beside
+//! its arguments is the random nonce of an object.
+//!
+//! ```text
+//! RawWrite ─▶ Preparer ─▶ PreparedWrite ─▶ build_batch ─▶ BuiltBatch  ─┬▶ JournalObject
+//! rows of people, or a PeopleChange ─▶ build_change, … ─▶ BuiltPeople ─┘
+//! ```
+//!
+//! Must not order, store or propose entries: the coordinator's sequencer does. The coordinator is
+//! not optimized for speed, so public functions here are neither generic nor `#[inline]`. That
+//! keeps their loops over rows in this crate.
+
+mod compression;
+mod identity;
+mod object;
+mod write;
+
+pub use tagma_core::error::{ServiceError as Error, ServiceResult as Result};
+
+pub use self::compression::{decompress, is_compressed};
+pub use self::identity::apply_merges::{MergedRows, UnmergedRows, build_landing};
+pub use self::identity::dropped_identifiers::identifiers_of;
+pub use self::identity::entry::BuiltPeople;
+pub use self::identity::history::{PeopleHistory, ReresolveContext, foresee};
+pub use self::identity::operations::{NamedIdentifier, NamedPerson, PeopleChange, build_change};
+pub use self::identity::people_rows::PeopleContext;
+pub use self::identity::reresolve::build_reresolution;
+pub use self::identity::undo_repair::{AffectedPeople, build_settling};
+pub use self::object::{JournalObject, ObjectLayout};
+pub use self::write::build::{BatchContext, BuiltBatch, build_batch};
+pub use self::write::dead_letter_rows::{ReplayedLetters, StoredDeadLetter};
+pub use self::write::dead_row::DeadRow;
+pub use self::write::prepare::Preparer;
+pub use self::write::request::{PreparedWrite, RawWrite};
+pub use self::write::single_rows::{RowValue, SingleRow};

@@ -1,0 +1,22 @@
+//! The write path: from a client's rows to the journal object of a batch.
+//!
+//! `prepare` validates and hashes one request; `build` resolves a batch of them and lays it out.
+
+mod batch_rows;
+pub(crate) mod build;
+pub(crate) mod built_in_rows;
+mod checks;
+mod cleared;
+pub(crate) mod dead_letter_rows;
+pub(crate) mod dead_row;
+#[cfg(test)]
+mod fixture;
+mod hidden_columns;
+mod original;
+pub(crate) mod prepare;
+mod repeated;
+mod replayed_ranges;
+pub(crate) mod request;
+pub(crate) mod single_rows;
+mod stored_columns;
+mod tally;

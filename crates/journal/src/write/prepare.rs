@@ -1,0 +1,435 @@
+//! From a client's rows to a write that the sequencer can resolve: types checked, identifiers
+//! normalised and hashed, rows that cannot count set aside.
+
+use std::sync::Arc;
+
+use arrow::{
+    array::{Array, AsArray, BooleanArray, RecordBatch, StringArray},
+    compute::filter_record_batch,
+    datatypes::Schema,
+};
+use tagma_core::{
+    ErrorKind, ErrorReason,
+    catalog::{Catalog, ProducerId},
+    limits::{
+        POSITION_BYTES_MAX, REFERENCE_BYTES_MAX, REFERENCE_COPIES_BYTES_MAX, ROWS_PER_ENTRY_MAX,
+    },
+    quality::{LoadCounts, Reason},
+    schema::{Name, TableSchema},
+    time::{self, Zone},
+};
+use tagma_identity::{HashKey, Normalized, RecordIdentifier, TypeRule};
+
+use super::{
+    checks::Checks,
+    dead_row::DeadRow,
+    repeated::Repeated,
+    request::{PreparedWrite, RawWrite, RowIdentifier},
+    single_rows::{self, SingleRows},
+    stored_columns,
+    tally::Tally,
+};
+use crate::{Error, Result};
+
+/// Prepares writes by the definitions of one catalog.
+pub struct Preparer<'a> {
+    catalog: &'a Catalog,
+    key: &'a HashKey,
+}
+
+/// An identifier column of a request: the rule of its type, its values, and what it has named.
+struct IdentifierColumn {
+    rule: TypeRule,
+    kind: Name,
+    name: String,
+    values: StringArray,
+    repeated: Repeated,
+}
+
+impl<'a> Preparer<'a> {
+    /// Prepares by `catalog`, hashing with `key`.
+    pub fn new(catalog: &'a Catalog, key: &'a HashKey) -> Self {
+        Self { catalog, key }
+    }
+
+    /// Checks types, normalises, hashes.
+    ///
+    /// # Errors
+    /// NotFound for an unknown table or producer, Invalid for rows of other columns or types.
+    pub fn prepare(&self, raw: RawWrite) -> Result<PreparedWrite> {
+        self.prepare_shared(Arc::new(raw))
+    }
+
+    /// Prepares the request of a write that was prepared by other definitions.
+    ///
+    /// # Errors
+    /// As [`Preparer::prepare`].
+    pub fn prepare_again(&self, write: PreparedWrite) -> Result<PreparedWrite> {
+        self.prepare_shared(write.raw)
+    }
+
+    fn prepare_shared(&self, raw: Arc<RawWrite>) -> Result<PreparedWrite> {
+        let table = self.writable_table(&raw)?;
+        let bytes = raw.bytes();
+        refuse_long_position(&raw)?;
+        let SingleRows {
+            rows,
+            numbers,
+            places,
+            dead,
+        } = self.read(&raw, &table)?;
+        refuse_too_many(rows.num_rows() + dead.len())?;
+        let columns = stored_columns::stored_columns(&table, &rows)?;
+        let copies = self.copies(&raw, &table, bytes as u64)?;
+        let mut identifier_columns = self.identifier_columns(&table, &rows)?;
+        let checks = Checks::of(&table, &columns);
+        let is_resolved = table.kind.is_of_people() && raw.people.is_none();
+        let mut write = PreparedWrite {
+            producer: raw.producer,
+            epoch: raw.epoch,
+            sequence: raw.sequence,
+            source: self.source(&raw)?,
+            table: table.clone(),
+            columns: columns.slice(0, 0),
+            source_rows: Vec::with_capacity(rows.num_rows()),
+            identifiers: Vec::with_capacity(rows.num_rows() * identifier_columns.len()),
+            values: String::new(),
+            ends: Vec::with_capacity(rows.num_rows()),
+            dead,
+            counts: None,
+            bytes,
+            copies,
+            raw,
+            types: self.catalog.identifiers.clone(),
+        };
+        let mut counts = Vec::with_capacity(rows.num_rows());
+        let mut tally = Tally::new(identifier_columns.len());
+        for (row, number) in numbers.into_iter().enumerate() {
+            let verdict = match checks.unfit(row) {
+                Some(unfit) => Err(unfit),
+                None if !is_resolved => Ok(()),
+                None => self.identify(row, &mut identifier_columns, &mut write, &mut tally),
+            };
+            counts.push(verdict.is_ok());
+            match verdict {
+                Ok(()) => {
+                    write.source_rows.push(number);
+                    if is_resolved {
+                        write.ends.push(write.identifiers.len());
+                    }
+                }
+                Err((why, reason)) => {
+                    tally.refuse(why);
+                    let given = places.get(row).and_then(|place| write.raw.rows.get(*place));
+                    let original = match given {
+                        Some(given) => single_rows::original(&table, given),
+                        None => tagma_cells::original_of_row(&rows, row),
+                    };
+                    write.dead.push(DeadRow {
+                        source_row: number,
+                        reason,
+                        original,
+                    });
+                }
+            }
+        }
+        write.dead.sort_by_key(|dead| dead.source_row);
+        write.counts = self.counts(write.producer, tally, &identifier_columns);
+        write.columns = filter_record_batch(&columns, &BooleanArray::from(counts))
+            .map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
+        Ok(write)
+    }
+
+    /// The rows of a request, in whichever of the two forms they came; with those that could not
+    /// be read.
+    fn read(&self, raw: &RawWrite, table: &TableSchema) -> Result<SingleRows> {
+        if let Some(letters) = &raw.letters {
+            return letters.read(table, self.zone(table)?);
+        }
+        let mut read = match (raw.rows.is_empty(), raw.rows_ipc.is_empty()) {
+            (true, _) => {
+                let rows = read_rows(&raw.rows_ipc)?;
+                SingleRows {
+                    numbers: source_rows(raw, rows.num_rows())?,
+                    rows,
+                    places: Vec::new(),
+                    dead: Vec::new(),
+                }
+            }
+            (false, true) => {
+                let numbers = source_rows(raw, raw.rows.len())?;
+                single_rows::columns(table, self.zone(table)?, &raw.rows, &numbers)?
+            }
+            (false, false) => {
+                let message = "send either individual rows or an Arrow stream, not both";
+                return Err(Error::new(ErrorKind::Invalid, message));
+            }
+        };
+        read.dead.extend(raw.rejected.iter().cloned());
+        Ok(read)
+    }
+
+    /// The zone of the table's timestamps without offset: its own, else the cluster's.
+    fn zone(&self, table: &TableSchema) -> Result<Zone> {
+        let cluster = self.catalog.cluster.as_ref();
+        let cluster = cluster.map(|cluster| cluster.zone.as_str());
+        let name = table.timezone.as_deref().or(cluster).unwrap_or("UTC");
+        time::zone(name).map_err(|error| Error::wrap(error.kind(), &error))
+    }
+
+    fn table(&self, name: &str) -> Result<Arc<TableSchema>> {
+        let folded = name.to_lowercase();
+        let found = self.catalog.table_at(&folded, self.catalog.applied);
+        found.cloned().map(Arc::new).ok_or_else(|| {
+            let message =
+                format!("table `{name}` does not exist: declare it, or load with --create");
+            Error::new(ErrorKind::NotFound, message)
+        })
+    }
+
+    /// The request's table. A client may use neither the outcomes table nor its producer.
+    fn writable_table(&self, raw: &RawWrite) -> Result<Arc<TableSchema>> {
+        let table = self.table(&raw.table)?;
+        if raw.people.is_some() {
+            return Ok(table);
+        }
+        self.catalog.check_user_table(&table.name)?;
+        if self.catalog.outcomes_writer() == Some(raw.producer) {
+            let message = format!("producer {} is internal: open your own", raw.producer.0);
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        self.check_generation(raw, &table)?;
+        Ok(table)
+    }
+
+    /// Rejects a Kafka stream that started before its table was deleted and created again. Its
+    /// offsets belong to the deleted table, so it would send these rows again after a restart.
+    fn check_generation(&self, raw: &RawWrite, table: &TableSchema) -> Result<()> {
+        let catalog = &self.catalog;
+        let generation = catalog.table_generation(&table.name, catalog.applied).0;
+        let producer = catalog.producers.get(&raw.producer);
+        let stream = producer.and_then(|producer| producer.stream_name());
+        // The name is `kafka/CLUSTER/TOPIC[@GENERATION]/PARTITION/TABLE`.
+        let is_stale =
+            |name: &str| name.starts_with("kafka/") && !name.contains(&format!("@{generation}/"));
+        if generation == 0 || !stream.is_some_and(is_stale) {
+            return Ok(());
+        }
+        let message = format!(
+            "table `{}` was deleted and created again after this stream started: restart it",
+            table.name
+        );
+        Err(Error::new(ErrorKind::Invalid, message))
+    }
+
+    /// How often the rows of a request of so many `bytes` are stored.
+    ///
+    /// # Errors
+    /// Exhausted where a reference table would become too large to be copied to every shard.
+    fn copies(&self, raw: &RawWrite, table: &TableSchema, bytes: u64) -> Result<usize> {
+        if table.kind.is_of_people() {
+            return Ok(1);
+        }
+        let cluster = self.catalog.cluster.as_ref();
+        let shards = cluster.map_or(1, |cluster| cluster.shard_count.max(1));
+        let producer = self.catalog.producers.get(&raw.producer);
+        let is_taken = producer.is_some_and(|producer| raw.sequence <= producer.last_sequence);
+        let exhausted = |message| Err(Error::new(ErrorKind::Exhausted, message));
+        if bytes > REFERENCE_COPIES_BYTES_MAX / u64::from(shards) {
+            return exhausted(format!(
+                "a request of {bytes} bytes is too large for reference table `{}`: it is copied to \
+                 each of {shards} shards, and the limit for all copies together is \
+                 {REFERENCE_COPIES_BYTES_MAX} bytes; send smaller requests, or make it a keyed \
+                 table",
+                table.name
+            ));
+        }
+        let stored = self.catalog.rows_of(&table.name).bytes;
+        // A repeated request gets its first answer.
+        if !is_taken && stored + bytes > REFERENCE_BYTES_MAX {
+            return exhausted(format!(
+                "reference table `{}` would have {} bytes including all row versions, but the \
+                 limit is {REFERENCE_BYTES_MAX} because every shard stores a copy: load into a new \
+                 table, or make it a keyed table, whose rows belong to people",
+                table.name,
+                stored + bytes
+            ));
+        }
+        Ok(usize::from(shards))
+    }
+
+    fn source(&self, raw: &RawWrite) -> Result<String> {
+        if let Some(letters) = &raw.letters {
+            return Ok(letters.source.clone());
+        }
+        let known = self.catalog.producers.get(&raw.producer).ok_or_else(|| {
+            Error::new(
+                ErrorKind::NotFound,
+                format!("producer {} does not exist", raw.producer.0),
+            )
+        })?;
+        Ok(known.load.as_ref().map_or_else(
+            || known.stream_name().unwrap_or(&known.name).to_owned(),
+            |load| load.file.clone(),
+        ))
+    }
+
+    /// What was found in the rows of a load; `None` where the producer is none.
+    fn counts(
+        &self,
+        producer: ProducerId,
+        tally: Tally,
+        columns: &[IdentifierColumn],
+    ) -> Option<LoadCounts> {
+        self.catalog.producers.get(&producer)?.load.as_ref()?;
+        Some(tally.of(columns.iter().map(|column| &column.kind)))
+    }
+
+    fn identifier_columns(
+        &self,
+        table: &TableSchema,
+        rows: &RecordBatch,
+    ) -> Result<Vec<IdentifierColumn>> {
+        let mut columns = Vec::new();
+        for (type_name, column) in &table.identifiers {
+            let declared = self.catalog.identifiers.get(type_name).ok_or_else(|| {
+                let message = format!("identifier type `{type_name}` is not declared");
+                Error::new(ErrorKind::NotFound, message)
+            })?;
+            let Some(values) = rows.column_by_name(column.as_str()) else {
+                continue;
+            };
+            let Some(values) = values.as_string_opt::<i32>() else {
+                let message = format!("identifier column `{column}` must be sent as text");
+                return Err(Error::new(ErrorKind::Invalid, message));
+            };
+            let rule = TypeRule::new(declared).map_err(|e| Error::wrap(e.kind(), &e))?;
+            columns.push(IdentifierColumn {
+                rule,
+                kind: type_name.clone(),
+                name: column.to_string(),
+                values: values.clone(),
+                repeated: Repeated::new(rows.num_rows()),
+            });
+        }
+        Ok(columns)
+    }
+
+    /// Adds the row's identifiers; the reason where none is usable.
+    fn identify(
+        &self,
+        row: usize,
+        columns: &mut [IdentifierColumn],
+        write: &mut PreparedWrite,
+        tally: &mut Tally,
+    ) -> Result<(), (Reason, String)> {
+        let start = write.identifiers.len();
+        let mut unusable = Vec::new();
+        tally.look();
+        for (number, column) in columns.iter_mut().enumerate() {
+            let values = &column.values;
+            if values.is_null(row) {
+                continue;
+            }
+            let text = values.value(row);
+            if let Some(position) = column.repeated.find(values, text) {
+                tally.count(number, &Normalized::Value(text.into()));
+                write.identifiers.push(write.identifiers[position]);
+                continue;
+            }
+            let normalized = column.rule.normalize(text);
+            tally.count(number, &normalized);
+            match normalized {
+                Normalized::Value(value) => {
+                    let number = column.rule.number();
+                    let identifier = RecordIdentifier {
+                        type_number: number,
+                        priority: column.rule.priority(),
+                        hash: self.key.hash(number, value.as_bytes()),
+                    };
+                    let start = write.values.len() as u32;
+                    write.values.push_str(&value);
+                    let value = (start, write.values.len() as u32);
+                    column.repeated.note(text, row, write.identifiers.len());
+                    write.identifiers.push(RowIdentifier { identifier, value });
+                }
+                Normalized::Empty => {}
+                Normalized::Blocked(reason) | Normalized::Invalid(reason) => {
+                    unusable.push(format!("`{}` is {reason}", column.name));
+                }
+            }
+        }
+        match (write.identifiers.len() > start, unusable.is_empty()) {
+            (true, _) => Ok(()),
+            (false, true) => Err((
+                Reason::NoIdentifier,
+                "no identifier: every identifier column is empty".to_owned(),
+            )),
+            (false, false) => Err((
+                Reason::UnusableIdentifier,
+                format!("no usable identifier: {}", unusable.join("; ")),
+            )),
+        }
+    }
+}
+
+/// Nothing at all is no rows.
+fn read_rows(stream: &bytes::Bytes) -> Result<RecordBatch> {
+    if stream.is_empty() {
+        return Ok(RecordBatch::new_empty(Arc::new(Schema::empty())));
+    }
+    tagma_cells::from_ipc(stream.clone()).map_err(|error| {
+        let message = format!("the rows are not a valid Arrow IPC stream: {error}");
+        Error::new(ErrorKind::Invalid, message)
+    })
+}
+
+/// A batch closes at half of what an entry can number, so no request may have more than that.
+fn refuse_too_many(rows: usize) -> Result<()> {
+    let most = ROWS_PER_ENTRY_MAX as usize / 2;
+    if rows <= most {
+        return Ok(());
+    }
+    let message =
+        format!("the request has {rows} rows, the limit is {most}: send smaller requests");
+    Err(Error::new(ErrorKind::Invalid, message).because(ErrorReason::TooLarge))
+}
+
+fn refuse_long_position(raw: &RawWrite) -> Result<()> {
+    let length = raw.position.as_ref().map_or(0, String::len);
+    if length <= POSITION_BYTES_MAX {
+        return Ok(());
+    }
+    let message = format!("the position has {length} bytes, the limit is {POSITION_BYTES_MAX}");
+    Err(Error::new(ErrorKind::Invalid, message).because(ErrorReason::TooLarge))
+}
+
+fn source_rows(raw: &RawWrite, rows: usize) -> Result<Vec<u64>> {
+    if raw.source_rows.is_empty() {
+        return Ok((0..rows as u64)
+            .map(|row| raw.first_row.saturating_add(row))
+            .collect());
+    }
+    if raw.source_rows.len() != rows {
+        let message = format!(
+            "the request has {} row numbers for {rows} rows: the counts must match",
+            raw.source_rows.len()
+        );
+        return Err(Error::new(ErrorKind::Invalid, message));
+    }
+    Ok(raw.source_rows.clone())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_never_has_more_rows_than_its_entry_can_number() {
+        let most = ROWS_PER_ENTRY_MAX as usize / 2;
+        assert!(refuse_too_many(most).is_ok());
+        let error = refuse_too_many(most + 1).expect_err("too many");
+        assert_eq!(error.kind(), ErrorKind::Invalid);
+        assert_eq!(error.reason(), Some(ErrorReason::TooLarge));
+    }
+}

@@ -1,0 +1,145 @@
+//! A write request: as the client sent it, and prepared for the sequencer.
+
+use std::sync::Arc;
+
+use arrow::array::RecordBatch;
+use imbl::OrdMap;
+use tagma_core::{
+    OneId,
+    catalog::{Catalog, ProducerId},
+    quality::LoadCounts,
+    schema::{IdentifierType, Name, TableSchema},
+};
+use tagma_identity::RecordIdentifier;
+
+use super::{dead_letter_rows::ReplayedLetters, dead_row::DeadRow, single_rows::SingleRow};
+
+/// A client's request as it came.
+#[derive(Debug)]
+pub struct RawWrite {
+    /// Who sends.
+    pub producer: ProducerId,
+    /// Under which epoch.
+    pub epoch: u64,
+    /// The producer's next sequence.
+    pub sequence: u64,
+    /// The table's name.
+    pub table: String,
+    /// Arrow IPC stream.
+    pub rows_ipc: bytes::Bytes,
+    /// Number of the first row in the source.
+    pub first_row: u64,
+    /// Row numbers where they are not consecutive.
+    pub source_rows: Vec<u64>,
+    /// Rows that the client could not read.
+    pub rejected: Vec<DeadRow>,
+    /// Rows one by one, instead of the stream.
+    pub rows: Vec<SingleRow>,
+    /// Where the sender stands in its source once the rows are taken.
+    pub position: Option<String>,
+    /// Dead letters, which are read again instead of rows.
+    pub letters: Option<ReplayedLetters>,
+    /// The OneID of each row of the outcomes table; `None` for rows that name identifiers.
+    pub people: Option<Vec<OneId>>,
+}
+
+impl RawWrite {
+    /// Bytes of its rows.
+    pub(crate) fn bytes(&self) -> usize {
+        let single = self.rows.iter().map(SingleRow::bytes).sum::<usize>();
+        self.rows_ipc.len() + single + self.letters.as_ref().map_or(0, ReplayedLetters::bytes)
+    }
+}
+
+/// A write that is ready to be resolved.
+#[derive(Debug)]
+pub struct PreparedWrite {
+    /// Who sends.
+    pub producer: ProducerId,
+    /// Under which epoch.
+    pub epoch: u64,
+    /// The producer's next sequence.
+    pub sequence: u64,
+    /// Where the rows come from, for dead letters.
+    pub(crate) source: String,
+    /// The table.
+    pub(crate) table: Arc<TableSchema>,
+    /// Stored columns of the rows that count, in the schema's order.
+    pub columns: RecordBatch,
+    /// Source row numbers of the same rows.
+    pub source_rows: Vec<u64>,
+    /// Identifiers of the same rows, one row after the other.
+    pub(crate) identifiers: Vec<RowIdentifier>,
+    /// Their normalised values; rows that name the same mostly share one.
+    pub(crate) values: String,
+    /// Where each row's identifiers end; empty where rows are of nobody: they are not resolved.
+    pub(crate) ends: Vec<usize>,
+    /// Rows that go to no table.
+    pub dead: Vec<DeadRow>,
+    /// What was found in the rows, where they are those of a file.
+    pub counts: Option<LoadCounts>,
+    /// Bytes of the request.
+    pub bytes: usize,
+    /// How often its rows lie in the batch: once for each shard, where they are of nobody.
+    pub copies: usize,
+    /// The request, to be prepared again where definitions have changed since.
+    pub(crate) raw: Arc<RawWrite>,
+    /// The identifier types that it was prepared by.
+    pub(crate) types: OrdMap<Name, IdentifierType>,
+}
+
+impl PreparedWrite {
+    /// Whether `catalog` has the very definitions that this was prepared by.
+    pub fn is_current(&self, catalog: &Catalog) -> bool {
+        let table = catalog.table_at(self.table.name.as_str(), catalog.applied);
+        table == Some(self.table.as_ref())
+            && (self.types.ptr_eq(&catalog.identifiers) || self.types == catalog.identifiers)
+    }
+
+    /// Where the sender stands in its source once the rows are taken, if it tells.
+    pub fn position(&self) -> Option<&str> {
+        self.raw.position.as_deref()
+    }
+
+    /// Dead letters that were read again: then rows have the letters' numbers instead of those in
+    /// their source.
+    pub(crate) fn letters(&self) -> Option<&ReplayedLetters> {
+        self.raw.letters.as_ref()
+    }
+
+    /// The OneID of each row, if the rows are addressed by OneID and not resolved.
+    pub(crate) fn people(&self) -> Option<&[OneId]> {
+        self.raw.people.as_deref()
+    }
+
+    /// Whether writing it would change anything.
+    pub fn changes_something(&self) -> bool {
+        let is_news = |dead: &DeadRow| {
+            let known = self
+                .letters()
+                .and_then(|letters| letters.get(dead.source_row));
+            known.is_none_or(|letter| letter.reason != dead.reason)
+        };
+        !self.source_rows.is_empty() || self.dead.iter().any(is_news)
+    }
+
+    /// The normalised value of one of its identifiers.
+    pub(super) fn value_of(&self, known: &RowIdentifier) -> &str {
+        &self.values[known.value.0 as usize..known.value.1 as usize]
+    }
+
+    /// Identifiers of a row.
+    pub(crate) fn identifiers_of(&self, row: usize) -> &[RowIdentifier] {
+        let start = if row == 0 { 0 } else { self.ends[row - 1] };
+        &self.identifiers[start..self.ends[row]]
+    }
+}
+
+/// An identifier of a row: the hash that counts, and the value for the `identities` table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct RowIdentifier {
+    /// Type, priority, hash.
+    pub(crate) identifier: RecordIdentifier,
+    /// Where the value begins and ends: [`PreparedWrite::value_of`].
+    pub(crate) value: (u32, u32),
+}

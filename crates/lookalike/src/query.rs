@@ -1,0 +1,179 @@
+//! Lookalikes on request: the report, and the top people as a static list.
+
+use tagma_core::{
+    ErrorKind, LogIndex,
+    access::Label,
+    catalog::{DataObject, Frozen, RequestId},
+    schema::{LookalikeModel, Name},
+    segment::{Expr, ExpressionInput, print},
+};
+use tagma_insight::{Error, Result};
+
+use crate::{
+    Host, Report, Snapshot,
+    features::requested,
+    training::{TrainedModel, TrainingSpec},
+};
+
+/// The people whom a lookalike resembles.
+pub enum LookalikeSource {
+    /// The people of an expression.
+    Audience(ExpressionInput),
+    /// The partner audience with this name.
+    Partner(String),
+    /// A `lookalike` tag, which also gives the other options.
+    ScoreTag(String),
+}
+
+/// A model as a client specifies it.
+pub struct LookalikeQuery {
+    /// The people to resemble.
+    pub source: LookalikeSource,
+    /// The tags to use; empty: all suitable ones.
+    pub tags: Vec<String>,
+    /// The tags not to use.
+    pub exclude: Vec<String>,
+    /// The training method.
+    pub model: LookalikeModel,
+    /// Whether people of the source can be chosen.
+    pub include_source: bool,
+}
+
+/// Trains and evaluates a model, and explains the score of `person` unless that is empty.
+///
+/// # Errors
+/// Invalid for too few people or no usable tags; NotFound for unknown names.
+#[tagma_macros::boxed]
+pub async fn report(
+    host: &dyn Host,
+    query: LookalikeQuery,
+    features: usize,
+    person: &str,
+) -> Result<Report> {
+    let (point, spec) = resolve(host, query).await?;
+    let mut explained = None;
+    if !person.is_empty() {
+        explained = Some(point.find_person(person).await?);
+    }
+    let _permit = point.admit().await?;
+    let trained = TrainedModel::train(&*point, spec).await?;
+    let mut report = trained.report(features).await?;
+    if let Some(person) = explained {
+        report.explanation = Some((person, trained.explain(person).await?));
+    }
+    Ok(report)
+}
+
+/// Saves the `size` people with the highest scores, and returns how many there are.
+///
+/// # Errors
+/// As [`report`]; AlreadyExists for the name.
+#[tagma_macros::boxed]
+pub async fn save(
+    host: &dyn Host,
+    query: LookalikeQuery,
+    size: u64,
+    name: &str,
+    request: Option<RequestId>,
+) -> Result<(LogIndex, u64)> {
+    host.await_leadership().await;
+    let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+    if size == 0 {
+        return Err(Error::new(ErrorKind::Invalid, "`size` must be at least 1"));
+    }
+    let (point, spec) = resolve(host, query).await?;
+    let _permit = point.admit().await?;
+    let trained = TrainedModel::train(&*point, spec).await?;
+    let sets = vec![trained.candidates()];
+    let scores = trained
+        .score(sets.clone(), trained.score_spec(None))
+        .await?;
+    let selecting = trained.score_spec(Some(scores.histograms[0].selection(size)));
+    let people = trained.score(sets, selecting).await?.top(size as usize);
+    let frozen = Frozen {
+        index: trained.point.index(),
+        as_of: trained.point.as_of(),
+        expr: format!("lookalike of {}", print(&trained.spec.source)),
+        label: Some(label(&trained).await),
+        partner: None,
+    };
+    host.create_list(name, people, frozen, request).await
+}
+
+/// The label of the chosen people. A ranking of all people does not show who matched a partner.
+async fn label(trained: &TrainedModel<'_>) -> Label {
+    let spec = &trained.spec;
+    let lineage = trained.point.current_lineage().await;
+    let mut label = Label::LOWEST;
+    if spec.min_group_size.is_none() || !spec.include_source {
+        label = lineage.label_of(&spec.source);
+    }
+    for feature in &trained.model.features {
+        let tag = DataObject::Tag(spec.bound.tags[feature.slot].name.clone());
+        label = label.join(lineage.label(&tag));
+    }
+    label
+}
+
+async fn resolve(
+    host: &dyn Host,
+    query: LookalikeQuery,
+) -> Result<(Box<dyn Snapshot>, TrainingSpec)> {
+    let point = host.snapshot().await?;
+    let mut include_source = query.include_source;
+    let (bound, source, min_group_size) = match query.source {
+        LookalikeSource::ScoreTag(name) => return of_score_tag(point, &name),
+        LookalikeSource::Audience(audience) => {
+            let source = audience.read()?;
+            (point.bind(&[&source])?, source, None)
+        }
+        LookalikeSource::Partner(_) if query.model != LookalikeModel::NaiveBayes => {
+            let message = "a partner audience requires the model `naive_bayes`, whose \
+                           weights for small groups can be withheld";
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        LookalikeSource::Partner(name) => {
+            let partner = point.partner_source(&name)?;
+            // Otherwise, the matched people would be those whom the largest list lacks.
+            include_source |= point
+                .catalog()
+                .list_at(partner.name.as_str(), point.index())
+                .is_none();
+            (
+                partner.bound,
+                Expr::List(partner.name),
+                Some(partner.min_group_size),
+            )
+        }
+    };
+    let spec = TrainingSpec {
+        source,
+        bound,
+        tags: requested(&*point, &query.tags, &query.exclude)?,
+        method: query.model,
+        include_source,
+        min_group_size,
+    };
+    Ok((point, spec))
+}
+
+fn of_score_tag(point: Box<dyn Snapshot>, name: &str) -> Result<(Box<dyn Snapshot>, TrainingSpec)> {
+    let tag = point
+        .catalog()
+        .tag_called(&name.to_lowercase(), point.index());
+    let tag = tag
+        .ok_or_else(|| Error::unknown("tag", name, None))?
+        .clone();
+    let Some(form) = tag.lookalike() else {
+        let message = format!("tag `{name}` is not a lookalike tag");
+        return Err(Error::new(ErrorKind::Invalid, message));
+    };
+    let zone = tag
+        .timezone
+        .as_deref()
+        .unwrap_or(point.cluster_zone())
+        .to_owned();
+    let point = point.in_zone(zone);
+    let spec = TrainingSpec::of_form(&*point, form)?;
+    Ok((point, spec))
+}

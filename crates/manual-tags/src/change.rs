@@ -1,0 +1,245 @@
+//! Validates a change of a manual tag, finds its people, and waits until the tag includes it.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use futures::TryStreamExt;
+use tagma_core::{
+    Diagnostic, ErrorKind, LogIndex, OneId,
+    access::Permission,
+    schema::{ManualForm, Name, Sensitivity, TagDefinition, TagKind},
+    segment::nearest,
+    time::{self, MICROS_PER_DAY, TimestampText},
+};
+use tokio::time::{Instant, timeout_at};
+
+use crate::{Audience, Error, Freshness, Host, Result, Snapshot, rows::ChangeRows};
+
+const NOTE_CHARS_MAX: usize = 500;
+
+/// Maximum number of set elements in one change.
+const ELEMENTS_MAX: usize = 100;
+
+/// Shorter than a client's default timeout, after which it would repeat the change.
+const PUBLISH_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Whose value changes.
+pub enum ManualTarget {
+    /// `TYPE:VALUE` or `oneid:N`.
+    Person(String),
+    /// A segment expression.
+    Audience(String),
+}
+
+/// A change as a user requests it.
+pub struct ManualUpdate {
+    /// The tag's name, in any case.
+    pub tag: String,
+    /// Whose value changes.
+    pub target: ManualTarget,
+    /// One value, or the elements of a set. Empty to remove the value of a tag that is not a set.
+    pub values: Vec<String>,
+    /// Whether the values are removed instead of set.
+    pub remove: bool,
+    /// A date, a timestamp or `never`. Empty: the tag's default.
+    pub expires: String,
+    /// The reason for the change; may be empty.
+    pub note: String,
+}
+
+/// A change that is stored.
+#[derive(Debug, PartialEq, Eq)]
+pub struct StoredUpdate {
+    /// The number of people that it applies to.
+    pub people: u64,
+    /// The index from which the tag includes it or, if it is unpublished, the index of its rows.
+    pub index: LogIndex,
+    /// Why the tag does not include it yet.
+    pub unpublished: Option<String>,
+}
+
+/// Stores a change for all of its people, or for none.
+///
+/// # Errors
+/// NotFound for a tag or person that the caller cannot see; Invalid; PermissionDenied.
+#[tagma_macros::boxed]
+pub async fn set_value(host: &dyn Host, update: ManualUpdate) -> Result<StoredUpdate> {
+    let deadline = Instant::now() + PUBLISH_TIMEOUT;
+    let applied = host.catalog().applied;
+    let point = host.snapshot(Freshness::AtLeast(applied)).await?;
+    let name = update.tag.to_lowercase();
+    let Some(tag) = point.catalog.tag_called(&name, point.index) else {
+        return Err(unknown_tag(&point, &name));
+    };
+    let (Some(form), Some(table)) = (tag.manual(), tag.manual_table()) else {
+        return Err(invalid(format!(
+            "tag `{name}` is computed: only a tag that is defined with `manual` can be set by hand"
+        )));
+    };
+    host.authorize_write(&table.name).await?;
+    if update.note.chars().count() > NOTE_CHARS_MAX {
+        return Err(invalid(format!(
+            "a note must have at most {NOTE_CHARS_MAX} characters"
+        )));
+    }
+    let zone = tag.timezone.as_ref().unwrap_or(&point.cluster_zone);
+    let rows = ChangeRows {
+        table,
+        values: values(tag, form, &update)?,
+        remove: update.remove,
+        expires: expiry(form, &update, zone, host.now())?,
+        author: host.author(),
+        note: Some(update.note).filter(|note| !note.is_empty()),
+    };
+    let people = people(host, &point, tag, update.target, rows.people_max()).await?;
+    let mut stored = StoredUpdate {
+        people: people.len() as u64,
+        index: point.index,
+        unpublished: None,
+    };
+    if !people.is_empty() {
+        stored.index = rows.write(host, people).await?;
+        match timeout_at(deadline, published(host, &tag.name, stored.index)).await {
+            Ok(Some(index)) => stored.index = index,
+            Ok(None) => {
+                stored.unpublished = Some(format!("its run failed: see `tagma tag show {name}`"));
+            }
+            Err(_) => stored.unpublished = Some("its run has not finished yet".to_owned()),
+        }
+    }
+    Ok(stored)
+}
+
+/// The value of each of a person's rows. `None` removes the value of a tag that is not a set.
+fn values(
+    tag: &TagDefinition,
+    form: &ManualForm,
+    update: &ManualUpdate,
+) -> Result<BTreeSet<Option<String>>> {
+    let (name, given) = (&tag.name, &update.values);
+    let (counts, expected) = match (tag.kind, update.remove) {
+        (TagKind::Set, _) => (1..=ELEMENTS_MAX, format!("1 to {ELEMENTS_MAX} elements")),
+        (_, false) => (1..=1, "exactly one value".to_owned()),
+        (_, true) => (0..=0, "no value".to_owned()),
+    };
+    if !counts.contains(&given.len()) {
+        return Err(invalid(format!(
+            "tag `{name}` is of kind {}, so this change must name {expected}",
+            tag.kind
+        )));
+    }
+    if given.is_empty() {
+        return Ok(BTreeSet::from([None]));
+    }
+    let mut form = form.clone();
+    if update.remove {
+        // An element that is no longer allowed can still be removed.
+        form.values.clear();
+    }
+    let accept = |text: &String| {
+        form.accept(tag.kind, text).map(Some).map_err(|expected| {
+            let shown: String = text.chars().take(64).collect();
+            let message = format!("`{shown}` is not a value of tag `{name}`: {expected}");
+            invalid_value(message, "value", &shown)
+        })
+    };
+    given.iter().map(accept).collect()
+}
+
+fn expiry(form: &ManualForm, update: &ManualUpdate, zone: &str, now: i64) -> Result<Option<i64>> {
+    let text = update.expires.as_str();
+    if update.remove || text == "never" {
+        return Ok(None);
+    }
+    if text.is_empty() {
+        return Ok(form.days.map(|days| now + i64::from(days) * MICROS_PER_DAY));
+    }
+    let parsed = time::parse_timestamp(text).and_then(|written| match written {
+        TimestampText::Instant(at) => Ok(at),
+        TimestampText::Local(at) => time::local_to_utc(at, time::zone(zone)?),
+    });
+    match parsed {
+        Ok(at) if at > now => Ok(Some(at)),
+        _ => Err(invalid_value(
+            format!("the expiry `{text}` must be a date or timestamp in the future, or `never`"),
+            "expires",
+            text,
+        )),
+    }
+}
+
+/// The people of a change, within the caller's row scope.
+async fn people(
+    host: &dyn Host,
+    point: &Snapshot,
+    tag: &TagDefinition,
+    target: ManualTarget,
+    limit: usize,
+) -> Result<Vec<OneId>> {
+    let text = match target {
+        ManualTarget::Audience(text) => text,
+        ManualTarget::Person(text) => {
+            host.require(Permission::Lookup)?;
+            return Ok(vec![point.reader.person(&text).await?]);
+        }
+    };
+    host.require(Permission::Count)?;
+    let Audience { label, mut members } = point.reader.audience(&text).await?;
+    if label.identifying {
+        return Err(invalid(format!(
+            "the audience is based on a partner audience or on raw identifiers, and tag `{}` \
+             would show its members to users without `reveal`: define a tag with `rules` instead",
+            tag.name
+        )));
+    }
+    let needed = label.sensitivity;
+    if needed > tag.sensitivity.max(Sensitivity::Internal) {
+        return Err(invalid(format!(
+            "the audience is {0}, and tag `{1}` would reveal its members: use a {0} tag",
+            needed.name(),
+            tag.name
+        )));
+    }
+    let mut people = Vec::new();
+    while let Some(page) = members.try_next().await? {
+        people.extend(page);
+        if people.len() > limit {
+            return Err(invalid(format!(
+                "nothing was changed: the audience has more than {limit} people, the limit for \
+                 this change; split it with bucket(), or define a tag with `rules`"
+            )));
+        }
+    }
+    Ok(people)
+}
+
+/// The served index of the first version that includes `written`; `None` if its run fails.
+async fn published(host: &dyn Host, tag: &Name, written: LogIndex) -> Option<LogIndex> {
+    let mut served = host.served();
+    loop {
+        let (index, catalog) = (*served.borrow_and_update(), host.catalog());
+        let version = catalog.version_at(tag.as_str(), index);
+        if let Some(version) = version.filter(|version| version.source_index >= written) {
+            return Some(version.index);
+        }
+        let failure = catalog.failing_at(tag.as_str(), index);
+        if failure.is_some_and(|failure| failure.job.0 >= written.0) {
+            return None;
+        }
+        served.changed().await.ok()?;
+    }
+}
+
+fn unknown_tag(point: &Snapshot, name: &str) -> Error {
+    let known = point.catalog.tag_names_at(point.index).into_iter();
+    let near = nearest(name, known.map(Name::as_str));
+    Error::unknown("tag", name, near)
+}
+
+fn invalid_value(message: String, key: &str, value: &str) -> Error {
+    let diagnostic = Diagnostic::invalid_value(key, value);
+    invalid(message).with_diagnostic(diagnostic)
+}
+
+fn invalid(message: String) -> Error {
+    Error::new(ErrorKind::Invalid, message)
+}

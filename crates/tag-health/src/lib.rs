@@ -1,0 +1,45 @@
+//! Tag health: which tags can be trusted, which are used, and what depends on them.
+//!
+//! Scores and lineage are derived from the catalog on request. Only the daily history and the
+//! alerts that were sent are stored. Each use case is a function that reaches the cluster only
+//! through a [`Host`], which acts for one caller.
+//!
+//! ```
+//! use tagma_tag_health::{Host, Result, health_report};
+//!
+//! async fn lowest_score(host: &dyn Host) -> Result<Option<u32>> {
+//!     let report = health_report(host, &[]).await?;
+//!     Ok(report.tags.iter().map(|tag| tag.score).min())
+//! }
+//! ```
+
+mod alerts;
+mod daily_log;
+mod findings;
+mod graph;
+mod host;
+mod impact;
+mod measurements;
+mod new_tags;
+mod open_lineage;
+mod report;
+mod sketch;
+mod usage;
+
+pub use tagma_core::error::{ServiceError as Error, ServiceResult as Result};
+
+pub use self::alerts::{TagAlert, alert_tag_owners};
+pub use self::daily_log::{TagDays, store_tag_usage};
+pub use self::findings::Finding;
+pub use self::graph::{DeliveryNode, NodeId};
+pub use self::host::{Counts, Deliveries, Host, Permit, Snapshot, View};
+pub use self::impact::{
+    Conversion, DeliveryReport, Impact, ImpactNode, PeopleNumber, count_impact, lineage_around,
+};
+pub use self::new_tags::{repeated_definitions, repeated_values};
+pub use self::open_lineage::open_lineage;
+pub use self::report::{HealthReport, TagHealth, TagHealthState, health_report, store_tag_health};
+pub use self::usage::{UsageCounter, is_coverage_query, tags_in_sql};
+
+#[cfg(test)]
+mod tests;

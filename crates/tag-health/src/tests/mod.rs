@@ -1,0 +1,6 @@
+//! The use cases, run against a host in memory.
+
+mod fake_host;
+mod lineage;
+mod new_tags;
+mod reports;

@@ -1,0 +1,60 @@
+//! Counts the requests that read each tag, in memory.
+//!
+//! A use case notes the tags on its caller, and the guard counts them once per request. Followers
+//! send their counts to the leader, which adds them to the daily log.
+
+use std::collections::BTreeMap;
+
+use parking_lot::Mutex;
+use tagma_core::{
+    LogIndex,
+    catalog::Catalog,
+    schema::Name,
+    segment::{Expr, Scalar},
+};
+
+/// The built-in table that has a column for each tag.
+const PEOPLE: &str = "people";
+
+/// Requests per tag that are not stored yet.
+#[derive(Default)]
+pub struct UsageCounter(Mutex<BTreeMap<Name, u64>>);
+
+impl UsageCounter {
+    /// Counts requests that have read a tag.
+    pub fn add(&self, tag: Name, requests: u64) {
+        *self.0.lock().entry(tag).or_default() += requests;
+    }
+
+    /// The current counts.
+    pub fn pending(&self) -> BTreeMap<Name, u64> {
+        self.0.lock().clone()
+    }
+
+    /// Removes counts that were stored or sent, and keeps those that were added meanwhile.
+    pub fn subtract(&self, done: &BTreeMap<Name, u64>) {
+        self.0.lock().retain(|tag, requests| {
+            *requests = requests.saturating_sub(done.get(tag).copied().unwrap_or(0));
+            *requests > 0
+        });
+    }
+}
+
+/// Whether a query only asks who has a tag. The tag catalog does that for every tag that it shows.
+pub fn is_coverage_query(exprs: &[&Expr]) -> bool {
+    let [Expr::Leaf(Scalar::IsNull { value, .. })] = exprs else {
+        return false;
+    };
+    matches!(**value, Scalar::Tag(_))
+}
+
+/// The tags that SQL over `people` names. `SELECT *` uses no tag in particular.
+pub fn tags_in_sql<'a>(catalog: &'a Catalog, index: LogIndex, sql: &str) -> Vec<&'a Name> {
+    let sql = sql.to_lowercase();
+    let words = sql.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+    if !words.clone().any(|word| word == PEOPLE) {
+        return Vec::new();
+    }
+    let tags = words.filter_map(|word| catalog.tag_at(word, index));
+    tags.map(|tag| &tag.name).collect()
+}
