@@ -1,4 +1,4 @@
-//! `IdentifierLimitCache`: what the map says that people have of limited types, asked once in a batch.
+//! Caches which identifiers of limited types people have, so that a batch looks each up once.
 //!
 //! The map stays as it is while a batch is resolved, and the same people come again and again: with
 //! each identifier that a record loses, and with each record that names them beside something new.
