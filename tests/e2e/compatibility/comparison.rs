@@ -20,6 +20,14 @@ const PROSE: &[&str] = &[
     "warnings",
 ];
 
+/// Commands in whose output `reason` is a code or a stored text, and not an explanation.
+const STORED_REASONS: &[&str] = &[
+    "tagma campaign",
+    "tagma deliver",
+    "tagma tag health",
+    "tagma task",
+];
+
 /// Measurements, besides the keys that end in `_ms`.
 const TIMINGS: &[&str] = &["calls_per_second", "seconds"];
 
@@ -31,10 +39,14 @@ const CLOCK_READINGS: &[&str] = &[
     "as_of",
     "at",
     "changed",
+    "completed",
+    "created",
     "ended",
+    "finished",
     "finished_at",
     "last_run",
     "started",
+    "synced",
 ];
 
 /// Keys whose values describe the running process or its files, by the start of the step.
@@ -131,7 +143,10 @@ impl Comparison<'_> {
     }
 
     fn may_differ(&self, key: &str, recorded: &Value) -> bool {
-        let is_prose = PROSE.contains(&key) && !recorded.is_object() && !has_objects(recorded);
+        let is_stored =
+            key == "reason" && STORED_REASONS.iter().any(|step| self.step.contains(step));
+        let is_prose =
+            PROSE.contains(&key) && !is_stored && !recorded.is_object() && !has_objects(recorded);
         let is_late_index = (key.ends_with("index") || INDEXES.contains(&key))
             && recorded.as_u64() >= Some(self.end.index);
         let is_late_time =

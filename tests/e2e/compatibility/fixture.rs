@@ -1,5 +1,6 @@
-//! The files of one release in `tests/fixtures/compatibility`, and servers started on them.
+//! The files of one release in `tests/fixtures/compatibility`, and data directories made from them.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -7,10 +8,10 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tagma_tests::harness::{Client, Server};
+use tagma_tests::harness::Client;
 use tempfile::TempDir;
 
-/// Holds the directories `data` and `backup`.
+/// Holds the directories `data` and `backup`, and the variables that the scripts have set.
 pub(super) const ARCHIVE: &str = "state.tar.gz";
 /// Responses to `queries.txt` from the server that wrote the archive.
 pub(super) const QUERY_RESPONSES: &str = "queries.jsonl";
@@ -81,25 +82,38 @@ impl Fixture {
     }
 }
 
-/// Starts a server on the data directory that was unpacked into `work`.
-pub(super) fn open_data_directory(work: &Path) -> Result<Server> {
-    Server::start_on(|data| {
-        fs::rename(work.join("data"), data)?;
-        // The scripts name the key for `backup restore`.
-        fs::create_dir(work.join("data"))?;
-        fs::copy(data.join("identity.key"), work.join("data/identity.key"))?;
-        Ok(())
-    })
+/// What a server starts from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// Nothing: it creates a cluster.
+    Empty,
+    /// The data directory of a fixture.
+    DataDirectory,
+    /// The backup of a fixture.
+    Backup,
 }
 
-/// Restores the backup that was unpacked into `work`, and starts a server on the result.
-pub(super) fn restore_backup(work: &Path) -> Result<Server> {
-    Server::start_on(|data| {
-        let (backup, key) = (work.join("backup"), work.join("data/identity.key"));
-        let [backup, key, data] = [&backup, &key, data].map(Path::to_string_lossy);
-        let restore = ["backup", "restore", &backup, "--key", &key, "--data", &data];
-        offline_client().ask(&restore).map(drop)
-    })
+impl Origin {
+    /// Creates the data directory `data` from the archive that was unpacked into `work`.
+    pub(super) fn prepare(self, work: &Path, data: &Path) -> Result<()> {
+        let key = work.join("data/identity.key");
+        match self {
+            Self::Empty => {}
+            Self::DataDirectory => {
+                fs::rename(work.join("data"), data)?;
+                // The scripts name the key for `backup restore`.
+                fs::create_dir(work.join("data"))?;
+                fs::copy(data.join("identity.key"), key)?;
+            }
+            Self::Backup => {
+                let backup = work.join("backup");
+                let [backup, key, data] = [&backup, &key, data].map(Path::to_string_lossy);
+                let restore = ["backup", "restore", &backup, "--key", &key, "--data", &data];
+                offline_client().ask(&restore)?;
+            }
+        }
+        Ok(())
+    }
 }
 
 /// What `backup list` reports about the backup that was unpacked into `work`.
@@ -112,4 +126,18 @@ pub(super) fn describe_backup(work: &Path) -> Result<Value> {
 /// For commands that contact no server.
 fn offline_client() -> Client {
     Client::new("http://127.0.0.1:0")
+}
+
+/// All files below a directory; none if it does not exist.
+pub(super) fn files(directory: &Path) -> BTreeSet<PathBuf> {
+    let mut found = BTreeSet::new();
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        let path = entry.path();
+        if path.is_dir() {
+            found.extend(files(&path));
+        } else {
+            found.insert(path);
+        }
+    }
+    found
 }

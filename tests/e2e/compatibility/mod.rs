@@ -5,7 +5,11 @@
 mod command_line;
 mod comparison;
 mod fixture;
+mod http;
 mod record;
 mod script;
+mod services;
+mod stored_names;
 mod stream;
 mod upgrade;
+mod variables;

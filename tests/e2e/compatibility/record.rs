@@ -1,18 +1,18 @@
 //! Records the fixture of a release. `tests/fixtures/compatibility/record.sh` starts this.
 
-use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use tagma_tests::harness::{Server, wait_until};
+use tagma_tests::harness::wait_until;
 
 use super::command_line::{format_table, read_command_line};
 use super::fixture::{
-    ARCHIVE, COMMAND_LINE, Fixture, QUERY_RESPONSES, Response, WRITE_RESPONSES, open_data_directory,
+    ARCHIVE, COMMAND_LINE, Fixture, Origin, QUERY_RESPONSES, Response, WRITE_RESPONSES, files,
 };
 use super::script::ScriptRunner;
+use super::variables::SAVED_VARIABLES;
 
 /// The environment variable that names the directory to record into.
 const VARIABLE: &str = "TAGMA_RECORD_FIXTURE";
@@ -51,9 +51,8 @@ fn record(fixture: &Fixture) -> Result<()> {
 fn record_state(fixture: &Fixture) -> Result<()> {
     let work = fixture.copy_input()?;
     let work = work.path();
-    let server = &mut Server::start_with(&FIRST_FLAGS)?;
-    let data = server.data();
-    let mut runner = ScriptRunner { server, work };
+    let mut runner = ScriptRunner::start(work, Origin::Empty, &FIRST_FLAGS)?;
+    let data = runner.server.data();
     runner.run_script("build.txt")?;
     wait_until("every kind of durable state is written", || {
         let missing = DURABLE_STATE
@@ -88,17 +87,17 @@ fn record_state(fixture: &Fixture) -> Result<()> {
         "--mtime=2026-01-01",
     ]);
     tar.arg("-czf").arg(fixture.directory.join(ARCHIVE));
-    let status = tar.args(["data", "backup"]).current_dir(work).status();
+    runner.variables.save(work)?;
+    tar.args(["data", "backup", SAVED_VARIABLES]);
+    let status = tar.current_dir(work).status();
     ensure!(status.context("cannot run tar")?.success(), "tar failed");
     Ok(())
 }
 
 fn record_writes(fixture: &Fixture) -> Result<()> {
     let work = fixture.unpack()?;
-    let work = work.path();
-    let server = &mut open_data_directory(work)?;
-    let responses = ScriptRunner { server, work }.run_script("writes.txt")?;
-    save(fixture, WRITE_RESPONSES, &responses)
+    let mut runner = ScriptRunner::start(work.path(), Origin::DataDirectory, &[])?;
+    save(fixture, WRITE_RESPONSES, &runner.run_script("writes.txt")?)
 }
 
 fn save(fixture: &Fixture, name: &str, responses: &[Response]) -> Result<()> {
@@ -108,18 +107,4 @@ fn save(fixture: &Fixture, name: &str, responses: &[Response]) -> Result<()> {
         text.push('\n');
     }
     Ok(fs::write(fixture.directory.join(name), text)?)
-}
-
-/// All files below a directory; none if it does not exist.
-fn files(directory: &Path) -> BTreeSet<PathBuf> {
-    let mut found = BTreeSet::new();
-    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-        let path = entry.path();
-        if path.is_dir() {
-            found.extend(files(&path));
-        } else {
-            found.insert(path);
-        }
-    }
-    found
 }

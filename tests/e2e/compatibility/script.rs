@@ -2,24 +2,69 @@
 //!
 //! Released fixtures depend on this syntax, so it is only ever extended.
 
-use std::fs;
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{Server, binary, wait_until};
+use tagma_tests::harness::{Server, binary, free_address, wait_until};
 
-use super::fixture::Response;
-use super::stream;
+use super::fixture::{Origin, Response};
+use super::services::Services;
+use super::variables::Variables;
+use super::{http, stored_names, stream};
+
+/// Optional: flags for every start of the server.
+const SERVER_FLAGS: &str = "server.txt";
+/// Optional: the token that steps use unless they name another.
+const ADMIN_TOKEN: &str = "admin-token.txt";
 
 /// A server, and the directory that relative paths in a script refer to.
 pub(super) struct ScriptRunner<'a> {
-    pub(super) server: &'a mut Server,
-    pub(super) work: &'a Path,
+    pub(super) server: Server,
+    pub(super) variables: Variables,
+    work: &'a Path,
+    origin: Origin,
+    services: Services,
+    flags: Vec<String>,
+    /// The delivery objects that existed before the server started.
+    old_objects: BTreeSet<PathBuf>,
 }
 
-impl ScriptRunner<'_> {
+impl<'a> ScriptRunner<'a> {
+    /// Starts a server, and the doubles of the services that it may call.
+    pub(super) fn start(work: &'a Path, origin: Origin, first_flags: &[&str]) -> Result<Self> {
+        let (services, mut variables) = (Services::start()?, Variables::load(work)?);
+        variables.set("WORK", work.to_string_lossy().into_owned());
+        variables.set("HTTP", free_address()?.to_string());
+        services.set_addresses(&mut variables);
+        let optional = |name| fs::read_to_string(work.join(name)).ok();
+        let flags = variables.expand_words(&optional(SERVER_FLAGS).unwrap_or_default())?;
+        let token = optional(ADMIN_TOKEN);
+        let mut old_objects = BTreeSet::new();
+        let server = Server::start_configured(
+            &concat(&flags, first_flags),
+            Services::secrets(),
+            token.as_deref().map(str::trim),
+            |data| {
+                origin.prepare(work, data)?;
+                old_objects = stored_names::delivery_objects(data);
+                Ok(())
+            },
+        )?;
+        Ok(Self {
+            server,
+            variables,
+            work,
+            origin,
+            services,
+            flags,
+            old_objects,
+        })
+    }
+
     /// Runs every line of a script in the working directory, except blank lines and comments.
     pub(super) fn run_script(&mut self, name: &str) -> Result<Vec<Response>> {
         let text = fs::read_to_string(self.work.join(name))?;
@@ -34,23 +79,60 @@ impl ScriptRunner<'_> {
 
     /// Runs one line and returns its output.
     pub(super) fn run_step(&mut self, step: &str) -> Result<Value> {
-        let words = split_words(step);
-        let words: Vec<&str> = words.iter().map(String::as_str).collect();
-        self.dispatch(&words).with_context(|| format!("`{step}`"))
+        let words = self.variables.expand_words(step)?;
+        let output = self.modify(&concat(&words, &[]));
+        output.with_context(|| format!("`{step}`"))
+    }
+
+    /// Handles the directives that precede another step.
+    fn modify(&mut self, words: &[&str]) -> Result<Value> {
+        match words {
+            ["@opened", step @ ..] => self.modify(step),
+            ["@restored", step @ ..] => {
+                if self.origin == Origin::Backup {
+                    self.modify(step)?;
+                }
+                Ok(Value::Null)
+            }
+            ["@only", pointer, step @ ..] => {
+                let output = self.modify(step)?;
+                let part = output.pointer(pointer).cloned();
+                part.with_context(|| format!("no {pointer} in {output}"))
+            }
+            ["@varies", keys, step @ ..] => {
+                let mut output = self.modify(step)?;
+                keys.split(',').for_each(|key| mask(&mut output, key));
+                Ok(output)
+            }
+            ["@set", name, step @ ..] => {
+                let value = text(&self.modify(step)?);
+                self.variables.set(name, value);
+                Ok(Value::Null)
+            }
+            ["@await", pointer, expected, step @ ..] => wait_until("the value appears", || {
+                let output = self.modify(step)?;
+                let is_there = output.pointer(pointer).map(text).as_deref() == Some(*expected);
+                let why_not = output.to_string();
+                Ok(is_there.then_some(output).ok_or(why_not))
+            }),
+            _ => self.dispatch(words),
+        }
     }
 
     fn dispatch(&mut self, words: &[&str]) -> Result<Value> {
+        let succeeded =
+            |result: Result<Value, Value>| result.map_err(|failure| anyhow!("failed: {failure}"));
         match words {
-            ["tagma", arguments @ ..] => match self.tagma(arguments)? {
-                Ok(output) => Ok(output),
-                Err(failure) => bail!("failed: {failure}"),
-            },
-            ["@fails", "tagma", arguments @ ..] => match self.tagma(arguments)? {
+            ["tagma", arguments @ ..] => succeeded(self.tagma(arguments, Stdio::null())?),
+            ["@input", name, "tagma", arguments @ ..] => {
+                succeeded(self.tagma(arguments, File::open(self.work.join(name))?.into())?)
+            }
+            ["@fails", "tagma", arguments @ ..] => match self.tagma(arguments, Stdio::null())? {
                 Ok(output) => bail!("succeeded: {output}"),
                 Err(failure) => Ok(failure),
             },
             ["@until", "tagma", arguments @ ..] => wait_until("the command succeeds", || {
-                let result = self.tagma(arguments)?;
+                let result = self.tagma(arguments, Stdio::null())?;
                 Ok(result.map(|_| Value::Null).map_err(|why| why.to_string()))
             }),
             ["@file", name] => {
@@ -58,8 +140,25 @@ impl ScriptRunner<'_> {
                 Ok(text.lines().collect())
             }
             ["@stream", arguments @ ..] => stream::write(self.server.client(), arguments),
+            ["@text", word] => Ok(json!(word)),
+            ["@expand", template, name] => {
+                let text = fs::read_to_string(self.work.join(template))?;
+                fs::write(self.work.join(name), self.variables.expand(&text)?)?;
+                Ok(Value::Null)
+            }
+            ["@post", path, body] => {
+                let address = self.variables.expand("${HTTP}")?;
+                http::post(&address, self.server.client().token(), path, body)
+            }
+            ["@upload", names @ ..] => self.services.upload(self.work, names),
+            ["@reject", addresses @ ..] => Ok(self.services.reject(addresses)),
+            ["@received"] => Ok(self.services.take_received()),
+            ["@names", backup] => {
+                let objects = stored_names::delivery_objects(&self.server.data());
+                stored_names::written(self.work, backup, &(&objects - &self.old_objects))
+            }
             ["@restart", flags @ ..] => {
-                self.server.set_flags(flags);
+                self.server.set_flags(&concat(&self.flags, flags));
                 self.server.restart().map(|()| Value::Null)
             }
             ["@idle"] => self.wait_for_status("the server is idle", is_idle),
@@ -69,14 +168,17 @@ impl ScriptRunner<'_> {
     }
 
     /// The JSON output of a command, or its exit code and JSON error.
-    fn tagma(&self, arguments: &[&str]) -> Result<Result<Value, Value>> {
+    fn tagma(&self, arguments: &[&str], input: Stdio) -> Result<Result<Value, Value>> {
+        let token = self.server.client().token();
         let output = Command::new(std::path::absolute(binary()?)?)
             .args(arguments)
             .args(["--endpoint", self.server.client().endpoint()])
             .args(["--output", "json", "--request-timeout", "60s"])
             .env_remove("TAGMA_FAILPOINTS")
+            .envs(token.map(|token| ("TAGMA_TOKEN", token)))
+            .env("XDG_CONFIG_HOME", self.work)
             .current_dir(self.work)
-            .stdin(Stdio::null())
+            .stdin(input)
             .output()?;
         let parse = |bytes: &[u8]| {
             let text = String::from_utf8_lossy(bytes);
@@ -123,15 +225,27 @@ fn is_idle(status: &Value) -> bool {
         && status["pending_unmerges"] == 0
 }
 
-/// Splits at spaces; double quotes enclose a whole word that has some.
-fn split_words(line: &str) -> Vec<String> {
-    let mut words = Vec::new();
-    for (number, part) in line.split('"').enumerate() {
-        if number % 2 == 1 {
-            words.push(part.to_owned());
-        } else {
-            words.extend(part.split_whitespace().map(str::to_owned));
+fn concat<'a>(first: &'a [String], rest: &[&'a str]) -> Vec<&'a str> {
+    let first = first.iter().map(String::as_str);
+    first.chain(rest.iter().copied()).collect()
+}
+
+/// A string without its quotes, or any other value as JSON.
+fn text(value: &Value) -> String {
+    let string = value.as_str();
+    string.map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// Replaces the values of `key`, at any depth, with a placeholder.
+fn mask(value: &mut Value, key: &str) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(|item| mask(item, key)),
+        Value::Object(object) => {
+            if let Some(found) = object.get_mut(key) {
+                *found = json!("*");
+            }
+            object.values_mut().for_each(|inner| mask(inner, key));
         }
+        _ => {}
     }
-    words
 }

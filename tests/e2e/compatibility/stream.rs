@@ -9,6 +9,7 @@ use tagma_proto::pb::ingest::v1::{
 use tagma_tests::harness::Client;
 use tagma_tests::harness::open_channel;
 use tokio::runtime::Runtime;
+use tonic::Request;
 
 /// Sends `PRODUCER SEQUENCE POSITION TABLE ROW…` and waits until the rows can be queried. Returns
 /// the state of the producer before the request, and the acknowledgement.
@@ -27,10 +28,11 @@ pub(super) fn write(client: &Client, arguments: &[&str]) -> Result<Json> {
         let mut ingest =
             IngestServiceClient::new(open_channel(client.endpoint().to_owned()).await?);
         let name = (*name).to_owned();
-        let opened = ingest.open_producer(OpenProducerRequest { name }).await?;
-        let opened = opened.into_inner();
+        let open = with_token(client, OpenProducerRequest { name })?;
+        let opened = ingest.open_producer(open).await?.into_inner();
         (request.producer, request.epoch) = (opened.producer, opened.epoch);
-        anyhow::Ok((opened, ingest.write(request).await?.into_inner()))
+        let ack = ingest.write(with_token(client, request)?).await?;
+        anyhow::Ok((opened, ack.into_inner()))
     })?;
     client.ask(&["count", "TRUE", "--at-least", &ack.log_index.to_string()])?;
     Ok(json!({
@@ -45,6 +47,15 @@ pub(super) fn write(client: &Client, arguments: &[&str]) -> Result<Json> {
             "created": ack.created,
         },
     }))
+}
+
+fn with_token<T>(client: &Client, message: T) -> Result<Request<T>> {
+    let mut request = Request::new(message);
+    if let Some(token) = client.token() {
+        let value = format!("Bearer {token}").parse()?;
+        request.metadata_mut().insert("authorization", value);
+    }
+    Ok(request)
 }
 
 /// Parses `column=value,column=value`. All values are sent as strings.

@@ -1,34 +1,29 @@
 //! The current binary continues from the data directory and the backup of every release.
 
-use std::path::Path;
-
 use anyhow::{Context, Result, ensure};
-use tagma_tests::harness::Server;
 
 use super::comparison::{HistoryEnd, differences};
-use super::fixture::{
-    Fixture, QUERY_RESPONSES, WRITE_RESPONSES, describe_backup, open_data_directory, restore_backup,
-};
+use super::fixture::{Fixture, Origin, QUERY_RESPONSES, WRITE_RESPONSES, describe_backup};
 use super::script::ScriptRunner;
 
 #[test]
 fn a_released_data_directory_gives_the_recorded_responses_and_accepts_writes() -> Result<()> {
-    check_all_fixtures(open_data_directory)
+    check_all_fixtures(Origin::DataDirectory)
 }
 
 #[test]
 fn a_released_backup_gives_the_recorded_responses_and_accepts_writes() -> Result<()> {
-    check_all_fixtures(restore_backup)
+    check_all_fixtures(Origin::Backup)
 }
 
-fn check_all_fixtures(start: fn(&Path) -> Result<Server>) -> Result<()> {
+fn check_all_fixtures(origin: Origin) -> Result<()> {
     for fixture in Fixture::all()? {
-        check_fixture(&fixture, start).with_context(|| fixture.directory.display().to_string())?;
+        check_fixture(&fixture, origin).with_context(|| fixture.directory.display().to_string())?;
     }
     Ok(())
 }
 
-fn check_fixture(fixture: &Fixture, start: fn(&Path) -> Result<Server>) -> Result<()> {
+fn check_fixture(fixture: &Fixture, origin: Origin) -> Result<()> {
     let work = fixture.unpack()?;
     let work = work.path();
     let backup = describe_backup(work)?;
@@ -36,13 +31,15 @@ fn check_fixture(fixture: &Fixture, start: fn(&Path) -> Result<Server>) -> Resul
         index: backup["index"].as_u64().context("no index")?,
         time: backup["as_of"].as_str().context("no as_of")?.to_owned(),
     };
-    let server = &mut start(work)?;
-    let mut runner = ScriptRunner { server, work };
+    let mut runner = ScriptRunner::start(work, origin, &[])?;
     for file in [QUERY_RESPONSES, WRITE_RESPONSES] {
         let recorded = fixture.responses(file)?;
         ensure!(!recorded.is_empty(), "{file} is empty");
         let mut found = Vec::new();
         for response in recorded {
+            if origin == Origin::Backup && response.step.starts_with("@opened ") {
+                continue;
+            }
             match runner.run_step(&response.step) {
                 Ok(now) => found.extend(differences(&response.step, &response.output, &now, &end)),
                 Err(error) => {

@@ -19,6 +19,7 @@ const PAUSE: Duration = Duration::from_millis(10);
 pub struct Client {
     endpoint: String,
     timeout: String,
+    token: Option<String>,
 }
 
 /// What a command that failed said.
@@ -35,9 +36,11 @@ pub struct Refused {
 impl Client {
     /// Asks the coordinators in `endpoint`, comma-separated; requests end after 60 s.
     pub fn new(endpoint: &str) -> Self {
-        let endpoint = endpoint.to_owned();
-        let timeout = "60s".to_owned();
-        Self { endpoint, timeout }
+        Self {
+            endpoint: endpoint.to_owned(),
+            timeout: "60s".to_owned(),
+            token: None,
+        }
     }
 
     /// Where it asks.
@@ -48,9 +51,24 @@ impl Client {
     /// The same with another limit of a request, such as `2s`.
     #[must_use]
     pub fn with_timeout(&self, timeout: &str) -> Self {
-        let endpoint = self.endpoint.clone();
-        let timeout = timeout.to_owned();
-        Self { endpoint, timeout }
+        Self {
+            timeout: timeout.to_owned(),
+            ..self.clone()
+        }
+    }
+
+    /// The same client with a token for a server that has `--auth`, or without one.
+    #[must_use]
+    pub fn with_token(&self, token: Option<&str>) -> Self {
+        Self {
+            token: token.map(str::to_owned),
+            ..self.clone()
+        }
+    }
+
+    /// The token that it sends.
+    pub fn token(&self) -> Option<&str> {
+        self.token.as_deref()
     }
 
     /// The answer of a command that has to be done.
@@ -173,6 +191,7 @@ impl Client {
             .args(arguments)
             .args(["--endpoint", &self.endpoint, "--output", "json"])
             .args(["--request-timeout", &self.timeout])
+            .envs(self.token().map(|token| ("TAGMA_TOKEN", token)))
             .env_remove("TAGMA_FAILPOINTS")
             .stdin(Stdio::null())
             .stdout(Stdio::piped())

@@ -77,7 +77,21 @@ impl Server {
     /// # Errors
     /// Those of `prepare`; where it does not answer.
     pub fn start_on(prepare: impl FnOnce(&Path) -> Result<()>) -> Result<Self> {
-        let mut server = Self::launch_on((&[], Vec::new()), None, prepare)?;
+        Self::start_configured(&[], Vec::new(), None, prepare)
+    }
+
+    /// As [`Server::start_on`], with flags, environment variables, and a token for its client.
+    ///
+    /// # Errors
+    /// Those of `prepare`; the server does not respond.
+    pub fn start_configured(
+        flags: &[&str],
+        variables: Vec<(String, String)>,
+        token: Option<&str>,
+        prepare: impl FnOnce(&Path) -> Result<()>,
+    ) -> Result<Self> {
+        let mut server = Self::launch_on((flags, variables), None, prepare)?;
+        server.client = server.client.with_token(token);
         server.wait_ready()?;
         Ok(server)
     }
