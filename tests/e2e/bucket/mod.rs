@@ -8,5 +8,5 @@ mod reply;
 mod server;
 mod service;
 
-pub(crate) use faults::{Dialect, Fault, Faults, Seen};
+pub(crate) use faults::{Dialect, Fault, Faults};
 pub(crate) use server::{ACCESS_KEY, BucketServer, SECRET_KEY};

@@ -9,7 +9,7 @@ use arrow::datatypes::Int64Type;
 use arrow::ipc::reader::StreamReader;
 use serde_json::Value;
 use tagma_proto::MESSAGE_BYTES_MAX;
-use tagma_proto::channel::{GrpcChannel, connect};
+use tagma_proto::channel::connect;
 use tagma_proto::pb::shard::v1::{
     self as pb, CollectRowsRequest, IdentifiersRequest, shard_service_client::ShardServiceClient,
 };
