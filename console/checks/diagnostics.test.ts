@@ -14,9 +14,9 @@ function rustSources(): string {
     readdirSync(root, { recursive: true, encoding: "utf8" })
       .filter((name) => name.endsWith(".rs") && !/tests(\/|\.rs$)/.test(name))
       .map((name) => readFileSync(join(root, name), "utf8").split("#[cfg(test)]\nmod tests {")[0]);
-  const crates = ["cells", "core", "delivery", "identity", "load", "sql"].map(
-    (name) => `../crates/${name}/src`,
-  );
+  const crates = readdirSync("../crates")
+    .filter((name) => !/^(cli|client|demo|fake-.*)$/.test(name))
+    .map((name) => `../crates/${name}/src`);
   const code = [...crates, "../coordinator/src"].flatMap(read).join("\n");
   return code.replace(/^ *\/\/.*$/gm, "");
 }

@@ -1,8 +1,9 @@
 //! One crate of the workspace, and the cargo flags that build only that crate.
 //!
 //! Cargo unifies features over the selected packages, so a plain `-p CRATE` compiles the
-//! dependencies again with fewer features. These flags also select the packages that together
-//! depend on everything. Those have no library, so `--lib` and `--test NAME` build nothing of them.
+//! dependencies again with fewer features. These flags also select the end-to-end tests, with a
+//! feature that makes them depend on everything. That package has no library, so `--lib` and
+//! `--test NAME` build nothing of it.
 
 use anyhow::{Result, bail};
 use serde::Deserialize;
@@ -14,7 +15,6 @@ const END_TO_END: &str = "tagma-e2e";
 const UNIFY_FEATURES: &[&str] = &[
     "--locked",
     "--package=tagma-e2e",
-    "--package=xtask",
     "--features=tagma-e2e/unify",
 ];
 
@@ -105,7 +105,9 @@ mod tests {
         let workspace = Workspace::locate().expect("a workspace");
         let tests = features(&workspace, TEST_BUILD, "normal,build,dev");
         let mut builds = vec![("demo", features(&workspace, TEST_BUILD, "normal,build"))];
-        for package in workspace.packages() {
+        // xtask is built on its own in any case, before it can select anything.
+        let packages = workspace.packages().iter();
+        for package in packages.filter(|package| package.name != "xtask") {
             let found = features(&workspace, &package.selection(), "normal,build,dev");
             builds.push((package.name(), found));
         }
