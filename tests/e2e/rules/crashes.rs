@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use tagma_store::CRASH_POINTS;
 use tagma_tests::harness::has_crash_points;
 
-use super::said::{FREE, compare, foretell, start};
+use super::preview::{FREE, compare, foretell, start};
 use crate::undo::sight::look;
 
 /// How a crash point ends a process.

@@ -5,7 +5,7 @@ use std::fs;
 use anyhow::{Result, ensure};
 use serde_json::json;
 
-use super::said::{FREE, change, start};
+use super::preview::{FREE, change, start};
 use crate::undo::sight::look;
 
 const HEADING: &str = "phone,card,mail,amount,code\n";

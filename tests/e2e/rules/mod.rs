@@ -2,5 +2,5 @@
 
 mod crashes;
 mod known;
+mod preview;
 mod random;
-mod said;

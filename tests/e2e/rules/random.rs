@@ -12,7 +12,7 @@ use rand::{Rng, SeedableRng};
 use tagma_tests::findings::{command, fresh_seed};
 use tagma_tests::harness::{Client, Server};
 
-use super::said::{FREE, Said, change, start};
+use super::preview::{FREE, Said, change, start};
 use crate::undo::files::{File, random_file};
 use crate::undo::sight::look;
 

@@ -12,8 +12,8 @@ use tagma_tests::harness::Server;
 
 use super::ask::When;
 use super::fault::Fault;
+use super::maintenance::{FILES, MEMORY};
 use super::site::Site;
-use super::upkeep::{FILES, MEMORY};
 
 const SHAPE: HistoryShape = HistoryShape {
     people: 240,

@@ -1,6 +1,6 @@
 //! Campaigns, and the staff tasks that they assign.
 
-mod answer;
+mod response;
 mod task;
 mod verb;
 

@@ -6,7 +6,7 @@ use tagma_proto::pb::delivery::v1::{
     ControlCampaignRequest, DeleteCampaignRequest, GetCampaignRequest, ListCampaignsRequest,
 };
 
-use super::answer;
+use super::response;
 use crate::{commands::delivery::report, console::Console};
 
 /// Run campaigns of messages, waits and staff tasks; define them with `tagma apply`
@@ -48,11 +48,11 @@ pub(crate) async fn run(
     let (action, args) = match verb {
         CampaignVerb::List => {
             let listed = connection.list_campaigns(ListCampaignsRequest {}).await?;
-            return answer::print_all(listed.campaigns, console);
+            return response::print_all(listed.campaigns, console);
         }
         CampaignVerb::Show(NameArgs { name }) => {
             let request = GetCampaignRequest { name: name.clone() };
-            return answer::print(connection.get_campaign(request).await?.campaign, console);
+            return response::print(connection.get_campaign(request).await?.campaign, console);
         }
         CampaignVerb::Report(args) => {
             return report::of_campaign(&args.name, connection, console).await;
@@ -74,5 +74,5 @@ pub(crate) async fn run(
         action: action.to_owned(),
     };
     let changed = connection.control_campaign(request).await?;
-    answer::print(changed.campaign, console)
+    response::print(changed.campaign, console)
 }

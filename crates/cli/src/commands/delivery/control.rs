@@ -3,7 +3,7 @@
 use tagma_client::{Connection, Failure};
 use tagma_proto::pb::delivery::v1::ControlDeliveryRequest;
 
-use super::{answer, wait};
+use super::{response, wait};
 use crate::console::Console;
 
 #[derive(Debug, clap::Args)]
@@ -30,7 +30,7 @@ pub(super) async fn show(
     if args.wait {
         delivery = wait::until_done(delivery, None, connection, console).await?;
     }
-    answer::print(delivery, console)
+    response::print(delivery, console)
 }
 
 pub(super) async fn run(
@@ -49,9 +49,9 @@ pub(super) async fn run(
     if waits && action != "resume" {
         last_sync = wait::synced_unix_us(&wait::get(id, connection).await?);
     }
-    let mut delivery = answer::required(connection.control_delivery(request).await?.delivery)?;
+    let mut delivery = response::required(connection.control_delivery(request).await?.delivery)?;
     if waits {
         delivery = wait::until_done(delivery, last_sync, connection, console).await?;
     }
-    answer::print(delivery, console)
+    response::print(delivery, console)
 }

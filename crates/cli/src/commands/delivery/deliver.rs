@@ -9,7 +9,7 @@ use tagma_proto::pb::delivery::v1::{
 };
 
 use super::{
-    answer::{self, OutcomeAnswer, SIMULATED, content_text},
+    response::{self, OutcomeAnswer, SIMULATED, content_text},
     spec::SpecArgs,
     wait,
 };
@@ -121,7 +121,7 @@ pub(super) async fn run(
         json,
         request_id: args.request_id.clone().unwrap_or_else(request_id),
     };
-    let mut delivery = answer::required(connection.create_delivery(request).await?.delivery)?;
+    let mut delivery = response::required(connection.create_delivery(request).await?.delivery)?;
     if !console.is_json() {
         console.line(&delivery.id)?;
     }
@@ -129,7 +129,7 @@ pub(super) async fn run(
         delivery = wait::until_done(delivery, None, connection, console).await?;
     }
     if args.wait || console.is_json() {
-        return answer::print(delivery, console);
+        return response::print(delivery, console);
     }
     let id = &delivery.id;
     console.note(&format!("started; see `tagma delivery show {id} --wait`"));
@@ -145,7 +145,7 @@ async fn dry_run(
     let plan = connection.plan_delivery(request).await?;
     let answer = PlanAnswer {
         audience: plan.audience,
-        removed: answer::outcomes(&plan.removed),
+        removed: response::outcomes(&plan.removed),
         recipients: plan.recipients,
         ends: plan.ends_unix_us.map(Instant::new),
         simulated: plan.simulated,
@@ -153,7 +153,7 @@ async fn dry_run(
     if console.json(&answer)? {
         return Ok(());
     }
-    let mut grid = answer::outcome_grid(&answer.removed);
+    let mut grid = response::outcome_grid(&answer.removed);
     let recipients = answer.recipients.to_string();
     grid.row(["recipients".to_owned(), String::new(), recipients]);
     console.grid(&grid)?;

@@ -4,7 +4,7 @@ use serde::Serialize;
 use tagma_client::{Connection, Failure};
 use tagma_proto::pb::delivery::v1::ListDeliveriesRequest;
 
-use super::answer::DeliveryAnswer;
+use super::response::DeliveryAnswer;
 use crate::{console::Console, output::Grid};
 
 /// List deliveries, newest first

@@ -4,7 +4,7 @@ use serde::Serialize;
 use tagma_client::{Connection, Failure};
 use tagma_proto::pb::delivery::v1::{GetReportRequest, PeopleNumber, ReportRow};
 
-use super::answer::{OutcomeAnswer, outcome_grid, outcomes};
+use super::response::{OutcomeAnswer, outcome_grid, outcomes};
 use crate::{
     console::Console,
     output::{Grid, text},

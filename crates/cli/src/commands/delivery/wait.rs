@@ -6,7 +6,7 @@ use tagma_client::{Connection, Failure};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::delivery::v1::{Delivery, GetDeliveryRequest};
 
-use super::answer::required;
+use super::response::required;
 use crate::{console::Console, output::Bars};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);

@@ -7,8 +7,8 @@ use tagma_load::export::{Existing, NewFile};
 use tagma_proto::pb::catalog::v1::{PlanRequest, PlanResponse, PlannedChange, SegmentEffect};
 
 use super::{
-    plan_answer::{self, Answer, ChangeAnswer, PeopleAnswer, ReaderAnswer, SegmentAnswer},
     plan_file::PlanFile,
+    plan_response::{self, Answer, ChangeAnswer, PeopleAnswer, ReaderAnswer, SegmentAnswer},
     source_files,
 };
 use crate::{
@@ -106,7 +106,7 @@ pub(super) fn answer(planned: PlanResponse) -> Answer {
         warnings: warnings.concat(),
         people: planned
             .people
-            .map(|effect| plan_answer::people(effect, planned.population)),
+            .map(|effect| plan_response::people(effect, planned.population)),
         deliveries: planned.deliveries.into_iter().map(Into::into).collect(),
         population: planned.population,
         definitions_index: planned.definitions_index,
@@ -115,12 +115,12 @@ pub(super) fn answer(planned: PlanResponse) -> Answer {
         changes: planned
             .changes
             .into_iter()
-            .map(plan_answer::change)
+            .map(plan_response::change)
             .collect(),
         segments: planned
             .segments
             .into_iter()
-            .map(plan_answer::segment)
+            .map(plan_response::segment)
             .collect(),
     }
 }
@@ -449,7 +449,7 @@ mod tests {
             "vip enter: oneid:7 oneid:9",
             "vip leave: oneid:8",
         ];
-        assert_eq!(moved_lines(&plan_answer::segment(effect)), expected);
+        assert_eq!(moved_lines(&plan_response::segment(effect)), expected);
     }
 
     #[test]
@@ -522,7 +522,7 @@ mod tests {
         };
         let told = "segment `old` would be deleted: requests that refer to it will fail";
         assert_eq!(breaking(std::slice::from_ref(&gone), &[effect]), [told]);
-        assert_eq!(lines(&plan_answer::change(gone)), ["- segment old"]);
+        assert_eq!(lines(&plan_response::change(gone)), ["- segment old"]);
     }
 
     #[test]

@@ -5,8 +5,8 @@ use tagma_client::{Connection, Failure};
 use tagma_proto::pb::insight::v1::{Audience, CompareRequest, CompareResponse, Overlap};
 
 use super::{
-    answer::{GroupAnswer, TagAnswer},
     bins::BinArgs,
+    response::{GroupAnswer, TagAnswer},
     sheet::{LimitArgs, label, moment, note_cut},
 };
 use crate::{

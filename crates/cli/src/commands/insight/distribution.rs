@@ -7,8 +7,8 @@ use tagma_proto::pb::insight::v1::{
 };
 
 use super::{
-    answer::{GroupAnswer, TagAnswer, share},
     bins::BinArgs,
+    response::{GroupAnswer, TagAnswer, share},
     sheet::{LimitArgs, bar, label, moment, note_cut},
 };
 use crate::{

@@ -15,7 +15,7 @@ use tagma_proto::{
 
 use super::{
     bins::BinArgs,
-    funnel_answer::{FunnelAnswer, groups, steps},
+    funnel_response::{FunnelAnswer, groups, steps},
     rows::{condition, parse_table, rows_where},
     sheet::{LimitArgs, moment, note_cut},
 };

@@ -2,15 +2,15 @@
 //! come, and who comes back.
 
 mod affinity;
-mod answer;
 mod bins;
 mod compare;
 mod distribution;
 mod funnel;
-mod funnel_answer;
+mod funnel_response;
 mod lookalike;
 mod partner;
 mod paths;
+mod response;
 mod retention;
 mod rows;
 mod sheet;
@@ -19,5 +19,5 @@ mod transitions;
 mod trend;
 mod verb;
 
-pub(crate) use self::answer::GroupAnswer;
+pub(crate) use self::response::GroupAnswer;
 pub(crate) use self::verb::{InsightVerb, run};

@@ -16,7 +16,7 @@ use tagma_proto::{
 };
 
 use super::{
-    answer::share,
+    response::share,
     rows::{parse_table, rows_where},
     sheet::moment,
 };

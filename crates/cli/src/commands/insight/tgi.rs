@@ -7,8 +7,8 @@ use tagma_proto::pb::insight::v1::{
 };
 
 use super::{
-    answer::{GroupAnswer, TagAnswer},
     bins::BinArgs,
+    response::{GroupAnswer, TagAnswer},
     sheet::{LimitArgs, label, moment, note_cut},
 };
 use crate::{

@@ -6,7 +6,7 @@ use tagma_proto::pb::insight::v1::{
     RecordTrendsRequest, TrendPoint, TrendRequest, trend_request::Subject,
 };
 
-use super::answer::GroupAnswer;
+use super::response::GroupAnswer;
 use crate::{
     args::{InstantArg, ReadAtArgs, micros},
     console::Console,

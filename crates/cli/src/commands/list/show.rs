@@ -5,7 +5,7 @@ use tagma_client::{Connection, Failure, thousands};
 use tagma_core::{ErrorKind, segment::nearest};
 use tagma_proto::pb::segment::v1::ListListsRequest;
 
-use super::{ListAnswer, answer::people};
+use super::{ListAnswer, response::people};
 use crate::console::Console;
 
 /// Show the size of a list and how many people it currently matches

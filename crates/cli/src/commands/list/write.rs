@@ -8,7 +8,7 @@ use tagma_core::schema::Name;
 use tagma_load::{IdColumn, IdentifierFile, Identifiers, list_messages};
 use tagma_proto::pb::segment::v1::{ListChange, ListHeader, WriteListRequest, WriteListResponse};
 
-use super::{ListAnswer, answer::people};
+use super::{ListAnswer, response::people};
 use crate::{
     args::parse_person,
     commands::load::files::{FileFormat, TextArgs},

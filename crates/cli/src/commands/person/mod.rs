@@ -1,4 +1,4 @@
 //! One person.
 
 pub(crate) mod profile;
-mod profile_answer;
+mod profile_response;

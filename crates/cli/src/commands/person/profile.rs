@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use tagma_client::{Connection, Failure};
 use tagma_proto::pb::profile::v1::ProfileRequest;
 
-use super::profile_answer::{ProfileAnswer, SegmentAnswer, TableAnswer, TagAnswer};
+use super::profile_response::{ProfileAnswer, SegmentAnswer, TableAnswer, TagAnswer};
 use crate::{
     args::{ReadAtArgs, parse_person},
     commands::identity::explain::{identifiers, merges},

@@ -6,7 +6,7 @@ use serde::Serialize;
 use tagma_client::{Connection, Failure, thousands};
 use tagma_proto::pb::{catalog::v1::ListTablesRequest, ingest::v1::ListQualityRequest};
 
-use super::{answer::TableAnswer, load_answer::LoadAnswer};
+use super::{load_response::LoadAnswer, response::TableAnswer};
 use crate::{
     console::Console,
     output::{Grid, Instant},

@@ -1,9 +1,9 @@
 //! Tables.
 
-mod answer;
 pub(crate) mod delete;
 pub(crate) mod list;
-mod load_answer;
+mod load_response;
+mod response;
 mod sheet;
 pub(crate) mod show;
 

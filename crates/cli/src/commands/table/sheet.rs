@@ -4,8 +4,8 @@ use tagma_client::thousands;
 use tagma_core::quality::Share;
 
 use super::{
-    answer::{ColumnAnswer, TableAnswer},
-    load_answer::{ColumnProfileAnswer, LoadAnswer},
+    load_response::{ColumnProfileAnswer, LoadAnswer},
+    response::{ColumnAnswer, TableAnswer},
 };
 use crate::output::Grid;
 

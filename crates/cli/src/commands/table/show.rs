@@ -5,7 +5,7 @@ use tagma_client::{Connection, Failure, thousands};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::{catalog::v1::ListTablesRequest, ingest::v1::ListQualityRequest};
 
-use super::{answer::TableAnswer, load_answer::LoadAnswer, sheet};
+use super::{load_response::LoadAnswer, response::TableAnswer, sheet};
 use crate::console::Console;
 
 /// Show a table's columns, column statistics of its last load, recent loads and drift

@@ -4,7 +4,7 @@ use serde::Serialize;
 use tagma_proto::pb::insight::v1::FunnelResponse;
 
 use super::{
-    answer::{GroupAnswer, TagAnswer, share},
+    response::{GroupAnswer, TagAnswer, share},
     sheet::{bar, label},
 };
 use crate::{
