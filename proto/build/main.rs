@@ -1,4 +1,5 @@
 //! Compiles the protos without a system `protoc`, and keeps the descriptor set for reflection.
+#![expect(clippy::print_stdout, reason = "cargo reads the output")]
 
 mod services;
 
