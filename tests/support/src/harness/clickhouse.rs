@@ -7,7 +7,10 @@ use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 
 /// Speaks for it; says in its head how.
-const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../xtask/peers/clickhouse.py");
+const SCRIPT: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/../../xtask/peers/clickhouse.py"
+);
 
 /// A running ClickHouse; ends when dropped.
 #[derive(Debug)]
