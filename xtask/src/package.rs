@@ -117,6 +117,18 @@ mod tests {
         }
     }
 
+    /// Otherwise every edit of a server would compile the end-to-end tests again.
+    #[test]
+    fn a_whole_build_does_not_link_the_binary_into_the_end_to_end_tests() {
+        let workspace = Workspace::locate().expect("a workspace");
+        let users = ["tree", "--offline", "--invert=tagma-coordinator"];
+        let arguments = [&users, TEST_BUILD].concat();
+        let output = workspace.command(&arguments).output().expect("cargo runs");
+        let tree = String::from_utf8(output.stdout).expect("UTF-8");
+        assert!(tree.contains("tagma-cli"), "{tree}");
+        assert!(!tree.contains(END_TO_END), "{tree}");
+    }
+
     #[test]
     fn a_crate_is_found_with_or_without_its_prefix() {
         let workspace = Workspace::locate().expect("a workspace");
