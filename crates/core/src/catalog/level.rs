@@ -26,6 +26,10 @@ pub const ROW_CHANGES_LEVEL: u32 = 6;
 /// campaigns may store state that version 0.2.0 does not know.
 pub const GUARDS_LEVEL: u32 = 6;
 
+/// The level from which dashboards, saved event analyses, value labels and tags that refresh after
+/// a load may be stored, and the time zone may be changed.
+pub const ANALYSIS_LEVEL: u32 = 6;
+
 /// The level from which tag governance, tag history, model tags and connectors may be used.
 pub const GOVERNANCE_LEVEL: u32 = 5;
 

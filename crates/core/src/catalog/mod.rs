@@ -51,8 +51,8 @@ pub use self::coordinator::{AddCoordinator, Coordinator};
 pub use self::creator::Creator;
 pub use self::history::History;
 pub use self::level::{
-    COMPACT_SECTIONS_LEVEL, COMPRESSED_JOURNAL_LEVEL, FEATURE_LEVEL, GOVERNANCE_LEVEL,
-    GUARDS_LEVEL, ROW_CHANGES_LEVEL, UNBIND_LEVEL, WORKER_FORMATS_LEVEL,
+    ANALYSIS_LEVEL, COMPACT_SECTIONS_LEVEL, COMPRESSED_JOURNAL_LEVEL, FEATURE_LEVEL,
+    GOVERNANCE_LEVEL, GUARDS_LEVEL, ROW_CHANGES_LEVEL, UNBIND_LEVEL, WORKER_FORMATS_LEVEL,
 };
 pub use self::lineage::{DataObject, Lineage};
 pub use self::membership::{Member, MemberStep, Membership};
