@@ -12,8 +12,8 @@ pub mod rpc;
 mod status;
 
 pub use self::status::{
-    RemoteError, code_of, detail_of, diagnostic_to_wire, from_status, http_status_of, kind_of,
-    standard_details, to_status, to_status_with,
+    RemoteError, code_of, detail_of, diagnostic_from_wire, diagnostic_to_wire, from_status,
+    http_status_of, kind_of, message_detail, messages_to_wire, standard_details, to_status,
 };
 
 /// Serialized `FileDescriptorSet` of every proto, for reflection.

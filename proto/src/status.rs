@@ -39,6 +39,8 @@ pub struct RemoteError {
     pub retry_after_ms: Option<u64>,
     /// What exactly is wrong, where a program can act on it.
     pub reason: Option<ErrorReason>,
+    /// The message for translation.
+    pub diagnostic: Option<Box<Diagnostic>>,
 }
 
 /// The gRPC code of a kind.
@@ -101,30 +103,55 @@ pub fn http_status_of(kind: ErrorKind) -> u16 {
 
 /// A diagnostic on the wire.
 pub fn diagnostic_to_wire(diagnostic: &Diagnostic) -> common::Diagnostic {
-    let arguments = diagnostic.arguments.iter();
-    let arguments = arguments.map(|(name, value)| ((*name).to_owned(), value.clone()));
     let offset = diagnostic.offset_bytes;
-    common::Diagnostic {
-        id: diagnostic.id.to_owned(),
-        arguments: arguments.collect(),
+    let mut wire = common::Diagnostic {
+        id: diagnostic.id.clone(),
         offset_bytes: offset.and_then(|offset| u32::try_from(offset).ok()),
+        ..common::Diagnostic::default()
+    };
+    wire.arguments.extend(diagnostic.arguments.clone());
+    for (name, nested) in &diagnostic.nested {
+        wire.nested.insert(name.clone(), diagnostic_to_wire(nested));
     }
+    wire
+}
+
+/// The inverse of [`diagnostic_to_wire`].
+pub fn diagnostic_from_wire(wire: common::Diagnostic) -> Diagnostic {
+    let mut diagnostic = Diagnostic {
+        id: wire.id,
+        offset_bytes: wire.offset_bytes.map(|offset| offset as usize),
+        ..Diagnostic::default()
+    };
+    diagnostic.arguments.extend(wire.arguments);
+    for (name, nested) in wire.nested {
+        diagnostic.nested.insert(name, diagnostic_from_wire(nested));
+    }
+    diagnostic
+}
+
+/// The field that accompanies the text of `message` in a response; `None` if it has no ID.
+pub fn message_detail(message: &tagma_core::Message) -> Option<common::Diagnostic> {
+    (!message.diagnostic.is_empty()).then(|| diagnostic_to_wire(&message.diagnostic))
+}
+
+/// The two parallel fields of a response for `messages`: their texts and their diagnostics.
+pub fn messages_to_wire(
+    messages: &[tagma_core::Message],
+) -> (Vec<String>, Vec<common::Diagnostic>) {
+    let both = |one: &tagma_core::Message| (one.text.clone(), diagnostic_to_wire(&one.diagnostic));
+    messages.iter().map(both).unzip()
 }
 
 /// The gRPC status of an error.
 pub fn to_status(error: &RemoteError) -> Status {
-    to_status_with(error, None)
-}
-
-/// The gRPC status of an error that clients can translate.
-pub fn to_status_with(error: &RemoteError, diagnostic: Option<&Diagnostic>) -> Status {
     let detail = ErrorDetail {
         kind: error.kind.name().to_owned(),
         leader_address: error.leader_address.clone().unwrap_or_default(),
         retry_after_ms: error.retry_after_ms.unwrap_or_default(),
         reason: error.reason.map_or("", ErrorReason::name).to_owned(),
         expected_sequence: error.reason.map_or(0, ErrorReason::expected_sequence),
-        diagnostic: diagnostic.map(diagnostic_to_wire),
+        diagnostic: error.diagnostic.as_deref().map(diagnostic_to_wire),
     };
     let code = code_of(error.kind);
     Status::with_details(code, error.message.clone(), detail.encode_to_vec().into())
@@ -174,6 +201,7 @@ pub fn from_status(status: &Status) -> RemoteError {
         leader_address: Some(detail.leader_address).filter(|address| !address.is_empty()),
         retry_after_ms: Some(detail.retry_after_ms).filter(|ms| *ms > 0),
         reason: ErrorReason::from_name(&detail.reason, detail.expected_sequence),
+        diagnostic: detail.diagnostic.map(diagnostic_from_wire).map(Box::new),
     }
 }
 
@@ -190,6 +218,7 @@ mod tests {
                 leader_address: Some("http://127.0.0.1:1".to_owned()),
                 retry_after_ms: Some(50),
                 reason: None,
+                diagnostic: None,
             };
             assert_eq!(from_status(&to_status(&error)), error);
             assert_eq!(kind_of(code_of(kind)), kind);
@@ -199,12 +228,14 @@ mod tests {
 
     #[test]
     fn both_forms_of_the_details_give_the_same_error() {
+        let inner = tagma_core::message!("inner", "{limit}", limit = 5);
         let error = RemoteError {
             kind: ErrorKind::Exhausted,
             message: "the queue is full".to_owned(),
             leader_address: None,
             retry_after_ms: Some(50),
             reason: Some(ErrorReason::QueueFull),
+            diagnostic: Some(tagma_core::message!("outer", "{inner}", inner).diagnostic),
         };
         let legacy = to_status(&error);
         let details = standard_details(&legacy, &detail_of(&legacy).expect("a detail"));
@@ -235,6 +266,7 @@ mod tests {
                 leader_address: None,
                 retry_after_ms: None,
                 reason: Some(reason),
+                diagnostic: None,
             };
             assert_eq!(from_status(&to_status(&error)), error);
         }

@@ -7,7 +7,7 @@ use tagma_core::{
     schema::Name,
     segment::Warning,
 };
-use tagma_proto::{RemoteError, diagnostic_to_wire, pb, to_status, to_status_with};
+use tagma_proto::{RemoteError, diagnostic_to_wire, pb, to_status};
 use tonic::Status;
 
 use crate::{
@@ -26,8 +26,9 @@ pub(super) fn status(error: Error) -> Status {
         leader_address: error.leader().map(str::to_owned),
         retry_after_ms: error.retry_after(),
         reason: error.reason(),
+        diagnostic: error.diagnostic().cloned().map(Box::new),
     };
-    to_status_with(&remote, error.diagnostic())
+    to_status(&remote)
 }
 
 /// The `warnings` of a response.
@@ -64,7 +65,8 @@ pub(super) fn error(status: &Status) -> Error {
     if remote.kind == ErrorKind::NotLeader {
         return Error::not_leader(remote.leader_address);
     }
-    let mut error = Error::new(remote.kind, remote.message);
+    let diagnostic = *remote.diagnostic.unwrap_or_default();
+    let mut error = Error::new(remote.kind, remote.message).with_diagnostic(diagnostic);
     if let Some(ms) = remote.retry_after_ms {
         error = error.retry_after_ms(ms);
     }

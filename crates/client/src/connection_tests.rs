@@ -126,6 +126,7 @@ fn errors_lead_to_what_they_mean() {
         leader_address: leader.map(str::to_owned),
         retry_after_ms,
         reason: None,
+        diagnostic: None,
     };
     let hint = Some(Duration::from_millis(50));
     let cases = [

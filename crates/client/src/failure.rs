@@ -2,7 +2,7 @@
 
 use std::{fmt, io, path::Path};
 
-use tagma_core::{Diagnostic, ErrorKind};
+use tagma_core::{Diagnostic, ErrorKind, Message, ToMessage};
 use tagma_proto::RemoteError;
 
 /// A command that was not done.
@@ -34,17 +34,17 @@ pub enum Failure {
 
 impl Failure {
     /// A wrong input that is no matter of flags.
-    pub fn invalid(message: impl Into<String>) -> Self {
+    pub fn invalid(message: impl Into<Message>) -> Self {
         Self::local(ErrorKind::Invalid, message)
     }
 
     /// An error of this side.
-    pub fn local(kind: ErrorKind, message: impl Into<String>) -> Self {
-        let message = message.into();
+    pub fn local(kind: ErrorKind, message: impl Into<Message>) -> Self {
+        let Message { text, diagnostic } = message.into();
         Self::Local {
             kind,
-            message,
-            diagnostic: None,
+            message: text,
+            diagnostic: (!diagnostic.is_empty()).then_some(diagnostic),
         }
     }
 
@@ -61,6 +61,7 @@ impl Failure {
     pub fn diagnostic(&self) -> Option<&Diagnostic> {
         match self {
             Self::Local { diagnostic, .. } => diagnostic.as_deref(),
+            Self::Remote(error) => error.diagnostic.as_deref(),
             _ => None,
         }
     }
@@ -108,6 +109,12 @@ impl Failure {
             Self::Remote(_) | Self::Local { .. } | Self::Interrupted(_) => 1,
             Self::OutputClosed => 0,
         }
+    }
+}
+
+impl ToMessage for Failure {
+    fn to_message(&self) -> Message {
+        Message::new(self, self.diagnostic().cloned().unwrap_or_default())
     }
 }
 

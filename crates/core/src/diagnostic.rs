@@ -1,9 +1,13 @@
 //! Errors and warnings in a form that a client can translate: a stable ID with named arguments.
 //!
-//! IDs and argument names are public. `docs/api.md` lists them, and the console's
-//! `src/i18n/diagnostics.ts` has a Chinese text for each.
+//! IDs and argument names are public. `docs/message-ids.md` lists them, and the console's
+//! `src/i18n/messages` has a Chinese text for each.
 
 use std::{collections::BTreeMap, fmt::Display};
+
+use serde::{Deserialize, Serialize};
+
+use crate::message::{Message, ToMessage};
 
 /// What an English message says, without its wording.
 ///
@@ -14,13 +18,18 @@ use std::{collections::BTreeMap, fmt::Display};
 /// assert_eq!(diagnostic.id, "unknown_name");
 /// assert_eq!(diagnostic.arguments["nearest"], "gender");
 /// ```
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Diagnostic {
     /// The stable ID; empty for a message that has none.
-    pub id: &'static str,
+    pub id: String,
     /// The values that the message mentions. They must not reveal more than the message does.
-    pub arguments: BTreeMap<&'static str, String>,
+    #[serde(default)]
+    pub arguments: BTreeMap<String, String>,
+    /// The diagnostics of the arguments that are messages themselves.
+    #[serde(default)]
+    pub nested: BTreeMap<String, Diagnostic>,
     /// Offset of the problem in an expression's text.
+    #[serde(default)]
     pub offset_bytes: Option<usize>,
 }
 
@@ -28,9 +37,14 @@ impl Diagnostic {
     /// A diagnostic without arguments.
     pub fn new(id: &'static str) -> Self {
         Self {
-            id,
+            id: id.to_owned(),
             ..Self::default()
         }
+    }
+
+    /// Whether the message has no ID.
+    pub fn is_empty(&self) -> bool {
+        self.id.is_empty()
     }
 
     /// A diagnostic about one definition; `kind` is `tag`, `segment`, `list` and so on.
@@ -58,8 +72,22 @@ impl Diagnostic {
     /// Adds an argument.
     #[must_use]
     pub fn with(mut self, name: &'static str, value: impl Display) -> Self {
-        self.arguments.insert(name, value.to_string());
+        self.arguments.insert(name.to_owned(), value.to_string());
         self
+    }
+
+    /// Adds an argument that is a message itself.
+    #[must_use]
+    pub fn with_message(mut self, name: &'static str, value: &dyn ToMessage) -> Self {
+        self.nest(name, value.to_message());
+        self
+    }
+
+    pub(crate) fn nest(&mut self, name: &str, value: Message) {
+        self.arguments.insert(name.to_owned(), value.text);
+        if !value.diagnostic.is_empty() {
+            self.nested.insert(name.to_owned(), *value.diagnostic);
+        }
     }
 
     /// Adds an argument if it has a value.

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Diagnostic, ErrorReason, catalog::Refusal};
+use crate::{Diagnostic, ErrorReason, Message, ToMessage, catalog::Refusal};
 
 /// Milliseconds to wait before retrying a write that found a disk full.
 const FULL_DISK_RETRY_MS: u64 = 1_000;
@@ -114,14 +114,18 @@ pub struct ServiceError {
 
 impl ServiceError {
     /// An error of a kind, in words for people.
-    pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
+    pub fn new(kind: ErrorKind, message: impl Into<Message>) -> Self {
+        Self::from_message(kind, message.into())
+    }
+
+    fn from_message(kind: ErrorKind, Message { text, diagnostic }: Message) -> Self {
         Self {
             kind,
-            message: message.into(),
+            message: text,
             leader: None,
             retry_after_ms: None,
             reason: None,
-            diagnostic: None,
+            diagnostic: (!diagnostic.is_empty()).then_some(diagnostic),
         }
     }
 
@@ -201,6 +205,15 @@ impl ServiceError {
     /// What exactly is wrong, where a program can act on it.
     pub fn reason(&self) -> Option<ErrorReason> {
         self.reason
+    }
+}
+
+impl ToMessage for ServiceError {
+    fn to_message(&self) -> Message {
+        Message {
+            text: self.message.clone(),
+            diagnostic: self.diagnostic.clone().unwrap_or_default(),
+        }
     }
 }
 

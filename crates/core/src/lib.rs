@@ -17,6 +17,7 @@ pub mod journal;
 pub mod known_bug;
 pub mod limits;
 pub mod live;
+pub mod message;
 pub mod msgpack;
 pub mod number;
 mod order_statistics;
@@ -38,4 +39,5 @@ pub use id::{
     AsOf, LogIndex, NodeId, OneId, Ordinal, RowSeq, ShardEpoch, ShardId, TagVersion, Term,
 };
 pub use known_bug::known_bug;
+pub use message::{Message, ToMessage};
 pub use value::{Value, ValueType};

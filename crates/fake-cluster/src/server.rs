@@ -121,6 +121,7 @@ pub(crate) fn refused(kind: ErrorKind, message: &str, leader: Option<String>) ->
         leader_address: leader,
         retry_after_ms: None,
         reason: None,
+        diagnostic: None,
     })
 }
 

@@ -21,6 +21,7 @@ pub(super) fn status(error: &service::Error) -> Status {
         leader_address: None,
         retry_after_ms: error.retry_after_ms(),
         reason: error.reason(),
+        diagnostic: None,
     })
 }
 
@@ -31,6 +32,7 @@ pub(super) fn invalid(message: impl Into<String>) -> Status {
         leader_address: None,
         retry_after_ms: None,
         reason: None,
+        diagnostic: None,
     })
 }
 

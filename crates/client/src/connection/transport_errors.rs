@@ -48,6 +48,7 @@ pub(super) fn plain_error(kind: ErrorKind, message: String) -> RemoteError {
         leader_address: None,
         retry_after_ms: None,
         reason: None,
+        diagnostic: None,
     }
 }
 

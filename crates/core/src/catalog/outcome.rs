@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::state::{JobId, ProducerId, Recorded};
 use crate::{
+    Message, ToMessage,
     diagnostic::Diagnostic,
     error::ErrorKind,
     id::{LogIndex, NodeId, OneId, TagVersion},
@@ -76,12 +77,13 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    /// A rejection that has only an English message.
-    pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
+    /// A rejection of a kind.
+    pub fn new(kind: ErrorKind, message: impl Into<Message>) -> Self {
+        let Message { text, diagnostic } = message.into();
         Self {
             kind,
-            message: message.into(),
-            diagnostic: None,
+            message: text,
+            diagnostic: (!diagnostic.is_empty()).then_some(diagnostic),
         }
     }
 
@@ -90,6 +92,15 @@ impl Refusal {
     pub fn with_diagnostic(mut self, diagnostic: Diagnostic) -> Self {
         self.diagnostic = Some(Box::new(diagnostic));
         self
+    }
+}
+
+impl ToMessage for Refusal {
+    fn to_message(&self) -> Message {
+        Message {
+            text: self.message.clone(),
+            diagnostic: self.diagnostic.clone().unwrap_or_default(),
+        }
     }
 }
 

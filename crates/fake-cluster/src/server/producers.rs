@@ -157,5 +157,6 @@ fn refused(kind: ErrorKind, reason: Option<ErrorReason>) -> Status {
         leader_address: None,
         retry_after_ms: Some(1),
         reason,
+        diagnostic: None,
     })
 }

@@ -36,6 +36,7 @@ fn not_leader() -> RemoteError {
         leader_address: Some("https://leader:7702".to_owned()),
         retry_after_ms: None,
         reason: None,
+        diagnostic: None,
     }
 }
 

@@ -37,6 +37,7 @@ pub(super) async fn reject(socket: TcpStream) {
             leader_address: None,
             retry_after_ms: None,
             reason: None,
+            diagnostic: None,
         });
         let mut response = status.into_http::<Body>();
         let format = ErrorFormat {

@@ -46,6 +46,7 @@ fn refused(kind: ErrorKind) -> Status {
         leader_address: None,
         retry_after_ms: None,
         reason: None,
+        diagnostic: None,
     })
 }
 

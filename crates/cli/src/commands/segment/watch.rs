@@ -148,6 +148,7 @@ fn ended() -> RemoteError {
         leader_address: None,
         retry_after_ms: None,
         reason: None,
+        diagnostic: None,
     }
 }
 

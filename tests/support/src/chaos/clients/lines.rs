@@ -134,6 +134,7 @@ mod tests {
                 leader_address: None,
                 retry_after_ms: None,
                 reason: None,
+                diagnostic: None,
             })
         };
         let broken = |mut status: Status| {
