@@ -130,6 +130,7 @@ fn document(stored: StoredDocument) -> Document {
         author: last.author.name.unwrap_or_default(),
         creator: last.creator.map(|one| one.actor).unwrap_or_default(),
         changed_unix_us: last.stamp,
+        hidden_tiles: stored.hidden_tiles as u32,
         readers: stored.readers.iter().map(reference).collect(),
         inputs: stored.inputs.iter().map(reference).chain(lists).collect(),
     }

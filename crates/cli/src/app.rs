@@ -15,6 +15,7 @@ use crate::{
         bench::{self, BenchVerb},
         cluster::{self, ClusterVerb},
         connector::{self, ConnectorVerb},
+        dashboard::{self, DashboardVerb},
         dead_letter::{self, DeadLetterVerb},
         delivery::{self, DeliveryCommand},
         demo::{self, DemoArgs},
@@ -24,7 +25,7 @@ use crate::{
         insight::{self, InsightVerb},
         list::{self, ListVerb},
         load::{self, LoadVerb, files::LoadArgs},
-        person::profile,
+        person::{profile, search},
         segment::{self, SegmentVerb},
         serve,
         shell::completion,
@@ -108,12 +109,15 @@ enum Command {
     Segment(SegmentVerb),
     #[command(subcommand)]
     List(ListVerb),
+    People(search::SearchArgs),
     Profile(profile::ProfileArgs),
     #[command(subcommand)]
     Template(TemplateVerb),
     Sql(sql::SqlArgs),
     #[command(flatten)]
     Insight(InsightVerb),
+    #[command(subcommand)]
+    Dashboard(DashboardVerb),
     #[command(flatten)]
     Delivery(DeliveryCommand),
     #[command(subcommand)]
@@ -310,7 +314,7 @@ fn check_format(cli: &Cli) -> Result<(), Failure> {
 fn connect(cli: &Cli, console: &mut Console) -> Result<Connection, Failure> {
     let (endpoint, timeout) = (&cli.global.endpoint, cli.global.request_timeout);
     let is_local = match &cli.command {
-        Command::Init(args) => !args.install,
+        Command::Init(args) => args.is_local(),
         Command::Demo(args) => args.is_local(),
         other => matches!(other, Command::Validate(_) | Command::Completion(_)),
     };
@@ -369,9 +373,11 @@ async fn execute(
         Command::Explain(args) => segment::explain::run(args, &line, console).await,
         Command::Segment(verb) => of_segment(verb, &line, console).await,
         Command::List(verb) => list::run(verb, &line, console).await,
+        Command::People(args) => search::run(args, &line, console).await,
         Command::Profile(args) => profile::run(args, &line, console).await,
         Command::Template(verb) => template::run(verb, &line, console).await,
         Command::Insight(verb) => insight::run(verb, &line, console).await,
+        Command::Dashboard(verb) => dashboard::run(verb, &line, console).await,
         Command::Delivery(command) => delivery::run(command, &line, console).await,
         Command::Identity(verb) => identity::run(verb, &line, console).await,
         Command::DeadLetter(verb) => match verb {
@@ -382,6 +388,7 @@ async fn execute(
         Command::Table(verb) => match verb {
             TableVerb::List(_) => table::list::run(&line, console).await,
             TableVerb::Show(args) => table::show::run(args, &line, console).await,
+            TableVerb::Rename(args) => table::rename::run(args, &line, console).await,
             TableVerb::Convert(args) => table::convert::run(args, &line, console).await,
             TableVerb::Delete(args) => table::delete::run(args, &line, console).await,
         },

@@ -34,7 +34,7 @@ pub mod task;
 mod view;
 pub mod visibility;
 
-pub use self::delivery::{RunnableDelivery, list_runnable, list_specs};
+pub use self::delivery::{RunnableDelivery, find_single_delivery, list_runnable, list_specs};
 pub use self::engine::Engine;
 pub use self::error::{Error, Result};
 pub use self::host::{

@@ -15,6 +15,8 @@ mod masking;
 mod outcomes;
 mod ownership;
 mod removals;
+mod tiles;
 mod view;
 
+pub(in crate::service) use self::tiles::TileAccess;
 pub(in crate::service) use self::view::View;

@@ -98,7 +98,7 @@ impl CatalogService {
 
     async fn run_checks(&self, mut drafts: Drafts, purpose: Purpose) -> Result<CheckedChange> {
         let (context, prunes) = (&self.context, drafts.prunes);
-        let operation = drafts.tag_operation.take();
+        let operations = drafts.take_operations(context)?;
         let (mut documents, deliveries) = drafts.read(context).await?;
         match purpose {
             Purpose::Plan => context.in_touch()?,
@@ -113,7 +113,7 @@ impl CatalogService {
         keep_added_columns(view.whole(), &mut documents);
         documents.checked = Some(view.whole().applied);
         let mut warnings = self
-            .stage_life_cycle(&view, &mut documents, operation)
+            .stage_life_cycle(&view, &mut documents, operations)
             .await?;
         if purpose == Purpose::Apply {
             context.protect_readers_from(&view, &documents).await?;
@@ -125,6 +125,10 @@ impl CatalogService {
         self.stage_policy(view.whole(), &deliveries.policies, &mut documents)?;
         let staged = deliveries.stage(context, view.visible(), &mut documents, prunes);
         warnings.extend(staged.await?);
+        if prunes || !documents.views.is_empty() {
+            let tiles = context.tile_access(&view).await?;
+            warnings.extend(tiles.stage(&mut documents, &deliveries.campaigns)?);
+        }
         let converted = self.check_table_changes(&view, &documents, purpose);
         warnings.extend(converted.await?);
         warnings.extend(self.check(&view, &documents).await?);

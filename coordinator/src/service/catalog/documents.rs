@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use tagma_core::{
-    ErrorKind, LogIndex,
+    ErrorKind, LogIndex, Message,
     catalog::{
         ApplyDocuments, Catalog, DefinitionKind, DefinitionRef, LastChange, Lineage, RequestId,
     },
@@ -15,7 +15,7 @@ use tagma_core::{
 use super::definitions::CatalogService;
 use crate::{
     error::{Error, Result},
-    service::authz::View,
+    service::authz::{TileAccess, View},
 };
 
 /// How long `at_least` waits.
@@ -43,6 +43,8 @@ pub(crate) struct StoredDocument {
     pub(crate) inputs: Vec<DefinitionRef>,
     /// The static lists that it reads.
     pub(crate) lists: Vec<Name>,
+    /// The number of a dashboard's tiles that `content` omits.
+    pub(crate) hidden_tiles: usize,
 }
 
 impl CatalogService {
@@ -70,11 +72,16 @@ impl CatalogService {
         let mut names = query.names.iter();
         if let Some(name) = names.find(|name| !wanted.iter().any(|one| one.name == **name)) {
             let kind = query.kind.map_or("document", DefinitionKind::document);
-            let message = format!("{kind} `{name}` does not exist");
+            let message = Message::unknown(kind, &name);
             return Err(Error::new(ErrorKind::NotFound, message));
         }
+        let mut tiles = None;
+        if wanted.iter().any(|one| one.kind == DefinitionKind::View) {
+            tiles = Some(context.tile_access(&view).await?);
+        }
         let documents = wanted.into_iter();
-        let documents = documents.filter_map(|one| stored(&view, &lineage, one, query));
+        let documents =
+            documents.filter_map(|one| stored(&view, &lineage, tiles.as_ref(), one, query));
         Ok((documents.collect(), view.visible().applied))
     }
 
@@ -89,13 +96,14 @@ impl CatalogService {
     ) -> Result<LogIndex> {
         let context = &self.context;
         context.leads().await;
-        let missing = || Error::new(ErrorKind::NotFound, format!("view `{name}` does not exist"));
+        let missing = || Error::new(ErrorKind::NotFound, Message::unknown("view", &name));
         let definition = DefinitionRef::new(DefinitionKind::View, name);
         let view = context.view().await;
         if context.hides_saved_view(&view, &definition) {
             return Err(missing());
         }
         context.require_own(view.whole(), &definition)?;
+        context.tile_access(&view).await?.authorize_removal(name)?;
         let documents = ApplyDocuments {
             removed: vec![definition],
             ..ApplyDocuments::default()
@@ -114,11 +122,20 @@ impl CatalogService {
 fn stored(
     view: &View,
     lineage: &Lineage,
+    tiles: Option<&TileAccess<'_>>,
     definition: DefinitionRef,
     query: &DocumentQuery,
 ) -> Option<StoredDocument> {
     let catalog = view.visible();
-    let (source, exprs) = content(catalog, &definition)?;
+    let (mut source, exprs) = content(catalog, &definition)?;
+    let mut hidden_tiles = 0;
+    let redacted;
+    if definition.kind == DefinitionKind::View {
+        let saved = catalog.views.get(&definition.name)?;
+        redacted = tiles?.redacted(saved);
+        hidden_tiles = saved.tiles().len() - redacted.tiles().len();
+        source = &redacted;
+    }
     let is_visible = |other: &&DefinitionRef| catalog.last_change(other).is_some();
     let readers = lineage.readers(&definition).filter(is_visible);
     let inputs = lineage.direct_inputs(&definition).filter(is_visible);
@@ -129,6 +146,7 @@ fn stored(
         readers: readers.cloned().collect(),
         inputs: inputs.cloned().collect(),
         lists: lists.into_iter().cloned().collect(),
+        hidden_tiles,
         definition,
     })
 }

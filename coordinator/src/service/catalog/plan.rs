@@ -152,6 +152,10 @@ impl CatalogService {
         let mut preview = catalog.preview(documents, &sql).map_err(Error::from)?;
         add_key_changes(catalog, &mut preview)?;
         add_policy_keys(catalog, &mut preview)?;
+        if !documents.views.is_empty() {
+            let tiles = self.context.tile_access(view).await?;
+            tiles.redact_plan(&mut preview);
+        }
         let affected = self.context.affected_deliveries(catalog, &preview.changes);
         let deliveries = affected.await?;
         let index = catalog.applied;

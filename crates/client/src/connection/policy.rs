@@ -5,6 +5,8 @@ use tagma_proto::pb::catalog::v1 as pb;
 calls! { Freely;
     /// Definitions as documents.
     get_documents(pb::GetDocumentsRequest) -> pb::GetDocumentsResponse;
+    /// Deletes a saved view or a dashboard; retried under its `request_id`.
+    delete_view(pb::DeleteViewRequest) -> pb::DeleteViewResponse;
     /// A table's definition and a summary of its rows.
     describe_table(pb::DescribeTableRequest) -> pb::DescribeTableResponse;
     /// The tag policy, and the existing tags that break it.

@@ -13,7 +13,10 @@ use super::{
     records::RECORDS_LEVEL,
     tag_reuse::TAG_REUSE_LEVEL,
 };
-use crate::access::{Grant, Role};
+use crate::{
+    access::{Grant, Role},
+    segment::Expr,
+};
 
 /// The newest level that this version knows.
 pub const FEATURE_LEVEL: u32 = 6;
@@ -112,6 +115,7 @@ impl Command {
                 levels.fold(RECORDS_LEVEL, u32::max)
             }
             Self::OpenOutcomesWriter => RECORDS_LEVEL,
+            Self::SetTimezone { .. } => ANALYSIS_LEVEL,
         }
     }
 }
@@ -147,6 +151,7 @@ impl ChangePeople {
         match self.operation {
             Some(PeopleOperation::Unbind { .. }) => UNBIND_LEVEL,
             Some(PeopleOperation::Replace(_)) => ROW_CHANGES_LEVEL,
+            Some(PeopleOperation::DeleteTable(ref one)) if !one.tags.is_empty() => ANALYSIS_LEVEL,
             Some(PeopleOperation::DeleteTable(_) | PeopleOperation::DropTable(_)) => 2,
             _ => 0,
         }
@@ -154,13 +159,13 @@ impl ChangePeople {
 }
 
 impl ApplyDocuments {
-    fn uses_history(&self) -> bool {
+    fn any_expression(&self, test: fn(&Expr) -> bool) -> bool {
         let conditions = self.tags.iter().flat_map(|tag| tag.conditions());
         let mut exprs = conditions
             .chain(self.segments.iter().map(|segment| &segment.expr))
             .chain(self.templates.iter().map(|template| &template.expr));
         let mut of_views = self.views.iter().flat_map(|view| view.expressions());
-        exprs.any(|expr| expr.uses_history()) || of_views.any(|(_, expr)| expr.uses_history())
+        exprs.any(test) || of_views.any(|(_, expr)| test(&expr))
     }
 
     /// The level from which on they may be proposed: older versions overlook templates, patterns of
@@ -172,8 +177,14 @@ impl ApplyDocuments {
         }) {
             return ROW_CHANGES_LEVEL;
         }
+        if self.views.iter().any(|view| view.needs_analysis_level()) {
+            return ANALYSIS_LEVEL;
+        }
         if self.creator.is_some() {
             return GUARDS_LEVEL;
+        }
+        if self.tags.iter().any(|tag| tag.needs_analysis_level()) {
+            return ANALYSIS_LEVEL;
         }
         if self.tags.iter().any(|tag| tag.needs_row_changes_level()) {
             return ROW_CHANGES_LEVEL;
@@ -182,7 +193,10 @@ impl ApplyDocuments {
         if records.any(|change| change.level() == ROW_CHANGES_LEVEL) {
             return ROW_CHANGES_LEVEL;
         }
-        if self.uses_history() {
+        if self.any_expression(Expr::has_funnel_across_tables) {
+            return ANALYSIS_LEVEL;
+        }
+        if self.any_expression(Expr::uses_history) {
             return GOVERNANCE_LEVEL;
         }
         let mut forms = self.tags.iter().filter_map(|tag| tag.form.as_ref());

@@ -171,6 +171,9 @@ impl Definition for TagDefinition {
             schedule,
             status,
             replaced_by,
+            refresh,
+            text,
+            values,
         } = self;
         let mut said = vec![
             ("kind", kind.to_string()),
@@ -193,7 +196,14 @@ impl Definition for TagDefinition {
         let (dialect, sql) = SqlDialect::split(sql);
         said.extend(dialect.map(|dialect| ("dialect", dialect.name().to_owned())));
         said.push(origin.unwrap_or_else(|| ("sql", sql.to_owned())));
+        said.extend(text.map(|text| ("text", text.name().to_owned())));
+        let values = values.iter().map(|one| match names(&one.display) {
+            Some((_, labels)) => format!("{} ({labels})", one.value),
+            None => one.value.clone(),
+        });
+        said.extend(lines("values", &values.collect::<Vec<_>>()));
         said.extend(live.then(|| ("live", "true".to_owned())));
+        said.extend(refresh.map(|refresh| ("refresh", refresh.name().to_owned())));
         said.extend(optional("timezone", timezone.clone()));
         said.extend(optional("schedule", schedule.clone()));
         said.push(("on_missing", on_missing.name().to_owned()));
@@ -269,12 +279,15 @@ impl Definition for TemplateDefinition {
 
 impl Definition for ViewDefinition {
     fn said(&self) -> Said {
-        const KEYS: [&str; 9] = [
+        const KEYS: [&str; 12] = [
             "display",
             "owner",
             "description",
             "funnel",
             "retention",
+            "events",
+            "paths",
+            "tiles",
             "sql",
             "audience",
             "breakdown",
@@ -288,6 +301,9 @@ impl Definition for ViewDefinition {
             match node {
                 Node::Text(text) => Some((key, text)),
                 Node::Map(_) => entries(key, &node),
+                Node::List(tiles) if key == "tiles" => {
+                    lines(key, &Vec::from_iter(tiles.iter().map(Node::inline)))
+                }
                 _ => Some((key, node.inline())),
             }
         });

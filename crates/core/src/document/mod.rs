@@ -3,7 +3,9 @@
 //! Owns the words of the documents and their errors: file, document, line, and what to write
 //! instead. Needs no catalog: whether the names in them exist is decided where they are applied.
 
+mod dashboard;
 mod error;
+mod event_query;
 mod fields;
 mod form;
 mod identifier;

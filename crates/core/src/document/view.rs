@@ -2,14 +2,23 @@
 
 use std::collections::BTreeMap;
 
-use super::fields::Fields;
+use super::{dashboard, event_query, fields::Fields};
 use crate::{
     insight::PERIODS_MAX,
     schema::{ViewDefinition, ViewQuery, WrittenExpr},
     segment::{DateUnit, Expr, Scalar, parse},
 };
 
-const QUERY_KEYS: [&str; 3] = ["funnel", "retention", "sql"];
+const QUERY_KEYS: [&str; 6] = ["events", "funnel", "retention", "paths", "sql", "tiles"];
+
+/// The kinds of views that a key does not apply to.
+const UNUSED_KEYS: [(&str, &[&str]); 2] = [
+    ("audience", &["sql", "tiles"]),
+    ("breakdown", &["events", "paths", "sql", "tiles"]),
+];
+
+/// The maximum of `PathsRequest.branches`.
+const BRANCHES_MAX: u32 = 20;
 
 /// The periods of a retention analysis, as they are spelled.
 pub(super) const PERIODS: [(&str, DateUnit); 3] = [
@@ -24,15 +33,20 @@ const OPTIONS_BYTES_MAX: usize = 64 * 1024;
 const RETENTION_HINT: &str =
     "for example {first: 'EXISTS (SELECT 1 FROM orders)', period: week, periods: 8}";
 
+const PATHS_HINT: &str = "for example {path: \"path_step(3, events, event = 'view')\"}";
+
 /// Reads the document; `None` where something is wrong, which is noted.
 pub(super) fn view(fields: &mut Fields<'_>) -> Option<ViewDefinition> {
     let name = fields.required_name("view");
     let display = fields.display();
     let owner = fields.words("owner");
     let description = fields.words("description");
-    if fields.has("sql") && (fields.has("audience") || fields.has("breakdown")) {
-        let problem = "`audience` and `breakdown` do not apply to a view with `sql`";
-        fields.fault(fields.first_line(), problem, "remove them");
+    for (key, kinds) in UNUSED_KEYS {
+        let kind = kinds.iter().find(|kind| fields.has(kind));
+        if let Some(kind) = kind.filter(|_| fields.has(key)) {
+            let problem = format!("`{key}` does not apply to a view with `{kind}`");
+            fields.fault(fields.line_of(key), problem, "remove it");
+        }
     }
     let query = query(fields);
     let audience = expression(fields, "audience", ("", |_| true));
@@ -54,14 +68,27 @@ pub(super) fn view(fields: &mut Fields<'_>) -> Option<ViewDefinition> {
 
 fn query(fields: &mut Fields<'_>) -> Option<ViewQuery> {
     if QUERY_KEYS.iter().filter(|key| fields.has(key)).count() != 1 {
-        let problem = "a view requires exactly one of `funnel`, `retention` and `sql`";
+        let problem = format!("a view requires exactly one of {}", QUERY_KEYS.join(", "));
         fields.fault(fields.first_line(), problem, "");
     }
     let is_funnel = |expr: &Expr| matches!(expr, Expr::Leaf(Scalar::FunnelStep(_)));
     let funnel = expression(fields, "funnel", ("funnel_step(…)", is_funnel));
     let retention = fields.record("retention", RETENTION_HINT, retention);
     let sql = fields.words("sql").map(ViewQuery::Sql);
-    funnel.map(ViewQuery::Funnel).or(retention).or(sql)
+    let events = fields.record("events", event_query::HINT, event_query::read);
+    let events = events.map(|query| ViewQuery::Events(Box::new(query)));
+    let paths = fields.record("paths", PATHS_HINT, paths);
+    let tiles = dashboard::read(fields).map(ViewQuery::Dashboard);
+    let funnel = funnel.map(ViewQuery::Funnel);
+    funnel.or(retention).or(sql).or(events).or(paths).or(tiles)
+}
+
+fn paths(fields: &mut Fields<'_>) -> Option<ViewQuery> {
+    fields.require("path");
+    let is_path = |expr: &Expr| matches!(expr, Expr::Leaf(Scalar::PathStep(_)));
+    let path = expression(fields, "path", ("path_step(…)", is_path));
+    let branches = fields.count("branches", 1, BRANCHES_MAX);
+    path.map(|path| ViewQuery::Paths { path, branches })
 }
 
 fn retention(fields: &mut Fields<'_>) -> Option<ViewQuery> {

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{node::Node, view::PERIODS};
+use super::{dashboard, event_query, node::Node, view::PERIODS};
 use crate::{
     limits::TAG_HISTORY_DEFAULT,
     schema::{
@@ -127,6 +127,9 @@ impl ToDocument for TagDefinition {
             live,
             status,
             replaced_by,
+            refresh,
+            text: unique_text,
+            values: labels,
         } = self;
         let (dialect, sql) = SqlDialect::split(sql);
         let values = match (form, source) {
@@ -150,7 +153,10 @@ impl ToDocument for TagDefinition {
             .optional("replaced_by", replaced_by.as_ref())
             .optional("dialect", dialect.map(SqlDialect::name))
             .with(self.method(), values)
+            .optional("text", unique_text.map(|text| text.name()))
+            .with("values", super::tag::values_node(labels))
             .with("live", Node::Flag(*live))
+            .optional("refresh", refresh.map(|refresh| refresh.name()))
             .optional("timezone", timezone.as_ref())
             .optional("schedule", schedule.as_ref())
             .optional("on_missing", on_missing.map(OnMissing::name))
@@ -365,6 +371,17 @@ impl ToDocument for ViewDefinition {
         let keys = match query {
             ViewQuery::Funnel(funnel) => keys.text("funnel", &funnel.text),
             ViewQuery::Sql(sql) => keys.text("sql", sql),
+            ViewQuery::Events(query) => keys.with("events", event_query::write(query)),
+            ViewQuery::Paths { path, branches } => {
+                let paths = Keys::default()
+                    .text("path", &path.text)
+                    .maybe("branches", branches.map(Node::Number));
+                keys.with("paths", paths.done())
+            }
+            // Even an empty list is written, because it makes the view a dashboard.
+            ViewQuery::Dashboard(tiles) => {
+                Keys([keys.0, vec![("tiles".to_owned(), dashboard::write(tiles))]].concat())
+            }
             ViewQuery::Retention {
                 first,
                 again,

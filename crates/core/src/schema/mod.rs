@@ -2,6 +2,7 @@
 
 mod added_columns;
 mod blocked;
+mod dashboard;
 mod evolution;
 mod form;
 mod identifier;
@@ -11,11 +12,13 @@ mod pattern;
 mod table;
 mod tag;
 mod tag_test;
+mod tag_values;
 mod template;
 mod view;
 
 pub use self::added_columns::{AddColumnError, NewColumn};
 pub use self::blocked::{BlockedPatterns, InvalidPattern};
+pub use self::dashboard::{TILES_MAX, Tile, TileKind};
 pub use self::evolution::NoSuccessor;
 pub use self::form::{
     AggregateForm, AggregateFunction, Bin, Computation, EventValue, LookalikeForm, LookalikeModel,
@@ -34,5 +37,6 @@ pub use self::tag::{
     OnMissing, Sensitivity, TagDefinition, TagKind, TagLevel, TagRule, TagSource, TagStatus,
 };
 pub use self::tag_test::{Millionths, TagTest};
+pub use self::tag_values::{TagRefresh, UniqueText, ValueLabel};
 pub use self::template::{TemplateDefinition, TemplateSection};
 pub use self::view::{ViewDefinition, ViewQuery, WrittenExpr};

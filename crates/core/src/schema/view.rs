@@ -1,13 +1,16 @@
-//! Saved views: funnels, retention analyses and SQL queries that users can open again.
+//! Saved views: analyses and SQL queries that users can open again, and dashboards of them.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::Name;
-use crate::segment::{DateUnit, Expr, Scalar};
+use super::{Name, Tile};
+use crate::{
+    insight::EventQuery,
+    segment::{DateUnit, Expr, Scalar},
+};
 
-/// A saved analysis. Nothing reads it, and it does not prevent the deletion of what it reads.
+/// A saved analysis or a dashboard. It does not prevent the deletion of what it reads.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ViewDefinition {
     /// Its name.
@@ -47,6 +50,17 @@ pub enum ViewQuery {
     },
     /// One `SELECT`.
     Sql(String),
+    /// An event analysis.
+    Events(Box<EventQuery>),
+    /// A tree of paths.
+    Paths {
+        /// A single `path_step(…)`.
+        path: WrittenExpr,
+        /// The maximum number of named branches from one branch; `None`: the API's default.
+        branches: Option<u32>,
+    },
+    /// The tiles of a dashboard, in reading order.
+    Dashboard(Vec<Tile>),
 }
 
 /// An expression of the segment language with its text.
@@ -63,8 +77,24 @@ impl ViewDefinition {
     pub fn sql(&self) -> Option<&str> {
         match &self.query {
             ViewQuery::Sql(sql) => Some(sql),
-            ViewQuery::Funnel(_) | ViewQuery::Retention { .. } => None,
+            _ => None,
         }
+    }
+
+    /// The tiles of a dashboard; none for another view.
+    pub fn tiles(&self) -> &[Tile] {
+        match &self.query {
+            ViewQuery::Dashboard(tiles) => tiles,
+            _ => &[],
+        }
+    }
+
+    /// Whether it is of a kind that version 0.2.0 cannot decode.
+    pub fn needs_analysis_level(&self) -> bool {
+        matches!(
+            self.query,
+            ViewQuery::Events(_) | ViewQuery::Paths { .. } | ViewQuery::Dashboard(_)
+        )
     }
 
     /// Its expressions, each with its document key and in a form that selects people.
@@ -84,7 +114,15 @@ impl ViewDefinition {
                 found.push(("first", first.expr.clone()));
                 found.extend(again.iter().map(|again| ("again", again.expr.clone())));
             }
-            ViewQuery::Sql(_) => {}
+            ViewQuery::Events(query) => {
+                found.extend(query.expressions().into_iter().map(|expr| ("events", expr)));
+            }
+            ViewQuery::Paths { path, .. } => {
+                if let Expr::Leaf(step) = &path.expr {
+                    found.push(("paths", has_value(step.clone())));
+                }
+            }
+            ViewQuery::Sql(_) | ViewQuery::Dashboard(_) => {}
         }
         found.extend(
             self.audience

@@ -5,4 +5,4 @@ mod create;
 mod record;
 
 pub(crate) use self::record::{Delivery, Header, Progress, active, progress_key, queue_prefix};
-pub use self::record::{RunnableDelivery, list_runnable, list_specs};
+pub use self::record::{RunnableDelivery, find_single_delivery, list_runnable, list_specs};

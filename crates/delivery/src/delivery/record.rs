@@ -12,7 +12,10 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tagma_core::{LogIndex, catalog::Record};
+use tagma_core::{
+    LogIndex,
+    catalog::{Catalog, Record},
+};
 
 use crate::{
     CampaignStep, DeliveryState, DeliveryView, Engine, Error, Outcome, OutcomeCount, Result,
@@ -216,6 +219,16 @@ pub fn list_runnable<'a>(
         })
     });
     Ok(runnable.collect())
+}
+
+/// The author and description of a delivery; `None` if it does not exist or is a campaign's step.
+pub fn find_single_delivery(catalog: &Catalog, id: &str) -> Result<Option<(String, DeliverySpec)>> {
+    let Some(record) = catalog.records.get(&header_key(id)) else {
+        return Ok(None);
+    };
+    let header: Header = codec::from_record(record)?;
+    let is_single = header.step.is_none();
+    Ok(is_single.then_some((header.author, header.spec)))
 }
 
 fn all<'a>(records: impl Iterator<Item = (&'a String, &'a Record)>) -> Result<Vec<Delivery>> {
