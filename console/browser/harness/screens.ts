@@ -14,6 +14,8 @@ export function screens(oneid: string): Record<string, string> {
   return {
     overview: paths.overview(),
     "people-panel": withFragment(paths.overview(), { "panel.expr": "TRUE", "panel.title": "TRUE" }),
+    dashboards: paths.dashboards(),
+    dashboard: paths.dashboard("clinic_dashboard"),
     audiences: paths.audiences(),
     "audience-builder": paths.audienceBuilder({ expr: AUDIENCE }),
     "audience-detail": paths.audience("reachable"),

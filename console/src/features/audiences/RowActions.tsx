@@ -10,6 +10,7 @@ import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
 import { definitionPath, paths } from "@/app/paths";
 import { useT as useAppT } from "@/app/texts";
+import { PinnedNote } from "@/features/dashboards/PinnedNote";
 import { useCommon, useLanguage } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
@@ -113,6 +114,9 @@ export function DeleteDialog({ row, onClose }: { row: AudienceRow; onClose(): vo
         </Stack>
       ) : (
         t(row.kind === "dynamic" ? "delete.dynamic" : "delete.list")
+      )}
+      {!blocked && row.kind === "dynamic" && (
+        <PinnedNote tiles={[{ segment: row.name }, { segment_trend: row.name }]} />
       )}
     </ConfirmDialog>
   );

@@ -9,6 +9,7 @@ import { go, Link } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import { ExpressionWords } from "@/conditions";
 import { tagName, useVocabulary } from "@/conditions/vocabulary";
+import { PinButton } from "@/features/dashboards/PinButton";
 import { Problem, Simulated } from "@/features/deliveries/Badges";
 import classes from "@/features/deliveries/Deliveries.module.css";
 import { GoalWords } from "@/features/deliveries/MessageView";
@@ -186,7 +187,14 @@ export function CampaignPage({ name }: { name: string }) {
           </>
         )
       }
-      actions={shown && <Controls {...shown} />}
+      actions={
+        shown && (
+          <>
+            <PinButton tile={{ campaign: name }} />
+            <Controls {...shown} />
+          </>
+        )
+      }
     >
       <Loaded query={query} height={320} empty={<Empty icon={SearchX} title={t("missing")} />}>
         {() =>

@@ -11,6 +11,7 @@ import {
 import { Link, setFragment } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import { ExpressionWords } from "@/conditions";
+import { PinButton } from "@/features/dashboards/PinButton";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
@@ -193,7 +194,16 @@ export function DeliveryPage({ id }: { id: string }) {
           </>
         )
       }
-      actions={delivery && <Controls delivery={delivery} />}
+      actions={
+        delivery && (
+          <>
+            {delivery.mode === "send" && !delivery.campaign && (
+              <PinButton tile={{ delivery: id }} />
+            )}
+            <Controls delivery={delivery} />
+          </>
+        )
+      }
     >
       <Loaded query={query} height={320} empty={<Empty icon={SearchX} title={t("missing")} />}>
         {() => delivery && <Details delivery={delivery} />}

@@ -1,34 +1,46 @@
-// The start page: how many people there are, in which layers, and what needs attention.
+// The start page: revenue, campaign results, people by layer, and what needs attention.
 import { Button } from "@mantine/core";
 import { Plus } from "lucide-react";
-import { useEffect } from "react";
+import { lazy, Suspense, useEffect } from "react";
 import { useTables, useTags } from "@/api/catalog";
 import { useSession } from "@/api/session";
 import { go, Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useT as useAppT } from "@/app/texts";
 import { mayCreateTags } from "@/features/tags/access";
-import { Loaded } from "@/ui/Loaded";
+import { Loaded, Loading } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
 import { Attention } from "./Attention";
 import { Audiences } from "./Audiences";
-import { FirstSteps } from "./FirstSteps";
 import classes from "./Overview.module.css";
 import { Population } from "./Population";
 import { Sources } from "./Sources";
 
+// On demand, because they would exceed the start page's size budget.
+const FirstSteps = lazy(() => import("./FirstSteps"));
+const Revenue = lazy(() => import("./Revenue"));
+const Results = lazy(() => import("./Results"));
+
 function Panels() {
   const [tables, tags] = [useTables(), useTags()];
   const hasRows = tables.data?.tables.some((table) => table.rows > 0n) ?? false;
-  const { scope } = useSession();
+  const { scope, can } = useSession();
   return (
     <Loaded query={tags} height={320}>
       {({ tags: all }) => (
         <div className={classes.panels}>
-          {all.length === 0 && !scope && <FirstSteps hasRows={hasRows} />}
+          <Suspense>
+            {tables.data && !scope && <FirstSteps tables={tables.data.tables} tags={all} />}
+          </Suspense>
           {(all.length > 0 || hasRows || scope) && (
             <>
               <Population tags={all} />
+              <div className={classes.business}>
+                <Suspense fallback={<Loading height={340} />}>
+                  {tables.data && <Revenue tables={tables.data.tables} />}
+                  {can("deliver") && <Results />}
+                </Suspense>
+              </div>
               <div className={classes.column}>
                 <Audiences />
               </div>

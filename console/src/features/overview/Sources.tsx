@@ -1,7 +1,8 @@
-// How fresh each table is.
+// How fresh each of the user's tables is.
 import { useRpc } from "@/api";
 import { useTables } from "@/api/catalog";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { QualityService } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
 import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
@@ -15,19 +16,27 @@ import { useT } from "./texts";
 export function Sources() {
   const [t, f, tables, { scope }] = [useT(), useFormat(), useTables(), useSession()];
   const loads = useRpc(QualityService.method.listQuality, {}).data?.loads;
+  // The tables that Tagma writes itself have no document.
+  const documents = useRpc(DocumentService.method.getDocuments, {
+    kind: "table",
+    metadataOnly: true,
+  });
   // Within a row scope, the server reports no statistics of whole tables.
   if (scope) return null;
+  const own = (tables.data?.tables ?? []).filter((table) =>
+    documents.data?.documents.some(({ name }) => name === table.name),
+  );
   const loaded = (table: Table) => {
     const time = loads?.find((load) => load.table === table.name)?.finishedUnixUs;
     return <span title={f.time(time)}>{f.ago(time)}</span>;
   };
   return (
     <Section flush title={t("sources")}>
-      <Loaded query={tables}>
-        {({ tables: all }) => (
+      <Loaded<unknown> query={tables.data ? documents : tables}>
+        {() => (
           <DataTable
             label={t("sources")}
-            rows={all.toSorted((a, b) => Number(b.rows - a.rows))}
+            rows={own.toSorted((a, b) => Number(b.rows - a.rows))}
             rowKey={(table) => table.name}
             maxHeight={320}
             columns={[

@@ -11,7 +11,6 @@ import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { expressionOf } from "@/api/people";
 import { useFragmentJson } from "@/app/navigation";
 import { Sankey, seriesColor } from "@/charts/Sankey";
-import { isComplete, rowsComplete } from "@/conditions";
 import { eventName, useVocabulary } from "@/conditions/vocabulary";
 import { IncompleteNote } from "@/features/event-analysis/AnalysisPage";
 import { audienceTree } from "@/features/event-analysis/analysis";
@@ -23,7 +22,7 @@ import { Loaded } from "@/ui/Loaded";
 import { PeopleCount } from "@/ui/PeopleCount";
 import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
-import { type PathsForm, pathCall } from "./form";
+import { type PathsForm, pathCall, pathsAnalysis } from "./form";
 import { useT } from "./texts";
 
 const COMMON_PATHS = 20;
@@ -39,15 +38,14 @@ interface Counted extends Settings {
   branches: PathBranch[];
 }
 
-export function Result({ form, label }: Settings) {
-  const [t, nameOf] = [useT(), useRowsName()];
+export function usePaths({ form, label }: Settings) {
   const input = (tree?: Expression) => tree && { expression: expressionOf({ tree }) };
   const request = {
     path: input(pathCall(form, label)),
     audience: input(audienceTree(form.audience)),
     branches: Number(form.branches),
   };
-  const query = useLoad(
+  return useLoad(
     ["paths", request],
     async ({ at, signal }) => ({
       ...(await call(HistoryService.method.paths, { ...request, at }, { signal })),
@@ -56,10 +54,14 @@ export function Result({ form, label }: Settings) {
     }),
     { enabled: request.path !== undefined },
   );
-  if (!request.path) return <IncompleteNote />;
+}
+
+export function Result({ form, label }: Settings) {
+  const [t, nameOf, query] = [useT(), useRowsName(), usePaths({ form, label })];
+  if (!pathCall(form, label)) return <IncompleteNote />;
   return (
     <Stack>
-      {!(rowsComplete(form.start) && isComplete(form.audience)) && <IncompleteNote />}
+      {!pathsAnalysis.isComplete(form) && <IncompleteNote />}
       <Loaded query={query} height={400}>
         {(counted) =>
           counted.branches[0]?.count ? (
@@ -69,7 +71,9 @@ export function Result({ form, label }: Settings) {
                 <Text c="yellow">{t("shortened", { step: counted.steps })}</Text>
               )}
               <Tree counted={counted} />
-              <CommonPaths counted={counted} />
+              <Section flush title={t("common")}>
+                <PathTable counted={counted} />
+              </Section>
             </Stack>
           ) : (
             <Empty icon={SearchX} title={t("nobody", { event: nameOf(counted.form.start) })} />
@@ -176,35 +180,34 @@ function Tree({ counted }: { counted: Counted }) {
   );
 }
 
-function CommonPaths({ counted }: { counted: Counted }) {
+/** The most common paths. */
+export function PathTable({ counted }: { counted: Counted }) {
   const [t, f, steps] = [useT(), useFormat(), useSteps(counted)];
   const leaves = steps.filter(({ children }) => !children.length);
   return (
-    <Section flush title={t("common")}>
-      <DataTable<Step>
-        label={t("common")}
-        rows={leaves.sort((a, b) => Number(b.count - a.count)).slice(0, COMMON_PATHS)}
-        rowKey={({ id }) => id}
-        columns={[
-          { key: "path", header: t("path"), cell: ({ title }) => title },
-          {
-            key: "people",
-            header: t("people"),
-            align: "right",
-            width: 100,
-            cell: ({ count, people, title }) => (
-              <PeopleCount count={count} people={people} title={title} />
-            ),
-          },
-          {
-            key: "share",
-            header: t("share"),
-            align: "right",
-            width: 100,
-            cell: ({ count }) => f.share(count, steps[0]?.count),
-          },
-        ]}
-      />
-    </Section>
+    <DataTable<Step>
+      label={t("common")}
+      rows={leaves.sort((a, b) => Number(b.count - a.count)).slice(0, COMMON_PATHS)}
+      rowKey={({ id }) => id}
+      columns={[
+        { key: "path", header: t("path"), cell: ({ title }) => title },
+        {
+          key: "people",
+          header: t("people"),
+          align: "right",
+          width: 100,
+          cell: ({ count, people, title }) => (
+            <PeopleCount count={count} people={people} title={title} />
+          ),
+        },
+        {
+          key: "share",
+          header: t("share"),
+          align: "right",
+          width: 100,
+          cell: ({ count }) => f.share(count, steps[0]?.count),
+        },
+      ]}
+    />
   );
 }

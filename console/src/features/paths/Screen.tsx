@@ -1,18 +1,15 @@
 // The paths page and its settings.
 import { Checkbox, SegmentedControl, Select, SimpleGrid } from "@mantine/core";
 import { Split } from "lucide-react";
-import { useFragmentJson } from "@/app/navigation";
 import { TimeWindowInput } from "@/conditions";
 import { useVocabulary } from "@/conditions/vocabulary";
-import classes from "@/features/event-analysis/Analysis.module.css";
-import { FormPart, type FormProps } from "@/features/event-analysis/AnalysisPage";
+import { AnalysisPage, FormPart, type FormProps } from "@/features/event-analysis/AnalysisPage";
 import { AudiencePart } from "@/features/event-analysis/AudiencePart";
 import { RowsInput } from "@/features/event-analysis/RowsInput";
 import { Starters } from "@/features/event-analysis/Starters";
-import { useT as useAnalysisT } from "@/features/event-analysis/texts";
+import { useFormat } from "@/i18n/format";
 import { Empty } from "@/ui/Empty";
-import { Page } from "@/ui/Page";
-import { CHOICES, initial, isForm, type PathsForm } from "./form";
+import { CHOICES, labelOf, type NUMBERS, type PathsForm, pathsAnalysis } from "./form";
 import { Result } from "./Result";
 import { useT } from "./texts";
 
@@ -23,52 +20,56 @@ function useLabel({ start, label }: PathsForm) {
   const options = (table?.columns ?? [])
     .filter(({ type }) => type === "text")
     .map((column) => ({ value: column.name, label: f.name(column) }));
-  const named = (name?: string) => options.find(({ value }) => value === name);
-  return { table, options, label: (named(label) ?? named(table?.event) ?? options[0])?.value };
+  return { table, options, label: labelOf(table, label) };
 }
 
 export default function Screen() {
-  const [t, shared] = [useT(), useAnalysisT()];
-  const [form, setForm] = useFragmentJson("form", initial, isForm);
-  const { table, label } = useLabel(form);
   return (
-    <Page fill title={t("title")}>
-      <div className={classes.panes}>
-        <section className={classes.form} aria-label={shared("form")}>
-          <Editor form={form} onChange={(next) => setForm(next)} />
-        </section>
-        {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it */}
-        <section className={classes.result} aria-label={shared("result")} tabIndex={0}>
-          {!form.start.table && (
-            <Starters
-              icon={Split}
-              title={t("begin")}
-              choose={(events) => events.slice(0, 1)}
-              onStart={([start = form.start]) => setForm({ ...form, start }, { push: true })}
-            />
-          )}
-          {label ? (
-            <Result form={form} label={label} />
-          ) : (
-            table && <Empty icon={Split} title={t("label.none")} />
-          )}
-        </section>
-      </div>
-    </Page>
+    <AnalysisPage
+      analysis={pathsAnalysis}
+      title={useT()("title")}
+      editor={(props) => <Editor {...props} />}
+      result={(props) => <Outcome {...props} />}
+    />
   );
 }
 
+function Outcome({ form, onChange }: FormProps<PathsForm>) {
+  const [t, { table, label }] = [useT(), useLabel(form)];
+  if (!form.start.table) {
+    return (
+      <Starters
+        icon={Split}
+        title={t("begin")}
+        choose={(events) => events.slice(0, 1)}
+        onStart={([start = form.start]) => onChange({ ...form, start })}
+      />
+    );
+  }
+  if (label) return <Result form={form} label={label} />;
+  return table && <Empty icon={Split} title={t("label.none")} />;
+}
+
 function Editor({ form, onChange }: FormProps<PathsForm>) {
-  const [t, { options, label }] = [useT(), useLabel(form)];
+  const [t, f, { options, label }] = [useT(), useFormat(), useLabel(form)];
   const set = (changes: Partial<PathsForm>) => onChange({ ...form, ...changes });
-  const choice = (key: keyof typeof CHOICES | "label") => ({
+  const numbers = (key: (typeof NUMBERS)[number]) => [...new Set([...CHOICES[key], form[key]])];
+  function gapName(seconds: string): string {
+    const offered = CHOICES.gap.find((each) => each === seconds);
+    return offered ? t(`gap.${offered}`) : f.duration(1000 * Number(seconds));
+  }
+  function setStart(start: PathsForm["start"]) {
+    const isSameTable = start.table === form.start.table;
+    set(isSameTable ? { start } : { start, only: undefined, labelFormula: undefined });
+  }
+  const choice = (key: keyof typeof CHOICES) => ({
     value: form[key],
     onChange: (value: string | null) => value && set({ [key]: value }),
   });
   return (
     <>
       <FormPart title={t("event")} hint={t("event.hint")}>
-        <RowsInput value={form.start} onChange={(start) => set({ start })} />
+        <RowsInput value={form.start} onChange={setStart} />
         {(["direction", "occurrence"] as const).map((key) => (
           <SegmentedControl
             key={key}
@@ -83,15 +84,30 @@ function Editor({ form, onChange }: FormProps<PathsForm>) {
           <TimeWindowInput value={form.period} onChange={(period) => set({ period })} />
         </div>
       </FormPart>
+      {form.only && (
+        <FormPart title={t("only")}>
+          <RowsInput
+            value={form.only}
+            table={form.start.table}
+            onChange={(only) => set({ only })}
+          />
+        </FormPart>
+      )}
       <FormPart title={t("steps")}>
         <SimpleGrid cols={2} spacing="xs">
-          <Select label={t("steps.number")} {...choice("steps")} data={CHOICES.steps} />
-          <Select label={t("branches")} {...choice("branches")} data={CHOICES.branches} />
-          <Select label={t("label")} {...choice("label")} value={label ?? null} data={options} />
+          <Select label={t("steps.number")} {...choice("steps")} data={numbers("steps")} />
+          <Select label={t("branches")} {...choice("branches")} data={numbers("branches")} />
+          <Select
+            label={t("label")}
+            placeholder={form.labelFormula && t("label.formula")}
+            value={form.labelFormula ? null : (label ?? null)}
+            onChange={(value) => value && set({ label: value, labelFormula: undefined })}
+            data={options}
+          />
           <Select
             label={t("gap")}
             {...choice("gap")}
-            data={CHOICES.gap.map((value) => ({ value, label: t(`gap.${value}`) }))}
+            data={numbers("gap").map((value) => ({ value, label: gapName(value) }))}
           />
         </SimpleGrid>
         <Checkbox

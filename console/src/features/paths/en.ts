@@ -11,6 +11,8 @@ export const en = {
   first: "First time",
   last: "Last time",
   period: "Period",
+  only: "Consider only these rows",
+  "label.formula": "A formula",
   steps: "Steps",
   "steps.number": "Number of steps",
   branches: "Branches per step",

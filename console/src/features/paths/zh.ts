@@ -15,6 +15,8 @@ export const zh: Translation<typeof en> = {
   last: "末次",
   period: "时间范围",
   steps: "步骤",
+  only: "只看这些行为",
+  "label.formula": "自定义公式",
   "steps.number": "步数",
   branches: "每步分支数",
   label: "步骤按此字段区分",

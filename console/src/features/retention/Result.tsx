@@ -23,7 +23,7 @@ import { PERIODS, periodsOf, type RetentionForm, retention, UNITS } from "./form
 import { useT } from "./texts";
 
 /** The result describes its own events, because it stays visible while the next one loads. */
-function useRetention(form: RetentionForm) {
+export function useRetention(form: RetentionForm) {
   const { first, unit } = form;
   const again = form.again?.table ? form.again : undefined;
   const input = (tree?: Expression) => tree && { expression: expressionOf({ tree }) };
@@ -95,11 +95,8 @@ function usePeriodName({ unit }: Counted): (later: number) => string {
 }
 
 function Cohorts({ counted }: { counted: Counted }) {
-  const [t, f, nameOf, periodName] = [useT(), useFormat(), useRowsName(), usePeriodName(counted)];
-  const { response, columns, unit } = counted;
-  const { cohorts } = response;
+  const [t, nameOf] = [useT(), useRowsName()];
   const events = { first: nameOf(counted.first), again: nameOf(counted.again) };
-  const scale = fullHeat(cohorts);
   const legend = (
     <Group gap={6} c="dimmed" fz="xs">
       <Hatching />
@@ -108,67 +105,74 @@ function Cohorts({ counted }: { counted: Counted }) {
   );
   return (
     <Section flush title={t("table")} description={t("table.note", events)} actions={legend}>
-      <HeatTable label={t("table")}>
-        <thead>
-          <tr>
-            <th scope="col">{t(`cohort.${unit}`)}</th>
-            <th scope="col">{t("people")}</th>
-            {columns.map((later) => (
-              <th key={later} scope="col">
-                {periodName(later)}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {cohorts.map((cohort, row) => {
-            const day = unit === "month" ? cohort.day.slice(0, 7) : cohort.day;
-            const title = t(`title.${unit}`, { day, event: events.first });
-            return (
-              <tr key={cohort.day}>
-                <th scope="row">{day}</th>
-                <td>
-                  <PeopleCount
-                    count={cohort.count}
-                    people={{ expr: cohort.segment }}
-                    title={title}
-                  />
-                </td>
-                {columns.map((later) => {
-                  const cell = cellOf(cohorts, row, later);
-                  if (!cell || !cohort.count) return <td key={later} />;
-                  const key = cell.unfinished ? "title.unfinished" : "title.cell";
-                  return (
-                    <HeatCell
-                      key={later}
-                      heat={cell.share / scale}
-                      count={cell.count}
-                      share={f.percent(cell.share)}
-                      people={cell.people}
-                      title={t(key, {
-                        cohort: title,
-                        period: periodName(later),
-                        event: events.again,
-                      })}
-                      hatched={cell.unfinished}
-                    />
-                  );
-                })}
-              </tr>
-            );
-          })}
-        </tbody>
-        <tfoot>
-          <tr>
-            <th scope="row">{t("average")}</th>
-            <td />
-            {columns.map((later) => (
-              <td key={later}>{f.percent(average(cohorts, later))}</td>
-            ))}
-          </tr>
-        </tfoot>
-      </HeatTable>
+      <CohortTable counted={counted} />
     </Section>
+  );
+}
+
+export function CohortTable({ counted }: { counted: Counted }) {
+  const [t, f, nameOf, periodName] = [useT(), useFormat(), useRowsName(), usePeriodName(counted)];
+  const { response, columns, unit } = counted;
+  const { cohorts } = response;
+  const events = { first: nameOf(counted.first), again: nameOf(counted.again) };
+  const scale = fullHeat(cohorts);
+  return (
+    <HeatTable label={t("table")}>
+      <thead>
+        <tr>
+          <th scope="col">{t(`cohort.${unit}`)}</th>
+          <th scope="col">{t("people")}</th>
+          {columns.map((later) => (
+            <th key={later} scope="col">
+              {periodName(later)}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {cohorts.map((cohort, row) => {
+          const day = unit === "month" ? cohort.day.slice(0, 7) : cohort.day;
+          const title = t(`title.${unit}`, { day, event: events.first });
+          return (
+            <tr key={cohort.day}>
+              <th scope="row">{day}</th>
+              <td>
+                <PeopleCount count={cohort.count} people={{ expr: cohort.segment }} title={title} />
+              </td>
+              {columns.map((later) => {
+                const cell = cellOf(cohorts, row, later);
+                if (!cell || !cohort.count) return <td key={later} />;
+                const key = cell.unfinished ? "title.unfinished" : "title.cell";
+                return (
+                  <HeatCell
+                    key={later}
+                    heat={cell.share / scale}
+                    count={cell.count}
+                    share={f.percent(cell.share)}
+                    people={cell.people}
+                    title={t(key, {
+                      cohort: title,
+                      period: periodName(later),
+                      event: events.again,
+                    })}
+                    hatched={cell.unfinished}
+                  />
+                );
+              })}
+            </tr>
+          );
+        })}
+      </tbody>
+      <tfoot>
+        <tr>
+          <th scope="row">{t("average")}</th>
+          <td />
+          {columns.map((later) => (
+            <td key={later}>{f.percent(average(cohorts, later))}</td>
+          ))}
+        </tr>
+      </tfoot>
+    </HeatTable>
   );
 }
 
