@@ -33,13 +33,11 @@ async function changedTag(): Promise<string> {
 test.each(languages)("cells of a transition open their people (%s)", async (language) => {
   const [t, tag] = [useLifecycleT.in(language), await changedTag()];
   // A past day can be recorded only once.
-  const { points } = await cli<{ points: unknown[] }>("trend", "people", "--days", "400");
-  await cli(
-    "trend",
-    "record",
-    "--as-of",
-    new Date(Date.now() - (points.length + 1) * 86_400_000).toISOString(),
-  );
+  const { points } = await cli<{ points: { day: string }[] }>("trend", "people", "--days", "400");
+  const earlier = (day = "") => new Date(Date.parse(day) - 86_400_000).toISOString().slice(0, 10);
+  let day = earlier(points.at(-1)?.day);
+  while (points.some((point) => point.day === day)) day = earlier(day);
+  await cli("trend", "record", "--as-of", day);
   const tab = await open({ language, user: "marketer", path: paths.lifecycle(tag) });
   const { cells } = await cli<{ cells: Counts }>("transitions", tag);
   const matrix = tab.page.getByRole("table", { name: t("matrix") });

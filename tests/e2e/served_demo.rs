@@ -1,12 +1,12 @@
-//! `tagma up --demo` and `tagma demo load`: current dates, one installation, and no mixing.
+//! `tagma up --demo` and `tagma demo load`: current dates, history, one installation, no mixing.
 
 use std::fs;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use serde_json::Value;
 use tagma_tests::harness::{Server, wait_until};
 
-const DEMO: [&str; 3] = ["--demo", "--demo-people", "2000"];
+const DEMO: [&str; 3] = ["--demo", "--demo-people=2000", "--demo-history-weeks=3"];
 
 /// Waits until the server's log has `text` that many times.
 fn wait_for(server: &mut Server, text: &str, times: usize) -> Result<()> {
@@ -58,10 +58,66 @@ fn check_campaigns(server: &Server) -> Result<()> {
     Ok(())
 }
 
+/// Checks that each week was recorded once, from the rows known by then.
+fn check_history(server: &Server) -> Result<()> {
+    let client = server.client();
+    let trend = client.ask(&["trend", "tag", "lifetime_value"])?;
+    let points = trend["points"].as_array().context("points")?;
+    let backfilled = Vec::from_iter(points.iter().map(|point| point["backfilled"] == true));
+    assert_eq!(backfilled, [true, true, true, false], "{trend}");
+    for pair in points.windows(2) {
+        assert!(pair[0]["count"].as_u64() < pair[1]["count"].as_u64());
+    }
+    // Later rows merge a few people, so a recorded count can exceed today's count of that period.
+    for point in points {
+        let day = point["day"].as_str().context("a day")?;
+        let buyers = visitors(server, &format!("event = 'treatment' AND ts < '{day}'"))?;
+        let recorded = point["count"].as_u64().context("a count")?;
+        assert!(
+            (buyers..buyers + 5).contains(&recorded),
+            "{buyers}: {point}"
+        );
+    }
+    let lapsed = "previous(lifecycle) = '活跃' AND lifecycle = '流失预警'";
+    let without_visit = format!("{lapsed} AND recency BETWEEN 91 AND 97");
+    assert!(client.count(lapsed)? > 0);
+    assert_eq!(client.count(lapsed)?, client.count(&without_visit)?);
+    Ok(())
+}
+
+/// Checks the sends, the partner audience, the change request and the tags with findings.
+fn check_examples(server: &Server) -> Result<()> {
+    let client = server.client();
+    let only = |arguments: &[&str], key: &str, length: usize| -> Result<Vec<Value>> {
+        let listed = client.ask(arguments)?;
+        let items = listed[key].as_array().context("a list")?;
+        assert_eq!(items.len(), length, "{listed}");
+        Ok(items.clone())
+    };
+    for send in only(&["delivery", "list"], "deliveries", 2)? {
+        let report = client.ask(&["delivery", "report", send["id"].as_str().context("an ID")?])?;
+        assert!(report["total"]["delivered"]["count"].as_u64() > Some(0));
+    }
+    let partner = only(&["partner", "list"], "partners", 1)?.remove(0);
+    assert_eq!(partner["matched"], client.count("list('city_fitness')")?);
+    let changes = only(&["change", "list"], "changes", 1)?;
+    assert_eq!(changes[0]["state"], "draft");
+    for (tag, reason) in [
+        ("added_consultant", "duplicate"),
+        ("recent_consultation", "outdated"),
+    ] {
+        let health = client.ask(&["tag", "health", tag])?.to_string();
+        assert!(health.contains(&format!(r#""{reason}""#)), "{health}");
+    }
+    let unnamed = "member_level IS NOT NULL AND customer_name IS NULL";
+    assert_eq!(client.count(unnamed)?, 0);
+    Ok(())
+}
+
 #[test]
 fn the_demo_ends_yesterday_and_is_loaded_once_even_if_it_was_interrupted() -> Result<()> {
     let mut server = Server::launch_with(&DEMO, None)?;
-    wait_for(&mut server, "loading the demo table appointments", 1)?;
+    wait_for(&mut server, "(week 2 of 3)", 1)?;
     server.relaunch(None)?;
     wait_for(&mut server, "ready: ", 1)?;
 
@@ -71,12 +127,15 @@ fn the_demo_ends_yesterday_and_is_loaded_once_even_if_it_was_interrupted() -> Re
                     (SELECT 1 FROM visits WHERE ts >= now() - INTERVAL '90 days')";
     assert!(server.client().count(sleeping)? > 0);
     check_campaigns(&server)?;
+    check_history(&server)?;
+    check_examples(&server)?;
     let before = loads(&server)?;
     let mut files = Vec::from_iter(before.as_array().into_iter().flatten().map(|l| &l["file"]));
     let count = files.len();
     files.sort_by_key(|file| file.as_str().map(str::to_owned));
     files.dedup();
-    assert!(count > 100 && files.len() == count, "{before}");
+    // Two reference tables, four files of each source, and the responses.
+    assert_eq!((count, files.len()), (23, 23), "{before}");
 
     server.set_flags(&["--demo", "--demo-people", "5000"]);
     server.relaunch(None)?;

@@ -172,6 +172,7 @@ fn trend_point(point: TrendPoint) -> pb::TrendPoint {
         truncated: point.figures.truncated,
         version: point.figures.version,
         redefined: point.redefined,
+        backfilled: point.backfilled,
     }
 }
 

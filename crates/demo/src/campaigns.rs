@@ -1,25 +1,30 @@
-//! The demo's campaigns: starts them on a sandbox channel, and simulates their responses.
+//! The demo's campaigns and sends: runs them on a sandbox channel, and simulates their responses.
 //!
 //! Responses go into a table of their own, with one identifier each, so they change no tag and
 //! merge no people.
 
 use std::{fs, path::Path, time::Duration};
 
-use futures::future::try_join_all;
+use futures::future::{try_join, try_join_all};
 use tagma_client::{Connection, Failure, request_id};
 use tagma_core::{ErrorKind, time::print_timestamp};
 use tagma_proto::pb::{
     catalog::v1::{ApplyRequest, SourceFile},
-    delivery::v1::{ControlCampaignRequest, GetCampaignRequest, GetReportRequest},
+    delivery::v1::{
+        ControlCampaignRequest, CreateDeliveryRequest, GetCampaignRequest, GetDeliveryRequest,
+        GetReportRequest, ListDeliveriesRequest, PeopleNumber,
+    },
     segment::v1::{CountRequest, MembersRequest, count_request, members_request},
 };
 
 use crate::{
     install::load,
     random::{Purpose, Random},
+    served::documents::json_documents,
 };
 
 pub(crate) const DOCUMENTS: &str = include_str!("../../../docs/examples/campaigns/clinic.yaml");
+const SEND_DOCUMENTS: &str = include_str!("../served/sends.yaml");
 const TABLE: &str = "simulated_responses";
 const IDENTIFIERS: [&str; 4] = ["crm_id", "unionid", "openid", "external_userid"];
 
@@ -31,17 +36,21 @@ const CAMPAIGNS: [(&str, u32, u32); 4] = [
     ("retain", 9, 22),
 ];
 
+/// The same for the goals of [`SEND_DOCUMENTS`], in their order.
+const SENDS: [(&str, u32, u32); 2] = [("member_day", 12, 26), ("second_visit", 8, 19)];
+
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const SEND_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Runs the campaigns, and returns once their reports have results. Repeating it completes an
-/// interrupted run. `root` is a directory for the file of responses.
+/// interrupted run. `root` is a directory for the file of responses. Returns false if the caller
+/// may not define them.
 pub(crate) async fn run(
     connection: &Connection,
     seed: u64,
     root: &Path,
     report: &mut dyn FnMut(&str),
-) -> Result<(), Failure> {
+) -> Result<bool, Failure> {
     let file = SourceFile {
         name: "campaigns/clinic.yaml".to_owned(),
         text: DOCUMENTS.to_owned(),
@@ -54,24 +63,30 @@ pub(crate) async fn run(
     match connection.apply(request).await.map_err(Failure::from) {
         Err(error) if error.kind() == ErrorKind::PermissionDenied => {
             report(&format!("skipping the demo campaigns: {error}"));
-            return Ok(());
+            return Ok(false);
         }
         applied => connection.wait_served(applied?.log_index).await?,
     }
     report("running the demo campaigns with simulated responses");
-    let started = try_join_all(CAMPAIGNS.map(|campaign| send(connection, campaign.0)));
+    let sends = json_documents(SEND_DOCUMENTS)?.into_iter();
+    let started = try_join(
+        try_join_all(CAMPAIGNS.map(|campaign| send(connection, campaign.0))),
+        try_join_all(sends.map(|json| deliver(connection, json))),
+    );
     let late = |_| {
         Failure::local(
             ErrorKind::Timeout,
             "the demo campaigns did not finish sending",
         )
     };
-    let groups = tokio::time::timeout(SEND_TIMEOUT, started)
+    let (campaigns, sends) = tokio::time::timeout(SEND_TIMEOUT, started)
         .await
         .map_err(late)??;
     if count(connection, &format!("EXISTS (SELECT 1 FROM {TABLE})")).await? == 0 {
         let mut text = format!("{},campaign,amount,responded_at\n", IDENTIFIERS.join(","));
-        for ((name, base, raised), [held_out, sent]) in CAMPAIGNS.into_iter().zip(groups) {
+        let rates = CAMPAIGNS.into_iter().chain(SENDS);
+        let groups = campaigns.into_iter().chain(sends);
+        for ((name, base, raised), [held_out, sent]) in rates.zip(groups) {
             text += &responses(connection, seed, name, &held_out, base).await?;
             text += &responses(connection, seed, name, &sent, raised).await?;
         }
@@ -80,7 +95,7 @@ pub(crate) async fn run(
         fs::write(&path, text).map_err(|error| Failure::file("cannot write", &path, &error))?;
         load(connection, TABLE, root, vec![name.into()]).await?;
     }
-    Ok(())
+    Ok(true)
 }
 
 /// Starts a campaign, and waits until its first message is sent and the outcomes can be queried.
@@ -124,23 +139,64 @@ async fn send(connection: &Connection, name: &str) -> Result<[String; 2], Failur
             campaign: name.to_owned(),
             ..GetReportRequest::default()
         };
-        let report = connection.get_report(request).await?;
-        if report
-            .outcomes
-            .iter()
-            .any(|count| count.outcome == "pending")
-        {
+        if let Some(groups) = groups(connection, request).await? {
+            return Ok(groups);
+        }
+    }
+}
+
+/// As [`send`], for a single send that is created unless one has its title.
+async fn deliver(connection: &Connection, json: String) -> Result<[String; 2], Failure> {
+    let keys: serde_json::Value = serde_json::from_str(&json).unwrap_or_default();
+    let known = connection.list_deliveries(ListDeliveriesRequest::default());
+    let known = known.await?.deliveries;
+    let mut delivery = known.into_iter().find(|known| keys["title"] == known.title);
+    if delivery.is_none() {
+        let request_id = request_id();
+        let created = connection.create_delivery(CreateDeliveryRequest { json, request_id });
+        delivery = created.await?.delivery;
+    }
+    let id = delivery.unwrap_or_default().id;
+    loop {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        let found = connection.get_delivery(GetDeliveryRequest { id: id.clone() });
+        let delivery = found.await?.delivery.unwrap_or_default();
+        if delivery.state == "paused" {
+            let what = format!("cannot run the demo delivery `{}`", delivery.title);
+            return Err(Failure::internal(&what, delivery.problem));
+        }
+        if delivery.finished_unix_us.is_none() {
             continue;
         }
-        let held_out = report.holdout.and_then(|row| row.people);
-        let groups = [held_out, report.total.and_then(|row| row.sent)];
-        for group in groups.iter().flatten() {
-            while count(connection, &group.expr).await? < group.count {
-                tokio::time::sleep(POLL_INTERVAL).await;
-            }
+        let request = GetReportRequest {
+            delivery: id.clone(),
+            ..GetReportRequest::default()
+        };
+        if let Some(groups) = groups(connection, request).await? {
+            return Ok(groups);
         }
-        return Ok(groups.map(|group| group.map_or("FALSE".to_owned(), |group| group.expr)));
     }
+}
+
+/// The expressions for the hold-out group and for the recipients, once they can be queried. `None`
+/// while messages are pending.
+async fn groups(
+    connection: &Connection,
+    request: GetReportRequest,
+) -> Result<Option<[String; 2]>, Failure> {
+    let report = connection.get_report(request).await?;
+    if report.outcomes.iter().any(|one| one.outcome == "pending") {
+        return Ok(None);
+    }
+    let held_out = report.holdout.and_then(|row| row.people);
+    let groups = [held_out, report.total.and_then(|row| row.sent)];
+    for group in groups.iter().flatten() {
+        while count(connection, &group.expr).await? < group.count {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+    let expr = |group: Option<PeopleNumber>| group.map_or("FALSE".to_owned(), |group| group.expr);
+    Ok(Some(groups.map(expr)))
 }
 
 async fn count(connection: &Connection, expr: &str) -> Result<u64, Failure> {

@@ -137,7 +137,7 @@ impl Writer {
         };
         Self {
             files,
-            parts: Parts::new(settings.today),
+            parts: Parts::new(settings),
             plan,
             format,
             world,
@@ -213,7 +213,8 @@ impl Writer {
                 let own = self.verdicts[person as usize];
                 let why = own.or(shared[person as usize].then_some(Why::Shared));
                 self.world.people.count(why);
-                let (persona, life) = character(&self.plan, person);
+                let known = self.plan.known[person as usize];
+                let (persona, life) = character(settings, person, known);
                 people_row(&mut rows, &self.plan, person, why, (&persona, &life));
             }
             let block = rows.finish().map_err(|e| misfit(&e))?;

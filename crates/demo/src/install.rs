@@ -1,4 +1,4 @@
-//! Puts the clinic example into a cluster: definitions, generated rows, tags and campaigns.
+//! Puts the clinic example into a cluster: definitions, generated rows, history and campaigns.
 
 use std::{
     fs, io,
@@ -17,7 +17,11 @@ use tagma_proto::pb::{
     tag::v1::RunRequest,
 };
 
-use crate::{FileFormat, Settings, campaigns, generate, source::Source};
+use crate::{
+    FileFormat, Settings, campaigns, generate,
+    served::{documents, history, partner},
+    source::Source,
+};
 
 /// The time zone of the clinics.
 pub const ZONE: &str = "Asia/Shanghai";
@@ -75,24 +79,21 @@ pub async fn install(
     let (root, people) = (directory.path(), thousands(settings.people.into()));
     report(&format!("generating demo data for {people} people"));
     generate(settings, FileFormat::Csv, root, false, &Progress::hidden()).await?;
-    let files = DEFINITIONS.iter().map(|(name, text)| SourceFile {
-        name: format!("clinic/{name}"),
-        text: (*text).to_owned(),
-    });
-    apply(connection, files.collect()).await?;
+    documents::define(connection, settings.today).await?;
     for table in REFERENCE_TABLES {
         let name = PathBuf::from(format!("reference/{table}.csv"));
         load(connection, table, root, vec![name]).await?;
     }
-    for source in Source::ALL {
-        let table = source.table();
-        report(&format!("loading the demo table {table}"));
-        let names = files_in(root, table).map_err(unusable)?;
-        load(connection, table, root, names).await?;
+    Box::pin(history::replay(connection, settings, root, report)).await?;
+    let has_campaigns = Box::pin(campaigns::run(connection, settings.seed, root, report)).await?;
+    report("saving the demo's partner audience, analyses and dashboards");
+    match partner::import(connection).await {
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+            report(&format!("skipping the demo's partner audience: {error}"));
+        }
+        imported => imported?,
     }
-    report("computing the demo tags");
-    run_tags(connection, Vec::new()).await?;
-    Box::pin(campaigns::run(connection, settings.seed, root, report)).await
+    documents::complete(connection, has_campaigns).await
 }
 
 /// Whether the cluster has the source tables of the clinic example.
@@ -130,8 +131,18 @@ pub(crate) async fn apply(connection: &Connection, files: Vec<SourceFile>) -> Re
 
 /// Computes the named tags, or all, and waits until queries see them.
 pub(crate) async fn run_tags(connection: &Connection, names: Vec<String>) -> Result<(), Failure> {
+    run_tags_as_of(connection, names, None).await
+}
+
+/// As [`run_tags`], with a value for `now()`.
+pub(crate) async fn run_tags_as_of(
+    connection: &Connection,
+    names: Vec<String>,
+    as_of_unix_us: Option<i64>,
+) -> Result<(), Failure> {
     let request = RunRequest {
         names,
+        as_of_unix_us,
         ..RunRequest::default()
     };
     let run = connection.run_tags(request).await?;

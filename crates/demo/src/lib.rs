@@ -9,12 +9,14 @@
 //! | `noise` | how wrong the sources are |
 //! | `plan` | what people do not have each for themselves: shared phones, devices handed on |
 //! | `person` | one person: persona, lifecycle, history, identifiers |
+//! | `simulation` | lifecycles of the served dataset |
 //! | `sources` | a person's rows in each source |
 //! | `truth` | whose each record is; who is decidable |
 //! | `block` | people by the thousand, ready to be written |
 //! | `generate` | all blocks, written in order |
 //! | `install` | the example in a cluster: definitions, rows and tags |
-//! | `campaigns` | four campaigns on a sandbox channel, with simulated responses |
+//! | `served` | its weekly history, editable documents, partner audience and change request |
+//! | `campaigns` | campaigns and sends on a sandbox channel, with simulated responses |
 //! | `tag_catalog` | up to a thousand further tags |
 //! | `template` | the projects of `tagma init`: the clinic and three smaller ones |
 //! | `score` | precision and recall of an assignment against the truth |
@@ -37,6 +39,8 @@ mod plan;
 mod projects;
 mod random;
 mod score;
+mod served;
+mod simulation;
 mod source;
 mod sources;
 mod spelling;
@@ -50,8 +54,9 @@ mod world_tests;
 pub use self::generate::{PeopleCounts, Summary, World, generate};
 pub use self::install::{ZONE, has_clinic, install, require_empty, today_at};
 pub use self::noise::{NoiseCounts, Share};
-pub use self::plan::Settings;
+pub use self::plan::{Dataset, Settings};
 pub use self::score::{Pairs, Score, score};
+pub use self::served::propose_change;
 pub use self::tables::FileFormat;
 pub use self::tag_catalog::grow_tags;
 pub use self::template::{Project, ProjectTemplate, SampleTable};

@@ -74,6 +74,9 @@ pub(crate) struct Lifecycle {
     pub(crate) last_online: i32,
     /// Treatments from first to last, 0 for people who are no customers.
     pub(crate) visits: u32,
+    /// Browsing sessions, spread from `first_touch` to `last_online`. `None`: they follow from the
+    /// stage.
+    pub(crate) sessions: Option<i32>,
 }
 
 impl Lifecycle {
@@ -109,6 +112,7 @@ impl Lifecycle {
             last_visit,
             last_online,
             visits: count(&mut random, stage, persona, last_visit - first_visit),
+            sessions: None,
         }
     }
 }

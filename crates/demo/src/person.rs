@@ -5,8 +5,9 @@ use super::{
     identifiers::Identities,
     lifecycle::Lifecycle,
     persona::Persona,
-    plan::Plan,
+    plan::{Dataset, Plan, Settings},
     random::{Purpose, Random},
+    simulation::simulate_lifecycle,
     source::Knowledge,
 };
 
@@ -16,6 +17,7 @@ pub(crate) struct Person {
     pub(crate) seed: u64,
     /// The first day that is not in the data.
     pub(crate) today: i32,
+    pub(crate) dataset: Dataset,
     pub(crate) known: Knowledge,
     pub(crate) persona: Persona,
     pub(crate) life: Lifecycle,
@@ -26,13 +28,15 @@ pub(crate) struct Person {
 
 impl Person {
     pub(crate) fn new(plan: &Plan, number: u32) -> Self {
-        let (persona, life) = character(plan, number);
+        let known = plan.known[number as usize];
+        let (persona, life) = character(plan.settings, number, known);
         let seed = plan.settings.seed;
         Self {
             number,
             seed,
             today: plan.settings.today,
-            known: plan.known[number as usize],
+            dataset: plan.settings.dataset,
+            known,
             episodes: episodes(seed, number, &persona, &life),
             ids: Identities::new(plan, number),
             persona,
@@ -47,10 +51,15 @@ impl Person {
 }
 
 /// Persona and lifecycle alone.
-pub(crate) fn character(plan: &Plan, number: u32) -> (Persona, Lifecycle) {
-    let (seed, today) = (plan.settings.seed, plan.settings.today);
-    let persona = Persona::new(seed, number, today);
-    let goes_to_shops = plan.known[number as usize].goes_to_shops();
-    let life = Lifecycle::new(seed, number, &persona, today, goes_to_shops);
+pub(crate) fn character(settings: Settings, number: u32, known: Knowledge) -> (Persona, Lifecycle) {
+    let Settings { seed, today, .. } = settings;
+    let mut persona = Persona::new(seed, number, today);
+    let goes_to_shops = known.goes_to_shops();
+    let life = if settings.dataset.is_served() {
+        persona.combine_treatments(seed, number);
+        simulate_lifecycle(seed, number, &persona, today, goes_to_shops)
+    } else {
+        Lifecycle::new(seed, number, &persona, today, goes_to_shops)
+    };
     (persona, life)
 }

@@ -4,7 +4,7 @@ use super::{
     calendar::civil,
     names,
     places::{CITIES, Shop},
-    projects::PROJECTS,
+    projects::{COMBINED_WITH, PROJECTS},
     random::{Purpose, Random},
 };
 
@@ -86,6 +86,13 @@ impl Persona {
             channel,
             projects,
             marketing,
+        }
+    }
+
+    /// For most people, makes the second treatment the one that goes with the main treatment.
+    pub(crate) fn combine_treatments(&mut self, seed: u64, person: u32) {
+        if Random::new(seed, Purpose::Combination, u64::from(person)).percent(70) {
+            self.projects[1] = COMBINED_WITH[self.projects[0]];
         }
     }
 

@@ -33,6 +33,11 @@ const fn project(
     }
 }
 
+/// For each of [`PROJECTS`], the position of the treatment that is often combined with it, such as
+/// 热玛吉 with 超声炮.
+pub(crate) const COMBINED_WITH: [usize; 16] =
+    [6, 2, 1, 14, 5, 4, 0, 9, 10, 7, 11, 10, 13, 12, 3, 8];
+
 pub(crate) const PROJECTS: [Project; 16] = [
     project(("P01", "水光针", "注射"), 1280, 30, [22, 14, 4], 1),
     project(("P02", "肉毒素除皱", "注射"), 1980, 120, [10, 16, 6], 1),

@@ -24,6 +24,7 @@ pub(crate) enum Purpose {
     Contact,
     Response,
     Template,
+    Combination,
 }
 
 /// SplitMix64 (Steele, Lea, Flood 2014).

@@ -26,6 +26,7 @@ async fn world(people: u32, seed: u64, format: FileFormat) -> World {
         people,
         seed,
         today: 20_635,
+        dataset: crate::Dataset::Reference,
     };
     let made = generate(
         settings,

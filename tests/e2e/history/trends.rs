@@ -60,7 +60,10 @@ fn recorded_days_survive_merges_redefinitions_and_a_restart() -> Result<()> {
         Vec::from_iter(points(&["tag", "stage"], "90")?.iter().map(distribution)),
         distributions[1..]
     );
-    assert_eq!(points(&["people"], "2")?[0]["count"], sizes[2][2]);
+    let people = points(&["people"], "2")?;
+    assert_eq!(people[0]["count"], sizes[2][2]);
+    assert_eq!(people[0]["backfilled"], true);
+    assert_eq!(people[1]["backfilled"], false);
 
     corrupt_figures(&site.server.data())?;
     assert_eq!(points(&["people"], "91")?.len(), 1);

@@ -23,9 +23,12 @@ const tabOf = ({ state }: ChangeRequest) =>
 
 function List() {
   const [t, f] = [useT(), useFormat()];
-  const [chosen, setTab] = useFragment("tab", "review");
-  const tab = TABS.find((each) => each === chosen) ?? "review";
+  const [chosen, setTab] = useFragment("tab");
   const query = useRpc(PolicyService.method.listChanges, {}, { staleTime: 0 });
+  // A server without sign-in has only drafts.
+  const used = new Set(query.data?.changes.map(tabOf));
+  const initial = used.has("drafts") && !used.has("review") ? "drafts" : "review";
+  const tab = TABS.find((each) => each === chosen) ?? initial;
   const tabs = TABS.map((value) => ({ value, label: t(`tab.${value}`) }));
   return (
     <Page title={t("title")} tabs={<PageTabs value={tab} onChange={setTab} tabs={tabs} />}>

@@ -2,9 +2,8 @@
 
 use super::world::Settings;
 use crate::{
-    lifecycle::Lifecycle,
     noise::{HANDED_ON_DEVICE_PERCENT, Share},
-    persona::Persona,
+    person::character,
     random::{Purpose, Random},
     source::{Knowledge, Source},
 };
@@ -111,9 +110,7 @@ fn hand_on(
 }
 
 fn user(settings: Settings, person: u32, known: Knowledge) -> User {
-    let Settings { seed, today, .. } = settings;
-    let persona = Persona::new(seed, person, today);
-    let life = Lifecycle::new(seed, person, &persona, today, known.goes_to_shops());
+    let (_, life) = character(settings, person, known);
     User {
         person,
         first: life.first_touch,

@@ -11,4 +11,4 @@ mod world;
 pub(crate) use self::devices::{DevicePlan, Devices};
 pub(crate) use self::phones::PhonePlan;
 pub(crate) use self::world::Plan;
-pub use self::world::Settings;
+pub use self::world::{Dataset, Settings};

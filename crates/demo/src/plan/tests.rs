@@ -13,6 +13,7 @@ fn plan(people: u32, seed: u64) -> Plan {
         people,
         seed,
         today: 20_635,
+        dataset: crate::Dataset::Reference,
     })
 }
 

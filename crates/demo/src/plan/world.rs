@@ -15,6 +15,29 @@ pub struct Settings {
     pub seed: u64,
     /// The first day that is not in the data.
     pub today: i32,
+    /// How people behave, and how their rows are split into files.
+    pub dataset: Dataset,
+}
+
+/// The two forms of the clinic's data. They have the same tables, identifiers and noise.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Dataset {
+    /// Fixed shares of lifecycle stages on the last day, in monthly files. Documents, benchmarks
+    /// and tests quote its numbers, so its bytes must not change.
+    Reference,
+    /// Customers arrive and leave continuously, and combine related treatments, so that charts over
+    /// time and affinities are realistic.
+    Served {
+        /// The number of last weeks that each have their own files.
+        weeks: u32,
+    },
+}
+
+impl Dataset {
+    /// Whether it is [`Dataset::Served`].
+    pub(crate) fn is_served(self) -> bool {
+        self != Self::Reference
+    }
 }
 
 #[derive(Debug)]

@@ -112,6 +112,12 @@ impl Writer<'_, '_> {
             Stage::Prospect => 22,
             _ => 0,
         };
+        // In the served dataset, about as many bookings are open as on any earlier day.
+        let chance = if self.person.dataset.is_served() {
+            chance / 5
+        } else {
+            chance
+        };
         let Some(last) = self
             .person
             .episodes
@@ -164,7 +170,18 @@ impl Writer<'_, '_> {
         self.out
             .truth
             .record(Source::Appointments, &id, self.person.number);
-        let part = self.out.parts.month(day_of(booking.created));
+        let mut part = self.out.parts.of_day(day_of(booking.created));
+        let updated_part = self.out.parts.of_day(day_of(booking.updated));
+        if self.person.dataset.is_served() && part < updated_part {
+            // A weekly file cannot know an outcome of a later week.
+            let open = Booking {
+                updated: booking.created,
+                status: CONFIRMED,
+                ..booking.clone()
+            };
+            self.row(&id, &open, part);
+            part = updated_part;
+        }
         self.row(&id, booking, part);
         if self.out.corrections.take() {
             let corrected = self.corrected(booking);

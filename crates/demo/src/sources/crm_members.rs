@@ -70,9 +70,13 @@ pub(super) fn write(person: &Person, out: &mut BlockOutput<'_>) {
         consents: random.below(100) < 55 + persona.marketing / 3,
     };
     let moves = random.percent(6);
-    for (part, dump) in out.parts.crm_dumps().into_iter().enumerate() {
-        if profile.registered <= dump {
-            let consultant = persona.consultant + u32::from(moves && part == 1);
+    for part in 0..out.parts.count(Source::Crm) {
+        let dump = out.parts.last_day(part);
+        // A weekly file has only the members who changed in that week.
+        let is_omitted = person.dataset.is_served()
+            && out.parts.of_day(spent_by(person, dump, registered).1) != part;
+        if registered <= dump && !is_omitted {
+            let consultant = persona.consultant + u32::from(moves && part > 0);
             write_row(person, out, (part, dump), &profile, consultant, &mut random);
         }
     }

@@ -109,12 +109,15 @@ impl Sessions<'_> {
             Stage::AtRisk | Stage::Sleeping | Stage::Lost => (2, 5),
             Stage::Looker => (1, 5),
         };
-        for _ in 0..self.random.between(low, high) {
+        let sessions = life.sessions;
+        for _ in 0..sessions.unwrap_or_else(|| self.random.between(low, high)) {
             self.browse(bound);
         }
-        let last = self.at(life.last_online).max(joined + 1);
-        let project = self.project();
-        self.add(last, "view", Some(project), 0);
+        if sessions.is_none() {
+            let last = self.at(life.last_online).max(joined + 1);
+            let project = self.project();
+            self.add(last, "view", Some(project), 0);
+        }
         bound
     }
 
@@ -184,7 +187,7 @@ impl Sessions<'_> {
     fn browse(&mut self, bound: Option<i64>) {
         let (life, marketing) = (self.person.life, self.person.persona.marketing);
         let first = match life.stage {
-            Stage::Prospect => life.last_online - 13,
+            Stage::Prospect if life.sessions.is_none() => life.last_online - 13,
             _ => life.first_touch,
         };
         let day = self
@@ -264,7 +267,7 @@ fn write_row(
             "Android"
         }),
     ];
-    let part = out.parts.month(day);
+    let part = out.parts.of_day(day);
     out.tables.push(Source::Miniapp, part, event.at, &cells);
 }
 

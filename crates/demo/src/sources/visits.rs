@@ -37,6 +37,7 @@ pub(super) const LAYOUT: Layout = Layout {
 
 const PAYMENTS: [&str; 5] = ["微信支付", "支付宝", "储值卡", "银行卡", "分期"];
 /// Cares that are added to a treatment.
+/// The served dataset omits the last one, so that its affinity with acne care shows.
 const EXTRAS: [usize; 3] = [10, 11, 12];
 
 /// A row's own values.
@@ -101,7 +102,12 @@ impl Writer<'_, '_, '_> {
             return;
         }
         if self.random.percent(38) {
-            let project = *self.random.pick(&EXTRAS);
+            let extras = if self.person.dataset.is_served() {
+                &EXTRAS[..2]
+            } else {
+                &EXTRAS[..]
+            };
+            let project = *self.random.pick(extras);
             let at = episode.at + 2400;
             let paid = PROJECTS[project].price * 90;
             self.row(&Entry {
@@ -170,7 +176,7 @@ impl Writer<'_, '_, '_> {
                 Cell::Null
             },
         ];
-        let part = self.out.parts.month(day_of(entry.at));
+        let part = self.out.parts.of_day(day_of(entry.at));
         self.out.tables.push(Source::Visits, part, entry.at, &cells);
         self.out.truth.record(Source::Visits, &id, person.number);
     }

@@ -1,8 +1,10 @@
 //! `wecom_contacts`: the customers whom consultants have added on WeCom (企业微信).
 
+use std::ops::Range;
+
 use crate::{
     block::BlockOutput,
-    calendar::{local_seconds, online_second},
+    calendar::{day_of, local_seconds, online_second},
     lifecycle::Stage,
     person::Person,
     persona::SKINS,
@@ -81,7 +83,11 @@ pub(super) fn write(person: &Person, out: &mut BlockOutput<'_>) {
         Cell::Time(added),
         Cell::Time(chatted),
     ];
-    out.tables.push(Source::Wecom, 0, added, &cells);
+    if person.dataset.is_served() {
+        write_weekly(person, out, cells, added..chatted);
+    } else {
+        out.tables.push(Source::Wecom, 0, added, &cells);
+    }
     out.truth
         .record(Source::Wecom, &ids.external_userid, person.number);
     let mut seen = vec![Seen::intact(IdType::ExternalUserid, &ids.external_userid)];
@@ -90,6 +96,30 @@ pub(super) fn write(person: &Person, out: &mut BlockOutput<'_>) {
     }
     seen.extend(Seen::in_slots(ids, &[Slot::WecomPhone]));
     out.evidence.note(seen);
+}
+
+/// The contact's row in the file of each week with a chat. `cells` are those after the last chat,
+/// and `chats` are the local seconds from being added to that chat.
+fn write_weekly(
+    person: &Person,
+    out: &mut BlockOutput<'_>,
+    mut cells: [Cell<'_>; 14],
+    chats: Range<i64>,
+) {
+    let parts = *out.parts;
+    let mut part = parts.of_day(day_of(chats.end));
+    out.tables.push(Source::Wecom, part, chats.end, &cells);
+    let visits = person.episodes.iter().rev().map(|episode| episode.at);
+    let earlier = visits.filter(|at| chats.contains(at)).chain([chats.start]);
+    for at in earlier {
+        if parts.of_day(day_of(at)) < part {
+            part = parts.of_day(day_of(at));
+            let [.., status, _, last_chat_at, _, updated_at] = &mut cells;
+            *status = Cell::Text("正常");
+            (*last_chat_at, *updated_at) = (Cell::Time(at), Cell::Time(at));
+            out.tables.push(Source::Wecom, part, at, &cells);
+        }
+    }
 }
 
 /// Local seconds at which the contact was added, and of the last message.

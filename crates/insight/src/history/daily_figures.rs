@@ -25,6 +25,9 @@ const HOUR_US: i64 = 3_600_000_000;
 pub(super) struct DayFigures {
     pub(super) population: u64,
     pub(super) figures: BTreeMap<Name, Figures>,
+    /// Whether they were recorded on a later day. Set only from `ANALYSIS_LEVEL` on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) backfilled: bool,
 }
 
 /// The figures of one segment or tag.

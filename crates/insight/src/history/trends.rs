@@ -5,8 +5,12 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use futures::future::try_join_all;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex,
-    catalog::{DataObject, Expected, ObjectChange, ObjectRef, RecordAction, RecordChange, codec},
+    catalog::{
+        ANALYSIS_LEVEL, DataObject, Expected, ObjectChange, ObjectRef, RecordAction, RecordChange,
+        codec,
+    },
     insight::{Group, GroupBy},
+    message,
     schema::{Name, TagKind},
     segment::{Expr, print},
     time::print_date,
@@ -63,6 +67,8 @@ pub struct TrendPoint {
     pub figures: Figures,
     /// Whether the definition differs from that of the previous point.
     pub redefined: bool,
+    /// Whether the day was recorded on a later day.
+    pub backfilled: bool,
 }
 
 /// The trend over the last `days` days.
@@ -72,7 +78,12 @@ pub struct TrendPoint {
 #[tagma_macros::boxed]
 pub async fn trend(host: &dyn Host, mut subject: TrendSubject, days: u32) -> Result<Trend> {
     if days > DAYS_MAX.unsigned_abs() {
-        let message = format!("trends cover at most {DAYS_MAX} days, not {days}");
+        let message = message!(
+            "trend_too_long",
+            "trends cover at most {limit} days, not {days}",
+            limit = DAYS_MAX,
+            days
+        );
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     let point = &*host.snapshot().await?;
@@ -105,6 +116,7 @@ pub async fn trend(host: &dyn Host, mut subject: TrendSubject, days: u32) -> Res
         population,
         figures,
         redefined: false,
+        backfilled: false,
     });
     let mut previous: Option<String> = None;
     for day in &mut points {
@@ -134,6 +146,7 @@ async fn recorded(
     let DayFigures {
         population,
         mut figures,
+        backfilled,
     } = match read_figures(host, object).await {
         // A past day cannot be recorded again, so it must not fail every trend that covers it.
         Err(error) if error.kind() == ErrorKind::Corrupt => {
@@ -154,6 +167,7 @@ async fn recorded(
         population,
         figures,
         redefined: false,
+        backfilled,
     }))
 }
 
@@ -174,8 +188,9 @@ pub async fn record_trends(host: &dyn Host, as_of: Option<AsOf>) -> Result<(i32,
     let day = day_of(point.as_of().0, point.cluster_zone())?;
     let today = day_of(host.now_us(), point.cluster_zone())?;
     check_day(point, day, today)?;
+    let backfilled = day < today && point.catalog().level >= ANALYSIS_LEVEL;
     let mut objects = Vec::new();
-    for figures in all_figures(point).await? {
+    for figures in all_figures(point, backfilled).await? {
         objects.push(host.write_object(term, &codec::encode(&figures)).await?);
     }
     let mut changes = vec![RecordChange {
@@ -198,7 +213,7 @@ pub async fn record_trends(host: &dyn Host, as_of: Option<AsOf>) -> Result<(i32,
 }
 
 /// Those of the segments and those of the tags, counted one by one to leave room for queries.
-async fn all_figures(point: &dyn Snapshot) -> Result<[DayFigures; 2]> {
+async fn all_figures(point: &dyn Snapshot, backfilled: bool) -> Result<[DayFigures; 2]> {
     let population = size_of(point, &Expr::All).await?;
     let lineage = point.lineage().await;
     let (mut segments, mut tags) = (BTreeMap::new(), BTreeMap::new());
@@ -211,8 +226,9 @@ async fn all_figures(point: &dyn Snapshot) -> Result<[DayFigures; 2]> {
     for name in point.catalog().tag_names_at(point.index()) {
         let label = lineage.label(&DataObject::Tag(name.clone()));
         let version = point.catalog().version_at(name.as_str(), point.index());
-        // Values that come from raw identifiers must not outlive their rows here.
-        if label.identifying || version.is_none_or(|one| one.definition.kind == TagKind::Text) {
+        let tag = point.catalog().tag_at(name.as_str(), point.index());
+        // Names, and values that come from raw identifiers, must not outlive their rows here.
+        if label.identifying || version.is_none() || tag.is_none_or(|tag| tag.is_unique_text()) {
             continue;
         }
         if let Some(figures) = unless_broken(name, tag_figures(point, name).await)? {
@@ -222,6 +238,7 @@ async fn all_figures(point: &dyn Snapshot) -> Result<[DayFigures; 2]> {
     Ok([segments, tags].map(|figures| DayFigures {
         population,
         figures,
+        backfilled,
     }))
 }
 
@@ -247,7 +264,11 @@ async fn tag_figures(point: &dyn Snapshot, name: &Name) -> Result<Figures> {
     };
     let tag = &published.definition;
     if tag.kind == TagKind::Text {
-        let message = format!("tag `{name}` has kind text, for which no trend is recorded");
+        let message = message!(
+            "no_text_trend",
+            "tag `{name}` has kind text, for which no trend is recorded",
+            name
+        );
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     let tags = [TagGroups {
@@ -261,7 +282,11 @@ async fn tag_figures(point: &dyn Snapshot, name: &Name) -> Result<Figures> {
         overlaps: false,
     };
     let Some(counts) = count(query).await?.answer.tags.pop().flatten() else {
-        let message = format!("tag `{name}` has too many distinct values for a trend");
+        let message = message!(
+            "too_many_values",
+            "tag `{tag}` has too many distinct values for a trend",
+            tag = name
+        );
         return Err(Error::new(ErrorKind::Invalid, message));
     };
     let mut groups = Vec::from_iter(counts.groups.iter().map(group_size));

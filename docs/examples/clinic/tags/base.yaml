@@ -7,7 +7,12 @@ category: 基础属性/人口
 owner: crm-data
 sensitivity: internal
 display: {zh: 性别, en: Gender}
-description: female 为女，male 为男；会员档案优先，其次企业微信资料。Gender from the CRM, otherwise from WeCom.
+description: 会员档案优先，其次企业微信资料。Gender from the CRM, otherwise from WeCom.
+values:
+  - {value: female, display: {zh: 女, en: Female}}
+  - {value: male, display: {zh: 男, en: Male}}
+tests:
+  - accepted: [female, male]
 sql: |
   SELECT p.oneid,
          CASE coalesce(m.gender, w.gender) WHEN '女' THEN 'female' WHEN '男' THEN 'male' END AS value
@@ -79,6 +84,13 @@ owner: crm-data
 sensitivity: internal
 display: {zh: 会员等级, en: Member level}
 description: 普通会员、银卡、金卡、黑金，由 CRM 按累计消费评定。Membership level assigned by the CRM based on total spend.
+values:
+  - {value: 普通会员, display: {en: Standard}}
+  - {value: 银卡, display: {en: Silver}}
+  - {value: 金卡, display: {en: Gold}}
+  - {value: 黑金, display: {en: Black}}
+tests:
+  - accepted: [普通会员, 银卡, 金卡, 黑金]
 source: crm_members.level
 ---
 tag: stored_value
@@ -89,6 +101,8 @@ owner: crm-data
 sensitivity: sensitive
 display: {zh: 储值余额, en: Stored value}
 description: 储值卡里还没有消费的金额（元）。Prepaid card balance in yuan.
+tests:
+  - range: {min: 0}
 source: crm_members.stored_value
 ---
 tag: sessions_left

@@ -29,6 +29,11 @@ owner: crm-data
 sensitivity: public
 display: {zh: 城市级别, en: City tier}
 description: 常驻城市的级别，一线至三线。Tier of the customer's city.
+values:
+  - {value: 一线, display: {en: Tier 1}}
+  - {value: 新一线, display: {en: New tier 1}}
+  - {value: 二线, display: {en: Tier 2}}
+  - {value: 三线, display: {en: Tier 3}}
 sql: |
   SELECT p.oneid, c.city_tier AS value
   FROM people p
@@ -42,6 +47,12 @@ owner: growth-data
 sensitivity: internal
 display: {zh: 获客类型, en: Acquisition}
 description: 把来源渠道归为内容种草、本地平台、付费广告、转介绍和自然到店。First channel grouped by acquisition type.
+values:
+  - {value: 内容种草, display: {en: Social content}}
+  - {value: 本地平台, display: {en: Local platforms}}
+  - {value: 付费广告, display: {en: Paid ads}}
+  - {value: 转介绍, display: {en: Referral}}
+  - {value: 自然到店, display: {en: Walk-in}}
 rules:
   - when: first_channel IN ('小红书', '抖音')
     value: 内容种草
@@ -62,6 +73,14 @@ owner: growth-data
 sensitivity: internal
 display: {zh: 生命周期, en: Lifecycle}
 description: 新客、活跃、流失预警、沉睡、流失；没有到店过的分为高潜和潜客。Lifecycle stage, from lead to churned.
+values:
+  - {value: 潜客, display: {en: Lead}}
+  - {value: 高潜, display: {en: High potential}}
+  - {value: 新客, display: {en: New}}
+  - {value: 活跃, display: {en: Active}}
+  - {value: 流失预警, display: {en: At risk}}
+  - {value: 沉睡, display: {en: Dormant}}
+  - {value: 流失, display: {en: Churned}}
 timezone: Asia/Shanghai
 rules:
   - when: recency IS NULL AND online_actions_14d >= 5
@@ -113,6 +132,11 @@ owner: growth-data
 sensitivity: internal
 display: {zh: 价值等级, en: Value tier}
 description: 累计净消费加储值余额：3 万元钻石，1 万元黄金，3 千元白银。Tier by net spend plus prepaid balance.
+values:
+  - {value: 普通, display: {en: Standard}}
+  - {value: 白银, display: {en: Silver}}
+  - {value: 黄金, display: {en: Gold}}
+  - {value: 钻石, display: {en: Diamond}}
 rules:
   - when: coalesce(lifetime_value, 0) + coalesce(stored_value, 0) >= 30000
     value: 钻石
@@ -131,6 +155,11 @@ owner: growth-data
 sensitivity: sensitive
 display: {zh: 消费能力, en: Spending power}
 description: 由最高单笔、次均消费和会员等级判断的消费档次。Spending level based on highest payment, average payment and membership level.
+values:
+  - {value: 低, display: {en: Low}}
+  - {value: 中, display: {en: Medium}}
+  - {value: 高, display: {en: High}}
+  - {value: 奢, display: {en: Luxury}}
 rules:
   - when: highest_ticket >= 9000 OR member_level = '黑金'
     value: 奢
@@ -149,6 +178,10 @@ owner: growth-data
 sensitivity: internal
 display: {zh: 复购分层, en: Loyalty}
 description: 只来过一天为一次客；来过 5 天且做过 3 种项目为忠诚客；其余为复购客。One-time, repeat or loyal customer.
+values:
+  - {value: 一次客, display: {en: One-time}}
+  - {value: 复购客, display: {en: Repeat}}
+  - {value: 忠诚客, display: {en: Loyal}}
 rules:
   - when: visit_days = 1
     value: 一次客
@@ -165,6 +198,10 @@ owner: growth-data
 sensitivity: internal
 display: {zh: 营销敏感度, en: Marketing sensitivity}
 description: 大促和优惠券在多大程度上影响她的购买。Responsiveness to campaigns and coupons.
+values:
+  - {value: 低, display: {en: Low}}
+  - {value: 中, display: {en: Medium}}
+  - {value: 高, display: {en: High}}
 rules:
   - when: noted_price_sensitive OR campaign_share >= 0.5 OR coupon_share >= 0.1
     value: 高
@@ -181,6 +218,10 @@ owner: growth-data
 sensitivity: internal
 display: {zh: 流失风险, en: Churn risk}
 description: 与她自己的到店节奏相比晚了多少，以及消费是否下滑、是否反复取消。Risk based on the customer's usual visit interval, spend trend and cancellations.
+values:
+  - {value: 低, display: {en: Low}}
+  - {value: 中, display: {en: Medium}}
+  - {value: 高, display: {en: High}}
 rules:
   - when: recency > 3 * coalesce(visit_interval_days, 90)
     value: 高
@@ -199,6 +240,11 @@ owner: private-domain
 sensitivity: internal
 display: {zh: 首选触达渠道, en: Contact channel}
 description: 拒绝营销的人为不可营销；其余依次为企业微信、小程序、短信。Preferred marketing channel, or a value that marks an opt-out.
+values:
+  - {value: 企业微信, display: {en: WeCom}}
+  - {value: 小程序, display: {en: Mini-program}}
+  - {value: 短信, display: {en: SMS}}
+  - {value: 不可营销, display: {en: Opted out}}
 timezone: Asia/Shanghai
 rules:
   - when: marketing_consent = FALSE
@@ -239,6 +285,10 @@ owner: store-operations
 sensitivity: internal
 display: {zh: 守约分层, en: Reliability}
 description: 由履约率和近一年爽约次数判断，高爽约者预约时收定金。Appointment reliability; frequent no-shows pay a deposit.
+values:
+  - {value: 守约, display: {en: Reliable}}
+  - {value: 偶有爽约, display: {en: Occasional no-shows}}
+  - {value: 高爽约, display: {en: Frequent no-shows}}
 rules:
   - when: no_shows_365d >= 3 OR show_rate < 0.3
     value: 高爽约
@@ -255,6 +305,11 @@ owner: miniapp-team
 sensitivity: internal
 display: {zh: 线上活跃度, en: Activity online}
 description: 近 30 天 3 天以上为高，来过为中，半年内来过为低，否则静默。Activity level based on days of mini-program use.
+values:
+  - {value: 静默, display: {en: Silent}}
+  - {value: 低, display: {en: Low}}
+  - {value: 中, display: {en: Medium}}
+  - {value: 高, display: {en: High}}
 timezone: Asia/Shanghai
 rules:
   - when: online_days_30d >= 3

@@ -135,6 +135,10 @@ owner: miniapp-team
 sensitivity: internal
 display: {zh: 活跃时段, en: Time of day}
 description: 使用小程序最多的时段，用来决定几点推送。Time of day with the most mini-program use, for scheduling messages.
+values:
+  - {value: 上午, display: {en: Morning}}
+  - {value: 下午, display: {en: Afternoon}}
+  - {value: 晚间, display: {en: Evening}}
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, slot AS value

@@ -7,6 +7,8 @@ owner: store-operations
 sensitivity: internal
 display: {zh: 履约率, en: Show rate}
 description: 已完成的预约占已完成、已取消和爽约的比例。Completed appointments as a fraction of completed, cancelled and missed appointments.
+tests:
+  - range: {min: 0, max: 1}
 sql: |
   SELECT oneid, round(count(*) FILTER (WHERE status = '已完成') / count(*), 4) AS value
   FROM appointments WHERE status IN ('已完成', '已取消', '爽约') GROUP BY oneid

@@ -158,6 +158,8 @@ owner: growth-data
 sensitivity: internal
 display: {zh: 优惠券抵扣占比, en: Coupon share}
 description: 优惠券抵扣占原价的比例。Coupon discounts as a fraction of the list price.
+tests:
+  - range: {min: 0, max: 1}
 sql: |
   SELECT oneid, round(coalesce(sum(coupon_amount), 0) / sum(list_price), 4) AS value
   FROM visits WHERE event = 'treatment' GROUP BY oneid
@@ -170,6 +172,8 @@ owner: growth-data
 sensitivity: internal
 display: {zh: 大促消费占比, en: Campaign share}
 description: 在女神节、618、双11 等活动中购买的治疗占比。Fraction of treatments bought during campaigns.
+tests:
+  - range: {min: 0, max: 1}
 sql: |
   SELECT oneid, round(count(campaign) / count(*), 4) AS value
   FROM visits WHERE event = 'treatment' GROUP BY oneid
@@ -207,6 +211,8 @@ owner: customer-care
 sensitivity: internal
 display: {zh: 平均满意度, en: Satisfaction}
 description: 治疗后评分的平均值，1 至 5 分。Average rating, from 1 to 5.
+tests:
+  - range: {min: 1, max: 5}
 sql: |
   SELECT oneid, round(avg(satisfaction), 2) AS value
   FROM visits WHERE satisfaction IS NOT NULL GROUP BY oneid
@@ -219,6 +225,8 @@ owner: customer-care
 sensitivity: internal
 display: {zh: 最近一次评分, en: Last rating}
 description: 最近一次治疗评分，1 至 5 分。Latest rating, from 1 to 5.
+tests:
+  - range: {min: 1, max: 5}
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, last_value(satisfaction ORDER BY ts, visit_id) AS value

@@ -77,6 +77,7 @@ pub(crate) async fn run(args: &GenerateArgs, console: &mut Console) -> Result<()
         people: args.people,
         seed: args.seed,
         today: args.today,
+        dataset: tagma_demo::Dataset::Reference,
     };
     let bar = Bar::rows(console.shows_progress(), settings.people.into(), "people");
     let summary = generate(

@@ -43,8 +43,12 @@ pub(crate) async fn run(
         (Some(DemoVerb::Load(args)), None) => load::run(args, connection, console).await,
         (Some(DemoVerb::Score(args)), None) => score::run(args, console),
         (None, tags @ Some(_)) => {
-            let people = load::PEOPLE_DEFAULT;
-            load::run(&load::DemoLoadArgs { people, tags }, connection, console).await
+            let args = load::DemoLoadArgs {
+                people: load::PEOPLE_DEFAULT,
+                history_weeks: load::HISTORY_WEEKS_DEFAULT,
+                tags,
+            };
+            load::run(&args, connection, console).await
         }
         _ => {
             let problem = "`tagma demo` takes either --tags or a subcommand: see --help";

@@ -93,6 +93,11 @@ pub(crate) async fn run(
     for point in trend.points.iter().filter(|point| point.redefined) {
         console.note(&format!("the definition had changed by {}", point.day));
     }
+    let backfilled = trend.points.iter().filter(|point| point.backfilled);
+    let days = Vec::from_iter(backfilled.map(|point| point.day.as_str()));
+    if !days.is_empty() {
+        console.note(&format!("backfilled on a later day: {}", days.join(", ")));
+    }
     if trend.points.iter().any(|point| point.truncated) {
         console.note("only the 50 most common values of each day are recorded");
     }
@@ -135,6 +140,7 @@ fn point_json(point: &TrendPoint) -> Value {
         "truncated": point.truncated,
         "version": (point.version > 0).then_some(point.version),
         "redefined": point.redefined,
+        "backfilled": point.backfilled,
     })
 }
 

@@ -104,6 +104,11 @@ impl AuthArgs {
         self.auth
     }
 
+    /// The value of `--admin-token-file`.
+    pub(super) fn admin_token_file(&self) -> Option<&std::path::Path> {
+        self.admin_token_file.as_deref()
+    }
+
     /// Sets the coordinator's authentication.
     ///
     /// # Errors

@@ -35,6 +35,11 @@ impl ClientPortArgs {
         self.auth.is_enabled()
     }
 
+    /// The value of `--admin-token-file`.
+    pub(super) fn admin_token_file(&self) -> Option<&std::path::Path> {
+        self.auth.admin_token_file()
+    }
+
     /// Whether clients connect with TLS.
     pub(super) fn has_tls(&self) -> bool {
         self.tls.is_enabled()

@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 use tagma_client::{Connection, Failure};
 use tagma_coordinator::Coordinator;
 use tagma_core::time::print_date;
-use tagma_demo::{Settings, install, require_empty};
+use tagma_demo::{Dataset, Settings, install, propose_change, require_empty};
 use tagma_load::export::{Existing, NewFile};
 use tagma_proto::channel::in_process_routes;
 
-use crate::commands::demo::load::{PEOPLE_DEFAULT, until_yesterday};
+use crate::commands::demo::load::{HISTORY_WEEKS_DEFAULT, PEOPLE_DEFAULT, until_yesterday};
 
 /// The file that marks a data directory as the demo's.
 const MARKER_FILE: &str = "demo.json";
@@ -31,6 +31,10 @@ pub(super) struct DemoArgs {
     #[arg(long, value_name = "N", default_value_t = PEOPLE_DEFAULT, requires = "demo",
         value_parser = clap::value_parser!(u32).range(1_000..=20_000_000))]
     demo_people: u32,
+    /// Weeks of trends and tag versions in a new demo, up to 52; each takes one run of all tags
+    #[arg(long, value_name = "N", default_value_t = HISTORY_WEEKS_DEFAULT, requires = "demo",
+        value_parser = clap::value_parser!(u32).range(0..=52))]
+    demo_history_weeks: u32,
 }
 
 /// What was installed, so that an interrupted installation generates the same rows again.
@@ -40,11 +44,15 @@ struct Marker {
     seed: u64,
     /// The first day that is not in the data, in days since 1970-01-01.
     today: i32,
+    /// `None`: the reference dataset, which version 0.2.0 installed.
+    #[serde(default)]
+    history_weeks: Option<u32>,
     complete: bool,
 }
 
 impl DemoArgs {
-    /// With `--demo`, installs the example unless the directory `data` has it.
+    /// With `--demo`, installs the example unless the directory `data` has it. The admin's
+    /// token, if there is one, submits the demo's change request, so that users can approve it.
     ///
     /// # Errors
     /// `Conflict` if the cluster has other data; whatever fails the installation.
@@ -52,6 +60,7 @@ impl DemoArgs {
         &self,
         coordinator: &Coordinator,
         data: &Path,
+        admin_token_file: Option<&Path>,
     ) -> Result<(), Failure> {
         if !self.demo {
             return Ok(());
@@ -62,7 +71,8 @@ impl DemoArgs {
             Some(marker) => marker,
             None => {
                 require_empty(&connection).await?;
-                let marker = Marker::new(until_yesterday(self.demo_people)?);
+                let settings = until_yesterday(self.demo_people, self.demo_history_weeks)?;
+                let marker = Marker::new(settings);
                 marker.write(&path)?;
                 marker
             }
@@ -77,6 +87,16 @@ impl DemoArgs {
         }
         let mut report = |step: &str| tracing::info!("{step}");
         install(&connection, marker.settings(), &mut report).await?;
+        let author = match admin_token_file {
+            Some(file) => {
+                let token = fs::read_to_string(file);
+                let token = token.map_err(|error| Failure::file("cannot read", file, &error))?;
+                let routes = in_process_routes(coordinator.public_routes());
+                Connection::in_process(routes, None).with_token(token.trim())?
+            }
+            None => connection,
+        };
+        propose_change(&author).await?;
         marker.complete = true;
         marker.write(&path)
     }
@@ -88,6 +108,10 @@ impl Marker {
             people: settings.people,
             seed: settings.seed,
             today: settings.today,
+            history_weeks: match settings.dataset {
+                Dataset::Reference => None,
+                Dataset::Served { weeks } => Some(weeks),
+            },
             complete: false,
         }
     }
@@ -97,6 +121,9 @@ impl Marker {
             people: self.people,
             seed: self.seed,
             today: self.today,
+            dataset: self
+                .history_weeks
+                .map_or(Dataset::Reference, |weeks| Dataset::Served { weeks }),
         }
     }
 

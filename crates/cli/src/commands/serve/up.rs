@@ -69,7 +69,7 @@ pub(crate) struct UpArgs {
         default_value_if("demo", "true", "4"),
         value_parser = clap::value_parser!(u16).range(1..=32_767))]
     shards: u16,
-    /// Time zone of a new cluster
+    /// Time zone of a new cluster; `tagma cluster timezone` changes it while no table exists
     #[arg(long, value_name = "ZONE", default_value = "UTC", value_parser = parse_zone,
         default_value_if("demo", "true", tagma_demo::ZONE))]
     timezone: String,
@@ -137,7 +137,8 @@ pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Fail
     let ready = async {
         let ready = coordinator.ready().await;
         ready.map_err(|error| failed("the cluster did not become ready", error.kind(), &error))?;
-        Box::pin(args.demo_args.install(&coordinator, data.path())).await
+        let (demo, token_file) = (&args.demo_args, args.clients.admin_token_file());
+        Box::pin(demo.install(&coordinator, data.path(), token_file)).await
     };
     let roles = Roles::Both(coordinator.health(), worker.health());
     let outcome = process.run(roles, ready, &line, console).await;

@@ -1,0 +1,112 @@
+//! The definitions of a served demo. Audiences, analyses and dashboards are saved as the console
+//! saves them, so that a visitor can edit them. The others come from files.
+
+use tagma_client::{Connection, Failure, request_id};
+use tagma_core::{document::yaml_to_json, time::print_date};
+use tagma_proto::pb::catalog::v1::{ApplyRequest, DocumentEdit, GetDocumentsRequest, SourceFile};
+
+use crate::install::{DEFINITIONS, apply};
+
+const NAMES: &str = include_str!("../../templates/clinic/names.yaml");
+const NEGLECTED_TAGS: &str = include_str!("../../served/neglected_tags.yaml");
+
+/// Saved analyses and dashboards.
+pub(super) const VIEWS: [&str; 2] = [
+    include_str!("../../templates/clinic/dashboards.yaml"),
+    include_str!("../../served/analyses.yaml"),
+];
+
+/// The neglected tag that is computed only once.
+pub(super) const OUTDATED_TAG: &str = "recent_consultation";
+
+/// Applies everything that the history needs. `today` dates the promotion of a neglected tag.
+pub(crate) async fn define(connection: &Connection, today: i32) -> Result<(), Failure> {
+    let mut files = example(|name| name == "identifiers.yaml" || name == "tables.yaml");
+    files.extend(tag_files());
+    files.push(neglected_tags(today));
+    apply(connection, files).await?;
+    for file in example(|name| name == "segments.yaml") {
+        create_editable(connection, "segment", &file.text).await?;
+    }
+    apply(connection, example(|name| name == "templates.yaml")).await
+}
+
+/// Saves the analyses and dashboards, and lets the tags follow their data from now on.
+pub(crate) async fn complete(connection: &Connection, has_campaigns: bool) -> Result<(), Failure> {
+    for text in VIEWS {
+        let lines = text.lines();
+        let lines = lines.filter(|line| has_campaigns || !line.contains("- {campaign: "));
+        create_editable(connection, "view", &Vec::from_iter(lines).join("\n")).await?;
+    }
+    apply(connection, refreshing_tag_files()).await
+}
+
+/// The tags with `refresh: on_load`. The example's files lack that key, because the leader would
+/// repeat each run with a past `as_of` for the current day.
+pub(super) fn refreshing_tag_files() -> Vec<SourceFile> {
+    let mut files = tag_files();
+    for file in &mut files {
+        file.text = file.text.replace("\nkind: ", "\nrefresh: on_load\nkind: ");
+    }
+    files
+}
+
+pub(super) fn neglected_tags(today: i32) -> SourceFile {
+    SourceFile {
+        name: "clinic/tags/neglected.yaml".to_owned(),
+        text: NEGLECTED_TAGS
+            .replace("PROMOTION_START", &print_date(today - 100))
+            .replace("PROMOTION_END", &print_date(today - 70)),
+    }
+}
+
+/// Each document of a YAML text, as JSON.
+pub(crate) fn json_documents(text: &str) -> Result<Vec<String>, Failure> {
+    let json = text.split("\n---\n").map(|one| yaml_to_json(one, "demo"));
+    let json: Result<_, _> = json.collect();
+    json.map_err(|error| Failure::internal("cannot read a document of the demo", error))
+}
+
+fn tag_files() -> Vec<SourceFile> {
+    let mut files = example(|name| name.starts_with("tags/"));
+    files.push(SourceFile {
+        name: "clinic/tags/names.yaml".to_owned(),
+        text: NAMES.to_owned(),
+    });
+    files
+}
+
+fn example(is_wanted: fn(&str) -> bool) -> Vec<SourceFile> {
+    let files = DEFINITIONS.iter().filter(|(name, _)| is_wanted(name));
+    Vec::from_iter(files.map(|(name, text)| SourceFile {
+        name: format!("clinic/{name}"),
+        text: (*text).to_owned(),
+    }))
+}
+
+/// Creates those documents of one kind that an interrupted installation has not created.
+async fn create_editable(connection: &Connection, kind: &str, text: &str) -> Result<(), Failure> {
+    let request = GetDocumentsRequest {
+        kind: kind.to_owned(),
+        metadata_only: true,
+        ..GetDocumentsRequest::default()
+    };
+    let existing = connection.get_documents(request).await?.documents;
+    let mut edits = Vec::new();
+    for json in json_documents(text)? {
+        let keys: serde_json::Value = serde_json::from_str(&json).unwrap_or_default();
+        if !existing.iter().any(|known| keys[kind] == known.name) {
+            edits.push(DocumentEdit { json, revision: 0 });
+        }
+    }
+    if !edits.is_empty() {
+        let request = ApplyRequest {
+            edits,
+            request_id: request_id(),
+            ..ApplyRequest::default()
+        };
+        let log_index = connection.apply(request).await?.log_index;
+        connection.wait_served(log_index).await?;
+    }
+    Ok(())
+}

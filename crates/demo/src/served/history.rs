@@ -1,0 +1,96 @@
+//! Loads the sources week by week. After each past week, it runs the tags and records the trends as
+//! of the next morning, so every tag version and trend point comes from the rows known by then.
+
+use std::path::Path;
+
+use tagma_client::{Connection, Failure};
+use tagma_core::time::print_date;
+use tagma_proto::pb::{
+    insight::v1::{RecordTrendsRequest, TrendRequest},
+    tag::v1::ListRequest,
+};
+
+use super::documents::OUTDATED_TAG;
+use crate::{
+    Settings,
+    calendar::{AHEAD_SECONDS, local_seconds},
+    install::{files_in, load, run_tags_as_of},
+    source::Source,
+    sources::Parts,
+};
+
+/// The local time of past runs: 09:00 in China is on the same date in UTC.
+const RUN_SECOND: i64 = 9 * 3600;
+
+/// The number of days that trends retain.
+const TREND_DAYS: u32 = 400;
+
+/// Loads the generated files below `root`, and leaves the tags current. Repeating it continues
+/// after the last recorded week.
+pub(crate) async fn replay(
+    connection: &Connection,
+    settings: Settings,
+    root: &Path,
+    report: &mut dyn FnMut(&str),
+) -> Result<(), Failure> {
+    let parts = Parts::new(settings);
+    let weeks = parts.past_weeks();
+    for week in recorded_weeks(connection).await?..weeks {
+        let last_day = parts.last_day(week);
+        report(&format!(
+            "loading and computing the demo until {} (week {} of {weeks})",
+            print_date(last_day),
+            week + 1
+        ));
+        for source in Source::ALL {
+            let name = format!("{}/{}.csv", source.table(), parts.name(source, week));
+            // A small demo can have a week without rows.
+            if root.join(&name).exists() {
+                load(connection, source.table(), root, vec![name.into()]).await?;
+            }
+        }
+        let morning = local_seconds(last_day + 1, RUN_SECOND) - AHEAD_SECONDS;
+        let as_of_unix_us = Some(morning * 1_000_000);
+        run_tags(connection, week == 0, as_of_unix_us).await?;
+        let request = RecordTrendsRequest { as_of_unix_us };
+        let log_index = connection.record_trends(request).await?.log_index;
+        connection.wait_served(log_index).await?;
+    }
+    for source in Source::ALL {
+        let table = source.table();
+        report(&format!("loading the demo table {table}"));
+        let names = files_in(root, table);
+        let mut names = names.map_err(|error| Failure::file("cannot read", root, &error))?;
+        let past = Vec::from_iter((0..weeks).map(|week| parts.name(source, week)));
+        names.retain(|name| {
+            !past
+                .iter()
+                .any(|stem| name.file_stem() == Some(stem.as_ref()))
+        });
+        if !names.is_empty() {
+            load(connection, table, root, names).await?;
+        }
+    }
+    report("computing the demo tags");
+    run_tags(connection, weeks == 0, None).await
+}
+
+async fn recorded_weeks(connection: &Connection) -> Result<usize, Failure> {
+    let request = TrendRequest {
+        days: TREND_DAYS,
+        ..TrendRequest::default()
+    };
+    let points = connection.trend(request).await?.points;
+    Ok(points.iter().filter(|point| point.backfilled).count())
+}
+
+async fn run_tags(
+    connection: &Connection,
+    is_first: bool,
+    as_of_unix_us: Option<i64>,
+) -> Result<(), Failure> {
+    let tags = connection.list_tags(ListRequest::default()).await?.tags;
+    let names = tags.into_iter().map(|tag| tag.name);
+    let names = names.filter(|name| is_first || name != OUTDATED_TAG);
+    run_tags_as_of(connection, names.collect(), as_of_unix_us).await
+}
