@@ -206,7 +206,12 @@ test.each(languages)(
     const { page } = tab;
     expect(await sizeOf(tab)).toBe(await count(expr));
     const table = page.getByRole("table", { name: panel("members.label") });
-    const oneids = async () => (await table.getByRole("link").allTextContents()).map(BigInt);
+    const oneids = async () => {
+      const titles = await table
+        .getByRole("link")
+        .evaluateAll((all) => all.map((each) => each.getAttribute("title") ?? ""));
+      return titles.map((title) => BigInt(title.replace("OneID ", "")));
+    };
     await expect.poll(async () => (await oneids()).length).toBe(50);
     const first = await oneids();
     await page.getByRole("button", { name: panel("members.next") }).click();
@@ -214,7 +219,7 @@ test.each(languages)(
     await page.getByRole("button", { name: panel("members.previous") }).click();
     await expect.poll(oneids).toEqual(first);
 
-    await page.getByRole("button", { name: panel("members.whyOf", { oneid: first[0] }) }).click();
+    await table.getByRole("button").first().click();
     const dialog = page.getByRole("dialog");
     await dialog.getByText(panel("why.in"), { exact: true }).waitFor();
     const { leaves } = await cli<{ leaves: { holds: boolean; segment?: string }[] }>(
@@ -347,3 +352,17 @@ test.each(languages)(
     expect(lines.filter((line) => !line.includes(`,${cell},`))).toEqual([]);
   },
 );
+
+test("the profile opens with six charts whose bars open their people", async () => {
+  const tab = await open({ user: "engineer", path: paths.audience("reachable") });
+  const charts = tab.page.getByTestId("portrait");
+  await expect.poll(() => charts.getByRole("heading").count()).toBe(6);
+  const [gender, age] = [charts.locator("section").nth(0), charts.locator("section").nth(1)];
+  const women = await count(`${REACHABLE} AND gender = 'female'`);
+  expect(await gender.textContent()).toContain("女");
+  expect(await countsIn(gender)).toContain(women);
+  const binned = (await countsIn(age)).reduce((sum, people) => sum + people, 0);
+  expect(binned).toBe(await count(`${REACHABLE} AND age IS NOT NULL`));
+  await expectExact(tab, age.locator("[data-people]").nth(1), gender.getByRole("button").first());
+  expect(await tab.axe()).toEqual([]);
+});

@@ -222,7 +222,9 @@ test("a saved draft gets a start time, a goal's condition and message values", a
     path: paths.campaignEditor(name),
   });
   await page.getByText(editor("start.at")).click();
-  await page.getByLabel(editor("start.time", { zone: "Asia/Shanghai" })).fill("2099-01-02T10:30");
+  await page
+    .getByLabel(editor("start.time", { zone: "China Standard Time, UTC+8" }))
+    .fill("2099-01-02T10:30");
   await button(page, form("editField", { label: form("goal.rows") })).click();
   await page
     .getByRole("dialog")

@@ -50,9 +50,7 @@ test.each(languages)("a marketer saves a lookalike that refreshes daily (%s)", a
   await page.goto(server.url + paths.tag(`${name}_score`));
   await page.getByLabel(t("explain.person")).fill(oneid);
   await page.keyboard.press("Enter");
-  await page
-    .getByText(t("explain.score", { oneid, score: person.score.toLocaleString("en") }))
-    .waitFor();
+  await page.getByText(t("explain.score", { score: person.score.toLocaleString("en") })).waitFor();
   expect(await tab.axe()).toEqual([]);
 });
 

@@ -33,8 +33,8 @@ async function someone(expr: string) {
   throw new Error(`no phone number in ${expr}`);
 }
 
-async function find({ page }: Tab, value: string, t = en) {
-  await page.getByRole("textbox", { name: t("search.label") }).fill(value);
+async function find({ page }: Tab, value: string, label = en("list.search")) {
+  await page.getByRole("textbox", { name: label }).fill(value);
   await page.keyboard.press("Enter");
 }
 
@@ -74,12 +74,11 @@ test.each(languages)("staff find a person and read the CLI's values (%s)", async
   );
   const tab = await open({ language, user: "staff", path: "/people" });
   const { page } = tab;
-  await find(tab, "nobody", t);
-  await page.getByText(t("search.none", { value: "nobody" })).waitFor();
-  expect(await page.locator("dl").textContent()).toContain(`phone${t("search.unusable")}`);
+  await find(tab, "nobody", t("list.search"));
+  await page.getByText(t("list.none", { value: "nobody" })).waitFor();
 
-  await find(tab, phone, t);
-  await page.getByRole("heading", { name: t("person", { oneid }) }).waitFor();
+  await find(tab, phone, t("list.search"));
+  await page.waitForURL(`/people/${oneid}`);
   const profile = await cli<Profile>("profile", `oneid:${oneid}`);
   const city = profile.tags.find(({ name }) => name === "city")?.value;
   expect(await page.locator("[data-tag=city] dd span").first().textContent()).toBe(city);
@@ -146,7 +145,12 @@ test("an engineer pages through a timeline, merges, unmerges and unbinds", async
   expect(await tab.axe()).toEqual([]);
 
   await button(en("merge.open")).click();
-  await find(tab, second);
+  await find(tab, "nobody", en("search.label"));
+  await page.getByText(en("search.none", { value: "nobody" })).waitFor();
+  expect(await page.getByRole("dialog").locator("dl").textContent()).toContain(
+    `phone${en("search.unusable")}`,
+  );
+  await find(tab, second, en("search.label"));
   await page.getByRole("radio", { checked: true }).waitFor();
   expect(await tab.axe()).toEqual([]);
   await confirm(en("merge.confirm"));

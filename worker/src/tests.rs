@@ -374,6 +374,7 @@ async fn members(worker: &WorkerHandle, manifest: &str, after: Option<OneId>) ->
         slots: vec![0],
         identifiers: vec!["phone".to_owned()],
         after,
+        ..MembersOf::default()
     };
     let stream = worker
         .service()

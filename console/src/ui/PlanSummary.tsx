@@ -1,4 +1,5 @@
 // A plan in words: what changes, who enters and leaves, and what else reads it.
+
 import { Badge, Box, Group, Stack, Text } from "@mantine/core";
 import { useSegments, useTags } from "@/api/catalog";
 import type {
@@ -8,9 +9,11 @@ import type {
 } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { Link } from "@/app/navigation";
 import { definitionPath, paths } from "@/app/paths";
+import { useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
 import { CodeBlock } from "./CodeBlock";
 import { DataTable } from "./DataTable";
+import { usePersonName } from "./PersonLink";
 import { Section } from "./Section";
 import { useT } from "./texts";
 import { Warnings } from "./Warnings";
@@ -74,24 +77,30 @@ function Change({ change }: { change: PlannedChange }) {
   );
 }
 
+function Example({ oneid, number }: { oneid: bigint; number: number }) {
+  const [t, { name }] = [useT(), usePersonName(oneid)];
+  return (
+    <Link
+      to={paths.person(oneid)}
+      target="_blank"
+      title={`OneID ${oneid}`}
+      style={{ minWidth: 24 }}
+    >
+      {name ?? t("plan.example", { number })}
+    </Link>
+  );
+}
+
 function Movement({ sign, count, sample }: { sign: string; count: bigint; sample: bigint[] }) {
-  const [t, f] = [useT(), useFormat()];
+  const f = useFormat();
   if (count === 0n) return "0";
   return (
     <>
       {sign}
       {f.number(count)}
-      <Group gap={0} justify="flex-end" wrap="nowrap" fz="xs" lh="24px">
+      <Group gap="0 6px" justify="flex-end" fz="xs" lh="24px" maw={168} ml="auto">
         {sample.map((oneid, index) => (
-          <Link
-            key={oneid}
-            to={paths.person(oneid)}
-            target="_blank"
-            title={`OneID ${oneid}`}
-            style={{ minWidth: 24 }}
-          >
-            {t("plan.example", { number: index + 1 })}
-          </Link>
+          <Example key={oneid} oneid={oneid} number={index + 1} />
         ))}
       </Group>
     </>
@@ -100,12 +109,13 @@ function Movement({ sign, count, sample }: { sign: string; count: bigint; sample
 
 function Effects({ effects }: { effects: SegmentEffect[] }) {
   const [t, f, displayName] = [useT(), useFormat(), useDisplayName()];
-  const name = ({ name, problem, unknownTags }: SegmentEffect) => (
+  const messageText = useMessageText();
+  const name = ({ name, problem, problemDetail, unknownTags }: SegmentEffect) => (
     <>
       {displayName("segment", name)}
       {problem && (
         <Text size="xs" c="var(--danger)">
-          {t("plan.problem", { problem })}
+          {t("plan.problem", { problem: messageText(problem, problemDetail) })}
         </Text>
       )}
       {unknownTags.length > 0 && (

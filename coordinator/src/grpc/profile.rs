@@ -1,7 +1,7 @@
 //! ProfileService.
 
 use tagma_core::{
-    LogIndex,
+    LogIndex, OneId,
     schema::{Name, TemplateDefinition},
 };
 use tagma_proto::pb::profile::v1::{
@@ -11,7 +11,7 @@ use tagma_proto::pb::profile::v1::{
 use tonic::{Request, Response, Status};
 
 use super::{
-    convert::{read_request, request_id, status},
+    convert::{invalid, read_request, request_id, status},
     forward::Forwarder,
     guard::PerCaller,
     identity::{identifier, merge},
@@ -19,7 +19,7 @@ use super::{
 use crate::query::RecentRow;
 use crate::service::{
     CatalogService,
-    person::{self, Profile, ProfileQuery, TimelineQuery},
+    person::{self, Profile, ProfileQuery, SearchPage, SearchQuery, TimelineQuery},
 };
 
 pub(super) struct Profiles {
@@ -103,6 +103,42 @@ impl ProfileService for Profiles {
         }))
     }
 
+    async fn search_people(
+        &self,
+        request: Request<pb::SearchPeopleRequest>,
+    ) -> Result<Response<pb::SearchPeopleResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let request = request.into_inner();
+        let after = Some(request.after_oneid).filter(|oneid| *oneid != 0);
+        let query = SearchQuery {
+            text: request.query,
+            with: request.with,
+            after: after.map(OneId::try_from).transpose().map_err(invalid)?,
+            page_size: request.page_size as usize,
+            read: read_request(request.at),
+        };
+        let page = service.search(query).await.map_err(status)?;
+        Ok(Response::new(page_to_wire(page)))
+    }
+
+    async fn get_names(
+        &self,
+        request: Request<pb::GetNamesRequest>,
+    ) -> Result<Response<pb::GetNamesResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let request = request.into_inner();
+        let people = Vec::from_iter(request.oneids.into_iter().filter_map(OneId::from_i64));
+        let names = service.names(&people, &read_request(request.at)).await;
+        let names = names.map_err(status)?.into_iter();
+        let names = names.map(|(oneid, name)| pb::PersonName {
+            oneid: oneid.get(),
+            name,
+        });
+        Ok(Response::new(pb::GetNamesResponse {
+            names: names.collect(),
+        }))
+    }
+
     async fn list_templates(
         &self,
         request: Request<ListTemplatesRequest>,
@@ -122,6 +158,24 @@ impl ProfileService for Profiles {
         let catalog = self.catalog.of(&request)?;
         let here = |request| Self::delete_template_here(&catalog, request);
         self.forwarder.led(request, here).await
+    }
+}
+
+fn page_to_wire(page: SearchPage) -> pb::SearchPeopleResponse {
+    let people = page.people.into_iter().map(|person| pb::ListedPerson {
+        oneid: person.oneid.get(),
+        name: person.name.unwrap_or_default(),
+        phone: person.masked_phone.unwrap_or_default(),
+        matched_type: person.matched_type.unwrap_or_default(),
+        tags: person.values.into_iter().collect(),
+    });
+    pb::SearchPeopleResponse {
+        people: people.collect(),
+        next_after_oneid: page.next.map_or(0, OneId::get),
+        total: page.total,
+        name_tags: page.name_tags,
+        phone_types: page.phone_types,
+        log_index: page.index.0,
     }
 }
 

@@ -150,6 +150,7 @@ impl ShardCalls for ShardClients {
             read: Some(to_read(call.read)),
             with_slots: call.with_slots,
             identifiers: call.identifiers,
+            identifier_suffix: call.identifier_suffix,
             after_oneid: call.after.map_or(0, OneId::get),
         };
         let parts = self

@@ -60,6 +60,8 @@ pub(crate) struct MembersCall {
     pub(crate) with_slots: Vec<u32>,
     /// Identifier types to send along.
     pub(crate) identifiers: Vec<String>,
+    /// If not empty, people without an identifier that ends with it may be omitted.
+    pub(crate) identifier_suffix: String,
     /// Only people after this OneID.
     pub(crate) after: Option<OneId>,
 }

@@ -18,9 +18,12 @@
 mod affinity;
 mod distinctive_values;
 mod distributions;
+pub mod events;
 mod funnel;
+mod histogram;
 pub mod history;
 mod host;
+pub mod people_search;
 mod retention;
 mod value_search;
 
@@ -33,6 +36,7 @@ pub use self::distributions::{
     published, tgi,
 };
 pub use self::funnel::{Bar, Funnel, funnel};
+pub use self::histogram::{NumberSummary, histograms};
 pub use self::host::{
     AudienceSql, ColumnVisitor, Host, Permit, PreparedQuery, Snapshot, ValueCounts,
 };

@@ -178,7 +178,7 @@ fn partner_results_are_limited(store: &Store, ann: &Session) -> Result<()> {
 }
 
 /// A time zone in which it is about noon, so that the day does not end during the test.
-fn zone_at_noon() -> Result<String> {
+pub(super) fn zone_at_noon() -> Result<String> {
     let hour = std::time::UNIX_EPOCH.elapsed()?.as_secs() / 3_600 % 24;
     Ok(format!("Etc/GMT{:+}", hour.cast_signed() - 12))
 }

@@ -2,6 +2,8 @@
 
 mod budgets;
 mod changes;
+mod contacts;
+mod dashboards;
 mod deliveries;
 mod documents;
 mod files;

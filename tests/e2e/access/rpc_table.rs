@@ -40,7 +40,7 @@ Channel | deliver | GetConsent | SetConsent
 Channel | deliver lookup | ListInbox |
 Cluster | | Status |
 Cluster | operate | | AddCoordinator RemoveCoordinator DrainWorker RemoveWorker
-Cluster | operate | | SetReplication SkipEntry Scale
+Cluster | operate | | SetReplication SetTimezone SkipEntry Scale
 Connector | load | ListConnectors | ControlConnector
 Connector | manage_connectors | | SaveConnector DeleteConnector
 DeadLetter | load reveal | ListDeadLetters | ReplayDeadLetters
@@ -51,6 +51,7 @@ Document | browse | GetDocuments |
 Document | browse count | PreviewTag |
 Document | define_segments | | DeleteView
 Event | collect | | Collect
+EventAnalysis | count | AnalyzeEvents |
 Export | list_members | ExportMembers |
 Export | sql | ExportQuery |
 History | count | Trend Transitions Paths |
@@ -70,7 +71,8 @@ ManualTag | browse set_tags | | SetManualValue
 Partner | count | ListPartners AnalyzePartner |
 Partner | define_segments count | | ImportPartner DeletePartner
 Policy | browse | GetPolicy ListDeprecatedTags ListChanges | SaveChange ControlChange
-Profile | lookup | Profile Timeline |
+Profile | lookup | Profile Timeline GetNames |
+Profile | lookup list_members | SearchPeople |
 Profile | browse | ListTemplates |
 Profile | define | | DeleteTemplate
 Project | browse | GetProject |
@@ -86,7 +88,7 @@ Tag | define_tags | | Run CancelRun Rollback Delete
 TagHealth | browse count | ListHealth |
 TagHealth | browse | GetLineage ExportLineage |
 TagHealth | define | | CheckHealth
-Task | tasks | ListTasks | CompleteTask
+Task | tasks | ListTasks | CompleteTask RevealTaskPhone
 Upload | browse load/define_segments | | CreateUpload
 Upload | browse | | PutUploadPart PreviewUpload GetUpload DeleteUpload
 Upload | load | | LoadUpload CancelUpload

@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use arrow::array::{Array, RecordBatch, UInt32Array};
 use arrow::compute::take_record_batch;
-use tagma_core::LogIndex;
 use tagma_core::id::RowSeq;
 use tagma_core::journal::IDENTITIES;
+use tagma_core::{LogIndex, OneId};
+use tagma_engine::OrdinalSet;
 use tagma_sql::columns::{numbers, texts};
 use tagma_sql::run::{BlockReader, SectionFile};
 use tagma_sql::tables::Departed;
@@ -63,6 +64,48 @@ pub async fn identifiers(
     let mut reader = IdentityReader::open(snapshot, blocks, Wanted::Range(&person)).await?;
     let found = reader.read(&[oneid]).await?.into_iter();
     Ok(found.map(|row| (row.kind, row.value)).collect())
+}
+
+/// The people of a shard who have, or once had, an identifier that ends with `suffix`. It reads
+/// only two columns, and leaves it to [`IdentityReader`] which rows are in effect.
+///
+/// # Errors
+/// As [`identifiers`].
+pub(super) async fn people_with_suffix(
+    snapshot: &Snapshot,
+    blocks: &BlockReader,
+    suffix: &str,
+) -> Result<OrdinalSet, Error> {
+    let base = OneId::new(snapshot.shard, 0).get();
+    let mut found: Vec<u32> = Vec::new();
+    let mut add = |batch: &RecordBatch| -> Result<(), Error> {
+        let oneids = numbers(batch, "oneid")?.values().iter();
+        for (oneid, value) in oneids.zip(texts(batch, "value")?.iter()) {
+            if value.is_some_and(|value| value.ends_with(suffix)) {
+                found.extend(u32::try_from(oneid - base).ok());
+            }
+        }
+        Ok(())
+    };
+    let table = snapshot.state.tables.get(IDENTITIES).cloned();
+    let table = table.unwrap_or_default();
+    for rows in &table.hot {
+        rows.batches.iter().try_for_each(&mut add)?;
+    }
+    let everybody = base..i64::MAX;
+    for run in &table.runs {
+        for number in 0..run.sections.len() {
+            let section = SectionFile::new(blocks.clone(), Arc::clone(run), number);
+            let columns = Some(["oneid", "value"].as_slice());
+            let mut rows =
+                Cursor::open_columns(section, Wanted::Range(&everybody), columns).await?;
+            while let Some(batch) = rows.next().await? {
+                add(&batch)?;
+                yield_now().await;
+            }
+        }
+    }
+    Ok(found.into_iter().collect())
 }
 
 impl IdentityReader {

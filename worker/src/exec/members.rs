@@ -21,7 +21,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::error::{Error, Result};
 use super::few_people::FewPeople;
-use super::identities::{Identifier, IdentityReader};
+use super::identities::{Identifier, IdentityReader, people_with_suffix};
 use super::pool::Pool;
 use super::section_cursor::Wanted;
 use super::snapshot::Snapshot;
@@ -46,6 +46,8 @@ pub struct MembersOf {
     pub slots: Vec<usize>,
     /// Identifier types.
     pub identifiers: Vec<String>,
+    /// If not empty, people without an identifier that ends with it may be omitted.
+    pub identifier_suffix: String,
     /// Only people after this one.
     pub after: Option<OneId>,
 }
@@ -88,10 +90,20 @@ pub async fn members(
     }
     let schema = schema(&target.plan().tags, &of)?;
     let targets = [Arc::clone(&target)];
-    let sets = spread(&pool, &targets, |evaluator, chunks| {
+    let mut sets = spread(&pool, &targets, |evaluator, chunks| {
         evaluator.members(chunks)
     })
     .await?;
+    let is_many = sets.iter().map(OrdinalSet::len).sum::<u64>() > FEW_MEMBERS;
+    if is_many && !of.identifier_suffix.is_empty() {
+        let (target, suffix) = (Arc::clone(&target), of.identifier_suffix);
+        let blocks = threads.sql().reader().clone();
+        let scan = async move { people_with_suffix(target.snapshot(), &blocks, &suffix).await };
+        let candidates = threads.run(scan).await??;
+        for set in &mut sets {
+            set.and(&candidates);
+        }
+    }
     let next = of
         .after
         .map_or(Some(0), |after| after.ordinal().checked_add(1));

@@ -101,6 +101,7 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
                 .map(|slot| slot as usize)
                 .collect(),
             identifiers: request.identifiers,
+            identifier_suffix: request.identifier_suffix,
             after: match request.after_oneid {
                 0 => None,
                 raw => Some(one_id(raw)?),

@@ -76,6 +76,15 @@ async fn check_members(worker: &WorkerHandle, manifest: &str) {
     let rest = members(worker, manifest, Some(id(65_535))).await;
     assert!(rest == expected[65_536..]);
     assert_eq!(members(worker, manifest, Some(id(u32::MAX))).await, []);
+    for suffix in ["0042", "5535", "none"] {
+        let of = MembersOf {
+            identifier_suffix: suffix.to_owned(),
+            ..MembersOf::default()
+        };
+        let found = oneids(worker, read(20, vec![at_least(0)], manifest), of).await;
+        let expected = (0..PEOPLE).filter(|one| one.to_string().ends_with(suffix));
+        assert_eq!(found, Vec::from_iter(expected.map(|one| id(one).get())));
+    }
     // Everybody, a quarter, a few and nobody.
     for low in [0, 3_000_000_000, 4_290_000_000, i64::MAX] {
         let expected = (0..PEOPLE).filter(|one| total(*one) >= low);

@@ -6,13 +6,12 @@ import { collect, stream, useLoad } from "@/api";
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { expressionOf, type People } from "@/api/people";
 import { useSession } from "@/api/session";
-import { Link } from "@/app/navigation";
-import { paths } from "@/app/paths";
 import type { Group } from "@/conditions";
 import type { Counts } from "@/conditions/counts";
 import { allNodes } from "@/conditions/model/walk";
 import { tagName, useVocabulary } from "@/conditions/vocabulary";
 import { ErrorNotice } from "@/ui/ErrorNotice";
+import { PersonLink } from "@/ui/PersonLink";
 import classes from "./Builder.module.css";
 import { useT } from "./texts";
 
@@ -34,11 +33,12 @@ export function Examples({ people, group, total, timezone }: Props) {
   const tested = allNodes(group).flatMap((node) =>
     "tag" in node && !node.disabled && v.tags.get(node.tag)?.newest ? [node.tag] : [],
   );
-  // Basic attributes fill the line, so that the examples differ by more than their OneIDs.
+  // Basic attributes fill the line, so that the examples differ by more than their names.
   const basic = [...v.tags.values()].filter(
     (tag) =>
       tag.newest &&
       tag.kind === "category" &&
+      !tag.text &&
       tag.level === "base" &&
       ["public", "internal"].includes(tag.sensitivity),
   );
@@ -68,13 +68,13 @@ export function Examples({ people, group, total, timezone }: Props) {
     const values = cells.map((cell, index) => {
       const tag = query.data.tags[index] ?? "";
       const value = cell.items.length
-        ? v.f.list(cell.items)
-        : v.f.value(v.tags.get(tag)?.kind ?? "", cell.text);
+        ? v.f.list(cell.items.map((item) => v.values.label(tag, item)))
+        : v.values.text(tag, cell.text);
       return { value, full: `${tagName(v, tag)}: ${value}` };
     });
     return (
       <li key={oneid?.text} className={classes.line}>
-        <Link to={paths.person(oneid?.text ?? "")}>{oneid?.text}</Link>
+        <PersonLink oneid={oneid?.text ?? ""} />
         <span className={classes.clipped} title={values.map(({ full }) => full).join("\n")}>
           {values.map(({ value }) => value).join(" · ")}
         </span>

@@ -8,6 +8,7 @@ import { paths } from "@/app/paths";
 import { useFormat } from "@/i18n/format";
 import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
+import { PersonLink } from "@/ui/PersonLink";
 import { SidePanel } from "@/ui/SidePanel";
 import { ContentView } from "./MessageView";
 import { useChannel } from "./queries";
@@ -34,7 +35,7 @@ export function Inbox() {
             {messages.map(({ oneid, variant, content, delivery, sentUnixUs }, index) => (
               <article key={index}>
                 <Group gap="sm" fz="xs" lh="24px" c="dimmed">
-                  <Link to={paths.person(oneid)}>{t("person", { oneid })}</Link>
+                  <PersonLink oneid={oneid} />
                   {variant && t("variantNamed", { name: variant })}
                   <Link plain to={paths.delivery(delivery)} style={{ marginLeft: "auto" }}>
                     {f.time(sentUnixUs)}

@@ -23,7 +23,6 @@ export const en = {
   set: "Outside set",
   every: "Interval",
   "every.once": "On request",
-  person: "Person {{oneid}}",
   variantNamed: "Variant {{name}}",
   fallbackValue: "Without a value: {{value}}",
   simulated: "Simulated",

@@ -26,7 +26,6 @@ export const zh: Translation<typeof en> = {
   set: "外部人群包",
   every: "同步间隔",
   "every.once": "手动同步",
-  person: "客户 {{oneid}}",
   variantNamed: "版本 {{name}}",
   fallbackValue: "无值时显示：{{value}}",
   simulated: "模拟",

@@ -14,7 +14,9 @@ import { useFormat } from "@/i18n/format";
 import { DataTable } from "@/ui/DataTable";
 import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
+import { PersonLink } from "@/ui/PersonLink";
 import { Section } from "@/ui/Section";
+import { useTagValues } from "../tags/values";
 import { useTagNames } from "./inputs";
 import { featureValue, OMISSIONS, type Spec, verdict } from "./model";
 import { useT } from "./texts";
@@ -76,7 +78,7 @@ function Features({
   features,
   tags,
 }: { label: string } & Pick<LookalikeResponse, "features" | "tags">) {
-  const [t, f] = [useT(), useFormat()];
+  const [t, f, values] = [useT(), useFormat(), useTagValues()];
   const tagOf = ({ tag }: LookalikeFeature) =>
     tags.find(({ name }) => name === tag) ?? { name: tag, kind: "" };
   const largest = Math.max(...features.map(({ weight }) => Math.abs(weight)));
@@ -88,7 +90,7 @@ function Features({
       maxHeight={440}
       columns={[
         { key: "tag", header: t("tag"), cell: (row) => f.name(tagOf(row)) },
-        { key: "value", header: t("value"), cell: (row) => featureValue(f, tagOf(row).kind, row) },
+        { key: "value", header: t("value"), cell: (row) => featureValue(f, values, row) },
         {
           key: "source",
           header: t("sourceShare"),
@@ -178,14 +180,12 @@ function Explanation({ spec }: { spec: Spec }) {
               </Text>
             ) : (
               people.map(({ explanation, tags }) => {
-                const label = t("explain.score", {
-                  oneid: String(explanation?.oneid),
-                  score: f.number(explanation?.score),
-                });
+                const oneid = String(explanation?.oneid);
+                const label = t("explain.score", { score: f.number(explanation?.score) });
                 return (
-                  <div key={label}>
+                  <div key={oneid}>
                     <Text my="sm" fw={600}>
-                      {label}
+                      <PersonLink oneid={oneid} /> · {label}
                     </Text>
                     <Features label={label} features={explanation?.features ?? []} tags={tags} />
                   </div>

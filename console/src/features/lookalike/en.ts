@@ -37,7 +37,7 @@ export const en = {
   "explain.person": "Phone number or another identifier",
   "explain.submit": "Explain",
   "explain.nobody": "No person has this identifier.",
-  "explain.score": "OneID {{oneid}} scores {{score}}.",
+  "explain.score": "Score: {{score}}",
   save: "Save lookalike",
   "save.kind": "Updates",
   "save.once": "Keep these people",

@@ -39,7 +39,7 @@ export const zh: Translation<typeof en> = {
   "explain.person": "手机号或其他标识",
   "explain.submit": "查看",
   "explain.nobody": "未找到该客户。",
-  "explain.score": "OneID {{oneid}} 的得分为 {{score}}。",
+  "explain.score": "得分 {{score}}",
   save: "保存相似人群",
   "save.kind": "更新方式",
   "save.once": "固定名单",

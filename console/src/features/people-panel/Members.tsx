@@ -7,12 +7,12 @@ import type { TextCell } from "@/api/gen/tagma/common/v1/text_rows_pb";
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { expressionOf } from "@/api/people";
 import { useSession } from "@/api/session";
-import { Link } from "@/app/navigation";
-import { paths } from "@/app/paths";
 import { packTree } from "@/conditions/model/tree";
+import { useTagValues } from "@/features/tags/values";
 import { useFormat } from "@/i18n/format";
 import { DataTable } from "@/ui/DataTable";
 import { Loaded } from "@/ui/Loaded";
+import { PersonLink, usePersonLabel } from "@/ui/PersonLink";
 import { type ColumnChoice, ColumnPicker, useColumnChoice } from "./ColumnPicker";
 import { isNumeric } from "./groups";
 import type { Audience } from "./queries";
@@ -143,37 +143,44 @@ function MemberPages({ audience, pageSize, children }: Props) {
   );
 }
 
+function WhyButton({ oneid, onClick }: { oneid: bigint; onClick(): void }) {
+  const [t, name] = [useT(), usePersonLabel(oneid)];
+  return (
+    <Button
+      variant="subtle"
+      size="compact-sm"
+      fw={400}
+      px={8}
+      mr={-9}
+      aria-label={t("members.whyOf", { name })}
+      onClick={onClick}
+    >
+      {t("members.why")}
+    </Button>
+  );
+}
+
 function MemberTable({ page, onExplain }: { page: Page; onExplain(oneid: bigint): void }) {
   const t = useT();
   const f = useFormat();
   const mayLookUp = useSession().can("lookup");
+  const values = useTagValues();
 
-  function show(kind: string, cell: TextCell | undefined) {
-    const text =
-      kind === "set" ? f.list(cell?.items ?? []) || f.value(kind, null) : f.value(kind, cell?.text);
-    return (
-      <span className={classes.value} title={text}>
-        {text}
-      </span>
-    );
-  }
+  const listText = (items: string[] = []) => f.list(items) || f.value("set", null);
+  const tagText = ({ name, kind }: Page["tags"][number], cell: TextCell | undefined) =>
+    kind === "set"
+      ? listText(cell?.items.map((item) => values.label(name, item)))
+      : values.text(name, cell?.text);
+  const clipped = (text: string) => (
+    <span className={classes.value} title={text}>
+      {text}
+    </span>
+  );
   const why = {
     key: "why",
     header: t("members.reason"),
     align: "right" as const,
-    cell: ({ oneid }: Row) => (
-      <Button
-        variant="subtle"
-        size="compact-sm"
-        fw={400}
-        px={8}
-        mr={-9}
-        aria-label={t("members.whyOf", { oneid })}
-        onClick={() => onExplain(oneid)}
-      >
-        {t("members.why")}
-      </Button>
-    ),
+    cell: ({ oneid }: Row) => <WhyButton oneid={oneid} onClick={() => onExplain(oneid)} />,
   };
   return (
     <DataTable
@@ -183,21 +190,23 @@ function MemberTable({ page, onExplain }: { page: Page; onExplain(oneid: bigint)
       columns={[
         {
           key: "oneid",
-          header: "OneID",
-          cell: ({ oneid }) =>
-            mayLookUp ? <Link to={paths.person(oneid)}>{String(oneid)}</Link> : String(oneid),
+          header: t("members.person"),
+          cell: ({ oneid }) => <PersonLink oneid={oneid} />,
         },
         ...page.identifiers.map((name, index) => ({
           key: `identifier ${name}`,
           header: name,
-          cell: (row: Row) => show("set", row.identifiers[index]),
+          cell: (row: Row) => clipped(listText(row.identifiers[index]?.items)),
         })),
-        ...page.tags.map((tag, index) => ({
-          key: `tag ${tag.name}`,
-          header: f.name(tag),
-          align: isNumeric(tag.kind) ? ("right" as const) : undefined,
-          cell: (row: Row) => show(tag.kind, row.tags[index]),
-        })),
+        ...page.tags
+          .map((tag, index) => ({
+            key: `tag ${tag.name}`,
+            header: f.name(tag),
+            align: isNumeric(tag.kind) ? ("right" as const) : undefined,
+            cell: (row: Row) => clipped(tagText(tag, row.tags[index])),
+          }))
+          // The first column has the name already.
+          .filter((_, index) => !mayLookUp || page.tags[index]?.text !== "name"),
         ...(mayLookUp ? [why] : []),
       ]}
     />

@@ -7,6 +7,7 @@ import { Link } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import { SaveAudienceDialog } from "@/features/audience-builder/SaveAudienceDialog";
 import { DeliverButton } from "@/features/delivery-wizard/DeliverButton";
+import { StaleTags } from "@/features/tags/StaleTags";
 import { useCommon } from "@/i18n";
 import { Loaded } from "@/ui/Loaded";
 import { SidePanel } from "@/ui/SidePanel";
@@ -41,6 +42,7 @@ export default function PeoplePanel({ people, title: given, onClose }: Props) {
         {({ audience, counted }) => (
           <Stack gap="sm">
             <AudienceSize counted={counted} />
+            <StaleTags names={audience.tags} />
             <Warnings of={counted} />
             {audience.count ? <Contents key={audience.title} audience={audience} /> : <Nobody />}
           </Stack>

@@ -1,6 +1,5 @@
 // The profile of an audience: the tag values that are more or less common than in a baseline.
 import { Checkbox, Group, SegmentedControl, Stack, Text } from "@mantine/core";
-import type { ReactNode } from "react";
 import { useCommon } from "@/i18n";
 import { Loaded } from "@/ui/Loaded";
 import { type Audience, type Baseline, useTraits } from "./queries";
@@ -13,13 +12,11 @@ interface Props {
   audience: Audience;
   baseline: Baseline;
   baselineTitle?: string;
-  /** A control that chooses the baseline. */
-  baselineInput?: ReactNode;
   /** For the side panel: fewer columns and filters, whose state is separate from the page's. */
   compact?: boolean;
 }
 
-export function Profile({ audience, baseline, baselineTitle, baselineInput, compact }: Props) {
+export function Profile({ audience, baseline, baselineTitle, compact }: Props) {
   const t = useT();
   const common = useCommon();
   const query = useTraits(audience.tree, baseline);
@@ -37,7 +34,6 @@ export function Profile({ audience, baseline, baselineTitle, baselineInput, comp
   return (
     <Stack gap="sm">
       <Group gap="xs">
-        {!sharesOnly && baselineInput}
         <TraitFilters filter={filter} tags={query.data?.response.tags} />
         {!sharesOnly && !filter.tag && (
           <SegmentedControl

@@ -14,7 +14,7 @@ import {
 } from "./TraitList";
 import classes from "./Traits.module.css";
 import { useT } from "./texts";
-import { barLength, FULL_SCALE, isSignificant, type Trait, targetShare } from "./traits";
+import { barLength, FULL_SCALE, isSignificant, isTested, type Trait, targetShare } from "./traits";
 
 interface Props {
   traits: Trait[];
@@ -137,7 +137,11 @@ function IndexBar({ trait, target }: { trait: Trait; target: Titled }) {
           data-significant={isSignificant(value) || undefined}
           style={{ width: `${Math.abs(length) * 50}%` }}
         />
-        {!isSignificant(value) && <span className={classes.chance}>{t("tgi.notSignificant")}</span>}
+        {!isSignificant(value) && (
+          <span className={classes.chance}>
+            {t(isTested(value) ? "tgi.notSignificant" : "tgi.notTested")}
+          </span>
+        )}
       </div>
     </Tooltip>
   );

@@ -7,12 +7,13 @@ import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { allOf } from "@/api/people";
 import { Link, useFragment } from "@/app/navigation";
 import { paths } from "@/app/paths";
+import { useTagValues } from "@/features/tags/values";
 import { useFormat } from "@/i18n/format";
 import { Empty } from "@/ui/Empty";
 import { PeopleCount } from "@/ui/PeopleCount";
 import { matches } from "@/ui/pinyin";
 import { SearchInput } from "@/ui/SearchInput";
-import { groupExpression, groupLabel } from "./groups";
+import { groupExpression, groupStart } from "./groups";
 import { filterOptions } from "./options";
 import type { TraitsResult } from "./queries";
 import classes from "./Traits.module.css";
@@ -78,6 +79,7 @@ interface ListProps {
 export function TraitList({ result: { response, traits }, filter, rank, children }: ListProps) {
   const t = useT();
   const f = useFormat();
+  const values = useTagValues();
   const [limit, setLimit] = useState(PAGE);
   if (response.tags.length === 0) {
     const action = (
@@ -95,10 +97,12 @@ export function TraitList({ result: { response, traits }, filter, rank, children
     );
   }
   const chosen = response.tags.some(({ name }) => name === filter.tag);
-  const ranked = chosen ? valuesOfTag(traits, filter.tag) : rank(traits);
+  const ranked = chosen
+    ? values.sorted(filter.tag, valuesOfTag(traits, filter.tag), (t) => groupStart(t.value.group))
+    : rank(traits);
   const found = filter.search
     ? ranked.filter(({ tag, value }) =>
-        matches(filter.search, tag.name, f.name(tag), groupLabel(f, tag.kind, value.group)),
+        matches(filter.search, tag.name, f.name(tag), values.group(tag.name, value.group)),
       )
     : ranked;
   if (found.length === 0) {
@@ -132,8 +136,9 @@ export interface Titled {
 export function useTraitName(): (trait: Trait) => string {
   const t = useT();
   const f = useFormat();
+  const values = useTagValues();
   return ({ tag, value }) =>
-    t("trait", { tag: f.name(tag), value: groupLabel(f, tag.kind, value.group) });
+    t("trait", { tag: f.name(tag), value: values.group(tag.name, value.group) });
 }
 
 /** The people of one side who have a trait. */
@@ -160,7 +165,7 @@ export function TraitTag({ trait: { tag }, onTag }: { trait: Trait; onTag(name: 
 }
 
 export function TraitValue({ trait: { tag, value } }: { trait: Trait }) {
-  const label = groupLabel(useFormat(), tag.kind, value.group);
+  const label = useTagValues().group(tag.name, value.group);
   return (
     <span className={classes.value} title={label}>
       {label}

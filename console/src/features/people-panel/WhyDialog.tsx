@@ -11,9 +11,11 @@ import { expressionOf, textOf, treeOf } from "@/api/people";
 import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { ExpressionWords } from "@/conditions";
+import { useTagValues } from "@/features/tags/values";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { Loaded } from "@/ui/Loaded";
+import { usePersonLabel } from "@/ui/PersonLink";
 import { useFocusRestore } from "@/ui/useFocusRestore";
 import { useT } from "./texts";
 import { type Verdict, verdictOf } from "./verdicts";
@@ -53,10 +55,10 @@ export function WhyDialog({
   onClose(): void;
 }) {
   const t = useT();
-  const query = useVerdict(tree, oneid);
+  const [query, name] = [useVerdict(tree, oneid), usePersonLabel(oneid)];
   useFocusRestore(true);
   return (
-    <Modal opened onClose={onClose} size={640} title={t("why.title", { oneid })}>
+    <Modal opened onClose={onClose} size={640} title={t("why.title", { name })}>
       <Loaded query={query}>
         {(verdict) => (
           <Stack gap="sm">
@@ -144,12 +146,13 @@ function Values({ truth }: { truth: LeafTruth }) {
   const t = useT();
   const common = useCommon();
   const f = useFormat();
-  const tags = useTags().data?.tags;
+  const [tags, values] = [useTags().data?.tags, useTagValues()];
   const show = (kind: string, value: string) =>
     value === "null" ? common("noValue") : f.value(kind, value);
   const ofTags = truth.values.map(({ tag: name, value }) => {
     const tag = tags?.find((each) => each.name === name);
-    return t("trait", { tag: f.name(tag ?? { name }), value: show(tag?.kind ?? "text", value) });
+    const text = value === "null" ? common("noValue") : values.text(name, value);
+    return t("trait", { tag: f.name(tag ?? { name }), value: text });
   });
   // The result of a subquery is a number, a time, a truth value or text.
   const ofRows = truth.subqueries.map(({ value }) => {

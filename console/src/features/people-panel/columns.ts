@@ -9,15 +9,17 @@ export interface Columns {
   tags: string[];
 }
 
-/** A phone number or the main identifier, then the audience's own tags, then basic ones. */
+/** A phone number or the main identifier, the name, the audience's own tags, then basic ones. */
 export function defaultColumns(types: IdentifierType[], tags: Tag[], own: string[]): Columns {
   const main = types.find((type) => type.normalize === "phone") ?? types[0];
-  const computed = tags.filter((tag) => tag.newest);
+  const name = tags.find((tag) => tag.newest && tag.text === "name");
+  const computed = tags.filter((tag) => tag.newest && tag.text !== "name");
   const basic = computed
     .filter((tag) => tag.level === "base" && tag.kind === "category")
     .toSorted((a, b) => Number((b.newest?.rows ?? 0n) - (a.newest?.rows ?? 0n)));
   const names = new Set([...own, ...[...basic, ...computed].map((tag) => tag.name)]);
-  return { identifiers: main ? [main.name] : [], tags: [...names].slice(0, DEFAULT_TAGS) };
+  const chosen = new Set([...(name ? [name.name] : []), ...[...names].slice(0, DEFAULT_TAGS)]);
+  return { identifiers: main ? [main.name] : [], tags: [...chosen] };
 }
 
 /** A stored choice without what has been deleted or hidden since; undefined if it is malformed. */

@@ -24,6 +24,7 @@ export const en = {
   "tgi.baselineShare": "Baseline share",
   "tgi.baselinePeople": "Baseline people",
   "tgi.notSignificant": "Not significant",
+  "tgi.notTested": "Too few to test",
   "tgi.tooltip": "{{trait}}: {{share}} of the audience, {{baseline}} of the baseline",
   "tgi.note":
     "A TGI of 200 means that the value is twice as common as in the baseline. Shares are among people who have a value for the tag. Grey bars can be due to chance.",
@@ -44,7 +45,8 @@ export const en = {
   "members.next": "Next page",
   "members.limit": "Your role can list the first {{count}} members.",
   "members.why": "Why?",
-  "members.whyOf": "Why is {{oneid}} in this audience?",
+  "members.person": "Person",
+  "members.whyOf": "Why is {{name}} in this audience?",
   "members.reason": "Reason",
   "columns.button": "Columns",
   "columns.identifiers": "Identifiers",
@@ -53,7 +55,7 @@ export const en = {
   "columns.noMatch": "No match",
   "columns.reset": "Restore defaults",
 
-  "why.title": "Conditions for {{oneid}}",
+  "why.title": "Conditions for {{name}}",
   "why.in": "In the audience",
   "why.out": "Not in the audience",
   "why.profile": "Open profile",

@@ -33,12 +33,12 @@ const names = (list: Trait[]) => list.map(({ value }) => groupStart(value.group)
 
 test("a significant index comes before a greater one that can be chance", () => {
   const all = traits("category", {
-    chance: { tgi: 900, q: 0.05 },
+    chance: { tgi: 900, q: 0.05, target: 9n },
     untested: { tgi: 800 },
-    high: { tgi: 150, q: 0.01 },
-    higher: { tgi: 300, q: 0.01 },
+    high: { tgi: 150, q: 0.01, target: 9n },
+    higher: { tgi: 300, q: 0.01, target: 9n },
     onlyHere: { target: 1n },
-    low: { tgi: 80, q: 0.001 },
+    low: { tgi: 80, q: 0.001, target: 9n },
     absent: { tgi: 0 },
   });
   expect(names(byIndex(all, "above"))).toEqual([

@@ -1,10 +1,14 @@
 // The queries that the panel and the audience page share.
+import type { MessageInitShape } from "@bufbuild/protobuf";
 import { call, useLoad } from "@/api";
-import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
+import {
+  InsightService,
+  type TagGroupsSchema,
+} from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { everybody, expressionOf, not, type People, treeOf } from "@/api/people";
-import { traitsOf } from "./traits";
+import { SUPPORT_MIN, traitsOf } from "./traits";
 
 /** A set of people to analyze. */
 export interface Audience {
@@ -43,12 +47,25 @@ function against(baseline: Baseline) {
   return { case: "audience", value: { expression: expressionOf({ tree: baseline }) } } as const;
 }
 
-/** The TGI of all tags. The result names its sets, because it stays visible while the next loads. */
-export function useTraits(target: Expression, baseline: Baseline) {
-  return useLoad(["traits", target, baseline], async ({ at, signal }) => {
+/**
+ * The TGI of `tags`, or of all tags. The result names its sets, because it stays visible while the
+ * next loads.
+ */
+export function useTraits(
+  target: Expression,
+  baseline: Baseline,
+  tags: MessageInitShape<typeof TagGroupsSchema>[] = [],
+) {
+  return useLoad(["traits", target, baseline, tags], async ({ at, signal }) => {
     const response = await call(
       InsightService.method.tgi,
-      { target: { expression: expressionOf({ tree: target }) }, against: against(baseline), at },
+      {
+        tags,
+        target: { expression: expressionOf({ tree: target }) },
+        against: against(baseline),
+        supportMin: SUPPORT_MIN,
+        at,
+      },
       { signal },
     );
     return {

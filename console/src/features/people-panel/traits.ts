@@ -4,6 +4,8 @@ import { groupStart, isNumeric, isOrdered } from "./groups";
 
 /** With fewer people, an index says more about chance than about the audience. */
 export const PEOPLE_MIN = 30n;
+/** A value is tested for significance if at least this many people have it. */
+export const SUPPORT_MIN = 20n;
 const FALSE_DISCOVERY_RATE = 0.05;
 /** A value that fewer members have, and are expected to have, gets an extreme index by chance. */
 const OCCURRENCES_MIN = 5;
@@ -34,7 +36,11 @@ export const targetShare = (value: ValueTgi) => ratio(value.target, value.target
 export const baselineShare = (value: ValueTgi) => ratio(value.baseline, value.baselineWithValue);
 export const difference = (value: ValueTgi) => targetShare(value) - baselineShare(value);
 
-export const isSignificant = ({ q }: ValueTgi) => q !== undefined && q < FALSE_DISCOVERY_RATE;
+/** Whether the test applies: it overstates the significance of a rare value. */
+export const isTested = (value: ValueTgi) => value.q !== undefined && !isRare(value);
+
+export const isSignificant = (value: ValueTgi) =>
+  isTested(value) && (value.q ?? 1) < FALSE_DISCOVERY_RATE;
 
 /** Whether both shares are based on enough people to be compared. */
 export const isComparable = (value: ValueTgi) =>

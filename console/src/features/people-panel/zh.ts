@@ -27,6 +27,7 @@ export const zh: Translation<typeof en> = {
   "tgi.baselineShare": "对照占比",
   "tgi.baselinePeople": "对照人数",
   "tgi.notSignificant": "不显著",
+  "tgi.notTested": "样本过少",
   "tgi.tooltip": "{{trait}}，在本人群中占 {{share}}，在对照人群中占 {{baseline}}",
   "tgi.note":
     "TGI 为 200，表示该特征的占比是对照人群的 2 倍。占比只统计该标签有值的客户。灰色表示差异可能出于偶然。",
@@ -47,7 +48,8 @@ export const zh: Translation<typeof en> = {
   "members.next": "下一页",
   "members.limit": "你的角色最多可查看前 {{count}} 位成员。",
   "members.why": "入选原因",
-  "members.whyOf": "{{oneid}} 的入选原因",
+  "members.person": "客户",
+  "members.whyOf": "{{name}} 的入选原因",
   "members.reason": "原因",
   "columns.button": "选择列",
   "columns.identifiers": "身份标识",
@@ -56,7 +58,7 @@ export const zh: Translation<typeof en> = {
   "columns.noMatch": "没有匹配项",
   "columns.reset": "恢复默认",
 
-  "why.title": "客户 {{oneid}} 的条件匹配情况",
+  "why.title": "{{name}} 的条件匹配情况",
   "why.in": "在人群中",
   "why.out": "不在人群中",
   "why.profile": "查看客户 360",

@@ -18,6 +18,7 @@ import {
 import "@xyflow/react/dist/base.css";
 import { Maximize, Minus, Plus } from "lucide-react";
 import { useMemo } from "react";
+import { usePersonName } from "@/ui/PersonLink";
 import { evidenceText } from "./evidence";
 import type { GraphNode, IdentityTree } from "./graph";
 import classes from "./person.module.css";
@@ -30,11 +31,14 @@ const FIT = { maxZoom: 1, padding: 0.04 };
 
 function Box({ data }: NodeProps<Node<GraphNode>>) {
   const t = useT();
+  // A merged OneID has the same name, so only its number tells it apart.
+  const { name } = usePersonName(data.kind === "current" ? data.value : undefined);
+  const kind = data.kind === "identifier" ? data.type : t(`identity.${data.kind}`);
   return (
     <div className={classes.node} data-kind={data.kind} style={NODE} title={data.value}>
       <Handle type="target" position={Position.Left} isConnectable={false} />
-      <small>{data.kind === "identifier" ? data.type : t(`identity.${data.kind}`)}</small>
-      <span>{data.value}</span>
+      <small>{name ? `${kind} ${data.value}` : kind}</small>
+      <span>{name ?? data.value}</span>
       <Handle type="source" position={Position.Right} isConnectable={false} />
     </div>
   );

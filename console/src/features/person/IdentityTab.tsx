@@ -14,6 +14,7 @@ import { useFormat } from "@/i18n/format";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { notify } from "@/ui/notify";
+import { NameAfterOneId } from "@/ui/PersonLink";
 import { Section } from "@/ui/Section";
 import { type Correction, lift, unbind, unmerge } from "./corrections";
 import { evidenceText } from "./evidence";
@@ -79,10 +80,22 @@ function useColumns(oneid: bigint, start: (correction: Correction) => void) {
         undoneLogIndex === undefined ? (
           String(loserOneid)
         ) : (
-          <Link to={paths.person(loserOneid)}>{String(loserOneid)}</Link>
+          <>
+            <Link to={paths.person(loserOneid)}>{String(loserOneid)}</Link>
+            <NameAfterOneId oneid={loserOneid} />
+          </>
         ),
     },
-    { key: "survivor", header: t("identity.into"), cell: (row) => String(row.survivorOneid) },
+    {
+      key: "survivor",
+      header: t("identity.into"),
+      cell: ({ survivorOneid }) => (
+        <>
+          {String(survivorOneid)}
+          <NameAfterOneId oneid={survivorOneid} />
+        </>
+      ),
+    },
     {
       key: "by",
       header: t("identity.by"),

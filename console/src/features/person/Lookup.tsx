@@ -1,5 +1,5 @@
 // The parts of a lookup by identifier that the search and the merge dialog share.
-import { Button, Group, Stack, Text, TextInput } from "@mantine/core";
+import { Button, CloseButton, Group, Stack, Text, TextInput } from "@mantine/core";
 import { Search } from "lucide-react";
 import { useEffect, useState } from "react";
 import type { FoundPerson, TriedType } from "@/api/gen/tagma/identity/v1/identity_service_pb";
@@ -9,14 +9,15 @@ import { Facts } from "@/ui/Facts";
 import { useT } from "./texts";
 
 const IDENTIFIERS_SHOWN = 4;
+const QUERY_LENGTH_MAX = 200;
 const VALUE_LENGTH_MAX = 1000;
 
-const typeLabel = (type: string) => (type === "oneid" ? "OneID" : type);
+export const typeLabel = (type: string) => (type === "oneid" ? "OneID" : type);
 
 interface FormProps {
   value: string;
   onSubmit(value: string): void;
-  /** The search is the main action of its page. */
+  /** The search of the list of people, which also matches names and the ends of numbers. */
   primary?: boolean;
 }
 
@@ -24,6 +25,10 @@ export function LookupForm({ value, onSubmit, primary }: FormProps) {
   const t = useT();
   const [text, setText] = useState(value);
   useEffect(() => setText(value), [value]);
+  function edit(next: string) {
+    setText(next);
+    if (!next) onSubmit("");
+  }
   return (
     <form
       onSubmit={(event) => {
@@ -34,12 +39,15 @@ export function LookupForm({ value, onSubmit, primary }: FormProps) {
       <Group gap="xs" wrap="nowrap">
         <TextInput
           flex={1}
-          aria-label={t("search.label")}
-          placeholder={t("search.placeholder")}
+          aria-label={t(primary ? "list.search" : "search.label")}
+          placeholder={t(primary ? "list.search" : "search.placeholder")}
           leftSection={<Search size={16} />}
+          rightSection={
+            primary && text && <CloseButton aria-label={t("list.clear")} onClick={() => edit("")} />
+          }
           value={text}
-          onChange={(event) => setText(event.currentTarget.value)}
-          maxLength={VALUE_LENGTH_MAX}
+          onChange={(event) => edit(event.currentTarget.value)}
+          maxLength={primary ? QUERY_LENGTH_MAX : VALUE_LENGTH_MAX}
           autoComplete="off"
           autoFocus={primary}
           data-autofocus

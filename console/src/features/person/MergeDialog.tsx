@@ -8,6 +8,7 @@ import { paths, withFragment } from "@/app/paths";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { Loaded } from "@/ui/Loaded";
 import { notify } from "@/ui/notify";
+import { PersonName } from "@/ui/PersonLink";
 import { merge } from "./corrections";
 import { FoundSummary, LookupForm, NobodyFound } from "./Lookup";
 import { useT } from "./texts";
@@ -56,7 +57,7 @@ export function MergeDialog({ oneid, onClose }: { oneid: bigint; onClose(): void
                       key={person.oneid}
                       mt="xs"
                       value={String(person.oneid)}
-                      label={t("person", { oneid: person.oneid })}
+                      label={<PersonName oneid={person.oneid} />}
                       description={<FoundSummary person={person} />}
                     />
                   ))}

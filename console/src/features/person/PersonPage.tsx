@@ -11,6 +11,7 @@ import { Empty } from "@/ui/Empty";
 import { Loaded, Loading } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
 import { PageTabs } from "@/ui/PageTabs";
+import { usePersonName } from "@/ui/PersonLink";
 import { IdentityTab } from "./IdentityTab";
 import { MergeDialog } from "./MergeDialog";
 import { ProfileTab } from "./ProfileTab";
@@ -36,6 +37,11 @@ export function PersonPage({ oneid }: { oneid: string }) {
     ),
   );
   const current = identity.data?.oneid;
+  const { name } = usePersonName(current);
+  const notes = [
+    name && `OneID ${current}`,
+    current && String(current) !== oneid && t("redirected", { oneid }),
+  ];
   const unknown = (
     <Empty
       icon={UserRoundX}
@@ -51,9 +57,9 @@ export function PersonPage({ oneid }: { oneid: string }) {
   const tabs = offered.map((value) => ({ value, label: t(`tab.${value}`) }));
   return (
     <Page
-      title={t("person", { oneid: current ?? oneid })}
+      title={name ?? t("person", { oneid: current ?? oneid })}
       parent={{ label: t("title"), to: paths.people() }}
-      description={current && String(current) !== oneid ? t("redirected", { oneid }) : undefined}
+      description={notes.filter(Boolean).join(" · ") || undefined}
       tabs={!identity.isError && <PageTabs value={tab} onChange={setTab} tabs={tabs} />}
       actions={
         current !== undefined &&

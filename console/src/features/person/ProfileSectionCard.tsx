@@ -5,6 +5,7 @@ import { useTables, useTags } from "@/api/catalog";
 import type { PersonTable, PersonTag } from "@/api/gen/tagma/profile/v1/profile_service_pb";
 import { history, Link } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
+import { useTagValues } from "@/features/tags/values";
 import { useFormat } from "@/i18n/format";
 import { Section } from "@/ui/Section";
 import { AudienceLinks } from "./AudienceLinks";
@@ -16,14 +17,15 @@ import { useT } from "./texts";
 
 function TagValues({ tags }: { tags: PersonTag[] }) {
   const [t, f] = [useT(), useFormat()];
+  const values = useTagValues();
   const definitions = useTags().data?.tags;
   const kinds = useMemo(
     () => new Map(definitions?.map((tag) => [tag.name, tag.kind])),
     [definitions],
   );
   function shown({ name, value }: PersonTag): string {
-    const kind = kinds.get(name) ?? "text";
-    return kind === "set" && value ? f.list(value.split(";")) : f.value(kind, value);
+    if (kinds.get(name) !== "set" || !value) return values.text(name, value);
+    return f.list(value.split(";").map((item) => values.label(name, item)));
   }
   return (
     <dl className={classes.tags}>

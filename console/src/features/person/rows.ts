@@ -1,6 +1,7 @@
 // A person's rows as the user reads them, and a timeline's rows by day.
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import type { PersonRow, TimelineEntry } from "@/api/gen/tagma/profile/v1/profile_service_pb";
+import { isCodeColumn } from "@/features/tags/codes";
 import type { Formats } from "@/i18n/format";
 
 export interface RowTime {
@@ -34,7 +35,9 @@ export function rowFields(row: PersonRow, table: Table | undefined, f: Formats) 
     .map(({ column, value }) => {
       const declared = table?.columns.find(({ name }) => name === column);
       const label = f.name(declared ?? { name: column });
-      return { column, label, text: f.value(declared?.type ?? "text", value) };
+      const type = declared?.type ?? "text";
+      const isCode = /^(int|decimal)/.test(type) && isCodeColumn(table, column);
+      return { column, label, text: isCode ? value : f.value(type, value) };
     });
 }
 

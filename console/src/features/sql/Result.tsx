@@ -15,6 +15,7 @@ import { type Column, DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { notify, notifyError } from "@/ui/notify";
+import { NameAfterOneId } from "@/ui/PersonLink";
 import { Warnings } from "@/ui/Warnings";
 import classes from "./Sql.module.css";
 import { useT } from "./texts";
@@ -34,7 +35,10 @@ function Rows({ result }: { result: QueryResult }) {
           </Text>
         );
       return isPerson ? (
-        <Link to={paths.person(text)}>{text}</Link>
+        <>
+          <Link to={paths.person(text)}>{text}</Link>
+          <NameAfterOneId oneid={text} />
+        </>
       ) : (
         <span title={text}>{text}</span>
       );

@@ -7,6 +7,7 @@ import { type Task, TaskService } from "@/api/gen/tagma/delivery/v1/task_service
 import { useSession } from "@/api/session";
 import { Link, useFragment } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
+import { phoneText } from "@/features/person/search";
 import { useErrorText } from "@/i18n/errors";
 import { Empty } from "@/ui/Empty";
 import { ErrorNotice } from "@/ui/ErrorNotice";
@@ -28,13 +29,17 @@ function TaskCard({ task }: { task: Task }) {
     tab: task.outcome ? "completed" : undefined,
     task: task.id,
   });
+  const notes = [
+    task.phoneState === "opted_out" ? t("optedOut") : phoneText(task.phone) || t("noPhone"),
+    task.assignee && task.assignee !== actor && t("assignee", { name: task.assignee }),
+  ];
   return (
     <Link to={to} className={classes.card} data-task={task.id}>
-      <Text fw={600}>{task.reason}</Text>
+      <Text fw={600}>{task.name || t("person", { oneid: task.oneid })}</Text>
       <TaskBadge task={task} />
-      <Text size="xs" c="dimmed" style={{ gridColumn: "1 / -1" }}>
-        {t("person", { oneid: task.oneid })}
-        {task.assignee !== actor && ` · ${t("assignee", { name: task.assignee })}`}
+      <Text className={classes.wide}>{task.reason}</Text>
+      <Text size="xs" c="dimmed" className={classes.wide}>
+        {notes.filter(Boolean).join(" · ")}
       </Text>
     </Link>
   );

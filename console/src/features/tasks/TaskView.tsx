@@ -1,5 +1,5 @@
-// One task: why, what to say, a short profile, and one tap for the outcome.
-import { Badge, Button, Group, SimpleGrid, Stack, Text, Textarea, Title } from "@mantine/core";
+// One task: whom to contact and why, what to say, a short profile, and one tap for the outcome.
+import { Badge, Button, Group, SimpleGrid, Stack, Text, Textarea } from "@mantine/core";
 import { ChevronLeft } from "lucide-react";
 import { useState } from "react";
 import { useRead } from "@/api";
@@ -13,6 +13,7 @@ import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { templateSections } from "@/features/person/sections";
+import { useTagValues } from "@/features/tags/values";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { copyText } from "@/ui/browser";
@@ -20,6 +21,7 @@ import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
 import { notify, notifyError } from "@/ui/notify";
 import { Section } from "@/ui/Section";
+import { Contact } from "./Contact";
 import { useT } from "./texts";
 
 export const OUTCOMES = ["reached", "booked", "no_answer", "declined", "dismissed"] as const;
@@ -41,22 +43,21 @@ export function TaskBadge({ task: { outcome, dueUnixUs } }: { task: Task }) {
 
 function ShortProfile({ profile }: { profile: ProfileResponse }) {
   const [t, f, definitions] = [useT(), useFormat(), useTags().data?.tags];
-  const { template, identifiers } = profile;
+  const [values, { template }] = [useTagValues(), profile];
+  const definition = (tag: string) => definitions?.find(({ name }) => name === tag);
   const ordered = template
     ? templateSections(template, profile).flatMap(({ tags }) => tags)
     : profile.tags;
   const tags = [...new Set(ordered)]
-    .filter(({ value }) => value !== undefined)
+    .filter(({ name, value }) => value !== undefined && definition(name)?.text !== "name")
     .slice(0, TAGS_SHOWN);
   const facts = tags.map((tag) => {
-    const kind = definitions?.find(({ name }) => name === tag.name)?.kind ?? "text";
-    return {
-      label: f.name(tag),
-      value: kind === "set" ? f.list(tag.value?.split(";") ?? []) : f.value(kind, tag.value),
-    };
+    const { name, value = "" } = tag;
+    const labels = value.split(";").map((item) => values.label(name, item));
+    const isSet = definition(name)?.kind === "set";
+    return { label: f.name(tag), value: isSet ? f.list(labels) : values.text(name, value) };
   });
-  const identifier = identifiers.find(({ type }) => type === "phone");
-  return <Facts items={[identifier && { label: t("phone"), value: identifier.value }, ...facts]} />;
+  return facts.length > 0 ? <Facts items={facts} /> : <Text c="dimmed">{t("noTags")}</Text>;
 }
 
 function Profile({ oneid }: { oneid: bigint }) {
@@ -68,7 +69,7 @@ function Profile({ oneid }: { oneid: bigint }) {
   );
   return (
     <Section
-      title={t("person", { oneid })}
+      title={t("profile")}
       actions={
         <Button variant="subtle" component={Link} to={paths.person(oneid)}>
           {t("fullProfile")}
@@ -100,9 +101,7 @@ export function TaskView({ task, onRecord, onClose }: Props) {
         </Button>
         <TaskBadge task={task} />
       </Group>
-      <Title order={2} style={{ overflowWrap: "anywhere" }}>
-        {task.reason}
-      </Title>
+      <Contact task={task} />
       {task.text && (
         <Section
           title={t("script")}

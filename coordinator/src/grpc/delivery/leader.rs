@@ -79,6 +79,7 @@ served_by_leader! { CampaignService;
 served_by_leader! { TaskService;
     list_tasks(pb::ListTasksRequest) => tasks::list_tasks;
     complete_task(pb::CompleteTaskRequest) => tasks::complete_task;
+    reveal_task_phone(pb::RevealTaskPhoneRequest) => tasks::reveal_task_phone;
 }
 
 served_by_leader! { CallbackService;

@@ -1,11 +1,14 @@
 //! TaskService.
 
-use tagma_delivery::task::{Task, TaskQuery};
+use tagma_delivery::task::{PhoneState, Task, TaskQuery};
 use tagma_proto::pb::delivery::v1 as pb;
 
 use crate::{
     error::Result,
-    service::{Context, delivery::LeaderEngine},
+    service::{
+        Context,
+        delivery::{self, LeaderEngine},
+    },
 };
 
 pub(super) async fn list_tasks(
@@ -22,8 +25,15 @@ pub(super) async fn list_tasks(
     let list = engine.list_tasks(&viewer, &query).await?;
     let people = Vec::from_iter(list.tasks.iter().map(|task| task.oneid));
     context.spend_people(&people).await?;
+    let contacts = delivery::task_contacts(context, &engine, &viewer, &list.tasks).await?;
+    let tasks = list.tasks.into_iter().zip(contacts);
+    let tasks = tasks.map(|(listed, contact)| pb::Task {
+        phone: contact.masked_phone().unwrap_or_default(),
+        name: contact.name.unwrap_or_default(),
+        ..task(listed, contact.state)
+    });
     Ok(pb::ListTasksResponse {
-        tasks: list.tasks.into_iter().map(task).collect(),
+        tasks: tasks.collect(),
         total: list.total,
     })
 }
@@ -38,14 +48,27 @@ pub(super) async fn complete_task(
     let completed = engine.complete_task(&viewer, &id, &outcome, &note).await?;
     // The outcome is recorded by now, so a spent budget only withholds the person.
     let is_shown = context.spend_people(&[completed.oneid]).await.is_ok();
-    let mut task = task(completed);
+    let mut task = task(completed, PhoneState::Completed);
     if !is_shown {
         (task.oneid, task.reason, task.text, task.note) = Default::default();
     }
     Ok(pb::CompleteTaskResponse { task: Some(task) })
 }
 
-fn task(task: Task) -> pb::Task {
+pub(super) async fn reveal_task_phone(
+    context: &Context,
+    request: pb::RevealTaskPhoneRequest,
+) -> Result<pb::RevealTaskPhoneResponse> {
+    let engine = LeaderEngine::get(context).await?;
+    let viewer = context.delivery_access().await.task_viewer(&engine)?;
+    let revealed = delivery::reveal_task_phone(context, &engine, &viewer, &request.id).await;
+    revealed.map(|(oneid, phone)| pb::RevealTaskPhoneResponse {
+        oneid: oneid.get(),
+        phone,
+    })
+}
+
+fn task(task: Task, state: PhoneState) -> pb::Task {
     pb::Task {
         id: task.id,
         campaign: task.campaign,
@@ -59,5 +82,8 @@ fn task(task: Task) -> pb::Task {
         note: task.note,
         completed_by: task.completed_by,
         completed_unix_us: task.completed,
+        name: String::new(),
+        phone: String::new(),
+        phone_state: state.name().to_owned(),
     }
 }

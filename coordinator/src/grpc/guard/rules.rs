@@ -78,6 +78,9 @@ const RULES: &[Rule] = rules! {
         Trend Transitions Paths => Needs(&[Count]), Some(Category::View);
         RecordTrends => Needs(&[Define]), Some(Category::Change);
     }
+    "tagma.insight.v1.EventAnalysisService" {
+        AnalyzeEvents => Needs(&[Count]), Some(Category::View);
+    }
     "tagma.insight.v1.AffinityService" {
         Affinity => Needs(&[Count]), Some(Category::View);
     }
@@ -109,7 +112,7 @@ const RULES: &[Rule] = rules! {
             Some(Category::Change);
     }
     "tagma.profile.v1.ProfileService" {
-        Profile Timeline => Needs(&[Lookup]), Some(Category::View);
+        Profile Timeline SearchPeople GetNames => Needs(&[Lookup]), Some(Category::View);
         ListTemplates => Needs(&[Browse]), None;
         DeleteTemplate => Needs(&[Define]), Some(Category::Change);
     }
@@ -199,6 +202,7 @@ const RULES: &[Rule] = rules! {
     }
     "tagma.delivery.v1.TaskService" {
         ListTasks => Needs(&[Tasks]), Some(Category::View);
+        RevealTaskPhone => Needs(&[Tasks]), Some(Category::Reveal);
         CompleteTask => Needs(&[Tasks]), Some(Category::Change);
     }
     "tagma.delivery.v1.CallbackService" {
@@ -207,6 +211,7 @@ const RULES: &[Rule] = rules! {
     "tagma.cluster.v1.ClusterService" {
         Status => Needs(&[]), None;
         AddCoordinator RemoveCoordinator DrainWorker RemoveWorker SetReplication SkipEntry Scale
+            SetTimezone
             => Needs(&[Operate]), Some(Category::Change);
     }
     "tagma.cluster.v1.BackupService" {

@@ -41,6 +41,7 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
         cluster::RemoveCoordinatorRequest => node;
         cluster::RemoveWorkerRequest => worker;
         cluster::SetReplicationRequest => holders;
+        cluster::SetTimezoneRequest => timezone;
         cluster::SkipEntryRequest => entry_log_index settled;
         identity::LiftResponse => oneid other_oneid log_index;
         identity::MergeResponse => survivor_oneid loser_oneid log_index;
@@ -131,6 +132,8 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
         delivery::ListContactsRequest => channel;
         delivery::ListInboxRequest => channel;
         delivery::PreviewMessageResponse => oneid;
+        delivery::RevealTaskPhoneRequest => id;
+        delivery::RevealTaskPhoneResponse => oneid;
         delivery::SendTestRequest => oneid;
         delivery::SetConsentRequest => channel status;
         delivery::SetConsentResponse => recorded;

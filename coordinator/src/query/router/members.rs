@@ -42,6 +42,19 @@ impl Router {
         identifiers: Vec<String>,
         after: Option<OneId>,
     ) -> MemberParts {
+        self.members_by_suffix(question, with_slots, identifiers, after, String::new())
+    }
+
+    /// As [`Router::members`], but workers may omit the people who have no identifier that ends
+    /// with `suffix`. The caller must check those that remain.
+    pub(crate) fn members_by_suffix(
+        &self,
+        question: Question,
+        with_slots: Vec<u32>,
+        identifiers: Vec<String>,
+        after: Option<OneId>,
+        suffix: String,
+    ) -> MemberParts {
         let wanted = self.shards().into_iter();
         let wanted = wanted.filter(move |s| after.is_none_or(|a| *s >= a.shard()));
         let router = self.clone();
@@ -50,6 +63,7 @@ impl Router {
                 read: question.to(Vec::new()),
                 with_slots: with_slots.clone(),
                 identifiers: identifiers.clone(),
+                identifier_suffix: suffix.clone(),
                 after: after.filter(|a| a.shard() == shard),
             };
             Reading::new(router.clone(), shard, question.clone(), call).stream()
@@ -71,6 +85,7 @@ impl Router {
             read: question.to(Vec::new()),
             with_slots,
             identifiers,
+            identifier_suffix: String::new(),
             after: before.map(|ordinal| OneId::new(shard, ordinal)),
         };
         Reading::new(self.clone(), shard, question, call).stream()

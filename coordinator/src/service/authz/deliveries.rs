@@ -6,9 +6,10 @@
 use std::sync::Arc;
 
 use tagma_core::{
-    Diagnostic, ErrorKind,
+    Diagnostic, ErrorKind, Message,
     access::{Label, Permission},
     catalog::{Catalog, DataObject, Lineage, Origin},
+    message,
     schema::{Name, Sensitivity},
     segment::parse,
 };
@@ -72,7 +73,10 @@ impl Context {
         if self.caller.row_scope().is_none() {
             return Ok(());
         }
-        let message = "with a row scope, name people by OneID instead of by address";
+        let message = message!(
+            "scope_needs_oneid",
+            "with a row scope, name people by OneID instead of by address"
+        );
         Err(Error::new(ErrorKind::PermissionDenied, message))
     }
 }
@@ -98,7 +102,14 @@ impl DeliveryAccess<'_> {
     pub(crate) fn delivery(&self, engine: &Engine, id: &str) -> Result<DeliveryView> {
         let delivery = engine.delivery(id)?;
         let visible = self.sees_delivery(engine, &delivery).then_some(delivery);
-        visible.ok_or_else(|| not_found(format!("no delivery has the ID `{id}`")))
+        visible.ok_or_else(|| {
+            not_found(message!(
+                "unknown_name",
+                "no delivery has the ID `{name}`",
+                name = id,
+                kind = "delivery"
+            ))
+        })
     }
 
     /// A campaign that the caller may see.
@@ -108,7 +119,7 @@ impl DeliveryAccess<'_> {
     pub(crate) fn campaign(&self, engine: &Engine, name: &str) -> Result<CampaignInfo> {
         let campaign = engine.campaign(name)?;
         let visible = self.sees_campaign(&campaign).then_some(campaign);
-        visible.ok_or_else(|| not_found(format!("campaign `{name}` does not exist")))
+        visible.ok_or_else(|| not_found(Message::unknown("campaign", &name)))
     }
 
     /// A campaign that the caller may start, pause, end or delete.
@@ -133,8 +144,11 @@ impl DeliveryAccess<'_> {
         if self.context.caller.row_scope().is_none() {
             return Ok(());
         }
-        let message = "with a row scope, you may not apply, start or delete a campaign from a \
-                       file: save your own in the console";
+        let message = message!(
+            "scope_no_repository_campaign",
+            "with a row scope, you may not apply, start or delete a campaign from a file: save \
+             your own in the console"
+        );
         Err(Error::new(ErrorKind::PermissionDenied, message))
     }
 
@@ -158,7 +172,7 @@ impl DeliveryAccess<'_> {
     }
 
     /// Warns if the default clearance of staff does not cover a campaign that assigns tasks.
-    pub(in crate::service) fn task_warning(&self, spec: &CampaignSpec) -> Option<String> {
+    pub(in crate::service) fn task_warning(&self, spec: &CampaignSpec) -> Option<Message> {
         let has_tasks = spec.steps.iter().any(|step| step.task.is_some());
         if !has_tasks || self.context.access.is_none() {
             return None;
@@ -171,11 +185,12 @@ impl DeliveryAccess<'_> {
             label = label.join(self.lineage.label_of(&expr)).join(rows);
         }
         (!label.is_within(Label::of(Sensitivity::Internal))).then(|| {
-            format!(
-                "campaign `{}` reads data above the default clearance of staff, who will not see \
-                 the tasks of their store: assign its tasks to user names, or raise their \
+            message!(
+                "tasks_above_clearance",
+                "campaign `{name}` reads data above the default clearance of staff, who will not \
+                 see the tasks of their store: assign its tasks to user names, or raise their \
                  clearance",
-                spec.name
+                name = spec.name
             )
         })
     }
@@ -195,9 +210,11 @@ impl DeliveryAccess<'_> {
         if !is_identifying || !self.sees_objects(objects) {
             return Ok(());
         }
-        let message = format!(
+        let message = message!(
+            "identifying_layer",
             "tag `{layer}` cannot be a `layer`, because its values would be copied into the \
-             outcomes table: choose a tag that is not derived from identifiers"
+             outcomes table: choose a tag that is not derived from identifiers",
+            layer
         );
         Err(Error::new(ErrorKind::Invalid, message))
     }
@@ -253,10 +270,13 @@ impl DeliveryAccess<'_> {
     /// Corrupt if a campaign cannot be read.
     pub(crate) fn task_viewer(&self, engine: &Engine) -> Result<TaskViewer> {
         let caller = &self.context.caller;
-        let campaigns = engine.list_campaigns()?.into_iter();
-        let hidden = campaigns.filter(|one| !self.sees_document(one));
+        let (campaigns, author) = (engine.list_campaigns()?, self.context.author());
+        let hidden = campaigns.iter().filter(|one| !self.sees_document(one));
+        let own = campaigns.iter().filter(|one| one.author == author);
         Ok(TaskViewer {
-            author: self.context.author(),
+            own_campaigns: own.map(|one| one.name.clone()).collect(),
+            may_reveal: caller.allows(Permission::Reveal),
+            author,
             name: caller
                 .principal()
                 .map(|known| known.actor.clone())
@@ -271,7 +291,7 @@ impl DeliveryAccess<'_> {
                 .keys()
                 .cloned()
                 .collect(),
-            hidden_campaigns: hidden.map(|one| one.name).collect(),
+            hidden_campaigns: hidden.map(|one| one.name.clone()).collect(),
         })
     }
 
@@ -321,12 +341,16 @@ impl DeliveryAccess<'_> {
 }
 
 /// `message` is the engine's for a name that does not exist.
-fn not_found(message: String) -> Error {
+fn not_found(message: Message) -> Error {
     Error::new(ErrorKind::NotFound, message)
 }
 
 fn may_not_define(campaign: &str) -> Error {
-    let message = format!("you may not define campaign `{campaign}`: use another name");
+    let message = message!(
+        "name_not_allowed",
+        "you may not define campaign `{name}`: use another name",
+        name = campaign
+    );
     Error::new(ErrorKind::PermissionDenied, message)
 }
 

@@ -12,7 +12,9 @@ mod leader_engine;
 mod outcomes;
 mod people;
 mod table_rows;
+mod task_contacts;
 pub(super) mod values;
 
 pub(crate) use self::host::ClusterHost;
 pub(crate) use self::leader_engine::LeaderEngine;
+pub(crate) use self::task_contacts::{reveal_task_phone, task_contacts};

@@ -80,6 +80,29 @@ impl IdentityService {
         Ok(found)
     }
 
+    /// The people in the caller's row scope who have a value, each with the first type that
+    /// matched. The caller must charge and audit those whom it shows.
+    ///
+    /// # Errors
+    /// Those of the identity map and of the workers.
+    pub(in crate::service) async fn people_with(
+        &self,
+        value: &str,
+        index: LogIndex,
+    ) -> Result<Vec<(OneId, String)>> {
+        self.context().directory.reached_soon(index).await?;
+        let (types, value) = self.types_to_try(value);
+        let mut people: Vec<(OneId, String)> = Vec::new();
+        for type_name in types {
+            if let LookupOutcome::Found(oneid) = self.try_type(&type_name, value, index).await?
+                && people.iter().all(|known| known.0 != oneid)
+            {
+                people.push((oneid, type_name));
+            }
+        }
+        Ok(people)
+    }
+
     /// The names of the types, and the value without a type prefix.
     fn types_to_try<'a>(&self, value: &'a str) -> (Vec<String>, &'a str) {
         let catalog = self.context().catalog();

@@ -49,6 +49,8 @@ calls! { Freely;
     list_tasks(delivery::ListTasksRequest) -> delivery::ListTasksResponse;
     /// Records the outcome of a staff task.
     complete_task(delivery::CompleteTaskRequest) -> delivery::CompleteTaskResponse;
+    /// Returns the phone number for an open task of the caller.
+    reveal_task_phone(delivery::RevealTaskPhoneRequest) -> delivery::RevealTaskPhoneResponse;
 }
 
 calls! { Never;

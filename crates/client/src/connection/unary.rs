@@ -39,6 +39,10 @@ calls! { Freely;
     remove_worker(cluster::RemoveWorkerRequest) -> cluster::RemoveWorkerResponse;
     /// Says how many workers hold each shard.
     set_replication(cluster::SetReplicationRequest) -> cluster::SetReplicationResponse;
+    /// Sets the cluster's time zone.
+    set_timezone(cluster::SetTimezoneRequest) -> cluster::SetTimezoneResponse;
+    /// Returns a project template, optionally mapped to the existing tables.
+    get_project(catalog::GetProjectRequest) -> catalog::GetProjectResponse;
     /// Lets shards go on without the rows of a damaged entry.
     skip_entry(cluster::SkipEntryRequest) -> cluster::SkipEntryResponse;
     /// The person behind an identifier.
@@ -89,6 +93,8 @@ calls! { Freely;
     explain(segment::ExplainRequest) -> segment::ExplainResponse;
     /// What is known of one person.
     profile(profile::ProfileRequest) -> profile::ProfileResponse;
+    /// Lists or finds people.
+    search_people(profile::SearchPeopleRequest) -> profile::SearchPeopleResponse;
     /// Lists templates of profiles.
     list_templates(profile::ListTemplatesRequest) -> profile::ListTemplatesResponse;
     /// Removes a template; repeated under its `request_id`.
@@ -109,6 +115,8 @@ calls! { Freely;
     funnel(insight::FunnelRequest) -> insight::FunnelResponse;
     /// Finds the items that the same people buy.
     affinity(insight::AffinityRequest) -> insight::AffinityResponse;
+    /// Measures rows by day, week or month.
+    analyze_events(insight::AnalyzeEventsRequest) -> insight::AnalyzeEventsResponse;
     /// Who comes back.
     retention(insight::RetentionRequest) -> insight::RetentionResponse;
     /// Lists tags with their newest version.

@@ -7,7 +7,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
-use tagma_core::{OneId, Value};
+use tagma_core::{OneId, Value, message};
 
 use super::{AccountOptOuts, OpenChannel, Recipient};
 use crate::{
@@ -110,11 +110,16 @@ impl ConsentBook {
 
     pub(crate) fn is_opted_out(&self, person: &Identity) -> bool {
         let is_out = |address: &AddressHash| self.get(*address) == Some(Consent::OptedOut);
-        if is_out(&person.address) || person.other_addresses.iter().any(is_out) {
-            return true;
-        }
+        is_out(&person.address)
+            || person.other_addresses.iter().any(is_out)
+            || self.is_person_opted_out(person.oneids())
+    }
+
+    /// Whether an opt-out that named one of a person's OneIDs is still in effect.
+    pub(super) fn is_person_opted_out(&self, mut oneids: impl Iterator<Item = OneId>) -> bool {
+        let is_out = |address: &AddressHash| self.get(*address) == Some(Consent::OptedOut);
         let by_person = self.by_person.read();
-        person.oneids().any(|oneid| {
+        oneids.any(|oneid| {
             let range = (oneid, AddressHash::from(0))..=(oneid, AddressHash::from(u64::MAX));
             by_person.range(range).any(|(_, address)| is_out(address))
         })
@@ -204,9 +209,10 @@ impl OpenChannel {
 
 pub(super) fn check_request_size(addresses: &[String], people: &[OneId]) -> Result<()> {
     if addresses.len() > ADDRESSES_MAX || people.len() > READ_PEOPLE_MAX {
-        return Err(Error::invalid(
-            "one request can name at most 100,000 addresses and 50,000 people",
-        ));
+        return Err(Error::invalid(message!(
+            "too_many_addresses",
+            "one request can name at most 100,000 addresses and 50,000 people"
+        )));
     }
     Ok(())
 }
@@ -256,8 +262,12 @@ impl Engine {
     pub async fn address_consent(&self, channel: &str, address: &str) -> Result<Option<Consent>> {
         let channel = self.open_channel(channel)?;
         let address = channel.client.normalize(address);
-        let address =
-            address.ok_or_else(|| Error::invalid("the channel cannot use this address"))?;
+        let address = address.ok_or_else(|| {
+            Error::invalid(message!(
+                "unusable_address",
+                "the channel cannot use this address"
+            ))
+        })?;
         let book = self.consent(channel.name()).await?;
         Ok(book.of_address(&channel, &address))
     }

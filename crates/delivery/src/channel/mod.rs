@@ -2,10 +2,12 @@
 
 mod account;
 mod budget;
+mod calls;
 mod caps;
 mod consent;
 mod documents;
 mod keep_alive;
+mod last_test;
 mod open;
 mod secrets;
 mod suppression;

@@ -58,15 +58,26 @@ pub struct TaskViewer {
     pub users: BTreeSet<String>,
     /// Campaigns above the caller's clearance, of which the caller sees only their own tasks.
     pub hidden_campaigns: BTreeSet<String>,
+    /// Campaigns that the caller started.
+    pub own_campaigns: BTreeSet<String>,
+    /// Whether the caller may see raw identifiers.
+    pub may_reveal: bool,
 }
 
 impl TaskViewer {
     /// Whether the caller may see a task, provided that its person is in their row scope. Neither a
     /// missing permission nor a row scope may ever make this true.
     pub(super) fn is_assigned(&self, task: &Task) -> bool {
-        let is_of_user = self.users.contains(&task.assignee) || task.assignee.starts_with("oidc:");
         self.is_own(task)
-            || (self.sees_all || !is_of_user) && !self.hidden_campaigns.contains(&task.campaign)
+            || (self.sees_all || !self.is_of_user(task))
+                && !self.hidden_campaigns.contains(&task.campaign)
+    }
+
+    /// Whether the caller may see the phone number for a task that they may see. The author of a
+    /// campaign may not, because they could assign all people to themselves.
+    pub(super) fn may_call(&self, task: &Task) -> bool {
+        let is_assignee = self.is_own(task) || self.has_scope && !self.is_of_user(task);
+        self.may_reveal || is_assignee && !self.own_campaigns.contains(&task.campaign)
     }
 
     /// Whether a query lists a task. Staff who belong to no store list a store's tasks by its name.
@@ -76,6 +87,10 @@ impl TaskViewer {
             assignee => task.assignee == assignee,
         };
         is_wanted && task.completed.is_some() == query.completed && self.is_assigned(task)
+    }
+
+    fn is_of_user(&self, task: &Task) -> bool {
+        self.users.contains(&task.assignee) || task.assignee.starts_with("oidc:")
     }
 
     fn is_own(&self, task: &Task) -> bool {

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use tagma_core::{OneId, catalog::RecordChange};
+use tagma_core::{Message, OneId, catalog::RecordChange, message};
 
 use super::{TASK_OUTCOMES, Task, TaskList, TaskQuery, TaskViewer};
 use crate::{Engine, Error, OutcomeRow, READ_PEOPLE_MAX, Result, campaign::state::TASKS_PREFIX};
@@ -89,6 +89,24 @@ impl Engine {
         })
     }
 
+    /// One task, with the current OneID of its person.
+    ///
+    /// # Errors
+    /// `NotFound` unless `viewer` may see the task.
+    #[tagma_macros::boxed]
+    pub async fn task(&self, viewer: &TaskViewer, id: &str) -> Result<Task> {
+        let (key, index) = locate(id)?;
+        let mut journals = self.campaigns.tasks.lock().await;
+        let record = self.host.record(&key).ok_or_else(|| missing(id))?;
+        let journal = journals.entry(key).or_default();
+        journal.load(&*self.host, Some(&record)).await?;
+        let task = journal.items().get(index).cloned();
+        drop(journals);
+        let task = task.ok_or_else(|| missing(id))?;
+        let oneid = self.visible_person(viewer, &task).await?;
+        Ok(Task { oneid, ..task })
+    }
+
     /// Records the outcome of a task, and its row. Repeating the call changes nothing.
     ///
     /// # Errors
@@ -103,28 +121,27 @@ impl Engine {
     ) -> Result<Task> {
         if !TASK_OUTCOMES.contains(&outcome) {
             let allowed = TASK_OUTCOMES.join(", ");
-            return Err(Error::invalid(format!(
-                "the outcome must be one of: {allowed}"
+            return Err(Error::invalid(message!(
+                "invalid_task_outcome",
+                "the outcome must be one of: {allowed}",
+                allowed
             )));
         }
         if note.chars().count() > NOTE_CHARS_MAX {
-            return Err(Error::invalid("a note can have at most 2,000 characters"));
+            return Err(Error::invalid(message!(
+                "note_too_long",
+                "a note can have at most 2,000 characters",
+                limit = NOTE_CHARS_MAX
+            )));
         }
-        let missing = || Error::not_found(format!("task `{id}` does not exist"));
-        let (run, index) = id.rsplit_once('-').ok_or_else(missing)?;
-        let index: usize = index.parse().map_err(|_| missing())?;
-        let key = format!("{TASKS_PREFIX}{run}");
+        let (key, index) = locate(id)?;
         let mut journals = self.campaigns.tasks.lock().await;
-        let record = self.host.record(&key).ok_or_else(missing)?;
+        let record = self.host.record(&key).ok_or_else(|| missing(id))?;
         let journal = journals.entry(key.clone()).or_default();
         journal.load(&*self.host, Some(&record)).await?;
-        let task = journal
-            .items()
-            .get(index)
-            .filter(|task| viewer.is_assigned(task));
-        let mut task = task.ok_or_else(missing)?.clone();
-        let oneid = self.task_people(viewer, &[task.oneid]).await?.pop();
-        let oneid = oneid.flatten().ok_or_else(missing)?;
+        let task = journal.items().get(index).cloned();
+        let mut task = task.ok_or_else(|| missing(id))?;
+        let oneid = self.visible_person(viewer, &task).await?;
         if task.completed.is_none() {
             let now = self.host.now();
             task.completed = Some(now);
@@ -141,11 +158,23 @@ impl Engine {
             self.outbox_wake.notify_one();
         } else if task.outcome != outcome {
             let recorded = &task.outcome;
-            return Err(Error::conflict(format!(
-                "task `{id}` is already completed as {recorded}"
+            return Err(Error::conflict(message!(
+                "task_completed",
+                "task `{id}` is already completed as {recorded}",
+                id,
+                recorded
             )));
         }
         Ok(Task { oneid, ..task })
+    }
+
+    /// The current OneID of a task's person. A task that `viewer` may not see is not found.
+    async fn visible_person(&self, viewer: &TaskViewer, task: &Task) -> Result<OneId> {
+        if !viewer.is_assigned(task) {
+            return Err(missing(&task.id));
+        }
+        let oneid = self.task_people(viewer, &[task.oneid]).await?.pop();
+        oneid.flatten().ok_or_else(|| missing(&task.id))
     }
 
     /// The current OneIDs of `people`. `None`: deleted, or outside the viewer's row scope.
@@ -163,6 +192,17 @@ impl Engine {
         }
         Ok(current)
     }
+}
+
+/// The key of a task's record, and its position there.
+fn locate(id: &str) -> Result<(String, usize)> {
+    let (run, index) = id.rsplit_once('-').ok_or_else(|| missing(id))?;
+    let index = index.parse().map_err(|_| missing(id))?;
+    Ok((format!("{TASKS_PREFIX}{run}"), index))
+}
+
+fn missing(id: &str) -> Error {
+    Error::not_found(Message::unknown("task", &id))
 }
 
 fn completion_row(task: &Task, now: i64) -> OutcomeRow {

@@ -1,7 +1,7 @@
 //! `TaskTemplate`: turns a campaign's task step and a person's tags into a task.
 
 use tagma_channels::{ContentTemplate, kind};
-use tagma_core::{OneId, Value, time::Zone};
+use tagma_core::{OneId, Value, message, time::Zone};
 
 use super::Task;
 use crate::{
@@ -22,7 +22,14 @@ fn plain_text(key: &str, source: &str, zone: Zone) -> Result<ContentTemplate> {
     let content = Content::from_iter([("text".to_owned(), source.into())]);
     ContentTemplate::compile(kind("sandbox")?, &content)
         .map(|template| template.in_zone(zone))
-        .map_err(|error| Error::invalid(format!("invalid `{key}` of a task: {error}")))
+        .map_err(|error| {
+            Error::invalid(message!(
+                "invalid_task_text",
+                "invalid `{key}` of a task: {error}",
+                key,
+                error
+            ))
+        })
 }
 
 fn render(template: &ContentTemplate, values: &[Value]) -> Option<String> {
@@ -43,9 +50,10 @@ impl TaskTemplate {
     /// Checks a step that is about to be saved.
     pub(crate) fn check(spec: &TaskSpec) -> Result<()> {
         if spec.assignee.is_empty() || spec.reason.is_empty() {
-            return Err(Error::invalid(
-                "a task needs an `assignee` tag and a `reason`",
-            ));
+            return Err(Error::invalid(message!(
+                "task_incomplete",
+                "a task needs an `assignee` tag and a `reason`"
+            )));
         }
         ContentTemplate::check("task.reason", &spec.reason)?;
         ContentTemplate::check("task.text", &spec.text)?;

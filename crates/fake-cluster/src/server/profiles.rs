@@ -82,6 +82,20 @@ impl profile::profile_service_server::ProfileService for Fake {
         Err(Status::unimplemented("not scripted"))
     }
 
+    async fn search_people(
+        &self,
+        _: Request<profile::SearchPeopleRequest>,
+    ) -> Result<Response<profile::SearchPeopleResponse>, Status> {
+        Err(Status::unimplemented("not scripted"))
+    }
+
+    async fn get_names(
+        &self,
+        _: Request<profile::GetNamesRequest>,
+    ) -> Result<Response<profile::GetNamesResponse>, Status> {
+        Err(Status::unimplemented("not scripted"))
+    }
+
     async fn profile(
         &self,
         request: Request<profile::ProfileRequest>,

@@ -3,7 +3,9 @@
 use clap::Subcommand;
 use serde::Serialize;
 use tagma_client::{Connection, Failure, thousands};
-use tagma_proto::pb::delivery::v1::{CompleteTaskRequest, ListTasksRequest, Task};
+use tagma_proto::pb::delivery::v1::{
+    CompleteTaskRequest, ListTasksRequest, RevealTaskPhoneRequest, Task,
+};
 
 use crate::{
     console::Console,
@@ -14,6 +16,7 @@ use crate::{
 #[derive(Debug, Subcommand)]
 pub(crate) enum TaskVerb {
     List(ListArgs),
+    Call(CallArgs),
     Complete(CompleteArgs),
 }
 
@@ -30,6 +33,13 @@ pub(crate) struct ListArgs {
     #[arg(long, value_name = "N", default_value_t = 100,
         value_parser = clap::value_parser!(u32).range(1..=1_000))]
     limit: u32,
+}
+
+/// Print the unmasked phone number for one of your open tasks, which is audited
+#[derive(Debug, clap::Args)]
+pub(crate) struct CallArgs {
+    /// Task ID, as printed by `tagma task list`
+    id: String,
 }
 
 /// Record the outcome of a task
@@ -52,6 +62,12 @@ struct ListAnswer {
 }
 
 #[derive(Debug, Serialize)]
+struct CallAnswer {
+    oneid: i64,
+    phone: String,
+}
+
+#[derive(Debug, Serialize)]
 struct TaskAnswer {
     id: String,
     campaign: String,
@@ -65,6 +81,9 @@ struct TaskAnswer {
     note: Option<String>,
     completed_by: Option<String>,
     completed: Option<Instant>,
+    name: Option<String>,
+    phone: Option<String>,
+    phone_state: String,
 }
 
 impl From<Task> for TaskAnswer {
@@ -78,6 +97,9 @@ impl From<Task> for TaskAnswer {
             note: text(&task.note),
             completed_by: text(&task.completed_by),
             completed: task.completed_unix_us.map(Instant::new),
+            name: text(&task.name),
+            phone: text(&task.phone),
+            phone_state: task.phone_state,
             id: task.id,
             campaign: task.campaign,
             assignee: task.assignee,
@@ -86,7 +108,7 @@ impl From<Task> for TaskAnswer {
     }
 }
 
-/// Lists or completes tasks.
+/// Lists or completes tasks, or prints the phone number for one.
 ///
 /// # Errors
 /// The coordinator's error.
@@ -97,6 +119,7 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     match verb {
         TaskVerb::List(args) => list(args, connection, console).await,
+        TaskVerb::Call(args) => call(args, connection, console).await,
         TaskVerb::Complete(args) => complete(args, connection, console).await,
     }
 }
@@ -124,7 +147,9 @@ async fn list(
     } else {
         ["due", "suggested text"]
     };
-    let mut grid = Grid::new(&["task", "assignee", "oneid", "reason", status, remark]);
+    let mut grid = Grid::new(&[
+        "task", "assignee", "oneid", "reason", status, remark, "name", "phone",
+    ]);
     let shown = answer.tasks.len();
     for task in answer.tasks {
         let [status, remark] = if args.completed {
@@ -139,11 +164,31 @@ async fn list(
             task.reason,
             status.unwrap_or_default(),
             remark.unwrap_or_default(),
+            task.name.unwrap_or_default(),
+            task.phone.unwrap_or_default(),
         ]);
     }
     console.grid(&grid)?;
     console.note(&format!("{shown} of {} tasks", thousands(answer.total)));
     Ok(())
+}
+
+async fn call(
+    args: &CallArgs,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let id = args.id.clone();
+    let revealed = connection.reveal_task_phone(RevealTaskPhoneRequest { id });
+    let revealed = revealed.await?;
+    let answer = CallAnswer {
+        oneid: revealed.oneid,
+        phone: revealed.phone,
+    };
+    if console.json(&answer)? {
+        return Ok(());
+    }
+    console.line(&answer.phone)
 }
 
 async fn complete(

@@ -1,4 +1,5 @@
-//! One person.
+//! Finding people, and the profile of one.
 
 pub(crate) mod profile;
 mod profile_response;
+pub(crate) mod search;

@@ -1,0 +1,128 @@
+//! `tagma people`: one page of people, or of those who match a search.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use tagma_client::{Connection, Failure, thousands};
+use tagma_proto::pb::profile::v1::{SearchPeopleRequest, SearchPeopleResponse};
+
+use crate::{
+    args::ReadAtArgs,
+    console::Console,
+    output::{Grid, text},
+};
+
+/// Find people by name, by identifier, or by the last four digits of a phone number
+///
+///     tagma people "Li Lei" --with city,level
+///     tagma people 13800138000
+///     tagma people 8000
+///     tagma people "Li 8000"
+///
+/// Names come from the tags with `text: name`. Phone numbers are always masked.
+#[derive(Debug, clap::Args)]
+#[command(verbatim_doc_comment)]
+pub(crate) struct SearchArgs {
+    /// Part of a name, a whole identifier or OneID, or exactly four digits [default: all people]
+    #[arg(value_name = "TEXT")]
+    query: Option<String>,
+    /// Tags to show for each person
+    #[arg(long, value_name = "TAGS", value_delimiter = ',')]
+    with: Vec<String>,
+    /// Number of people per page
+    #[arg(long, value_name = "N", default_value_t = 20,
+        value_parser = clap::value_parser!(u32).range(1..=100))]
+    limit: u32,
+    /// Continue after this OneID, as printed with the previous page
+    #[arg(long, value_name = "ONEID")]
+    after: Option<i64>,
+    #[command(flatten)]
+    at: ReadAtArgs,
+}
+
+#[derive(Debug, Serialize)]
+struct SearchAnswer {
+    people: Vec<PersonAnswer>,
+    total: Option<u64>,
+    next_after: Option<i64>,
+    name_tags: Vec<String>,
+    phone_types: Vec<String>,
+    index: u64,
+}
+
+#[derive(Debug, Serialize)]
+struct PersonAnswer {
+    oneid: i64,
+    name: Option<String>,
+    phone: Option<String>,
+    matched_type: Option<String>,
+    tags: BTreeMap<String, String>,
+}
+
+impl From<SearchPeopleResponse> for SearchAnswer {
+    fn from(page: SearchPeopleResponse) -> Self {
+        let people = page.people.into_iter().map(|person| PersonAnswer {
+            oneid: person.oneid,
+            name: text(&person.name),
+            phone: text(&person.phone),
+            matched_type: text(&person.matched_type),
+            tags: person.tags.into_iter().collect(),
+        });
+        Self {
+            people: people.collect(),
+            total: page.total,
+            next_after: Some(page.next_after_oneid).filter(|oneid| *oneid != 0),
+            name_tags: page.name_tags,
+            phone_types: page.phone_types,
+            index: page.log_index,
+        }
+    }
+}
+
+/// Prints one page of a search.
+///
+/// # Errors
+/// The coordinator's error.
+pub(crate) async fn run(
+    args: &SearchArgs,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let request = SearchPeopleRequest {
+        query: args.query.clone().unwrap_or_default(),
+        with: args.with.clone(),
+        page_size: args.limit,
+        after_oneid: args.after.unwrap_or(0),
+        at: Some(args.at.resolve(connection).await?),
+    };
+    let answer = SearchAnswer::from(connection.search_people(request).await?);
+    if console.json(&answer)? {
+        return Ok(());
+    }
+    let mut heading = vec!["oneid", "name", "phone"];
+    heading.extend(args.with.iter().map(String::as_str));
+    let mut grid = Grid::new(&heading);
+    for person in &answer.people {
+        let tags = args.with.iter().map(|tag| person.tags.get(tag));
+        let cells = [person.name.as_ref(), person.phone.as_ref()];
+        let cells = cells.into_iter().chain(tags);
+        let mut row = vec![person.oneid.to_string()];
+        row.extend(cells.map(|cell| cell.cloned().unwrap_or_default()));
+        grid.row_of(row);
+    }
+    console.grid(&grid)?;
+    if answer.name_tags.is_empty() {
+        console.note("names are not shown or searched: you see no published tag with `text: name`");
+    }
+    if answer.phone_types.is_empty() {
+        console.note("no phone numbers are stored: load them with --id phone=COLUMN");
+    }
+    let mut summary = answer.people.len().to_string();
+    summary.extend(answer.total.map(|all| format!(" of {}", thousands(all))));
+    summary.push_str(" people");
+    if let Some(after) = answer.next_after {
+        summary.push_str(&format!("; next page: --after {after}"));
+    }
+    console.note(&summary);
+    Ok(())
+}

@@ -1,0 +1,67 @@
+//! Whether the phone number of a task's person may be revealed.
+
+use tagma_core::OneId;
+
+use super::{Task, TaskViewer};
+use crate::{Engine, Result};
+
+/// Whether a viewer may reveal the number of a task's person, or the first reason why not.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PhoneState {
+    /// The task is no longer open.
+    Completed,
+    /// The person has no phone number.
+    NotStored,
+    /// The person has opted out on a channel that reaches them by phone number.
+    OptedOut,
+    /// The task is not the viewer's to carry out.
+    NotAssignee,
+    /// The number may be revealed.
+    Available,
+}
+
+impl PhoneState {
+    /// The name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Completed => "completed",
+            Self::NotStored => "not_stored",
+            Self::OptedOut => "opted_out",
+            Self::NotAssignee => "not_assignee",
+            Self::Available => "available",
+        }
+    }
+}
+
+impl Engine {
+    /// The state of each task that `viewer` may see. `phones` has all numbers of each one's person.
+    #[tagma_macros::boxed]
+    pub async fn phone_states(
+        &self,
+        viewer: &TaskViewer,
+        tasks: &[Task],
+        phones: &[Vec<String>],
+    ) -> Result<Vec<PhoneState>> {
+        let mut callable: Vec<(OneId, &[String])> = Vec::new();
+        for (task, phones) in tasks.iter().zip(phones) {
+            if task.completed.is_none() && !phones.is_empty() {
+                callable.push((task.oneid, phones));
+            }
+        }
+        let opted_out = self.phone_opt_outs(&callable).await?;
+        let states = tasks.iter().zip(phones).map(|(task, phones)| {
+            if task.completed.is_some() {
+                PhoneState::Completed
+            } else if phones.is_empty() {
+                PhoneState::NotStored
+            } else if opted_out.contains(&task.oneid) {
+                PhoneState::OptedOut
+            } else if viewer.may_call(task) {
+                PhoneState::Available
+            } else {
+                PhoneState::NotAssignee
+            }
+        });
+        Ok(states.collect())
+    }
+}
