@@ -262,6 +262,8 @@ impl Coordinator {
             .spawn(tasks::keep_members(context.clone(), stop.clone()));
         self.tasks
             .spawn(tasks::run_live_tags(context.clone(), stop.clone()));
+        self.tasks
+            .spawn(tasks::refresh_tags(context.clone(), stop.clone()));
         self.tasks.spawn(tasks::close_orphans(
             context.raft.clone(),
             ActiveRuns::shared(&context),
@@ -475,6 +477,12 @@ async fn create_cluster(context: Context, create: CreateCluster, stop: Cancellat
                 warn!(
                     "the identifier key does not match the cluster's key: lookups by identifier \
                      will fail"
+                );
+            }
+            if create.zone != "UTC" && create.zone != cluster.zone {
+                warn!(
+                    zone = cluster.zone,
+                    "--timezone applies only to a new cluster: see `tagma cluster timezone`"
                 );
             }
             return;

@@ -46,12 +46,27 @@ impl InsightService for Insights {
         let tags: Vec<TagGroups> = request.tags.into_iter().map(groups).collect();
         let audience = request.audience.map(audience).transpose()?;
         let host = host.at(read_request(request.at));
-        let spread = tagma_insight::distribution(&host, &tags, audience).await;
-        let spread = spread.map_err(status)?;
+        let (spread, summaries) = if request.histogram {
+            let histograms = tagma_insight::histograms(&host, &tags, audience).await;
+            histograms.map_err(status)?
+        } else {
+            let spread = tagma_insight::distribution(&host, &tags, audience).await;
+            (spread.map_err(status)?, Vec::new())
+        };
+        let mut tags = distributions(&spread.tags, &spread.answer.tags);
+        for (tag, summary) in tags.iter_mut().zip(summaries) {
+            tag.summary = summary.map(|summary| pb::NumberSummary {
+                sum: summary.sum,
+                mean: summary.mean,
+                min: summary.min,
+                max: summary.max,
+                bin_width: summary.bin_width,
+            });
+        }
         Ok(Response::new(DistributionResponse {
             count: spread.answer.sizes.first().copied().unwrap_or(0),
             population: spread.population,
-            tags: distributions(&spread.tags, &spread.answer.tags),
+            tags,
             log_index: spread.index.0,
             as_of_unix_us: spread.as_of.0,
             elapsed_us: micros_since(started),
@@ -300,6 +315,7 @@ fn distributions(tags: &[CountedTag], counts: &[TagCounts]) -> Vec<pb::TagDistri
             tag: Some(tag_info(tag)),
             with_value: counts.present.clone(),
             groups: groups.collect(),
+            summary: None,
         }
     };
     tags.map(distribution).collect()

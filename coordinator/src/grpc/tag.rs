@@ -1,17 +1,17 @@
 //! TagService.
 
 use tagma_core::{
-    AsOf, LogIndex, TagVersion,
+    AsOf, LogIndex, Message, TagVersion,
     catalog::{self, FailureReason, JobId, Published, TagFailure},
-    schema::TagRule,
+    schema::{TagRefresh, TagRule, UniqueText},
 };
 use tagma_proto::{
     channel::CallContext,
     pb::tag::v1::{
         CancelRunRequest, CancelRunResponse, DeleteRequest, DeleteResponse, FailedTest, Failure,
         ListRequest, ListResponse, ListRunsRequest, ListRunsResponse, RollbackRequest,
-        RollbackResponse, Rule, RunRequest, RunResponse, ShowRequest, ShowResponse, Tag,
-        tag_service_server::TagService,
+        RollbackResponse, Rule, RunRequest, RunResponse, ShowRequest, ShowResponse, Staleness, Tag,
+        ValueLabel, tag_service_server::TagService,
     },
 };
 use tonic::{Request, Response, Status};
@@ -133,8 +133,9 @@ impl TagService for Tags {
 
     async fn list(&self, request: Request<ListRequest>) -> Result<Response<ListResponse>, Status> {
         let service = self.service.of(&request)?;
-        let index = request.into_inner().log_index.map(LogIndex);
-        let listed = service.list(index).await.map_err(status)?;
+        let request = request.into_inner();
+        let index = request.log_index.map(LogIndex);
+        let listed = service.list(index, &request.names).await.map_err(status)?;
         let followed = index.unwrap_or_else(|| service.served());
         Ok(Response::new(ListResponse {
             tags: listed.iter().map(|listed| tag(listed, followed)).collect(),
@@ -226,10 +227,14 @@ fn failure(tag: &str, failed: &TagFailure) -> Failure {
             held_by: input.to_string(),
             ..told
         },
-        FailureReason::Error(error) => Failure {
-            error: error.clone(),
-            ..told
-        },
+        FailureReason::Error(error) => {
+            let error = Message::from_stored(error);
+            Failure {
+                error_detail: tagma_proto::message_detail(&error),
+                error: error.text,
+                ..told
+            }
+        }
         FailureReason::Overtaken(version) => Failure {
             overtaken_by: version.0,
             ..told
@@ -238,9 +243,11 @@ fn failure(tag: &str, failed: &TagFailure) -> Failure {
 }
 
 fn failed_test(failed: &catalog::FailedTest) -> FailedTest {
+    let found = Message::from_stored(&failed.found);
     FailedTest {
         test: failed.test.clone(),
-        found: failed.found.clone(),
+        found_detail: tagma_proto::message_detail(&found),
+        found: found.text,
         examples: failed.examples.iter().map(|person| person.get()).collect(),
     }
 }
@@ -248,6 +255,11 @@ fn failed_test(failed: &catalog::FailedTest) -> FailedTest {
 /// A tag at an index up to which rows are `followed`.
 fn tag(listed: &service::ListedTag, followed: LogIndex) -> Tag {
     let definition = &listed.definition;
+    let values = definition.ordered_values().into_iter();
+    let values = values.map(|one| ValueLabel {
+        value: one.value,
+        display: one.display.into_iter().collect(),
+    });
     Tag {
         name: definition.name.to_string(),
         kind: definition.kind.to_string(),
@@ -280,5 +292,12 @@ fn tag(listed: &service::ListedTag, followed: LogIndex) -> Tag {
         creator: listed.creator.clone().unwrap_or_default(),
         method: definition.method().to_owned(),
         live_log_index: followed_up_to(listed.newest.as_ref(), followed),
+        refresh: definition.refresh.map_or("", TagRefresh::name).to_owned(),
+        text: definition.text.map_or("", UniqueText::name).to_owned(),
+        values: values.collect(),
+        stale: listed.stale.map(|stale| Staleness {
+            cause: stale.cause.name().to_owned(),
+            refreshing: stale.is_refreshing,
+        }),
     }
 }

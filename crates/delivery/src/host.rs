@@ -255,6 +255,10 @@ pub trait Host: Send + Sync + 'static {
         after: Option<&str>,
     ) -> Result<(Option<InputChange>, String)>;
 
+    /// Whether a tag that `expr` reads is running or due to run, and has not run since `time`.
+    /// A reader that must not act on stale values checks again until this is false.
+    async fn awaits_refresh(&self, expr: &str, time: i64) -> Result<bool>;
+
     /// Name of the built-in table of outcomes.
     fn outcomes_table(&self) -> String;
 

@@ -11,7 +11,7 @@ use tagma_core::{
         self, Against, COMBINED_SETS_MAX, Counted, Group, GroupBy, Inquiry, TagAsked, TagCounts,
         Tgi,
     },
-    schema::TagKind,
+    message,
     segment::{Bound, Expr, ExpressionInput, Predicate, TagSlot, Warning},
     time::zone,
 };
@@ -104,24 +104,32 @@ pub async fn distribution(
     tags: &[TagGroups],
     audience: Option<ExpressionInput>,
 ) -> Result<Insight<Spread>> {
+    let point = &*host.snapshot().await?;
+    let expr = audience.map_or(Ok(Expr::All), ExpressionInput::read)?;
+    distribution_at(point, tags, &expr).await
+}
+
+pub(crate) async fn distribution_at(
+    point: &dyn Snapshot,
+    tags: &[TagGroups],
+    expr: &Expr,
+) -> Result<Insight<Spread>> {
     if tags.is_empty() {
         return Err(Error::new(
             ErrorKind::Invalid,
-            "at least one tag is required",
+            message!("tag_required", "at least one tag is required"),
         ));
     }
-    let point = &*host.snapshot().await?;
-    let expr = audience.map_or(Ok(Expr::All), ExpressionInput::read)?;
     let question = InsightQuery {
         point,
-        bound: point.bind(&[&expr])?,
+        bound: point.bind(&[expr])?,
         tags,
         overlaps: false,
     };
     let counted = count(question).await?;
     refuse_nobody("the audience", &counted.answer.sizes, 0, point)?;
     // Browsing the tag catalog, which shows distributions over all people, is not usage.
-    if expr != Expr::All {
+    if *expr != Expr::All {
         point.note_tags(&mut counted.tags.iter().map(|tag| &tag.slot.name));
     }
     counted.try_map(|counted| {
@@ -195,9 +203,11 @@ pub async fn compare(
     tags: &[TagGroups],
 ) -> Result<Insight<Spread>> {
     if !(2..=AUDIENCES_MAX).contains(&audiences.len()) {
-        let message = format!(
-            "a comparison requires 2 to {AUDIENCES_MAX} audiences, not {}",
-            audiences.len()
+        let message = message!(
+            "audience_count",
+            "a comparison requires 2 to {limit} audiences, not {count}",
+            limit = AUDIENCES_MAX,
+            count = audiences.len()
         );
         return Err(Error::new(ErrorKind::Invalid, message));
     }
@@ -252,7 +262,12 @@ pub async fn count(question: InsightQuery<'_>) -> Result<Insight<Counted>> {
         overlaps,
     } = question;
     if tags.len() > TAGS_MAX {
-        let message = format!("too many tags: {}, the limit is {TAGS_MAX}", tags.len());
+        let message = message!(
+            "too_many_tags",
+            "too many tags: {count}, the limit is {limit}",
+            count = tags.len(),
+            limit = TAGS_MAX
+        );
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     let names: Vec<String> = tags.iter().map(|groups| groups.tag.clone()).collect();
@@ -316,13 +331,14 @@ impl<T> Insight<T> {
     }
 }
 
-/// Every tag that has a version at the index, but those of texts that most people have to
-/// themselves: what only one person has sets no audience apart.
+/// Every tag that has a version at the index, except names, codes and other unique text: a value
+/// that only one person has sets no audience apart.
 pub fn published(point: &dyn Snapshot) -> Vec<TagGroups> {
     let names = point.catalog().tag_names_at(point.index()).into_iter();
     let names = names.filter(|name| {
         let version = point.catalog().version_at(name.as_str(), point.index());
-        version.is_some_and(|published| published.definition.kind != TagKind::Text)
+        let tag = point.catalog().tag_at(name.as_str(), point.index());
+        version.is_some() && tag.is_some_and(|tag| !tag.is_unique_text())
     });
     let groups = names.map(|name| TagGroups {
         tag: name.to_string(),

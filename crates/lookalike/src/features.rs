@@ -6,7 +6,8 @@ use tagma_core::{
     ErrorKind,
     catalog::{DataObject, Lineage},
     insight::lookalike::{FEATURES_MAX, Omission},
-    schema::{Name, TagKind},
+    message,
+    schema::{Name, TagDefinition, TagKind},
     segment::{Expr, Scalar, TagSlot},
 };
 use tagma_insight::{Error, Result, Snapshot, published};
@@ -14,7 +15,7 @@ use tagma_insight::{Error, Result, Snapshot, published};
 /// The `named` tags, or else all suitable ones that the caller sees, without the `excluded` ones.
 ///
 /// # Errors
-/// NotFound for an unknown or hidden tag; Invalid for a text tag and for too many tags.
+/// NotFound for an unknown or hidden tag; Invalid for unique text and for too many tags.
 pub(crate) fn requested(
     point: &dyn Snapshot,
     named: &[String],
@@ -34,12 +35,28 @@ pub(crate) fn requested(
     let mut slots = point.add_tags(&mut bound, &names)?;
     slots.retain(|slot| !excluded.contains(slot));
     if slots.len() > FEATURES_MAX {
-        let message = format!("a lookalike can use at most {FEATURES_MAX} tags: name those to use");
+        let message = message!(
+            "lookalike_tag_count",
+            "a lookalike can use at most {limit} tags: name those to use",
+            limit = FEATURES_MAX
+        );
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     let tags = slots.into_iter().map(|slot| &bound.tags[slot as usize]);
-    tags.map(|tag| check_kind(tag).map(|()| tag.name.clone()))
-        .collect()
+    let checked = tags.map(|tag| {
+        check_kind(tag)?;
+        let definition = point.catalog().tag_at(tag.name.as_str(), point.index());
+        if definition.is_some_and(TagDefinition::is_unique_text) {
+            let message = message!(
+                "unique_text_feature",
+                "tag `{tag}` holds names or codes, which a lookalike cannot use",
+                tag = tag.name
+            );
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        Ok(tag.name.clone())
+    });
+    checked.collect()
 }
 
 /// Rejects a text tag.
@@ -47,9 +64,10 @@ pub(crate) fn check_kind(tag: &TagSlot) -> Result<()> {
     if tag.kind != TagKind::Text {
         return Ok(());
     }
-    let message = format!(
-        "tag `{}` is of kind text, which a lookalike cannot use",
-        tag.name
+    let message = message!(
+        "lookalike_text_tag",
+        "tag `{tag}` is of kind text, which a lookalike cannot use",
+        tag = tag.name
     );
     Err(Error::new(ErrorKind::Invalid, message))
 }

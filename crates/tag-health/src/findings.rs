@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
+    Message,
     catalog::{Catalog, DataObject, FailureReason, Published},
     quality::{DriftRule, LoadQuality, Share, drift},
     schedule::Schedule,
@@ -285,7 +286,9 @@ impl<'a> Inspection<'a> {
                 Some(Finding::new(TESTS_FAILED).with("tests", tests.join("; ")))
             }
             FailureReason::Input(tag) => Some(Finding::new(BLOCKED).with("tag", tag)),
-            FailureReason::Error(error) => Some(Finding::new(RUN_FAILED).with("error", error)),
+            FailureReason::Error(error) => {
+                Some(Finding::new(RUN_FAILED).with("error", Message::from_stored(error)))
+            }
             FailureReason::Overtaken(_) => None,
         }
     }

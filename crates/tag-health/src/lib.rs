@@ -1,4 +1,4 @@
-//! Tag health: which tags can be trusted, which are used, and what depends on them.
+//! Tag health: which tags can be trusted, are current and are used, and what depends on them.
 //!
 //! Scores and lineage are derived from the catalog on request. Only the daily history and the
 //! alerts that were sent are stored. Each use case is a function that reaches the cluster only
@@ -16,12 +16,15 @@
 mod alerts;
 mod daily_log;
 mod findings;
+mod freshness;
 mod graph;
 mod host;
 mod impact;
 mod measurements;
 mod new_tags;
 mod open_lineage;
+mod refresh;
+mod refresh_graph;
 mod report;
 mod sketch;
 mod usage;
@@ -31,6 +34,7 @@ pub use tagma_core::error::{ServiceError as Error, ServiceResult as Result};
 pub use self::alerts::{TagAlert, alert_tag_owners};
 pub use self::daily_log::{TagDays, store_tag_usage};
 pub use self::findings::{Finding, same_computation};
+pub use self::freshness::{Freshness, StaleCause, Staleness};
 pub use self::graph::{DeliveryNode, NodeId};
 pub use self::host::{Counts, Deliveries, Host, Permit, Snapshot, View};
 pub use self::impact::{
@@ -38,6 +42,8 @@ pub use self::impact::{
 };
 pub use self::new_tags::{repeated_definitions, repeated_values};
 pub use self::open_lineage::open_lineage;
+pub use self::refresh::RefreshPlanner;
+pub use self::refresh_graph::RefreshGraph;
 pub use self::report::{HealthReport, TagHealth, TagHealthState, health_report, store_tag_health};
 pub use self::usage::{UsageCounter, is_coverage_query, tags_in_sql};
 

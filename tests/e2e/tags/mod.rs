@@ -5,6 +5,7 @@ mod deletion;
 mod dialect;
 mod gate;
 mod killed;
+mod refresh;
 mod schedule;
 mod shop;
 mod skip;

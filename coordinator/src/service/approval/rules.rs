@@ -7,7 +7,7 @@ use std::{
 };
 
 use tagma_core::{
-    Diagnostic, ErrorKind,
+    Diagnostic, ErrorKind, Message,
     catalog::{Catalog, DefinitionKind, DefinitionRef, POLICY_PREFIX},
     document::TagPolicy,
     schema::Name,
@@ -21,7 +21,7 @@ use crate::{
 
 /// Keys that do not affect the values of a definition's readers. `display` does, because
 /// expressions can name a tag by it.
-const DESCRIPTIVE_KEYS: [&str; 9] = [
+const DESCRIPTIVE_KEYS: [&str; 10] = [
     "description",
     "owner",
     "category",
@@ -31,6 +31,7 @@ const DESCRIPTIVE_KEYS: [&str; 9] = [
     "status",
     "replaced_by",
     "origin",
+    "values",
 ];
 
 /// Definitions that a message names.
@@ -76,7 +77,7 @@ impl Approvals {
     }
 
     /// What needs approval and how to get it; `None` if nothing does.
-    pub(in crate::service) fn notice(&self) -> Option<String> {
+    pub(in crate::service) fn notice(&self) -> Option<Message> {
         if self.0.is_empty() {
             return None;
         }
@@ -86,11 +87,14 @@ impl Approvals {
         if self.0.len() > NAMED_MAX {
             named = format!("{named} and {} more", self.0.len() - NAMED_MAX);
         }
-        Some(format!(
+        let rules = self.rules();
+        let text = format!(
             "changing {named} needs approval under policy rule `{}`: request it in the console or \
              with `tagma change create`",
-            self.rules().join("`, `")
-        ))
+            rules.join("`, `")
+        );
+        let diagnostic = Diagnostic::new("approval_required").with("rules", rules.join(", "));
+        Some(Message::new(text, diagnostic))
     }
 
     /// # Errors
@@ -99,9 +103,8 @@ impl Approvals {
         let Some(message) = self.notice() else {
             return Ok(());
         };
-        let diagnostic =
-            Diagnostic::new("approval_required").with("rules", self.rules().join(", "));
-        Err(Error::new(ErrorKind::PermissionDenied, message).with_diagnostic(diagnostic))
+
+        Err(Error::new(ErrorKind::PermissionDenied, message))
     }
 }
 

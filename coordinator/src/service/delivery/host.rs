@@ -16,15 +16,24 @@ use tagma_delivery::{
 use tagma_store::{Nonce, ObjectKind, decode_single, encode_single};
 
 use super::{
-    entries::EntryPolls, input_changes::input_change, outcomes::OutcomeWriter, people::PeopleReader,
+    entries::EntryPolls,
+    input_changes::input_change,
+    outcomes::OutcomeWriter,
+    people::{PeopleReader, parsed},
 };
 use crate::{
-    clock::now_micros, error::Error, proposal::propose, service::Context,
+    clock::now_micros,
+    error::Error,
+    proposal::propose,
+    service::{Context, read::freshness::awaits_refresh},
     settings::DeliverySettings,
 };
 
 /// Separates the key of stored address hashes and sealed addresses from other keys. Never change.
 const KEY_CONTEXT: &str = "tagma delivery keyed hash v1";
+
+/// The longest wait of a send or a campaign for the refresh of its audience's tags: two hours.
+const REFRESH_WAIT_MAX_MICROS: i64 = 2 * 3_600 * 1_000_000;
 
 /// Reads and writes for the engine. Its log entries are rejected once its term is over.
 pub(crate) struct ClusterHost {
@@ -226,6 +235,11 @@ impl Host for ClusterHost {
     ) -> Result<(Option<InputChange>, String)> {
         let context = self.context.acting_for_author("")?;
         Ok(input_change(context, expr, after).await?)
+    }
+
+    async fn awaits_refresh(&self, expr: &str, time: i64) -> Result<bool> {
+        let is_overdue = now_micros() - time > REFRESH_WAIT_MAX_MICROS;
+        Ok(!is_overdue && awaits_refresh(&self.context, &parsed(expr)?, time).await)
     }
 
     fn outcomes_table(&self) -> String {

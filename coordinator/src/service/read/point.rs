@@ -1,6 +1,10 @@
 //! The snapshot that a read uses: its log index, its `as_of` time and its time zone.
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+    time::Duration,
+};
 
 use tagma_core::{
     AsOf, ErrorKind, LogIndex,
@@ -12,8 +16,9 @@ use tagma_core::{
         print,
     },
 };
-use tagma_tag_health::{is_coverage_query, tags_in_sql};
+use tagma_tag_health::{Freshness, RefreshGraph, is_coverage_query, tags_in_sql};
 
+use super::freshness::refreshed_tag_graph;
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -54,6 +59,8 @@ pub(in crate::service) struct ReadPoint {
     pub(super) caller: Arc<Caller>,
     /// Hides what is derived from raw identifiers; `None` if that need not be audited.
     without_identifiers: Option<Arc<View>>,
+    /// Set for a read of the present in a catalog that has tags with `refresh: on_load`.
+    tag_graph: Option<Arc<RefreshGraph>>,
     pub(in crate::service) index: LogIndex,
     pub(in crate::service) as_of: AsOf,
     /// Of the expression's calendar.
@@ -77,7 +84,7 @@ impl ReadPoint {
     #[tagma_macros::boxed]
     pub(in crate::service) async fn resolve(context: &Context, read: &ReadRequest) -> Result<Self> {
         context.in_touch()?;
-        let cluster = context.cluster()?;
+        context.cluster()?;
         if read.linearizable {
             let index = context.read_index().await?;
             context.served_at(index, AT_LEAST_PATIENCE).await?;
@@ -98,9 +105,13 @@ impl ReadPoint {
         check_readable(view.whole(), index)?;
         let as_of = read.as_of(view.whole());
         let as_of = as_of.unwrap_or_else(|| AsOf(now_micros()));
-        let mut point = Self::at(context, &view, (index, as_of), &cluster.zone);
+        let zone = view.whole().zone_at(index);
+        let mut point = Self::at(context, &view, (index, as_of), zone);
         point.without_identifiers = context.view_without_identifiers(&view).await;
-        Ok(point.in_zone(read.zone.clone().unwrap_or(cluster.zone)))
+        if read.index.is_none() {
+            point.tag_graph = refreshed_tag_graph(context, view.whole()).await;
+        }
+        Ok(point.in_zone(read.zone.as_deref().unwrap_or(zone).to_owned()))
     }
 
     /// A snapshot that is known to be readable, in the cluster's time zone.
@@ -115,6 +126,7 @@ impl ReadPoint {
             whole: Arc::clone(view.whole()),
             caller: Arc::clone(&context.caller),
             without_identifiers: None,
+            tag_graph: None,
             index,
             as_of,
             zone: cluster_zone.to_owned(),
@@ -179,7 +191,7 @@ impl ReadPoint {
         }
     }
 
-    /// The warnings of binding, and those about lost rows and deprecated tags.
+    /// The warnings of binding, and those about lost rows and deprecated or stale tags.
     pub(in crate::service) fn warnings(&self, bound: &Bound) -> Vec<Warning> {
         let missing = self.catalog.missing_at(self.index);
         let missing = missing.map(|(entry, shards)| Warning::MissingRows { entry, shards });
@@ -187,7 +199,28 @@ impl ReadPoint {
         let tags = tags.filter_map(|slot| self.catalog.tag_at(slot.name.as_str(), self.index));
         let warnings = bound.warnings.iter().cloned().chain(missing);
         let deprecated = tags.filter_map(|tag| tag.deprecation());
-        warnings.chain(deprecated).collect()
+        let stale = self.stale_tags(bound);
+        warnings.chain(deprecated).chain(stale).collect()
+    }
+
+    /// Only tags with `refresh: on_load` are expected to be current.
+    fn stale_tags(&self, bound: &Bound) -> Vec<Warning> {
+        let Some(graph) = &self.tag_graph else {
+            return Vec::new();
+        };
+        let tags = bound.tags.iter();
+        let tags = tags.filter_map(|slot| self.catalog.tag_at(slot.name.as_str(), self.index));
+        let tags = tags.filter(|tag| tag.refreshes_on_load());
+        let names: BTreeSet<_> = tags.map(|tag| &tag.name).collect();
+        let freshness =
+            Freshness::new(graph, &self.whole, now_micros(), &mut names.iter().copied());
+        let warnings = names.into_iter().filter_map(|tag| {
+            Some(Warning::StaleTag {
+                refreshing: freshness.staleness(tag)?.is_refreshing,
+                tag: tag.clone(),
+            })
+        });
+        warnings.collect()
     }
 
     /// A table as it is at the index.

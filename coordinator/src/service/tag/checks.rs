@@ -13,6 +13,7 @@ use tagma_core::{
     catalog::FailedTest,
     insight::{GroupTally, Grouping, TallySpec, Tenths},
     job::{ShardPlan, TagManifestEntry, TagStats},
+    message,
     schema::{TagDefinition, TagKind, TagTest},
     segment::{Predicate, RowPlan, TagSlot},
     tag_checks::{Evidence, groups, judge, offenders, stability},
@@ -31,8 +32,6 @@ const EXAMPLES: usize = 3;
 const DECILE_BATCH_TAGS: usize = 512;
 const DECILE_BATCH_BYTES: u64 = 64 * 1024 * 1024;
 
-const TOO_MANY: &str = "the tag has too many distinct values to check";
-
 /// Asks about the values of a run.
 pub(super) struct PublicationChecks<'a> {
     pub(super) router: &'a Router,
@@ -41,6 +40,8 @@ pub(super) struct PublicationChecks<'a> {
     pub(super) as_of: AsOf,
     /// The object that says where the values lie.
     pub(super) draft: &'a str,
+    /// The cluster's feature level.
+    pub(super) level: u32,
 }
 
 /// The version that is live: its manifest object and its statistics.
@@ -127,12 +128,19 @@ impl PublicationChecks<'_> {
                     };
                     (judge(test, &evidence), set)
                 }
-                None => (Some(TOO_MANY.to_owned()), None),
+                None => (
+                    Some(message!(
+                        "too_many_values",
+                        "the tag has too many distinct values to check",
+                        tag = tag.name
+                    )),
+                    None,
+                ),
             };
             if let Some(found) = found {
                 failed.push(FailedTest {
                     test: test.to_string(),
-                    found,
+                    found: found.to_stored(self.level),
                     examples: self.examples(tag, set).await?,
                 });
             }

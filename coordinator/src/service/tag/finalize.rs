@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, ToMessage,
     catalog::{Command, JobEnd, JobId},
+    message,
 };
 
 use crate::{
@@ -24,7 +25,7 @@ const DECIDED_PATIENCE: Duration = Duration::from_secs(10);
 pub(super) async fn settle(raft: &RaftNode, job: JobId, error: Error) -> Result<()> {
     let command = Command::FailJob {
         job,
-        reason: error.to_string(),
+        reason: error.to_message().to_stored(raft.catalog().level),
         end: end_of(&error),
     };
     match propose(raft, command, None, None).await {
@@ -69,7 +70,10 @@ async fn decided(raft: &RaftNode, job: JobId) -> Result<()> {
     match tokio::time::timeout(DECIDED_PATIENCE, closed).await {
         Ok(Ok(_)) => Ok(()),
         _ => {
-            let message = "it is unknown whether the run was published: see `tagma tag show`";
+            let message = message!(
+                "run_outcome_unknown",
+                "it is unknown whether the run was published: see `tagma tag show`"
+            );
             Err(Error::new(ErrorKind::Timeout, message))
         }
     }
@@ -79,7 +83,11 @@ async fn decided(raft: &RaftNode, job: JobId) -> Result<()> {
 fn definite(error: Error) -> Error {
     match error.kind() {
         ErrorKind::Timeout => {
-            let message = format!("the run was not published ({error}): run it again");
+            let message = message!(
+                "run_not_published",
+                "the run was not published ({error}): run it again",
+                error
+            );
             Error::new(ErrorKind::Unavailable, message)
         }
         _ => error,

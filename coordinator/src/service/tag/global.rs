@@ -12,10 +12,11 @@ use std::{
 };
 
 use tagma_core::{
-    ErrorKind, TagVersion,
+    ErrorKind, TagVersion, ToMessage,
     catalog::{Catalog, FailureReason, JobId, ObjectRef, Published, codec},
     insight::lookalike::Model,
     job::{GivenTag, RulePlan, ShardJobResult, TagJobSpec, TagManifest},
+    message,
     schema::{LookalikeForm, Name, TagDefinition},
     segment::Predicate,
 };
@@ -259,6 +260,7 @@ impl Run<'_> {
             &seen.cluster_zone,
         );
         let point = point.in_zone(tag.timezone.as_ref().unwrap_or(&seen.cluster_zone).clone());
+        let level = context.catalog().level;
         let point = InsightSnapshot::new(context, point);
         let trained = scoring_plan(&point, &tag.name, form).await;
         let plan = self
@@ -272,7 +274,7 @@ impl Run<'_> {
             Err(error) if error.kind() == ErrorKind::Invalid => {
                 plan.conditions.predicates = vec![Predicate::Nothing, Predicate::All];
                 plan.model = Some(Model::default());
-                let reason = FailureReason::Error(error.to_string());
+                let reason = FailureReason::Error(error.to_message().to_stored(level));
                 self.given.failed.insert(tag.name.clone(), reason);
             }
             Err(error) => return Err(error),
@@ -285,7 +287,12 @@ impl Run<'_> {
         let own_zone = tag.timezone.clone();
         let own_zone = own_zone.unwrap_or_else(|| self.seen.cluster_zone.clone());
         let named = |error: Error| {
-            let message = format!("tag `{}` cannot be computed: {error}", tag.name);
+            let message = message!(
+                "tag_not_computable",
+                "tag `{tag}` cannot be computed: {error}",
+                tag = tag.name,
+                error
+            );
             // That nothing came of it is certain, as it is of what takes too much memory.
             let kind = match error.kind() {
                 ErrorKind::Timeout => ErrorKind::Exhausted,

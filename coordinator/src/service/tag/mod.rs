@@ -11,6 +11,7 @@ mod global;
 mod global_rows;
 mod inputs;
 pub(super) mod manifests;
+mod refresh;
 mod runs;
 mod skip;
 mod values;

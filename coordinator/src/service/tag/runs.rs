@@ -6,6 +6,7 @@ use tagma_core::{
     AsOf, ErrorKind, LogIndex,
     catalog::{Command, EndedRun, JobEnd, JobId},
     limits::ENDED_RUN_TAGS_MAX,
+    message,
     schema::Name,
 };
 
@@ -79,7 +80,11 @@ impl TagRunService {
         let progress = ActiveRuns::shared(&self.context).progress(job);
         let view = self.context.view().await;
         if !view.visible().jobs.contains_key(&job) {
-            let message = format!("run {} is not in progress: see `tagma tag runs`", job.0);
+            let message = message!(
+                "run_ended",
+                "run {run} is not in progress: see `tagma tag runs`",
+                run = job.0
+            );
             return Err(Error::new(ErrorKind::NotFound, message));
         }
         let tags = view.whole().jobs.get(&job).into_iter();

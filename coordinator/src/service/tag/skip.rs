@@ -142,6 +142,13 @@ impl ChangeDetector<'_> {
             (&conditions.predicates, &conditions.rows, slots)
         });
         let release = env!("CARGO_PKG_VERSION");
+        // These keys do not affect the values.
+        let tag = TagDefinition {
+            refresh: None,
+            text: None,
+            values: Vec::new(),
+            ..tag.clone()
+        };
         let parts = (release, &self.job.zone, tag, rules, tables, upstream);
         Some(blake3::hash(&codec::encode(&parts)).to_hex()[..32].to_owned())
     }

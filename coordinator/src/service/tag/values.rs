@@ -6,7 +6,7 @@ use std::{
 };
 
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, ShardId,
+    AsOf, ErrorKind, LogIndex, Message, ShardId,
     catalog::{
         Catalog, Command, FailedTag, FailureReason, JobId, ObjectRef, PublishTags, PublishedTag,
         TagFailure, codec,
@@ -14,6 +14,7 @@ use tagma_core::{
     job::{
         RulePlan, ShardJobResult, TagInputs, TagJobSpec, TagManifest, TagManifestEntry, TagStats,
     },
+    message,
     schedule::DueRun,
     schema::{Name, TagDefinition, TagTest},
     tag_checks::held,
@@ -159,7 +160,11 @@ impl TagService {
             worked = self.compute_and_publish(&run) => worked,
             () = run.running.progress().stopped() => {
                 discard(&self.context.store, run.job).await;
-                let message = format!("run {} was cancelled: nothing was published", run.job.0);
+                let message = message!(
+                    "run_cancelled",
+                    "run {run} was cancelled: nothing was published",
+                    run = run.job.0
+                );
                 return Err(Error::new(ErrorKind::Conflict, message));
             }
         };
@@ -180,6 +185,7 @@ impl TagService {
             index: run.index,
             as_of: run.as_of,
             draft: &draft.key,
+            level: run.catalog.level,
         };
         checks.add_deciles(&mut manifest.tags, &shards).await?;
         let failed = self.judge(run, &prepared, &manifest, &checks).await?;
@@ -398,7 +404,7 @@ fn wanted(catalog: &Catalog, names: &[String]) -> Result<Vec<Name>> {
     if names.is_empty() {
         let all = catalog.tag_names_at(catalog.applied);
         if all.is_empty() {
-            let message = "no tags are defined: apply a tag document first";
+            let message = message!("no_tags", "no tags are defined: apply a tag document first");
             return Err(Error::new(ErrorKind::NotFound, message));
         }
         return Ok(all.into_iter().cloned().collect());
@@ -407,7 +413,7 @@ fn wanted(catalog: &Catalog, names: &[String]) -> Result<Vec<Name>> {
     for name in names {
         let name = Name::new(name).map_err(|e| Error::wrap(ErrorKind::Invalid, &e))?;
         if catalog.tag_at(name.as_str(), catalog.applied).is_none() {
-            let message = format!("tag `{name}` does not exist");
+            let message = Message::unknown("tag", &name);
             return Err(Error::new(ErrorKind::NotFound, message));
         }
         if !wanted.contains(&name) {
@@ -425,7 +431,10 @@ impl OpenRun {
             index: LogIndex::ZERO,
             job: self.job,
             as_of: self.as_of,
-            reason: FailureReason::Error("the tag was deleted during the run".to_owned()),
+            reason: FailureReason::Error(
+                message!("tag_deleted_in_run", "the tag was deleted during the run")
+                    .to_stored(catalog.level),
+            ),
         })
     }
 }

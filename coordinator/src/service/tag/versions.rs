@@ -1,7 +1,9 @@
 //! Tags and their versions: listed, shown with their past, brought back.
 
+use std::collections::BTreeSet;
+
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, TagVersion,
+    AsOf, Diagnostic, ErrorKind, LogIndex, Message, TagVersion,
     catalog::{
         Catalog, Command, DataObject, DefinitionKind, DefinitionRef, Due, Published, RequestId,
         TagFailure,
@@ -10,13 +12,14 @@ use tagma_core::{
     schedule::next_due,
     schema::{Name, TagDefinition},
 };
+use tagma_tag_health::{Freshness, Staleness};
 
 use super::{super::Context, manifests::ManifestReader};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
     proposal::propose_accepted,
-    service::approval::rules::refuse_unapproved,
+    service::{approval::rules::refuse_unapproved, read::freshness::tag_graph},
 };
 
 /// Runs tags and tells their versions.
@@ -48,6 +51,8 @@ pub(crate) struct ListedTag {
     pub(crate) next_due: Option<AsOf>,
     /// The name of its creator, if that was recorded.
     pub(crate) creator: Option<String>,
+    /// Why its newest values are not current now.
+    pub(crate) stale: Option<Staleness>,
 }
 
 /// A tag with its past, newest first.
@@ -63,15 +68,34 @@ impl TagService {
         Self { context }
     }
 
-    /// All tags of an index by name, with their newest version there; `None`: as they are now.
+    /// The tags of an index by name, with their newest version there; `None`: as they are now.
+    /// `only` selects some of them, unless it is empty.
     ///
     /// # Errors
     /// Expired; Unavailable where no leader is heard of.
-    pub(crate) async fn list(&self, index: Option<LogIndex>) -> Result<Vec<ListedTag>> {
+    pub(crate) async fn list(
+        &self,
+        index: Option<LogIndex>,
+        only: &[String],
+    ) -> Result<Vec<ListedTag>> {
         let (catalog, index) = self.context.defined_at(index).await?;
+        let only: BTreeSet<String> = only.iter().map(|name| name.to_lowercase()).collect();
         let names = catalog.tags.keys();
+        let names = names.filter(|name| only.is_empty() || only.contains(name.as_str()));
         let tags = names.filter_map(|name| listed(&catalog, name.as_str(), index));
-        Ok(tags.collect())
+        let mut tags: Vec<ListedTag> = tags.collect();
+        self.add_staleness(&mut tags).await;
+        Ok(tags)
+    }
+
+    async fn add_staleness(&self, tags: &mut [ListedTag]) {
+        let catalog = self.context.catalog();
+        let graph = tag_graph(&self.context, &catalog).await;
+        let mut names = tags.iter().map(|tag| &tag.definition.name);
+        let freshness = Freshness::new(&graph, &catalog, now_micros(), &mut names);
+        for tag in tags {
+            tag.stale = freshness.staleness(&tag.definition.name);
+        }
     }
 
     /// The newest index that questions are answered at: live tags hold every row up to it.
@@ -88,9 +112,9 @@ impl TagService {
         self.context.in_touch()?;
         let catalog = self.context.listed_catalog().await;
         let name = name.to_lowercase();
-        let tag = listed(&catalog, &name, catalog.applied).ok_or_else(|| {
-            Error::new(ErrorKind::NotFound, format!("tag `{name}` does not exist"))
-        })?;
+        let mut tag = listed(&catalog, &name, catalog.applied)
+            .ok_or_else(|| Error::new(ErrorKind::NotFound, Message::unknown("tag", &name)))?;
+        self.add_staleness(std::slice::from_mut(&mut tag)).await;
         let state = catalog.tags.get(name.as_str()).cloned().unwrap_or_default();
         let kept: Vec<Published> = state.versions_at(catalog.applied).cloned().collect();
         let mut versions = Vec::with_capacity(kept.len());
@@ -124,6 +148,7 @@ impl TagService {
         let none = |what: &str| {
             let message = format!("tag `{name}` has no version{what}");
             Error::new(ErrorKind::NotFound, message)
+                .with_diagnostic(Diagnostic::new("no_earlier_version").with("name", name))
         };
         let catalog = self.context.listed_catalog().await;
         let tag = catalog.tags.get(name.to_lowercase().as_str());
@@ -173,5 +198,6 @@ fn listed(catalog: &Catalog, name: &str, index: LogIndex) -> Option<ListedTag> {
         failing: catalog.failing_at(name, index).cloned(),
         due: catalog.tags.get(name)?.due.clone(),
         next_due: next_due(catalog, name, now_micros()),
+        stale: None,
     })
 }

@@ -167,6 +167,28 @@ pub(crate) struct TagAnswer {
     live_index: Option<u64>,
     newest: Option<VersionAnswer>,
     failing: Option<FailureAnswer>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    refresh: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    text: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    values: Vec<LabelAnswer>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    stale: Option<StaleAnswer>,
+}
+
+/// A value of a tag, with its labels by language.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct LabelAnswer {
+    value: String,
+    display: BTreeMap<String, String>,
+}
+
+/// Why a tag's values are not current.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct StaleAnswer {
+    cause: String,
+    refreshing: bool,
 }
 
 /// A condition and its value.
@@ -179,6 +201,10 @@ struct RuleAnswer {
 impl From<&Tag> for TagAnswer {
     fn from(tag: &Tag) -> Self {
         let display = tag.display.iter().map(|(k, v)| (k.clone(), v.clone()));
+        let values = tag.values.iter().map(|one| LabelAnswer {
+            value: one.value.clone(),
+            display: one.display.clone().into_iter().collect(),
+        });
         Self {
             name: tag.name.clone(),
             kind: tag.kind.clone(),
@@ -204,6 +230,13 @@ impl From<&Tag> for TagAnswer {
             live_index: tag.live_log_index,
             newest: tag.newest.as_ref().map(VersionAnswer::from),
             failing: tag.failing.as_ref().map(FailureAnswer::from),
+            refresh: text(&tag.refresh),
+            text: text(&tag.text),
+            values: values.collect(),
+            stale: tag.stale.as_ref().map(|stale| StaleAnswer {
+                cause: stale.cause.clone(),
+                refreshing: stale.refreshing,
+            }),
         }
     }
 }

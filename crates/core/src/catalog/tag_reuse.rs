@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     command::Command,
+    level::ANALYSIS_LEVEL,
+    readers::DefinitionKind,
     state::{Catalog, JobId, Published},
 };
 use crate::{
@@ -21,10 +23,13 @@ pub const TAG_REUSE_LEVEL: u32 = 4;
 /// The last log entries that changed the data which tags read.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InputChanges {
-    /// The last entry that may have changed any tag, such as a new person, a merge or an undo.
+    /// The last entry that may have changed any tag, such as a merge or an undo.
     everything: LogIndex,
     /// The last later entry that wrote rows, by table.
     tables: OrdMap<Name, LogIndex>,
+    /// The last later entry that created people. Below [`ANALYSIS_LEVEL`], it is in `everything`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    created: Option<LogIndex>,
 }
 
 /// The origin of the values of a version whose run skipped the tag.
@@ -48,8 +53,18 @@ impl InputChanges {
         index: LogIndex,
         tables: impl IntoIterator<Item = &'a Name>,
     ) -> bool {
-        let mut written = tables.into_iter().filter_map(|name| self.tables.get(name));
-        self.everything > index || written.any(|at| *at > index)
+        self.last_of_rows(tables).max(self.last_of_people()) > index
+    }
+
+    /// The last entry that may have changed the rows of `tables`, or whose they are.
+    pub fn last_of_rows<'a>(&self, tables: impl IntoIterator<Item = &'a Name>) -> LogIndex {
+        let written = tables.into_iter().filter_map(|name| self.tables.get(name));
+        written.copied().fold(self.everything, LogIndex::max)
+    }
+
+    /// The last entry that may have changed which people exist.
+    pub fn last_of_people(&self) -> LogIndex {
+        self.created.unwrap_or(self.everything)
     }
 }
 
@@ -76,18 +91,25 @@ impl Catalog {
         if self.level < TAG_REUSE_LEVEL {
             return;
         }
+        let is_precise = self.level >= ANALYSIS_LEVEL;
         let changes_everything = match command {
             Command::Batch(batch) => {
                 let written = batch.tables.iter().map(|rows| (rows.table.clone(), index));
                 self.input_changes.tables.extend(written);
-                !(batch.created.is_empty() && batch.decided.is_empty() && batch.replays.is_empty())
+                let creates = !batch.created.is_empty();
+                if creates && is_precise {
+                    self.input_changes.created = Some(index);
+                }
+                (creates && !is_precise) || !batch.decided.is_empty() || !batch.replays.is_empty()
             }
             Command::Apply(documents) => {
-                !documents.removed.is_empty() || documents.row_changes.is_some()
+                let mut removed = documents.removed.iter();
+                removed.any(|gone| !is_precise || gone.kind == DefinitionKind::Table)
+                    || documents.row_changes.is_some()
             }
-            // Changes before the level was raised are unknown.
-            Command::RaiseLevel { .. }
-            | Command::ChangePeople(_)
+            // Changes before the first recorded one are unknown.
+            Command::RaiseLevel { .. } => !is_precise || self.input_changes.is_empty(),
+            Command::ChangePeople(_)
             | Command::FinishUndo { .. }
             | Command::FinishReresolve { .. }
             | Command::SkipEntry(_)
@@ -97,7 +119,7 @@ impl Catalog {
         if changes_everything {
             self.input_changes = InputChanges {
                 everything: index,
-                tables: OrdMap::new(),
+                ..InputChanges::default()
             };
         }
     }

@@ -1,11 +1,16 @@
 //! `tag:` documents.
 
-use super::{fields::Fields, form::FORM_KEYS};
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{fields::Fields, form::FORM_KEYS, node::Node, yaml::Content};
 use crate::{
     diagnostic::Diagnostic,
     limits::TAG_HISTORY_DEFAULT,
     schedule::Schedule,
-    schema::{Name, OnMissing, Sensitivity, TableSchema, TagDefinition, TagLevel, TagStatus},
+    schema::{
+        Name, OnMissing, Sensitivity, TableSchema, TagDefinition, TagKind, TagLevel, TagRefresh,
+        TagStatus, UniqueText, ValueLabel,
+    },
     time::Zone,
 };
 
@@ -23,10 +28,16 @@ const MISSING: [OnMissing; 2] = [OnMissing::Empty, OnMissing::KeepLast];
 /// Versions that a tag can keep.
 const HISTORY_MAX: u32 = 10_000;
 
+/// Items of `values`.
+const VALUES_MAX: usize = 1_000;
+
+const VALUES_HINT: &str = "for example [new, loyal], or [{value: female, display: {zh: 女}}]";
+
 /// Reads the document; `None` where something is wrong, which is noted.
 pub(super) fn tag(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<TagDefinition> {
     let name = fields.required_name("tag");
     let live = live(fields);
+    let refresh = refresh(fields, live);
     let (kind, origin) = if fields.has("manual") {
         fields.manual(name.as_ref())
     } else {
@@ -50,6 +61,8 @@ pub(super) fn tag(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<Tag
     let schedule = fields.schedule();
     let tests = fields.tag_tests(kind);
     let (status, replaced_by) = life_cycle(fields);
+    let text = unique_text(fields, kind);
+    let values = values(fields, kind);
     let origin = origin?;
     Some(TagDefinition {
         name: name?,
@@ -72,7 +85,99 @@ pub(super) fn tag(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<Tag
         live,
         status,
         replaced_by,
+        refresh,
+        text,
+        values,
     })
+}
+
+fn refresh(fields: &mut Fields<'_>, live: bool) -> Option<TagRefresh> {
+    let line = fields.line_of("refresh");
+    let all = [TagRefresh::OnLoad, TagRefresh::Manual];
+    let refresh = fields.choice("refresh", &all.map(|one| (one.name(), one)))?;
+    if live || fields.has("manual") {
+        let problem = "`refresh` does not apply to a live or manual tag, which is always current";
+        fields.fault(line, problem, "remove `refresh`");
+        fields.diagnose(Diagnostic::new("refresh_not_needed"));
+    }
+    Some(refresh)
+}
+
+fn unique_text(fields: &mut Fields<'_>, kind: Option<TagKind>) -> Option<UniqueText> {
+    let line = fields.line_of("text");
+    let all = [UniqueText::Name, UniqueText::Code];
+    let text = fields.choice("text", &all.map(|one| (one.name(), one)))?;
+    if let Some(kind) = kind.filter(|kind| !text.fits(*kind)) {
+        let problem = format!("`text: {}` does not apply to kind {kind}", text.name());
+        let hint = "a name is of kind text or category, and a code can also be an integer";
+        fields.fault(line, problem, hint);
+        fields.diagnose(Diagnostic::new("unique_text_kind").with("type", kind));
+    }
+    Some(text)
+}
+
+/// A list of plain values, or of maps with labels.
+fn values(fields: &mut Fields<'_>, kind: Option<TagKind>) -> Vec<ValueLabel> {
+    let line = fields.line_of("values");
+    let has_maps = fields.remaining().any(|entry| match &entry.value.content {
+        Content::List(items) if entry.key == "values" => {
+            let mut items = items.iter();
+            items.any(|item| matches!(item.content, Content::Map(_)))
+        }
+        _ => false,
+    });
+    let values: Vec<ValueLabel> = if has_maps {
+        fields.records("values", ("value", VALUES_HINT), |fields| {
+            let (value, display) = (fields.required_text("value"), fields.display());
+            value.map(|(value, _)| ValueLabel { value, display })
+        })
+    } else {
+        let plain = |value| ValueLabel {
+            value,
+            display: BTreeMap::new(),
+        };
+        fields.texts("values").into_iter().map(plain).collect()
+    };
+    let unfit = kind.filter(|kind| !matches!(kind, TagKind::Category | TagKind::Set));
+    if let Some(kind) = unfit.filter(|_| !values.is_empty()) {
+        let problem = format!("`values` applies to the kinds category and set, not to {kind}");
+        fields.fault(line, problem, "remove `values`");
+        fields.diagnose(Diagnostic::new("value_labels_kind").with("type", kind));
+    }
+    if values.len() > VALUES_MAX {
+        let problem = format!("`values` has more than {VALUES_MAX} items");
+        fields.fault(line, problem, "list only the most frequent values");
+        fields.diagnose(Diagnostic::new("too_many_value_labels").with("limit", VALUES_MAX));
+    }
+    let mut seen = BTreeSet::new();
+    if let Some(ValueLabel { value, .. }) = values.iter().find(|one| !seen.insert(&one.value)) {
+        fields.fault(
+            line,
+            format!("`values` lists `{value}` twice"),
+            "remove one",
+        );
+        fields.diagnose(Diagnostic::new("repeated_value_label").with("value", value));
+    }
+    values
+}
+
+/// `values` as a document writes it: plain if no value has a label.
+pub(super) fn values_node(values: &[ValueLabel]) -> Node {
+    let is_plain = values.iter().all(|one| one.display.is_empty());
+    let item = |one: &ValueLabel| {
+        let value = Node::Text(one.value.clone());
+        if is_plain {
+            return value;
+        }
+        let mut keys = vec![("value".to_owned(), value)];
+        if !one.display.is_empty() {
+            let labels = one.display.iter();
+            let labels = labels.map(|(code, label)| (code.clone(), Node::Text(label.clone())));
+            keys.push(("display".to_owned(), Node::Map(labels.collect())));
+        }
+        Node::Map(keys)
+    };
+    Node::List(values.iter().map(item).collect())
 }
 
 fn life_cycle(fields: &mut Fields<'_>) -> (TagStatus, Option<Name>) {

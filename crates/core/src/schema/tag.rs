@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Name, TagForm, TagTest};
+use super::{Name, TagForm, TagRefresh, TagTest, UniqueText, ValueLabel};
 use crate::{
     catalog::ROW_CHANGES_LEVEL,
     limits::TAG_HISTORY_DEFAULT,
@@ -249,6 +249,15 @@ pub struct TagDefinition {
     /// The tag to use instead of this deprecated or retired one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced_by: Option<Name>,
+    /// Whether it runs when its inputs change. `None`: only together with a tag that does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refresh: Option<TagRefresh>,
+    /// Set if its values are names or codes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub text: Option<UniqueText>,
+    /// The display order and the labels of its values. It can have other values too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub values: Vec<ValueLabel>,
 }
 
 impl TagDefinition {
@@ -275,6 +284,9 @@ impl TagDefinition {
             live: false,
             status: TagStatus::Published,
             replaced_by: None,
+            refresh: None,
+            text: None,
+            values: Vec::new(),
         }
     }
 

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{diagnostic::Diagnostic, id::LogIndex, schema::Name};
+use crate::{Message, ToMessage, diagnostic::Diagnostic, id::LogIndex, schema::Name};
 
 /// A hint beside an answer.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -45,6 +45,13 @@ pub enum Warning {
         /// The date, as written.
         date: String,
     },
+    /// The query reads a tag with `refresh: on_load` whose inputs have changed since its last run.
+    StaleTag {
+        /// The tag.
+        tag: Name,
+        /// Whether a refresh is running or due.
+        refreshing: bool,
+    },
     /// The warning of a worker that is too old to send more than its text.
     Text(String),
 }
@@ -71,8 +78,18 @@ impl Warning {
             Self::DateIsMidnight { condition, date } => Diagnostic::new("date_is_midnight")
                 .with("condition", condition)
                 .with("date", date),
+            Self::StaleTag { tag, refreshing } if *refreshing => {
+                Diagnostic::new("refreshing_tag").with("tag", tag)
+            }
+            Self::StaleTag { tag, .. } => Diagnostic::new("stale_tag").with("tag", tag),
             Self::Text(_) => Diagnostic::default(),
         }
+    }
+}
+
+impl ToMessage for Warning {
+    fn to_message(&self) -> Message {
+        Message::new(self, self.diagnostic())
     }
 }
 
@@ -112,6 +129,14 @@ impl fmt::Display for Warning {
                      `< {keyword}{date} + INTERVAL '1 day'`"
                 )
             }
+            Self::StaleTag { tag, refreshing } if *refreshing => write!(
+                f,
+                "tag `{tag}` is being refreshed: the result uses its previous values"
+            ),
+            Self::StaleTag { tag, .. } => write!(
+                f,
+                "tag `{tag}` is out of date and could not be refreshed: see `tagma tag show {tag}`"
+            ),
             Self::Text(text) => f.write_str(text),
         }
     }

@@ -3,7 +3,7 @@
 use std::{collections::HashSet, time::Duration};
 
 use futures::TryStreamExt;
-use tagma_core::{ErrorKind, OneId, Value, catalog::Expected};
+use tagma_core::{ErrorKind, OneId, Value, catalog::Expected, message};
 
 use super::{
     Start,
@@ -29,6 +29,9 @@ fn oneids(people: &[Newcomer]) -> Vec<OneId> {
     people.iter().map(|person| person.oneid).collect()
 }
 
+/// The pause between checks of whether the audience's tags have been refreshed.
+const REFRESH_POLL: Duration = Duration::from_millis(500);
+
 fn members_of(segment: &str) -> String {
     format!("segment('{segment}')")
 }
@@ -52,6 +55,12 @@ impl Runner {
         let (host, mut run, now) = (self.engine.host.clone(), self.run.clone(), self.now());
         let is_scheduled = matches!(run.spec.start, Start::Schedule(_));
         let audience = run.spec.audience.as_deref().unwrap_or("FALSE");
+        let due = run.next_start.unwrap_or(now);
+        if host.awaits_refresh(audience, due).await? {
+            // The start stays due, so the next turn follows without a delay of its own.
+            tokio::time::sleep(REFRESH_POLL).await;
+            return Ok(());
+        }
         let mut change = None;
         if is_scheduled && self.has_guards_level() {
             let after = run.waves.audience_position.as_deref();
@@ -177,10 +186,13 @@ impl Runner {
                 .await?
                 .1,
         );
-        run.problem = format!(
+        run.problem = message!(
+            "entries_missed",
             "the changes of segment `{segment}` expired while the campaign was not running: people \
-             who entered the segment then did not enter the campaign"
-        );
+             who entered the segment then did not enter the campaign",
+            segment
+        )
+        .to_stored(self.engine.host.feature_level());
         self.commit(run, Changes::default()).await
     }
 

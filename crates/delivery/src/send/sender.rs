@@ -8,7 +8,7 @@ use std::{collections::VecDeque, sync::Arc};
 use async_trait::async_trait;
 use futures::TryStreamExt;
 use tagma_core::{
-    OneId, known_bug,
+    OneId, known_bug, message,
     time::{MICROS_PER_DAY, MICROS_PER_SECOND},
 };
 
@@ -24,7 +24,7 @@ use crate::{
     channel::OpenChannel,
     delivery::{Delivery, Header},
     isolation::{Isolation, Remainder},
-    job::{Job, Next, RATE_LIMITED},
+    job::{Job, Next, rate_limited},
     ledger::{Entry, Ledger},
     reason,
     storage::AddressHash,
@@ -52,6 +52,8 @@ struct Candidate {
 #[derive(Default)]
 pub(crate) struct Sender {
     has_recovered: bool,
+    /// When the audience was first due to be frozen.
+    freeze_due: Option<i64>,
     composer: Option<Arc<Composer>>,
     candidates: VecDeque<Candidate>,
     /// The candidates of the last read that are in the current round, or are suspects.
@@ -95,10 +97,11 @@ impl Sender {
             return self.withdrawal.advance(engine, id).await;
         } else if !header.is_running() {
             self.candidates.clear();
-            self.health = Health::default();
+            (self.health, self.freeze_due) = (Health::default(), None);
             return Ok(Next::Idle);
         } else if !is_frozen {
-            return freeze(engine, id, &header).await;
+            let due = *self.freeze_due.get_or_insert(engine.host.now());
+            return freeze(engine, id, &header, due).await;
         } else if waiting == 0 {
             self.isolation.suspected_since = None;
             return Ok(Next::Idle);
@@ -115,7 +118,7 @@ impl Sender {
             return Ok(wait);
         }
         if let Err(until) = channel.allowance(now, 1) {
-            return Ok(Next::Wait(until, RATE_LIMITED.to_owned()));
+            return Ok(Next::Wait(until, rate_limited()));
         }
         let composer = self.composer(engine, id, &header, channel)?;
         let consent = engine.consent(composer.channel.name()).await?;
@@ -171,7 +174,11 @@ impl Sender {
         let until = self.isolation.rejected_at + SUSPECT_WAIT;
         if header.is_open && engine.host.now() < until {
             let reason = &self.isolation.reason;
-            let reason = format!("waiting to try the rejected people again: {reason}");
+            let reason = message!(
+                "waiting_after_rejections",
+                "waiting to try the rejected people again: {reason}",
+                reason
+            );
             return Ok(Next::Wait(until, reason));
         }
         if let Some(step) = header.step.as_ref().filter(|_| header.is_open)
@@ -412,15 +419,25 @@ pub(super) fn quiet_wait(engine: &Engine, channel: &OpenChannel) -> Option<Next>
     let end = hours.end(engine.host.now(), engine.host.zone())?;
     Some(Next::Wait(
         end,
-        format!("waiting for the quiet hours to end at {}", hours.to),
+        message!(
+            "quiet_hours",
+            "waiting for the quiet hours to end at {until}",
+            until = hours.to
+        ),
     ))
 }
 
-async fn freeze(engine: &Engine, id: &str, header: &Header) -> Result<Next> {
-    let mut pages = engine
-        .host
-        .scan(&header.author, &header.spec.audience, &[])
-        .await?;
+/// Fixes the audience, once the tags that were being refreshed at `due` are current.
+async fn freeze(engine: &Engine, id: &str, header: &Header, due: i64) -> Result<Next> {
+    let (host, audience) = (&engine.host, &header.spec.audience);
+    if host.awaits_refresh(audience, due).await? {
+        let reason = message!(
+            "waiting_for_tags",
+            "waiting for the tags of the audience to be refreshed"
+        );
+        return Ok(Next::Wait(host.now() + MICROS_PER_SECOND, reason));
+    }
+    let mut pages = host.scan(&header.author, audience, &[]).await?;
     let mut people = Vec::new();
     while let Some(page) = pages.try_next().await? {
         people.extend(page.iter().map(|person| person.oneid));

@@ -14,6 +14,7 @@ mod host;
 mod limits;
 mod partitioners;
 mod receipts;
+mod refresh;
 mod rejections;
 mod reports;
 mod sends;

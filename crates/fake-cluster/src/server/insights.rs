@@ -47,6 +47,7 @@ fn distribution(city_people: &[u64], bin_people: &[u64]) -> TagDistribution {
             group(value("上海"), city_people),
             group(Some(bin), bin_people),
         ],
+        summary: None,
     }
 }
 

@@ -3,4 +3,5 @@
 mod fake_host;
 mod lineage;
 mod new_tags;
+mod refresh;
 mod reports;

@@ -34,6 +34,9 @@ pub(crate) struct DistributionArgs {
     /// Count only people who match this expression [default: all people]
     #[arg(long = "in", value_name = "EXPR")]
     audience: Option<String>,
+    /// Use bins of equal width for number tags, and show their sum and mean
+    #[arg(long)]
+    histogram: bool,
     #[command(flatten)]
     limit: LimitArgs,
     #[command(flatten)]
@@ -63,6 +66,17 @@ struct DistributionAnswer {
     /// People whose value lies outside of the given bins.
     outside: u64,
     groups: Vec<CountAnswer>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    summary: Option<SummaryAnswer>,
+}
+
+/// Exact decimal numbers, as text.
+#[derive(Debug, Serialize)]
+struct SummaryAnswer {
+    sum: String,
+    mean: String,
+    min: String,
+    max: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -85,6 +99,7 @@ pub(crate) async fn run(
         tags: args.bins.of(&args.tags)?,
         audience,
         at: Some(args.at.resolve(connection).await?),
+        histogram: args.histogram,
     };
     let spread = connection.distribution(request).await?;
     let lines = args.limit.lines(console);
@@ -104,6 +119,17 @@ pub(crate) async fn run(
             answer.groups.len(),
         );
         console.note(&coverage(tag, answer, spread.count));
+        if let Some(SummaryAnswer {
+            sum,
+            mean,
+            min,
+            max,
+        }) = &answer.summary
+        {
+            console.note(&format!(
+                "sum {sum}, mean {mean}, minimum {min}, maximum {max}"
+            ));
+        }
     }
     let moment = moment(spread.log_index, spread.as_of_unix_us, spread.elapsed_us);
     console.note(&moment);
@@ -145,6 +171,12 @@ fn answer(spread: &DistributionResponse, lines: usize) -> Answer {
             without_value: spread.count.saturating_sub(with_value),
             outside: with_value.saturating_sub(inside),
             groups: groups.collect(),
+            summary: tag.summary.clone().map(|summary| SummaryAnswer {
+                sum: summary.sum,
+                mean: summary.mean,
+                min: summary.min,
+                max: summary.max,
+            }),
         }
     });
     Answer {

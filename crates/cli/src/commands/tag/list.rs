@@ -47,7 +47,19 @@ pub(crate) async fn run(
     if tags.len() < all {
         console.note(&format!("{} of {all} tags", tags.len()));
     }
+    for (refreshing, heading) in [(true, "being refreshed"), (false, "stale")] {
+        let names = stale_names(&tags, refreshing);
+        if !names.is_empty() {
+            console.note(&format!("{heading}: {}", names.join(", ")));
+        }
+    }
     Ok(())
+}
+
+fn stale_names(tags: &[Tag], refreshing: bool) -> Vec<&str> {
+    let tags = tags.iter();
+    let stale = tags.filter(|tag| tag.stale.as_ref().map(|one| one.refreshing) == Some(refreshing));
+    stale.map(|tag| tag.name.as_str()).collect()
 }
 
 /// Whether each word stands somewhere in what people know the tag by, in any case.

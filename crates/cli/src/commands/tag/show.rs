@@ -60,10 +60,19 @@ pub(crate) async fn run(
     if !tag.schedule.is_empty() {
         console.line(&schedule(&tag))?;
     }
-    if !tag.tests.is_empty() {
-        console.line(&format!("tests: {}", tag.tests.join(", ")))?;
+    for (key, value) in [
+        ("refresh", &tag.refresh),
+        ("text", &tag.text),
+        ("tests", &tag.tests.join(", ")),
+    ] {
+        if !value.is_empty() {
+            console.line(&format!("{key}: {value}"))?;
+        }
     }
     console.line("")?;
+    if let Some(note) = staleness(&tag) {
+        console.note(&note);
+    }
     versions::tell_failures(console, tag.failing.as_slice());
     let Some(newest) = shown.versions.first() else {
         console.note(&never_run(&tag));
@@ -91,6 +100,25 @@ pub(crate) async fn run(
         top.row([value.value.clone(), value.count.to_string(), share]);
     }
     console.grid(&top)
+}
+
+fn staleness(tag: &Tag) -> Option<String> {
+    let stale = tag.stale.as_ref().filter(|_| tag.newest.is_some())?;
+    let cause = match stale.cause.as_str() {
+        "data" => "its rows or people have changed since its last run",
+        "definition" => {
+            "its definition, or a segment or list in it, has changed since its last run"
+        }
+        "input" => "a tag that it reads has newer values or is stale",
+        "date" => "it depends on the date and last ran on an earlier day",
+        _ => "a run is in progress",
+    };
+    let state = if stale.refreshing {
+        "being refreshed"
+    } else {
+        "stale"
+    };
+    Some(format!("{state}: {cause}"))
 }
 
 fn never_run(tag: &Tag) -> String {

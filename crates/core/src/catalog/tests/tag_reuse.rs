@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::*;
-use crate::catalog::{InputChanges, Needed, ReusedValues, TAG_REUSE_LEVEL, TableRows};
+use crate::catalog::{
+    ANALYSIS_LEVEL, InputChanges, Needed, ReusedValues, TAG_REUSE_LEVEL, TableRows,
+};
 
 fn log_with_tag() -> Log {
     let mut log = Log::new();
@@ -79,11 +81,26 @@ fn rows_change_their_table_and_new_people_change_everything() {
         table: name("orders"),
         rows: 1,
         bytes: 1,
+        has_deletions: false,
     }];
     log.apply(Command::Batch(rows));
     assert!(is_changed(&log, "orders") && !is_changed(&log, "visits"));
     log.apply(batch(3, 0, Vec::new()));
     assert!(is_changed(&log, "orders") && is_changed(&log, "visits"));
+}
+
+#[test]
+fn from_level_6_new_people_and_upgrades_do_not_change_other_tables() {
+    let mut log = log_with_tag();
+    let before = LogIndex(log.index);
+    let level = ANALYSIS_LEVEL;
+    log.apply(Command::RaiseLevel { level });
+    assert!(!log.catalog.input_changes.any_after(before, []));
+    log.apply(batch(2, 0, Vec::new()));
+    let changes = &log.catalog.input_changes;
+    assert!(changes.last_of_rows([&name("visits")]) <= before);
+    assert_eq!(changes.last_of_people(), LogIndex(log.index));
+    assert!(changes.any_after(before, []));
 }
 
 #[test]

@@ -322,3 +322,39 @@ fn tags_are_checked() {
         &["Asia/Shanghai"],
     );
 }
+
+#[test]
+fn refresh_text_and_values_are_read_written_and_need_level_6() {
+    use crate::{catalog::ANALYSIS_LEVEL, document::ToDocument, schema::UniqueText};
+
+    let rules = "tag: t\nkind: category\nrules: [{when: a, value: new}, {when: b, value: old}]\n";
+    let labeled = "values: [{value: old, display: {zh: 老客}}, {value: lost}]";
+    for keys in ["refresh: on_load", "text: name", "values: [b, a]", labeled] {
+        let tag = only_tag(&format!("{rules}{keys}\n"));
+        assert_eq!(only_tag(&tag.to_document().to_yaml()), tag, "{keys}");
+        assert_eq!(tag.refreshes_on_load(), keys.starts_with("refresh"));
+        assert_eq!(tag.text == Some(UniqueText::Name), keys.starts_with("text"));
+        let documents = crate::catalog::ApplyDocuments {
+            tags: vec![tag],
+            ..Default::default()
+        };
+        assert_eq!(documents.level(), ANALYSIS_LEVEL, "{keys}");
+    }
+    let ordered = only_tag(&format!("{rules}{labeled}\n")).ordered_values();
+    let values: Vec<&str> = ordered.iter().map(|one| one.value.as_str()).collect();
+    assert_eq!(values, ["old", "lost", "new"]);
+    assert_eq!(ordered[0].display["zh"], "老客");
+
+    for (keys, problem) in [
+        ("kind: int\ntext: name", "does not apply to kind int"),
+        ("kind: decimal(9,2)\ntext: code", "does not apply to kind"),
+        ("kind: int\nvalues: [1]", "category and set"),
+        ("kind: set\nvalues: [a, b, a]", "lists `a` twice"),
+        ("kind: int\nlive: true\nrefresh: on_load", "always current"),
+        ("kind: int\nrefresh: onload", "did you mean `on_load`"),
+    ] {
+        let error = parse_documents(&format!("tag: t\nsql: SELECT 1\n{keys}\n"), "f");
+        let error = error.expect_err(keys).to_string();
+        assert!(error.contains(problem), "{error}");
+    }
+}

@@ -33,6 +33,8 @@ pub(crate) struct People {
     pub(crate) goal_is_dated: bool,
     /// The change of every expression's inputs, until it is reset.
     pub(crate) input_change: Option<InputChange>,
+    /// Whether the tags of every expression are being refreshed.
+    pub(crate) is_refreshing: bool,
     /// The feature level, if it is not the newest.
     pub(crate) feature_level: Option<u32>,
     /// Who entered any standing segment, in order.

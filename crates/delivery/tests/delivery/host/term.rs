@@ -335,6 +335,10 @@ impl Host for Term {
             .await
     }
 
+    async fn awaits_refresh(&self, _: &str, _: i64) -> Result<bool> {
+        self.call(|state| Ok(state.people.is_refreshing)).await
+    }
+
     fn outcomes_table(&self) -> String {
         "delivery_outcomes".to_owned()
     }

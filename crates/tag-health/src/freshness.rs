@@ -1,0 +1,305 @@
+//! Which tags are stale, and which of them are due for an automatic refresh.
+//!
+//! Everything follows from the catalog, so every coordinator and every new leader agrees.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tagma_core::{
+    AsOf, LogIndex,
+    catalog::{Catalog, Published},
+    schema::{Name, TagDefinition},
+    time::{Zone, local_date, zone},
+};
+
+use crate::{
+    refresh_graph::{RefreshGraph, RefreshRole, TagNode},
+    same_computation,
+};
+
+/// Why a tag's values are not current.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StaleCause {
+    /// It has never run, or it or a segment or list that it reads has changed.
+    Definition,
+    /// Rows or people have changed.
+    Data,
+    /// A tag that it reads has newer values or is stale.
+    Input,
+    /// It depends on the date, and last ran on an earlier day.
+    Date,
+    /// Nothing has changed, but a run is in progress.
+    Run,
+}
+
+impl StaleCause {
+    /// Its name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Definition => "definition",
+            Self::Data => "data",
+            Self::Input => "input",
+            Self::Date => "date",
+            Self::Run => "run",
+        }
+    }
+}
+
+/// The state of a tag whose values are not current.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Staleness {
+    /// Why they are not.
+    pub cause: StaleCause,
+    /// Whether a run is in progress or will start automatically.
+    pub is_refreshing: bool,
+}
+
+/// What has changed since one run of a tag.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Changes {
+    /// The last entry that changed its definition, or a segment or list that it reads.
+    pub(crate) definition: Option<LogIndex>,
+    /// The last entry that changed its rows or people.
+    pub(crate) data: Option<LogIndex>,
+    /// Whether a tag that it reads has newer values.
+    pub(crate) input: bool,
+    /// Whether such a tag is refreshed automatically.
+    refreshed_input: bool,
+    pub(crate) date: bool,
+}
+
+/// A run of a tag, with or without published values.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Attempt {
+    /// The index that it read.
+    pub(crate) index: LogIndex,
+    as_of: AsOf,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct TagStatus {
+    cause: Option<StaleCause>,
+    /// The last run. After a failure or a rollback, only later changes make the tag due.
+    pub(crate) attempt: Option<Attempt>,
+    /// The changes since `attempt`.
+    pub(crate) pending: Changes,
+    pub(crate) is_due: bool,
+    pub(crate) is_running: bool,
+}
+
+/// The state of some tags, and of all tags that they read, at one moment.
+pub struct Freshness<'a> {
+    graph: &'a RefreshGraph,
+    catalog: &'a Catalog,
+    now: i64,
+    running: BTreeSet<&'a Name>,
+    pub(crate) tags: BTreeMap<&'a Name, TagStatus>,
+    /// Every tag comes after those that it reads.
+    pub(crate) order: Vec<&'a Name>,
+}
+
+impl<'a> Freshness<'a> {
+    /// Evaluates `tags` in a whole catalog at `now`, in Unix microseconds.
+    pub fn new(
+        graph: &'a RefreshGraph,
+        catalog: &'a Catalog,
+        now: i64,
+        tags: &mut dyn Iterator<Item = &Name>,
+    ) -> Self {
+        let running = catalog.jobs.values().flat_map(|job| &job.tags);
+        let mut freshness = Self {
+            graph,
+            catalog,
+            now,
+            running: running.map(|tag| &tag.name).collect(),
+            tags: BTreeMap::new(),
+            order: Vec::new(),
+        };
+        for tag in tags {
+            freshness.visit(tag);
+        }
+        freshness
+    }
+
+    /// Why an evaluated tag is not current, if it is not.
+    pub fn staleness(&self, tag: &Name) -> Option<Staleness> {
+        let status = self.tags.get(tag)?;
+        let is_refreshing = status.is_due || status.is_running;
+        let cause = status.cause.or(is_refreshing.then_some(StaleCause::Run))?;
+        Some(Staleness {
+            cause,
+            is_refreshing,
+        })
+    }
+
+    /// Whether an evaluated tag is running or due, and has not run since `time`. Under a stream of
+    /// rows a tag is never current, so one run after `time` is enough.
+    pub fn awaits_refresh(&self, time: i64) -> bool {
+        self.tags.values().any(|status| {
+            (status.is_due || status.is_running)
+                && status.attempt.is_none_or(|attempt| attempt.as_of.0 < time)
+        })
+    }
+
+    fn visit(&mut self, name: &Name) {
+        let (graph, catalog) = (self.graph, self.catalog);
+        let Some((name, node)) = graph.nodes.get_key_value(name) else {
+            return;
+        };
+        let definition = catalog.tag_at(name.as_str(), catalog.applied);
+        let Some(definition) = definition.filter(|_| !self.tags.contains_key(name)) else {
+            return;
+        };
+        // In a cycle, the tag counts as current for the tags that it reads.
+        self.tags.insert(name, TagStatus::default());
+        for input in &node.tags {
+            self.visit(input);
+        }
+        let status = self.status(definition, node);
+        self.tags.insert(name, status);
+        self.order.push(name);
+    }
+
+    fn status(&self, tag: &TagDefinition, node: &TagNode) -> TagStatus {
+        let (catalog, name) = (self.catalog, tag.name.as_str());
+        let version = catalog.version_at(name, catalog.applied);
+        let inputs = || node.tags.iter().filter_map(|input| self.tags.get(input));
+        let (attempt, pending) = self.pending(tag, node, version);
+        let has_due_input = inputs().any(|input| input.is_due);
+        let is_due = match node.role {
+            RefreshRole::None => false,
+            RefreshRole::Leads => has_due_input || pending.cause().is_some(),
+            RefreshRole::Follows => version.is_some() && (has_due_input || pending.refreshed_input),
+        };
+        let cause = match version {
+            None => is_due.then_some(StaleCause::Definition),
+            Some(version) => {
+                let run = Attempt {
+                    index: version.source_index,
+                    as_of: version.as_of,
+                };
+                let is_redefined = !same_computation(&version.definition, tag);
+                let own = self.changes(tag, node, run, is_redefined).cause();
+                let has_stale_input = inputs().any(|input| input.cause.is_some());
+                own.or(has_stale_input.then_some(StaleCause::Input))
+            }
+        };
+        TagStatus {
+            cause,
+            attempt,
+            pending,
+            is_due,
+            is_running: self.running.contains(&tag.name),
+        }
+    }
+
+    /// The last attempt, and what has changed since.
+    fn pending(
+        &self,
+        tag: &TagDefinition,
+        node: &TagNode,
+        version: Option<&Published>,
+    ) -> (Option<Attempt>, Changes) {
+        let (catalog, defined) = (self.catalog, last_edit(self.catalog, &tag.name));
+        let failure = catalog.failing_at(tag.name.as_str(), catalog.applied);
+        let (index, as_of, is_redefined) = match (failure, version) {
+            // Any edit may correct a failure, also one of the tag's tests.
+            (Some(failure), _) => (
+                LogIndex(failure.job.0),
+                failure.as_of,
+                defined.0 > failure.job.0,
+            ),
+            (None, Some(version)) if version.rolled_back_to.is_some() => (
+                version.index,
+                catalog.commit_time(version.index).unwrap_or(version.as_of),
+                defined > version.index && !same_computation(&version.definition, tag),
+            ),
+            (None, Some(version)) => (
+                version.source_index,
+                version.as_of,
+                !same_computation(&version.definition, tag),
+            ),
+            (None, None) => {
+                let changes = Changes {
+                    definition: Some(defined),
+                    ..Changes::default()
+                };
+                return (None, changes);
+            }
+        };
+        let attempt = Attempt { index, as_of };
+        let changes = self.changes(tag, node, attempt, is_redefined);
+        (Some(attempt), changes)
+    }
+
+    fn changes(
+        &self,
+        tag: &TagDefinition,
+        node: &TagNode,
+        run: Attempt,
+        is_redefined: bool,
+    ) -> Changes {
+        let (catalog, since) = (self.catalog, run.index);
+        let segments = node.segments.iter().filter_map(|name| {
+            let history = catalog.segments.get(name)?;
+            let meaning = |index| history.at(index).map(|one| (&one.expr, &one.timezone));
+            let last = history.iter().next_back()?.0;
+            (last > since && meaning(since) != meaning(last)).then_some(last)
+        });
+        let lists = node.lists.iter().filter_map(|name| {
+            let last = catalog.lists.get(name)?.iter().next_back()?.0;
+            (last > since).then_some(last)
+        });
+        let own = is_redefined.then(|| last_edit(catalog, &tag.name));
+        let mut data = catalog.input_changes.last_of_rows(&node.tables);
+        if node.reads_population {
+            data = data.max(catalog.input_changes.last_of_people());
+        }
+        let newer = || node.tags.iter().filter(|tag| self.is_newer(tag, since));
+        Changes {
+            definition: segments.chain(lists).chain(own).max(),
+            data: (data > since).then_some(data),
+            input: newer().next().is_some(),
+            refreshed_input: newer().any(|input| self.graph.is_automatic(input)),
+            date: node.reads_clock
+                && node.role == RefreshRole::Leads
+                && self.is_earlier_day(tag, run.as_of),
+        }
+    }
+
+    /// Whether a tag has other values than the run at `since` read.
+    fn is_newer(&self, tag: &Name, since: LogIndex) -> bool {
+        let version = self.catalog.version_at(tag.as_str(), self.catalog.applied);
+        version.is_some_and(|version| {
+            let computed = version.computed_by().0;
+            let is_skipped = version.reused.is_some() && version.rolled_back_to.is_none();
+            version.index > since && computed != since.0 && !(is_skipped && computed < since.0)
+        })
+    }
+
+    fn is_earlier_day(&self, tag: &TagDefinition, as_of: AsOf) -> bool {
+        let cluster = self.catalog.cluster.as_ref().map(|cluster| &cluster.zone);
+        let name = tag.timezone.as_ref().or(cluster);
+        let zone = name.and_then(|name| zone(name).ok()).unwrap_or(Zone::UTC);
+        local_date(as_of.0, zone).ok() < local_date(self.now, zone).ok()
+    }
+}
+
+/// The last entry that changed a tag's definition.
+pub(crate) fn last_edit(catalog: &Catalog, tag: &Name) -> LogIndex {
+    let state = catalog.tags.get(tag);
+    let last = state.and_then(|state| state.definitions.iter().next_back());
+    last.map_or(LogIndex::ZERO, |(index, _)| index)
+}
+
+impl Changes {
+    fn cause(&self) -> Option<StaleCause> {
+        let causes = [
+            (self.definition.is_some(), StaleCause::Definition),
+            (self.data.is_some(), StaleCause::Data),
+            (self.input, StaleCause::Input),
+            (self.date, StaleCause::Date),
+        ];
+        let mut causes = causes.into_iter();
+        causes.find_map(|(holds, cause)| holds.then_some(cause))
+    }
+}

@@ -1,0 +1,246 @@
+//! When due tags are refreshed: not during a load, and at a bounded rate under a stream.
+//!
+//! What is due follows from the catalog. [`RefreshPlanner`] keeps only timers, which a new leader
+//! starts again.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tagma_core::{
+    LogIndex,
+    catalog::{Catalog, FailureReason, JobId, RunEnd},
+    schema::Name,
+};
+
+use crate::{
+    freshness::{Freshness, TagStatus, last_edit},
+    refresh_graph::RefreshGraph,
+};
+
+const SECOND: i64 = 1_000_000;
+const MINUTE: i64 = 60 * SECOND;
+const HOUR: i64 = 60 * MINUTE;
+
+/// A refresh starts when its inputs have not changed for this long…
+const QUIET: i64 = 3 * SECOND / 2;
+/// …or when it has waited this long for that.
+const QUIET_WAIT_MAX: i64 = 30 * SECOND;
+
+/// An unfinished load without a write for this long counts as abandoned.
+const LOAD_IDLE: i64 = 2 * MINUTE;
+/// The longest wait for loads, which can overlap without end.
+const LOAD_WAIT_MAX: i64 = HOUR;
+
+/// After this many runs within an hour, a stream refreshes a tag once per [`STREAM_INTERVAL`].
+const STREAM_BURST: usize = 6;
+const STREAM_INTERVAL: i64 = 5 * MINUTE;
+/// After a refresh, those that a stream causes pause for this many times its duration.
+const STREAM_REST: i64 = 4;
+
+/// The first and the longest pause after a run that ended without a result.
+const PAUSE_FIRST: i64 = 10 * SECOND;
+const PAUSE_MAX: i64 = 10 * MINUTE;
+
+/// Decides which tags the leader refreshes next. Times are Unix microseconds.
+#[derive(Debug, Default)]
+pub struct RefreshPlanner {
+    waits: BTreeMap<Name, Wait>,
+    retries: BTreeMap<Name, Retry>,
+    /// When the last refresh started.
+    started: i64,
+    rest_until: i64,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Wait {
+    /// Since when the tag is due.
+    since: i64,
+    /// Since when no load delays it.
+    unblocked: i64,
+}
+
+/// A tag whose last refresh ended without a version or a recorded failure.
+#[derive(Debug, Clone, Copy)]
+struct Retry {
+    not_before: i64,
+    pause: i64,
+    /// Whether it runs alone, so that a broken tag does not block the others.
+    is_alone: bool,
+    /// An edit after this index ends the pause.
+    index: LogIndex,
+}
+
+/// The state of file loads.
+struct Loads<'a> {
+    /// The tables that are being loaded.
+    active: BTreeSet<&'a Name>,
+    /// The last entry of a finished or undone load.
+    last_change: LogIndex,
+    /// Whether the merges of a load, an undo or a re-resolution are still being applied.
+    is_repairing: bool,
+}
+
+impl RefreshPlanner {
+    /// The tags to run together now; none if nothing is ready. `is_awaited` lifts the rate limit,
+    /// because a send is waiting.
+    pub fn next(
+        &mut self,
+        graph: &RefreshGraph,
+        catalog: &Catalog,
+        now: i64,
+        is_awaited: bool,
+    ) -> Vec<Name> {
+        let freshness = Freshness::new(graph, catalog, now, &mut graph.automatic());
+        let is_due = |tag: &Name| freshness.tags.get(tag).is_some_and(|one| one.is_due);
+        self.waits.retain(|tag, _| is_due(tag));
+        self.retries
+            .retain(|tag, retry| is_due(tag) && last_edit(catalog, tag) <= retry.index);
+        let due: Vec<&Name> = freshness
+            .order
+            .iter()
+            .copied()
+            .filter(|tag| is_due(tag))
+            .collect();
+        if due.is_empty() {
+            return Vec::new();
+        }
+        let loads = Loads::new(catalog, now);
+        let (mut ready, mut delayed) = (BTreeSet::new(), BTreeSet::new());
+        for tag in due {
+            let (node, status) = (&graph.nodes[tag], &freshness.tags[tag]);
+            let is_loading = node.tables.iter().any(|table| loads.active.contains(table));
+            let is_settled =
+                self.is_settled(catalog, tag, status, is_loading || loads.is_repairing, now);
+            let follows = node.tags.iter().any(|input| ready.contains(input));
+            let is_stream = !follows && !is_awaited && loads.is_only_stream(status);
+            let is_blocked = node.tags.iter().any(|input| {
+                delayed.contains(input)
+                    || freshness.tags.get(input).is_some_and(|one| one.is_running)
+            });
+            let retry = self.retries.get(tag);
+            let is_alone = retry.is_some_and(|retry| retry.is_alone) || has_error(catalog, tag);
+            if !is_settled
+                || is_blocked
+                || status.is_running
+                || retry.is_some_and(|retry| now < retry.not_before)
+                || (is_stream && (now < self.rest_until || is_rate_limited(catalog, tag, now)))
+                || (is_alone && !ready.is_empty())
+            {
+                delayed.insert(tag);
+                continue;
+            }
+            ready.insert(tag);
+            if is_alone {
+                break;
+            }
+        }
+        self.started = now;
+        ready.into_iter().cloned().collect()
+    }
+
+    /// Records the end of the run of `tags`. `job` is `None` if the run could not be opened.
+    pub fn ended(&mut self, catalog: &Catalog, tags: &[Name], job: Option<JobId>, now: i64) {
+        self.rest_until = now + (now - self.started) * STREAM_REST;
+        let run = catalog.ended_runs.iter().find(|run| Some(run.job) == job);
+        let end = run.map(|run| &run.end);
+        for tag in tags {
+            self.waits.remove(tag);
+            let before = self.retries.remove(tag);
+            let failure = catalog.failing_at(tag.as_str(), catalog.applied);
+            let is_recorded = failure.is_some_and(|failure| Some(failure.job) == job);
+            let longer = before.map_or(0, |retry| retry.pause * 2);
+            let (pause, is_alone) = match end {
+                Some(RunEnd::Published { .. }) => continue,
+                _ if is_recorded => continue,
+                Some(RunEnd::Cancelled) => (PAUSE_MAX, false),
+                Some(RunEnd::Failed(_)) if tags.len() > 1 => (0, true),
+                _ => (longer.clamp(PAUSE_FIRST, PAUSE_MAX), tags.len() == 1),
+            };
+            let retry = Retry {
+                not_before: now + pause,
+                pause,
+                is_alone,
+                index: catalog.applied,
+            };
+            self.retries.insert(tag.clone(), retry);
+        }
+    }
+
+    /// Whether the tag's inputs have stopped changing, or it has waited long enough for that.
+    fn is_settled(
+        &mut self,
+        catalog: &Catalog,
+        tag: &Name,
+        status: &TagStatus,
+        is_loading: bool,
+        now: i64,
+    ) -> bool {
+        let wait = self.waits.entry(tag.clone()).or_insert(Wait {
+            since: now,
+            unblocked: now,
+        });
+        if is_loading {
+            wait.unblocked = now;
+            return now - wait.since >= LOAD_WAIT_MAX;
+        }
+        let last = status.pending.data.max(status.pending.definition);
+        let changed = last.and_then(|index| catalog.commit_time(index));
+        let is_quiet = changed.is_none_or(|time| now - time.0 >= QUIET)
+            && catalog.pending_merges.is_empty()
+            && catalog.pending_unmerges.is_empty();
+        is_quiet || now - wait.unblocked >= QUIET_WAIT_MAX
+    }
+}
+
+impl<'a> Loads<'a> {
+    fn new(catalog: &'a Catalog, now: i64) -> Self {
+        let (mut active, mut last_change) = (BTreeSet::new(), LogIndex::ZERO);
+        for producer in catalog.producers.values() {
+            let Some(load) = &producer.load else {
+                continue;
+            };
+            if let Some(undone) = load.undone {
+                last_change = last_change.max(undone.settled.unwrap_or(undone.index));
+            } else if load.finished {
+                last_change = last_change.max(producer.last_index);
+            } else if (catalog.commit_time(producer.last_index))
+                .is_some_and(|time| now - time.0 < LOAD_IDLE)
+            {
+                active.insert(&load.table);
+            }
+        }
+        let mut merges = catalog.pending_merges.values();
+        let is_repairing = merges.any(|decided| *decided <= last_change)
+            || !catalog.pending_undos.is_empty()
+            || (catalog.reresolution).is_some_and(|one| one.finished.is_none());
+        Self {
+            active,
+            last_change,
+            is_repairing,
+        }
+    }
+
+    /// Whether a tag is due only for rows and merges that no finished load explains.
+    fn is_only_stream(&self, status: &TagStatus) -> bool {
+        let pending = &status.pending;
+        let is_after_loads = status
+            .attempt
+            .is_some_and(|run| run.index >= self.last_change);
+        is_after_loads && pending.definition.is_none() && !pending.input && !pending.date
+    }
+}
+
+fn has_error(catalog: &Catalog, tag: &Name) -> bool {
+    let failure = catalog.failing_at(tag.as_str(), catalog.applied);
+    failure.is_some_and(|failure| matches!(failure.reason, FailureReason::Error(_)))
+}
+
+fn is_rate_limited(catalog: &Catalog, tag: &Name, now: i64) -> bool {
+    let Some(state) = catalog.tags.get(tag) else {
+        return false;
+    };
+    let versions = state.versions.iter().map(|version| version.as_of);
+    let runs = versions.chain(state.failures.iter().map(|failure| failure.as_of));
+    let ages = runs.map(|as_of| now - as_of.0);
+    let ages: Vec<i64> = ages.filter(|age| (0..HOUR).contains(age)).collect();
+    ages.len() >= STREAM_BURST && ages.iter().any(|age| *age < STREAM_INTERVAL)
+}

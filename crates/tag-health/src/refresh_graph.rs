@@ -1,0 +1,159 @@
+//! What each tag's values depend on, and which tags are refreshed automatically.
+//!
+//! The graph depends only on definitions, so it can be kept until they change.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tagma_core::{
+    catalog::{Catalog, DataObject, Lineage},
+    schema::{Name, TagDefinition},
+    segment::print,
+};
+
+/// The words by which SQL and expressions read the clock.
+const CLOCK_WORDS: [&str; 6] = [
+    "now",
+    "today",
+    "current_date",
+    "current_timestamp",
+    "as_of",
+    "days_until_anniversary",
+];
+
+/// The built-in tables that have rows for a person who has none in any other table.
+const POPULATION_WORDS: [&str; 2] = ["people", "identities"];
+
+/// The part that a tag takes in automatic refreshes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum RefreshRole {
+    /// It runs only on request or on its schedule.
+    #[default]
+    None,
+    /// It runs after any change of its inputs: it has `refresh: on_load`, or such a tag reads it.
+    Leads,
+    /// It runs after a refreshed tag that it reads.
+    Follows,
+}
+
+/// The inputs of one tag, including those of the segments and live tags that it reads.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct TagNode {
+    pub(crate) tables: BTreeSet<Name>,
+    pub(crate) tags: BTreeSet<Name>,
+    pub(crate) segments: BTreeSet<Name>,
+    pub(crate) lists: BTreeSet<Name>,
+    /// Whether a new person can get a value without a row in `tables`.
+    pub(crate) reads_population: bool,
+    pub(crate) reads_clock: bool,
+    pub(crate) role: RefreshRole,
+}
+
+/// The inputs of all tags that can be stale. Live and manual tags cannot.
+#[derive(Debug, Clone, Default)]
+pub struct RefreshGraph {
+    pub(crate) nodes: BTreeMap<Name, TagNode>,
+}
+
+impl RefreshGraph {
+    /// The graph of a whole catalog's current definitions.
+    pub fn new(catalog: &Catalog, lineage: &Lineage) -> Self {
+        let tags = catalog.tags.values();
+        let tags = tags.filter_map(|tag| tag.definitions.current());
+        let tags: Vec<_> = tags
+            .filter(|tag| !tag.live && tag.manual().is_none())
+            .collect();
+        let nodes = tags.iter();
+        let nodes = nodes.map(|tag| (tag.name.clone(), TagNode::new(catalog, lineage, tag)));
+        let mut graph = Self {
+            nodes: nodes.collect(),
+        };
+        graph.assign_roles(&tags);
+        graph
+    }
+
+    /// The tags that are refreshed automatically.
+    pub(crate) fn automatic(&self) -> impl Iterator<Item = &Name> {
+        let nodes = self.nodes.iter();
+        let nodes = nodes.filter(|(_, node)| node.role != RefreshRole::None);
+        nodes.map(|(name, _)| name)
+    }
+
+    pub(crate) fn is_automatic(&self, tag: &Name) -> bool {
+        let node = self.nodes.get(tag);
+        node.is_some_and(|node| node.role != RefreshRole::None)
+    }
+
+    /// A tag with a schedule or with `refresh: manual` keeps its own timing, and ends a chain.
+    fn assign_roles(&mut self, tags: &[&TagDefinition]) {
+        let free = tags.iter();
+        let free = free.filter(|tag| tag.refresh.is_none() && tag.schedule.is_none());
+        let mut free: BTreeSet<Name> = free.map(|tag| tag.name.clone()).collect();
+        let on_load = tags.iter().filter(|tag| tag.refreshes_on_load());
+        let mut open: Vec<Name> = on_load.map(|tag| tag.name.clone()).collect();
+        while let Some(node) = open.pop().and_then(|name| self.nodes.get_mut(&name)) {
+            node.role = RefreshRole::Leads;
+            open.extend(node.tags.iter().filter_map(|input| free.take(input)));
+        }
+        loop {
+            let follows = |name: &&Name| {
+                let mut inputs = self.nodes[*name].tags.iter();
+                inputs.any(|input| self.is_automatic(input))
+            };
+            let followers: Vec<Name> = free.iter().filter(follows).cloned().collect();
+            if followers.is_empty() {
+                return;
+            }
+            for name in followers {
+                free.remove(&name);
+                self.nodes.entry(name).or_default().role = RefreshRole::Follows;
+            }
+        }
+    }
+}
+
+impl TagNode {
+    fn new(catalog: &Catalog, lineage: &Lineage, tag: &TagDefinition) -> Self {
+        let reads_clock = |text: &str| has_word(text, &CLOCK_WORDS);
+        let mut conditions = tag.conditions();
+        let mut node = Self {
+            reads_population: tag.has_conditions() || has_word(&tag.sql, &POPULATION_WORDS),
+            reads_clock: reads_clock(&tag.sql) || conditions.any(|expr| reads_clock(&print(expr))),
+            ..Self::default()
+        };
+        let mut open = Vec::from_iter(lineage.tag_inputs(&tag.name));
+        while let Some(input) = open.pop() {
+            match input {
+                DataObject::Rows(table)
+                | DataObject::Table(table)
+                | DataObject::Column(table, _) => {
+                    node.tables.insert(table);
+                }
+                DataObject::Tag(name) if name != tag.name => {
+                    let Some(input) = catalog.tag_at(name.as_str(), catalog.applied) else {
+                        continue;
+                    };
+                    if node.tags.insert(name) && input.live {
+                        open.extend(lineage.tag_inputs(&input.name));
+                    }
+                }
+                DataObject::Segment(name) => {
+                    let segment = catalog.segment_at(name.as_str(), catalog.applied);
+                    if let Some(segment) = segment.filter(|_| node.segments.insert(name)) {
+                        node.reads_clock |= reads_clock(&print(&segment.expr));
+                        open.extend(lineage.inputs_of(&segment.expr));
+                    }
+                }
+                DataObject::List(name) => {
+                    node.lists.insert(name);
+                }
+                DataObject::Tag(_) | DataObject::Template(_) => {}
+            }
+        }
+        node
+    }
+}
+
+fn has_word(text: &str, wanted: &[&str]) -> bool {
+    let mut words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+    words.any(|word| wanted.iter().any(|one| word.eq_ignore_ascii_case(one)))
+}

@@ -1,0 +1,142 @@
+//! Tags with `refresh: on_load` follow loads, merges and undos, and stale tags say so.
+
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+use tagma_tests::harness::wait_until;
+
+use super::shop::Shop;
+
+const TAGS: &str = "
+tag: spent
+aggregate: {table: orders, function: sum, column: amount}
+refresh: on_load
+---
+tag: tier
+kind: category
+rules: [{when: spent >= 10, value: high}, {when: spent > 0, value: low}]
+refresh: on_load
+---
+tag: capped
+aggregate: {table: orders, function: max, column: amount}
+tests: [{range: {max: 100}}]
+refresh: on_load
+---
+tag: item
+last: {table: orders, column: item}
+refresh: manual
+text: code
+";
+
+fn sell(shop: &mut Shop, rows: &[&str]) -> Result<()> {
+    shop.sell(&Vec::from_iter(rows.iter().map(|row| (*row).to_owned())))
+}
+
+/// Waits until no tag is being refreshed, and returns the names and causes of the stale ones.
+fn stale(shop: &Shop) -> Result<String> {
+    wait_until("no tag is being refreshed", || {
+        let listed = shop.client().ask(&["tag", "list"])?;
+        let tags = listed["tags"].as_array().context("no tags")?;
+        if tags.iter().any(|tag| tag["stale"]["refreshing"] == true) {
+            return Ok(Err(listed.to_string()));
+        }
+        let stale = tags.iter().filter_map(|tag| {
+            let (name, cause) = tag["name"].as_str().zip(tag["stale"]["cause"].as_str())?;
+            Some(format!("{name}: {cause}"))
+        });
+        Ok(Ok(Vec::from_iter(stale).join(", ")))
+    })
+}
+
+fn count(shop: &Shop, expr: &str) -> Result<Value> {
+    shop.client().ask(&["count", expr, "--linearizable"])
+}
+
+fn high(shop: &Shop) -> Result<Value> {
+    Ok(count(shop, "tier = 'high'")?["count"].clone())
+}
+
+#[test]
+fn tags_follow_their_data() -> Result<()> {
+    let mut shop = Shop::start(TAGS)?;
+    sell(&mut shop, &["a,2026-01-01,soap,6", "b,2026-01-01,tea,5"])?;
+    shop.client().ask(&["tag", "run", "item"])?;
+    assert_eq!((stale(&shop)?.as_str(), high(&shop)?), ("", json!(0)));
+
+    // A new leader finds the change, and a failed test keeps the last version.
+    sell(&mut shop, &["c,2026-01-02,gold,500"])?;
+    shop.server.process().stop()?;
+    shop.server.restart()?;
+    assert_eq!(stale(&shop)?, "capped: data, item: data");
+    assert_eq!(high(&shop)?, 1);
+    let warned = count(&shop, "capped > 0 AND item IS NOT NULL")?;
+    let warning = "tag `capped` is out of date and could not be refreshed: see `tagma tag show \
+                   capped`";
+    assert_eq!(
+        (&warned["count"], &warned["warnings"]),
+        (&json!(2), &json!([warning]))
+    );
+
+    let loads = shop.client().ask(&["load", "list"])?;
+    let loads = loads["loads"].as_array().context("no loads")?.iter();
+    let last = loads.filter_map(|load| load["id"].as_u64()).max();
+    let last = last.context("no load")?.to_string();
+    shop.client().ask(&["load", "undo", &last])?;
+    assert_eq!(
+        (stale(&shop)?.as_str(), high(&shop)?),
+        ("item: data", json!(0))
+    );
+
+    let merge = ["identity", "merge", "phone:a", "phone:b"];
+    shop.client().ask(&merge)?;
+    assert_eq!(
+        (stale(&shop)?.as_str(), high(&shop)?),
+        ("item: data", json!(1))
+    );
+
+    // Labels change no values: nothing becomes stale, and a run skips the tag.
+    let labels = "value: low}]\nvalues: [{value: low, display: {zh: 低}}]";
+    shop.apply(&TAGS.replace("value: low}]", labels))?;
+    let shown = shop.show("tier")?;
+    let values =
+        json!([{"value": "low", "display": {"zh": "低"}}, {"value": "high", "display": {}}]);
+    assert_eq!(shown["tag"]["values"], values);
+    ensure!(shown["tag"]["stale"].is_null(), "{shown}");
+    shop.client().ask(&["tag", "run"])?;
+    let reused = &shop.show("tier")?["versions"][0]["reused_from"];
+    assert_eq!(*reused, shown["versions"][0]["version"]);
+
+    let tgi = shop.client().ask(&["tgi", "tier = 'high'"])?.to_string();
+    ensure!(tgi.contains("spent") && !tgi.contains("item"), "{tgi}");
+    Ok(())
+}
+
+#[test]
+fn a_histogram_has_round_bins_and_an_exact_sum() -> Result<()> {
+    let mut shop = Shop::start("")?;
+    let mut rows = Vec::from_iter((1..=200).map(|n| format!("p{n},2026-01-01,soap,{n}")));
+    rows.extend(["x", "y"].map(|id| format!("{id},2026-01-01,gold,9000000000000000000")));
+    shop.sell(&rows)?;
+    shop.apply(
+        "tag: largest\naggregate: {table: orders, function: max, column: amount}\n---\n\
+         tag: tenth\nkind: decimal(9,2)\nsql: SELECT oneid, CAST(max(amount) * 0.1 AS \
+         DECIMAL(9, 2)) AS value FROM orders WHERE item = 'soap' GROUP BY oneid",
+    )?;
+    shop.client().ask(&["tag", "run"])?;
+    let histogram = |arguments: &[&str]| -> Result<(Value, Vec<u64>)> {
+        let arguments = [&["distribution", "--histogram", "--limit", "0"], arguments].concat();
+        let found = &shop.client().ask(&arguments)?["tags"][0];
+        let groups = found["groups"].as_array().context("no groups")?.iter();
+        let counts = groups.filter_map(|group| group["count"].as_u64());
+        Ok((found["summary"].clone(), counts.collect()))
+    };
+    let (summary, counts) = histogram(&["largest"])?;
+    assert_eq!(summary["sum"], "18000000000000020100");
+    assert_eq!(counts[..5], [49, 50, 50, 50, 1]);
+    assert_eq!((counts.last(), counts.iter().sum()), (Some(&2), 202));
+
+    let (summary, counts) = histogram(&["tenth", "--in", "largest <= 100"])?;
+    let expected = json!({"sum": "505.00", "mean": "5.0500", "min": "0.10", "max": "10.00"});
+    assert_eq!(summary, expected);
+    assert_eq!(counts, [&[4][..], &[5; 19], &[1]].concat());
+    Ok(())
+}
