@@ -83,7 +83,7 @@ test.each(languages)(
     expect(shown).toEqual((await cliNumbers(name)).slice(0, shown.length));
     expect([shown[0], ...shown.slice(2)]).toEqual([covered, ...values]);
     const preference = { ...treatments, column: "project", top: 3 };
-    expect(await storedTag(name)).toMatchObject({ kind: "set", schedule: "0 3 * * *", preference });
+    expect(await storedTag(name)).toMatchObject({ kind: "set", refresh: "on_load", preference });
 
     await page.getByRole("link", { name: common("edit"), exact: true }).click();
     expect(await page.getByRole("radio", { name: t("method.preference") }).isChecked()).toBe(true);
@@ -92,7 +92,7 @@ test.each(languages)(
       .toContain(TREATMENT[language]);
     expect(await token(tab, c("field.column")).textContent()).toBe(PROJECT[language]);
     expect(await page.getByRole("textbox", { name: t("preference.top") }).inputValue()).toBe("3");
-    expect(await page.locator("input[type=time]").inputValue()).toBe("03:00");
+    expect(await page.getByRole("checkbox", { name: t("refresh") }).isChecked()).toBe(true);
   },
 );
 
@@ -176,7 +176,7 @@ test.each(languages)("RFM thresholds are dragged on their histograms (%s)", asyn
   await button(tab, t("confirm")).click();
   await pageNumbers(tab);
   expect((await storedTag(name))?.rfm).toMatchObject({ recency, frequency: "2" });
-  expect((await cliNumbers(name)).slice(2)).toEqual(classes.toSorted((a, b) => b - a));
+  expect((await cliNumbers(name)).slice(2)).toEqual(classes);
 });
 
 test("an incomplete template says what is missing, and its tiers equal the CLI's", async () => {

@@ -10,7 +10,7 @@ import {
 import { paths } from "../src/app/paths";
 import { useT } from "../src/features/tag-detail/texts";
 import { useCommon } from "../src/i18n";
-import { api, count, HOSTILE, languages, open, scope, type Tab } from "./harness";
+import { api, cli, count, HOSTILE, languages, open, scope, type Tab } from "./harness";
 import { expectExact, hostileTag } from "./harness/people";
 import {
   cliNumbers,
@@ -46,6 +46,20 @@ test("a marketer with a row scope sees only that store's people", async () => {
   expect(withValue).toBe(await count(`city IS NOT NULL AND ${scope}`));
   expect(withValue + without).toBe(await count(scope));
   expect(await button(tab, useT.in("zh")("run")).count()).toBe(0);
+});
+
+test("a number tag's total and mean are those of the people in the row scope", async () => {
+  const tab = await open({ user: "scoped", path: paths.tag("frequency") });
+  const sql = `SELECT sum(frequency) AS total, count(frequency) AS people FROM people WHERE ${scope}`;
+  const [row] = (await cli<{ rows: { total: string; people: number }[] }>("sql", sql)).rows;
+  const figure = async (key: string) =>
+    (await tab.page.locator(`[data-figure=${key}] dd`).textContent())?.replaceAll(",", "");
+  expect(await figure("sum")).toBe(String(row?.total));
+  expect(Number(await figure("mean"))).toBeCloseTo(Number(row?.total) / Number(row?.people), 2);
+  const [withValue, , ...bins] = await pageNumbers(tab);
+  expect(withValue).toBe(row?.people);
+  expect(bins.length).toBeGreaterThan(5);
+  expect(await tab.axe()).toEqual([]);
 });
 
 test.each(languages)("a tag is run, fails its test, and is rolled back (%s)", async (language) => {

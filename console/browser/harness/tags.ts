@@ -37,15 +37,24 @@ export async function publishTag(tag: string, keys: TagDocument): Promise<void> 
 
 /** The numbers that a tag's page must show: with a value, without one, and then per value. */
 export async function cliNumbers(tag: string): Promise<number[]> {
-  type Counted = { with_value: number; without_value: number; groups: { count: number }[] };
-  const [found] = (await cli<{ tags: Counted[] }>("distribution", tag)).tags;
+  type Group = { value: string; count: number };
+  type Counted = { with_value: number; without_value: number; groups: Group[] };
+  const flags = ["--histogram", "--limit", "0"];
+  const [found] = (await cli<{ tags: Counted[] }>("distribution", tag, ...flags)).tags;
   if (!found) return expect.unreachable(tag);
-  return [found.with_value, found.without_value, ...found.groups.map(({ count }) => count)];
+  const [listed] = (await api(TagService).list({ names: [tag] })).tags;
+  const order = listed?.values.map(({ value }) => value) ?? [];
+  const rank = ({ value }: Group) => (order.includes(value) ? order.indexOf(value) : order.length);
+  const groups = found.groups.toSorted((a, b) => rank(a) - rank(b));
+  return [found.with_value, found.without_value, ...groups.map(({ count }) => count)];
 }
 
 /** The numbers of a tag's page, once its first version is shown. */
 export async function pageNumbers(tab: Tab): Promise<number[]> {
   await tab.page.locator("[data-coverage]").waitFor();
   await tab.settled();
+  // A histogram has its numbers in its table.
+  const toTable = tab.page.locator("[data-histogram] button:has(.lucide-table-2)");
+  if ((await toTable.count()) > 0) await toTable.click();
   return await countsIn(tab.page.getByRole("main"));
 }

@@ -55,6 +55,8 @@ export const en = {
   "picker.lists": "Lists",
   "picker.more": "More",
   "picker.uncategorized": "Uncategorized",
+  "picker.updating": "Updating",
+  "picker.stale": "Out of date",
   "picker.unpublished": "Not computed",
   "picker.noMatch": "Nothing matches “{{search}}”",
   "picker.nothing": "Nothing here yet",

@@ -1,5 +1,7 @@
 // Cards as sentences.
 import { FunnelMode } from "@/api/gen/tagma/segment/v1/expression_pb";
+import { isCodeColumn } from "@/features/tags/codes";
+import { isCode as isCodeTag } from "@/features/tags/values";
 import { isTime, OPERATORS, POSITIVE } from "./model/operators";
 import type {
   Card,
@@ -87,11 +89,33 @@ export function listWords({ t, f }: Vocabulary, values: string[]): string {
     : shown;
 }
 
-function operandWords(v: Vocabulary, { op, type, values, unit = "day" }: Test): string {
+/** Values of a tag by their labels, in the tag's order. */
+export function choiceWords(v: Vocabulary, values: string[], tag = ""): string {
+  const sorted = v.values.sorted(tag, values, (value) => value);
+  return listWords(
+    v,
+    sorted.map((value) => v.values.label(tag, value)),
+  );
+}
+
+/** What a test applies to. */
+interface Subject {
+  words: string;
+  tag?: string;
+  /** Its numbers get no thousands separators. */
+  isCode?: boolean;
+}
+
+function operandWords(
+  v: Vocabulary,
+  subject: Subject,
+  { op, type, values, unit = "day" }: Test,
+): string {
   const { input } = OPERATORS[op];
-  const shown = (value = "") => (type === "number" ? v.f.number(value) : value) || BLANK;
+  const isAmount = type === "number" && !subject.isCode;
+  const shown = (value = "") => (isAmount ? v.f.number(value) : value) || BLANK;
   if (input === "none") return "";
-  if (input === "choices") return listWords(v, values) || BLANK;
+  if (input === "choices") return choiceWords(v, values, subject.tag) || BLANK;
   if (input === "parts")
     return (
       listWords(
@@ -105,9 +129,9 @@ function operandWords(v: Vocabulary, { op, type, values, unit = "day" }: Test): 
   return shown(values[0]);
 }
 
-function testWords(v: Vocabulary, subject: string, test: Test): string {
+function testWords(v: Vocabulary, subject: Subject, test: Test): string {
   const op = operatorWords(v.t, test.op, test.type);
-  return `${subject} ${v.t(testFrame(test.op), { op, value: operandWords(v, test) })}`.trim();
+  return `${subject.words} ${v.t(testFrame(test.op), { op, value: operandWords(v, subject, test) })}`.trim();
 }
 
 export function windowKindWords(t: T, window: TimeWindow): string {
@@ -140,9 +164,10 @@ export function eventsWords(
 }
 
 export function rowsWords(v: Vocabulary, rows: RowSelection, withTable = true): string {
-  const filters = rows.filters.map(({ column, test }) =>
-    testWords(v, columnName(v, rows.table, column), test),
-  );
+  const filters = rows.filters.map(({ column, test }) => {
+    const isCode = isCodeColumn(v.tables.get(rows.table), column);
+    return testWords(v, { words: columnName(v, rows.table, column), isCode }, test);
+  });
   const events = eventsWords(v, rows, withTable);
   return filters.length
     ? v.t("filtered", { rows: events, filters: filters.join(` ${v.t(rows.match)} `) })
@@ -165,7 +190,10 @@ function eventWords(v: Vocabulary, { did, rows, window, having }: EventCard): st
   return v.t("card.event", {
     verb: verbWords(v, rows.table, did),
     rows: rowsWords(v, rows),
-    having: did && having ? testWords(v, measureWords(v, rows.table, having), having.test) : "",
+    having:
+      did && having
+        ? testWords(v, { words: measureWords(v, rows.table, having) }, having.test)
+        : "",
     window: windowWords(v.t, window),
   });
 }
@@ -211,7 +239,9 @@ function ownWords(v: Vocabulary, card: Card, printed: Printed): string {
       const subject = card.version
         ? t("words.inVersion", { tag, version: versionWords(v, card.version) })
         : tag;
-      const words = testWords(v, subject, card.test);
+      const known = v.tags.get(card.tag);
+      const isCode = known && isCodeTag(known);
+      const words = testWords(v, { words: subject, tag: card.tag, isCode }, card.test);
       return card.includeMissing && POSITIVE[card.test.op]
         ? t("words.orMissing", { words })
         : words;

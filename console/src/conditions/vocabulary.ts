@@ -9,6 +9,7 @@ import {
 } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import type { KeptList } from "@/api/gen/tagma/segment/v1/list_service_pb";
 import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
+import { type TagValues, useTagValues } from "@/features/tags/values";
 import { type Language, useLanguage } from "@/i18n";
 import { type Formats, useFormat } from "@/i18n/format";
 import { type FieldKind, fieldKind } from "./model/operators";
@@ -25,6 +26,7 @@ export interface Vocabulary {
   tables: Map<string, Table>;
   segments: Map<string, Segment>;
   lists: Map<string, KeptList>;
+  values: TagValues;
 }
 
 const indexes = new WeakMap<object, Map<string, unknown>>();
@@ -42,6 +44,7 @@ function byName<V extends { name: string }>(
 export function useVocabulary(): Vocabulary {
   const [t, f, language] = [useT(), useFormat(), useLanguage()];
   const [tags, tables, segments, lists] = [useTags(), useTables(), useSegments(), useLists()];
+  const values = useTagValues();
   const loading = tags.isPending || tables.isPending;
   const error = tags.error ?? tables.error;
   return useMemo(
@@ -55,8 +58,9 @@ export function useVocabulary(): Vocabulary {
       tables: byName(tables.data?.tables, (table) => table.kind !== "reference"),
       segments: byName(segments.data?.segments),
       lists: byName(lists.data?.lists),
+      values,
     }),
-    [t, f, language, loading, error, tags.data, tables.data, segments.data, lists.data],
+    [t, f, language, loading, error, tags.data, tables.data, segments.data, lists.data, values],
   );
 }
 

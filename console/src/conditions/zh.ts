@@ -57,6 +57,8 @@ export const zh: Translation<typeof en> = {
   "picker.lists": "名单",
   "picker.more": "更多",
   "picker.uncategorized": "未分类",
+  "picker.updating": "更新中",
+  "picker.stale": "待更新",
   "picker.unpublished": "未计算",
   "picker.noMatch": "没有与“{{search}}”匹配的结果",
   "picker.nothing": "暂无内容",

@@ -6,7 +6,7 @@ import { useRead } from "@/api";
 import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { matches } from "@/ui/pinyin";
 import { TYPING_PAUSE_MS } from "../context";
-import { listWords } from "../sentences";
+import { choiceWords } from "../sentences";
 import { useVocabulary } from "../vocabulary";
 import classes from "./Inputs.module.css";
 import { type Option, OptionList } from "./OptionList";
@@ -23,6 +23,8 @@ interface Props {
 
 const SUGGESTIONS = 200;
 
+const tagOf = (source?: ValueSource) => (source && "tag" in source ? source.tag : "");
+
 export const toggled = (values: string[], value: string) =>
   values.includes(value) ? values.filter((each) => each !== value) : [...values, value];
 
@@ -33,7 +35,7 @@ export function ValuesInput(props: Props) {
     <TokenPanel
       label={v.t("field.values")}
       tone="value"
-      text={listWords(v, values) || v.t("choose.values")}
+      text={choiceWords(v, values, tagOf(props.source)) || v.t("choose.values")}
       unfilled={values.length === 0}
     >
       {(close) => <ValueList {...props} onDone={close} />}
@@ -57,7 +59,8 @@ function useSuggestions(source: ValueSource | undefined, search: string) {
 }
 
 function ValueList({ source, values, onChange, onDone }: Props & { onDone(): void }) {
-  const { t, f } = useVocabulary();
+  const { t, f, tags, values: shown } = useVocabulary();
+  const tag = tagOf(source);
   const [search, setSearch] = useState("");
   // Values that were chosen stay listed when they are unchecked, so that no row moves under the pointer.
   const [initial] = useState(values);
@@ -76,19 +79,23 @@ function ValueList({ source, values, onChange, onDone }: Props & { onDone(): voi
     ]),
   );
   const unlisted = [...initial, ...values].filter((value) => !people.has(value));
-  const listed = [...new Set([...unlisted, ...people.keys()])].filter((value) =>
-    matches(typed, value),
-  );
+  // A value of the tag's definition can be chosen before any person has it.
+  const defined = tags.get(tag)?.values.map(({ value }) => value) ?? [];
+  const all = [...new Set([...unlisted, ...people.keys(), ...defined])];
+  const listed = shown
+    .sorted(tag, all, (value) => value)
+    .filter((value) => matches(typed, value, shown.label(tag, value)));
+  const isTyped = (value: string) => value === typed || shown.label(tag, value) === typed;
   const options: (Option & { values: string[] })[] = listed
-    .sort((a, b) => Number(b === typed) - Number(a === typed))
+    .sort((a, b) => Number(isTyped(b)) - Number(isTyped(a)))
     .map((value) => ({
       key: `value ${value}`,
-      label: value || t("values.empty"),
+      label: shown.label(tag, value) || t("values.empty"),
       note: people.has(value) ? f.compact(people.get(value)) : undefined,
       checked: values.includes(value),
       values: toggled(values, value),
     }));
-  if (typed && !loading && !listed.includes(typed)) {
+  if (typed && !loading && !listed.some(isTyped)) {
     // A pasted list of values can be added in one step.
     const parts = typed
       .split(/[,，、\t]/)

@@ -5,12 +5,14 @@ import { useDebouncedValue } from "@mantine/hooks";
 import { memo, useMemo, useState } from "react";
 import { useRead } from "@/api";
 import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
+import { labeledValues } from "@/features/tags/values";
 import { TYPING_PAUSE_MS, useActions } from "../context";
 import type { Dragged } from "../DragScope";
 import { OptionList, type RowProps } from "../inputs/OptionList";
 import { isExact, searchOptions } from "../inputs/SearchableList";
 import { useDescriptions, useVocabulary } from "../vocabulary";
 import {
+  columnEntries,
   type Entry,
   eventEntries,
   kindEntries,
@@ -61,18 +63,27 @@ export const Picker = memo(function Picker({ group, onPicked, palette }: Props) 
     const lower = typed.toLowerCase();
     const under = (section: string, list: Entry[]) =>
       searchOptions(list, typed).map((entry) => ({ ...entry, section }));
-    const suggested = (values.data?.values ?? []).filter(({ value }) =>
+    const stored = (values.data?.values ?? []).filter(({ value }) =>
       value.toLowerCase().includes(lower),
     );
+    const labeled = labeledValues(v.tags.values(), typed).filter(
+      (each) => !stored.some(({ tag, value }) => tag === each.tag && value === each.value),
+    );
+    const isTyped = ({ tag, value }: (typeof labeled)[number]) =>
+      [value, v.values.label(tag, value)].some((text) => text.toLowerCase() === lower);
+    const suggested = [...stored, ...labeled]
+      .sort((a, b) => Number(isTyped(b)) - Number(isTyped(a)))
+      .slice(0, VALUES_SHOWN);
     const exact = (entry: Entry) => isExact(entry, typed);
     const tags = under(v.t("picker.tags"), entries.tags);
     const events = searchOptions(entries.events, typed);
     const sections = [
       { exact: tags.some(exact), list: tags },
-      { exact: suggested[0]?.value.toLowerCase() === lower, list: valueEntries(v, suggested) },
+      { exact: suggested.some(isTyped), list: valueEntries(v, suggested) },
       { exact: events.some(exact), list: events },
       { exact: false, list: searchOptions(entries.audiences, typed) },
       { exact: false, list: under(v.t("picker.more"), entries.more) },
+      { exact: false, list: searchOptions(columnEntries(v), typed) },
     ];
     // Enter takes the first entry, so a section with an exact match comes first.
     return sections.sort((a, b) => Number(b.exact) - Number(a.exact)).flatMap(({ list }) => list);

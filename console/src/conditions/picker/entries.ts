@@ -20,7 +20,6 @@ import {
   Zap,
 } from "lucide-react";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
-import type { SuggestedValue } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { FunnelMode } from "@/api/gen/tagma/segment/v1/expression_pb";
 import type { Searchable } from "../inputs/SearchableList";
 import { emptyGroup } from "../model/fromTree";
@@ -70,7 +69,9 @@ export function tagEntries({
         aliases: [tag.name, ...Object.values(tag.display)],
         section: tag.category.split("/")[0] || t("picker.uncategorized"),
         icon: KIND_ICONS[kind],
-        note: tag.newest ? undefined : t("picker.unpublished"),
+        note: tag.newest
+          ? tag.stale && t(tag.stale.refreshing ? "picker.updating" : "picker.stale")
+          : t("picker.unpublished"),
         title: [`${f.name(tag)} (${tag.name})`, tag.description].filter(Boolean).join("\n"),
         tag: tag.name,
         kind,
@@ -83,15 +84,18 @@ export function tagEntries({
     });
 }
 
-export function valueEntries(v: Vocabulary, values: SuggestedValue[]): Entry[] {
+export function valueEntries(
+  v: Vocabulary,
+  values: { tag: string; value: string; people?: bigint }[],
+): Entry[] {
   return values.map(({ tag, value, people }) => {
     const isSet = tagKind(v, tag) === "set";
     return {
       key: `value ${tag} ${value}`,
-      label: `${tagName(v, tag)} = ${value}`,
+      label: `${tagName(v, tag)} = ${v.values.label(tag, value)}`,
       section: v.t("picker.values"),
       icon: isSet ? Layers : TagIcon,
-      note: v.f.compact(people),
+      note: people === undefined ? undefined : v.f.compact(people),
       create: () => tagCard(tag, { op: isSet ? "hasAny" : "in", type: "text", values: [value] }),
     };
   });
@@ -161,6 +165,34 @@ export function eventEntries(v: Vocabulary, described: Descriptions | undefined)
     });
     return { ...option, create };
   });
+}
+
+/** The columns of orders and events. Each starts a card with a filter on that column. */
+export function columnEntries(v: Vocabulary): Entry[] {
+  const tables = [...v.tables.values()].filter(({ kind }) => kind === "events" || kind === "keyed");
+  return tables.flatMap((table) =>
+    table.columns
+      .filter(({ name }) => name !== table.time && name !== table.event)
+      .map((column) => {
+        const kind = fieldKind(column.type);
+        const filter = () => ({ id: nodeId(), column: column.name, test: defaultTest(kind) });
+        const create = (): Card => ({
+          id: nodeId(),
+          kind: "event",
+          did: true,
+          rows: { ...emptyRows(table.name), filters: [filter()] },
+          window: table.time ? lastDays(30) : { kind: "all" },
+        });
+        return {
+          key: `column ${table.name} ${column.name}`,
+          label: v.f.name(column),
+          section: v.f.name(table),
+          aliases: [column.name, ...Object.values(column.display)],
+          icon: KIND_ICONS[kind],
+          create,
+        };
+      }),
+  );
 }
 
 export function referenceEntries({

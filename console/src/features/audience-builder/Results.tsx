@@ -17,6 +17,7 @@ import { allNodes } from "@/conditions/model/walk";
 import { waterfall } from "@/conditions/model/waterfall";
 import { clauseWords, nodeWords } from "@/conditions/sentences";
 import { useVocabulary } from "@/conditions/vocabulary";
+import { StaleTags } from "@/features/tags/StaleTags";
 import { useCommon } from "@/i18n";
 import { useErrorText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
@@ -126,6 +127,7 @@ function Total({ people, total, problem, children }: TotalProps) {
       </VisuallyHidden>
       <ErrorNotice error={total.error} onRetry={total.refetch} />
       {children}
+      <StaleTags people={people} />
       <Button
         variant="default"
         mt={4}

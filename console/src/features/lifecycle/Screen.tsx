@@ -26,7 +26,7 @@ import { useT } from "./texts";
 export default function Screen() {
   const [t, f, query, [chosen]] = [useT(), useFormat(), useTags(), useFragment("tag")];
   const tags = (query.data?.tags ?? []).filter(
-    ({ kind, newest }) => newest && (kind === "category" || kind === "bool"),
+    ({ kind, newest, text }) => newest && !text && (kind === "category" || kind === "bool"),
   );
   const tag =
     tags.find(({ name }) => name === chosen) ??

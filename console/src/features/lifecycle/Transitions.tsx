@@ -8,6 +8,7 @@ import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { useFragment } from "@/app/navigation";
 import { HeatCell, HeatTable } from "@/charts/HeatTable";
 import { Sankey, seriesColor } from "@/charts/Sankey";
+import { useTagValues } from "@/features/tags/values";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { Empty } from "@/ui/Empty";
@@ -24,8 +25,10 @@ const SIDES = ["from", "to"] as const;
 
 function useLayers({ tag, matrix }: Props, cells = matrix.cells) {
   const [t, f, common] = [useT(), useFormat(), useCommon()];
+  const shown = useTagValues();
+  const ordered = shown.sorted(tag.name, matrix.values, (value) => value);
   const nameOf = (value?: string) =>
-    value === undefined ? common("noValue") : f.value(tag.kind, value);
+    value === undefined ? common("noValue") : shown.text(tag.name, value);
   /** The people with one value in the earlier or the later version. */
   function layer(side: (typeof SIDES)[number], value?: string) {
     const own = cells.filter((cell) => cell[`${side}Value`] === value);
@@ -42,10 +45,10 @@ function useLayers({ tag, matrix }: Props, cells = matrix.cells) {
   return {
     nameOf,
     layer,
-    values: [...matrix.values, undefined].filter((value) =>
+    values: [...ordered, undefined].filter((value) =>
       SIDES.some((side) => layer(side, value).count),
     ),
-    indexOf: (value?: string) => (value === undefined ? -1 : matrix.values.indexOf(value)),
+    indexOf: (value?: string) => (value === undefined ? -1 : ordered.indexOf(value)),
     peopleOf: ({ fromValue, toValue, count, segment }: TransitionCell) => ({
       count,
       people: { expr: segment },

@@ -47,6 +47,7 @@ export function SaveDialog({ spec, found, people, size, onClose }: Props) {
       level: "business",
       lookalike: { source, tags, model: spec.model, include_source: spec.includeSource },
       schedule: "0 5 * * *",
+      refresh: "on_load",
     },
     { segment: name, display: { [language]: display.trim() }, expr: `top("${tag}", n => ${size})` },
   ].map((keys) => ({ json: JSON.stringify({ ...keys, ...shared }), revision: 0n }));

@@ -5,6 +5,7 @@ import type {
   LookalikeSpecSchema,
 } from "@/api/gen/tagma/insight/v1/lookalike_service_pb";
 import type { Formats } from "@/i18n/format";
+import type { TagValues } from "../tags/values";
 
 export type Spec = MessageInitShape<typeof LookalikeSpecSchema>;
 
@@ -32,8 +33,9 @@ export function verdict(auc: number) {
   return auc >= 0.58 ? "some" : "none";
 }
 
-export function featureValue(f: Formats, kind: string, { value, above, atMost }: LookalikeFeature) {
-  if (value !== undefined) return f.value(kind, value);
-  const ends = [above && `> ${f.value(kind, above)}`, atMost && `≤ ${f.value(kind, atMost)}`];
+export function featureValue(f: Formats, { text }: TagValues, feature: LookalikeFeature) {
+  const { tag, value, above, atMost } = feature;
+  if (value !== undefined) return text(tag, value);
+  const ends = [above && `> ${text(tag, above)}`, atMost && `≤ ${text(tag, atMost)}`];
   return f.list(ends.filter((end): end is string => Boolean(end)));
 }

@@ -7,6 +7,7 @@ import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { notify } from "@/ui/notify";
+import { useTagValues } from "../tags/values";
 import { useT } from "./texts";
 import { ValueField } from "./ValueField";
 
@@ -33,6 +34,7 @@ export function ChangeDialog({
   onClose,
   children,
 }: Props) {
+  const shown = useTagValues();
   const [t, common, f] = [useT(), useCommon(), useFormat()];
   const [values, setValues] = useState(chosen ? [chosen] : []);
   const [expiry, setExpiry] = useState(tag.days ? "default" : "never");
@@ -55,7 +57,7 @@ export function ChangeDialog({
     <ConfirmDialog
       opened={opened}
       onClose={onClose}
-      title={chosen ? t("removeValue", { value: f.value(tag.kind, chosen) }) : f.name(tag)}
+      title={chosen ? t("removeValue", { value: shown.text(tag.name, chosen) }) : f.name(tag)}
       confirmLabel={remove ? t("remove") : common("save")}
       danger={remove}
       disabled={!target || (needsValue && values.length === 0) || (needsDate && !date)}

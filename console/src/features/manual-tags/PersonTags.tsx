@@ -14,19 +14,20 @@ import { useFormat } from "@/i18n/format";
 import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
+import { useTagValues } from "../tags/values";
 import { ChangeDialog } from "./ChangeDialog";
 import { useT } from "./texts";
 
 const PAST = ["expired", "replaced", "removed"] as const;
 
-function Change({ kind, change }: { kind: string; change: ManualChange }) {
-  const [t, f] = [useT(), useFormat()];
+function Change({ tag, change }: { tag: string; change: ManualChange }) {
+  const [t, f, values] = [useT(), useFormat(), useTagValues()];
   const past = PAST.find((state) => state === change.state);
   const until = change.expiresUnixUs && t("until", { time: f.time(change.expiresUnixUs) });
   return (
     <Box flex={1} miw={0} style={{ overflowWrap: "anywhere" }}>
       <Group gap="xs">
-        {change.value && <Text fw={past ? 400 : 600}>{f.value(kind, change.value)}</Text>}
+        {change.value && <Text fw={past ? 400 : 600}>{values.text(tag, change.value)}</Text>}
         {past && <Badge color="gray">{t(`state.${past}`)}</Badge>}
       </Group>
       <Text size="xs">{change.note}</Text>
@@ -39,6 +40,7 @@ function Change({ kind, change }: { kind: string; change: ManualChange }) {
 
 function TagCard({ tag, person }: { tag: ManualTag; person: string }) {
   const [t, common, f, maySet] = [useT(), useCommon(), useFormat(), useSession().can("set_tags")];
+  const values = useTagValues();
   const [editing, setEditing] = useState<{ remove: boolean; chosen?: string }>();
   const current = tag.changes.filter(({ state }) => state === "current");
   const earlier = tag.changes.filter(({ state }) => state !== "current");
@@ -53,11 +55,11 @@ function TagCard({ tag, person }: { tag: ManualTag; person: string }) {
         {current.length === 0 && <Text c="dimmed">{common("noValue")}</Text>}
         {current.map((change) => (
           <Group key={change.value} wrap="nowrap">
-            <Change kind={tag.kind} change={change} />
+            <Change tag={tag.name} change={change} />
             {maySet && (
               <Button
                 variant="subtle"
-                aria-label={t("removeValue", { value: f.value(tag.kind, change.value) })}
+                aria-label={t("removeValue", { value: values.text(tag.name, change.value) })}
                 onClick={() => setEditing({ remove: true, chosen: change.value })}
               >
                 {t("remove")}
@@ -72,7 +74,7 @@ function TagCard({ tag, person }: { tag: ManualTag; person: string }) {
               {earlier.map((change) => (
                 <Change
                   key={`${change.timeUnixUs} ${change.value}`}
-                  kind={tag.kind}
+                  tag={tag.name}
                   change={change}
                 />
               ))}

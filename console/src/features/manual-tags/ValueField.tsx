@@ -1,7 +1,7 @@
 // The input for a manual tag's value, by its kind and its allowed values.
 import { Chip, Group, Input, MultiSelect, Select, TagsInput, TextInput } from "@mantine/core";
 import type { ManualTag } from "@/api/gen/tagma/tag/v1/manual_tag_service_pb";
-import { useFormat } from "@/i18n/format";
+import { useTagValues } from "../tags/values";
 import { useT } from "./texts";
 
 /** Up to this many choices are shown at once, so that each takes one tap. */
@@ -14,9 +14,11 @@ interface Props {
 }
 
 export function ValueField({ tag, values, onChange }: Props) {
-  const [label, f, isSet] = [useT()("value"), useFormat(), tag.kind === "set"];
+  const [label, shown, isSet] = [useT()("value"), useTagValues(), tag.kind === "set"];
   const allowed = tag.kind === "bool" && tag.values.length === 0 ? ["true", "false"] : tag.values;
-  const data = allowed.map((value) => ({ value, label: f.value(tag.kind, value) }));
+  const data = shown
+    .sorted(tag.name, allowed, (value) => value)
+    .map((value) => ({ value, label: shown.text(tag.name, value) }));
   const setOne = (value: string | null) => onChange(value ? [value] : []);
   if (data.length > CHIPS_MAX) {
     return isSet ? (

@@ -15,8 +15,8 @@ import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
 import { PeopleCount } from "@/ui/PeopleCount";
 import { Section } from "@/ui/Section";
-import { groupLabel } from "../people-panel/groups";
 import { filterOptions } from "../people-panel/options";
+import { useTagValues } from "../tags/values";
 import { useT } from "./texts";
 
 const AUDIENCES_MAX = 16;
@@ -123,7 +123,7 @@ export function Analysis({ name }: { name: string }) {
 }
 
 function Traits({ found }: { found: AnalyzePartnerResponse }) {
-  const [t, f] = [useT(), useFormat()];
+  const [t, f, shown] = [useT(), useFormat(), useTagValues()];
   const tagOf = ({ tag }: ValueTgi) =>
     found.tags.find(({ name }) => name === tag) ?? { name: tag, kind: "" };
   return (
@@ -147,7 +147,7 @@ function Traits({ found }: { found: AnalyzePartnerResponse }) {
           {
             key: "value",
             header: t("value"),
-            cell: (row) => groupLabel(f, tagOf(row).kind, row.group),
+            cell: (row) => shown.group(tagOf(row).name, row.group),
           },
           {
             key: "people",

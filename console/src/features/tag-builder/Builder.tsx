@@ -23,6 +23,7 @@ import { usePublish } from "./publish";
 import { SettingsSection } from "./SettingsSection";
 import { TestsSection } from "./TestsSection";
 import { useT } from "./texts";
+import { ValuesSection } from "./ValuesSection";
 
 interface Props extends FormProps {
   /** The newest stored version of the tag that is being edited. */
@@ -110,6 +111,13 @@ export function Builder({ form, onChange, saved, notice, onDiscard }: Props) {
               computed={form.method !== "manual"}
               nameGap={attempted || nameProblem !== "title" ? nameProblem : undefined}
               onChange={(next) => onChange({ ...form, settings: next })}
+            />
+            <ValuesSection
+              form={form}
+              onChange={onChange}
+              preview={
+                preview.query.data?.form.method === form.method ? preview.query.data : undefined
+              }
             />
             <TestsSection
               tests={settings.tests}

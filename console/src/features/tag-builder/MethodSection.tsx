@@ -11,7 +11,7 @@ import {
   PenLine,
   Sigma,
 } from "lucide-react";
-import { lazy, Suspense } from "react";
+import { lazy, Suspense, useRef } from "react";
 import { useTables } from "@/api/catalog";
 import { useSession } from "@/api/session";
 import { ColumnSelect } from "@/conditions";
@@ -28,6 +28,7 @@ import { Field, type FormProps } from "./Field";
 import { METHODS, type Method, withMethod } from "./form";
 import { Layers } from "./Layers";
 import type { Preview } from "./preview";
+import { proposePurchases, withPurchases } from "./purchases";
 import { RfmForm } from "./RfmForm";
 import { useT } from "./texts";
 
@@ -124,6 +125,20 @@ function KindField({ form, onChange }: FormProps) {
 export function MethodSection({ form, onChange, preview }: FormProps & { preview?: Preview }) {
   const [t, session] = [useT(), useSession()];
   const Form = FORMS[form.method];
+  const tables = useTables().data?.tables ?? [];
+  // The proposal reads values from the server, so it applies only to a form that is still the same.
+  const latest = useRef(form);
+  latest.current = form;
+  async function choose(method: Method) {
+    const next = withMethod(form, method);
+    onChange(next);
+    if (method !== "rfm" || next.events.rows.table) return;
+    const purchases = await proposePurchases(tables);
+    // Without a request to the server, this runs before the form has been rendered again.
+    const now = latest.current === form ? next : latest.current;
+    if (purchases && now.method === "rfm" && !now.events.rows.table)
+      onChange(withPurchases(now, purchases));
+  }
   return (
     <Section title={t("method")}>
       <Stack gap="sm">
@@ -136,7 +151,7 @@ export function MethodSection({ form, onChange, preview }: FormProps & { preview
                   type="radio"
                   name="method"
                   checked={method === form.method}
-                  onChange={() => onChange(withMethod(form, method))}
+                  onChange={() => choose(method)}
                 />
                 <Icon size={16} />
                 {t(`method.${method}`)}

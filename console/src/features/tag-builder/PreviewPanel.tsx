@@ -1,18 +1,22 @@
 // What the form would compute: coverage, distribution and example people.
+
+import { create } from "@bufbuild/protobuf";
 import { Stack, Text, Title } from "@mantine/core";
+import type { GroupCounts } from "@/api/gen/tagma/insight/v1/insight_service_pb";
+import { TagSchema } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { anyOf, everybody } from "@/api/people";
-import { Link } from "@/app/navigation";
-import { paths } from "@/app/paths";
 import { toExpression } from "@/conditions";
-import { useCommon } from "@/i18n";
+import { useCommon, useLanguage } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { CodeBlock } from "@/ui/CodeBlock";
 import { Loaded } from "@/ui/Loaded";
 import { PeopleCount } from "@/ui/PeopleCount";
+import { PersonLink } from "@/ui/PersonLink";
 import { Warnings } from "@/ui/Warnings";
 import { ManualHint } from "../manual-tags/definition";
-import { groupLabel } from "../people-panel/groups";
+import { groupStart } from "../people-panel/groups";
 import { ValueBars, type ValueRow } from "../tags/ValueBars";
+import { tagValues } from "../tags/values";
 import classes from "./Builder.module.css";
 import type { TagForm } from "./form";
 import { type Gap, methodGaps } from "./gaps";
@@ -36,6 +40,10 @@ export function GapList({ gaps }: { gaps: Gap[] }) {
 function Result({ preview: { form, response }, current }: { preview: Preview; current: TagForm }) {
   const [t, common, f] = [useT(), useCommon(), useFormat()];
   const { kind, population, rules } = response;
+  // The tag as the form would save it.
+  const { name, display, text, values } = current.settings;
+  const draft = create(TagSchema, { name, display, kind, text, values });
+  const shown = tagValues(f, useLanguage(), () => draft);
   const layers = rules ? form.rules.layers : [];
   const conditions = layers.map(({ condition }) => toExpression(condition));
   const otherwise = rules ? current.rules.otherwise.trim() : "";
@@ -45,11 +53,6 @@ function Result({ preview: { form, response }, current }: { preview: Preview; cu
 
   function valueRows(): ValueRow[] {
     if (!rules) {
-      const rows = response.groups.map(({ group, counts }, index) => ({
-        key: String(index),
-        label: groupLabel(f, kind, group),
-        count: counts[0] ?? 0n,
-      }));
       // Tiers and classes read best in the order in which they are defined.
       const order =
         form.method === "rfm"
@@ -57,12 +60,18 @@ function Result({ preview: { form, response }, current }: { preview: Preview; cu
           : form.method === "aggregate"
             ? form.aggregate.bins.map(({ value }) => value)
             : [];
-      const rank = ({ label }: ValueRow) => order.findIndex((value) => value.trim() === label);
-      return rows.toSorted((a, b) => rank(a) - rank(b));
+      const start = ({ group }: GroupCounts) => groupStart(group);
+      const rank = (one: GroupCounts) => order.findIndex((value) => value.trim() === start(one));
+      const groups = response.groups.toSorted((a, b) => rank(a) - rank(b));
+      return shown.sorted(name, groups, start).map(({ group, counts }, index) => ({
+        key: String(index),
+        label: shown.group(name, group),
+        count: counts[0] ?? 0n,
+      }));
     }
     const rest = {
       key: "",
-      label: otherwise ? valueWords(f, kind, otherwise) : t("preview.unmatched"),
+      label: otherwise ? valueWords(f, kind, shown.label(name, otherwise)) : t("preview.unmatched"),
       count: rules.unmatched,
       people: { tree: unmatchedPeople(conditions) },
       muted: !otherwise,
@@ -70,7 +79,9 @@ function Result({ preview: { form, response }, current }: { preview: Preview; cu
     const assigned = layers.map(({ id, value }, index) => ({
       key: id,
       label:
-        unnamed(id) < 0 ? valueWords(f, kind, value) : t("layer", { position: unnamed(id) + 1 }),
+        unnamed(id) < 0
+          ? valueWords(f, kind, shown.label(name, value.trim()))
+          : t("layer", { position: unnamed(id) + 1 }),
       count: rules.rules[index]?.assigned ?? 0n,
       people: { tree: assignedPeople(conditions, index) },
     }));
@@ -131,10 +142,10 @@ function Result({ preview: { form, response }, current }: { preview: Preview; cu
           </Title>
           <ul className={classes.people}>
             {response.people.map(({ oneid, values }) => {
-              const text = f.list(values.map((value) => f.value(kind, value)));
+              const text = f.list(values.map((value) => shown.text(name, value)));
               return (
                 <li key={oneid}>
-                  <Link to={paths.person(oneid)}>{String(oneid)}</Link>
+                  <PersonLink oneid={oneid} />
                   <span title={text}>{text}</span>
                 </li>
               );

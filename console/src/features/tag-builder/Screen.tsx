@@ -3,6 +3,7 @@ import { Alert, Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Lock, SearchX } from "lucide-react";
 import { type ReactNode, useMemo, useState } from "react";
+import { useTables, useTags } from "@/api/catalog";
 import type { Document } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { useSession } from "@/api/session";
 import { Link, useFragment, useFragmentValue } from "@/app/navigation";
@@ -10,7 +11,7 @@ import { paths, withFragment } from "@/app/paths";
 import { useCommon } from "@/i18n";
 import { currentLanguage } from "@/i18n/language";
 import { Empty } from "@/ui/Empty";
-import { Loaded } from "@/ui/Loaded";
+import { Loaded, Loading } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
 import { mayCreateTags, mayManageTag } from "../tags/access";
 import { parseDocument, useTagDocument } from "../tags/document";
@@ -19,8 +20,9 @@ import { Builder } from "./Builder";
 import { readDraft } from "./draft";
 import type { TagForm } from "./form";
 import { asCopy, fromDocument } from "./fromDocument";
+import { proposePurchases, withPurchases } from "./purchases";
 import { serverSyntax } from "./syntax";
-import { newForm } from "./templates";
+import { newForm, withFreeName } from "./templates";
 import { useT } from "./texts";
 
 function Frame({ children }: { children: ReactNode }) {
@@ -60,11 +62,28 @@ function Draft({ initial, saved }: { initial: TagForm; saved?: Document }) {
 }
 
 function NewTag({ template, sql }: { template?: string; sql?: string }) {
-  const initial = useMemo((): TagForm => {
-    const form = newForm(currentLanguage(), template);
-    return sql === undefined ? form : { ...form, method: "sql", sql };
-  }, [template, sql]);
-  return <Draft initial={initial} />;
+  const [table, tables, tags] = [useFragmentValue("table"), useTables(), useTags()];
+  // Loaded once: the proposal must not change under the user, or when the tag is published.
+  const initial = useQuery({
+    queryKey: ["new tag", template, sql, table],
+    enabled: !template || !(tables.isPending || tags.isPending),
+    gcTime: 0,
+    async queryFn(): Promise<TagForm> {
+      const language = currentLanguage();
+      const taken = tags.data?.tags.map(({ name }) => name) ?? [];
+      const form = withFreeName(newForm(language, template), language, taken);
+      if (sql !== undefined) return { ...form, method: "sql", sql };
+      const purchases =
+        form.method === "rfm" && (await proposePurchases(tables.data?.tables ?? [], table));
+      return purchases ? withPurchases(form, purchases) : form;
+    },
+  });
+  if (initial.data) return <Draft initial={initial.data} />;
+  return (
+    <Frame>
+      <Loading height={320} />
+    </Frame>
+  );
 }
 
 function StoredTag({ name, copy }: { name: string; copy: boolean }) {

@@ -156,6 +156,14 @@ export function SettingsSection({
           />
           <TextInput label={common("description")} {...typed("description")} />
         </SimpleGrid>
+        {computed && !settings.live && (
+          <Checkbox
+            label={t("refresh")}
+            description={t("refresh.about")}
+            checked={settings.refresh === "on_load"}
+            onChange={({ target }) => set({ refresh: target.checked ? "on_load" : "manual" })}
+          />
+        )}
         {computed && (
           <ScheduleFields
             schedule={settings.schedule}

@@ -20,6 +20,7 @@ import { emptyForm, newLayer, type TagForm } from "./form";
 import { asCopy, fromDocument } from "./fromDocument";
 import { allGaps } from "./gaps";
 import type { Syntax } from "./syntax";
+import { newForm } from "./templates";
 import { previewForm, toDocument, toPreviewDocument } from "./toDocument";
 
 /** Packed trees stand in for text. The browser tests use the server's parser and printer. */
@@ -217,8 +218,24 @@ test("a stored calendar window and filter open as controls", async () => {
   });
 });
 
-test("a new preference tag runs daily, and is named after its title", async () => {
-  const form = emptyForm();
+test("labels, order and the way of updating survive an edit", async () => {
+  const source = { tag: "t", kind: "category", source: "members.gender" };
+  const defaults = { level: "derived", sensitivity: "internal" };
+  const variants: TagDocument[] = [
+    { values: [{ value: "female", display: { zh: "女" } }, { value: "male" }], refresh: "on_load" },
+    { values: ["b", "a"], refresh: "manual" },
+    { text: "name" },
+  ];
+  for (const keys of variants) {
+    const document = { ...source, ...defaults, ...keys };
+    const form = await fromDocument(document, 1n, syntax);
+    expect(readDraft(JSON.stringify(form))).toEqual(form);
+    expect(asJson(await toDocument(form, "zh", syntax))).toEqual(document);
+  }
+});
+
+test("a new preference tag follows its data, and is named after its title", async () => {
+  const form = newForm("zh");
   form.method = "preference";
   form.events.rows = { ...form.events.rows, table: "visits", events: ["treatment"] };
   form.preference.column = "project";
@@ -228,7 +245,7 @@ test("a new preference tag runs daily, and is named after its title", async () =
     display: { zh: "最爱项目 Top 3" },
     level: "derived",
     sensitivity: "internal",
-    schedule: "0 3 * * *",
+    refresh: "on_load",
     preference: { ...visits, column: "project", top: 3 },
   });
 });

@@ -53,6 +53,11 @@ function isForm(value: unknown): value is TagForm {
     areStrings([...rfm.classes, ...Object.values(settings.display)]) &&
     areStrings([aggregate, rfm].flatMap(({ order = "", refunds = "" }) => [order, refunds])) &&
     (dialect === undefined || oneOf(DIALECTS, dialect)) &&
+    oneOf(["", "on_load", "manual"], settings.refresh ?? "") &&
+    oneOf(["", "name", "code"], settings.text ?? "") &&
+    (settings.values ?? []).every(({ value, display = {} }) =>
+      areStrings([value, ...Object.values(display)]),
+    ) &&
     oneOf(LEVELS, settings.level) &&
     oneOf(SENSITIVITIES, settings.sensitivity) &&
     oneOf(REPEATS, settings.schedule.repeat) &&

@@ -9,6 +9,8 @@ import {
   DEFAULT_RFM_CLASSES,
   type Dialect,
   type RfmMeasureName,
+  type TagDocument,
+  type ValueKeys,
 } from "../tags/document";
 import { DAILY, type Schedule } from "../tags/schedule";
 
@@ -88,6 +90,9 @@ export interface Settings {
   live: boolean;
   schedule: Schedule;
   tests: TestForm[];
+  refresh?: TagDocument["refresh"];
+  text?: TagDocument["text"];
+  values?: ValueKeys[];
 }
 
 export interface TagForm {
@@ -164,7 +169,7 @@ export function emptyForm(): TagForm {
       history: "",
       keepLast: false,
       live: false,
-      schedule: DAILY,
+      schedule: { ...DAILY, repeat: "manual" },
       tests: [],
     },
   };
@@ -197,6 +202,7 @@ export function withRows(form: TagForm, rows: RowSelection): TagForm {
 
 /** The kind of a stored tag cannot change. That of a new tag is inferred again. */
 export function withMethod(form: TagForm, method: Method): TagForm {
-  const settings = { ...form.settings, live: form.settings.live && canBeLive(method) };
+  const shown = form.revision ? {} : { text: undefined, values: undefined };
+  const settings = { ...form.settings, ...shown, live: form.settings.live && canBeLive(method) };
   return { ...form, method, kind: form.revision ? form.kind : "", settings };
 }

@@ -178,6 +178,9 @@ export async function fromDocument(
       live: document.live ?? false,
       schedule: readSchedule(document.schedule),
       tests: (document.tests ?? []).map(readTest),
+      refresh: document.refresh,
+      text: document.text,
+      values: document.values?.map((each) => (typeof each === "string" ? { value: each } : each)),
     },
   };
 }
@@ -196,6 +199,11 @@ export function asCopy(
     ...form,
     revision: "",
     kind: keepsKind ? form.kind : "",
-    settings: { ...form.settings, name: "", display: Object.fromEntries(titles) },
+    settings: {
+      ...form.settings,
+      name: "",
+      display: Object.fromEntries(titles),
+      refresh: form.settings.refresh ?? "on_load",
+    },
   };
 }

@@ -1,4 +1,4 @@
-// Saves a form and starts the tag's first run with the new definition.
+// Saves a form, and runs the tag if it is computed differently now.
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { call, problemOf, refresh, write } from "@/api";
@@ -6,6 +6,7 @@ import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { PolicyService } from "@/api/gen/tagma/catalog/v1/policy_service_pb";
 import { TagService } from "@/api/gen/tagma/tag/v1/tag_service_pb";
+import { ownWritesVisible } from "@/api/readPoint";
 import { go, useFragmentValue } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useLanguage } from "@/i18n";
@@ -33,8 +34,12 @@ export function usePublish(form: TagForm, storedJson = "{}") {
         notifyError,
       );
     try {
-      await write(TagService.method.run, { names: [name], noWait: true });
-      notify(t("published", { name: form.settings.display[language] || name }));
+      // A change of labels or other settings leaves the values as they are.
+      await ownWritesVisible();
+      const [tag] = (await call(TagService.method.list, { names: [name] })).tags;
+      const runs = Boolean(!tag?.newest || tag.failing || tag.stale?.cause === "definition");
+      if (runs) await write(TagService.method.run, { names: [name], noWait: true });
+      notify(t(runs ? "published" : "saved", { name: form.settings.display[language] || name }));
     } catch (error) {
       // The definition is saved, and the tag's page offers to run it.
       notifyError(error);

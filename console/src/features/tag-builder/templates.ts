@@ -4,6 +4,7 @@ import type { Language } from "@/i18n";
 import { TEMPLATES } from "../tags/document";
 import { useT as useTagsT } from "../tags/texts";
 import { emptyForm, newBin, newLayer, type TagForm } from "./form";
+import { nameFromTitle } from "./names";
 import { type T, useT } from "./texts";
 
 const CLASSES = [1, 2, 3, 4, 5, 6, 7, 8] as const;
@@ -15,12 +16,22 @@ export const threeBins = (t: T) => [
   newBin(t("bin.high")),
 ];
 
+/** Numbers the title of a template if a tag already has its name. */
+export function withFreeName(form: TagForm, language: Language, taken: string[]): TagForm {
+  const title = form.settings.display[language];
+  let free = title;
+  for (let number = 2; free && taken.includes(nameFromTitle(free)); number += 1)
+    free = `${title} ${number}`;
+  return free ? { ...form, settings: { ...form.settings, display: { [language]: free } } } : form;
+}
+
 /** An unknown template gives the empty form. */
 export function newForm(language: Language, template?: string): TagForm {
   const t = useT.in(language);
   const empty = emptyForm();
   const form = {
     ...empty,
+    settings: { ...empty.settings, refresh: "on_load" as const },
     rfm: { ...empty.rfm, classes: CLASSES.map((each) => t(`class.${each}`)) },
   };
   const name = TEMPLATES.find((each) => each === template);

@@ -11,6 +11,7 @@ import {
   type RowKeys,
   type TagDocument,
   type TestKeys,
+  type ValueKeys,
 } from "../tags/document";
 import { cronOf } from "../tags/schedule";
 import {
@@ -143,6 +144,19 @@ function testKeys({ type, min, max, values }: TestForm): TestKeys {
   return type === "drift" ? { drift: { psi_max: readNumber(max) ?? max } } : { accepted: values };
 }
 
+function byLanguage(typed: Record<string, string> = {}): Record<string, string> | undefined {
+  const names = Object.entries(typed).flatMap(([code, name]) =>
+    name.trim() ? [[code, name.trim()]] : [],
+  );
+  return names.length > 0 ? Object.fromEntries(names) : undefined;
+}
+
+function valueKeys(typed: ValueKeys[] = []): TagDocument["values"] {
+  const values = typed.map(({ value, display }) => ({ value, display: byLanguage(display) }));
+  if (values.length === 0) return undefined;
+  return values.some(({ display }) => display) ? values : values.map(({ value }) => value);
+}
+
 const kindKey = ({ kind, method }: TagForm) =>
   kind || (method === "rules" ? "category" : undefined);
 
@@ -153,13 +167,11 @@ export async function toDocument(
   syntax: Syntax,
 ): Promise<TagDocument> {
   const { settings } = form;
-  const titles = Object.entries(settings.display).flatMap(([code, title]) =>
-    title.trim() ? [[code, title.trim()]] : [],
-  );
+  const isAlwaysCurrent = settings.live || form.method === "manual";
   return {
     tag: nameOf(settings, language),
     kind: kindKey(form),
-    display: titles.length > 0 ? Object.fromEntries(titles) : undefined,
+    display: byLanguage(settings.display),
     category: optional(folderParts(settings.category).join("/")),
     owner: optional(settings.owner),
     description: optional(settings.description),
@@ -170,6 +182,9 @@ export async function toDocument(
     history: readWhole(settings.history),
     on_missing: settings.keepLast ? "keep_last" : undefined,
     live: settings.live || undefined,
+    refresh: isAlwaysCurrent ? undefined : settings.refresh,
+    text: settings.text,
+    values: valueKeys(settings.values),
     tests: settings.tests.length > 0 ? settings.tests.map(testKeys) : undefined,
     ...(await methodKeys(form, syntax)),
     ...(form.method === "manual" && { schedule: undefined, on_missing: undefined }),

@@ -9,9 +9,11 @@ import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { Loaded } from "@/ui/Loaded";
 import { PeopleCount } from "@/ui/PeopleCount";
-import { groupExpression, groupLabel, isOrdered } from "../people-panel/groups";
+import { groupExpression, groupStart, isNumeric, isOrdered } from "../people-panel/groups";
 import { useT as useTagsT } from "../tags/texts";
 import { ValueBars } from "../tags/ValueBars";
+import { isUnique, useTagValues } from "../tags/values";
+import { NumberHistogram } from "./NumberHistogram";
 import { useT } from "./texts";
 
 /** An ordered distribution has at most 32 groups, and is shown whole. */
@@ -25,8 +27,10 @@ export function Distribution({ tag }: { tag: Tag }) {
   });
   const values = useRead(
     InsightService.method.distribution,
-    tag.kind === "text" ? undefined : { tags: [{ tag: tag.name }] },
+    isUnique(tag) ? undefined : { tags: [{ tag: tag.name }], histogram: isNumeric(tag.kind) },
   );
+  const shown = useTagValues();
+  const first = values.data?.tags[0];
   return (
     <Stack gap="sm">
       <Loaded query={coverage} height={40}>
@@ -56,33 +60,41 @@ export function Distribution({ tag }: { tag: Tag }) {
           </Group>
         )}
       </Loaded>
-      {tag.kind === "text" ? (
+      {isUnique(tag) ? (
         <Text c="dimmed">{t("textKind")}</Text>
       ) : (
         <Loaded query={values} height={160}>
           {({ tags: [found] }) =>
-            found &&
-            found.groups.length > 0 && (
-              <ValueBars
-                tag={name}
-                total={found.withValue[0] ?? 0n}
-                limit={isOrdered(tag.kind) ? ORDERED_ROWS : undefined}
-                rows={found.groups.map(({ group, counts }, index) => ({
-                  key: String(index),
-                  label: groupLabel(f, tag.kind, group),
-                  count: counts[0] ?? 0n,
-                  get people() {
-                    return { tree: groupExpression(tag, group) };
-                  },
-                }))}
-              />
+            found?.summary ? (
+              <NumberHistogram tag={tag} found={found} summary={found.summary} />
+            ) : (
+              found &&
+              found.groups.length > 0 && (
+                <ValueBars
+                  tag={name}
+                  total={found.withValue[0] ?? 0n}
+                  limit={
+                    isOrdered(tag.kind) || shown.isOrdered(tag.name) ? ORDERED_ROWS : undefined
+                  }
+                  rows={shown
+                    .sorted(tag.name, found.groups, ({ group }) => groupStart(group))
+                    .map(({ group, counts }, index) => ({
+                      key: String(index),
+                      label: shown.group(tag.name, group),
+                      count: counts[0] ?? 0n,
+                      get people() {
+                        return { tree: groupExpression(tag, group) };
+                      },
+                    }))}
+                />
+              )
             )
           }
         </Loaded>
       )}
-      {values.data?.tags[0]?.groups[0]?.group?.values.case === "bin" && (
+      {first && !first.summary && first.groups.length > 0 && (
         <Text size="xs" c="dimmed">
-          {t("binned")}
+          {t(first.groups[0]?.group?.values.case === "bin" ? "binned" : "openValue")}
         </Text>
       )}
       {tag.kind === "set" && (

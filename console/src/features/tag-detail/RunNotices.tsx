@@ -12,8 +12,9 @@ import {
 import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { tagName, useVocabulary } from "@/conditions/vocabulary";
-import { useSentence } from "@/i18n/sentences";
+import { useMessageText } from "@/i18n/errors";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
+import { PersonLink } from "@/ui/PersonLink";
 import { Section } from "@/ui/Section";
 import { stateOf } from "../tags/catalogue";
 import type { TagDocument } from "../tags/document";
@@ -57,13 +58,33 @@ export function Running({ run, mayCancel }: { run: TagRun; mayCancel: boolean })
   );
 }
 
+const CAUSES = ["data", "definition", "input", "date"] as const;
+
+/** Why the values are not current. A failed run has its own notice. */
+export function StaleNotice({ tag, mayEdit }: { tag: Tag; mayEdit: boolean }) {
+  const t = useT();
+  const cause = CAUSES.find((each) => each === tag.stale?.cause);
+  const updating = tag.stale?.refreshing;
+  if (!cause || (!updating && stateOf(tag) === "failing")) return null;
+  return (
+    <Alert
+      role="status"
+      color={updating ? "blue" : "yellow"}
+      title={t(updating ? "updating.title" : "stale.title")}
+    >
+      {tag.newest && <div>{t(`cause.${cause}`)}</div>}
+      {!updating && mayEdit && tag.refresh !== "on_load" && <div>{t("stale.hint")}</div>}
+    </Alert>
+  );
+}
+
 interface Defined {
   tag: Tag;
   document?: TagDocument;
 }
 
 export function FailureReason({ failure, tag, document }: Defined & { failure: Failure }) {
-  const [t, words, v, sentence] = [useT(), useTagsT(), useVocabulary(), useSentence()];
+  const [t, words, v, messageText] = [useT(), useTagsT(), useVocabulary(), useMessageText()];
   const { heldBy, error, overtakenBy } = failure;
   function nameOf(test: string): string {
     // The document lists its tests in the same order. An earlier definition's test is shown as written.
@@ -72,17 +93,15 @@ export function FailureReason({ failure, tag, document }: Defined & { failure: F
   }
   return (
     <Stack gap={4} style={{ overflowWrap: "anywhere" }}>
-      {failure.tests.map(({ test, found, examples }) => (
+      {failure.tests.map(({ test, found, foundDetail, examples }) => (
         <div key={test}>
           <div>{t("failing.test", { test: nameOf(test) })}</div>
-          <Text size="xs">{sentence(found)}</Text>
+          <Text size="xs">{messageText(found, foundDetail)}</Text>
           {examples.length > 0 && (
             <Group gap="xs">
               {t("failing.examples")}
               {examples.map((oneid) => (
-                <Link key={oneid} to={paths.person(oneid)}>
-                  {String(oneid)}
-                </Link>
+                <PersonLink key={oneid} oneid={oneid} />
               ))}
             </Group>
           )}
@@ -95,14 +114,14 @@ export function FailureReason({ failure, tag, document }: Defined & { failure: F
           })}
         </Group>
       )}
-      {error && <div lang="en">{error}</div>}
+      {error && <div>{messageText(error, failure.errorDetail)}</div>}
       {overtakenBy > 0n && <div>{t("failing.overtaken", { version: overtakenBy })}</div>}
     </Stack>
   );
 }
 
 export function LastRun({ tag, document, run }: Defined & { run?: TagRun }) {
-  const t = useT();
+  const [t, messageText] = [useT(), useMessageText()];
   const failure = stateOf(tag) === "failing" ? tag.failing : undefined;
   // A run that fails as a whole is recorded with the run, and not with its tags.
   const isLatest = run && isNewerThanTag(run, tag);
@@ -116,7 +135,7 @@ export function LastRun({ tag, document, run }: Defined & { run?: TagRun }) {
   return (
     <Alert color="red" title={t("failing")}>
       {error ? (
-        <div lang="en">{error}</div>
+        <div>{messageText(error, run?.errorDetail)}</div>
       ) : (
         failure && <FailureReason failure={failure} tag={tag} document={document} />
       )}

@@ -18,13 +18,15 @@ import { ScoreTagModel } from "../lookalike/ScoreTag";
 import { mayManageTag } from "../tags/access";
 import { parseDocument, useTagDocument } from "../tags/document";
 import { StateBadge } from "../tags/StateBadge";
+import { useFollowedTags } from "../tags/staleness";
 import { useT as useTagsT } from "../tags/texts";
+import { isUnique } from "../tags/values";
 import { Trend } from "../trend/Trend";
 import { Actions, RunButton } from "./Actions";
 import { DefinitionWords } from "./DefinitionWords";
 import classes from "./Detail.module.css";
 import { Distribution } from "./Distribution";
-import { FailureReason, LastRun, Running } from "./RunNotices";
+import { FailureReason, LastRun, Running, StaleNotice } from "./RunNotices";
 import { useRuns } from "./runs";
 import { Sidebar } from "./Sidebar";
 import { useT } from "./texts";
@@ -64,7 +66,12 @@ function Definition({ tag }: { tag: Tag }) {
   );
 }
 
-function Detail({ tag, shown: { versions, failures } }: { tag: Tag; shown: ShowResponse }) {
+function Detail({ tag: loaded, shown }: { tag: Tag; shown: ShowResponse }) {
+  const { versions, failures } = shown;
+  const [present] = useFollowedTags([loaded.name]);
+  // A state of another version belongs to values that the page does not show yet.
+  const isSame = present && present.newest?.version === loaded.newest?.version;
+  const tag = isSame ? { ...loaded, stale: present.stale, failing: present.failing } : loaded;
   const [t, words, f, session] = [useT(), useTagsT(), useFormat(), useSession()];
   const saved = useTagDocument(tag.name).data?.documents[0];
   const document = saved && parseDocument(saved.json);
@@ -85,15 +92,18 @@ function Detail({ tag, shown: { versions, failures } }: { tag: Tag; shown: ShowR
           {running ? (
             <Running run={running} mayCancel={mayManage} />
           ) : (
-            <LastRun tag={tag} document={document} run={last} />
+            <>
+              <LastRun tag={tag} document={document} run={last} />
+              <StaleNotice tag={tag} mayEdit={mayManage && saved?.origin === "console"} />
+            </>
           )}
           {tag.newest && session.can("count") && (
             <Section title={t("distribution")}>
               <Distribution tag={tag} />
             </Section>
           )}
-          {tag.newest && tag.kind !== "text" && session.can("count") && <Trend tag={tag} linked />}
-          {!tag.newest && !running && (
+          {tag.newest && !isUnique(tag) && session.can("count") && <Trend tag={tag} linked />}
+          {!tag.newest && !running && !tag.stale && (
             <Section flush>
               <Empty
                 icon={Play}

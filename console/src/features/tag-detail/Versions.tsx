@@ -11,6 +11,7 @@ import { type Column, DataTable } from "@/ui/DataTable";
 import { notify } from "@/ui/notify";
 import { Section } from "@/ui/Section";
 import { useT as useTagsT } from "../tags/texts";
+import { isUnique, useTagValues } from "../tags/values";
 import { driftBetween } from "./drift";
 import { References } from "./References";
 import { useT } from "./texts";
@@ -18,22 +19,22 @@ import { useT } from "./texts";
 /** By convention, a stability index above this is a significant shift. */
 const LARGE_PSI = 0.25;
 
-function DriftCell({ older, newer, kind }: { older?: Version; newer: Version; kind: string }) {
-  const [t, f] = [useT(), useFormat()];
-  const drift = older && driftBetween(older, newer, kind);
+function DriftCell({ older, newer, tag }: { older?: Version; newer: Version; tag: Tag }) {
+  const [t, f, values] = [useT(), useFormat(), useTagValues()];
+  const drift = older && !isUnique(tag) && driftBetween(older, newer, tag.kind);
   if (!drift) return "—";
   if (drift.kind === "same") return t("drift.same");
   if (drift.kind === "median")
     return t("drift.median", {
-      before: f.value(kind, drift.before),
-      after: f.value(kind, drift.after),
+      before: values.text(tag.name, drift.before),
+      after: values.text(tag.name, drift.after),
     });
   const { value, before, after, psi } = drift;
   const large = psi !== undefined && psi > LARGE_PSI;
   return (
     <Group gap="xs" style={{ overflowWrap: "anywhere" }}>
       {t("drift.share", {
-        value: f.value(kind, value),
+        value: values.text(tag.name, value),
         before: f.percent(before),
         after: f.percent(after),
       })}
@@ -78,7 +79,7 @@ export function Versions({ tag, versions, readers, mayRollBack }: Props) {
     {
       key: "drift",
       header: t("version.drift"),
-      cell: (row) => <DriftCell older={older(row)} newer={row} kind={tag.kind} />,
+      cell: (row) => <DriftCell older={older(row)} newer={row} tag={tag} />,
     },
   ];
   const columns: Column<Version>[] = [

@@ -9,12 +9,16 @@ import type { T } from "./texts";
 export function scheduleWords(
   t: T,
   locale: string,
-  { schedule, live }: Pick<TagDocument, "schedule" | "live">,
+  { schedule, live, refresh }: Pick<TagDocument, "schedule" | "live"> & { refresh?: string },
 ): string {
+  if (live) return t("schedule.live");
   const read = readSchedule(schedule);
-  return live
-    ? t("schedule.live")
-    : t(`schedule.${read.repeat}`, { ...read, weekday: weekdayName(read.weekday, locale) });
+  const timed = t(`schedule.${read.repeat}`, {
+    ...read,
+    weekday: weekdayName(read.weekday, locale),
+  });
+  if (refresh !== "on_load") return timed;
+  return schedule ? `${t("schedule.onLoad")} · ${timed}` : t("schedule.onLoad");
 }
 
 export function testWords(t: T, words: TagsT, f: Formats, keys: TestKeys): string {

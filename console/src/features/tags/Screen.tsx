@@ -24,16 +24,19 @@ import { mayCreateTags } from "./access";
 import { filterTags, folderTree, inFolder, STATES, UNFILED } from "./catalogue";
 import { LEVELS, SENSITIVITIES } from "./document";
 import { FolderTree } from "./FolderTree";
+import { useFollowedTags } from "./staleness";
 import classes from "./Tags.module.css";
 import { TagTable } from "./TagTable";
 import { Templates } from "./Templates";
 import { useT } from "./texts";
+import { labeledValues, useTagValues } from "./values";
 
 const FILTERS = ["level", "owner", "sensitivity", "state"] as const;
 const SEARCH_CHARACTERS_MAX = 200;
 
 /** The values that contain the search text, by tag. */
-function useMatchingValues(search: string) {
+function useMatchingValues(search: string, tags: Tag[]) {
+  const { label } = useTagValues();
   const [settled] = useDebouncedValue(search, 120);
   const wanted = useSession().can("count") && settled !== "";
   const query = useRead(
@@ -43,13 +46,14 @@ function useMatchingValues(search: string) {
   const { data, error, isPlaceholderData } = query;
   const values = useMemo(() => {
     const byTag = new Map<string, string[]>();
-    for (const { tag, value } of data?.values ?? []) {
-      // The response may still be that of the previous search.
-      if (search && value.toLowerCase().includes(search.toLowerCase()))
-        byTag.set(tag, [...(byTag.get(tag) ?? []), value]);
-    }
+    // The response may still be that of the previous search.
+    const stored = (data?.values ?? []).filter(
+      ({ value }) => search && value.toLowerCase().includes(search.toLowerCase()),
+    );
+    for (const { tag, value } of [...stored, ...labeledValues(tags, search)])
+      byTag.set(tag, [...new Set([...(byTag.get(tag) ?? []), label(tag, value)])]);
     return byTag;
-  }, [data, search]);
+  }, [data, search, tags, label]);
   return { values, error, searching: settled !== search || isPlaceholderData || query.isLoading };
 }
 
@@ -61,7 +65,18 @@ function useReaderCounts() {
   );
 }
 
-function Catalogue({ tags }: { tags: Tag[] }) {
+/** The tags, of which those that are being updated are followed until that ends. */
+function useUpdatedTags(listed: Tag[]): Tag[] {
+  const updating = listed.filter(({ stale }) => stale?.refreshing).map(({ name }) => name);
+  const followed = useFollowedTags(updating);
+  return useMemo(() => {
+    const newer = new Map(followed.map((tag) => [tag.name, tag]));
+    return listed.map((tag) => newer.get(tag.name) ?? tag);
+  }, [listed, followed]);
+}
+
+function Catalogue({ tags: listed }: { tags: Tag[] }) {
+  const tags = useUpdatedTags(listed);
   const t = useT();
   const locale = localeOf(useLanguage());
   const [search, setSearch] = useFragment("search");
@@ -73,7 +88,7 @@ function Catalogue({ tags }: { tags: Tag[] }) {
     useFragment("state"),
   ];
   const chosen = { level, owner, sensitivity, state };
-  const { values, error, searching } = useMatchingValues(search.trim());
+  const { values, error, searching } = useMatchingValues(search.trim(), tags);
   const readers = useReaderCounts();
   const found = useMemo(
     () => filterTags(tags, { search, level, owner, sensitivity, state }, values),

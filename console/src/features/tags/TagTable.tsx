@@ -9,7 +9,7 @@ import { paths } from "@/app/paths";
 import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { PeopleCount } from "@/ui/PeopleCount";
-import { groupLabel, isOrdered } from "../people-panel/groups";
+import { groupStart, isOrdered } from "../people-panel/groups";
 import { seesHealth, useHealth } from "../tag-health/queries";
 import { Score } from "../tag-health/Score";
 import { useT as useHealthT } from "../tag-health/texts";
@@ -19,6 +19,7 @@ import { sparkHeights } from "./spark";
 import { useSummary } from "./summaries";
 import classes from "./Tags.module.css";
 import { useT } from "./texts";
+import { useTagValues } from "./values";
 import { kindName } from "./words";
 
 const SPARK_BARS = 10;
@@ -41,11 +42,12 @@ function Coverage({ tag }: { tag: Tag }) {
 }
 
 function Spark({ tag }: { tag: Tag }) {
-  const f = useFormat();
+  const [f, values] = [useFormat(), useTagValues()];
   const { data } = useSummary(tag);
   if (!data) return null;
   const ordered = isOrdered(tag.kind);
-  const groups = ordered ? data.groups : data.groups.slice(0, SPARK_BARS);
+  const sorted = values.sorted(tag.name, data.groups, ({ group }) => groupStart(group));
+  const groups = ordered ? data.groups : sorted.slice(0, SPARK_BARS);
   const [first, last] = [groups[0]?.group, groups.at(-1)?.group];
   if (!first || !last) return "—";
   const [low, high] = [
@@ -53,8 +55,8 @@ function Spark({ tag }: { tag: Tag }) {
     last.values.case === "bin" ? last.values.value.high : last.values.value,
   ];
   const words = ordered
-    ? `${f.value(tag.kind, low)} – ${f.value(tag.kind, high)}`
-    : f.list(groups.slice(0, 3).map(({ group }) => groupLabel(f, tag.kind, group)));
+    ? `${values.text(tag.name, low)} – ${values.text(tag.name, high)}`
+    : f.list(groups.slice(0, 3).map(({ group }) => values.group(tag.name, group)));
   const heights = sparkHeights(groups, tag.kind);
   return (
     <div className={classes.spark}>

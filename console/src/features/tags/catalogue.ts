@@ -2,12 +2,13 @@
 import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { matches } from "@/ui/pinyin";
 
-export const STATES = ["published", "failing", "neverRun"] as const;
+export const STATES = ["published", "updating", "stale", "failing", "neverRun"] as const;
 export type TagState = (typeof STATES)[number];
 
 export function stateOf(tag: Tag): TagState {
   // A run that another one overtook is not a fault in the tag.
   if (tag.failing && !tag.failing.overtakenBy) return "failing";
+  if (tag.stale) return tag.stale.refreshing ? "updating" : "stale";
   return tag.newest ? "published" : "neverRun";
 }
 

@@ -98,6 +98,11 @@ export interface MethodKeys {
   recommend?: RowKeys & RecommendKeys;
 }
 
+export interface ValueKeys {
+  value: string;
+  display?: Record<string, string>;
+}
+
 export interface TagDocument extends MethodKeys {
   tag?: string;
   kind?: string;
@@ -114,6 +119,9 @@ export interface TagDocument extends MethodKeys {
   history?: number;
   on_missing?: "empty" | "keep_last";
   live?: boolean;
+  refresh?: "on_load" | "manual";
+  text?: "name" | "code";
+  values?: string[] | ValueKeys[];
   tests?: TestKeys[];
 }
 

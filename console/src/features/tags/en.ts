@@ -35,6 +35,16 @@ export const en = {
   summaryFailed: "Not available",
   "state.published": "Published",
   "state.failing": "Failing",
+  "state.updating": "Updating",
+  "state.stale": "Out of date",
+  "updating.count": "Updating {{tags}}. The numbers change by themselves when that is done.",
+  "updating.send":
+    "Updating {{tags}}. If you start now, the delivery waits and then uses the updated audience.",
+  "stale.count": "Out of date: {{tags}}. The numbers may be wrong. Open the tag to update it.",
+  "stale.send":
+    "Out of date: {{tags}}. The delivery may reach the wrong people. Open the tag to update it first.",
+  "stale.more_one": "{{tags}} and {{count}} more",
+  "stale.more_other": "{{tags}} and {{count}} more",
   "state.neverRun": "Never run",
   live: "Live",
   "level.base": "Base",

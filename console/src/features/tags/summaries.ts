@@ -5,6 +5,7 @@ import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { expressionOf, hasValue } from "@/api/people";
 import { createBatcher } from "./batcher";
+import { isUnique } from "./values";
 
 export interface Summary {
   withValue: bigint | undefined;
@@ -34,7 +35,7 @@ async function load(tags: Tag[]): Promise<Summary[]> {
   const segments = tags.map(({ name }) => ({ expression: expressionOf({ tree: hasValue(name) }) }));
   const [{ results, population }, groups] = await Promise.all([
     call(SegmentService.method.countMany, { segments, at: await readAt() }),
-    distributions(tags.filter(({ kind }) => kind !== "text")),
+    distributions(tags.filter((tag) => !isUnique(tag))),
   ]);
   return tags.map(({ name }, index) => ({
     withValue: results[index]?.count,

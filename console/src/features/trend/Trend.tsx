@@ -6,6 +6,8 @@ import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { Link, useFragment } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { Chart } from "@/charts/Chart";
+import { PinButton } from "@/features/dashboards/PinButton";
+import { useTagValues } from "@/features/tags/values";
 import { useFormat } from "@/i18n/format";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
@@ -30,6 +32,7 @@ export function Trend({ tag, segment, linked }: { tag?: Tag; segment?: string; l
           {t("transitions")}
         </Button>
       )}
+      {name && <PinButton compact tile={tag ? { tag_trend: name } : { segment_trend: name }} />}
       <SegmentedControl
         aria-label={t("period")}
         value={days}
@@ -39,7 +42,11 @@ export function Trend({ tag, segment, linked }: { tag?: Tag; segment?: string; l
     </>
   );
   return (
-    <Section title={t("title")} actions={actions}>
+    <Section
+      title={t("title")}
+      description={query.data?.points.some((each) => each.backfilled) && t("backfilled.note")}
+      actions={actions}
+    >
       <Loaded query={query} height={40}>
         {({ points, historyWithheld }) =>
           points.length > 1 ? (
@@ -53,26 +60,32 @@ export function Trend({ tag, segment, linked }: { tag?: Tag; segment?: string; l
   );
 }
 
-function Lines({ points, tag }: { points: TrendPoint[]; tag?: Tag }) {
+interface LinesProps {
+  points: TrendPoint[];
+  tag?: Tag;
+  height?: number;
+}
+
+export function Lines({ points, tag, height = 260 }: LinesProps) {
   const [t, f] = [useT(), useFormat()];
   const days = everyDay(points);
   const kind = tag?.kind;
-  // In the order of the rules, as in the diagram of transitions, so that their colours agree.
-  const order = tag?.rules.map(({ value }) => value) ?? [];
-  const values = leadingValues(points).sort((a, b) => order.indexOf(a) - order.indexOf(b));
+  const shown = useTagValues();
+  // In the same order as in the diagram of transitions, so that their colours agree.
+  const values = shown.sorted(tag?.name ?? "", leadingValues(points), (value) => value);
   const lines = values.length
     ? values.map((value) => ({
-        name: f.value(kind ?? "", value),
+        name: shown.text(tag?.name ?? "", value),
         of: (point: TrendPoint) => countOf(point, value),
       }))
     : [{ name: t(kind ? "withValue" : "people"), of: (point: TrendPoint) => Number(point.count) }];
   const changes = points.filter(({ redefined }) => redefined).map(({ day }) => ({ xAxis: day }));
-  const title = ({ day, redefined }: TrendPoint) =>
-    redefined ? `${day} · ${t("redefined")}` : day;
+  const title = ({ day, redefined, backfilled }: TrendPoint) =>
+    [day, backfilled && t("backfilled"), redefined && t("redefined")].filter(Boolean).join(" · ");
   return (
     <Chart
       label={t("title")}
-      height={260}
+      height={height}
       option={(colors) => ({
         tooltip: { trigger: "axis" },
         legend: { show: Boolean(kind), type: "scroll", top: 0, icon: "roundRect" },
@@ -87,7 +100,11 @@ function Lines({ points, tag }: { points: TrendPoint[]; tag?: Tag }) {
           type: "line",
           name,
           showAllSymbol: true,
-          symbol: "circle",
+          symbol: (_: unknown, { dataIndex }: { dataIndex: number }) =>
+            days[dataIndex]?.point?.backfilled ? "emptyCircle" : "circle",
+          symbolSize: 6,
+          // Imported history has a point per period, not per day.
+          connectNulls: points.some(({ backfilled }) => backfilled),
           data: days.map(({ point }) => (point && of(point)) ?? null),
           markLine: {
             silent: true,

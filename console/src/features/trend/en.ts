@@ -10,4 +10,6 @@ export const en = {
   first: "Figures are recorded daily. The trend appears from the second day.",
   withheld: "Earlier days cover all people, so they are not available with your data scope.",
   redefined: "Definition changed",
+  backfilled: "Backfilled",
+  "backfilled.note": "Hollow points were backfilled: they were counted on a later day.",
 };

@@ -13,4 +13,6 @@ export const zh: Translation<typeof en> = {
   first: "系统每天记录一次，从第二天起显示趋势。",
   withheld: "历史数据按全部客户统计，你的数据范围无法查看。",
   redefined: "定义已修改",
+  backfilled: "补录",
+  "backfilled.note": "空心点是事后补录的历史数据。",
 };

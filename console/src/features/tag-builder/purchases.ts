@@ -1,0 +1,127 @@
+// Proposes the rows and columns of an RFM model from the names and values of the user's tables.
+import { call } from "@/api";
+import type { Column, Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
+import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
+import { nodeId } from "@/conditions/model/ids";
+import { emptyRows } from "@/conditions/model/rows";
+import type { RowFilter, RowSelection } from "@/conditions/model/types";
+import { isCodeColumn, namesOf } from "../tags/codes";
+import { type TagForm, withRows } from "./form";
+
+/** The most telling name comes first. */
+const AMOUNTS = [
+  /实付|实收|支付金额|付款金额|成交金额|paid|net/,
+  /金额|销售额|消费额|总价|总额|合计|amount|total|revenue|sales|spend|gmv/,
+  /价|price|value/,
+];
+const NOT_PAID =
+  /退|优惠|折扣|运费|税|成本|原价|积分|数量|refund|discount|shipping|tax|cost|points|quantity|qty/;
+const ORDER_TABLE = /订单|交易|消费|销售|收银|order|purchase|sale|transaction|payment/;
+const BUILT_IN_TABLE = /^(delivery_outcomes|manual_)/;
+const ORDER_NUMBER = /订单号|订单编号|订单id|^单号|order[_ ]?(no|id|number)|invoice/;
+const STATUS = /状态|status/;
+const VOID_STATUS =
+  /退|取消|关闭|作废|未付|待付|未支付|待支付|失败|refund|return|cancel|void|unpaid|fail/;
+/** "Not refunded" and "partly refunded" are purchases. */
+const KEPT_STATUS = /未退|无退|部分|partial|^(no|not)[_ ]/;
+const PURCHASE_EVENT = /购买|下单|支付|付款|消费|成交|purchase|order|pay|paid|buy/;
+
+const isNamed = (named: Column | Table, pattern: RegExp) =>
+  namesOf(named).some((name) => pattern.test(name));
+
+export interface Purchases {
+  rows: RowSelection;
+  amount: string;
+  order?: string;
+}
+
+/** The best amount column, and a score that is higher for a more telling name. */
+function amountOf(table: Table) {
+  const scored = table.columns
+    .filter(({ name, type }) => /^(int|decimal|float)/.test(type) && !isCodeColumn(table, name))
+    .map((column) => {
+      const rank = AMOUNTS.findIndex((pattern) => isNamed(column, pattern));
+      const named = isNamed(column, NOT_PAID) ? -1 : rank < 0 ? 0 : AMOUNTS.length - rank;
+      return { column: column.name, score: 2 * named + Number(column.type !== "int") };
+    });
+  // An integer column that is not named like an amount is rarely one.
+  return scored.filter(({ score }) => score > 0).sort((a, b) => b.score - a.score)[0];
+}
+
+/** The order number, unless every row is an order. */
+function orderOf({ columns, key }: Table): string | undefined {
+  const named = columns.find((column) => isNamed(column, ORDER_NUMBER))?.name;
+  const order = named ?? (key.length > 1 ? key[0] : undefined);
+  return key.length === 1 && key[0] === order ? undefined : order;
+}
+
+/** The table named `wanted`, or else the one that looks most like orders. */
+export function guessPurchases(tables: Table[], wanted?: string): Purchases | undefined {
+  const timed = tables.filter(({ time, kind }) => time && ["events", "keyed"].includes(kind));
+  const scored = timed
+    .filter(({ name }) => !BUILT_IN_TABLE.test(name))
+    .flatMap((table) => {
+      const score = amountOf(table)?.score;
+      return score
+        ? { table, score: Math.min(score, 4) + 4 * Number(isNamed(table, ORDER_TABLE)) }
+        : [];
+    })
+    .sort((a, b) => b.score - a.score || Number(b.table.rows - a.table.rows));
+  const table = timed.find(({ name }) => name === wanted) ?? scored[0]?.table;
+  if (!table) return undefined;
+  return {
+    rows: emptyRows(table.name),
+    amount: amountOf(table)?.column ?? "",
+    order: orderOf(table),
+  };
+}
+
+export const isVoid = (value: string) =>
+  VOID_STATUS.test(value.toLowerCase()) && !KEPT_STATUS.test(value.toLowerCase());
+
+async function valuesOf(table: string, name: string): Promise<string[]> {
+  const source = { case: "column", value: { table, name } } as const;
+  const { values } = await call(InsightService.method.suggestValues, { source, limit: 100 });
+  return values.map(({ value }) => value);
+}
+
+/** Leaves out refunded and cancelled orders, but not those without a status. */
+async function statusFilters(table: Table): Promise<RowFilter[]> {
+  const column = table.columns.find((each) => each.type === "text" && isNamed(each, STATUS))?.name;
+  const values = column ? (await valuesOf(table.name, column)).filter(isVoid) : [];
+  if (!column || values.length === 0) return [];
+  const value = `EXISTS (SELECT 1 FROM "${table.name}" WHERE "${column}" IS NULL)`;
+  const { count } = await call(SegmentService.method.count, {
+    expression: { case: "expr", value },
+  });
+  const filter = (test: RowFilter["test"]) => ({ id: nodeId(), column, test });
+  const paid = filter({ op: "notIn", type: "text", values });
+  return count > 0n ? [paid, filter({ op: "isNotSet", type: "text", values: [] })] : [paid];
+}
+
+/** Also reads which events and statuses are purchases. Without that, all rows are proposed. */
+export async function proposePurchases(tables: Table[], wanted?: string) {
+  const guess = guessPurchases(tables, wanted);
+  const table = tables.find(({ name }) => name === guess?.rows.table);
+  if (!guess || !table) return undefined;
+  const [events, filters] = await Promise.all([
+    table.event ? valuesOf(table.name, "event").catch(() => []) : [],
+    statusFilters(table).catch(() => []),
+  ]);
+  const kept = events.filter((event) => !isVoid(event));
+  const named = kept.filter((event) => PURCHASE_EVENT.test(event.toLowerCase()));
+  const rows: RowSelection = {
+    ...guess.rows,
+    // One purchase can have several events, such as an order and its payment.
+    events: named.length > 0 ? named.slice(0, 1) : kept.length < events.length ? kept : [],
+    match: filters.length > 1 ? "or" : "and",
+    filters,
+  };
+  return { ...guess, rows };
+}
+
+export function withPurchases(form: TagForm, { rows, amount, order }: Purchases): TagForm {
+  const next = withRows(form, rows);
+  return { ...next, rfm: { ...next.rfm, amount, order } };
+}

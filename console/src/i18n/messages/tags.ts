@@ -1,0 +1,12 @@
+// Chinese texts for the message IDs of tag refreshes, value labels and histograms.
+export default {
+  refresh_not_needed: "实时标签和手动标签始终是最新的，无需设置自动更新",
+  unique_text_kind: "{type:type}类型的标签不能设为姓名或编号",
+  value_labels_kind: "只有枚举和多值标签可以设置取值的顺序和显示名称{type:omit}",
+  too_many_value_labels: "最多只能为 {limit:number} 个取值设置顺序和显示名称",
+  repeated_value_label: "取值“{value}”出现了两次，请删除一个",
+  refreshing_tag: "标签“{tag}”正在更新，当前结果使用的是更新前的值",
+  stale_tag: "标签“{tag}”不是最新的，且未能自动更新，请打开该标签查看原因",
+  too_many_histograms: "一次最多只能查看 {limit:number} 个标签的直方图",
+  unique_text_feature: "标签“{tag}”是姓名或编号，不能用于相似人群",
+};
