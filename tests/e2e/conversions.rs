@@ -79,6 +79,87 @@ fn an_events_table_becomes_keyed_with_text_columns_and_keeps_its_past() -> Resul
     Ok(())
 }
 
+/// Order 1 has two lines and is exported twice, and order 2 moves to another member.
+const LINES: &str = "a,1,2026-01-05,1,1,\na,1,2026-01-05,2,2,\na,2,2026-01-01,4,1,\n\
+                     a,1,2026-01-05,8,1,\nb,2,2026-01-03,16,1,\nb,3,2026-01-02,32,1,\n";
+
+#[test]
+fn a_table_is_converted_in_every_direction_without_losing_a_row() -> Result<()> {
+    let mut server = Server::start_with(&SMALL)?;
+    let attributes = EVENTS.replace("kind: events", "kind: attributes");
+    let attributes = attributes.replace("time: day\n", "");
+    let tag = "tag: last_amount\nsource: orders.amount\n";
+    let all = format!("identifier: member\n---\n{attributes}---\n{tag}");
+    apply(&server, &all)?;
+    let first = load(&server, "lines.csv", LINES)?["index"].to_string();
+    assert_eq!(revenue(&server, &[])?, 8 + 32);
+    wait_until("the older rows of a member are moved aside", || {
+        let rows = server.metric("tagma_worker_superseded_rows_total")?;
+        Ok((rows >= 4.0).then_some(()).ok_or(format!("{rows} rows")))
+    })?;
+    let arguments = |flags: &'static str| {
+        Vec::from_iter("table convert orders".split(' ').chain(flags.split(' ')))
+    };
+    let client = server.client();
+    let blocked = client.refused(&arguments("--kind events"))?.message;
+    ensure!(blocked.contains("last_amount"), "{blocked}");
+    let by_order = "--kind keyed --key order_no --key-scope table --time day";
+    let by_order = [arguments(by_order), vec!["--delete-tag", "last_amount"]].concat();
+    let planned = client.ask(&[&by_order[..], &["--dry-run"]].concat())?;
+    assert_eq!(planned["rows_after"], 3);
+    let warnings = planned["warnings"].to_string();
+    ensure!(
+        warnings.contains("3 rows in effect instead of 2"),
+        "{warnings}"
+    );
+    assert_eq!(client.ask(&by_order)?["rows_after"], 3);
+    assert_eq!(revenue(&server, &[])?, 8 + 16 + 32);
+    client.refused(&["tag", "show", "last_amount"])?;
+
+    client.ask(&arguments("--key order_no --key coupon"))?;
+    assert_eq!(revenue(&server, &[])?, 2 + 8 + 16 + 32);
+    load(&server, "update.csv", "b,1,2026-01-04,64,2,\n")?;
+    assert_eq!(revenue(&server, &[])?, 64 + 8 + 16 + 32);
+    client.ask(&arguments("--kind events"))?;
+    server.restart()?;
+    let client = server.client();
+    assert_eq!(revenue(&server, &[])?, 127);
+    assert_eq!(revenue(&server, &["--at", &first])?, 8 + 32);
+    let in_order = "sequence('(?1)(?2)(?3)', orders, amount = 32, amount = 16, amount = 64)";
+    assert_eq!(
+        client.count(in_order)?,
+        1,
+        "rows are ordered by the new time"
+    );
+    client.ask(&arguments("--kind attributes"))?;
+    assert_eq!(revenue(&server, &[])?, 8 + 64, "the latest by time");
+
+    let gone = write(&server, "gone.csv", "member\na\n")?;
+    client.ask(&["load", &gone, "--table", "orders", "--delete"])?;
+    let blocked = client.refused(&arguments("--kind events"))?.message;
+    ensure!(blocked.contains("rows were deleted"), "{blocked}");
+    assert_eq!(revenue(&server, &[])?, 64);
+    rename_and_delete(&server, tag)
+}
+
+fn rename_and_delete(server: &Server, tag: &str) -> Result<()> {
+    let client = server.client();
+    client.ask(&["table", "rename", "orders", "门店订单", "--language", "zh"])?;
+    let renamed = client.ask(&["table", "convert", "orders", "--kind", "attributes"])?;
+    let document = renamed["document"].to_string();
+    ensure!(document.contains("zh: 门店订单"), "{document}");
+    let segment = "segment: big\nexpr: last_amount > 9\n";
+    apply(server, &format!("{tag}---\n{segment}"))?;
+    let delete = ["table", "delete", "orders", "--delete-tag", "last_amount"];
+    let blocked = client.refused(&delete)?.message;
+    ensure!(blocked.contains("used by segment big"), "{blocked}");
+    client.ask(&["tag", "show", "last_amount"])?;
+    client.ask(&["segment", "delete", "big"])?;
+    assert_eq!(client.ask(&delete)?["people_removed"], 2);
+    client.refused(&["tag", "show", "last_amount"])?;
+    Ok(())
+}
+
 #[test]
 fn a_document_that_omits_a_table_wide_key_scope_is_reported() -> Result<()> {
     let server = Server::start()?;
@@ -138,7 +219,8 @@ fn convert(server: &Server, keyed: &str) -> Result<()> {
     assert_eq!(client.count("spent = 303")?, 1, "the tag is not skipped");
     let rollback = client.refused(&["tag", "rollback", "spent", "--version", "1"])?;
     ensure!(rollback.message.contains("is live"), "{rollback:?}");
-    rejected(server, EVENTS, &["from keyed to events"])
+    let moved = keyed.replace("time: day", "time: shipped");
+    rejected(server, &moved, &["`time` of existing table"])
 }
 
 fn widen(server: &Server, keyed: &str) -> Result<()> {

@@ -172,13 +172,8 @@ fn refusals(server: &Server) -> Result<()> {
             "cannot be changed from decimal(21,2) to int",
         ),
         (
-            document(wide, "status", channel),
-            "`version` of existing table `orders` cannot be changed from `updated_at` to `status`",
-        ),
-        (
-            document(wide, "updated_at", channel).replace("order_id, line", "order_id"),
-            "`key` of existing table `orders` cannot be changed from [order_id, line] \
-             to [order_id]",
+            document(wide, "updated_at", channel).replace("order_id, line", "order_id, lot"),
+            "key column `lot` is not a column of existing table `orders`",
         ),
         (
             "table: stores\nkind: keyed\nkey: [id]\nidentifiers: {phone: phone}\n\

@@ -60,6 +60,7 @@ impl Catalog {
     ) -> Result<ApplyResponse, Status> {
         let id = request_id(request.request_id);
         let drafts = Drafts {
+            deleted_tags: parse_names(&request.delete_tags)?,
             keep_identifiers: request.keep_identifier_types,
             planned: request.planned_definitions_index.map(LogIndex),
             prunes: request.prune,
@@ -71,10 +72,12 @@ impl Catalog {
             name: change.name.to_string(),
             change: change_name(change.change).to_owned(),
         });
+        let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
         Ok(ApplyResponse {
             log_index: index.0,
             changes: changes.collect(),
             warnings,
+            warning_details,
         })
     }
 
@@ -99,7 +102,8 @@ impl Catalog {
     ) -> Result<DeleteTableResponse, Status> {
         let name = parse_name(&request.name)?;
         let started = (request.log_index != 0).then_some(LogIndex(request.log_index));
-        let deleted = service.delete_table(&name, request_id(request.request_id), started);
+        let tags = parse_names(&request.delete_tags)?;
+        let deleted = service.delete_table(&name, tags, request_id(request.request_id), started);
         Ok(deletion_to_wire(&deleted.await.map_err(status)?))
     }
 
@@ -124,6 +128,7 @@ impl CatalogService for Catalog {
         let drafts = Drafts {
             keep_identifiers: request.keep_identifier_types,
             prunes: request.prune,
+            deleted_tags: parse_names(&request.delete_tags)?,
             ..drafts(request.files, request.segments, request.edits)?
         };
         let numbers = [("sample", request.sample), ("values", request.values)];
@@ -273,6 +278,11 @@ fn drafts(
     })
 }
 
+#[allow(clippy::result_large_err, reason = "tonic's own error type")]
+fn parse_names(names: &[String]) -> Result<Vec<Name>, Status> {
+    names.iter().map(|name| parse_name(name)).collect()
+}
+
 fn plan_to_wire(planned: Planned) -> PlanResponse {
     let changes = planned.changes.into_iter().map(|planned| {
         let keys = planned.keys.into_iter().map(|key| KeyChange {
@@ -305,7 +315,11 @@ fn plan_to_wire(planned: Planned) -> PlanResponse {
         left: effect.left,
         entered_sample: people(effect.entered_sample),
         left_sample: people(effect.left_sample),
-        problem: effect.problem.unwrap_or_default(),
+        problem_detail: effect
+            .problem
+            .as_ref()
+            .and_then(tagma_proto::message_detail),
+        problem: effect.problem.unwrap_or_default().text,
     });
     let deliveries = planned
         .deliveries
@@ -316,6 +330,7 @@ fn plan_to_wire(planned: Planned) -> PlanResponse {
             title: reader.title,
             reads: reader.reads.into_iter().collect(),
         });
+    let (warnings, warning_details) = tagma_proto::messages_to_wire(&planned.warnings);
     PlanResponse {
         deliveries: deliveries.collect(),
         definitions_index: planned.definitions.0,
@@ -325,7 +340,8 @@ fn plan_to_wire(planned: Planned) -> PlanResponse {
         as_of_unix_us: planned.as_of.0,
         population: planned.population,
         people: planned.people.map(people_effect),
-        warnings: planned.warnings,
+        warnings,
+        warning_details,
     }
 }
 

@@ -55,7 +55,7 @@ pub use self::send::load_files::{Session, draft_table, load_files};
 pub use self::send::merges::merges_landed;
 pub use self::send::quarantined::{Quarantined, QuarantinedValue};
 pub use self::send::staged::{NamedFile, load_named};
-pub use self::table::convert::{Conversion, Converted, convert_table};
+pub use self::table::convert::{Conversion, Converted, convert_table, rename_table};
 pub use self::table::declare::declared_table;
 pub use self::table::normalization::Normalization;
 pub use self::table::target::zone as table_zone;

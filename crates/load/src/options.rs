@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use encoding_rs::{Encoding, REPLACEMENT, X_USER_DEFINED};
 use tagma_cells::{Spelling, column_name};
-use tagma_core::schema::{ColumnType, KeyScope, Name, TableKind};
+use tagma_core::schema::{ColumnType, KeyScope, Name, Sensitivity, TableKind};
 use tagma_store::BucketOptions;
 
 use super::{Delimiter, Format, LoadError, Normalization, ReadLimits};
@@ -190,6 +190,8 @@ pub struct LoadOptions {
     pub keep_ids: bool,
     /// Types of columns of a table that is made, instead of guesses.
     pub types: Vec<TypedColumn>,
+    /// Sensitivity of columns of a table that is made.
+    pub sensitivity: Vec<(Name, Sensitivity)>,
     /// Columns that are not loaded, by header or name.
     pub exclude: Vec<String>,
     /// Columns that have another name in the table.
@@ -243,6 +245,7 @@ impl LoadOptions {
             exclude: Vec::new(),
             rename: Vec::new(),
             add_columns: false,
+            sensitivity: Vec::new(),
             null_clears: false,
             time: None,
             event: None,
@@ -269,7 +272,7 @@ impl TextOptions {
     /// # Errors
     /// [`LoadError::Options`].
     pub(crate) fn check(&self) -> Result<(), LoadError> {
-        let refuse = |text: &str| Err(LoadError::Options(text.to_owned()));
+        let refuse = |text: &str| Err(LoadError::Options(text.into()));
         if self.quote.is_some() && self.quote == self.escape {
             return refuse(
                 "--quote and --escape must differ: a doubled quote is always read as one quote, \

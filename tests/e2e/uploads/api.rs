@@ -144,6 +144,23 @@ impl Files {
             options: None,
             target: Some(target),
             strict,
+            tags: Vec::new(),
+        })?;
+        self.uploads().load_upload(request).await?;
+        Ok(())
+    }
+
+    pub(crate) async fn start_with_tags(
+        &self,
+        id: &str,
+        target: UploadTarget,
+        tags: Vec<String>,
+    ) -> Result<()> {
+        let request = self.request(ingest::LoadUploadRequest {
+            id: id.to_owned(),
+            target: Some(target),
+            tags,
+            ..ingest::LoadUploadRequest::default()
         })?;
         self.uploads().load_upload(request).await?;
         Ok(())

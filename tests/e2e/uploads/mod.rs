@@ -7,3 +7,4 @@ mod downloads;
 mod files;
 mod overlaps;
 mod replacements;
+mod tags;

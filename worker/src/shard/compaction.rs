@@ -131,6 +131,9 @@ pub(super) async fn write_runs(
             run.meta.level = FINAL_LEVEL;
         }
         run.meta.superseded_at = output.superseded_at;
+        if output.superseded_at.is_some() {
+            run.meta.superseded_under = output.schema.ranking_rule();
+        }
         crash_point("compaction.after_merge");
         let key = &run.meta.key;
         upkeep.store.create(key, run.object, nonce).await?;
@@ -155,13 +158,14 @@ fn choose(manifest: &ShardManifest, limits: &UpkeepLimits) -> Vec<Merge> {
     // The margin lets an output be slightly larger than its inputs without being split.
     let input_bytes = (limits.run_bytes - limits.run_bytes / 8) as u64;
     let can_be_merged = |run: &&RunMeta| run.level != FINAL_LEVEL && run.bytes <= input_bytes / 2;
+    let (retracted, flushed) = (&manifest.retracted, manifest.flushed);
     let due = manifest.tables.iter().map(|table| {
         let mut levels: BTreeMap<(Option<Partition>, u8, bool), Vec<&RunMeta>> = BTreeMap::new();
         let hidden = manifest.hidden_rows(&table.schema.name);
         for run in table.runs.iter().filter(can_be_merged) {
             let is_aside = run.superseded_at.is_some();
             // Its rows may have come back, so it waits for the next split.
-            if is_aside && !is_superseded(run, &manifest.retracted, &hidden, manifest.flushed) {
+            if is_aside && !is_superseded(&table.schema, run, retracted, &hidden, flushed) {
                 continue;
             }
             // The months of a converted table are merged.

@@ -41,7 +41,7 @@ pub(super) async fn rewrite(
         partition: run.partition,
         section_rows: upkeep.limits.section_rows,
     };
-    let superseded_at = run.superseded_at;
+    let (superseded_at, superseded_under) = (run.superseded_at, run.superseded_under.clone());
     let (blocks, schema, run) = (upkeep.blocks.clone(), schema.clone(), Arc::clone(run));
     let runtime = tokio::runtime::Handle::current();
     let written = tokio::task::spawn_blocking(move || {
@@ -60,6 +60,7 @@ pub(super) async fn rewrite(
     upkeep.store.create(key, written.object, nonce).await?;
     Ok(Some(RunMeta {
         superseded_at,
+        superseded_under,
         ..written.meta
     }))
 }

@@ -44,8 +44,9 @@ pub struct SplitProgress(BTreeMap<Name, LastCheck>);
 
 #[derive(Debug, Default)]
 struct LastCheck {
-    /// The table's generation, and the `_seq` below which a dump has replaced its rows.
-    contents: (LogIndex, i64),
+    /// The table's generation, the `_seq` below which a dump has replaced its rows, and its
+    /// ranking rule.
+    contents: (LogIndex, i64, String),
     /// The rows in its current runs afterwards.
     rows: u64,
 }
@@ -92,8 +93,9 @@ pub async fn split_superseded(
         let generation = manifest.deleted.dropped_at(name.as_str());
         let replaced = manifest.hidden_rows(name).replaced_before(manifest.flushed);
         let last = progress.0.entry(name.clone()).or_default();
-        if last.contents != (generation, replaced) {
-            (last.contents, last.rows) = ((generation, replaced), 0);
+        let contents = (generation, replaced, table.schema.ranking_rule());
+        if last.contents != contents {
+            (last.contents, last.rows) = (contents, 0);
         }
         let checked = &mut last.rows;
         let rows: u64 = inputs(manifest, table).map(|run| run.rows).sum();
@@ -127,7 +129,8 @@ fn inputs<'a>(
 ) -> impl Iterator<Item = &'a RunMeta> {
     let runs = table.runs.iter();
     let hidden = manifest.hidden_rows(&table.schema.name);
-    runs.filter(move |run| !is_superseded(run, &manifest.retracted, &hidden, manifest.flushed))
+    let (retracted, index) = (&manifest.retracted, manifest.flushed);
+    runs.filter(move |run| !is_superseded(&table.schema, run, retracted, &hidden, index))
 }
 
 fn flushed_table(manifest: &ShardManifest, table: &TableManifest) -> TableAt {

@@ -1,8 +1,9 @@
 //! Requests that need a scan of a table's keys first (ADR 78).
 //!
 //! The first write to a table with table-wide keys needs its key map. An undo, a replacement and a
-//! change of the key scope need its outranked rows computed again. During the scan, all requests
-//! for that table are parked, so its result is still valid at the end. Other tables are unaffected.
+//! change of the key or its scope need its outranked rows computed again. During the scan, all
+//! requests for that table are parked, so its result is still valid at the end. Other tables are
+//! unaffected.
 
 use std::{collections::VecDeque, sync::Arc};
 
@@ -112,7 +113,9 @@ impl TableRequest {
                     // The catalog also keeps columns that were added after the validation.
                     let mut new = new.clone();
                     new.keep_columns_of(old);
-                    let is_switched = old.has_table_keys() != new.has_table_keys()
+                    let is_reranked = old.ranking_rule() != new.ranking_rule();
+                    let is_switched = (old.has_table_keys() != new.has_table_keys()
+                        || (new.has_table_keys() && is_reranked))
                         && old.check_successor(&new).is_ok()
                         && catalog.rows_of(&new.name).rows > 0;
                     let from = catalog.replaced_before(&new.name, None);

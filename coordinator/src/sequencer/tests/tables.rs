@@ -100,7 +100,7 @@ async fn a_row_whose_key_is_empty_is_a_dead_letter() {
     let catalog = desk.node.raft.catalog();
     let write = prepare(&desk, &catalog, lines(&desk, 1)).expect("prepared");
     let letters = write.dead.iter();
-    let letters: Vec<(u64, &str)> = letters.map(|l| (l.source_row, l.reason.as_str())).collect();
+    let letters: Vec<(u64, &str)> = letters.map(|l| (l.source_row, &*l.reason)).collect();
     assert_eq!(
         letters,
         [
@@ -203,11 +203,6 @@ async fn what_a_table_cannot_become_is_refused_and_nothing_changes() {
     let before = desk.node.raft.catalog();
     for (from, to, expected) in [
         (
-            "kind: keyed",
-            "kind: keyed\nversion: amount",
-            "`version` of existing table `lines` cannot be changed from none to `amount`",
-        ),
-        (
             "amount: int",
             "amount: float",
             "cannot be changed from int to float",
@@ -215,8 +210,8 @@ async fn what_a_table_cannot_become_is_refused_and_nothing_changes() {
         (", amount: int", "", "the document omits column `amount`"),
         (
             "[order_id, line]",
-            "[order_id]",
-            "`key` of existing table `lines` cannot be changed from [order_id, line] to [order_id]",
+            "[order_id, line, lot]",
+            "key column `lot` is not a column of existing table `lines`",
         ),
         (
             "{phone: phone}",

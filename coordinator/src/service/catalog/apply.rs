@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures::{FutureExt, future::BoxFuture};
 use tagma_core::{
-    ErrorKind, LogIndex,
+    ErrorKind, LogIndex, Message,
     catalog::{ApplyDocuments, Change, Outcome, RequestId},
 };
 
@@ -24,7 +24,7 @@ const ATTEMPTS: u32 = 8;
 pub(super) struct CheckedChange {
     pub(super) view: Arc<View>,
     pub(super) documents: ApplyDocuments,
-    pub(super) warnings: Vec<String>,
+    pub(super) warnings: Vec<Message>,
     pub(super) approvals: Approvals,
 }
 
@@ -45,7 +45,7 @@ impl CatalogService {
         &self,
         drafts: Drafts,
         request: Option<RequestId>,
-    ) -> Result<(LogIndex, Vec<Change>, Vec<String>)> {
+    ) -> Result<(LogIndex, Vec<Change>, Vec<Message>)> {
         let request = request.unwrap_or_else(random_request);
         let may_retry = drafts.planned.is_none() && !drafts.prunes;
         let mut attempt = 1;
@@ -74,7 +74,7 @@ impl CatalogService {
         &self,
         drafts: Drafts,
         request: RequestId,
-    ) -> Result<(LogIndex, Vec<Change>, Vec<String>)> {
+    ) -> Result<(LogIndex, Vec<Change>, Vec<Message>)> {
         self.context.store_outcome_labels().await?;
         let checked = self.check_change(drafts, Purpose::Apply).await?;
         checked.approvals.require_none()?;

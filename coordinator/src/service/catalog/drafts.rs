@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value as Json};
 use tagma_core::{
-    ErrorKind, LogIndex,
+    ErrorKind, LogIndex, Message, ToMessage,
+    access::Permission,
     catalog::{
         AUTHORSHIP_LEVEL, ApplyDocuments, Author, Catalog, DefinitionKind, DefinitionRef, Origin,
     },
@@ -42,9 +43,24 @@ pub(crate) struct Drafts {
     pub(crate) prunes: bool,
     /// Only in a change request, instead of documents.
     pub(crate) tag_operation: Option<TagOperation>,
+    /// Tags that are deleted in the same entry.
+    pub(crate) deleted_tags: Vec<Name>,
 }
 
 impl Drafts {
+    /// Removes and returns what is done to tags besides defining them.
+    ///
+    /// # Errors
+    /// PermissionDenied.
+    pub(super) fn take_operations(&mut self, context: &Context) -> Result<Vec<TagOperation>> {
+        let deleted = BTreeSet::from_iter(std::mem::take(&mut self.deleted_tags));
+        if !deleted.is_empty() {
+            context.caller.require(Permission::Define)?;
+        }
+        let deletions = deleted.into_iter().map(TagOperation::Delete);
+        Ok(deletions.chain(self.tag_operation.take()).collect())
+    }
+
     /// Reads the definitions against the newest catalog.
     ///
     /// # Errors
@@ -121,7 +137,7 @@ impl Drafts {
             match read_edit(json, &tables) {
                 // Returned as it is, the error keeps its diagnostic.
                 Err(error) if self.edits.len() == 1 => return Err(error),
-                Err(error) => wrong.push(error.to_string()),
+                Err(error) => wrong.push(error.to_message()),
                 Ok((definition, document)) => {
                     documents.revisions.push((definition, *revision));
                     add(&mut documents, &mut deliveries, document, catalog)?;
@@ -136,21 +152,21 @@ impl Drafts {
             let found = parse_documents_with(text, name, &tables);
             in_files += found.as_ref().map_or(0, Vec::len);
             self.check_size(in_files)?;
-            wrong.extend(found.as_ref().err().map(ToString::to_string));
+            wrong.extend(found.as_ref().err().map(|error| error.to_string().into()));
             for document in found.into_iter().flatten() {
                 let added = add(&mut documents, &mut deliveries, document, catalog);
-                wrong.extend(added.err().map(|error| format!("{name}: {error}")));
+                wrong.extend(added.err().map(|error| format!("{name}: {error}").into()));
             }
         }
         for draft in self.segments {
             match draft.define() {
-                Err(error) => wrong.push(error.to_string()),
+                Err(error) => wrong.push(error.to_message()),
                 Ok(segment) => documents.segments.push(segment),
             }
         }
         if !wrong.is_empty() {
             wrong.truncate(WRONG_MAX);
-            return Err(Error::new(ErrorKind::Invalid, wrong.join("\n")));
+            return Err(Error::new(ErrorKind::Invalid, Message::join(&wrong, "\n")));
         }
         refuse_doubles(&documents)?;
         refuse_double_records(&deliveries)?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, Message,
     catalog::{ApplyDocuments, Catalog, DefinitionRef, Origin},
 };
 
@@ -27,7 +27,8 @@ impl CatalogService {
             return Ok(());
         }
         let lineage = self.context.lineage_of(catalog).await;
-        let replaced: BTreeSet<DefinitionRef> = documents.definitions().collect();
+        let removed = documents.removed.iter().cloned();
+        let replaced: BTreeSet<DefinitionRef> = documents.definitions().chain(removed).collect();
         let is_spared = |reader: &&DefinitionRef| {
             catalog.origin(reader) == Some(Origin::Console) && !replaced.contains(reader)
         };
@@ -50,7 +51,7 @@ impl CatalogService {
 }
 
 /// A warning for each console definition that the documents take over.
-pub(super) fn takeover_warnings(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<String> {
+pub(super) fn takeover_warnings(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<Message> {
     if !documents.revisions.is_empty() {
         return Vec::new();
     }

@@ -1,11 +1,12 @@
 //! Checks of table changes under which existing rows are read differently: a conversion to another
 //! kind, a column that is widened to text, and a new column that changes what a name refers to.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use tagma_core::{
-    AsOf, ErrorKind,
+    AsOf, ErrorKind, Message, ToMessage,
     catalog::{ApplyDocuments, Catalog, DataObject, DefinitionRef, ROW_CHANGES_LEVEL},
+    message,
     schema::{Name, TableKind, TableSchema},
     segment::{Expr, RowFigure, bind, parse},
     sql_text::{count_in, quoted},
@@ -18,6 +19,7 @@ use crate::{
     error::{Error, Result},
     service::{
         authz::View,
+        connector::StoredConnector,
         read::{internal_sql::select, point::ReadPoint},
         staging::{
             delivery_inputs::DeliveryInputs, sql_dependencies::sql_reads, staged::StagedCatalog,
@@ -28,8 +30,12 @@ use crate::{
 /// How long to wait until the newest index is served.
 const SERVED_TIMEOUT: Duration = Duration::from_secs(30);
 
-const HIDDEN: &str =
-    "these documents would break something that you may not see: ask an admin to apply them";
+fn hidden() -> Message {
+    message!(
+        "conflicts_with_hidden",
+        "these documents would break something that you may not see: ask an admin to apply them"
+    )
+}
 
 /// A table before and after the documents.
 struct TableChange<'a> {
@@ -57,7 +63,7 @@ impl CatalogService {
         view: &View,
         documents: &ApplyDocuments,
         purpose: Purpose,
-    ) -> Result<Vec<String>> {
+    ) -> Result<Vec<Message>> {
         let catalog = view.whole();
         let changes = documents.tables.iter().filter_map(|new| {
             let old = catalog.table_at(new.name.as_str(), catalog.applied)?;
@@ -70,6 +76,12 @@ impl CatalogService {
             return Ok(warnings);
         }
         self.context.reaches(ROW_CHANGES_LEVEL).await;
+        for TableChange { old, new } in &changes {
+            if old.is_converted_by(new) && old.kind != TableKind::Events {
+                catalog.check_convertible(&old.name)?;
+                check_no_connector(catalog, old)?;
+            }
+        }
         let rest = catalog.without(&documents.removed);
         let mut problems = outdated_live_tags(view, &rest, &changes);
         let mut dependents = definitions(view, &rest, documents);
@@ -80,22 +92,31 @@ impl CatalogService {
         for dependent in &dependents {
             if let Some(problem) = dependent.problem((&before, &after), &changes, &zone) {
                 problems.push(if dependent.is_visible {
-                    format!("these documents would break {}: {problem}", dependent.name)
+                    message!(
+                        "breaks_definition",
+                        "these documents would break {dependent}: {problem}",
+                        dependent = dependent.name,
+                        problem
+                    )
                 } else {
-                    HIDDEN.to_owned()
+                    hidden()
                 });
             }
         }
         if !problems.is_empty() {
             problems.sort();
             problems.dedup();
-            return Err(Error::new(ErrorKind::Invalid, problems.join("\n")));
+            return Err(Error::new(
+                ErrorKind::Invalid,
+                Message::join(&problems, "\n"),
+            ));
         }
         let visible = view.visible().without(&documents.removed);
         for change in &changes {
             warnings.extend(self.text_warnings(&visible, &after, change).await);
             if change.old.is_converted_by(change.new) {
-                warnings.extend(self.conversion_warnings(view, change.new, purpose).await);
+                let counted = self.conversion_warnings(view, change, purpose).await;
+                warnings.extend(counted);
             }
         }
         Ok(warnings)
@@ -106,7 +127,7 @@ impl CatalogService {
         &self,
         catalog: &Catalog,
         documents: &ApplyDocuments,
-    ) -> Option<String> {
+    ) -> Option<Message> {
         documents.tables.iter().find(|new| {
             let old = catalog.table_at(new.name.as_str(), catalog.applied);
             old.is_some_and(|old| old.columns.len() < new.columns.len())
@@ -116,7 +137,7 @@ impl CatalogService {
             others.tags.remove(&replaced.name);
         }
         let checked = self.check_no_capture(&others, documents).await;
-        checked.err().map(|error| error.to_string())
+        checked.err().map(|error| error.to_message())
     }
 
     /// The active deliveries and campaigns.
@@ -156,7 +177,7 @@ impl CatalogService {
         catalog: &Catalog,
         after: &StagedCatalog<'_>,
         change: &TableChange<'_>,
-    ) -> Vec<String> {
+    ) -> Vec<Message> {
         let (table, mut warnings) = (&change.old.name, Vec::new());
         let widened = Vec::from_iter(change.old.columns_widened_to_text(change.new));
         if widened.is_empty() {
@@ -170,29 +191,34 @@ impl CatalogService {
             let readers = reads.iter().filter(|(_, of)| of.columns.contains(&input));
             let tags = Vec::from_iter(readers.map(|(tag, _)| format!("`{tag}`")));
             if !tags.is_empty() {
-                warnings.push(format!(
+                warnings.push(message!(
+                    "column_becomes_text",
                     "column `{column}` of table `{table}` becomes text, which compares and sorts \
-                     differently: check the tags that read it ({})",
-                    tags.join(", ")
+                     differently: check the tags that read it ({tags})",
+                    column,
+                    table,
+                    tags = tags.join(", ")
                 ));
             }
         }
         warnings
     }
 
-    /// Reports rows without a key and, in a plan, how many rows would be replaced.
+    /// Reports rows without a key, and how many rows are in effect afterwards.
     async fn conversion_warnings(
         &self,
         view: &View,
-        table: &TableSchema,
+        change: &TableChange<'_>,
         purpose: Purpose,
-    ) -> Vec<String> {
-        let counted = self.count_conversion(view, table, purpose).await;
+    ) -> Vec<Message> {
+        let counted = self.count_conversion(view, change, purpose).await;
         counted.unwrap_or_else(|error| {
-            let name = &table.name;
-            vec![format!(
-                "the rows of table `{name}` could not be checked for missing keys and duplicates: \
-                 {error}"
+            vec![message!(
+                "conversion_unchecked",
+                "the rows of table `{table}` could not be checked for missing keys and duplicates: \
+                 {error}",
+                table = &change.new.name,
+                error
             )]
         })
     }
@@ -200,50 +226,93 @@ impl CatalogService {
     async fn count_conversion(
         &self,
         view: &View,
-        table: &TableSchema,
+        TableChange { old, new }: &TableChange<'_>,
         purpose: Purpose,
-    ) -> Result<Vec<String>> {
+    ) -> Result<Vec<Message>> {
         let (context, index) = (&self.context, view.whole().applied);
         context.served_at(index, SERVED_TIMEOUT).await?;
         let zone = context.cluster()?.zone;
         let point = ReadPoint::at(context, view, (index, AsOf(now_micros())), &zone);
-        let (name, from) = (&table.name, quoted(&table.name));
-        let mut key = Vec::from_iter(table.key.iter().map(quoted));
-        if !table.has_table_keys() {
+        let stored = with_every_row(&point, old);
+        let count = async |point: &ReadPoint, rows: String| -> Result<u64> {
+            let sql = format!("SELECT count(*) AS total FROM {rows}");
+            let result = select(context, point, &sql).await?;
+            Ok(result.first().map_or(0, |row| count_in(row, 0)))
+        };
+        let (table, from) = (&new.name, quoted(&new.name));
+        let mut key = Vec::from_iter(new.key.iter().map(quoted));
+        if !new.has_table_keys() {
             key.push("oneid".to_owned());
         }
         let present = key.iter().map(|column| format!("{column} IS NOT NULL"));
-        let has_key = Vec::from_iter(present).join(" AND ");
-        let count = |rows: &[Vec<_>], column| rows.first().map_or(0, |row| count_in(row, column));
-        let sql = format!(
-            "SELECT count(*) AS total, count(CASE WHEN {has_key} THEN 1 END) AS keyed FROM {from}"
-        );
-        let counts = select(context, &point, &sql).await?;
-        let (rows, with_key) = (count(&counts, 0), count(&counts, 1));
+        let keyed = format!("{from} WHERE {}", Vec::from_iter(present).join(" AND "));
+        let rows = count(&stored, from.clone()).await?;
+        let missing = rows.saturating_sub(count(&stored, keyed.clone()).await?);
         let mut warnings = Vec::new();
-        if with_key < rows {
-            warnings.push(format!(
-                "the key is null in {} of the {rows} rows of table `{name}`: each of them stays in \
-                 effect, and no later row can replace it",
-                rows - with_key
+        if missing > 0 {
+            warnings.push(message!(
+                "conversion_null_keys",
+                "the key is null in {missing} of the {rows} rows of table `{table}`: each of them \
+                 stays in effect, and no later row can replace it",
+                missing,
+                rows,
+                table
             ));
         }
-        if purpose == Purpose::Plan {
-            let key = key.join(", ");
-            let sql = format!(
-                "SELECT count(*) AS total FROM (SELECT DISTINCT {key} FROM {from} WHERE {has_key}) \
-                 AS distinct_keys"
-            );
-            let keys = count(&select(context, &point, &sql).await?, 0);
-            warnings.push(format!(
-                "as a table of kind {}, `{name}` has {} rows in effect instead of {rows}; a \
-                 conversion cannot be reversed",
-                table.kind.name(),
-                keys + rows - with_key
+        // An outdated document can revert a conversion, which must not go unnoticed.
+        if purpose == Purpose::Plan || old.kind != TableKind::Events {
+            let keys = format!("(SELECT DISTINCT {} FROM {keyed}) AS found", key.join(", "));
+            let after = match new.kind {
+                TableKind::Events => rows,
+                _ => count(&stored, keys).await? + missing,
+            };
+            let before = count(&point, from).await?;
+            warnings.push(message!(
+                "conversion_rows",
+                "as a table of kind {kind}, `{table}` has {after} rows in effect instead of \
+                 {before}",
+                kind = new.kind.name(),
+                table,
+                after,
+                before
             ));
         }
         Ok(warnings)
     }
+}
+
+/// `point`, with `table` read as an `events` table: every stored row is in effect.
+fn with_every_row(point: &ReadPoint, table: &TableSchema) -> ReadPoint {
+    let mut point = point.clone();
+    let tables = &mut Arc::make_mut(&mut point.catalog).tables;
+    if let Some(history) = tables.get_mut(&table.name) {
+        let events = TableSchema {
+            kind: TableKind::Events,
+            key: Vec::new(),
+            key_scope: None,
+            version: None,
+            ..table.clone()
+        };
+        history.set(point.index, Some(events));
+    }
+    point
+}
+
+/// A connector sends rows again, and relies on its table to count them once.
+fn check_no_connector(catalog: &Catalog, table: &TableSchema) -> Result<()> {
+    let connectors = StoredConnector::all(catalog)?;
+    let mut documents = connectors.iter().map(|stored| &stored.document);
+    let Some(writer) = documents.find(|document| document.table == table.name) else {
+        return Ok(());
+    };
+    let message = message!(
+        "conversion_with_connector",
+        "table `{table}` cannot be converted while connector `{connector}` writes to it: delete \
+         the connector first",
+        table = &table.name,
+        connector = &writer.name
+    );
+    Err(Error::new(ErrorKind::Conflict, message))
 }
 
 impl Dependent {
@@ -253,7 +322,7 @@ impl Dependent {
         (before, after): (&StagedCatalog<'_>, &StagedCatalog<'_>),
         changes: &[TableChange<'_>],
         zone: &str,
-    ) -> Option<String> {
+    ) -> Option<Message> {
         let loses_events = |table: &str, what: &str| {
             let is_lost = changes.iter().any(|TableChange { old, new }| {
                 new.name.as_str() == table
@@ -261,9 +330,12 @@ impl Dependent {
                     && new.kind == TableKind::Attributes
             });
             is_lost.then(|| {
-                format!(
+                message!(
+                    "needs_event_rows",
                     "its {what} needs the individual rows of `{table}`, and an attributes table \
-                     has one row per person; change or remove it first"
+                     has one row per person; change or remove it first",
+                    what,
+                    table
                 )
             })
         };
@@ -273,8 +345,11 @@ impl Dependent {
             let rows = match bind(expr, after, as_of, zone) {
                 Ok((plan, _)) => plan.rows,
                 Err(error) => {
-                    let error = Error::wrap(error.kind(), &error);
-                    return Some(format!("{error}; change or remove it too"));
+                    return Some(message!(
+                        "needs_change",
+                        "{error}; change or remove it too",
+                        error
+                    ));
                 }
             };
             rows.queries.iter().find_map(|query| match query.figure {
@@ -292,16 +367,18 @@ impl Dependent {
 }
 
 /// A document that was written before a table got `key_scope: table` reverts that change.
-fn omitted_scope_warnings(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<String> {
+fn omitted_scope_warnings(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<Message> {
     let mut warnings = Vec::new();
     for new in &documents.tables {
         let old = catalog.table_at(new.name.as_str(), catalog.applied);
-        if new.key_scope.is_none() && old.is_some_and(TableSchema::has_table_keys) {
-            warnings.push(format!(
-                "the document of table `{}` omits `key_scope`, which changes it from `table` to \
-                 `person`: a key that has moved counts for each of its people again. Apply it \
+        let omits = new.kind == TableKind::Keyed && new.key_scope.is_none();
+        if omits && old.is_some_and(TableSchema::has_table_keys) {
+            warnings.push(message!(
+                "key_scope_omitted",
+                "the document of table `{table}` omits `key_scope`, which changes it from `table` \
+                 to `person`: a key that has moved counts for each of its people again. Apply it \
                  with `key_scope: table`, or with `key_scope: person` if this is intended",
-                new.name
+                table = new.name
             ));
         }
     }
@@ -310,7 +387,7 @@ fn omitted_scope_warnings(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<
 
 /// A live tag's values continue by the schema of its last run, so its published version matters as
 /// well as its definition.
-fn outdated_live_tags(view: &View, catalog: &Catalog, changes: &[TableChange<'_>]) -> Vec<String> {
+fn outdated_live_tags(view: &View, catalog: &Catalog, changes: &[TableChange<'_>]) -> Vec<Message> {
     let mut problems = Vec::new();
     for (name, tag) in &catalog.tags {
         let Some(defined) = tag.definitions.current() else {
@@ -324,12 +401,14 @@ fn outdated_live_tags(view: &View, catalog: &Catalog, changes: &[TableChange<'_>
                 continue;
             }
             problems.push(if view.hides(&DataObject::Tag(name.clone())) {
-                HIDDEN.to_owned()
+                hidden()
             } else {
-                format!(
-                    "live tag `{name}` cannot follow this change of table `{}`: first apply the \
-                     tag without `live: true`, and run it",
-                    new.name
+                message!(
+                    "live_tag_blocks_change",
+                    "live tag `{name}` cannot follow this change of table `{table}`: first apply \
+                     the tag without `live: true`, and run it",
+                    name,
+                    table = new.name
                 )
             });
         }

@@ -6,17 +6,18 @@
 use std::time::Duration;
 
 use tagma_core::{
-    ErrorKind, LogIndex,
+    ErrorKind, LogIndex, Message,
     access::Permission,
     catalog::{
-        ApplyDocuments, Catalog, DataObject, DeleteTable, Outcome, Producer, ProducerId, RequestId,
-        TableDeletion,
+        ANALYSIS_LEVEL, ApplyDocuments, Catalog, DataObject, DefinitionRef, DeleteTable, Outcome,
+        Producer, ProducerId, RequestId, TableDeletion,
     },
+    message,
     schema::{Name, TagDefinition},
     segment::parse,
 };
 
-use super::definitions::CatalogService;
+use super::{apply::Purpose, definitions::CatalogService, drafts::Drafts};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -48,7 +49,7 @@ pub(crate) struct DeletionProgress {
 }
 
 impl CatalogService {
-    /// Deletes a table, and waits a short time for the deletion to finish. With `started`, only
+    /// Deletes a table and `tags`, and waits a short time for that to finish. With `started`, only
     /// waits for the deletion that started at that index.
     ///
     /// # Errors
@@ -56,6 +57,7 @@ impl CatalogService {
     pub(crate) async fn delete_table(
         &self,
         name: &Name,
+        tags: Vec<Name>,
         request: Option<RequestId>,
         started: Option<LogIndex>,
     ) -> Result<DeletionProgress> {
@@ -71,7 +73,7 @@ impl CatalogService {
         };
         let exists = catalog.table_at(name.as_str(), catalog.applied).is_some();
         if exists && own.is_none() && started.is_none() {
-            own = Some(self.start_deletion(name, request).await?);
+            own = Some(self.start_deletion(name, tags, request).await?);
         }
         let id = find(&self.context.catalog(), name, started.or(own))?;
         let mut applied = self.context.raft.applied();
@@ -91,17 +93,28 @@ impl CatalogService {
         })
     }
 
-    async fn start_deletion(&self, name: &Name, request: Option<RequestId>) -> Result<LogIndex> {
+    async fn start_deletion(
+        &self,
+        name: &Name,
+        tags: Vec<Name>,
+        request: Option<RequestId>,
+    ) -> Result<LogIndex> {
         let context = &self.context;
         let table = DataObject::Table(name.clone());
         let view = context.authorize_change(table).await?;
         if view.partly_hidden_tables().contains(name) {
-            let message = format!("you may not delete table `{name}`: ask an admin to delete it");
+            let message = message!(
+                "admin_only",
+                "you may not delete table `{name}`: ask an admin to delete it",
+                name,
+                kind = "table"
+            );
             return Err(Error::new(ErrorKind::PermissionDenied, message));
         }
         let catalog = view.whole();
         catalog.check_removable_table(name)?;
-        let unread = self.check_unread(catalog, name).await;
+        let rest = catalog.without(&self.check_tag_deletions(&tags).await?);
+        let unread = self.check_unread(&rest, name).await;
         unread.map_err(|error| view.redacted(error))?;
         context.refuse_delivered("table", name).await?;
         context.store_outcome_labels().await?;
@@ -109,6 +122,7 @@ impl CatalogService {
             table: name.clone(),
             checked: catalog.defined,
             tag_labels: context.lineage_of(catalog).await.tags_reading(name),
+            tags,
         };
         catalog.check_deletable(&delete)?;
         self.check_no_stream(catalog, name).await?;
@@ -117,6 +131,23 @@ impl CatalogService {
         let change = PeopleChange::DeleteTable(delete);
         let request = request.unwrap_or_else(random);
         Ok(context.sequencer.change(change, request).await?.index)
+    }
+
+    /// Checks that the caller may delete `tags`, and that nothing else reads them.
+    async fn check_tag_deletions(&self, tags: &[Name]) -> Result<Vec<DefinitionRef>> {
+        if tags.is_empty() {
+            return Ok(Vec::new());
+        }
+        let names = Vec::from_iter(tags.iter().map(Name::as_str));
+        self.context.caller.note("deleted_tags", names.join(", "));
+        let drafts = Drafts {
+            deleted_tags: tags.to_vec(),
+            ..Drafts::default()
+        };
+        let checked = self.check_change(drafts, Purpose::Apply).await?;
+        checked.approvals.require_none()?;
+        self.context.reaches(ANALYSIS_LEVEL).await;
+        Ok(checked.documents.removed)
     }
 
     /// Rejects a table that definitions or row scopes read, and names them.
@@ -144,9 +175,12 @@ impl CatalogService {
         if readers.is_empty() {
             return Ok(());
         }
-        let message = format!(
-            "table `{name}` is used by {}: delete or change them first",
-            readers.join(", ")
+        let message = message!(
+            "in_use",
+            "table `{name}` is used by {readers}: delete or change them first",
+            name,
+            readers = readers.join(", "),
+            kind = "table"
         );
         Err(Error::new(ErrorKind::Conflict, message))
     }
@@ -170,10 +204,12 @@ impl CatalogService {
         let now = self.context.catalog();
         let active = streams(&now).filter(|(_, stream)| stream.last_index > before.applied);
         let active: Vec<String> = active.map(|(name, _)| format!("`{name}`")).collect();
-        let message = format!(
-            "table `{name}` is still receiving rows (active streams: {}): stop the load or stream \
-             that writes to it first",
-            active.join(", ")
+        let message = message!(
+            "table_has_streams",
+            "table `{name}` is still receiving rows (active streams: {streams}): stop the load or \
+             stream that writes to it first",
+            name,
+            streams = active.join(", ")
         );
         Err(Error::new(ErrorKind::Conflict, message))
     }
@@ -193,6 +229,6 @@ fn find(catalog: &Catalog, name: &Name, started: Option<LogIndex>) -> Result<Pro
 }
 
 fn not_found(name: &Name) -> Error {
-    let message = format!("table `{name}` does not exist");
+    let message = Message::unknown("table", &name);
     Error::new(ErrorKind::NotFound, message)
 }

@@ -290,9 +290,14 @@ pub enum Command {
     ChangeRecords(Vec<RecordChange>),
     /// Fences earlier writes to the table of delivery outcomes, and returns the last position.
     OpenOutcomesWriter,
+    /// Changes the cluster's time zone, while no table exists.
+    SetTimezone {
+        /// IANA name, validated by the proposer: the list of zones differs between versions.
+        zone: String,
+    },
 }
 
-/// What a cluster is, once and for ever.
+/// The settings of a new cluster. Only the time zone can be changed later.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CreateCluster {
     /// Random name that every node checks.
@@ -366,6 +371,9 @@ pub struct TableRows {
     pub rows: u64,
     /// Bytes of the requests that they came in.
     pub bytes: u64,
+    /// Whether one of them deletes a key or a person's attributes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_deletions: bool,
 }
 
 /// How often each identity rule fired.

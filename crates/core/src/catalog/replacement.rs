@@ -7,8 +7,10 @@ use super::{
     state::{Catalog, ProducerId},
 };
 use crate::{
+    Message,
     error::ErrorKind,
     id::{LogIndex, RowSeq},
+    message,
     schema::{Name, TableKind},
 };
 
@@ -54,6 +56,24 @@ impl Catalog {
         None
     }
 
+    /// Checks that no row of a table was deleted or replaced by a dump. Under another kind or key,
+    /// such rows would return, or a deletion would remove other rows.
+    ///
+    /// # Errors
+    /// Conflict.
+    pub fn check_convertible(&self, table: &Name) -> Result<(), Refusal> {
+        if !self.tables_with_deletions.contains(table) && self.last_replacement(table).is_none() {
+            return Ok(());
+        }
+        let message = message!(
+            "conversion_after_deletions",
+            "table `{table}` cannot be converted, because some of its rows were deleted or \
+             replaced by a full dump, and would count again: load the data into a new table",
+            table
+        );
+        Err(Refusal::new(ErrorKind::Conflict, message))
+    }
+
     /// The replacement of a table by `loads`, which must ascend, without its counts.
     ///
     /// # Errors
@@ -65,13 +85,15 @@ impl Catalog {
         loads: &[ProducerId],
     ) -> Result<Replacement, Refusal> {
         let Some(schema) = self.table_at(table.as_str(), self.applied) else {
-            let message = format!("table `{table}` does not exist");
+            let message = Message::unknown("table", &table);
             return Err(Refusal::new(ErrorKind::NotFound, message));
         };
         if schema.kind == TableKind::Events {
-            return Err(invalid(format!(
+            return Err(invalid(message!(
+                "events_not_replaceable",
                 "table `{table}` is of kind events, whose rows cannot be replaced: first convert \
-                 it to keyed or attributes (`tagma table convert`)"
+                 it to keyed or attributes (`tagma table convert`)",
+                table
             )));
         }
         if loads.is_empty() {
@@ -121,9 +143,11 @@ impl Catalog {
     fn check_newest_dump(&self, new: &Replacement, last_start: Option<i64>) -> Result<(), Refusal> {
         let table = &new.table;
         if new.before < self.replaced_before(table, None) {
-            return Err(conflict(format!(
+            return Err(conflict(message!(
+                "replaced_by_later_load",
                 "a later dump has already replaced these loads of table `{table}`: load the files \
-                 again"
+                 again",
+                table
             )));
         }
         let last = self.last_replacement(table);
@@ -136,10 +160,13 @@ impl Catalog {
             let is_between = last_start.is_some_and(|start| end <= start);
             let is_of_dump = last.is_some_and(|(_, last)| last.loads.contains(&id));
             if first >= new.before && (is_between || is_of_dump) {
-                return Err(conflict(format!(
-                    "load {} ({}) came after the first of these loads, so its rows would stay in \
-                     table `{table}`: undo it, or load all files of the dump again",
-                    id.0, load.file
+                return Err(conflict(message!(
+                    "load_in_between",
+                    "load {number} ({file}) came after the first of these loads, so its rows would \
+                     stay in table `{table}`: undo it, or load all files of the dump again",
+                    number = id.0,
+                    file = load.file,
+                    table
                 )));
             }
         }
@@ -181,10 +208,10 @@ impl Catalog {
     }
 }
 
-fn invalid(message: String) -> Refusal {
+fn invalid(message: impl Into<Message>) -> Refusal {
     Refusal::new(ErrorKind::Invalid, message)
 }
 
-fn conflict(message: String) -> Refusal {
+fn conflict(message: impl Into<Message>) -> Refusal {
     Refusal::new(ErrorKind::Conflict, message)
 }

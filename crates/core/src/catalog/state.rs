@@ -205,9 +205,15 @@ pub struct Catalog {
     /// The replacements of each table that are not lifted, with their indexes, oldest first.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub replacements: OrdMap<Name, Vector<(LogIndex, Replacement)>>,
+    /// The tables that have received a row that deletes.
+    #[serde(default, skip_serializing_if = "OrdSet::is_empty")]
+    pub tables_with_deletions: OrdSet<Name>,
     /// When rows arrived, also below the floor.
     #[serde(default, skip_serializing_if = "ArrivalTimes::is_empty")]
     pub arrival_times: ArrivalTimes,
+    /// The time zone before each entry that set it. Empty: it is still that of the first start.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub earlier_zones: OrdMap<LogIndex, String>,
 }
 
 /// How much ever came to a table, copies not counted.

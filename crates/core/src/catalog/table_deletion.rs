@@ -27,6 +27,9 @@ pub struct DeleteTable {
     pub checked: LogIndex,
     /// [`TableDeletion::tag_labels`].
     pub tag_labels: BTreeMap<Name, Label>,
+    /// Tags that are deleted with it. Nothing else was found to read them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tags: Vec<Name>,
 }
 
 /// The last step of a deletion.

@@ -13,11 +13,18 @@ use super::{
 };
 use crate::{
     access::mask_identifier,
+    message,
     schema::{Name, OutcomeFilter, TableSchema, TemplateDefinition},
 };
 
 /// Replaces an error of a tag run, which can quote the name or a value of any of its tags.
-const RUN_ERROR: &str = "the run failed: ask an admin for the error message";
+fn run_error() -> String {
+    message!(
+        "run_error_hidden",
+        "the run failed: ask an admin for the error message"
+    )
+    .to_stored(super::FEATURE_LEVEL)
+}
 
 impl Catalog {
     /// A copy without the `hidden` objects, in which no table, template or tag run mentions them.
@@ -46,8 +53,9 @@ impl Catalog {
             applied: _, term: _, stamp: _, stamps: _, old_stamps: _, floor: _, chain: _, level: _,
             defined: _, expired_letters: _, journal: _, trimmed: _, checkpoint: _, rows_end: _,
             unnamed_producers: _, forgotten_producers: _, backups: _, dropped_objects: _,
+            earlier_zones: _,
             cluster: _, size: _, coordinators: _, workers: _, replication: _, shards: _,
-            arrival_times: _, replacements: _,
+            arrival_times: _, replacements: _, tables_with_deletions: _,
         } = &mut visible;
         for object in hidden {
             match object {
@@ -107,7 +115,7 @@ impl Catalog {
         self.load_quality.clear();
         self.ended_runs.iter_mut().for_each(|run| {
             if matches!(run.end, RunEnd::Failed(_)) {
-                run.end = RunEnd::Failed(RUN_ERROR.to_owned());
+                run.end = RunEnd::Failed(run_error());
             }
         });
     }
@@ -153,7 +161,7 @@ fn hide_runs(
             run.tag_count = run.tags.len() as u32;
             shared.insert(run.job);
             if matches!(run.end, RunEnd::Failed(_)) {
-                run.end = RunEnd::Failed(RUN_ERROR.to_owned());
+                run.end = RunEnd::Failed(run_error());
             }
         }
     }
@@ -166,7 +174,7 @@ fn hide_runs(
         for failure in tag.failures.iter_mut() {
             let is_error = matches!(failure.reason, FailureReason::Error(_));
             if is_error && !visible_runs.contains(&failure.job) {
-                failure.reason = FailureReason::Error(RUN_ERROR.to_owned());
+                failure.reason = FailureReason::Error(run_error());
             }
         }
         tags.insert(name.clone(), tag);

@@ -1,12 +1,13 @@
-//! What a declared table may become: columns are added, types get wider, and an `events` table
-//! can become `keyed` or `attributes`.
+//! What a declared table may become: columns are added, types get wider, and a table of people is
+//! converted between `events`, `keyed` and `attributes`.
 //!
 //! Owns the rule by which stored rows stay what they were: every value of the narrower type is a
 //! value of the wider one, exactly. Must not know how rows are stored.
 
 use std::collections::BTreeSet;
 
-use super::{Column, ColumnType, Name, TableKind, TableSchema};
+use super::{Column, ColumnType, Name, TableSchema};
+use crate::{Diagnostic, Message, ToMessage};
 
 /// Digits of the greatest Int64.
 const INT_DIGITS: u8 = 19;
@@ -56,7 +57,7 @@ pub enum NoSuccessor {
     /// Something else than columns differs.
     #[error(
         "`{what}` of existing table `{table}` cannot be changed from {is} to {asked}: only adding \
-         columns, widening types and converting an events table to keyed or attributes are \
+         columns, widening types and converting between events, keyed and attributes are \
          allowed; keep the setting, or declare a table with a different name and load into it"
     )]
     Other {
@@ -69,6 +70,29 @@ pub enum NoSuccessor {
         /// What was asked.
         asked: String,
     },
+}
+
+impl ToMessage for NoSuccessor {
+    fn to_message(&self) -> Message {
+        let diagnostic = match self {
+            Self::Removed { column, .. } => {
+                Diagnostic::new("column_removed").with("column", column)
+            }
+            Self::Narrowed {
+                column, is, asked, ..
+            } => Diagnostic::new("column_narrowed")
+                .with("column", column)
+                .with("from", is)
+                .with("to", asked),
+            Self::NewKeyColumn { column, .. } => {
+                Diagnostic::new("new_key_column").with("column", column)
+            }
+            Self::Other { table, what, .. } => Diagnostic::new("table_setting_fixed")
+                .with("table", table)
+                .with("key", what),
+        };
+        Message::new(self, diagnostic)
+    }
 }
 
 impl ColumnType {
@@ -170,10 +194,19 @@ impl TableSchema {
         }
     }
 
-    /// Whether `new` converts this `events` table to another kind.
+    /// Whether `new` converts this table of people: its kind, key, version or time differs. Every
+    /// row stays stored, so a conversion only changes which rows are in effect, and their order.
     pub fn is_converted_by(&self, new: &Self) -> bool {
-        self.kind == TableKind::Events
-            && matches!(new.kind, TableKind::Keyed | TableKind::Attributes)
+        self.kind.is_of_people()
+            && new.kind.is_of_people()
+            && (self.kind, &self.key, &self.version, &self.time)
+                != (new.kind, &new.key, &new.version, &new.time)
+    }
+
+    /// A text that is equal for two schemas of a table if the same rows outrank each other.
+    pub fn ranking_rule(&self) -> String {
+        let (key, rank) = (listed(&self.key), named(self.rank_column()));
+        format!("{} {key} {rank}", self.kind.name())
     }
 
     /// The columns that `new` widens to text.
@@ -217,6 +250,7 @@ impl TableSchema {
             pairs.sort_unstable();
             format!("{{{}}}", pairs.join(", "))
         };
+        let is_stored = |name: &Name| self.column(name.as_str()).is_some();
         let parts: [(&'static str, [String; 2]); 8] = [
             ("kind", [self, new].map(|t| t.kind.name().to_owned())),
             ("key", [self, new].map(|t| listed(&t.key))),
@@ -228,9 +262,13 @@ impl TableSchema {
             ("keep_ids", [self, new].map(|t| t.keep_ids.to_string())),
         ];
         for (what, [is, asked]) in parts {
-            let may_differ =
-                self.is_converted_by(new) && matches!(what, "kind" | "key" | "version");
-            if is != asked && !may_differ {
+            let is_convertible = match what {
+                "kind" | "key" | "version" => true,
+                // Runs record whether they are ordered by a time, but not by which column.
+                "time" => self.time.is_none() && new.time.iter().all(is_stored),
+                _ => false,
+            };
+            if is != asked && !(is_convertible && self.is_converted_by(new)) {
                 return Err(NoSuccessor::Other {
                     table: self.name.clone(),
                     what,
@@ -246,6 +284,7 @@ impl TableSchema {
     pub fn covers(&self, older: &Self) -> bool {
         let mut columns = older.columns.iter();
         (self.kind == older.kind || older.is_converted_by(self))
+            && (older.time.is_none() || older.time == self.time)
             && columns.all(|column| self.covers_column(column))
     }
 
@@ -288,7 +327,7 @@ fn listed(names: &[Name]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::schema::{DecimalMark, KeyScope};
+    use crate::schema::{DecimalMark, KeyScope, TableKind};
 
     fn name(text: &str) -> Name {
         Name::new(text).expect("a name")
@@ -389,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_events_table_is_converted_and_only_with_an_existing_key() {
+    fn only_a_table_of_people_is_converted_and_only_with_an_existing_key() {
         let keyed = table(&[("a", ColumnType::Int), ("b", ColumnType::Date)]);
         let of_kind = |kind: TableKind| TableSchema {
             kind,
@@ -404,7 +443,7 @@ mod tests {
         };
         for from in TableKind::ALL {
             for to in TableKind::ALL {
-                let expected = from == to || (from == TableKind::Events && to.is_of_people());
+                let expected = from == to || (from.is_of_people() && to.is_of_people());
                 let (old, new) = (of_kind(from), of_kind(to));
                 assert_eq!(
                     old.check_successor(&new).is_ok(),
@@ -433,6 +472,33 @@ mod tests {
                 .to_string()
                 .starts_with("key column `a` is not a column")
         );
+    }
+
+    #[test]
+    fn a_stored_column_becomes_the_time_of_a_table_that_has_none() {
+        let without = table(&[("a", ColumnType::Int), ("b", ColumnType::Date)]);
+        let timed = |time: &str| TableSchema {
+            time: Some(name(time)),
+            ..table(&[
+                ("a", ColumnType::Int),
+                ("b", ColumnType::Date),
+                ("c", ColumnType::Date),
+            ])
+        };
+        assert_eq!(without.check_successor(&timed("b")), Ok(()));
+        assert!(without.is_reinterpreted_by(&timed("b")));
+        let untimed = TableSchema {
+            time: None,
+            ..timed("b")
+        };
+        for (old, new) in [
+            (&without, timed("c")),
+            (&timed("b"), timed("c")),
+            (&timed("b"), untimed),
+        ] {
+            let error = old.check_successor(&new).expect_err("rejected");
+            assert!(error.to_string().starts_with("`time` of"), "{error}");
+        }
     }
 
     #[test]
@@ -512,14 +578,13 @@ mod tests {
                 "a different name",
             ],
         );
-        refused(
-            &change(&|t| t.key = vec![name("a"), name("b")]),
-            &["`key` of existing table `t` cannot be changed from [a] to [a, b]"],
-        );
-        refused(
-            &change(&|t| t.version = Some(name("b"))),
-            &["`version` of existing table `t` cannot be changed from none to `b`"],
-        );
+        for converted in [
+            change(&|t| t.key = vec![name("a"), name("b")]),
+            change(&|t| t.version = Some(name("b"))),
+        ] {
+            assert_eq!(old.check_successor(&converted), Ok(()));
+            assert_ne!(old.ranking_rule(), converted.ranking_rule());
+        }
         refused(
             &change(&|t| t.identifiers.push((name("crm_id"), name("crm_id")))),
             &[

@@ -128,7 +128,9 @@ impl KeyMap {
             let columns = names.filter_map(|name| table.column(name.as_str()));
             columns.map(|column| column.column_type).collect()
         };
-        table.has_table_keys() && types(table) == types(&self.table)
+        table.has_table_keys()
+            && table.ranking_rule() == self.table.ranking_rule()
+            && types(table) == types(&self.table)
     }
 
     /// The estimated memory.

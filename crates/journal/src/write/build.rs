@@ -283,18 +283,20 @@ impl Ends {
 
 /// What the writes bring to each table, copies not counted.
 fn table_rows(writes: &[PreparedWrite], requests: &[BatchRequest]) -> Vec<TableRows> {
-    let mut tables: BTreeMap<&Name, (u64, u64)> = BTreeMap::new();
+    let mut tables: BTreeMap<&Name, (u64, u64, bool)> = BTreeMap::new();
     for (write, request) in writes.iter().zip(requests) {
-        let (rows, bytes) = tables.entry(&write.table.name).or_default();
+        let (rows, bytes, has_deletions) = tables.entry(&write.table.name).or_default();
         *rows += request.rows;
         *bytes += write.bytes as u64;
+        *has_deletions |= write.deleted.contains(&true);
     }
     let tables = tables.into_iter();
     tables
-        .map(|(table, (rows, bytes))| TableRows {
+        .map(|(table, (rows, bytes, has_deletions))| TableRows {
             table: table.clone(),
             rows,
             bytes,
+            has_deletions,
         })
         .collect()
 }

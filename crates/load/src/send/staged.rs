@@ -8,10 +8,11 @@ use tagma_core::schema::{Column, TableSchema};
 use super::{load_files::Run, one_file::open_chunks};
 use crate::{
     LoadEvent, LoadOptions, LoadOutcome, Session,
-    read::{scan::Scan, source::Source},
+    read::{chunk::arrow_schema, scan::Scan, source::Source},
     table::{
         declare,
         plan::{self, FilePlan},
+        row_key::ReplacedRows,
         schema, target,
     },
     upload::{InvalidRows, StagedFile},
@@ -64,7 +65,14 @@ pub(crate) async fn content_digest(
     Ok(scanned.pop().map(|file| file.scan.content))
 }
 
-/// The rows that a load could not parse. Changes nothing, and blocks its thread.
+/// What would not be in a table after a file is loaded.
+#[derive(Default)]
+pub(crate) struct CheckedRows {
+    pub(crate) invalid: InvalidRows,
+    pub(crate) replaced: ReplacedRows,
+}
+
+/// Parses every row for its table. Changes nothing, and blocks its thread.
 ///
 /// # Errors
 /// Whatever would make that load fail before its first row.
@@ -72,22 +80,22 @@ pub(crate) async fn check_staged(
     session: &Session<'_>,
     file: &StagedFile,
     options: &LoadOptions,
-) -> Result<InvalidRows, Failure> {
+) -> Result<CheckedRows, Failure> {
     options.text.check()?;
     let mut ignore = |_: LoadEvent<'_>| {};
     let mut run = Run::new(session, options, &mut ignore);
     run.is_one = true;
     let source = run.open(file.name(), file.content()).await?;
     let (scanned, known) = run.scan_for_table(Vec::from_iter(source)).await?;
-    let mut invalid = InvalidRows::default();
+    let mut checked = CheckedRows::default();
     let Some(scanned) = scanned.first() else {
-        return Ok(invalid);
+        return Ok(checked);
     };
     let scans = std::slice::from_ref(&scanned.scan);
     let mut table = match known {
         Some(target) => target.table,
         None => {
-            declare::draft(session.connection, options, scans, None)
+            declare::draft(session.connection, options, scans, options.key_scope)
                 .await?
                 .table
         }
@@ -107,9 +115,13 @@ pub(crate) async fn check_staged(
             let message = "interrupted before anything was sent".to_owned();
             return Err(Failure::Interrupted(message));
         }
-        invalid.add(&read.rejected);
+        checked.invalid.add(&read.rejected);
+        if checked.replaced.wants_rows(&table) {
+            let rows = read.sift(&arrow_schema(&plan)).good;
+            checked.replaced.add(&table, &rows);
+        }
     }
-    Ok(invalid)
+    Ok(checked)
 }
 
 /// A source whose columns are mapped to its table.

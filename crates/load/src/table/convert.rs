@@ -1,4 +1,4 @@
-//! Changes the kind or the key scope of a table by applying its edited document.
+//! Changes the kind, the key or the display names of a table by applying its edited document.
 
 use serde::Serialize;
 use tagma_client::{Connection, Failure, request_id, thousands};
@@ -28,6 +28,10 @@ pub struct Conversion {
     pub key: Vec<Name>,
     /// Its version column.
     pub version: Option<Name>,
+    /// Its time column, if it has none yet.
+    pub time: Option<Name>,
+    /// Tags that are deleted in the same step.
+    pub deleted_tags: Vec<Name>,
     /// Its key scope. For a table that becomes `keyed`, `None` chooses it from the rows.
     pub key_scope: Option<KeyScope>,
     /// Whether to count the rows that would remain, and change nothing.
@@ -89,17 +93,28 @@ pub async fn convert_table(
         name: format!("table convert {}", new.name),
         text: converted.document.clone(),
     }];
+    let delete_tags = Vec::from_iter(conversion.deleted_tags.iter().map(Name::to_string));
     if conversion.is_dry_run {
         let request = PlanRequest {
             files,
+            delete_tags,
             ..PlanRequest::default()
         };
-        converted.warnings = connection.plan(request).await?.warnings;
-        converted.rows_after = Some(remaining_rows(connection, &new).await?);
+        let plan = connection.plan(request).await?;
+        converted.rows_after = if old.is_converted_by(&new) {
+            // Only the server can count rows that are not in effect now.
+            let mut details = plan.warning_details.iter();
+            let counted = details.find(|detail| detail.id == "conversion_rows");
+            counted.and_then(|detail| detail.arguments.get("after")?.parse().ok())
+        } else {
+            Some(remaining_rows(connection, &new).await?)
+        };
+        converted.warnings = plan.warnings;
         return Ok(converted);
     }
     let request = ApplyRequest {
         files,
+        delete_tags,
         request_id: request_id(),
         planned_definitions_index,
         ..ApplyRequest::default()
@@ -112,6 +127,38 @@ pub async fn convert_table(
         warnings: applied.warnings,
         ..converted
     })
+}
+
+/// Sets the display name of a table in `languages`; an empty one removes it. Returns the log index.
+///
+/// # Errors
+/// As for `Apply`.
+#[tagma_macros::boxed]
+pub async fn rename_table(
+    connection: &Connection,
+    table: &Name,
+    display_name: &str,
+    languages: &[String],
+) -> Result<u64, Failure> {
+    let listed = connection.list_segments(ListSegmentsRequest::default());
+    let planned_definitions_index = listed.await?.definitions_index;
+    let mut new = definition(connection, table).await?;
+    for language in languages {
+        match display_name.trim() {
+            "" => new.labels.display.remove(language),
+            name => new.labels.display.insert(language.clone(), name.to_owned()),
+        };
+    }
+    let request = ApplyRequest {
+        files: vec![SourceFile {
+            name: format!("table rename {table}"),
+            text: new.to_document().to_yaml(),
+        }],
+        request_id: request_id(),
+        planned_definitions_index,
+        ..ApplyRequest::default()
+    };
+    Ok(connection.apply(request).await?.log_index)
 }
 
 async fn definition(connection: &Connection, table: &Name) -> Result<TableSchema, Failure> {
@@ -133,6 +180,10 @@ async fn definition(connection: &Connection, table: &Name) -> Result<TableSchema
 fn edited(old: &TableSchema, conversion: &Conversion) -> Result<TableSchema, Failure> {
     let mut new = old.clone();
     new.kind = conversion.kind.unwrap_or(old.kind);
+    if !new.kind.has_key() {
+        (new.key, new.version, new.key_scope) = (Vec::new(), None, None);
+    }
+    new.time = conversion.time.clone().or(new.time);
     if !conversion.key.is_empty() {
         new.key.clone_from(&conversion.key);
     }
@@ -150,7 +201,7 @@ fn edited(old: &TableSchema, conversion: &Conversion) -> Result<TableSchema, Fai
         return Err(Failure::Usage(message.to_owned()));
     }
     // A document would add a misspelled key column, in which every row is null.
-    let mut named = new.key.iter().chain(&new.version);
+    let mut named = new.key.iter().chain(&new.version).chain(&new.time);
     if let Some(unknown) = named.find(|name| old.column(name.as_str()).is_none()) {
         let columns: Vec<&str> = old.columns.iter().map(|c| c.name.as_str()).collect();
         return Err(Failure::invalid(format!(

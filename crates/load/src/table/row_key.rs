@@ -3,7 +3,7 @@
 //! A key must be unique and complete, and plausible by its name and type: amounts and timestamps
 //! are often unique by chance, and so is any column of a short file.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use arrow::{
     array::{Array, ArrayRef, AsArray, RecordBatch},
@@ -12,7 +12,7 @@ use arrow::{
 use tagma_core::schema::{ColumnType, Name, TableSchema};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::plan::FilePlan;
+use super::{key_scope::SCOPE_ROWS_MAX, plan::FilePlan};
 
 /// Rows at the start of a file in which a key must be unique.
 pub(crate) const KEY_ROWS_MAX: usize = 250_000;
@@ -25,8 +25,8 @@ const RECORDS: &str = "order transaction txn trade invoice receipt payment bill 
                        appointment reservation purchase sale refund shipment visit event message \
                        record bestell 单 流水 交易 票 单据 预约 消息 记录";
 const LINES: &str = "line lineitem position 行 明细";
-const SHARED: &str = "sku spu product item goods variant article store shop branch 商品 产品 货 \
-                      项目 门店 店铺 条";
+const SHARED: &str = "sku spu product item goods variant article store shop branch 品 货 项目 \
+                      服务 门店 店铺 条";
 const UNFIT: &str = "customer user member client buyer account card phone mobile email device \
                      session anonymous visitor open union campaign coupon promo zip post postal \
                      category staff employee name month year week day date period time amount \
@@ -62,7 +62,11 @@ impl Role {
         // `paid` and `casino` are no IDs.
         let is_word = name.rsplit('_').next() == Some(suffix) || !suffix.is_ascii();
         let is_row_number = subject.is_empty() && matches!(suffix, "no" | "nr" | "num" | "number");
-        if is_about(UNFIT) || is_row_number {
+        let mut titles = ["name", "title", "名称", "名"].into_iter();
+        let titled = titles.find_map(|title| flat.strip_suffix(title));
+        if titled.is_some_and(|subject| ends_with(subject, SHARED)) {
+            Self::Shared
+        } else if is_about(UNFIT) || is_row_number {
             Self::Unfit
         } else if is_about(LINES) && !is_about("online offline") {
             Self::Line
@@ -241,6 +245,42 @@ impl KeyFinder {
             let second = seconds.find(|second| is_unique(&[first, second]))?;
             Some(vec![first.name.clone(), second.name.clone()])
         })
+    }
+}
+
+/// Counts the rows of a file that a later, different row with the same key replaces.
+#[derive(Default)]
+pub(crate) struct ReplacedRows {
+    /// The hash of the last row of each key.
+    rows: HashMap<u64, u64>,
+    pub(crate) count: u64,
+}
+
+impl ReplacedRows {
+    /// Whether further rows can change the result. Rows with versions are meant to be replaced.
+    pub(crate) fn wants_rows(&self, table: &TableSchema) -> bool {
+        let compared = self.rows.len() as u64;
+        !table.key.is_empty() && table.version.is_none() && compared < SCOPE_ROWS_MAX
+    }
+
+    pub(crate) fn add(&mut self, table: &TableSchema, batch: &RecordBatch) {
+        let column = |name: &Name| batch.column_by_name(name.as_str()).cloned();
+        let key: Option<Vec<ArrayRef>> = table.key.iter().map(column).collect();
+        let Some(key) = key else {
+            return;
+        };
+        let owners = table.identifiers.iter().filter(|_| !table.has_table_keys());
+        let mut scoped = key.clone();
+        scoped.extend(owners.filter_map(|(_, name)| column(name)));
+        let rows = hash_rows(&scoped)
+            .into_iter()
+            .zip(hash_rows(batch.columns()));
+        for (position, (hash, row)) in rows.enumerate() {
+            if key.iter().all(|values| values.is_valid(position)) {
+                let earlier = self.rows.insert(hash, row);
+                self.count += u64::from(earlier.is_some_and(|earlier| earlier != row));
+            }
+        }
     }
 }
 

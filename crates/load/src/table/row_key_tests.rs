@@ -83,3 +83,38 @@ fn order_lines_have_a_pair() {
     assert_eq!(key(50, &[single, lines]), "order_id line_no");
     assert_eq!(key(50, &[single, ("line", text, SERIAL)]), "order_id");
 }
+
+#[test]
+fn order_lines_without_a_number_are_identified_by_their_product() {
+    let text = ColumnType::Text;
+    let orders = ("订单号", text, PAIRED);
+    for name in ["商品名称", "品名", "product_name", "item_title"] {
+        let found = key(50, &[orders, (name, text, ALTERNATING)]);
+        assert_eq!(found, format!("订单号 {name}"));
+    }
+    assert_eq!(key(50, &[orders, ("客户名称", text, ALTERNATING)]), "");
+}
+
+#[test]
+fn only_a_different_row_with_the_same_key_counts_as_replaced() {
+    let replaced = |scope: &str| {
+        let text = format!(
+            "table: t\nkind: keyed\nkey: [id]\nkey_scope: {scope}\nidentifiers: {{phone: phone}}\n\
+             columns: {{id: text, item: text}}"
+        );
+        let table = tagma_core::document::declared_tables(&text).remove(0);
+        let column = |values: [&str; 7]| {
+            let values = values.map(|value| Some(value).filter(|value| !value.is_empty()));
+            Arc::new(StringArray::from_iter(values)) as ArrayRef
+        };
+        let batch = RecordBatch::try_from_iter([
+            ("id", column(["1", "1", "1", "2", "2", "", ""])),
+            ("phone", column(["a", "a", "a", "a", "b", "a", "a"])),
+            ("item", column(["x", "x", "y", "x", "x", "x", "y"])),
+        ]);
+        let mut replaced = ReplacedRows::default();
+        replaced.add(&table, &batch.expect("equal lengths"));
+        replaced.count
+    };
+    assert_eq!((replaced("table"), replaced("person")), (2, 1));
+}

@@ -5,8 +5,11 @@ use std::{
     path::PathBuf,
 };
 
-use tagma_core::schema::{
-    CLEAR_COLUMN, Column, ColumnType, DELETED_COLUMN, Name, NewColumn, TableKind, TableSchema,
+use tagma_core::{
+    Message, message,
+    schema::{
+        CLEAR_COLUMN, Column, ColumnType, DELETED_COLUMN, Name, NewColumn, TableKind, TableSchema,
+    },
 };
 
 use super::{
@@ -42,9 +45,12 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
     let kind = options.kind.unwrap_or(TableKind::Events);
     check_flags(options, kind)?;
     if options.ids.is_empty() && kind.is_of_people() {
-        let message = "--create requires --id TYPE[=COLUMN], the column that identifies the person \
-                       in each row";
-        return Err(LoadError::Options(message.to_owned()));
+        let message = message!(
+            "identifier_required",
+            "--create requires --id TYPE[=COLUMN], the column that identifies the person in each \
+             row"
+        );
+        return Err(LoadError::Options(message));
     }
     scans.iter().try_for_each(|scan| check(options, scan))?;
     let mut columns = infer_columns(options, scans, |name| !is_deletion_flag(options, name))?;
@@ -65,7 +71,7 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
         identifiers: identifiers(options),
         keep_ids: options.keep_ids,
         patterns: Vec::new(),
-        sensitivity: Vec::new(),
+        sensitivity: options.sensitivity.clone(),
         key: options.key.clone(),
         version: options.version.clone(),
         display_names: display_names(options, scans),
@@ -113,8 +119,11 @@ pub(crate) fn require_matched(options: &LoadOptions, scans: &[&Scan]) -> Result<
     let exclude = exclude.map(|rule| ("--exclude", rule));
     let mut unmatched = exclude.chain(rename.map(|rule| ("--rename", &rule.from)));
     match unmatched.next().filter(|_| !scans.is_empty()) {
-        Some((flag, column)) => Err(LoadError::Options(format!(
-            "{flag} refers to column `{column}`, which is not in any file"
+        Some((flag, column)) => Err(LoadError::Options(message!(
+            "missing_column",
+            "{flag} refers to column `{column}`, which is not in any file",
+            flag,
+            column
         ))),
         None => Ok(()),
     }
@@ -162,38 +171,49 @@ fn display_names(options: &LoadOptions, scans: &[Scan]) -> BTreeMap<Name, String
 
 /// Checks that the flags that a kind needs are there, and none that it has no use for.
 fn check_flags(options: &LoadOptions, kind: TableKind) -> Result<(), LoadError> {
-    let refuse = |message: String| Err(LoadError::Options(message));
+    let refuse = |message: Message| Err(LoadError::Options(message));
     let name = kind.name();
     if kind.has_key() && options.key.is_empty() {
-        return refuse(format!(
-            "--create --kind {name} requires --key COLUMN: a row replaces the row with the same key"
+        return refuse(message!(
+            "key_required",
+            "--create --kind {kind} requires --key COLUMN: a row replaces the row with the same \
+             key",
+            kind = name
         ));
     }
     if options.null_clears && kind != TableKind::Attributes {
-        return refuse(format!(
-            "--null-clears requires --kind attributes: a table of kind {name} stores nulls as they \
-             are"
+        return refuse(message!(
+            "clears_need_attributes",
+            "--null-clears requires --kind attributes: a table of kind {kind} stores nulls as they \
+             are",
+            kind = name
         ));
     }
     let is_keyed = !options.key.is_empty() || options.version.is_some();
     if is_keyed && !kind.has_key() {
-        return refuse(format!(
-            "--key and --version require --kind keyed or reference, not {name}"
+        return refuse(message!(
+            "key_not_applicable",
+            "--key and --version require --kind keyed or reference, not {kind}",
+            kind = name
         ));
     }
     if !kind.is_of_people() && (options.keep_ids || !options.ids.is_empty()) {
-        return refuse(format!(
-            "--id and --keep-ids do not apply to a {name} table, whose rows do not belong to \
-             people: omit them, or use --kind keyed"
+        return refuse(message!(
+            "identifier_not_applicable",
+            "--id and --keep-ids do not apply to a {kind} table, whose rows do not belong to \
+             people: omit them, or use --kind keyed",
+            kind = name
         ));
     }
     let is_dropped = |column: &&Name| options.ids.iter().any(|id| id.column == **column);
     let mut needed = options.key.iter().chain(&options.version);
     match needed.find(is_dropped).filter(|_| !options.keep_ids) {
         None => Ok(()),
-        Some(column) => refuse(format!(
+        Some(column) => refuse(message!(
+            "identifier_as_key",
             "`{column}` is an identifier column, which is not stored in the table: add --keep-ids \
-             to store it"
+             to store it",
+            column
         )),
     }
 }
@@ -271,9 +291,10 @@ fn is_text(options: &LoadOptions, name: &Name) -> bool {
 fn require_typed(options: &LoadOptions, columns: &[Column]) -> Result<(), LoadError> {
     for typed in &options.types {
         if !columns.iter().any(|found| found.name == typed.column) {
-            return Err(LoadError::Options(format!(
-                "--type refers to column `{}`, which is not in any file",
-                typed.column
+            return Err(LoadError::Options(message!(
+                "missing_column",
+                "--type refers to column `{column}`, which is not in any file",
+                column = typed.column
             )));
         }
     }
@@ -388,7 +409,7 @@ fn require_time(scan: &Scan, column: &ScannedColumn) -> Result<(), LoadError> {
         file: scan.file.clone(),
         name: column.name.to_string(),
         found,
-        hint: column.hint.clone(),
+        hint: column.hint.as_ref().map(ToString::to_string),
     })
 }
 

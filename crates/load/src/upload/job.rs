@@ -17,7 +17,7 @@ use tagma_proto::pb::{
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::{StagedFile, options::ReadOptions};
+use super::{StagedFile, options::ReadOptions, tags};
 use crate::{
     LoadEvent, LoadMode, LoadOptions, LoadOutcome, LoadProgress, LoadReport, LoadStep, Replacement,
     Session,
@@ -55,7 +55,7 @@ impl LoadJob {
                     let failure = Failure::local(ErrorKind::Conflict, message);
                     (failure, Some(replacement_message(held)))
                 }
-                None => return self.loaded(outcome, notes),
+                None => return self.loaded(outcome, notes).await,
             },
             // Only the wait for merges failed, and they continue in the background.
             (Err(_), Some(complete)) if !self.stop.is_cancelled() && !replaces => {
@@ -63,7 +63,7 @@ impl LoadJob {
                     loads: vec![complete],
                     ..LoadOutcome::default()
                 };
-                return self.loaded(outcome, notes);
+                return self.loaded(outcome, notes).await;
             }
             (Err(failure), _) => (failure, None),
         };
@@ -109,7 +109,7 @@ impl LoadJob {
             stop: self.stop.clone(),
         };
         if self.request.strict {
-            let invalid = check_staged(&session, file, &options).await?;
+            let invalid = check_staged(&session, file, &options).await?.invalid;
             if let Some(first) = invalid.first.first() {
                 let message = format!(
                     "`{}`: nothing was loaded, because {} of its rows cannot be parsed; row {}: {}",
@@ -120,7 +120,13 @@ impl LoadJob {
                 );
                 let diagnostic = Diagnostic::new("unreadable_row")
                     .with("row", first.row)
-                    .with("reason", &first.reason)
+                    .with_message(
+                        "reason",
+                        &crate::read::chunk::message_of(
+                            &first.reason,
+                            first.reason_detail.as_ref(),
+                        ),
+                    )
                     .with("count", invalid.count);
                 return Err(Failure::invalid(message).with_diagnostic(diagnostic));
             }
@@ -153,9 +159,9 @@ impl LoadJob {
         }
     }
 
-    fn loaded(&self, mut outcome: LoadOutcome, notes: Vec<String>) -> JobOutcome {
+    async fn loaded(&self, mut outcome: LoadOutcome, notes: Vec<String>) -> JobOutcome {
         let report = outcome.loads.pop().unwrap_or_default();
-        JobOutcome::Loaded(Box::new(UploadReport {
+        let mut report = UploadReport {
             table: self.target.table.to_string(),
             load: report.producer,
             rows: report.rows,
@@ -178,7 +184,14 @@ impl LoadJob {
                 .key_scope
                 .map_or("", |scope| scope.name())
                 .to_owned(),
-        }))
+            ..UploadReport::default()
+        };
+        if !self.request.tags.is_empty() && report.rows > 0 {
+            self.progress.step(UploadStep::Tagging, 0);
+            let created = tags::create(&self.connection, &self.request.tags, &mut report).await;
+            report.tags_failure = created.err().as_ref().map(failure_message);
+        }
+        JobOutcome::Loaded(Box::new(report))
     }
 }
 

@@ -13,6 +13,7 @@ mod preview;
 mod registry;
 mod staged_file;
 mod state;
+mod tags;
 
 pub(crate) use self::preview::InvalidRows;
 pub use self::registry::{PART_BYTES_MAX, Uploads};

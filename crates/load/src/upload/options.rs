@@ -4,7 +4,7 @@ use std::{fmt::Display, path::Path};
 
 use tagma_cells::{DateOrder, Spelling};
 use tagma_client::{Failure, Progress};
-use tagma_core::schema::{KeyScope, Name, TableKind};
+use tagma_core::schema::{KeyScope, Name, Sensitivity, TableKind};
 use tagma_proto::pb::ingest::v1::{FileOptions, IdentifierMapping, UploadTarget};
 use tokio_util::sync::CancellationToken;
 
@@ -164,6 +164,15 @@ pub(super) fn target_options(target: &UploadTarget) -> Result<LoadOptions, Failu
             .types
             .push(typed.map_err(|why| invalid("types", why))?);
     }
+    for (name, level) in &target.sensitivity {
+        let expected = "expected public, internal, sensitive or restricted";
+        let level =
+            Sensitivity::from_name(level).ok_or_else(|| invalid("sensitivity", expected))?;
+        options
+            .sensitivity
+            .push((column("sensitivity", name)?, level));
+    }
+    options.sensitivity.sort();
     for (from, to) in &target.rename {
         let (from, to) = (from.clone(), column("rename", to)?);
         options.rename.push(RenamedColumn { from, to });

@@ -1,10 +1,11 @@
 //! What a load would see in a staged file: its layout, columns, first rows and invalid rows.
 
-use std::io::Read as _;
+use std::{collections::HashSet, io::Read as _};
 
+use arrow::array::RecordBatch;
 use encoding_rs::{Encoding, UTF_8};
 use tagma_client::{Connection, Failure, Progress};
-use tagma_core::{ErrorKind, schema::ColumnType};
+use tagma_core::{ErrorKind, Message, message, schema::ColumnType};
 use tagma_proto::pb::ingest::v1::{
     DeadLetter, EarlierLoad, InvalidRow, ListLoadsRequest, ListQualityRequest,
     PreviewUploadRequest, PreviewUploadResponse, UploadColumn, UploadRow,
@@ -26,8 +27,14 @@ use crate::{
         list_file::text_plan,
         scan::{Scan, ScanRules, ScannedColumn},
     },
-    send::{one_file::open_chunks, staged::check_staged},
-    table::{column_type, row_key::KeyFinder},
+    send::{
+        one_file::open_chunks,
+        staged::{CheckedRows, check_staged},
+    },
+    table::{
+        column_type,
+        row_key::{KeyFinder, hash_rows},
+    },
 };
 
 /// Rows, and invalid rows, in a preview.
@@ -35,6 +42,38 @@ const ROWS_MAX: usize = 100;
 /// Values in a preview, which has fewer rows if the file is very wide.
 const VALUES_MAX: usize = 20_000;
 const VALUE_CHARS_MAX: usize = 200;
+
+/// Rows, and values of all columns together, whose distinct values are counted.
+const COUNTED_ROWS_MAX: usize = 100_000;
+const COUNTED_VALUES_MAX: usize = 2_000_000;
+
+/// The values of each column in the first rows of a file.
+struct ValueCounts {
+    rows_left: usize,
+    /// The number of values, and their hashes.
+    columns: Vec<(u64, HashSet<u64>)>,
+}
+
+impl ValueCounts {
+    fn new(columns: usize) -> Self {
+        Self {
+            rows_left: (COUNTED_VALUES_MAX / columns.max(1)).min(COUNTED_ROWS_MAX),
+            columns: vec![Default::default(); columns],
+        }
+    }
+
+    fn add(&mut self, batch: &RecordBatch) {
+        let rows = batch.slice(0, batch.num_rows().min(self.rows_left));
+        self.rows_left -= rows.num_rows();
+        for ((count, distinct), values) in self.columns.iter_mut().zip(rows.columns()) {
+            let hashes = hash_rows(std::slice::from_ref(values)).into_iter();
+            for (_, hash) in hashes.enumerate().filter(|(row, _)| values.is_valid(*row)) {
+                *count += 1;
+                distinct.insert(hash);
+            }
+        }
+    }
+}
 
 /// The rows of a file that cannot be parsed.
 #[derive(Debug, Default)]
@@ -47,12 +86,16 @@ impl InvalidRows {
     pub(crate) fn add(&mut self, rejected: &[DeadLetter]) {
         self.count += rejected.len() as u64;
         for letter in rejected.iter().take(ROWS_MAX - self.first.len()) {
-            let named = letter.reason.strip_prefix("column `");
-            let column = named.and_then(|rest| rest.split_once("`: "));
+            let column = letter
+                .reason_detail
+                .as_ref()
+                .filter(|detail| detail.id == "row_invalid_value")
+                .and_then(|detail| detail.arguments.get("column"));
             self.first.push(InvalidRow {
                 row: letter.source_row,
-                column: column.map_or("", |(name, _)| name).to_owned(),
+                column: column.cloned().unwrap_or_default(),
                 reason: letter.reason.clone(),
+                reason_detail: letter.reason_detail.clone(),
             });
         }
     }
@@ -85,7 +128,10 @@ pub(super) async fn preview(
         Err(failure) => Err(failure),
     };
     match checked {
-        Ok(invalid) => (response.invalid_count, response.invalid) = (invalid.count, invalid.first),
+        Ok(CheckedRows { invalid, replaced }) => {
+            (response.invalid_count, response.invalid) = (invalid.count, invalid.first);
+            response.replaced_count = replaced.count;
+        }
         Err(failure) if matches!(failure.kind(), ErrorKind::Invalid | ErrorKind::NotFound) => {
             response.target_problem = Some(failure_message(&failure));
         }
@@ -111,24 +157,29 @@ fn read(
     let typed = |column: &ScannedColumn| Some((column.name.clone(), column.guess?.column_type));
     let mut key = KeyFinder::new(scan.columns.iter().map(typed).collect());
     let (mut rows, mut invalid) = (Vec::new(), InvalidRows::default());
+    let mut counts = ValueCounts::new(scan.columns.len());
     let rows_max = (VALUES_MAX / scan.columns.len().max(1)).clamp(1, ROWS_MAX);
     while let Some(read) = chunks.next()? {
         invalid.add(&read.rejected);
         for position in 0..read.rows.min(rows_max - rows.len()) {
             rows.push(row(&read, position)?);
         }
-        if key.wants_rows() {
-            key.add(&read.sift(&arrow_schema(&plan)).good);
+        if key.wants_rows() || counts.rows_left > 0 {
+            let good = read.sift(&arrow_schema(&plan)).good;
+            key.add(&good);
+            counts.add(&good);
         }
     }
     let (text, sheet) = (&scan.rules.text, opened.sheet.clone().unwrap_or_default());
+    let (notes, note_details) = tagma_proto::messages_to_wire(&notes(&scan));
     let mut response = PreviewUploadResponse {
         format: format_name(scan.format).to_owned(),
         sheet: sheet.name,
         sheets: sheet.sheets,
-        notes: notes(&scan),
+        notes,
+        note_details,
         row_count: scan.rows,
-        columns: scan.columns.iter().map(column).collect(),
+        columns: Vec::from_iter(scan.columns.iter().zip(&counts.columns).map(column)),
         rows,
         invalid_count: invalid.count,
         invalid: invalid.first,
@@ -160,25 +211,44 @@ fn row(read: &Read, position: usize) -> Result<UploadRow, Failure> {
     })
 }
 
-fn column(column: &ScannedColumn) -> UploadColumn {
+fn column((column, (count, distinct)): (&ScannedColumn, &(u64, HashSet<u64>))) -> UploadColumn {
     let name = column.name.to_string();
     let inferred = column.guess.map(|guess| guess.column_type);
     UploadColumn {
         header: column.display_name.clone().unwrap_or_else(|| name.clone()),
         name,
         r#type: column_type::print(inferred.unwrap_or(ColumnType::Text)),
+        value_count: *count,
+        distinct_count: distinct.len() as u64,
     }
 }
 
-fn notes(scan: &Scan) -> Vec<String> {
+fn notes(scan: &Scan) -> Vec<Message> {
     let mut notes = [scan.decisions.clone(), scan.notes.clone()].concat();
     for column in &scan.columns {
         let name = &column.name;
         let decision = column.decision.iter();
-        notes.extend(decision.map(|decision| format!("column `{name}` {decision}")));
+        notes.extend(decision.map(|decision| {
+            message!(
+                "column_note",
+                "column `{column}` {note}",
+                column = name,
+                note = decision
+            )
+        }));
         match (&column.hint, &column.doubt) {
-            (Some(hint), _) => notes.push(format!("column `{name}` is inferred as text: {hint}")),
-            (None, Some(doubt)) => notes.push(format!("column `{name}` {doubt}")),
+            (Some(hint), _) => notes.push(message!(
+                "column_note",
+                "column `{column}` is inferred as text: {note}",
+                column = name,
+                note = hint
+            )),
+            (None, Some(doubt)) => notes.push(message!(
+                "column_note",
+                "column `{column}` {note}",
+                column = name,
+                note = doubt
+            )),
             (None, None) => {}
         }
     }

@@ -7,7 +7,7 @@ use std::{
 
 use bytes::Bytes;
 use tagma_client::{Connection, Failure, Progress, request_id};
-use tagma_core::ErrorKind;
+use tagma_core::{ErrorKind, message};
 use tagma_proto::pb::{
     ingest::v1::{
         LoadUploadRequest, PreviewUploadRequest, PreviewUploadResponse, Upload, UploadProgress,
@@ -176,6 +176,7 @@ impl StagedUpload {
         let target =
             target_options(target.ok_or_else(|| Failure::invalid("`target` is required"))?)?;
         ReadOptions::parse(&request.options.clone().unwrap_or_default())?;
+        super::tags::check(&request.tags)?;
         let mut running = self.running();
         match running.as_ref() {
             Some((same, _)) if *same == request => return Ok(self.state()),
@@ -252,7 +253,12 @@ impl StagedUpload {
         if received == size {
             return Ok(());
         }
-        let message = format!("the upload is incomplete: {received} of {size} bytes were received");
+        let message = message!(
+            "upload_incomplete",
+            "the upload is incomplete: {received} of {size} bytes were received",
+            received,
+            size
+        );
         Err(Failure::local(ErrorKind::Conflict, message))
     }
 
@@ -262,7 +268,10 @@ impl StagedUpload {
 }
 
 pub(super) fn still_loading() -> Failure {
-    let message = "the upload is being loaded: wait for the load to end, or cancel it";
+    let message = message!(
+        "upload_busy",
+        "the upload is being loaded: wait for the load to end, or cancel it"
+    );
     Failure::local(ErrorKind::Conflict, message)
 }
 

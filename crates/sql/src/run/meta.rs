@@ -112,6 +112,9 @@ pub struct RunMeta {
     /// the run, so a version that ignores or drops it reads the same results.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub superseded_at: Option<LogIndex>,
+    /// The `TableSchema::ranking_rule` under which they were not. After a conversion they may be.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub superseded_under: String,
 }
 
 impl RunMeta {

@@ -2,7 +2,7 @@
 //!
 //! Owns which columns order a table and where rows without a time go: last in event tables, as
 //! SQL's default order has them, and first in attribute tables, where they are the oldest. A
-//! converted table has runs of both orders, which readers sort again.
+//! converted table has runs of other orders, also without a time, which readers sort again.
 
 use arrow::array::{ArrayRef, RecordBatch, UInt32Array};
 use arrow::compute::{SortOptions, take_record_batch};
@@ -42,7 +42,9 @@ pub(crate) struct Resorter {
 impl Resorter {
     /// `None` if `run` is known to be in the order of `table`.
     pub(crate) fn new(table: &TableSchema, run: &RunMeta) -> Option<Self> {
-        (run.nulls_first != nulls_first(table)).then(|| Self {
+        let is_by_time = run.sections.iter().any(|section| section.time.is_some());
+        let differs = run.nulls_first != nulls_first(table) || is_by_time != table.time.is_some();
+        differs.then(|| Self {
             table: table.clone(),
             people: WholePeople::default(),
         })

@@ -117,6 +117,7 @@ impl<'a> RunWriter<'a> {
             decimals: decimals.cloned().collect(),
             nulls_first: nulls_first(self.table),
             superseded_at: None,
+            superseded_under: String::new(),
         };
         Ok(EncodedRun { bytes, meta })
     }

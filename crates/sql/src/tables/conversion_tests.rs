@@ -167,3 +167,38 @@ fn rows_without_a_time_are_last_as_events_and_oldest_as_attributes() {
         }
     });
 }
+
+#[test]
+fn rows_are_ordered_by_a_time_column_that_the_table_gets_later() {
+    let new = table("t", TableKind::Events);
+    let old = TableSchema {
+        kind: TableKind::Attributes,
+        time: None,
+        ..new.clone()
+    };
+    let timed = |ordinal, index, at: i64, qty| Row {
+        at: Some(MARCH + at),
+        qty: Some(qty),
+        ..row(ordinal, index, "pay")
+    };
+    let early = [
+        timed(1, 1, 9, 10),
+        timed(1, 2, 3, 11),
+        timed(2, 3, 8, 20),
+        timed(2, 4, 6, 21),
+    ];
+    let late = [timed(1, 11, 5, 12), timed(2, 12, 1, 22)];
+    let (early, late) = (batch(&old, &early), batch(&old, &late));
+    in_every_layout((&old, early), (&new, late), |world, index| {
+        if index < 10 {
+            let last_to_arrive = "SELECT oneid, qty AS value FROM t";
+            assert_eq!(world.ints(last_to_arrive), [(1, 11), (2, 21)]);
+        } else {
+            let last = "SELECT oneid, last_value(qty ORDER BY ts) AS value FROM t GROUP BY oneid";
+            assert_eq!(world.ints(last), [(1, 10), (2, 20)]);
+            let second = "SELECT oneid, qty AS value FROM (SELECT oneid, qty, row_number() OVER \
+                          (PARTITION BY oneid ORDER BY ts) AS n FROM t) WHERE n = 2";
+            assert_eq!(world.ints(second), [(1, 12), (2, 21)]);
+        }
+    });
+}

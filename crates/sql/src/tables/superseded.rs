@@ -38,11 +38,12 @@ pub enum SplitPart {
     Superseded,
 }
 
-/// Whether all rows of `run` are known to be superseded at `index`.
+/// Whether all rows of `run` are known to be superseded at `index`, for a reader of `table`.
 ///
 /// Dominating rows arrived after the run's first row and before the split, so only the undo of a
 /// load in that range can bring a dominated row back. `hidden` records when its rows come back.
 pub fn is_superseded(
+    table: &TableSchema,
     run: &RunMeta,
     retracted: &Retracted,
     hidden: &HiddenRows,
@@ -53,6 +54,7 @@ pub fn is_superseded(
     };
     let undone = || retracted.between(split, index);
     split <= index
+        && run.superseded_under == table.ranking_rule()
         && !undone().overlaps(seq.min, RowSeq::end_of(split).0 - 1)
         && !hidden.revives(split, index, seq.min, seq.max)
 }
@@ -60,10 +62,9 @@ pub fn is_superseded(
 impl TableAt {
     /// The runs that may have rows in effect. A table that is read as `events` needs all of them.
     pub fn runs_to_read(&self) -> impl Iterator<Item = &Arc<RunMeta>> {
-        let needs_all = self.schema.kind == TableKind::Events;
         let runs = self.runs.iter();
         let (retracted, hidden) = (&self.retracted, &self.hidden);
-        runs.filter(move |run| needs_all || !is_superseded(run, retracted, hidden, self.index))
+        runs.filter(move |run| !is_superseded(&self.schema, run, retracted, hidden, self.index))
     }
 
     /// Merges one part of the rows of all its runs, which must not be newer than its index. The two

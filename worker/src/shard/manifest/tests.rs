@@ -36,6 +36,7 @@ fn checkpoint() -> Checkpoint {
         decimals: Vec::new(),
         nulls_first: false,
         superseded_at: None,
+        superseded_under: String::new(),
     };
     let schema = TableSchema {
         name: name("orders"),

@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    Diagnostic, ErrorKind, TagVersion,
+    Diagnostic, ErrorKind, Message, TagVersion, ToMessage,
     access::Label,
     catalog::{
         ApplyDocuments, Catalog, DataObject, DefinitionKind, DefinitionRef, Expected, Lineage,
         RecordChange,
     },
     document::ToDocument,
+    message,
     schema::{Name, TagDefinition, TagStatus},
     segment::Warning,
 };
@@ -98,8 +99,8 @@ impl CatalogService {
         &self,
         view: &View,
         documents: &mut ApplyDocuments,
-        operation: Option<TagOperation>,
-    ) -> Result<Vec<String>> {
+        operations: Vec<TagOperation>,
+    ) -> Result<Vec<Message>> {
         let catalog = view.visible();
         check_replacements(catalog, documents)?;
         let (retired, tags): (Vec<_>, Vec<_>) = std::mem::take(&mut documents.tags)
@@ -107,7 +108,7 @@ impl CatalogService {
             .partition(|tag| tag.status == TagStatus::Retired);
         documents.tags = tags;
         let pruned = documents.removed.len();
-        if let Some(operation) = operation {
+        for operation in operations {
             let (TagOperation::Delete(name) | TagOperation::Rollback(name, _)) = &operation;
             self.context
                 .authorize_change(DataObject::Tag(name.clone()))
@@ -131,10 +132,18 @@ impl CatalogService {
             };
             let label = DeprecatedTag::read(&record.body)?.label;
             if !label.is_within(self.context.caller.label_limit()) {
-                let message = format!("you may not define tag `{name}`: use another name");
+                let message = message!(
+                    "name_not_allowed",
+                    "you may not define tag `{name}`: use another name",
+                    name
+                );
                 return Err(Error::new(ErrorKind::PermissionDenied, message));
             }
-            warnings.push(format!("tag `{name}` was retired, and is published again"));
+            warnings.push(message!(
+                "republished",
+                "tag `{name}` was retired, and is published again",
+                name
+            ));
             documents
                 .records
                 .push(RecordChange::delete(key, Expected::Any));
@@ -153,9 +162,12 @@ fn stage_operation(
         .tags
         .get(name)
         .filter(|tag| tag.definitions.current().is_some());
-    let tag =
-        tag.ok_or_else(|| Error::new(ErrorKind::NotFound, format!("tag `{name}` does not exist")))?;
+    let tag = tag.ok_or_else(|| Error::new(ErrorKind::NotFound, Message::unknown("tag", &name)))?;
     let TagOperation::Rollback(_, version) = operation else {
+        if documents.tags.iter().any(|defined| defined.name == *name) {
+            let message = format!("tag `{name}` cannot be both defined and deleted");
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
         documents
             .removed
             .push(DefinitionRef::new(DefinitionKind::Tag, name));
@@ -163,7 +175,11 @@ fn stage_operation(
     };
     let previous = tag.versions_at(catalog.applied).nth_back(1);
     let version = version.or(previous.map(|one| one.version)).ok_or_else(|| {
-        let message = format!("tag `{name}` has no version before the current one");
+        let message = message!(
+            "no_earlier_version",
+            "tag `{name}` has no version before the current one",
+            name
+        );
         Error::new(ErrorKind::NotFound, message)
     })?;
     documents.rollback = Some((name.clone(), version));
@@ -251,7 +267,7 @@ pub(super) fn check_deprecations(
     view: &View,
     transition: &Transition,
     documents: &ApplyDocuments,
-) -> Result<Vec<String>> {
+) -> Result<Vec<Message>> {
     let Transition { before, after, .. } = transition;
     let (submitted, mut warnings) = (BTreeSet::from_iter(documents.definitions()), Vec::new());
     for tag in current_tags(&after.catalog) {
@@ -271,7 +287,11 @@ pub(super) fn check_deprecations(
                 return Err(new_reader(&named, &warning));
             }
             if !was_deprecated || submitted.contains(reader) {
-                warnings.push(format!("{named}: {warning}"));
+                warnings.push(
+                    warning
+                        .to_message()
+                        .about(reader.kind.document(), &reader.name),
+                );
             }
         }
     }

@@ -70,6 +70,7 @@ pub(crate) async fn run(
         keep_identifier_types: false,
         segments: Vec::new(),
         edits: Vec::new(),
+        delete_tags: Vec::new(),
         planned_definitions_index: planned,
         prune,
     };

@@ -67,6 +67,7 @@ pub(crate) async fn run(
         keep_identifier_types: false,
         segments: Vec::new(),
         edits: Vec::new(),
+        delete_tags: Vec::new(),
         sample: args.sample,
         values: args.values,
         prune: args.prune,

@@ -354,6 +354,7 @@ impl LoadArgs {
             event: self.event.clone(),
             timezone: self.timezone.clone(),
             types: self.types.clone(),
+            sensitivity: Vec::new(),
             exclude: self.exclude.clone(),
             rename: self.rename.clone(),
             add_columns: self.add_columns,

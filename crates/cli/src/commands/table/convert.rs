@@ -7,26 +7,30 @@ use tagma_load::{Conversion, Converted, convert_table, parse_column};
 
 use crate::{commands::load::files::Scope, console::Console};
 
-/// Convert an events table to keyed or attributes, or change a key scope, without loading again
+/// Change the kind, the key or the key scope of a table, without loading again
 ///
 ///     tagma table convert orders --kind keyed --key order_id --dry-run
 ///     tagma table convert orders --kind keyed --key order_id --version updated_at
 ///     tagma table convert members --kind attributes
 ///     tagma table convert orders --key-scope table
+///     tagma table convert visits --kind events --time visited_at
 ///
-/// Rows with the same key then count once. Reads at older indexes and published tag versions do not
-/// change: run the tags again. The table cannot be converted back, so check the key with --dry-run.
+/// Every row stays stored, so a table can be converted back until rows are deleted from it or
+/// replaced by a dump. Reads at older indexes and published tag versions do not change.
 #[derive(Debug, clap::Args)]
 #[command(
     verbatim_doc_comment,
-    group = ArgGroup::new("change").required(true).multiple(true).args(["kind", "key_scope"])
+    group = ArgGroup::new("change")
+        .required(true)
+        .multiple(true)
+        .args(["kind", "key", "key_scope", "time"])
 )]
 pub(crate) struct ConvertArgs {
     /// Table name
     #[arg(value_parser = Name::new)]
     name: Name,
-    /// New kind. keyed: keeps one row per --key; attributes: keeps the latest value per person and
-    /// column
+    /// New kind. events: keeps every row; keyed: keeps one row per --key; attributes: keeps the
+    /// latest value per person and column
     #[arg(long)]
     kind: Option<NewKind>,
     /// Key column: rows with the same key replace each other; can be repeated
@@ -40,6 +44,12 @@ pub(crate) struct ConvertArgs {
     /// several people [default: table, or person for a key such as a product or a month]
     #[arg(long, value_name = "SCOPE")]
     key_scope: Option<Scope>,
+    /// Time column, for a table that has none
+    #[arg(long, value_name = "COLUMN", value_parser = parse_column)]
+    time: Option<Name>,
+    /// Delete this tag in the same step, such as one that copies a column; can be repeated
+    #[arg(long = "delete-tag", value_name = "TAG", value_parser = Name::new)]
+    deleted_tags: Vec<Name>,
     /// Print the new definition and the number of rows that would remain, and change nothing
     #[arg(long)]
     dry_run: bool,
@@ -47,6 +57,7 @@ pub(crate) struct ConvertArgs {
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum NewKind {
+    Events,
     Keyed,
     Attributes,
 }
@@ -59,12 +70,15 @@ pub(crate) async fn run(
     let conversion = Conversion {
         table: args.name.clone(),
         kind: args.kind.map(|kind| match kind {
+            NewKind::Events => TableKind::Events,
             NewKind::Keyed => TableKind::Keyed,
             NewKind::Attributes => TableKind::Attributes,
         }),
         key: args.key.clone(),
         version: args.version.clone(),
         key_scope: args.key_scope.map(KeyScope::from),
+        time: args.time.clone(),
+        deleted_tags: args.deleted_tags.clone(),
         is_dry_run: args.dry_run,
     };
     let converted = convert_table(connection, &conversion).await?;
@@ -84,6 +98,7 @@ fn summary(converted: &Converted) -> String {
     let count = |rows: Option<u64>| rows.map_or("an unknown number of".to_owned(), thousands);
     let (before, after) = (count(converted.rows_before), count(converted.rows_after));
     match converted.index {
+        None if converted.rows_after.is_none() => format!("table `{table}` was not changed"),
         None => format!("table `{table}` has {before} rows, and would have {after} rows"),
         Some(index) => format!(
             "table `{table}` is {kind} from index {index}: {before} rows before, {after} rows \

@@ -19,6 +19,9 @@ use crate::{console::Console, output::Bars};
 pub(crate) struct DeleteArgs {
     /// Table name
     name: String,
+    /// Delete this tag in the same step, such as one that reads the table; can be repeated
+    #[arg(long = "delete-tag", value_name = "TAG")]
+    deleted_tags: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -46,6 +49,7 @@ pub(crate) async fn run(
         name: args.name.clone(),
         request_id: request_id(),
         log_index: 0,
+        delete_tags: args.deleted_tags.clone(),
     };
     let first = connection.delete_table(request).await?;
     let already_deleted = first.was_deleted;
@@ -85,8 +89,8 @@ async fn finished(
     while progress.finished_log_index == 0 {
         let request = DeleteTableRequest {
             name: name.to_owned(),
-            request_id: String::new(),
             log_index: progress.log_index,
+            ..DeleteTableRequest::default()
         };
         progress = connection.delete_table(request).await?;
         bar.advance(left.saturating_sub(progress.people_left));

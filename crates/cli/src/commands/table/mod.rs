@@ -4,17 +4,19 @@ pub(crate) mod convert;
 pub(crate) mod delete;
 pub(crate) mod list;
 mod load_response;
+pub(crate) mod rename;
 mod response;
 mod sheet;
 pub(crate) mod show;
 
 use clap::Subcommand;
 
-/// List, inspect, convert and delete tables
+/// List, inspect, rename, convert and delete tables
 #[derive(Debug, Subcommand)]
 pub(crate) enum TableVerb {
     List(list::ListArgs),
     Show(show::ShowArgs),
+    Rename(rename::RenameArgs),
     Convert(convert::ConvertArgs),
     Delete(delete::DeleteArgs),
 }

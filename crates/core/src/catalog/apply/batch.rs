@@ -65,6 +65,9 @@ impl Catalog {
                 bytes: known.bytes + came.bytes,
             };
             self.table_rows.insert(came.table.clone(), count);
+            if came.has_deletions {
+                self.tables_with_deletions.insert(came.table.clone());
+            }
         }
     }
 

@@ -9,9 +9,11 @@ use super::super::{
     state::{Catalog, Due},
 };
 use crate::{
+    Message, ToMessage,
     error::ErrorKind,
     id::LogIndex,
     journal::BUILT_IN,
+    message,
     schema::{IdentifierType, Name, TableSchema, TagDefinition, TemplateDefinition},
     segment::{Expr, SegmentDefinition, lists, references},
 };
@@ -47,7 +49,7 @@ impl Catalog {
 
     pub(super) fn delete_segment(&mut self, index: LogIndex, name: &Name) -> Outcome {
         if self.segments.get(name).and_then(History::current).is_none() {
-            let message = format!("segment `{name}` does not exist");
+            let message = Message::unknown("segment", &name);
             return Outcome::refused(ErrorKind::NotFound, message);
         }
         let mut users = self.users(|expr| references(expr).contains(&name));
@@ -71,7 +73,7 @@ impl Catalog {
     pub(super) fn delete_template(&mut self, index: LogIndex, name: &Name) -> Outcome {
         let known = self.templates.get_mut(name);
         let Some(history) = known.filter(|history| history.current().is_some()) else {
-            let message = format!("template `{name}` does not exist");
+            let message = Message::unknown("template", &name);
             return Outcome::refused(ErrorKind::NotFound, message);
         };
         history.set(index, None);
@@ -102,10 +104,12 @@ impl Catalog {
     ) -> Result<Vec<Change>, Refusal> {
         self.next_link(documents.chain)?;
         if let Some(planned) = documents.planned.filter(|planned| *planned != self.defined) {
-            let message = format!(
-                "definitions have changed since the plan was made (last change at index {}, plan \
-                 based on index {planned}): run the plan again",
-                self.defined
+            let message = message!(
+                "definitions_changed",
+                "definitions have changed since the plan was made (last change at index {changed}, \
+                 plan based on index {planned}): run the plan again",
+                changed = self.defined,
+                planned
             );
             return Err(Refusal::new(ErrorKind::Conflict, message));
         }
@@ -194,9 +198,10 @@ impl Catalog {
     fn define_table(&mut self, index: LogIndex, new: &TableSchema) -> Defined {
         let name = new.name.as_str();
         if name == PEOPLE || BUILT_IN.contains(&name) {
-            let message = format!(
-                "`{}` is the name of a built-in table: use another name",
-                new.name
+            let message = message!(
+                "built_in_table",
+                "`{name}` is the name of a built-in table: use another name",
+                name = new.name
             );
             return Err(Refusal::new(ErrorKind::Invalid, message));
         }
@@ -220,15 +225,21 @@ impl Catalog {
         }
         let new = &complete;
         if let Some(Err(unfit)) = known.map(|known| known.check_successor(new)) {
-            return Err(Refusal::new(ErrorKind::Conflict, unfit.to_string()));
+            return Err(Refusal::new(ErrorKind::Conflict, unfit.to_message()));
         }
         if self.level < ROW_CHANGES_LEVEL && known.is_some_and(|old| old.is_reinterpreted_by(new)) {
-            let message = format!(
-                "converting table `{}` or widening a column to text requires feature level \
-                 {ROW_CHANGES_LEVEL}, and the cluster is at level {}: upgrade all nodes first",
-                new.name, self.level
+            let message = message!(
+                "upgrade_required",
+                "converting table `{table}` or widening a column to text requires feature level \
+                 {needed}, and the cluster is at level {level}: upgrade all nodes first",
+                table = new.name,
+                needed = ROW_CHANGES_LEVEL,
+                level = self.level
             );
             return Err(Refusal::new(ErrorKind::Conflict, message));
+        }
+        if known.is_some_and(|old| old.is_converted_by(new)) {
+            self.check_convertible(&new.name)?;
         }
         let change = change_of(known, new);
         set(&mut self.tables, index, &new.name, new, change);
@@ -241,9 +252,13 @@ impl Catalog {
             .get(&new.name)
             .and_then(|t| t.definitions.current());
         if let Some(known) = known.filter(|known| known.kind != new.kind) {
-            let message = format!(
-                "the kind of tag `{}` cannot be changed from {} to {}: use a new tag name",
-                new.name, known.kind, new.kind
+            let message = message!(
+                "tag_kind_changed",
+                "the kind of tag `{name}` cannot be changed from {from} to {to}: use a new tag \
+                 name",
+                name = new.name,
+                from = known.kind,
+                to = new.kind
             );
             return Err(Refusal::new(ErrorKind::Conflict, message));
         }
@@ -292,7 +307,11 @@ impl Catalog {
             let mut path = vec![&segment.name];
             if self.finds_cycle(&segment.expr, &mut path) {
                 let names: Vec<&str> = path.iter().map(|n| n.as_str()).collect();
-                let message = format!("segments form a cycle: {}", names.join(" → "));
+                let message = message!(
+                    "segment_cycle",
+                    "segments form a cycle: {path}",
+                    path = names.join(" → ")
+                );
                 return Err(Refusal::new(ErrorKind::Invalid, message));
             }
         }
@@ -311,7 +330,7 @@ impl Catalog {
             None => Ok(()),
             Some(name) => Err(Refusal::new(
                 ErrorKind::Invalid,
-                format!("list `{name}` does not exist"),
+                Message::unknown("list", &name),
             )),
         }
     }

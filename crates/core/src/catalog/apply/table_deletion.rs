@@ -9,8 +9,10 @@ use super::super::{
     table_deletion::{DeleteTable, DropTable, TableDeletion},
 };
 use crate::{
+    Message,
     error::ErrorKind,
     id::LogIndex,
+    message,
     schema::{IdentifierType, Name},
 };
 
@@ -25,13 +27,15 @@ impl Catalog {
         if self.tables.get(table).and_then(History::current).is_none() {
             return Err(Refusal::new(
                 ErrorKind::NotFound,
-                format!("table `{table}` does not exist"),
+                Message::unknown("table", &table),
             ));
         }
         if delete.checked != self.defined {
-            return Err(conflict(format!(
-                "definitions changed while the dependents of table `{table}` were being checked: \
-                 retry the deletion"
+            return Err(conflict(message!(
+                "definitions_changed",
+                "definitions changed while the dependents of table `{name}` were being checked: \
+                 retry the deletion",
+                name = table
             )));
         }
         // A load without recorded rows cannot be undone, so it must not block the deletion.
@@ -42,10 +46,12 @@ impl Catalog {
         if open.is_empty() {
             return Ok(());
         }
-        Err(conflict(format!(
-            "table `{table}` is being written by {}: wait until it is complete, or end it with \
-             `tagma load undo ID`",
-            open.join(", ")
+        Err(conflict(message!(
+            "table_being_loaded",
+            "table `{table}` is being written by {loads}: wait until it is complete, or end it \
+             with `tagma load undo ID`",
+            table,
+            loads = open.join(", ")
         )))
     }
 
@@ -81,7 +87,11 @@ impl Catalog {
         history.set(index, None);
         self.tables.insert(table.clone(), history);
         self.drop_last_change(DefinitionKind::Table, table);
+        for tag in &delete.tags {
+            self.end_tag(index, tag);
+        }
         self.table_rows.remove(table);
+        self.tables_with_deletions.remove(table);
         self.load_quality.remove(table);
         let loads: Vec<ProducerId> = self.loads_of(table).map(|(id, _)| id).collect();
         for load in loads {
@@ -111,9 +121,11 @@ impl Catalog {
         if deletions.all(|(_, deletion)| deletion.undone.settled.is_some()) {
             return Ok(());
         }
-        Err(conflict(format!(
+        Err(conflict(message!(
+            "table_being_deleted",
             "table `{table}` is still being deleted: run `tagma table delete {table}` to wait for \
-             it, and try again"
+             it, and try again",
+            table
         )))
     }
 
@@ -126,10 +138,11 @@ impl Catalog {
         let mut deletions = self.table_deletions.values();
         match deletions.find(|deletion| is_later(deletion.undone.index)) {
             None => Ok(()),
-            Some(deletion) => Err(conflict(format!(
-                "table `{}` was deleted while these documents were being validated: apply them \
+            Some(deletion) => Err(conflict(message!(
+                "definitions_changed",
+                "table `{name}` was deleted while these documents were being validated: apply them \
                  again",
-                deletion.schema.name
+                name = deletion.schema.name
             ))),
         }
     }
@@ -159,6 +172,6 @@ impl Catalog {
     }
 }
 
-fn conflict(message: String) -> Refusal {
+fn conflict(message: impl Into<Message>) -> Refusal {
     Refusal::new(ErrorKind::Conflict, message)
 }

@@ -142,6 +142,7 @@ fn rows_of_loads_from_before_tables_were_counted_are_not_forgotten() {
             table: name("t"),
             rows: 5,
             bytes: 7,
+            has_deletions: false,
         }];
     }
     log.apply(counted);

@@ -49,6 +49,7 @@ impl World {
             table: name("orders"),
             rows,
             bytes: 10 * rows,
+            has_deletions: false,
         }];
         assert!(!self.log.apply(Command::Batch(one)).is_refusal());
         self.chain += 1;
@@ -232,6 +233,7 @@ fn a_deleted_table_keeps_its_name_until_it_is_dropped() {
             table: name("orders"),
             checked,
             tag_labels: Default::default(),
+            tags: Vec::new(),
         }))
     };
     let missing = world.change(delete(world.log.catalog.defined));
