@@ -5,7 +5,8 @@ import { ExportService, FileFormat } from "@/api/gen/tagma/export/v1/export_serv
 import { ListService } from "@/api/gen/tagma/segment/v1/list_service_pb";
 import { useT as useAppT } from "@/app/texts";
 import { useT } from "@/features/sources/texts";
-import { api, cli, count, HOSTILE, languages, open, type Tab, unique } from "./harness";
+import { api, cli, count, HOSTILE, languages, open, unique } from "./harness";
+import { chooseFile, fact } from "./harness/uploads";
 
 /** Orders as a workbook. Two rows have no usable phone number, and one amount is a word. */
 async function workbook(note: string): Promise<Buffer> {
@@ -27,21 +28,12 @@ async function workbook(note: string): Promise<Buffer> {
   return Buffer.concat(parts);
 }
 
-async function choose({ page }: Tab, button: string, name: string, buffer: Buffer) {
-  const chooser = page.waitForEvent("filechooser");
-  await page.getByRole("button", { name: button }).click();
-  await (await chooser).setFiles({ name, mimeType: "application/octet-stream", buffer });
-}
-
 function deleteTableAfterwards(name: string) {
   onTestFinished(async () => {
     const { tables } = await api(CatalogService).listTables({});
     if (tables.some((table) => table.name === name)) await cli("table", "delete", name);
   });
 }
-
-const fact = ({ page }: Tab, label: string) =>
-  page.locator("dt", { hasText: label }).locator("+ dd").textContent();
 
 test.each(languages)("an Excel file is loaded and explained in 6 clicks (%s)", async (language) => {
   const [t, name] = [useT.in(language), unique("orders")];
@@ -50,7 +42,7 @@ test.each(languages)("an Excel file is loaded and explained in 6 clicks (%s)", a
   const tab = await open({ language, user: "engineer" });
   const { page } = tab;
   await page.getByRole("link", { name: useAppT.in(language)("upload") }).click();
-  await choose(tab, t("drop.choose"), `${name}.xlsx`, buffer);
+  await chooseFile(tab, t("drop.choose"), `${name}.xlsx`, buffer);
   await page.getByRole("cell", { name: HOSTILE }).first().waitFor();
   expect(await tab.axe()).toEqual([]);
   await page.getByRole("button", { name: t("load.start"), exact: true }).click();
@@ -67,7 +59,7 @@ test.each(languages)("an Excel file is loaded and explained in 6 clicks (%s)", a
   expect(await tab.axe()).toEqual([]);
 
   await page.getByRole("button", { name: t("report.another") }).click();
-  await choose(tab, t("drop.choose"), "again.xlsx", buffer);
+  await chooseFile(tab, t("drop.choose"), "again.xlsx", buffer);
   await page
     .getByRole("status")
     .filter({ hasText: `${name}.xlsx` })
@@ -88,9 +80,9 @@ test("a bad value is named by row and column, and the form survives a reload", a
   deleteTableAfterwards(name);
   const tab = await open({ user: "engineer", path: "/sources#upload=table" });
   const { page } = tab;
-  await choose(tab, t("drop.choose"), "empty.csv", Buffer.from(""));
+  await chooseFile(tab, t("drop.choose"), "empty.csv", Buffer.from(""));
   await page.getByRole("alert").getByText("文件中没有数据").waitFor();
-  await choose(tab, t("drop.choose"), `${name}.xlsx`, await workbook(name));
+  await chooseFile(tab, t("drop.choose"), `${name}.xlsx`, await workbook(name));
   await page
     .getByLabel(t("map.type", { column: "金额" }))
     .first()
@@ -134,7 +126,7 @@ test("a marketer uploads a bare column of phone numbers as a list", async () => 
   const tab = await open({ user: "marketer", path: "/audiences" });
   const { page } = tab;
   await page.getByRole("button", { name: "上传名单" }).first().click();
-  await choose(tab, t("drop.choose"), `${name}.csv`, Buffer.from([...phones, "无"].join("\n")));
+  await chooseFile(tab, t("drop.choose"), `${name}.csv`, Buffer.from([...phones, "无"].join("\n")));
   await page.getByText(phones[0] ?? "").waitFor();
   expect(await tab.axe()).toEqual([]);
   await page.getByRole("button", { name: t("list.create") }).click();

@@ -2,8 +2,17 @@
 import { Checkbox, Group, Select, Stack, TextInput } from "@mantine/core";
 import { useFormat } from "@/i18n/format";
 import { Section } from "@/ui/Section";
-import { type Catalog, type Choices, canReplace, isName, type Mapping } from "./mapping";
-import { KINDS, kindName, useT } from "./texts";
+import {
+  type Catalog,
+  type Choices,
+  canReplace,
+  isName,
+  lastingUses,
+  type Mapping,
+  withKey,
+} from "./mapping";
+import { KeyField, RowKindField } from "./RowFields";
+import { useT } from "./texts";
 
 /** No table can have this name. */
 const NEW = "+";
@@ -17,20 +26,26 @@ export function nameProblem({ existing, name }: Mapping, { tables }: Catalog) {
 interface Props {
   mapping: Mapping;
   catalog: Catalog;
-  strict: boolean;
+  choices: Choices;
   onChange(changes: Choices): void;
 }
 
-export function Destination({ mapping, catalog, strict, onChange }: Props) {
+export function Destination({ mapping, catalog, choices, onChange }: Props) {
   const [t, f] = [useT(), useFormat()];
   const tables = catalog.tables.map((table) => ({ value: table.name, label: f.name(table) }));
   const problem = nameProblem(mapping, catalog);
+  const { existing, kind, columns } = mapping;
+  const key = existing?.columns.filter(({ name }) => existing.key.includes(name)) ?? [];
+  const help = existing && t(`kindHelp.${kind}`, { key: f.list(key.map(f.name)) });
+  const candidates = columns.filter(
+    ({ use, type }) => use === "key" || (use === "data" && type !== "float"),
+  );
   return (
-    <Section title={t("target.title")} description={t(`kindHelp.${mapping.kind}`)}>
+    <Section title={t("target.title")} description={help}>
       <Stack gap="sm">
         <Group gap="sm" align="flex-start">
           <Select
-            w={160}
+            w={200}
             label={t("table")}
             data={catalog.mayCreate ? [{ value: NEW, label: t("target.new") }, ...tables] : tables}
             value={mapping.existing?.name ?? NEW}
@@ -40,25 +55,30 @@ export function Destination({ mapping, catalog, strict, onChange }: Props) {
             }
           />
           {!mapping.existing && (
-            <>
-              <TextInput
-                w={160}
-                label={t("target.name")}
-                value={mapping.name}
-                error={problem && t(problem)}
-                onChange={(event) => onChange({ name: event.currentTarget.value })}
-              />
-              <Select
-                w={176}
-                label={t("kind")}
-                data={KINDS.map((kind) => ({ value: kind, label: kindName(t, kind) }))}
-                value={mapping.kind}
-                allowDeselect={false}
-                onChange={(chosen) => onChange({ kind: KINDS.find((kind) => kind === chosen) })}
-              />
-            </>
+            <TextInput
+              w={200}
+              label={t("target.name")}
+              value={mapping.name}
+              error={problem && t(problem)}
+              onChange={(event) => onChange({ name: event.currentTarget.value })}
+            />
           )}
         </Group>
+        {!existing && (
+          <RowKindField
+            kinds={["attributes", "events", "reference"]}
+            value={kind}
+            onChange={(chosen) => onChange({ kind: chosen, uses: lastingUses(choices) })}
+          />
+        )}
+        {!existing && kind !== "attributes" && (
+          <KeyField
+            columns={candidates.map(({ name, header }) => ({ value: name, label: header }))}
+            value={columns.filter(({ use }) => use === "key").map(({ name }) => name)}
+            isRequired={kind === "reference"}
+            onChange={(chosen) => onChange({ uses: withKey(mapping, chosen) })}
+          />
+        )}
         {canReplace(mapping) && (
           <Checkbox
             label={t("target.replace")}
@@ -69,7 +89,7 @@ export function Destination({ mapping, catalog, strict, onChange }: Props) {
         )}
         <Checkbox
           label={t("target.strict")}
-          checked={strict}
+          checked={choices.strict ?? false}
           onChange={(event) => onChange({ strict: event.currentTarget.checked })}
         />
       </Stack>

@@ -2,7 +2,7 @@
 import { Button, FileButton, Progress, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { FileUp } from "lucide-react";
-import { type DragEvent, useEffect, useRef, useState } from "react";
+import { type DragEvent, useEffect, useEffectEvent, useRef, useState } from "react";
 import type { Upload } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
@@ -11,7 +11,14 @@ import { sendFile } from "./sendFile";
 import classes from "./sources.module.css";
 import { useT } from "./texts";
 
-export function FileDrop({ help, onSent }: { help?: string; onSent(upload: Upload): void }) {
+interface Props {
+  help?: string;
+  /** A file that was chosen elsewhere, and is sent at once. */
+  chosen?: File;
+  onSent(upload: Upload): void;
+}
+
+export function FileDrop({ help, chosen, onSent }: Props) {
   const [t, common, f] = [useT(), useCommon(), useFormat()];
   const [isOver, setOver] = useState(false);
   const [sentBytes, setSentBytes] = useState(0);
@@ -28,6 +35,8 @@ export function FileDrop({ help, onSent }: { help?: string; onSent(upload: Uploa
   function start(file: File | null | undefined) {
     if (file) send.mutate(file, { onSuccess: (upload) => onSent(upload) });
   }
+  const startChosen = useEffectEvent(start);
+  useEffect(() => startChosen(chosen), [chosen]);
   function drag(event: DragEvent, over: boolean) {
     event.preventDefault();
     setOver(over);

@@ -1,7 +1,7 @@
 // The rows of a file that cannot be parsed, by row and column.
 import type { PreviewUploadResponse } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
+import { useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
-import { useSentence } from "@/i18n/sentences";
 import { DataTable } from "@/ui/DataTable";
 import { Section } from "@/ui/Section";
 import { useT } from "./texts";
@@ -13,7 +13,7 @@ interface Props {
 }
 
 export function InvalidRows({ of, blocking }: Props) {
-  const [t, f, sentence] = [useT(), useFormat(), useSentence()];
+  const [t, f, messageText] = [useT(), useFormat(), useMessageText()];
   if (!of?.invalidCount) return null;
   const title = t("invalid.title", { count: of.invalidCount });
   return (
@@ -25,7 +25,11 @@ export function InvalidRows({ of, blocking }: Props) {
         maxHeight={212}
         columns={[
           { key: "row", header: t("row"), width: 72, cell: (row) => f.number(row.row) },
-          { key: "reason", header: t("reason"), cell: (row) => sentence(row.reason) },
+          {
+            key: "reason",
+            header: t("reason"),
+            cell: (row) => messageText(row.reason, row.reasonDetail),
+          },
         ]}
       />
     </Section>

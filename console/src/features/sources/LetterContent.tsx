@@ -1,8 +1,8 @@
 // The content of a rejected row: one line in the table, and all of it in a panel.
 import { Stack, Text, UnstyledButton } from "@mantine/core";
 import type { StoredDeadLetter } from "@/api/gen/tagma/ingest/v1/dead_letter_service_pb";
+import { useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
-import { useSentence } from "@/i18n/sentences";
 import { CodeBlock } from "@/ui/CodeBlock";
 import { Facts } from "@/ui/Facts";
 import { SidePanel } from "@/ui/SidePanel";
@@ -23,13 +23,13 @@ export function LetterLine({ letter, onOpen }: { letter: StoredDeadLetter; onOpe
 }
 
 export function LetterPanel({ letter, onClose }: { letter: StoredDeadLetter; onClose(): void }) {
-  const [t, f, sentence] = [useT(), useFormat(), useSentence()];
+  const [t, f, messageText] = [useT(), useFormat(), useMessageText()];
   const fields = fieldsOf(letter);
   return (
     <SidePanel opened onClose={onClose} title={t("letters.original")}>
       <Stack>
         <div>
-          <Text fw={600}>{sentence(letter.reason)}</Text>
+          <Text fw={600}>{messageText(letter.reason, letter.reasonDetail)}</Text>
           <Text size="xs" c="dimmed">
             {letter.source} · {t("row")} {f.number(letter.sourceRow)} · {f.time(letter.atUnixUs)}
           </Text>

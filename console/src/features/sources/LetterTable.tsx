@@ -6,8 +6,8 @@ import {
   DeadLetterService,
   type StoredDeadLetter,
 } from "@/api/gen/tagma/ingest/v1/dead_letter_service_pb";
+import { useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
-import { useSentence } from "@/i18n/sentences";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { LetterLine, LetterPanel } from "./LetterContent";
 import classes from "./sources.module.css";
@@ -52,7 +52,7 @@ interface Props {
 }
 
 export function LetterTable({ page, onMore, ofOneLoad }: Props) {
-  const [t, f, sentence] = [useT(), useFormat(), useSentence()];
+  const [t, f, messageText] = [useT(), useFormat(), useMessageText()];
   const [opened, setOpened] = useState<StoredDeadLetter>();
   const origin: Column<StoredDeadLetter>[] = [
     {
@@ -72,7 +72,11 @@ export function LetterTable({ page, onMore, ofOneLoad }: Props) {
   ];
   const details: Column<StoredDeadLetter>[] = [
     { key: "row", header: t("row"), width: 72, cell: (letter) => f.number(letter.sourceRow) },
-    { key: "reason", header: t("reason"), cell: (letter) => sentence(letter.reason) },
+    {
+      key: "reason",
+      header: t("reason"),
+      cell: (letter) => messageText(letter.reason, letter.reasonDetail),
+    },
     {
       key: "original",
       header: t("letters.original"),

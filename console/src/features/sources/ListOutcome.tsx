@@ -4,14 +4,14 @@ import { useRead } from "@/api";
 import type { WriteListResponse } from "@/api/gen/tagma/segment/v1/list_service_pb";
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { expressionOf, inList } from "@/api/people";
+import { useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
-import { useSentence } from "@/i18n/sentences";
 import { DataTable } from "@/ui/DataTable";
 import { Facts } from "@/ui/Facts";
 import { useT } from "./texts";
 
 export function ListOutcome({ outcome, onDone }: { outcome: WriteListResponse; onDone(): void }) {
-  const [t, f, sentence] = [useT(), useFormat(), useSentence()];
+  const [t, f, messageText] = [useT(), useFormat(), useMessageText()];
   const { name = "", identifiers = 0n, oneids = 0n } = outcome.list ?? {};
   const expression = expressionOf({ tree: inList(name) });
   const matched = useRead(SegmentService.method.count, { expression }).data?.count;
@@ -35,7 +35,11 @@ export function ListOutcome({ outcome, onDone }: { outcome: WriteListResponse; o
           maxHeight={212}
           columns={[
             { key: "entry", header: t("list.entry"), cell: ({ entry }) => entry },
-            { key: "reason", header: t("reason"), cell: ({ reason }) => sentence(reason) },
+            {
+              key: "reason",
+              header: t("reason"),
+              cell: (row) => messageText(row.reason, row.reasonDetail),
+            },
           ]}
         />
       )}

@@ -3,7 +3,6 @@ import { Badge, Box, Button, Stack } from "@mantine/core";
 import { FileClock } from "lucide-react";
 import { useState } from "react";
 import { call, refresh, useRpc } from "@/api";
-import { useTables } from "@/api/catalog";
 import { IngestService, type Load } from "@/api/gen/tagma/ingest/v1/ingest_service_pb";
 import { useFragment } from "@/app/navigation";
 import { useCommon } from "@/i18n";
@@ -18,6 +17,7 @@ import { SearchInput } from "@/ui/SearchInput";
 import { Section } from "@/ui/Section";
 import { RejectedLink } from "./RejectedLink";
 import { TableLink } from "./TableLink";
+import { useTableName } from "./tableName";
 import { useT } from "./texts";
 
 /** Each call waits a few seconds for the people to be repaired. */
@@ -39,8 +39,8 @@ export function LoadsTab() {
   const [t, common, f] = [useT(), useCommon(), useFormat()];
   const query = useRpc(IngestService.method.listLoads, {});
   const [search, setSearch] = useFragment("search");
-  const names = new Map(useTables().data?.tables.map((table) => [table.name, f.name(table)]));
-  const nameOf = (load: Load) => names.get(load.table) ?? load.table;
+  const tableName = useTableName();
+  const nameOf = (load: Load) => tableName(load.table);
   const [undoing, setUndoing] = useState<Load>();
 
   async function undo() {

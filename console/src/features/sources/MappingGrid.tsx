@@ -1,5 +1,5 @@
 // The first rows of a file, with each column's use and type in its header.
-import { Select, Stack, Text } from "@mantine/core";
+import { Checkbox, Group, Select, Stack, Text } from "@mantine/core";
 import type { InvalidRow, UploadRow } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
@@ -51,9 +51,25 @@ function ColumnHeader({
   const isTyped = hasType(column.use);
   return (
     <Stack gap={4} py={8} w={176}>
-      <Text fw={600} c="var(--text)" truncate title={column.header}>
-        {column.header}
-      </Text>
+      <Group gap="xs" wrap="nowrap" justify="space-between">
+        <Text fw={600} c="var(--text)" truncate title={column.header}>
+          {column.header}
+        </Text>
+        {!existing && column.use === "data" && (
+          <Checkbox
+            size="xs"
+            flex="none"
+            fw={400}
+            labelPosition="left"
+            label={t("map.sensitive")}
+            aria-label={t("map.sensitiveOf", { column: column.header })}
+            checked={column.sensitive}
+            onChange={({ target }) =>
+              onChange({ sensitive: { ...choices.sensitive, [column.name]: target.checked } })
+            }
+          />
+        )}
+      </Group>
       <Select
         aria-label={t("map.use", { column: column.header })}
         data={uses.map((use) => ({ value: use, label: labelOf(use) }))}

@@ -8,12 +8,11 @@ import {
   type QuarantinedIdentifier,
 } from "@/api/gen/tagma/identity/v1/identity_service_pb";
 import { useSession } from "@/api/session";
-import { Link } from "@/app/navigation";
-import { paths } from "@/app/paths";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
+import { PersonLink } from "@/ui/PersonLink";
 import { Section } from "@/ui/Section";
 import { useT } from "./texts";
 
@@ -38,7 +37,7 @@ export function QuarantineTab() {
     {
       key: "holder",
       header: t("quarantine.holder"),
-      cell: ({ oneid }) => (oneid ? <Link to={paths.person(oneid)}>{String(oneid)}</Link> : "—"),
+      cell: ({ oneid }) => (oneid ? <PersonLink oneid={oneid} /> : "—"),
     },
     {
       key: "release",

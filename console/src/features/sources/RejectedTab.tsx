@@ -13,7 +13,7 @@ import { Loaded } from "@/ui/Loaded";
 import { notify } from "@/ui/notify";
 import { Section } from "@/ui/Section";
 import { type LetterFilter, LetterTable, useLetters } from "./LetterTable";
-import { countReasons, REASON_FILTERS, reasonName } from "./reasons";
+import { countReasons, REASON_IDS, reasonName } from "./reasons";
 import { useT } from "./texts";
 
 /** The API has no counts by reason, so they are taken from this many rows. */
@@ -41,12 +41,12 @@ export function RejectedTab() {
   const [[source], [loadText]] = [useFragment("source"), useFragment("load")];
   const [isReplaying, setReplaying] = useState(false);
   const load = /^\d{1,18}$/.test(loadText) ? BigInt(loadText) : undefined;
-  const reason = Object.entries(REASON_FILTERS).find(([code]) => code === why)?.[1];
-  const filter = { table, source, load, reason };
+  const reasonId = Object.entries(REASON_IDS).find(([code]) => code === why)?.[1];
+  const filter = { table, source, load, reasonId };
   const tables = useTables().data?.tables ?? [];
   const counted = useLetters({ table, source, load }, COUNTED_ROWS).query.data;
   const { query, more } = useLetters(filter);
-  const counts = countReasons(counted?.letters.map((letter) => letter.reason) ?? []);
+  const counts = countReasons(counted?.letters ?? []);
 
   async function replay() {
     const { rows, staying } = await replayAll(filter);
@@ -55,7 +55,7 @@ export function RejectedTab() {
   const clear = () =>
     setFragment({ load: undefined, source: undefined, of: undefined, why: undefined });
   const empty =
-    table || source || load || reason ? (
+    table || source || load || reasonId ? (
       <Empty
         title={t("letters.noMatch")}
         action={

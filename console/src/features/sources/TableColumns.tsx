@@ -3,6 +3,7 @@ import { Box, Group, Text } from "@mantine/core";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import type { LoadQuality } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
 import { Bar } from "@/charts/Bar";
+import { isCodeColumn } from "@/features/tags/codes";
 import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Section } from "@/ui/Section";
@@ -32,7 +33,8 @@ export function TableColumns({ table, quality }: { table: Table; quality?: LoadQ
       return f.list(profile?.top.map((top) => f.value(type, top.value)) ?? []) || "—";
     }
     if (profile?.min === undefined) return "—";
-    return `${f.value(type, profile.min)} – ${f.value(type, profile.max)}`;
+    const kind = /^(int|decimal)/.test(type) && isCodeColumn(table, row.name) ? "text" : type;
+    return `${f.value(kind, profile.min)} – ${f.value(kind, profile.max)}`;
   }
   const columns: Column<Row>[] = [
     {

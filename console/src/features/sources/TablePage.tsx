@@ -7,6 +7,7 @@ import {
   type DescribeTableResponse,
   type Table,
 } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { type LoadQuality, QualityService } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
 import { useSession } from "@/api/session";
 import { Link, useFragment } from "@/app/navigation";
@@ -23,6 +24,7 @@ import { PeopleCount } from "@/ui/PeopleCount";
 import { Section } from "@/ui/Section";
 import { DriftBadge, DriftWarnings } from "./DriftWarnings";
 import { RejectedLink } from "./RejectedLink";
+import { TableActions } from "./TableActions";
 import { TableColumns } from "./TableColumns";
 import { kindName, useT } from "./texts";
 
@@ -163,6 +165,10 @@ export function TablePage({ name }: { name: string }) {
   const [t, f, { can }] = [useT(), useFormat(), useSession()];
   const tables = useTables();
   const table = tables.data?.tables.find((one) => one.name === name);
+  // Built-in tables, such as the outcomes of deliveries, cannot be written or changed.
+  const request = can("load") || can("define") ? { kind: "table", metadataOnly: true } : undefined;
+  const declared = useRpc(DocumentService.method.getDocuments, request).data?.documents;
+  const isOwn = declared?.some((document) => document.name === name);
   const upload = withFragment(paths.upload(), { choices: JSON.stringify({ table: name }) });
   return (
     <Page
@@ -170,10 +176,15 @@ export function TablePage({ name }: { name: string }) {
       parent={{ label: t("title"), to: paths.sources() }}
       actions={
         table &&
-        can("load") && (
-          <Button component={Link} to={upload}>
-            {t("table.uploadHere")}
-          </Button>
+        isOwn && (
+          <>
+            <TableActions table={table} />
+            {can("load") && (
+              <Button component={Link} to={upload}>
+                {t("table.uploadHere")}
+              </Button>
+            )}
+          </>
         )
       }
     >

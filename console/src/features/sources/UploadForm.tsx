@@ -1,10 +1,10 @@
 // The preview of an uploaded file, its mapping to a table, and the button that loads it.
-import { Button, SimpleGrid, Skeleton, Stack, Text } from "@mantine/core";
+import { Button, Skeleton, Stack, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
 import { useMemo } from "react";
 import { call, useRpc } from "@/api";
-import { useIdentifierTypes } from "@/api/catalog";
+import { useIdentifierTypes, useTags } from "@/api/catalog";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import type { ReplaceTableResponse } from "@/api/gen/tagma/ingest/v1/ingest_service_pb";
 import {
@@ -15,24 +15,43 @@ import {
 } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { useSession } from "@/api/session";
 import { useFragmentJson } from "@/app/navigation";
-import { useErrorText } from "@/i18n/errors";
+import { useLanguage } from "@/i18n";
+import { useErrorText, useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
-import { useSentence } from "@/i18n/sentences";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
+import { acceptProposedZone } from "../timezone/TimezoneNotice";
+import { ColumnTagFields } from "./ColumnTagFields";
+import { offeredTags, tagDocuments } from "./columnTags";
 import { Destination, nameProblem } from "./Destination";
 import { InvalidRows } from "./InvalidRows";
 import { MappingGrid } from "./MappingGrid";
-import { type Choices, fileColumns, mappingOf, missing, proposedKey, targetOf } from "./mapping";
+import {
+  type Choices,
+  fileColumns,
+  type Mapping,
+  mappingOf,
+  missing,
+  tagColumns,
+  targetOf,
+} from "./mapping";
 import { fileOptions, type Reading, ReadingFields } from "./ReadingFields";
+import classes from "./sources.module.css";
+import { useTableName } from "./tableName";
 import { useT } from "./texts";
 import { UploadFrame } from "./UploadFrame";
 
 /** Each check reads the whole file, so typing does not start one per key. */
 const PAUSE_MS = 300;
 const NOTHING = {};
+
+/** The country of the browser's language, which can have a suffix as in `en-US@posix`. */
+function browserCountry(): string | undefined {
+  const [tag = "und"] = /^[a-z]{2,3}(-[A-Z][a-z]{3})?(-[A-Z]{2})?/.exec(navigator.language) ?? [];
+  return new Intl.Locale(tag).maximize().region?.match(/^[A-Z]{2}$/)?.[0];
+}
 
 const isObject = (value: unknown) => typeof value === "object" && value !== null;
 
@@ -48,14 +67,13 @@ function useUploadForm({ id, file }: Upload) {
 
   const plan = useMemo(() => {
     if (!preview.data || !tables.data || !types.data) return undefined;
-    const catalog = { tables: tables.data.tables, types: types.data.types, mayCreate };
+    const region = browserCountry();
+    const catalog = { tables: tables.data.tables, types: types.data.types, mayCreate, region };
     const table = choices.table ?? preview.data.earlierLoads[0]?.load?.table;
     const mapping = mappingOf(file, fileColumns(preview.data), { ...choices, table }, catalog);
     const need = mapping.existing || mayCreate ? missing(mapping) : ("table" as const);
     const isComplete = !need && !nameProblem(mapping, catalog) && !preview.isPlaceholderData;
-    const request = isComplete
-      ? { id, options, target: targetOf(mapping, catalog.types) }
-      : undefined;
+    const request = isComplete ? { id, options, target: targetOf(mapping, catalog) } : undefined;
     return { catalog, mapping, need, request };
   }, [
     id,
@@ -76,10 +94,27 @@ function useUploadForm({ id, file }: Upload) {
   return { reading, setReading, choices, setChoices, preview, plan, check, error, request };
 }
 
+/** The columns that are offered as tags, and the documents of those that are chosen. */
+function useColumnTags(mapping: Mapping | undefined, choices: Choices) {
+  const [f, language, { can }, query] = [useFormat(), useLanguage(), useSession(), useTags()];
+  const tags = query.data?.tags;
+  if (!mapping || !tags || !can("define")) {
+    return { offered: [], documents: [], isPending: query.isPending };
+  }
+  const { existing, name } = mapping;
+  // The columns of a table with rows were offered before.
+  const offered = offeredTags(tagColumns(mapping, tags), choices.tags, !existing?.rows);
+  const folder = existing ? f.name(existing) : name;
+  const taken = tags.map((tag) => tag.name);
+  const documents = tagDocuments(offered, { table: name.toLowerCase(), folder, language, taken });
+  return { offered, documents, isPending: false };
+}
+
 function useNotices({ state, failure }: Upload, earlier: EarlierLoad[] = []): string[] {
-  const [t, f] = [useT(), useFormat()];
+  const [t, f, tableName] = [useT(), useFormat(), useTableName()];
   const notices = earlier.map(({ load, finishedUnixUs }) => {
-    const values = { table: load?.table, file: load?.file, time: f.time(finishedUnixUs) };
+    const table = tableName(load?.table ?? "");
+    const values = { table, file: load?.file, time: f.time(finishedUnixUs) };
     if (!load?.finished) return t("known.partly", values);
     return t(finishedUnixUs ? "known.at" : "known.before", values);
   });
@@ -125,14 +160,17 @@ interface Props {
 }
 
 export function UploadForm({ upload, onStarted, onDiscard }: Props) {
-  const [t, f, sentence, errorText] = [useT(), useFormat(), useSentence(), useErrorText()];
+  const [t, f, messageText, errorText] = [useT(), useFormat(), useMessageText(), useErrorText()];
   const { reading, setReading, choices, setChoices, preview, plan, check, error, request } =
     useUploadForm(upload);
   const strict = choices.strict ?? false;
   const change = (changes: Choices) => setChoices({ ...choices, submitted: false, ...changes });
+  const tags = useColumnTags(plan?.mapping, choices);
   async function load(allowDeletions: boolean) {
     const target = request && { ...request.target, allowDeletions };
-    await call(UploadService.method.loadUpload, { ...request, target, strict });
+    if (target?.create) await acceptProposedZone();
+    const sent = { ...request, target, strict, tags: tags.documents };
+    await call(UploadService.method.loadUpload, sent);
     await onStarted();
   }
   const start = useMutation({
@@ -145,8 +183,9 @@ export function UploadForm({ upload, onStarted, onDiscard }: Props) {
   const file = preview.data;
   const checked = plan?.request ? check.data : undefined;
   const notices = useNotices(upload, plan?.mapping.replace ? [] : file?.earlierLoads);
-  const key = plan ? proposedKey(plan.mapping).map((column) => column.header) : [];
-  if (key.length > 0) notices.push(t("key.proposed", { columns: f.list(key) }));
+  if (checked?.replacedCount) {
+    notices.push(t("key.repeated", { count: checked.replacedCount }));
+  }
   const skipped = plan?.mapping.columns.filter((column) => column.use === "skip") ?? [];
   if (plan?.need) notices.push(t(`need.${plan.need}`));
   else if (skipped.length > 0) {
@@ -160,7 +199,7 @@ export function UploadForm({ upload, onStarted, onDiscard }: Props) {
         {t("drop.other")}
       </Button>
       <Button
-        disabled={!request || Boolean(isBlocked)}
+        disabled={!request || tags.isPending || Boolean(isBlocked)}
         loading={start.isPending}
         onClick={() => start.mutate()}
       >
@@ -178,12 +217,12 @@ export function UploadForm({ upload, onStarted, onDiscard }: Props) {
       {held && request && plan && (
         <ConfirmReplacement
           held={held}
-          table={plan.mapping.name}
+          table={f.name(plan.mapping.existing ?? plan.mapping)}
           onConfirm={() => load(true)}
           onClose={() => change({})}
         />
       )}
-      <SimpleGrid cols={{ base: 1, lg: 2 }}>
+      <div className={classes.settings}>
         <Section
           title={upload.file}
           description={t("read.summary", {
@@ -200,9 +239,9 @@ export function UploadForm({ upload, onStarted, onDiscard }: Props) {
               file={upload.file}
               withDates
             />
-            {file?.notes.map((note) => (
+            {file?.notes.map((note, index) => (
               <Text key={note} size="xs" c="dimmed">
-                {sentence(note)}
+                {messageText(note, file.noteDetails[index])}
               </Text>
             ))}
           </Stack>
@@ -211,14 +250,27 @@ export function UploadForm({ upload, onStarted, onDiscard }: Props) {
           <Destination
             mapping={plan.mapping}
             catalog={plan.catalog}
-            strict={strict}
+            choices={choices}
             onChange={change}
           />
         )}
-      </SimpleGrid>
+      </div>
+      {tags.offered.length > 0 && (
+        <Section title={t("tags.title")} description={t("tags.help")}>
+          <ColumnTagFields
+            offered={tags.offered}
+            choices={choices.tags}
+            onChange={(chosen) => change({ tags: chosen })}
+          />
+        </Section>
+      )}
       <InvalidRows of={checked ?? file} blocking={strict} />
       {plan && file ? (
-        <Section title={t("map.title")} description={t("map.help")} flush>
+        <Section
+          title={t("map.title")}
+          description={t(plan.mapping.existing ? "map.help" : "map.helpNew")}
+          flush
+        >
           <MappingGrid
             mapping={plan.mapping}
             catalog={plan.catalog}

@@ -3,6 +3,7 @@ import { Stack } from "@mantine/core";
 import type { ReactNode } from "react";
 import { paths } from "@/app/paths";
 import { Page } from "@/ui/Page";
+import { TimezoneNotice } from "../timezone/TimezoneNotice";
 import { useT } from "./texts";
 
 export function UploadFrame({ actions, children }: { actions?: ReactNode; children: ReactNode }) {
@@ -10,7 +11,10 @@ export function UploadFrame({ actions, children }: { actions?: ReactNode; childr
   const parent = { label: t("title"), to: paths.sources() };
   return (
     <Page title={t("upload")} parent={parent} actions={actions} readPoint={false}>
-      <Stack>{children}</Stack>
+      <Stack>
+        <TimezoneNotice withUpload />
+        {children}
+      </Stack>
     </Page>
   );
 }

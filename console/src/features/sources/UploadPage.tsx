@@ -1,7 +1,7 @@
 // An upload from the dropped file to its report. Its ID is in the URL, so a reload continues it.
 import { Button, Progress, Stack, Text } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { useEffect } from "react";
+import { useEffect, useState } from "react";
 import { call, problemOf, refresh } from "@/api";
 import {
   type Upload,
@@ -31,6 +31,7 @@ const STEPS = {
   [UploadStep.WRITING]: "step.writing",
   [UploadStep.MERGING]: "step.merging",
   [UploadStep.UNDOING]: "step.undoing",
+  [UploadStep.TAGGING]: "step.tagging",
 } as const;
 
 function LoadProgress({ upload: { id, file, progress } }: { upload: Upload }) {
@@ -56,7 +57,7 @@ function LoadProgress({ upload: { id, file, progress } }: { upload: Upload }) {
         <ErrorNotice error={cancel.error} />
         <Button
           variant="default"
-          disabled={cancel.isSuccess || step === UploadStep.UNDOING}
+          disabled={cancel.isSuccess || step === UploadStep.UNDOING || step === UploadStep.TAGGING}
           onClick={() => cancel.mutate()}
         >
           {t("load.cancel")}
@@ -84,11 +85,13 @@ export function UploadPage() {
   const upload = isLost ? undefined : query.data?.upload;
   const report = upload?.report;
   useEffect(() => {
-    if (report) refresh(report.logIndex);
+    if (report) refresh(report.tagsLogIndex || report.logIndex);
   }, [report]);
 
-  function startOver() {
+  const [chosen, setChosen] = useState<File>();
+  function startOver(next?: File) {
     discard(id);
+    setChosen(next);
     go(paths.upload());
   }
 
@@ -96,14 +99,28 @@ export function UploadPage() {
     return (
       <UploadFrame>
         {isLost && <Warnings of={{ warnings: [t("drop.lost")] }} />}
-        <FileDrop onSent={(sent) => setFragment({ id: sent.id })} />
+        <FileDrop
+          help={t("drop.help")}
+          chosen={chosen}
+          onSent={(sent) => {
+            setChosen(undefined);
+            setFragment({ id: sent.id });
+          }}
+        />
       </UploadFrame>
     );
   }
   if (upload && report)
     return <UploadReportView file={upload.file} report={report} onNext={startOver} />;
   if (upload && upload.state !== UploadState.LOADING) {
-    return <UploadForm key={id} upload={upload} onStarted={query.refetch} onDiscard={startOver} />;
+    return (
+      <UploadForm
+        key={id}
+        upload={upload}
+        onStarted={query.refetch}
+        onDiscard={() => startOver()}
+      />
+    );
   }
   return (
     <UploadFrame>

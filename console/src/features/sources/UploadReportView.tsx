@@ -1,18 +1,26 @@
 // What a load did, and why it rejected rows.
 import { Button } from "@mantine/core";
-import { useRpc } from "@/api";
+import { useState } from "react";
+import { useRead, useRpc } from "@/api";
+import { useTables } from "@/api/catalog";
+import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { QualityService } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
 import type { UploadReport } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
+import { useErrorText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
+import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
+import { ReaderLinks } from "../audiences/RowActions";
+import { ConvertDialog } from "./ConvertDialog";
 import { DriftWarnings } from "./DriftWarnings";
 import { LetterTable, useLetters } from "./LetterTable";
+import { NextSteps } from "./NextSteps";
 import { reasonName } from "./reasons";
 import { TableLink } from "./TableLink";
 import { useT } from "./texts";
@@ -27,32 +35,70 @@ function RejectedByLoad({ load }: { load: bigint }) {
   );
 }
 
-function useWarnings({ duplicates, duplicatesUnchecked, keyScope, table }: UploadReport) {
+function useWarnings({ duplicates, duplicatesUnchecked, keyScope }: UploadReport) {
   const [t, f] = [useT(), useFormat()];
-  const warnings = keyScope === "person" ? [t("key.perPerson", { table })] : [];
+  const warnings = keyScope === "person" ? [t("key.perPerson")] : [];
   if (duplicatesUnchecked) warnings.push(t("duplicates.unchecked"));
   if (duplicates) {
-    const { estimated, key, convertCommand: command } = duplicates;
+    const { estimated, key } = duplicates;
     const rows = f.number(duplicates.rows);
     warnings.push(t(estimated ? "duplicates.about" : "duplicates.exact", { rows }));
     const columns = f.list(key);
-    warnings.push(
-      command ? t("duplicates.byKey", { columns, command }) : t("duplicates.identical"),
-    );
+    warnings.push(columns ? t("duplicates.byKey", { columns }) : t("duplicates.identical"));
   }
   return warnings;
+}
+
+/** The report's warnings. Rows that count twice can be removed here by giving the table a key. */
+function ReportWarnings({ report }: { report: UploadReport }) {
+  const [t, f, { can }] = [useT(), useFormat(), useSession()];
+  const table = useTables().data?.tables.find(({ name }) => name === report.table);
+  const [isConverting, setConverting] = useState(false);
+  const duplicates = table?.kind === "events" ? report.duplicates : undefined;
+  const warnings = useWarnings({ ...report, duplicates });
+  const key = duplicates?.key ?? [];
+  return (
+    <>
+      <Warnings of={{ warnings }} />
+      {key.length > 0 && can("define") && (
+        <Button mr="auto" onClick={() => setConverting(true)}>
+          {t("duplicates.convert", { columns: f.list(key) })}
+        </Button>
+      )}
+      {isConverting && table && (
+        <ConvertDialog table={table} proposedKey={key} onClose={() => setConverting(false)} />
+      )}
+    </>
+  );
+}
+
+/** The rows of a table with a key, in which a row of the file may have replaced an earlier one. */
+function useRowsInTable(name: string): bigint | undefined {
+  const { can } = useSession();
+  const isKeyed = useTables().data?.tables.find((one) => one.name === name)?.kind === "keyed";
+  const request = isKeyed && can("count") ? { table: name } : undefined;
+  const described = useRead(CatalogService.method.describeTable, request);
+  return described.isPlaceholderData ? undefined : described.data?.summary?.rows;
 }
 
 interface Props {
   file: string;
   report: UploadReport;
-  onNext(): void;
+  /** Starts another upload, with this file if one is given. */
+  onNext(file?: File): void;
 }
 
 export function UploadReportView({ file, report, onNext }: Props) {
   const [t, f, { can }] = [useT(), useFormat(), useSession()];
   const { table, load, rows, rejected, created, quarantined, alreadyLoaded, replacement } = report;
-  const warnings = useWarnings(report);
+  const [errorText, total] = [useErrorText(), useRowsInTable(table)];
+  const tags = report.tags.map((name) => ({ kind: "tag", name }));
+  const failure = report.tagsFailure;
+  const tagsError =
+    failure &&
+    t(tags.length > 0 ? "tags.notComputed" : "tags.notCreated", {
+      problem: errorText(failure.message, failure.detail),
+    });
   const isUnchanged = alreadyLoaded && (replacement?.wasReplaced ?? true);
   const listed = useRpc(QualityService.method.listQuality, { table }).data;
   const quality = listed?.loads.find((one) => one.producer === load);
@@ -62,10 +108,10 @@ export function UploadReportView({ file, report, onNext }: Props) {
   const outcome = rows === 0n && rejected > 0n ? "report.none" : "report.done";
   const actions = (
     <>
-      <Button variant="default" onClick={onNext}>
+      <Button variant="default" onClick={() => onNext()}>
         {t("report.another")}
       </Button>
-      <Button component={Link} to={paths.table(table)}>
+      <Button variant="default" component={Link} to={paths.table(table)}>
         {t("report.open")}
       </Button>
     </>
@@ -79,6 +125,7 @@ export function UploadReportView({ file, report, onNext }: Props) {
           items={[
             { label: t("table"), value: <TableLink name={table} /> },
             { label: t("rowsWritten"), value: f.number(rows) },
+            total !== undefined && { label: t("report.total"), value: f.number(total) },
             replacement !== undefined && {
               label: t("report.deleted"),
               value: f.number(replacement.deleted),
@@ -86,10 +133,14 @@ export function UploadReportView({ file, report, onNext }: Props) {
             { label: t("rejected"), value: f.number(rejected) },
             { label: t("created"), value: f.number(created) },
             quarantined > 0n && { label: t("report.quarantined"), value: f.number(quarantined) },
+            tags.length > 0 && { label: t("report.tags"), value: <ReaderLinks readers={tags} /> },
           ]}
         />
       </Section>
-      <Warnings of={{ warnings: [...warnings, ...(listed?.warnings ?? [])] }} />
+      <ErrorNotice error={tagsError} />
+      <ReportWarnings report={report} />
+      <Warnings of={listed} />
+      {rows > 0n && <NextSteps table={table} onFile={onNext} />}
       {!alreadyLoaded && <DriftWarnings of={quality} />}
       {rejected > 0n && (
         <Section title={t("report.why")} description={reasons?.join(" · ")} flush>

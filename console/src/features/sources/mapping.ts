@@ -1,11 +1,23 @@
 // From a file's columns to a table: the guesses, the user's corrections, and the request.
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { IdentifierType, Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import type { Column, IdentifierType, Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import type {
   PreviewUploadResponse,
   UploadTargetSchema,
 } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
+import type { SourceColumn, TagChoice } from "./columnTags";
+import {
+  customersRepeat,
+  type FileColumn,
+  guessTime,
+  isLastingKey,
+  isPerCustomer,
+  looksSensitive,
+  withoutExportDate,
+} from "./guesses";
 import { KINDS, type Kind } from "./texts";
+
+export type { FileColumn };
 
 /** `id:TYPE` is an identifier of a new table, and `to:NAME` a column of an existing one. */
 export type Use = "data" | "skip" | "time" | "event" | "key" | `id:${string}` | `to:${string}`;
@@ -15,9 +27,12 @@ export interface Choices {
   /** The name of an existing table, or the empty string for a new one. */
   table?: string;
   name?: string;
+  /** An `events` table that gets a key is `keyed`, and the reverse. */
   kind?: Kind;
   uses?: Record<string, Use>;
   types?: Record<string, string>;
+  sensitive?: Record<string, boolean>;
+  tags?: Record<string, TagChoice>;
   strict?: boolean;
   /** The file becomes the whole contents of an existing table. */
   replace?: boolean;
@@ -25,25 +40,20 @@ export interface Choices {
   submitted?: boolean;
 }
 
-export interface FileColumn {
-  name: string;
-  header: string;
-  type: string;
-  samples: string[];
-  /** Alone or with another column, it identifies the rows of the file. */
-  isKey?: boolean;
-}
-
 export interface Catalog {
   tables: readonly Table[];
   types: readonly IdentifierType[];
   mayCreate: boolean;
+  /** The user's country, for phone numbers without a country code that are not Chinese. */
+  region?: string;
 }
 
 export interface MappedColumn extends FileColumn {
   use: Use;
-  /** The type that the user chose instead of the inferred one. */
+  /** The type that it gets instead of the inferred one. */
   chosenType?: string;
+  /** Only users with the clearance `sensitive` see it. */
+  sensitive: boolean;
 }
 
 export interface Mapping {
@@ -57,11 +67,13 @@ export interface Mapping {
 
 /** The column that marks the rows to delete. Every table but an events table accepts it. */
 export const DELETED = "_deleted";
+const CLEAR = "_clear";
 
 const CHINESE_MOBILE = /^(\+?86)?1[3-9]\d{9}$/;
-const PHONE_HEADER = /手机|电话|phone|mobile/i;
+const PHONE_HEADER = /手机|电话|联系方式|phone|mobile|^tel$|^cell/i;
 const EMAIL_HEADER = /邮箱|e-?_?mail/i;
-const CUSTOMER_HEADER = /^(会员|客户|用户|member|customer|user)_?(卡号|编号|号|id|no)$/i;
+const CUSTOMER_HEADER =
+  /^((会员|客户|顾客|用户|member|customer|client|user)_?(卡号|编号|编码|号|id|no|number)|openid|unionid)$/i;
 const NAME_BYTES_MAX = 128;
 
 const isChineseMobile = (value: string) => CHINESE_MOBILE.test(value.replace(/[\s-]/g, ""));
@@ -71,9 +83,10 @@ function own<V>(record: Record<string, V> | undefined, key: string): V | undefin
 }
 
 export function fileColumns({ columns, rows, proposedKey }: PreviewUploadResponse): FileColumn[] {
-  return columns.map(({ name, header, type }, index) => {
+  return columns.map(({ name, header, type, valueCount, distinctCount }, index) => {
     const samples = rows.map((row) => row.values[index] ?? "").filter(Boolean);
-    return { name, header, type, samples, isKey: proposedKey.includes(name) };
+    const [values, distinct] = [Number(valueCount), Number(distinctCount)];
+    return { name, header, type, samples, values, distinct, isKey: proposedKey.includes(name) };
   });
 }
 
@@ -113,11 +126,11 @@ export function guessIdentifier(
     samples.filter(test).length * 2 > samples.length;
   const normalizing = (rule: string) => types.find((type) => type.normalize === rule)?.name ?? rule;
   // A header alone is not enough: 手机型号 holds no phone numbers.
-  const hasDigits = mostly((value) => /^\+?[\d\s()-]{7,}$/.test(value));
+  const hasDigits = mostly((value) => /^\+?[\d\s().-]{7,}$/.test(value));
   if (mostly(isChineseMobile) || (PHONE_HEADER.test(name) && hasDigits))
     return normalizing("phone");
-  if (EMAIL_HEADER.test(name) && mostly((value) => value.includes("@")))
-    return normalizing("email");
+  const hasAddresses = mostly((value) => /^\S+@\S+\.\w+$/.test(value.trim()));
+  if (EMAIL_HEADER.test(name) && hasAddresses) return normalizing("email");
   return CUSTOMER_HEADER.test(name) ? name : undefined;
 }
 
@@ -139,19 +152,25 @@ function matchByName(column: FileColumn, table: Table): string | undefined {
   return (candidates.find(({ name }) => name === column.name) ?? byHeader)?.name;
 }
 
-function guessTable(columns: FileColumn[], catalog: Catalog): Table | undefined {
-  const fitting = catalog.tables.filter(
-    (table) =>
-      columns.every((column) => matchByName(column, table)) &&
-      columns.length * 2 > tableColumns(table).length,
-  );
-  return fitting[0] ?? (catalog.mayCreate ? undefined : catalog.tables[0]);
+/** The table that has most of the file's columns, if the file is clearly one of its exports. */
+function guessTable(file: string, columns: FileColumn[], catalog: Catalog): Table | undefined {
+  const ownName = nameFor(withoutExportDate(file), []);
+  const scored = catalog.tables.flatMap((table) => {
+    const matched = columns.filter((column) => matchByName(column, table)).length;
+    const [size, isNamed] = [tableColumns(table).length, table.name === ownName];
+    // A later export can have more columns, and the first may have been loaded without some.
+    const hasAll = matched === size && matched * 5 >= columns.length * 4;
+    const fits = matched * 2 > size && (matched === columns.length || hasAll || isNamed);
+    return fits ? [{ table, score: matched / size + Number(isNamed) }] : [];
+  });
+  const [best] = scored.toSorted((a, b) => b.score - a.score);
+  return best?.table ?? (catalog.mayCreate ? undefined : catalog.tables[0]);
 }
 
 /** Gives each use to the first column that suggests it. */
 function firstOnly(uses: Use[], otherwise: Use): Use[] {
   return uses.map((use, index) =>
-    use === "data" || uses.indexOf(use) === index ? use : otherwise,
+    use === "data" || use === "key" || uses.indexOf(use) === index ? use : otherwise,
   );
 }
 
@@ -167,15 +186,22 @@ function usesInExisting(columns: FileColumn[], table: Table, catalog: Catalog): 
   return firstOnly(uses, "skip");
 }
 
-function usesInNew(columns: FileColumn[], catalog: Catalog): Use[] {
-  const uses = columns.map((column): Use => {
-    const identifier = guessIdentifier(column, catalog);
-    if (identifier) return `id:${identifier}`;
-    if (/^(date|timestamp)$/.test(column.type) && !/生日|出生|birth/.test(column.name))
-      return "time";
+function guessNew(columns: FileColumn[], chosen: Kind | undefined, catalog: Catalog) {
+  const types = columns.map((column) => guessIdentifier(column, catalog));
+  const identifiers = columns.filter((_, index) => types[index]);
+  const others = columns.filter((_, index) => !types[index]);
+  const kind = chosen ?? (isPerCustomer(others, identifiers) ? "attributes" : "events");
+  // A customer's time only decides between several rows: a later file must always win otherwise.
+  const needsTime = kind !== "attributes" || (chosen && customersRepeat(identifiers));
+  const time = needsTime ? guessTime(others) : undefined;
+  const hasKey = others.some(isLastingKey);
+  const uses = columns.map((column, index): Use => {
+    if (types[index]) return `id:${types[index]}`;
+    if (column === time) return "time";
+    if (hasKey && column.isKey) return "key";
     return /^(event|event_name|事件|事件名称|行为)$/.test(column.name) ? "event" : "data";
   });
-  return firstOnly(uses, "data");
+  return { kind, uses: firstOnly(uses, "data") };
 }
 
 /** The uses that a column can have in this table. */
@@ -195,11 +221,7 @@ export function usesFor(
     catalog.types.every((type) => type.normalize !== rule),
   );
   const ids = [...new Set([...known, ...lacking, column.name])].map((type): Use => `id:${type}`);
-  const byKind: Use[] = {
-    events: ["event"] as Use[],
-    keyed: ["event", "key"] as Use[],
-    attributes: [],
-  }[kind];
+  const byKind: Use[] = kind === "attributes" ? [] : ["event", "key"];
   return ["data", "time", ...byKind, ...ids, "skip"];
 }
 
@@ -211,23 +233,27 @@ export function mappingOf(
 ): Mapping {
   const existing =
     choices.table === undefined
-      ? guessTable(columns, catalog)
+      ? guessTable(file, columns, catalog)
       : catalog.tables.find((table) => table.name === choices.table);
+  const asked = KINDS.find((kind) => kind === (existing?.kind ?? choices.kind));
   const guessed = existing
-    ? usesInExisting(columns, existing, catalog)
-    : usesInNew(columns, catalog);
-  const kind =
-    KINDS.find((kind) => kind === (existing?.kind ?? choices.kind)) ??
-    (guessed.includes("time") ? "events" : "attributes");
-  const mapped = columns.map((column, index) => {
-    const possible = usesFor(column, { existing, kind }, catalog);
-    const key = column.isKey && guessed[index] === "data" ? "key" : undefined;
-    const wanted = [own(choices.uses, column.name), key, guessed[index]] as const;
+    ? { kind: asked ?? "events", uses: usesInExisting(columns, existing, catalog) }
+    : guessNew(columns, asked, catalog);
+  const mapped = columns.map((column, index): MappedColumn => {
+    const possible = usesFor(column, { existing, kind: guessed.kind }, catalog);
+    const wanted = [own(choices.uses, column.name), guessed.uses[index]];
     const use = wanted.find((use) => use && possible.includes(use)) ?? (existing ? "skip" : "data");
-    return { ...column, use, chosenType: own(choices.types, column.name) };
+    // Later order numbers may have letters, leading zeros or more digits.
+    const isNumber = use === "key" && /^int$|^decimal.*,0\)$/.test(column.type);
+    const chosenType = own(choices.types, column.name) ?? (isNumber ? "text" : undefined);
+    const sensitive = own(choices.sensitive, column.name) ?? looksSensitive(column);
+    return { ...column, use, chosenType, sensitive: !existing && use === "data" && sensitive };
   });
+  const byKey = mapped.some(({ use }) => use === "key") ? "keyed" : "events";
+  const isByKey = !existing && (guessed.kind === "events" || guessed.kind === "keyed");
+  const kind = isByKey ? byKey : guessed.kind;
   const taken = catalog.tables.map((table) => table.name);
-  const name = existing?.name ?? choices.name ?? nameFor(file, taken);
+  const name = existing?.name ?? choices.name ?? nameFor(withoutExportDate(file), taken);
   const replace = Boolean(choices.replace) && canReplace({ existing, kind });
   return { existing, name, kind, columns: mapped, replace };
 }
@@ -235,10 +261,46 @@ export function mappingOf(
 export const canReplace = ({ existing, kind }: Pick<Mapping, "existing" | "kind">) =>
   Boolean(existing) && kind !== "events";
 
-/** The columns to propose as the key, if the table would count a repeated row twice. */
-export function proposedKey({ existing, kind, columns }: Mapping): MappedColumn[] {
-  const key = columns.filter((column) => column.isKey);
-  return !existing && kind === "events" && key.every(({ use }) => use === "data") ? key : [];
+/** The uses that stay when the user changes what a row is: identifiers, and skipped columns. */
+export function lastingUses({ uses = {} }: Choices): Record<string, Use> {
+  const lasting = Object.entries(uses).filter(([, use]) => use === "skip" || use.startsWith("id:"));
+  return Object.fromEntries(lasting);
+}
+
+/** Makes exactly these columns the key. */
+export function withKey({ columns }: Mapping, key: readonly string[]): Record<string, Use> {
+  const changed = columns.map(({ name, use }): [string, Use] => {
+    if (key.includes(name)) return [name, "key"];
+    return [name, use === "key" ? "data" : use];
+  });
+  return Object.fromEntries(changed);
+}
+
+export const isSensitive = ({ sensitivity }: Column) =>
+  sensitivity === "sensitive" || sensitivity === "restricted";
+
+/** The columns of a table that no tag copies. */
+export const untaggedColumns = (table: Table, tags: readonly { source: string }[]) =>
+  table.columns.filter(
+    ({ name }) => name !== CLEAR && !tags.some(({ source }) => source === `${table.name}.${name}`),
+  );
+
+/** The columns of the file that can become tags, as they are named in the table. */
+export function tagColumns(
+  { existing, kind, columns }: Mapping,
+  tags: readonly { source: string }[],
+): SourceColumn[] {
+  if (kind !== "attributes") return [];
+  const untagged = existing ? untaggedColumns(existing, tags) : [];
+  return columns.flatMap((column) => {
+    if (column.use === "data" || column.use === "time") {
+      const isReserved = column.name === CLEAR || column.name === DELETED;
+      return isReserved ? [] : [{ ...column, type: column.chosenType ?? column.type }];
+    }
+    const stored = untagged.find(({ name }) => column.use === `to:${name}`);
+    if (!stored) return [];
+    return [{ ...column, name: stored.name, type: stored.type, sensitive: isSensitive(stored) }];
+  });
 }
 
 /** Gives `use` to a column, and takes it from any other column if only one can have it. */
@@ -272,12 +334,13 @@ export function missing({ existing, kind, columns }: Mapping): Need | undefined 
 export const nameInTable = ({ name, use }: MappedColumn) =>
   use.startsWith("to:") ? use.slice(3) : name;
 
-function identifiersOf(columns: MappedColumn[], types: readonly IdentifierType[]) {
+function identifiersOf(columns: MappedColumn[], { types, region: home }: Catalog) {
   const ids = columns.filter((column) => column.use.startsWith("id:"));
   const mapped = ids.map(({ name, use, samples }) => {
     const type = use.slice(3);
     const known = types.find((known) => known.name === type);
-    const region = type === "phone" && samples.some(isChineseMobile) ? ":CN" : "";
+    const country = samples.some(isChineseMobile) ? "CN" : home;
+    const region = type === "phone" && country ? `:${country}` : "";
     const isContact = type === "phone" || type === "email";
     // New types: a customer number is stronger than a contact, which people can share.
     const rank = known?.priority ?? (isContact ? Number.MAX_SAFE_INTEGER : 0);
@@ -288,7 +351,7 @@ function identifiersOf(columns: MappedColumn[], types: readonly IdentifierType[]
 
 export function targetOf(
   { existing, name, kind, columns, replace }: Mapping,
-  types: readonly IdentifierType[],
+  catalog: Catalog,
 ): MessageInitShape<typeof UploadTargetSchema> {
   const inFile = (column: FileColumn) => (isOneId(column) ? "oneid" : column.name);
   const used = (use: Use) => columns.filter((column) => column.use === use);
@@ -307,11 +370,14 @@ export function targetOf(
     ...common,
     create: true,
     kind,
-    identifiers: identifiersOf(columns, types),
+    identifiers: identifiersOf(columns, catalog),
     time: used("time")[0]?.name,
     event: used("event")[0]?.name,
     key: used("key").map((column) => column.name),
     types: Object.fromEntries(typed),
+    sensitivity: Object.fromEntries(
+      columns.filter(({ sensitive }) => sensitive).map(({ name }) => [name, "sensitive"]),
+    ),
   };
 }
 

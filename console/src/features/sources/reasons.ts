@@ -1,47 +1,48 @@
-// Groups rejected rows by their reasons, which the server stores as English sentences.
+// Groups rejected rows by the message IDs of their reasons.
+import type { StoredDeadLetter } from "@/api/gen/tagma/ingest/v1/dead_letter_service_pb";
 import type { T } from "./texts";
 
-/** For each reason code, a text that only its sentences contain. The server filters by it. */
-export const REASON_FILTERS = {
-  no_identifier: "no identifier:",
-  unusable_identifier: "no usable identifier",
-  value: "`: `",
-  fields: " fields, expected",
-  no_key: "key column `",
-  quarantined: "quarantine",
-  encoding: "the row is not valid",
-  too_long: "bytes long",
-  open_quote: "unclosed quote",
-  not_an_object: "not a JSON object",
+/** The message ID of each reason code. The server filters by it. */
+export const REASON_IDS = {
+  no_identifier: "row_no_identifier",
+  unusable_identifier: "row_unusable_identifier",
+  value: "row_invalid_value",
+  fields: "row_field_count",
+  no_key: "row_no_key",
+  quarantined: "row_quarantined",
+  encoding: "row_encoding",
+  too_long: "row_oversized",
+  open_quote: "row_open_quote",
+  not_an_object: "row_not_an_object",
 } as const;
 
-export type ReasonCode = keyof typeof REASON_FILTERS;
+export type ReasonCode = keyof typeof REASON_IDS;
 
-const CODES = Object.keys(REASON_FILTERS) as ReasonCode[];
+const CODES = Object.keys(REASON_IDS) as ReasonCode[];
 
 export function reasonName(t: T, code: string): string {
   return t(`why.${CODES.find((known) => known === code) ?? "other"}`);
 }
 
-/** The number of sentences with each code that occurs, commonest first. */
-export function countReasons(reasons: readonly string[]): [ReasonCode, number][] {
+/** The number of rows with each code that occurs, commonest first. */
+export function countReasons(letters: readonly StoredDeadLetter[]): [ReasonCode, number][] {
   return CODES.map((code): [ReasonCode, number] => [
     code,
-    reasons.filter((reason) => reason.includes(REASON_FILTERS[code])).length,
+    letters.filter((letter) => letter.reasonDetail?.id === REASON_IDS[code]).length,
   ])
     .filter(([, count]) => count > 0)
     .toSorted((a, b) => b[1] - a[1]);
 }
 
-/** The columns of a rejected row, those that its reason names first. Absent for a raw row. */
-export function fieldsOf({ original, reason }: { original: string; reason: string }) {
+/** The columns of a rejected row, the one that its reason names first. Absent for a raw row. */
+export function fieldsOf({ original, reasonDetail }: StoredDeadLetter) {
   // A number keeps its digits, which a float would round.
   const exact = (_: string, value: unknown, context?: { source?: string }) =>
     typeof value === "number" ? (context?.source ?? value) : value;
   if (!original.startsWith("{")) return undefined;
   try {
     const row: Record<string, unknown> = JSON.parse(original, exact);
-    const rank = (name: string) => Number(!reason.includes(`\`${name}\``));
+    const rank = (name: string) => Number(name !== reasonDetail?.arguments.column);
     return Object.entries(row)
       .map(([name, value]): [string, string] => [
         name,

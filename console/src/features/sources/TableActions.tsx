@@ -1,0 +1,138 @@
+// The menu of a table, and its dialogs for renaming and deleting.
+import { ActionIcon, Menu, Stack, Text, TextInput } from "@mantine/core";
+import { Ellipsis, Pencil, Repeat, Tags, Trash2 } from "lucide-react";
+import { useState } from "react";
+import { call, refresh, write } from "@/api";
+import { CatalogService, type Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { useSession } from "@/api/session";
+import { go } from "@/app/navigation";
+import { paths } from "@/app/paths";
+import { useCommon, useLanguage } from "@/i18n";
+import { useFormat } from "@/i18n/format";
+import { ConfirmDialog } from "@/ui/ConfirmDialog";
+import { Loaded } from "@/ui/Loaded";
+import { notify } from "@/ui/notify";
+import { ConvertDialog } from "./ConvertDialog";
+import { Dependents, useLineage } from "./Dependents";
+import { TableTagsDialog } from "./TableTagsDialog";
+import { dependents, tableEdit } from "./tableDocument";
+import { useT } from "./texts";
+
+interface DialogProps {
+  table: Table;
+  onClose(): void;
+}
+
+function RenameDialog({ table, onClose }: DialogProps) {
+  const [t, common, f, language] = [useT(), useCommon(), useFormat(), useLanguage()];
+  const [name, setName] = useState(f.name(table));
+  async function rename() {
+    const request = await tableEdit(table.name, (old) => ({
+      ...old,
+      display: { ...old.display, [language]: name.trim() },
+    }));
+    await write(CatalogService.method.apply, request);
+  }
+  return (
+    <ConfirmDialog
+      opened
+      title={t("rename")}
+      confirmLabel={common("save")}
+      disabled={!name.trim()}
+      onConfirm={rename}
+      onClose={onClose}
+    >
+      <TextInput
+        label={common("name")}
+        description={t("rename.help", { name: table.name })}
+        data-autofocus
+        maxLength={60}
+        value={name}
+        onChange={({ target }) => setName(target.value)}
+      />
+    </ConfirmDialog>
+  );
+}
+
+function DeleteDialog({ table, onClose }: DialogProps) {
+  const [t, common, f] = [useT(), useCommon(), useFormat()];
+  const lineage = useLineage();
+  const documents = lineage.data?.documents ?? [];
+  const own = documents.find(({ kind, name }) => kind === "table" && name === table.name);
+  const lost = dependents(documents, own?.readers ?? []);
+  async function remove() {
+    const [method, { name }] = [CatalogService.method.deleteTable, table];
+    let progress = await call(method, { name, deleteTags: lost.tags.map((tag) => tag.name) });
+    // Each call waits a few seconds for the people to be repaired.
+    while (!progress.finishedLogIndex) {
+      progress = await call(method, { name, logIndex: progress.logIndex });
+    }
+    notify(t("delete.done", { table: f.name(table), count: progress.peopleRemoved }));
+    go(paths.sources(), { replace: true });
+    refresh(progress.finishedLogIndex);
+  }
+  return (
+    <ConfirmDialog
+      opened
+      danger
+      title={t("delete.title", { table: f.name(table) })}
+      confirmLabel={common("delete")}
+      disabled={!lineage.data || lost.others.length > 0}
+      onConfirm={remove}
+      onClose={onClose}
+    >
+      <Loaded query={lineage} height={64}>
+        {() => (
+          <Stack gap="sm">
+            {lost.others.length === 0 && <Text>{t("delete.help")}</Text>}
+            <Dependents {...lost} />
+          </Stack>
+        )}
+      </Loaded>
+    </ConfirmDialog>
+  );
+}
+
+const ACTIONS = [
+  { key: "rename", Icon: Pencil, Dialog: RenameDialog },
+  { key: "tags.title", Icon: Tags, Dialog: TableTagsDialog },
+  { key: "convert", Icon: Repeat, Dialog: ConvertDialog },
+  { key: "delete", Icon: Trash2, Dialog: DeleteDialog },
+] as const;
+
+export function TableActions({ table }: { table: Table }) {
+  const [t, { can }] = [useT(), useSession()];
+  const [opened, setOpened] = useState<(typeof ACTIONS)[number]>();
+  const allowed = {
+    rename: can("define"),
+    "tags.title": can("define") && table.kind === "attributes",
+    convert: can("define") && table.kind !== "reference",
+    delete: can("define") && can("load"),
+  };
+  const actions = ACTIONS.filter(({ key }) => allowed[key]);
+  if (actions.length === 0) return null;
+  return (
+    <>
+      <Menu position="bottom-end">
+        <Menu.Target>
+          <ActionIcon variant="default" size="input-sm" aria-label={t("table.actions")}>
+            <Ellipsis size={16} />
+          </ActionIcon>
+        </Menu.Target>
+        <Menu.Dropdown>
+          {actions.map((action) => (
+            <Menu.Item
+              key={action.key}
+              c={action.key === "delete" ? "var(--danger)" : undefined}
+              leftSection={<action.Icon size={16} />}
+              onClick={() => setOpened(action)}
+            >
+              {t(action.key)}
+            </Menu.Item>
+          ))}
+        </Menu.Dropdown>
+      </Menu>
+      {opened && <opened.Dialog table={table} onClose={() => setOpened(undefined)} />}
+    </>
+  );
+}

@@ -1,0 +1,12 @@
+// Chinese texts for the message IDs of table conversions.
+export default {
+  conversion_after_deletions:
+    "数据表“{table}”曾删除过数据或被整表替换，转换后这些数据会重新生效，因此不能转换。请把数据导入一张新表",
+  conversion_with_connector:
+    "连接器“{connector}”正在向数据表“{table}”写入数据，请先删除该连接器再转换",
+  conversion_unchecked: "未能统计数据表“{table}”转换后的行数：{error}",
+  conversion_null_keys:
+    "数据表“{table}”的 {rows:number} 行中，有 {missing:number} 行的编号为空。这些行都会保留，且不会被以后的数据覆盖",
+  conversion_rows:
+    "数据表“{table}”现有 {before:number} 行有效数据，转换后为 {after:number} 行{kind:omit}",
+};
