@@ -33,6 +33,7 @@ const FILES: &[&str] = &[
     "tagma/ingest/v1/upload_service.proto",
     "tagma/insight/v1/history_service.proto",
     "tagma/insight/v1/affinity_service.proto",
+    "tagma/insight/v1/event_analysis_service.proto",
     "tagma/insight/v1/insight_service.proto",
     "tagma/insight/v1/lookalike_service.proto",
     "tagma/insight/v1/partner_service.proto",

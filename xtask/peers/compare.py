@@ -12,11 +12,12 @@ import sys
 from pathlib import Path
 
 import clickhouse
+import duckdb_peer
 import environment
 
 PACKAGES = [
     clickhouse.PACKAGE,
-    "duckdb==2.0.1",
+    duckdb_peer.PACKAGE,
     "grpcio==1.85.1",
     "grpcio-reflection==1.85.1",
     "protobuf==7.36.2",
@@ -27,6 +28,7 @@ PACKAGES = [
 
 def main() -> None:
     # These need the packages of the environment.
+    import event_chart
     import lookalike
     import shop
     import wide
@@ -51,6 +53,8 @@ def main() -> None:
             wide.measure(session)
         with session.part("lookalike"):
             lookalike.measure(session)
+        with session.part("event-chart"):
+            event_chart.measure(session)
     if session.failures:
         what = f"errors or different results ({', '.join(session.failures)})"
         report(what, len(session.failures), "parts", {}, at_most=0)

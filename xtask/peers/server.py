@@ -26,6 +26,7 @@ METHODS = {
     "Count": "tagma.segment.v1.SegmentService",
     "Members": "tagma.segment.v1.SegmentService",
     "Tgi": "tagma.insight.v1.InsightService",
+    "AnalyzeEvents": "tagma.insight.v1.EventAnalysisService",
     "Lookalike": "tagma.insight.v1.LookalikeService",
     "Query": "tagma.sql.v1.SqlService",
     "Profile": "tagma.profile.v1.ProfileService",
@@ -82,6 +83,9 @@ class Client:
             stub = kind(f"/{service}/{name}", request.SerializeToString, response.FromString)
             self._methods[name] = (request, stub)
 
+    def serves(self, method: str) -> bool:
+        return method in self._methods
+
     def call(self, method: str, **fields: Any) -> Any:
         request, stub = self._methods[method]
         return stub(request(**fields))
@@ -135,7 +139,8 @@ class Server:
             file = self.folder / "tags.yaml"
             documents = (f"tag: {name}\nhistory: 1\n{body}\n" for name, body in tags.items())
             file.write_text("---\n".join(documents))
-            self._command("apply", "-f", str(file))
+            if tags:
+                self._command("apply", "-f", str(file))
             time.sleep(FLUSH_SECONDS)
             self.wait_until_idle()
         return record

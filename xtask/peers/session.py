@@ -40,8 +40,10 @@ class Session:
     def selects(self, part: str, group: str = "") -> bool:
         return not self.only or part in self.only or group in self.only
 
-    def dataset(self, people: int, events: int, is_wide: bool = False) -> Dataset:
-        dataset = Dataset(Path(self.data), people, events, self.seed, is_wide)
+    def dataset(
+        self, people: int, events: int, is_wide: bool = False, kind: type[Dataset] = Dataset
+    ) -> Dataset:
+        dataset = kind(Path(self.data), people, events, self.seed, is_wide)
         dataset.generate()
         return dataset
 

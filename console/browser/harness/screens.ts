@@ -27,6 +27,7 @@ export function screens(oneid: string): Record<string, string> {
     lineage: paths.lineage("tag:lifecycle"),
     policy: paths.policy(),
     changes: paths.changes(),
+    events: paths.events(),
     funnel: paths.funnel(),
     retention: paths.retention(),
     affinity: paths.affinity(),

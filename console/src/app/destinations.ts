@@ -1,6 +1,7 @@
 // The entries of the sidebar, which Ctrl+K offers too.
 import {
   Blend,
+  ChartColumn,
   ContactRound,
   Database,
   Filter,
@@ -10,6 +11,7 @@ import {
   LayoutTemplate,
   ListChecks,
   type LucideIcon,
+  PanelsTopLeft,
   Plug,
   Repeat,
   Route,
@@ -29,9 +31,11 @@ import { paths } from "./paths";
 export interface Destination {
   id:
     | "overview"
+    | "dashboards"
     | "audiences"
     | "tags"
     | "people"
+    | "events"
     | "funnel"
     | "retention"
     | "affinity"
@@ -58,9 +62,11 @@ export interface Destination {
 
 const destinations: Destination[] = [
   { id: "overview", icon: LayoutDashboard, permission: "count" },
+  { id: "dashboards", icon: PanelsTopLeft, permission: "count", covers: /^\/dashboards/ },
   { id: "audiences", icon: UsersRound, permission: "count", covers: /^\/(audience|lists)/ },
   { id: "tags", icon: Tags, permission: "browse", covers: /^\/(tag|lineage)/ },
   { id: "people", icon: ContactRound, permission: "lookup", covers: /^\/people/ },
+  { id: "events", group: "analysis", icon: ChartColumn, permission: "count" },
   { id: "funnel", group: "analysis", icon: Filter, permission: "count" },
   { id: "retention", group: "analysis", icon: Repeat, permission: "count" },
   { id: "affinity", group: "analysis", icon: Blend, permission: "count" },

@@ -8,6 +8,8 @@ const part = encodeURIComponent;
 
 export const paths = {
   overview: () => "/",
+  dashboards: () => "/dashboards",
+  dashboard: (name: string) => `/dashboards/${part(name)}`,
   tags: () => "/tags",
   tag: (name: string) => `/tags/${part(name)}`,
   tagHealth: (tab?: string) => withFragment("/tag-health", { tab }),
@@ -22,6 +24,7 @@ export const paths = {
   audience: (name: string) => `/audiences/${part(name)}`,
   list: (name: string) => `/lists/${part(name)}`,
   draftAudience: (people: People) => withFragment("/audience", peopleFragment(people)),
+  events: () => "/events",
   funnel: () => "/funnel",
   retention: () => "/retention",
   affinity: () => "/affinity",

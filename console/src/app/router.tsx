@@ -10,6 +10,7 @@ type Load = () => Promise<{ default: ComponentType }>;
 
 const screens: [paths: string[], permission: Permission | undefined, load: Load][] = [
   [["/"], undefined, () => import("@/features/overview/Screen")],
+  [["/dashboards", "/dashboards/$name"], "count", () => import("@/features/dashboards/Screen")],
   [["/tags"], "browse", () => import("@/features/tags/Screen")],
   [["/tags/$name"], "browse", () => import("@/features/tag-detail/Screen")],
   [["/tag-builder"], "count", () => import("@/features/tag-builder/Screen")],
@@ -24,6 +25,7 @@ const screens: [paths: string[], permission: Permission | undefined, load: Load]
     "count",
     () => import("@/features/audience-detail/Screen"),
   ],
+  [["/events"], "count", () => import("@/features/event-chart/Screen")],
   [["/funnel"], "count", () => import("@/features/funnel/Screen")],
   [["/retention"], "count", () => import("@/features/retention/Screen")],
   [["/affinity"], "count", () => import("@/features/affinity/Screen")],

@@ -3,11 +3,13 @@ import { defineTexts } from "@/i18n";
 
 const en = {
   overview: "Overview",
+  dashboards: "Dashboards",
   audiences: "Audiences",
   tags: "Tags",
   changes: "Approvals",
   policy: "Tag policy",
   people: "People",
+  events: "Event analysis",
   funnel: "Funnels",
   retention: "Retention",
   affinity: "Affinity",
@@ -60,11 +62,13 @@ const en = {
 
 export const useT = defineTexts("app", en, {
   overview: "概览",
+  dashboards: "看板",
   audiences: "人群",
   tags: "标签",
   changes: "审批",
   policy: "标签规范",
   people: "客户 360",
+  events: "事件分析",
   funnel: "漏斗",
   retention: "留存",
   affinity: "关联分析",

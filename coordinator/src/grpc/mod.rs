@@ -12,6 +12,7 @@ mod convert;
 mod dead_letter;
 mod delivery;
 mod document;
+mod event_analysis;
 mod events;
 mod export;
 mod expression;

@@ -67,7 +67,40 @@ fn check_counts(store: &Store, session: &Session, people: &[Customer]) -> Result
     Ok(())
 }
 
+fn check_events(session: &Session, people: &[Customer]) -> Result<()> {
+    let sales = |flags: &[&str]| {
+        let fixed = [
+            "events",
+            "--table=orders",
+            "--sum=amount",
+            "--to=2026-01-02",
+        ];
+        session.ask(&[&fixed[..], flags].concat())
+    };
+    let spent = |holds: Condition| {
+        let members = people.iter().filter(|one| holds(**one));
+        members.map(|one| one.spent()).sum::<u64>().to_string()
+    };
+    let total = |series: &Value| series["current"]["total"]["value"].clone();
+    assert_eq!(total(&sales(&[])?["all"]), spent(|_| true));
+    let golfers = sales(&["--in=hobby = 'golf'", "--split-tag=hobby"])?;
+    assert_eq!(
+        total(&golfers["groups"][0]),
+        spent(|one| one.hobby() == "golf")
+    );
+    for hidden in [
+        "--split=illness_drug",
+        "--split-tag=illness",
+        "--where=illness_drug <> ''",
+    ] {
+        let error = sales(&[hidden]).err().context(hidden)?.to_string();
+        assert!(error.contains("does not exist"), "{hidden}: {error}");
+    }
+    Ok(())
+}
+
 fn check_insights(session: &Session, people: &[Customer]) -> Result<()> {
+    check_events(session, people)?;
     let golfers = people.iter().filter(|one| one.hobby() == "golf").count();
     let spenders = people.iter().filter(|one| one.spent() > 50).count();
     let affinity = |column| ["affinity", "--table=orders", column, "--in=hobby = 'golf'"];

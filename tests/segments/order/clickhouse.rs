@@ -10,7 +10,7 @@ use tagma_core::segment::{
     FunnelRule, SequencePattern,
 };
 use tagma_tests::findings::fresh_seed;
-use tagma_tests::harness::ClickHouse;
+use tagma_tests::harness::Peer;
 use tagma_tests::oracle::order::{Event, funnel_level, has_sequence};
 
 use super::{
@@ -56,8 +56,8 @@ type Compared = BTreeMap<(&'static str, usize), u64>;
 
 #[test]
 fn clickhouse_finds_the_same_order_in_100_000_histories() -> Result<()> {
-    let Some(mut peer) = ClickHouse::start()? else {
-        println!("skipped: needs {}", ClickHouse::NEEDS);
+    let Some(mut peer) = Peer::clickhouse()? else {
+        println!("skipped: needs {}", Peer::NEEDS);
         return Ok(());
     };
     let seed = fresh_seed();
@@ -115,7 +115,7 @@ impl Question {
     }
 
     /// ClickHouse's answers about each history: the pattern's, then one of each mode.
-    fn ask(&self, peer: &mut ClickHouse, histories: &[Vec<Event>]) -> Result<Vec<Vec<usize>>> {
+    fn ask(&self, peer: &mut Peer, histories: &[Vec<Event>]) -> Result<Vec<Vec<usize>>> {
         peer.ask("TRUNCATE TABLE rows")?;
         let mut insert = "INSERT INTO rows VALUES ".to_owned();
         for (person, rows) in histories.iter().enumerate() {

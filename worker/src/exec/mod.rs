@@ -5,6 +5,7 @@
 mod count;
 mod dead_letters;
 mod error;
+mod events;
 mod few_people;
 mod global_values;
 mod identities;
@@ -36,6 +37,7 @@ mod unknown;
 pub use self::count::{Counts, count};
 pub use self::dead_letters::{FoundLetters, Letters, dead_letters};
 pub use self::error::{Error, Result};
+pub use self::events::tally_events;
 pub use self::identities::identifiers;
 pub use self::key_scan::scan_keys;
 pub use self::live::keep_up_live;

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use futures::future::join_all;
 use tagma_core::insight::{TagTally, Tally};
 use tagma_core::segment::scalar::EvalError;
-use tagma_core::segment::{KeyCuts, RowPlan, RowSource};
+use tagma_core::segment::{KeyCuts, Predicate, RowPlan, RowSource};
 use tagma_core::time::Zone;
 use tagma_core::{Ordinal, Value};
 use tagma_engine::OrdinalSet;
+use tagma_engine::alive::AliveView;
 use tagma_engine::eval::{RowLeaves, Sections};
 use tagma_sql::SqlThreads;
 use tagma_sql::person_rows::{self, ShardRows};
@@ -89,7 +90,7 @@ async fn fill_among(
 /// Into how many parts each of `shards` is divided, so that all threads have work. There are two
 /// parts per thread, because the people who came first usually have the most rows, unless they
 /// would use more than a quarter of the SQL memory.
-fn parts(threads: &SqlThreads, plan: &RowPlan, shards: usize) -> u32 {
+pub(super) fn parts(threads: &SqlThreads, plan: &RowPlan, shards: usize) -> u32 {
     if shards >= threads.threads() {
         return 1;
     }
@@ -120,21 +121,29 @@ pub async fn count_paths(
     Ok(Tallied { tally, warnings })
 }
 
+/// The people of the target's one set.
+pub(super) async fn audience(pool: &Pool, target: &Arc<Target>) -> Result<AliveView> {
+    let snapshot = target.snapshot();
+    let people = snapshot.state.people.at(snapshot.index)?;
+    if target.plan().predicates == [Predicate::All] {
+        return Ok(people.within(target.row_scope()));
+    }
+    let parts = spread(pool, std::slice::from_ref(target), |sets, chunks| {
+        sets.members(chunks)
+    });
+    let mut members = OrdinalSet::new();
+    parts.await?.iter().for_each(|part| members.or(part));
+    Ok(people.within(Some(Arc::new(members))))
+}
+
 async fn shard_paths(
     pool: &Pool,
     threads: &SqlThreads,
     target: &Arc<Target>,
     steps: &RowPlan,
 ) -> Result<Tally> {
-    let parts = spread(pool, std::slice::from_ref(target), |sets, chunks| {
-        sets.members(chunks)
-    });
-    let mut members = OrdinalSet::new();
-    parts.await?.iter().for_each(|part| members.or(part));
-    let snapshot = target.snapshot();
-    let people = snapshot.state.people.at(snapshot.index)?;
-    let people = people.within(Some(Arc::new(members)));
-    let (sizes, rows) = (vec![people.len()], shard_rows(snapshot, steps)?);
+    let people = audience(pool, target).await?;
+    let (sizes, rows) = (vec![people.len()], shard_rows(target.snapshot(), steps)?);
     let (sql, steps) = (threads.sql().clone(), steps.clone());
     let counted = async move { person_rows::count_paths(&sql, &rows, &steps, &people).await };
     let groups = threads.run(counted).await??;
@@ -169,7 +178,7 @@ pub async fn person_rows(
 }
 
 /// The tables that the plan names, each once, as the snapshot has them.
-fn shard_rows(snapshot: &Snapshot, plan: &RowPlan) -> Result<ShardRows> {
+pub(super) fn shard_rows(snapshot: &Snapshot, plan: &RowPlan) -> Result<ShardRows> {
     let joined = |source: &RowSource| source.join.as_ref().map(|join| join.table.clone());
     let named = plan.sources.iter();
     let mut schemas: Vec<_> = named

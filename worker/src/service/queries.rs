@@ -80,6 +80,12 @@ impl Service {
             let counted = exec::count_paths(&self.pool, &self.threads, &targets, steps);
             return Ok(in_time(&read.address, counted).await??);
         }
+        if let Some(events) = spec.keys.as_ref().and_then(|keys| keys.events.as_deref()) {
+            let targets = self.answered(&read, targets, None).await?;
+            let _permit = in_time(&read.address, self.gates.rows.enter()).await??;
+            let counted = exec::tally_events(&self.pool, &self.threads, &targets, events);
+            return Ok(in_time(&read.address, counted).await??);
+        }
         let targets = self.answered(&read, targets, spec.keys.as_ref()).await?;
         Ok(exec::tally(&self.pool, &self.tags, &targets, &read.tag_manifests, spec).await?)
     }

@@ -23,7 +23,7 @@ const PEOPLE: f64 = 20_000_000.0;
 const TAG_PEOPLE: f64 = 1_000_000.0;
 
 /// Values of `--only`. `table` selects the queries that follow it, and `800` every `800-…`.
-const PARTS: [&str; 27] = [
+const PARTS: [&str; 28] = [
     "table",
     "count",
     "city-age",
@@ -51,6 +51,7 @@ const PARTS: [&str; 27] = [
     "800-profile",
     "800-count",
     "lookalike",
+    "event-chart",
 ];
 
 /// The flags that only this benchmark has.

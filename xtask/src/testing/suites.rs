@@ -40,6 +40,8 @@ pub(crate) enum Suite {
     Postgres,
     /// With --all: sequences and funnels compared with ClickHouse
     Clickhouse,
+    /// With --all: random event analyses compared with DuckDB
+    Duckdb,
     /// With --all: Java and Go stubs generated from the protos
     Stubs,
     /// With --all: every kind of fault, many times (needs root on Linux)
@@ -62,9 +64,11 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
     ("e2e", "deliveries::faults::", Suite::DeliveryFaults),
     ("e2e", "connectors::faults::", Suite::ConnectorFaults),
     ("e2e", "databases::", Suite::Postgres),
+    ("e2e", "event_analysis::duckdb::", Suite::Duckdb),
     ("e2e", "python::stubs::", Suite::Stubs),
     ("e2e", "people::random::", Suite::LongE2e),
     ("e2e", "project_templates::clinic_", Suite::LongE2e),
+    ("e2e", "template_mapping::long_", Suite::LongE2e),
     ("e2e", "rules::random::", Suite::LongE2e),
     ("e2e", "served_demo::the_demo_ends_", Suite::LongE2e),
     ("e2e", "single::crash_points::", Suite::LongE2e),

@@ -5,6 +5,7 @@ import { emptyGroup, fromExpression } from "@/conditions/model/fromTree";
 import { hasConditions } from "@/conditions/model/gaps";
 import { toExpression } from "@/conditions/model/toTree";
 import type { Group } from "@/conditions/model/types";
+import type { EventKeys } from "@/features/event-chart/query";
 
 /** The keys of a `view` document. */
 export interface ViewKeys {
@@ -13,7 +14,9 @@ export interface ViewKeys {
   description?: string;
   audience?: string;
   breakdown?: string[];
+  events?: EventKeys;
   funnel?: string;
+  paths?: { path: string; branches?: number };
   retention?: { first: string; again?: string; period: string; periods: number };
 }
 
@@ -21,7 +24,7 @@ export interface ViewKeys {
 export type FormKeys = Omit<ViewKeys, "view" | "display" | "description">;
 
 export interface Analysis<Form> {
-  kind: "funnel" | "retention";
+  kind: "events" | "funnel" | "paths" | "retention";
   initial: Form;
   /** Checks JSON from a URL. */
   isForm(value: unknown): boolean;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::{
+    event_tally::EventTally,
     lookalike::{ScoreSpec, Scores},
     numbers::raw,
 };
@@ -65,6 +66,9 @@ pub struct Tally {
     /// The scores, if requested. An older worker returns none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scores: Option<Scores>,
+    /// The result of [`KeyCuts::events`]. An older worker returns none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub events: Option<EventTally>,
 }
 
 /// The deciles of a tag version as in [`Tally::deciles`].
@@ -103,8 +107,11 @@ impl Tally {
         if let Some(scores) = other.scores.take() {
             self.scores.get_or_insert_default().merge(scores);
         }
+        if let Some(events) = other.events.take() {
+            self.events.get_or_insert_default().add(events);
+        }
         if self.sizes.is_empty() {
-            other.scores = self.scores.take();
+            (other.scores, other.events) = (self.scores.take(), self.events.take());
             *self = other;
             return;
         }

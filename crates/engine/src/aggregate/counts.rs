@@ -178,6 +178,7 @@ impl Counts {
                 .map(|found| Ranking::new(found.limit, found.people)),
             deciles: Vec::new(),
             scores: None,
+            events: None,
         })
     }
 }

@@ -146,13 +146,15 @@ impl<'a> Block<'a> {
         true
     }
 
+    /// The position of a row's person in the chunk.
     #[inline]
-    pub(super) fn position(&self, row: usize) -> u16 {
+    pub fn position(&self, row: usize) -> u16 {
         u16::from_le_bytes(self.positions[row])
     }
 
+    /// The time of a row that has one, in microseconds.
     #[inline]
-    pub(super) fn time(&self, row: usize) -> i64 {
+    pub fn time(&self, row: usize) -> i64 {
         let offset = self.offsets.get(row).wrapping_mul(self.unit);
         self.base.wrapping_add_unsigned(offset)
     }

@@ -4,6 +4,7 @@
 
 mod audiences;
 mod cluster;
+mod events;
 mod history;
 mod host;
 mod values;

@@ -28,6 +28,9 @@ pub enum Error {
     /// A step of a path has no value for a person.
     #[error("a path cannot be evaluated")]
     Path(#[source] EvalError),
+    /// A condition or a number of an event analysis has no value for a row.
+    #[error("a row cannot be evaluated")]
+    Row(#[source] EvalError),
 }
 
 impl From<ArrowError> for Error {
@@ -49,7 +52,7 @@ impl Error {
             Self::Read(source) => kind_of(source),
             Self::NoTable(_) | Self::Shape(_) => ErrorKind::Internal,
             Self::Evaluate(source) => source.kind(),
-            Self::Path(source) => source.kind(),
+            Self::Path(source) | Self::Row(source) => source.kind(),
         }
     }
 }

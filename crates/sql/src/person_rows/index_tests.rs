@@ -20,8 +20,8 @@ use crate::tables::Left;
 use crate::test_world::{MARCH, Row, World, batch, block_on, options, person, row, table};
 
 /// Three chunks.
-const PEOPLE: u32 = 140_000;
-const MINUTE: i64 = 60_000_000;
+pub(super) const PEOPLE: u32 = 140_000;
+pub(super) const MINUTE: i64 = 60_000_000;
 
 const SEGMENTS: [&str; 16] = [
     "EXISTS (SELECT 1 FROM events WHERE event = 'c' AND ts >= '2026-03-01 00:30')",
@@ -45,7 +45,7 @@ const SEGMENTS: [&str; 16] = [
     "funnel_step(900, events, event = 'a', event = 'b' AND qty > 1) = 2",
 ];
 
-fn random_rows(random: &mut StdRng, count: u32) -> Vec<Row> {
+pub(super) fn random_rows(random: &mut StdRng, count: u32) -> Vec<Row> {
     let events = ["a", "a", "a", "b", "b", "c", "d"];
     let one = |number: u32| {
         // Person 1 has several blocks in a large section.
@@ -70,7 +70,7 @@ fn random_rows(random: &mut StdRng, count: u32) -> Vec<Row> {
 
 /// Rows of log indexes 1 to 100: a compacted run, one from before `qty` was added, one with only a
 /// mixed section, and unflushed rows.
-fn world(seed: u64, count: u32) -> World {
+pub(super) fn world(seed: u64, count: u32) -> World {
     let rows = random_rows(&mut StdRng::seed_from_u64(seed), count);
     let parts: Vec<&[Row]> = rows.chunks(rows.len() / 5).collect();
     let (mut world, schema) = (World::new(), table("events", TableKind::Events));

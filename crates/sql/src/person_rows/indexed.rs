@@ -36,7 +36,7 @@ pub(super) struct IndexedSection {
     pub(super) timeline: TimelineReader,
     /// By query of the plan.
     pub(super) filters: Vec<Option<RowFilter>>,
-    columns: ColumnCursor,
+    pub(super) columns: ColumnCursor,
 }
 
 /// The indexed sections of a source.
@@ -194,7 +194,7 @@ impl<'p> SourceIndex<'p> {
 }
 
 /// Keeps the rows that are also in `others`. Both ascend.
-fn intersect(rows: &mut Vec<u32>, others: Vec<u32>) {
+pub(super) fn intersect(rows: &mut Vec<u32>, others: Vec<u32>) {
     let mut others = others.into_iter().peekable();
     rows.retain(|row| {
         while others.next_if(|other| other < row).is_some() {}

@@ -21,6 +21,7 @@ mod distinct;
 mod edge;
 mod error;
 mod evaluate;
+mod events;
 mod extremes;
 mod feed;
 mod in_order;
@@ -45,4 +46,5 @@ mod uniform;
 
 pub use self::error::Error;
 pub use self::evaluate::{ShardRows, ask_person, count_paths, find_people, find_people_in_parts};
+pub use self::events::tally_events;
 pub use self::recent::{RecentRow, RowPosition, recent_rows};

@@ -18,7 +18,7 @@ use super::batch::{RowBatch, declared};
 use super::conditions::certain;
 use super::error::Error;
 use super::feed::Feed;
-use super::in_order::{InOrder, SearchMemory};
+use super::in_order::{InOrder, SearchMemory, join_parts};
 use super::index_plan::IndexPlan;
 use super::indexed::SourceIndex;
 use super::lookup::Lookup;
@@ -188,7 +188,7 @@ impl<'p> Reader<'p> {
                 tokio::task::yield_now().await;
             }
         }
-        for in_order in &mut self.in_order {
+        for in_order in self.in_order.iter_mut().filter(|own| !own.is_part()) {
             let (index, memory) = (self.index.as_ref(), &mut self.search_memory);
             in_order.finish(index, memory, answers).await?;
         }
@@ -198,6 +198,32 @@ impl<'p> Reader<'p> {
         }
         Ok(())
     }
+}
+
+/// Adds the rows of all sources to the answers of the people in `range`.
+pub(super) async fn read_all(
+    readers: &mut [Reader<'_>],
+    range: Range,
+    answers: &mut ChunkAnswers<'_>,
+    memory: &MemoryReservation,
+) -> Result<(), Error> {
+    for reader in readers.iter_mut() {
+        reader.read(range, answers, memory).await?;
+    }
+    let ordered = readers.iter_mut().flat_map(|reader| &mut reader.in_order);
+    join_parts(ordered.filter(|own| own.is_part()).collect());
+    for reader in readers {
+        if reader.in_order.iter().any(InOrder::is_part) {
+            let noted = reader.in_order.iter().map(InOrder::bytes);
+            let collected = reader.paths.iter().map(PathRows::bytes);
+            reader.memory.try_resize(noted.chain(collected).sum())?;
+        }
+        for part in reader.in_order.iter_mut().filter(|own| own.is_part()) {
+            part.finish(None, &mut reader.search_memory, answers)
+                .await?;
+        }
+    }
+    Ok(())
 }
 
 impl ChunkPass<'_> {
@@ -210,7 +236,7 @@ impl ChunkPass<'_> {
 }
 
 /// A table as the plan has it: one plan may know it by the declarations of two moments.
-fn table(tables: &[TableAt], schema: &TableSchema) -> Result<TableAt, Error> {
+pub(super) fn table(tables: &[TableAt], schema: &TableSchema) -> Result<TableAt, Error> {
     let found = tables.iter().find(|table| table.schema.name == schema.name);
     let found = found.ok_or_else(|| Error::NoTable(schema.name.clone()))?;
     Ok(TableAt {

@@ -51,7 +51,7 @@ impl Scope for Tables {
     }
 }
 
-fn plan(world: &World, text: &str) -> Plan {
+pub(super) fn plan(world: &World, text: &str) -> Plan {
     let tables = world.tables.iter().map(|at| TableSchema::clone(&at.schema));
     let scope = Tables(tables.collect());
     let tree = parse(text).unwrap_or_else(|error| panic!("{text}: {error}"));

@@ -47,7 +47,7 @@ pub use self::order::sort_columns;
 pub(crate) use self::order::{Resorter, sorted};
 pub use self::run_writer::{EncodedRun, RunOptions};
 pub use self::section_file::SectionFile;
-pub(crate) use self::timeline_columns::ColumnCursor;
+pub(crate) use self::timeline_columns::{CURSOR_BATCH_ROWS, ColumnCursor};
 pub(crate) use self::timeline_directory::EventCode;
 pub(crate) use self::timeline_reader::{StoredBlock, TimelineReader};
 pub(crate) use self::timeline_writer::has_timeline;

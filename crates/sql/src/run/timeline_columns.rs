@@ -5,8 +5,10 @@ use std::sync::{Arc, Mutex};
 
 use arrow::array::RecordBatch;
 use arrow::compute::concat_batches;
+use arrow::datatypes::{DECIMAL64_MAX_PRECISION, DataType, Field, FieldRef, Schema};
 use futures::TryStreamExt;
 use parquet::arrow::ProjectionMask;
+use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
 use parquet::arrow::async_reader::{ParquetRecordBatchStream, ParquetRecordBatchStreamBuilder};
 use parquet::errors::{ParquetError, Result as ParquetResult};
 
@@ -15,7 +17,8 @@ use super::meta::RunMeta;
 use super::section_file::SectionFile;
 use super::verified::BlockReader;
 
-const BATCH_ROWS: usize = 8_192;
+/// The rows that are decoded at a time.
+pub(crate) const CURSOR_BATCH_ROWS: usize = 8_192;
 
 /// More rows are skipped by reopening the section instead of decoding them.
 const SKIPPED_ROWS_MAX: usize = 32_768;
@@ -26,6 +29,8 @@ pub(crate) struct ColumnCursor {
     run: Arc<RunMeta>,
     section: usize,
     names: Vec<String>,
+    /// See [`Self::read_compactly`].
+    compact: Vec<(String, DataType)>,
     /// The mutex is never locked: it only makes the cursor `Sync`, which the stream is not.
     stream: Option<Mutex<Box<ParquetRecordBatchStream<SectionFile>>>>,
     /// The batch that was decoded last, and its rows in the section.
@@ -45,6 +50,7 @@ impl ColumnCursor {
             run,
             section,
             names,
+            compact: Vec::new(),
             stream: None,
             batch: None,
             rows: 0..0,
@@ -60,6 +66,20 @@ impl ColumnCursor {
             section: self.section,
             source,
         })
+    }
+
+    /// The first of `rows`, at least one, up to the end of a decoded batch. Nothing is copied.
+    pub(crate) async fn read_some(&mut self, rows: Range<usize>) -> Result<RecordBatch, Error> {
+        if !self.rows.contains(&rows.start) {
+            self.read(rows.start..rows.start + 1).await?;
+        }
+        self.read(rows.start..rows.end.min(self.rows.end)).await
+    }
+
+    /// Has columns that are stored with the given types returned in the form that is fastest to
+    /// decode: strings as a dictionary, and short decimals with 64 bits. Call it before reading.
+    pub(crate) fn read_compactly(&mut self, columns: Vec<(String, DataType)>) {
+        self.compact = columns;
     }
 
     async fn decode(&mut self, mut rows: Range<usize>) -> ParquetResult<RecordBatch> {
@@ -96,13 +116,42 @@ impl ColumnCursor {
         row: usize,
     ) -> ParquetResult<Box<ParquetRecordBatchStream<SectionFile>>> {
         let mut file = SectionFile::new(self.reader.clone(), Arc::clone(&self.run), self.section);
-        let metadata = file.metadata().await?;
+        let metadata = with_compact_types(file.metadata().await?, &self.compact)?;
         let builder = ParquetRecordBatchStreamBuilder::new_with_metadata(file, metadata);
         let names = self.names.iter();
         let stored = names.filter_map(|name| builder.schema().index_of(name).ok());
         let mask = ProjectionMask::roots(builder.parquet_schema(), stored);
-        let builder = builder.with_projection(mask).with_batch_size(BATCH_ROWS);
+        let builder = builder.with_projection(mask);
+        let builder = builder.with_batch_size(CURSOR_BATCH_ROWS);
         (self.batch, self.rows) = (None, row..row);
         Ok(Box::new(builder.with_offset(row).build()?))
     }
+}
+
+fn with_compact_types(
+    metadata: ArrowReaderMetadata,
+    columns: &[(String, DataType)],
+) -> ParquetResult<ArrowReaderMetadata> {
+    if columns.is_empty() {
+        return Ok(metadata);
+    }
+    let compact = |field: &FieldRef| {
+        let mut wanted = columns.iter();
+        let wanted = wanted.find(|(name, own)| name == field.name() && own == field.data_type());
+        let data_type = match wanted {
+            Some((_, DataType::Utf8)) => {
+                DataType::Dictionary(Box::new(DataType::Int32), Box::new(DataType::Utf8))
+            }
+            Some(&(_, DataType::Decimal128(digits, scale)))
+                if digits <= DECIMAL64_MAX_PRECISION =>
+            {
+                DataType::Decimal64(digits, scale)
+            }
+            _ => return Arc::clone(field),
+        };
+        Arc::new(Field::clone(field).with_data_type(data_type))
+    };
+    let fields = Vec::from_iter(metadata.schema().fields().iter().map(compact));
+    let options = ArrowReaderOptions::new().with_schema(Arc::new(Schema::new(fields)));
+    ArrowReaderMetadata::try_new(Arc::clone(metadata.metadata()), options)
 }

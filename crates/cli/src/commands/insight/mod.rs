@@ -5,6 +5,7 @@ mod affinity;
 mod bins;
 mod compare;
 mod distribution;
+mod events;
 mod funnel;
 mod funnel_response;
 mod lookalike;

@@ -4,7 +4,7 @@ use clap::Subcommand;
 use tagma_client::{Connection, Failure};
 
 use super::{
-    affinity, compare, distribution, funnel, lookalike, partner, paths, retention, tgi,
+    affinity, compare, distribution, events, funnel, lookalike, partner, paths, retention, tgi,
     transitions, trend,
 };
 use crate::console::Console;
@@ -15,6 +15,7 @@ pub(crate) enum InsightVerb {
     Distribution(distribution::DistributionArgs),
     Tgi(tgi::TgiArgs),
     Compare(compare::CompareArgs),
+    Events(events::EventsArgs),
     Funnel(funnel::FunnelArgs),
     Retention(retention::RetentionArgs),
     Lookalike(lookalike::LookalikeArgs),
@@ -40,6 +41,7 @@ pub(crate) async fn run(
         InsightVerb::Distribution(args) => distribution::run(args, connection, console).await,
         InsightVerb::Tgi(args) => tgi::run(args, connection, console).await,
         InsightVerb::Compare(args) => compare::run(args, connection, console).await,
+        InsightVerb::Events(args) => events::run(args, connection, console).await,
         InsightVerb::Funnel(args) => funnel::run(args, connection, console).await,
         InsightVerb::Retention(args) => retention::run(args, connection, console).await,
         InsightVerb::Lookalike(args) => lookalike::run(args, connection, console).await,

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{amount::Amount, search::Search};
 use crate::{
+    insight::EventSpec,
     order_statistics::Span,
     segment::{
         plan::{Node, NodeKind, Predicate},
@@ -48,6 +49,9 @@ pub struct KeyCuts {
     /// its start on. The response has one tag, whose values list each path's labels in order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub paths: Option<Box<RowPlan>>,
+    /// If set, aggregate the rows of the first set by period instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub events: Option<Box<EventSpec>>,
 }
 
 /// A number of each person.
@@ -69,6 +73,7 @@ impl KeyCuts {
             cuts,
             ranked: None,
             paths: None,
+            events: None,
         }
     }
 

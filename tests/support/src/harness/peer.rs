@@ -1,4 +1,4 @@
-//! ClickHouse for a second opinion: a process of its own that answers SQL out of memory.
+//! ClickHouse or DuckDB as a reference: a process of its own that runs SQL in memory.
 
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
@@ -6,32 +6,41 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 
-/// Speaks for it; says in its head how.
-const SCRIPT: &str = concat!(
-    env!("CARGO_MANIFEST_DIR"),
-    "/../../xtask/peers/clickhouse.py"
-);
+/// The directory of the scripts that embed the peers. `clickhouse.py` describes their protocol.
+const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../xtask/peers");
 
-/// A running ClickHouse; ends when dropped.
+/// A running peer; ends when dropped.
 #[derive(Debug)]
-pub struct ClickHouse {
+pub struct Peer {
     child: Child,
     questions: ChildStdin,
     answers: Lines<BufReader<ChildStdout>>,
 }
 
-impl ClickHouse {
+impl Peer {
     /// What a machine lacks on which it cannot be started, for the `skipped:` line.
     pub const NEEDS: &str = "python3 with venv and pip";
 
-    /// Starts it; the first time on a machine installs it. `None` where that has no Python.
+    /// Starts ClickHouse; the first time on a machine installs it. `None` where that has no Python.
     ///
     /// # Errors
     /// It cannot be installed, or does not start.
-    pub fn start() -> Result<Option<Self>> {
+    pub fn clickhouse() -> Result<Option<Self>> {
+        Self::start("clickhouse.py")
+    }
+
+    /// Starts DuckDB, like [`Self::clickhouse`].
+    ///
+    /// # Errors
+    /// It cannot be installed, or does not start.
+    pub fn duckdb() -> Result<Option<Self>> {
+        Self::start("duckdb_peer.py")
+    }
+
+    fn start(script: &str) -> Result<Option<Self>> {
         let mut command = Command::new("python3");
         command
-            .arg(SCRIPT)
+            .arg(format!("{SCRIPTS}/{script}"))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped());
         let Ok(mut child) = command.spawn() else {
@@ -44,7 +53,7 @@ impl ClickHouse {
             return match child.wait()?.code() {
                 // The script's word for a machine without environments.
                 Some(3) => Ok(None),
-                code => bail!("{SCRIPT} ended with {code:?}"),
+                code => bail!("{script} ended with {code:?}"),
             };
         }
         Ok(Some(Self {
@@ -57,10 +66,10 @@ impl ClickHouse {
     /// The answer to a statement: lines of fields between tabs.
     ///
     /// # Errors
-    /// ClickHouse refuses it, or has ended.
+    /// The peer rejects it, or has ended.
     pub fn ask(&mut self, sql: &str) -> Result<String> {
         writeln!(self.questions, "{}", json!({ "sql": sql }))?;
-        let line = self.answers.next().context("ClickHouse has ended")??;
+        let line = self.answers.next().context("the peer has ended")??;
         let answer: Value = serde_json::from_str(&line)?;
         match answer["text"].as_str() {
             Some(text) => Ok(text.to_owned()),
@@ -69,7 +78,7 @@ impl ClickHouse {
     }
 }
 
-impl Drop for ClickHouse {
+impl Drop for Peer {
     fn drop(&mut self) {
         let _ended_already = self.child.kill();
         let _reaped = self.child.wait();

@@ -1,0 +1,50 @@
+// The total and the chart of a saved event analysis, which it loads itself.
+import { Box, Text } from "@mantine/core";
+import { Loaded } from "@/ui/Loaded";
+import { Warnings } from "@/ui/Warnings";
+import { EventPlot } from "./EventPlot";
+import { Total } from "./Figures";
+import { analyzedOf, type EventKeys } from "./query";
+import { useT } from "./texts";
+import { type Events, useEvents, useNames } from "./useEvents";
+
+/** The line of the total, which also has the chart's toolbar. */
+const TOTAL_HEIGHT = 32;
+const TOOLBAR_HEIGHT = 28;
+const PLOT_HEIGHT_MIN = 100;
+
+interface Props {
+  keys: EventKeys;
+  /** Absent: all people. */
+  audience?: string;
+  /** Of the total and the chart together. If it is small, only the total is shown. */
+  height?: number;
+}
+
+export function EventChart({ keys, audience, height = 280 }: Props) {
+  const query = useEvents(analyzedOf(keys, audience));
+  return (
+    <Loaded query={query} height={height}>
+      {(events) => <TotalAndPlot events={events} height={height} />}
+    </Loaded>
+  );
+}
+
+export const hasRows = ({ all }: Events) =>
+  Boolean(all.current?.total?.rows || all.previous?.total?.rows);
+
+export function TotalAndPlot({ events, height }: { events: Events; height: number }) {
+  const [t, names] = [useT(), useNames(events)];
+  const plotHeight = height - TOTAL_HEIGHT;
+  const hasPlot = hasRows(events) && plotHeight >= PLOT_HEIGHT_MIN;
+  return (
+    <div>
+      <Warnings of={events} />
+      <Box pos="relative" mr={hasPlot ? 36 : 0} mb={hasPlot ? -TOOLBAR_HEIGHT : 0}>
+        <Total events={events} names={names} />
+      </Box>
+      {hasPlot && <EventPlot events={events} names={names} height={plotHeight} />}
+      {!hasRows(events) && <Text c="dimmed">{t("empty")}</Text>}
+    </div>
+  );
+}

@@ -1,0 +1,125 @@
+// The numbers of an event analysis: its total, and its tables. Each number opens its people.
+import { Group, Text } from "@mantine/core";
+import { TrendingDown, TrendingUp } from "lucide-react";
+import type { EventSeries } from "@/api/gen/tagma/insight/v1/event_analysis_service_pb";
+import { useFormat } from "@/i18n/format";
+import { type Column, DataTable } from "@/ui/DataTable";
+import { PeopleCount } from "@/ui/PeopleCount";
+import { useT } from "./texts";
+import { type Cell, cellOf, type Events, type Names, peopleOf } from "./useEvents";
+import { changeOf, numberOf } from "./values";
+
+export interface FigureProps {
+  events: Events;
+  names: Names;
+}
+
+export function Value({ events, names, cell }: FigureProps & { cell: Cell }) {
+  const { point } = cell;
+  const count = events.settings.measure === "people" ? numberOf(point) : point?.rows;
+  return (
+    <PeopleCount count={count} people={peopleOf(cell)} title={names.people(cell)}>
+      {names.value(point)}
+    </PeopleCount>
+  );
+}
+
+export function Total(props: FigureProps) {
+  const [t, { events, names }] = [useT(), props];
+  const current = cellOf(events, events.all, "current");
+  const previous = cellOf(events, events.all, "previous");
+  const change = changeOf(current.point, previous.point);
+  const Arrow = change && change < 0 ? TrendingDown : TrendingUp;
+  return (
+    <Group gap="0 12px" align="baseline">
+      <Text component="div" fz={24} fw={600} lh="32px" data-testid="event-total">
+        <Value {...props} cell={current} />
+      </Text>
+      {change !== undefined && (
+        <Text component="div" fw={500}>
+          {change !== 0 && <Arrow size={14} style={{ verticalAlign: -2, marginRight: 4 }} />}
+          {names.change(change)}
+        </Text>
+      )}
+      <Text component="div" size="xs" c="dimmed" title={names.days(previous.period)}>
+        {previous.period
+          ? t.rich("total.compared", {
+              days: names.days(current.period),
+              value: <Value {...props} cell={previous} />,
+            })
+          : names.days(current.period)}
+      </Text>
+    </Group>
+  );
+}
+
+/** The columns for the value of a row, and for its previous value if there is one. */
+function useValueColumns<Row>(
+  props: FigureProps,
+  cell: (row: Row, which: "current" | "previous") => Cell,
+): Column<Row>[] {
+  const [t, { events, names }] = [useT(), props];
+  const change = (row: Row) => changeOf(cell(row, "current").point, cell(row, "previous").point);
+  const value = (which: "current" | "previous", header: string): Column<Row> => ({
+    key: which,
+    header,
+    align: "right",
+    cell: (row) => <Value {...props} cell={cell(row, which)} />,
+    sortBy: (row) => numberOf(cell(row, which).point),
+  });
+  if (!events.previousRange) return [value("current", names.measure)];
+  return [
+    value("current", names.measure),
+    value("previous", t("previous")),
+    {
+      key: "change",
+      header: t("change"),
+      align: "right",
+      cell: (row) => names.change(change(row)),
+      sortBy: change,
+    },
+  ];
+}
+
+/** One row per period, the latest first. */
+export function PeriodTable(props: FigureProps) {
+  const [t, { events, names }] = [useT(), props];
+  const values = useValueColumns(props, (index: number, which) =>
+    cellOf(events, events.all, which, index),
+  );
+  const { periods } = events.range;
+  const name = (index: number) => periods[index] && names.period(periods[index]);
+  return (
+    <DataTable
+      label={t("details")}
+      rows={[...periods.keys()].reverse()}
+      rowKey={(index) => index}
+      maxHeight={480}
+      columns={[{ key: "period", header: t("date"), cell: name }, ...values]}
+    />
+  );
+}
+
+/** One row per series, with its total. */
+export function GroupTable(props: FigureProps) {
+  const [t, f, { events, names }] = [useT(), useFormat(), props];
+  const values = useValueColumns(props, (series: EventSeries, which) =>
+    cellOf(events, series, which),
+  );
+  const total = (series: EventSeries) => numberOf(series.current?.total);
+  const share: Column<EventSeries> = {
+    key: "share",
+    header: t("share"),
+    align: "right",
+    cell: (series) => f.share(total(series), total(events.all)),
+  };
+  if (events.settings.measure !== "average") values.splice(1, 0, share);
+  return (
+    <DataTable
+      label={t("groups", { name: names.split })}
+      rows={[...events.groups, events.all]}
+      rowKey={({ kind, value }) => `${kind} ${value}`}
+      columns={[{ key: "group", header: names.split, cell: names.series }, ...values]}
+    />
+  );
+}

@@ -1,0 +1,90 @@
+// The defaults, ranges and displayed values of an event analysis.
+import { create } from "@bufbuild/protobuf";
+import { expect, test } from "vitest";
+import { TableSchema } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { EventPointSchema } from "@/api/gen/tagma/insight/v1/event_analysis_service_pb";
+import { eventAnalysis, gapOf, onTable } from "./form";
+import { analyzedOf, withRange } from "./query";
+import { changeOf, shortened } from "./values";
+
+const table = (name: string, rows: bigint, columns: Record<string, string>, more = {}) =>
+  create(TableSchema, {
+    name,
+    rows,
+    kind: "events",
+    time: "at",
+    identifiers: [{ type: "phone", column: "phone" }],
+    columns: Object.entries(columns).map(([name, type]) => ({ name, type })),
+    ...more,
+  });
+
+const MONEY = "decimal(12,2)";
+const orders = table("订单明细", 10n, {
+  数量: "int",
+  优惠金额: MONEY,
+  单价: MONEY,
+  实付金额: MONEY,
+});
+const clicks = table("clicks", 900n, { amount: MONEY });
+const outcomes = table("delivery_outcomes", 9000n, { amount: "float" }, { identifiers: [] });
+const members = table("members", 5n, { joined: "date" }, { kind: "attributes", time: "" });
+
+test("the page opens on the amount paid of the orders", () => {
+  const { rows, settings } = eventAnalysis([outcomes, clicks, members, orders]).initial;
+  expect([rows.table, settings.measure, settings.column]).toEqual(["订单明细", "sum", "实付金额"]);
+  expect(analyzedOf({ rows: 'exists (select 1 from "订单明细")' }).table).toBe("订单明细");
+  const { initial } = eventAnalysis([table("visits", 1n, { guests: "int" })]);
+  expect([initial.rows.table, initial.settings.measure]).toEqual(["visits", "count"]);
+  expect(gapOf(eventAnalysis([outcomes, members]).initial)).toBe("table");
+});
+
+test("another table keeps no column of the previous one", () => {
+  const settings = { measure: "sum", column: "x", split_column: "y", split_tag: "city" } as const;
+  expect(onTable(settings, members)).toEqual({
+    measure: "count",
+    time: "joined",
+    split_tag: "city",
+  });
+});
+
+test("a form in a URL is checked", () => {
+  const { initial, isForm } = eventAnalysis([orders]);
+  const sent = (settings: object) => JSON.parse(JSON.stringify({ ...initial, settings }));
+  expect(isForm(sent(initial.settings))).toBe(true);
+  for (const wrong of [{ periods: -1 }, { periods: "3" }, { measure: "max" }, { other: 1 }]) {
+    expect(isForm(sent(wrong))).toBe(false);
+  }
+});
+
+test("a range replaces the saved one, with a period that fits it", () => {
+  const saved = { period: "month", periods: 12, to: "2026-01-31" } as const;
+  expect(withRange(saved, { days: 90 })).toEqual({ period: "month", days: 90 });
+  expect(withRange(saved, { days: 30 }).period).toBe("week");
+  const day = { from: "2026-03-01", to: "2026-03-01" };
+  expect(withRange(saved, day)).toEqual({ period: "day", ...day });
+  expect(withRange({ period: "day" }, { days: 730 }).period).toBe("week");
+});
+
+test("an average is rounded, and a sum keeps every digit", () => {
+  const averages = ["1.995000", "-0.000049", "12345678901234567.894999", "0.123450"];
+  expect(averages.map((value) => shortened("average", value))).toEqual([
+    "2.00",
+    "0.0000",
+    "12345678901234567.89",
+    "0.1235",
+  ]);
+  const sums = ["1200", "12.50", "12.500000000", "0.000000120"];
+  expect(sums.map((value) => shortened("sum", value))).toEqual([
+    "1200",
+    "12.50",
+    "12.50",
+    "0.00000012",
+  ]);
+});
+
+test("a change needs an earlier value that is not zero", () => {
+  const change = (now: string, before: string) =>
+    changeOf(create(EventPointSchema, { value: now }), create(EventPointSchema, { value: before }));
+  expect([change("150", "100"), change("-50", "-100"), change("0", "8")]).toEqual([0.5, 0.5, -1]);
+  expect([change("5", "0.00"), change("5", ""), change("", "5")]).toEqual(Array(3).fill(undefined));
+});

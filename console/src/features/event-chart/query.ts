@@ -1,0 +1,131 @@
+// An event analysis as a view stores it, and the request for it.
+import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { EventMeasure } from "@/api/gen/tagma/insight/v1/event_analysis_service_pb";
+import { DateUnit } from "@/api/gen/tagma/segment/v1/expression_pb";
+import { expressionOf, type People } from "@/api/people";
+
+export const MEASURES = {
+  count: EventMeasure.COUNT,
+  people: EventMeasure.PEOPLE,
+  sum: EventMeasure.SUM,
+  average: EventMeasure.AVERAGE,
+};
+export const UNITS = { day: DateUnit.DAY, week: DateUnit.WEEK, month: DateUnit.MONTH };
+
+export type Measure = keyof typeof MEASURES;
+export type Unit = keyof typeof UNITS;
+
+/** The keys of `events`, except for the rows. */
+export interface Settings {
+  measure?: Measure;
+  column?: string;
+  time?: string;
+  period?: Unit;
+  periods?: number;
+  days?: number;
+  from?: string;
+  to?: string;
+  split_column?: string;
+  split_tag?: string;
+  groups?: number;
+  compare?: boolean;
+}
+
+/** The `events` record of a view. */
+export interface EventKeys extends Settings {
+  rows: string;
+}
+
+export interface Analyzed {
+  table: string;
+  rows: People;
+  settings: Settings;
+  audience?: People;
+}
+
+const PERIODS_MAX = 400;
+const DAY_MS = 86_400_000;
+/** The fewest days of each unit. */
+const UNIT_DAYS: Record<Unit, number> = { day: 1, week: 7, month: 28 };
+
+export const needsColumn = (measure?: Measure) => measure === "sum" || measure === "average";
+
+export function analyzedOf({ rows, ...settings }: EventKeys, audience?: string): Analyzed {
+  const table = /\bFROM\s+"?([\p{L}\p{N}_]+)/iu.exec(rows)?.[1]?.toLowerCase() ?? "";
+  return {
+    table,
+    rows: { expr: rows },
+    settings,
+    audience: audience ? { expr: audience } : undefined,
+  };
+}
+
+export function requestOf({ rows, settings, audience }: Analyzed) {
+  const { measure = "count", period = "day", split_column, split_tag } = settings;
+  const { column, time, periods, days, from, to, groups, compare } = settings;
+  return {
+    query: {
+      ...{ column, time, periods, days, from, to, groups, compare },
+      rows: { expression: expressionOf(rows) },
+      measure: MEASURES[measure],
+      period: UNITS[period],
+      splitColumn: split_column,
+      splitTag: split_tag,
+    },
+    audience: audience && { expression: expressionOf(audience) },
+  };
+}
+
+export function withoutRange<S extends Settings>(settings: S): S {
+  return { ...settings, periods: undefined, days: undefined, from: undefined, to: undefined };
+}
+
+/** The same analysis in another range. Its period changes if it would have too few or many points. */
+export function withRange<S extends Settings>(
+  settings: S,
+  range: { days: number } | { from: string; to: string },
+): S {
+  const days =
+    "days" in range ? range.days : (Date.parse(range.to) - Date.parse(range.from)) / DAY_MS + 1;
+  const own = settings.period ?? "day";
+  const points = (unit: Unit) => days / UNIT_DAYS[unit];
+  const fits = (unit: Unit) => points(unit) >= 2 && points(unit) <= PERIODS_MAX - 1;
+  const others: Unit[] = points(own) < 2 ? ["week", "day"] : ["week", "month"];
+  const period = [own, ...others].find(fits) ?? others[1];
+  const bounds = "days" in range ? { days } : { from: range.from, to: range.to };
+  return { ...withoutRange(settings), ...bounds, period };
+}
+
+const SALES_TABLE = /order|sale|purchase|transaction|payment|visit|订单|销售|消费|交易|支付|到店/i;
+const AMOUNTS = [
+  /paid|实付|实收|成交/i,
+  /amount|revenue|sales|total|gmv|金额|销售额|总价/i,
+  /price|dollar|价/i,
+];
+const NOT_AN_AMOUNT = /coupon|discount|refund|tax|shipping|优惠|折扣|退款|运费|税/i;
+
+export const isNumeric = ({ type }: { type: string }) => /^(int|float|decimal)/.test(type);
+
+const wordsOf = (named: { name: string; display: Record<string, string>; displayName?: string }) =>
+  [named.name, named.displayName, ...Object.values(named.display)].join(" ");
+
+/** The column that most likely holds the money of a row. */
+export function amountOf(table: Table): string | undefined {
+  const columns = table.columns.filter(
+    (column) => isNumeric(column) && !NOT_AN_AMOUNT.test(wordsOf(column)),
+  );
+  const named = AMOUNTS.map((words) => columns.find((column) => words.test(wordsOf(column))));
+  return (named.find(Boolean) ?? columns.find(({ type }) => type.startsWith("decimal")))?.name;
+}
+
+/** The user's tables of dated rows, the most likely table of sales first. */
+export function eventTables(tables: readonly Table[]): Table[] {
+  const rank = (table: Table) =>
+    4 * Number(table.rows > 0n) +
+    2 * Number(amountOf(table) !== undefined) +
+    Number(SALES_TABLE.test(wordsOf(table)));
+  return tables
+    .filter(({ kind, time }) => time && (kind === "events" || kind === "keyed"))
+    .filter(({ identifiers }) => identifiers.length > 0)
+    .toSorted((a, b) => rank(b) - rank(a) || Number(b.rows - a.rows));
+}

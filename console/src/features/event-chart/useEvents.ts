@@ -1,0 +1,114 @@
+// Loads an event analysis, and names its measure, series and periods.
+import { call, useLoad } from "@/api";
+import {
+  EventAnalysisService,
+  type EventPeriod,
+  type EventPoint,
+  type EventSeries,
+  EventSeriesKind,
+} from "@/api/gen/tagma/insight/v1/event_analysis_service_pb";
+import {
+  columnName,
+  eventName,
+  findColumn,
+  tableName,
+  tagName,
+  useVocabulary,
+} from "@/conditions/vocabulary";
+import { useTagValues } from "@/features/tags/values";
+import { type Analyzed, requestOf } from "./query";
+import { useT } from "./texts";
+import { shortened } from "./values";
+
+/** The result describes itself, because it stays visible while the next one loads. */
+export function useEvents(analyzed: Analyzed, enabled = true) {
+  const request = requestOf(analyzed);
+  return useLoad(
+    ["events", request],
+    async ({ at, signal }) => {
+      const { analyzeEvents } = EventAnalysisService.method;
+      const response = await call(analyzeEvents, { ...request, at }, { signal });
+      const { all, range } = response;
+      if (!all || !range) throw new Error("the response has no series");
+      return { ...response, all, range, table: analyzed.table, settings: analyzed.settings };
+    },
+    { enabled },
+  );
+}
+
+export type Events = NonNullable<ReturnType<typeof useEvents>["data"]>;
+
+/** A series in a period of the requested or the previous range. */
+export interface Cell {
+  series: EventSeries;
+  period?: EventPeriod;
+  point?: EventPoint;
+}
+
+/** The cell of the period at `index`, or else of the whole range. */
+export function cellOf(
+  { range, previousRange }: Events,
+  series: EventSeries,
+  which: "current" | "previous",
+  index?: number,
+): Cell {
+  const [periods, values] = [which === "current" ? range : previousRange, series[which]];
+  return index === undefined
+    ? { series, period: periods?.whole, point: values?.total }
+    : { series, period: periods?.periods[index], point: values?.points[index] };
+}
+
+export const peopleOf = ({ series, period }: Cell) =>
+  period && { expr: series.segmentStart + period.segmentEnd };
+
+export function useNames({ table, settings }: Events) {
+  const [t, v, values] = [useT(), useVocabulary(), useTagValues()];
+  const { measure = "count", split_column: column, split_tag: tag } = settings;
+  /** A column can be written as `table.name`. */
+  const nameOf = (text = "") => {
+    const [name = "", owner = table] = text.split(".").reverse();
+    return columnName(v, owner, name);
+  };
+
+  function valueName(value: string): string {
+    if (value === "") return t("series.blank");
+    if (tag) return values.text(tag, value);
+    const found = findColumn(v, table, column ?? "");
+    if (found?.type === "bool") return v.f.value("bool", value);
+    return found && found.name === v.tables.get(table)?.event ? eventName(v, table, value) : value;
+  }
+  function series({ kind, value }: EventSeries): string {
+    if (kind === EventSeriesKind.VALUE) return valueName(value);
+    if (kind === EventSeriesKind.OTHER) return t("series.other");
+    return t(kind === EventSeriesKind.NO_VALUE ? "series.none" : "series.all");
+  }
+  function days({ from, to }: Pick<EventPeriod, "from" | "to">): string {
+    if (from === to) return from;
+    return t("days", { from, to: from.slice(0, 4) === to.slice(0, 4) ? to.slice(5) : to });
+  }
+  return {
+    measure: t(`name.${measure}`, { column: nameOf(settings.column) }),
+    split: tag ? tagName(v, tag) : nameOf(column),
+    series,
+    days: (period?: EventPeriod) => (period ? days(period) : ""),
+    period: (period: EventPeriod) =>
+      period.partial ? t("partial", { days: days(period) }) : days(period),
+    value: (point?: EventPoint) =>
+      v.f.number(point?.value ? shortened(measure, point.value) : undefined),
+    change: (share?: number) =>
+      share === undefined
+        ? v.f.number(undefined)
+        : `${share > 0 ? "+" : share < 0 ? "−" : ""}${v.f.percent(Math.abs(share))}`,
+    /** Says who the people of a cell are. */
+    people: (cell: Cell) =>
+      [
+        tableName(v, table),
+        cell.series.kind !== EventSeriesKind.ALL && series(cell.series),
+        cell.period && days(cell.period),
+      ]
+        .filter(Boolean)
+        .join(" · "),
+  };
+}
+
+export type Names = ReturnType<typeof useNames>;

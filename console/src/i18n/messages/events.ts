@@ -1,0 +1,22 @@
+// Chinese texts for the message IDs of event analysis.
+export default {
+  events_column_name: "“{text}”不是列名，请写成“列名”或“表名.列名”",
+  events_day: "“{text}”不是日期，请写成 YYYY-MM-DD",
+  events_rows: "rows 必须是单个 EXISTS (SELECT 1 FROM 表 WHERE …)",
+  events_measure_column: "总和与平均值需要选择数值列，其他指标不能选择",
+  events_two_splits: "只能按列或按标签分组，不能同时使用",
+  events_groups: "分组数须为 1 到 {limit:number}，不能是 {groups:number}",
+  events_period: "时间粒度只能是天、周或月",
+  events_range_start: "周期数、天数和开始日期只能设置一项，且长度至少为 1",
+  events_range_order: "开始日期 {from} 晚于结束日期 {to}",
+  events_too_many_periods: "时间范围超过了 {limit:number} 个周期，请缩短范围，或改为按周、按月",
+  events_years: "本期和上期都必须在公元 1 年到 9998 年之间",
+  events_no_time: "表“{table}”没有时间列，请选择一个日期列",
+  events_time_type: "“{column}”不是日期或时间列",
+  events_number_type: "“{column}”不是数值列，无法计算总和或平均值",
+  events_split_type: "无法按“{name}”分组：只支持单个文本、整数、是/否或日期",
+  events_split_unique: "“{name}”的值对应单个客户或单条记录，不能用来分组，请改选门店、品类等分类",
+  events_too_many_values: "分组的取值超过 {limit:number} 种，请换一个分组，或添加筛选条件",
+  events_overflow: "结果超过 38 位数字，无法精确计算",
+  events_old_worker: "有计算节点的版本还不支持事件分析，请在升级完成后重试",
+};

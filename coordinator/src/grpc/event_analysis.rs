@@ -1,0 +1,153 @@
+//! EventAnalysisService.
+
+use std::time::Instant;
+
+use tagma_core::{
+    ErrorKind, Message,
+    error::ServiceError,
+    insight::{EventMeasure, EventQuery},
+    schema::{Name, WrittenExpr},
+    segment::{DateUnit, print},
+    time::print_date,
+};
+use tagma_insight::events::{self, Period, Point, Range, Series, SeriesKind, Values};
+use tagma_proto::pb::{
+    insight::v1::{
+        self as pb, AnalyzeEventsRequest, AnalyzeEventsResponse, EventSeriesKind,
+        event_analysis_service_server::{EventAnalysisService, EventAnalysisServiceServer},
+    },
+    segment::v1::DateUnit as WireUnit,
+};
+use tonic::{Request, Response, Status, service::Routes};
+
+use super::{
+    convert::{invalid, read_request, status, warning_details, warning_texts},
+    expression::written,
+    guard::PerCaller,
+};
+use crate::service::{Context, InsightHost};
+
+pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
+    let host = PerCaller::new(context, InsightHost::new);
+    routes.add_service(EventAnalysisServiceServer::new(EventAnalyses { host }))
+}
+
+struct EventAnalyses {
+    host: PerCaller<InsightHost>,
+}
+
+#[tagma_macros::async_impl]
+impl EventAnalysisService for EventAnalyses {
+    async fn analyze_events(
+        &self,
+        request: Request<AnalyzeEventsRequest>,
+    ) -> Result<Response<AnalyzeEventsResponse>, Status> {
+        let (started, host) = (Instant::now(), self.host.of(&request)?);
+        let request = request.into_inner();
+        let host = host.at(read_request(request.at));
+        let query = query(request.query.unwrap_or_default())?;
+        let audience = request.audience.map(|people| written(people.expression));
+        let found = events::analyze(&host, &query, audience.transpose()?).await;
+        let found = found.map_err(status)?;
+        Ok(Response::new(AnalyzeEventsResponse {
+            range: Some(range(found.range)),
+            previous_range: found.previous.map(range),
+            all: Some(series(found.all)),
+            groups: found.groups.into_iter().map(series).collect(),
+            timezone: found.zone,
+            log_index: found.index.0,
+            as_of_unix_us: found.as_of.0,
+            elapsed_us: u64::try_from(started.elapsed().as_micros()).unwrap_or(u64::MAX),
+            warnings: warning_texts(&found.warnings),
+            warning_details: warning_details(&found.warnings),
+        }))
+    }
+}
+
+#[allow(clippy::result_large_err, reason = "tonic's own error type")]
+fn query(query: pb::EventQuery) -> Result<EventQuery, Status> {
+    let measure = match pb::EventMeasure::try_from(query.measure) {
+        Ok(pb::EventMeasure::Unspecified | pb::EventMeasure::Count) => EventMeasure::Count,
+        Ok(pb::EventMeasure::People) => EventMeasure::People,
+        Ok(pb::EventMeasure::Sum) => EventMeasure::Sum,
+        Ok(pb::EventMeasure::Average) => EventMeasure::Average,
+        Err(_) => return Err(invalid("`measure` must be count, people, sum or average")),
+    };
+    let period = match WireUnit::try_from(query.period) {
+        Ok(WireUnit::Unspecified | WireUnit::Day) => DateUnit::Day,
+        Ok(WireUnit::Week) => DateUnit::Week,
+        Ok(WireUnit::Month) => DateUnit::Month,
+        _ => return Err(invalid("`period` must be day, week or month")),
+    };
+    let Some(rows) = query.rows else {
+        return Err(invalid("`query.rows` is required"));
+    };
+    let expr = written(rows.expression)?.read().map_err(status)?;
+    let tag = |name: &str| Name::new(name).map_err(|error| Message::from(error.to_string()));
+    let positive = |number: u32| (number > 0).then_some(number);
+    Ok(EventQuery {
+        rows: WrittenExpr {
+            text: print(&expr),
+            expr,
+        },
+        measure,
+        column: optional(&query.column, EventQuery::parse_column)?,
+        time: optional(&query.time, EventQuery::parse_column)?,
+        period,
+        periods: positive(query.periods),
+        days: positive(query.days),
+        from: optional(&query.from, EventQuery::parse_day)?,
+        to: optional(&query.to, EventQuery::parse_day)?,
+        split_column: optional(&query.split_column, EventQuery::parse_column)?,
+        split_tag: optional(&query.split_tag, tag)?,
+        groups: positive(query.groups),
+        compare: query.compare,
+    })
+}
+
+/// The value of a field that is not empty.
+#[allow(clippy::result_large_err, reason = "tonic's own error type")]
+fn optional<T>(text: &str, read: fn(&str) -> Result<T, Message>) -> Result<Option<T>, Status> {
+    let value = (!text.is_empty()).then(|| read(text)).transpose();
+    value.map_err(|problem| status(ServiceError::new(ErrorKind::Invalid, problem)))
+}
+
+fn range(range: Range) -> pb::EventRange {
+    let period = |period: Period| pb::EventPeriod {
+        from: print_date(period.from),
+        to: print_date(period.to),
+        partial: period.is_partial,
+        segment_end: period.segment_end,
+    };
+    pb::EventRange {
+        whole: Some(period(range.whole)),
+        periods: range.periods.into_iter().map(period).collect(),
+    }
+}
+
+fn series(series: Series) -> pb::EventSeries {
+    let (kind, value) = match series.kind {
+        SeriesKind::All => (EventSeriesKind::All, String::new()),
+        SeriesKind::Value(value) => (EventSeriesKind::Value, value.to_text()),
+        SeriesKind::Other => (EventSeriesKind::Other, String::new()),
+        SeriesKind::NoValue => (EventSeriesKind::NoValue, String::new()),
+    };
+    pb::EventSeries {
+        kind: kind.into(),
+        value,
+        current: Some(values(series.current)),
+        previous: series.previous.map(values),
+        segment_start: series.segment_start,
+    }
+}
+
+fn values(values: Values) -> pb::EventValues {
+    let point = |point: Point| pb::EventPoint {
+        value: point.value.unwrap_or_default(),
+        rows: point.rows,
+    };
+    pb::EventValues {
+        total: Some(point(values.total)),
+        points: values.points.into_iter().map(point).collect(),
+    }
+}

@@ -1,0 +1,127 @@
+//! The `events` record of a `view:` document.
+
+use super::{fields::Fields, node::Node, view::PERIODS};
+use crate::{
+    Message,
+    insight::{EVENT_GROUPS_MAX, EVENT_PERIODS_MAX, EventMeasure, EventQuery},
+    schema::WrittenExpr,
+    segment::{ColumnRef, DateUnit, parse},
+    time::print_date,
+};
+
+/// What to write instead of something that is not a map.
+pub(super) const HINT: &str =
+    "for example {rows: 'EXISTS (SELECT 1 FROM orders)', measure: sum, column: amount}";
+
+const MEASURES: [(&str, EventMeasure); 4] = [
+    ("count", EventMeasure::Count),
+    ("people", EventMeasure::People),
+    ("sum", EventMeasure::Sum),
+    ("average", EventMeasure::Average),
+];
+
+/// Reads the record; `None` if it has a fault, which is noted.
+pub(super) fn read(fields: &mut Fields<'_>) -> Option<EventQuery> {
+    fields.require("rows");
+    let rows = parsed(fields, "rows", |text| match parse(text) {
+        Ok(expr) => Ok(WrittenExpr {
+            text: text.to_owned(),
+            expr,
+        }),
+        Err(error) => Err(Message::new(&error, error.diagnostic())),
+    });
+    let has_measure = fields.has("measure");
+    let measure = fields.choice("measure", &MEASURES);
+    let column = parsed(fields, "column", EventQuery::parse_column);
+    let time = parsed(fields, "time", EventQuery::parse_column);
+    let period = fields.choice("period", &PERIODS);
+    let periods = fields.count("periods", 1, EVENT_PERIODS_MAX);
+    let days = fields.count("days", 1, 31 * EVENT_PERIODS_MAX);
+    let from = parsed(fields, "from", EventQuery::parse_day);
+    let to = parsed(fields, "to", EventQuery::parse_day);
+    let split_column = parsed(fields, "split_column", EventQuery::parse_column);
+    let split_tag = fields.optional_name("split_tag");
+    let groups = fields.count("groups", 1, EVENT_GROUPS_MAX);
+    let compare = fields.flag("compare");
+    let query = EventQuery {
+        rows: rows?,
+        measure: measure.or((!has_measure).then_some(EventMeasure::Count))?,
+        column,
+        time,
+        period: period.unwrap_or(DateUnit::Day),
+        periods,
+        days,
+        from,
+        to,
+        split_column,
+        split_tag: split_tag.map(|(name, _)| name),
+        groups,
+        compare: compare.is_some_and(|(compare, _)| compare),
+    };
+    if let Err(problem) = query.checked() {
+        fields.fault(fields.first_line(), problem.text, "");
+        fields.diagnose(*problem.diagnostic);
+        return None;
+    }
+    Some(query)
+}
+
+fn parsed<T>(
+    fields: &mut Fields<'_>,
+    key: &'static str,
+    read: fn(&str) -> Result<T, Message>,
+) -> Option<T> {
+    let (text, line) = fields.text(key)?;
+    let noted = read(&text).map_err(|problem| {
+        fields.fault(line, format!("`{key}`: {problem}"), "");
+        fields.diagnose(*problem.diagnostic);
+    });
+    noted.ok()
+}
+
+/// The record, without optional keys that are not set.
+pub(super) fn write(query: &EventQuery) -> Node {
+    let EventQuery {
+        rows,
+        measure,
+        column,
+        time,
+        period,
+        periods,
+        days,
+        from,
+        to,
+        split_column,
+        split_tag,
+        groups,
+        compare,
+    } = query;
+    let text = |text: &str| Node::Text(text.to_owned());
+    let named = |ColumnRef { table, name }: &ColumnRef| match table {
+        Some(table) => Node::Text(format!("{table}.{name}")),
+        None => text(name.as_str()),
+    };
+    let measure = MEASURES.iter().find(|(_, known)| known == measure);
+    let period = PERIODS.iter().find(|(_, known)| known == period);
+    let keys = [
+        ("rows", Some(text(&rows.text))),
+        ("measure", measure.map(|(name, _)| text(name))),
+        ("column", column.as_ref().map(named)),
+        ("time", time.as_ref().map(named)),
+        ("period", period.map(|(name, _)| text(name))),
+        ("periods", periods.map(Node::Number)),
+        ("days", days.map(Node::Number)),
+        ("from", from.map(print_date).map(Node::Text)),
+        ("to", to.map(print_date).map(Node::Text)),
+        ("split_column", split_column.as_ref().map(named)),
+        (
+            "split_tag",
+            split_tag.as_ref().map(|tag| text(tag.as_str())),
+        ),
+        ("groups", groups.map(Node::Number)),
+        ("compare", compare.then_some(Node::Flag(true))),
+    ];
+    let present = keys.into_iter();
+    let present = present.filter_map(|(key, node)| Some((key.to_owned(), node?)));
+    Node::Map(present.collect())
+}

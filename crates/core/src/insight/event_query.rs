@@ -1,0 +1,228 @@
+//! An event analysis as it is requested and saved, and the rules that need no catalog.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    Message, message,
+    schema::{Name, WrittenExpr},
+    segment::{Aggregate, ColumnRef, DateUnit, Expr, Rows, Scalar, Subquery},
+    time::{parse_date, print_date},
+};
+
+/// Maximum number of periods in the range of an event analysis.
+pub const EVENT_PERIODS_MAX: u32 = 400;
+
+/// Maximum number of values of a split that have a series of their own.
+pub const EVENT_GROUPS_MAX: u32 = 50;
+
+/// What is computed from the rows of a period.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum EventMeasure {
+    /// The number of rows.
+    #[default]
+    Count,
+    /// The number of distinct people.
+    People,
+    /// The sum of a column.
+    Sum,
+    /// The average of a column's values.
+    Average,
+}
+
+/// A measure of some rows by day, week or month. The fields are the keys of its document.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EventQuery {
+    /// A single `EXISTS (…)`.
+    pub rows: WrittenExpr,
+    /// What is computed.
+    pub measure: EventMeasure,
+    /// The column of a sum or an average.
+    pub column: Option<ColumnRef>,
+    /// The column that places a row in a period; `None`: the table's time column.
+    pub time: Option<ColumnRef>,
+    /// A day, week or month.
+    pub period: DateUnit,
+    /// The length of the range in periods.
+    pub periods: Option<u32>,
+    /// The length of the range in days.
+    pub days: Option<u32>,
+    /// The first day of the range, in days since 1970.
+    pub from: Option<i32>,
+    /// The last day of the range; `None`: today.
+    pub to: Option<i32>,
+    /// The column whose values split the result.
+    pub split_column: Option<ColumnRef>,
+    /// The tag whose values split the result.
+    pub split_tag: Option<Name>,
+    /// The number of values with a series of their own; `None`: the default.
+    pub groups: Option<u32>,
+    /// Whether the previous range is computed too.
+    pub compare: bool,
+}
+
+impl EventQuery {
+    /// The daily number of `rows` in the default range.
+    pub fn new(rows: WrittenExpr) -> Self {
+        Self {
+            rows,
+            measure: EventMeasure::Count,
+            column: None,
+            time: None,
+            period: DateUnit::Day,
+            periods: None,
+            days: None,
+            from: None,
+            to: None,
+            split_column: None,
+            split_tag: None,
+            groups: None,
+            compare: false,
+        }
+    }
+
+    /// Reads a column that is written as `name` or `table.name`.
+    ///
+    /// # Errors
+    /// If a part is not a name.
+    pub fn parse_column(text: &str) -> Result<ColumnRef, Message> {
+        let (table, name) = match text.split_once('.') {
+            Some((table, name)) => (Some(table), name),
+            None => (None, text),
+        };
+        match (table.map(Name::new).transpose(), Name::new(name)) {
+            (Ok(table), Ok(name)) => Ok(ColumnRef { table, name }),
+            _ => Err(message!(
+                "events_column_name",
+                "`{text}` is not a column: write `name` or `table.name`",
+                text = text.chars().take(100).collect::<String>(),
+            )),
+        }
+    }
+
+    /// Reads a day of the range.
+    ///
+    /// # Errors
+    /// If it is not a date.
+    pub fn parse_day(text: &str) -> Result<i32, Message> {
+        parse_date(text).map_err(|_| {
+            let text: String = text.chars().take(100).collect();
+            message!(
+                "events_day",
+                "`{text}` is not a date: write YYYY-MM-DD",
+                text
+            )
+        })
+    }
+
+    /// Checks that the fields fit together, and returns the rows.
+    ///
+    /// # Errors
+    /// The first rule that is broken.
+    pub fn checked(&self) -> Result<&Rows, Message> {
+        let Expr::Leaf(Scalar::Exists(rows)) = &self.rows.expr else {
+            return Err(message!(
+                "events_rows",
+                "`rows` must be a single EXISTS (SELECT 1 FROM table WHERE …)"
+            ));
+        };
+        if matches!(self.measure, EventMeasure::Sum | EventMeasure::Average)
+            != self.column.is_some()
+        {
+            return Err(message!(
+                "events_measure_column",
+                "a sum or an average requires `column`, and other measures do not accept it"
+            ));
+        }
+        if self.split_column.is_some() && self.split_tag.is_some() {
+            return Err(message!(
+                "events_two_splits",
+                "split by a column or by a tag, not by both"
+            ));
+        }
+        if let Some(groups) = self.groups.filter(|n| !(1..=EVENT_GROUPS_MAX).contains(n)) {
+            return Err(message!(
+                "events_groups",
+                "the number of groups must be from 1 to {limit}, not {groups}",
+                limit = EVENT_GROUPS_MAX,
+                groups,
+            ));
+        }
+        self.check_range()?;
+        Ok(rows)
+    }
+
+    fn check_range(&self) -> Result<(), Message> {
+        if !matches!(
+            self.period,
+            DateUnit::Day | DateUnit::Week | DateUnit::Month
+        ) {
+            return Err(message!(
+                "events_period",
+                "`period` must be day, week or month"
+            ));
+        }
+        let lengths = [self.periods, self.days];
+        let starts = lengths.iter().flatten().count() + usize::from(self.from.is_some());
+        if starts > 1 || lengths.contains(&Some(0)) {
+            return Err(message!(
+                "events_range_start",
+                "set only one of `periods`, `days` and `from`; a length must be at least 1"
+            ));
+        }
+        match self.from.zip(self.to) {
+            Some((from, to)) => Self::check_order(from, to),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks the first and the last day of a range.
+    ///
+    /// # Errors
+    /// If the range ends before it starts.
+    pub fn check_order(from: i32, to: i32) -> Result<(), Message> {
+        if from <= to {
+            return Ok(());
+        }
+        Err(message!(
+            "events_range_order",
+            "the range starts on {from}, which is after its last day, {to}",
+            from = print_date(from),
+            to = print_date(to),
+        ))
+    }
+
+    /// Expressions that select people and together name every table, column and tag that it reads.
+    pub fn expressions(&self) -> Vec<Expr> {
+        let mut found = vec![self.rows.expr.clone()];
+        let has_value = |value: Scalar| {
+            let (value, negated) = (Box::new(value), true);
+            Expr::Leaf(Scalar::IsNull { value, negated })
+        };
+        if let Expr::Leaf(Scalar::Exists(rows)) = &self.rows.expr {
+            let declared_time = ColumnRef {
+                table: Some(rows.table.clone()),
+                name: Name::new("ts").expect("it consists of letters"),
+            };
+            let columns = [
+                (Aggregate::Sum, self.column.as_ref()),
+                (Aggregate::Max, self.time.as_ref().or(Some(&declared_time))),
+                (Aggregate::Count, self.split_column.as_ref()),
+            ];
+            for (aggregate, column) in columns {
+                let Some(column) = column else { continue };
+                found.push(has_value(Scalar::Subquery(Box::new(Subquery {
+                    aggregate,
+                    argument: Some(Scalar::Column(column.clone())),
+                    rows: Rows {
+                        filter: None,
+                        ..Rows::clone(rows)
+                    },
+                }))));
+            }
+        }
+        let tag = self.split_tag.clone().map(Scalar::Tag);
+        found.extend(tag.map(has_value));
+        found
+    }
+}

@@ -1,0 +1,238 @@
+//! Event analysis over indexed, older and unflushed rows, against a direct computation.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use rand::SeedableRng;
+use rand::rngs::StdRng;
+use tagma_core::insight::{EventCell, EventSpec, EventSplit, EventTally};
+use tagma_core::number::from_f64;
+use tagma_core::schema::{TableKind, TagKind};
+use tagma_core::segment::RowColumn;
+use tagma_core::{LogIndex, Value};
+use tagma_engine::alive::LiveBitmap;
+use tagma_engine::eval::Sections;
+use tagma_engine::section::{SectionBuilder, TagSection};
+
+use super::tally_events;
+use crate::person_rows::index_tests::{MINUTE, PEOPLE, random_rows, world};
+use crate::person_rows::tests::plan;
+use crate::person_rows::{Error, ShardRows};
+use crate::test_world::{MARCH, Row, World, block_on, name, row, shard, table};
+
+/// Minutes after the start of March. There is a gap between the two ranges.
+const RANGES: [&[i64]; 2] = [&[2, 9, 15], &[18, 19, 30, 38]];
+
+/// People from this ordinal on are newer than the tag.
+const TAGGED: u32 = 70_000;
+
+/// A condition, what it means, the column to add up, and the column or `tag` to split by.
+type Case = (&'static str, fn(&Row) -> bool, &'static str, &'static str);
+
+const CASES: [Case; 7] = [
+    ("TRUE", |_| true, "", ""),
+    ("TRUE", |_| true, "amount", "kind"),
+    ("event <> 'a'", is_not_a, "qty", "qty"),
+    ("amount > 4", |row| row.amount > Some(400), "amount", "tag"),
+    ("qty * 2 > 3", |row| row.qty > Some(1), "price", "kind"),
+    ("event = 'c' OR qty = 1", is_c_or_one, "amount", "kind"),
+    ("event = 'none'", |_| false, "amount", "kind"),
+];
+
+fn is_not_a(row: &Row) -> bool {
+    row.event.is_some_and(|event| event != "a")
+}
+
+fn is_c_or_one(row: &Row) -> bool {
+    row.event == Some("c") || row.qty == Some(1)
+}
+
+fn is_member(ordinal: u32) -> bool {
+    ordinal >= 65_536 || ordinal % 7 != 3
+}
+
+fn tag_of(ordinal: u32) -> Value {
+    match ordinal % 4 {
+        number @ 1.. if ordinal < TAGGED => Value::Text(format!("tag{number}")),
+        _ => Value::Null,
+    }
+}
+
+fn sections() -> Sections {
+    let mut builder = SectionBuilder::new(TagKind::Category, TAGGED);
+    for ordinal in (0..TAGGED).filter(|ordinal| !tag_of(*ordinal).is_null()) {
+        builder.push(ordinal, tag_of(ordinal)).expect("in order");
+    }
+    let section = TagSection::parse(builder.finish().bytes, "tag").expect("parses");
+    vec![Some(Arc::new(section))]
+}
+
+fn spec(world: &World, (condition, _, value, split): Case) -> EventSpec {
+    let range = "ts >= '2026-03-01 00:02' AND ts < '2026-03-01 00:38'";
+    let text = format!("EXISTS (SELECT 1 FROM events WHERE ({condition}) AND {range})");
+    let mut rows = plan(world, &text).rows;
+    let mut place = |column: &str| {
+        let source = &mut rows.sources[0];
+        let column = RowColumn {
+            joined: false,
+            name: name(column),
+            column_type: source.table.column(column).expect(column).column_type,
+        };
+        if !source.columns.contains(&column) {
+            source.columns.push(column.clone());
+        }
+        let found = source.columns.iter().position(|known| *known == column);
+        found.expect("it was added")
+    };
+    let bounds = |minutes: &[i64]| minutes.iter().map(|n| MARCH + n * MINUTE).collect();
+    EventSpec {
+        time: place("at"),
+        value: (!value.is_empty()).then(|| place(value)),
+        split: match split {
+            "" => None,
+            "tag" => Some(EventSplit::Tag(0)),
+            column => Some(EventSplit::Column(place(column))),
+        },
+        named: None,
+        ranges: RANGES.map(bounds).into(),
+        counts_people: true,
+        rows,
+    }
+}
+
+/// The tally of the shard in two parts.
+fn tally(world: &World, spec: &EventSpec) -> Result<EventTally, Error> {
+    let mut alive = LiveBitmap::new();
+    let others = Vec::from_iter((0..PEOPLE).filter(|ordinal| !is_member(*ordinal)));
+    let applied = alive.apply(LogIndex(1), Some(0..PEOPLE), others);
+    applied.expect("in order");
+    let (audience, sections) = (alive.at(LogIndex(1)).expect("readable"), sections());
+    let rows = ShardRows {
+        shard: shard(),
+        ordinals: PEOPLE,
+        tables: world.tables.clone(),
+    };
+    let mut total = EventTally::default();
+    for chunks in [0..1, 1..3] {
+        let part = tally_events(&world.runtime, &rows, spec, &audience, &sections, chunks);
+        total.add(block_on(part)?);
+    }
+    Ok(total)
+}
+
+/// The five periods and two totals of some rows.
+fn series(rows: &[&Row], value: &str) -> Vec<EventCell> {
+    let periods = RANGES.iter().flat_map(|range| range.windows(2));
+    let periods = periods.map(|ends| (ends[0], ends[1]));
+    let totals = RANGES.map(|range| (range[0], range[range.len() - 1]));
+    let number = |row: &Row| match value {
+        "amount" => row.amount,
+        "qty" => row.qty.map(i128::from),
+        "price" => row
+            .price
+            .map(|own| from_f64(own).expect("small").unscaled()),
+        _ => Some(0),
+    };
+    let cell = |(from, to): (i64, i64)| {
+        let times = MARCH + from * MINUTE..MARCH + to * MINUTE;
+        let is_inside = |row: &&Row| row.at.is_some_and(|at| times.contains(&at));
+        let rows = Vec::from_iter(rows.iter().copied().filter(is_inside));
+        EventCell {
+            rows: rows.len() as u64,
+            nulls: rows.iter().filter(|row| number(row).is_none()).count() as u64,
+            people: BTreeSet::from_iter(rows.iter().map(|row| row.ordinal)).len() as u64,
+            sum: rows.iter().filter_map(|row| number(row)).sum(),
+        }
+    };
+    periods.chain(totals).map(cell).collect()
+}
+
+fn expected(rows: &[Row], (_, holds, value, split): Case, named: Option<&[Value]>) -> EventTally {
+    let rows = rows.iter().filter(|row| is_member(row.ordinal));
+    let rows = Vec::from_iter(rows.filter(|row| holds(row)));
+    let (mut groups, mut other) = (BTreeMap::from([(Value::Null, Vec::new())]), Vec::new());
+    for row in rows.iter().copied() {
+        let own = match split {
+            "kind" => row.event.map_or(Value::Null, |own| Value::Text(own.into())),
+            "qty" => row.qty.map_or(Value::Null, |own| Value::Int(own.into())),
+            "tag" => tag_of(row.ordinal),
+            _ => Value::Null,
+        };
+        if !own.is_null() && named.is_some_and(|named| !named.contains(&own)) {
+            other.push(row);
+        } else {
+            groups.entry(own).or_default().push(row);
+        }
+    }
+    let groups = groups.into_iter();
+    EventTally {
+        people: (0..PEOPLE).filter(|ordinal| is_member(*ordinal)).count() as u64,
+        all: series(&rows, value),
+        groups: BTreeMap::from_iter(groups.map(|(own, rows)| (own, series(&rows, value)))),
+        other: series(&other, value),
+        has_too_many: false,
+    }
+}
+
+#[test]
+fn cells_equal_a_direct_computation_at_any_index() {
+    let count = 60_000;
+    let mut world = world(5, count);
+    let mut rows = random_rows(&mut StdRng::seed_from_u64(5), count);
+    // The third fifth was stored before the column existed.
+    for row in &mut rows[24_000..36_000] {
+        row.qty = None;
+    }
+    let named = ["b", "tag2"].map(|text| Value::Text(text.to_owned()));
+    for (index, named) in [(100, None), (100, Some(&named[..])), (50, None)] {
+        world.tables[0].index = LogIndex(index);
+        rows.retain(|row| row.index <= index);
+        for case in CASES {
+            let spec = EventSpec {
+                named: named.map(<[Value]>::to_vec),
+                ..spec(&world, case)
+            };
+            let found = tally(&world, &spec).expect(case.0);
+            assert_eq!(found, expected(&rows, case, named), "{} at {index}", case.0);
+        }
+    }
+}
+
+fn with_quantities(quantities: impl Iterator<Item = i64>) -> World {
+    let rows = quantities.zip(0..).map(|(qty, number)| Row {
+        row: number,
+        qty: Some(qty),
+        at: Some(MARCH + 20 * MINUTE),
+        ..row(1, 1, "a")
+    });
+    let (mut world, rows) = (World::new(), Vec::from_iter(rows));
+    world.add(table("events", TableKind::Events), 100, &[], &[&rows]);
+    world
+}
+
+#[test]
+fn sums_are_exact_beyond_64_bits() {
+    let world = with_quantities([i64::MAX, i64::MAX, 5, i64::MAX].into_iter());
+    let found = tally(&world, &spec(&world, ("TRUE", |_| true, "qty", ""))).expect("a tally");
+    assert_eq!(found.all[3].sum, 3 * i128::from(i64::MAX) + 5);
+}
+
+#[test]
+fn too_many_values_are_reported_and_not_merged() {
+    let case: Case = ("TRUE", |_| true, "", "qty");
+    let limit = spec(&with_quantities(0..1), case).values_max() as i64;
+    for (values, groups) in [(limit, limit + 1), (limit + 1, 0)] {
+        let world = with_quantities(0..values);
+        let found = tally(&world, &spec(&world, case)).expect("a tally");
+        let found = (found.has_too_many, found.groups.len() as i64);
+        assert_eq!(found, (groups == 0, groups));
+    }
+}
+
+#[test]
+fn a_condition_that_cannot_be_evaluated_fails_the_analysis() {
+    let world = with_quantities([i64::MAX].into_iter());
+    let case: Case = ("qty * qty * qty > 0", |_| true, "", "");
+    let found = tally(&world, &spec(&world, case));
+    assert!(matches!(found, Err(Error::Row(_))), "{found:?}");
+}

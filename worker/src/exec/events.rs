@@ -1,0 +1,73 @@
+//! Event analysis: finds the audience on each shard, and aggregates its rows.
+
+use std::sync::Arc;
+
+use futures::future::join_all;
+use tagma_core::insight::{EventSpec, EventTally, Tally};
+use tagma_engine::chunk::chunk_count;
+use tagma_sql::{SqlThreads, person_rows};
+
+use super::error::Result;
+use super::pool::Pool;
+use super::rows::{audience, parts, shard_rows};
+use super::tally::Tallied;
+use super::units::Target;
+use super::unknown::unknown_values;
+
+/// Aggregates the rows of the people in the targets' one set.
+///
+/// # Errors
+/// See [`super::Error`]; the first in order of shards and chunks.
+pub async fn tally_events(
+    pool: &Pool,
+    threads: &SqlThreads,
+    targets: &[Arc<Target>],
+    spec: &EventSpec,
+) -> Result<Tallied> {
+    // Each part would load the reference table.
+    let has_join = spec.rows.sources.iter().any(|one| one.join.is_some());
+    let shards = if has_join { usize::MAX } else { targets.len() };
+    let (parts, spec) = (parts(threads, &spec.rows, shards), Arc::new(spec.clone()));
+    let mut shards = Vec::with_capacity(targets.len());
+    for target in targets {
+        shards.push(shard_events(pool, threads, target, &spec, parts));
+    }
+    let mut events = EventTally::default();
+    for shard in join_all(shards).await {
+        events.add(shard?);
+    }
+    let tally = Tally {
+        sizes: vec![events.people],
+        events: Some(events),
+        ..Tally::default()
+    };
+    let warnings = unknown_values(targets)?;
+    Ok(Tallied { tally, warnings })
+}
+
+async fn shard_events(
+    pool: &Pool,
+    threads: &SqlThreads,
+    target: &Arc<Target>,
+    spec: &Arc<EventSpec>,
+    parts: u32,
+) -> Result<EventTally> {
+    let people = audience(pool, target).await?;
+    let rows = shard_rows(target.snapshot(), &spec.rows)?;
+    let chunks = chunk_count(rows.ordinals);
+    let size = chunks.div_ceil(parts).max(1);
+    let mut tasks = Vec::new();
+    for start in (0..chunks).step_by(size as usize) {
+        let (sql, rows, spec) = (threads.sql().clone(), rows.clone(), Arc::clone(spec));
+        let (people, sections) = (people.clone(), target.sections().clone());
+        let chunks = start..chunks.min(start + size);
+        tasks.push(threads.run(async move {
+            person_rows::tally_events(&sql, &rows, &spec, &people, &sections, chunks).await
+        }));
+    }
+    let mut events = EventTally::default();
+    for part in join_all(tasks).await {
+        events.add(part??);
+    }
+    Ok(events)
+}
