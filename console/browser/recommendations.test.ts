@@ -40,7 +40,7 @@ test.each(languages)("a template leads to affinity and recommendations (%s)", as
     state: "draft",
   });
   await page.reload();
-  await page.getByText(t("notEmpty")).waitFor();
+  await page.getByText(t("added.none")).waitFor();
 
   await page.goto(server.url + paths.affinity());
   await chooseOrderedProducts(tab, language);

@@ -12,6 +12,8 @@ export interface TabOptions {
   theme?: "light" | "dark";
   /** `null`: not signed in. */
   user?: User | null;
+  /** The browser's IANA time zone. Default: that of this machine. */
+  timezoneId?: string;
   viewport?: { width: number; height: number };
 }
 
@@ -96,6 +98,7 @@ export async function openTab(browser: Browser, server: Server, options: TabOpti
   const context = await browser.newContext({
     baseURL: server.url,
     locale: language === "zh" ? "zh-CN" : "en-US",
+    timezoneId: options.timezoneId,
     colorScheme: theme,
     reducedMotion: "reduce",
     viewport: options.viewport ?? { width: 1440, height: 900 },

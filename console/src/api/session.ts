@@ -40,6 +40,7 @@ export interface Session {
   /** The row scope as an expression; empty for all people. */
   scope: string;
   timezone: string;
+  timezoneChangeable?: boolean;
   whoAmI?: WhoAmIResponse;
   can(permission: Permission): boolean;
 }
@@ -49,11 +50,12 @@ async function fetchCaller(): Promise<WhoAmIResponse | undefined> {
   return server.authentication ? await call(AuthService.method.whoAmI, {}) : undefined;
 }
 
-async function fetchTimezone(): Promise<string> {
+async function fetchTimezone(): Promise<Pick<Session, "timezone" | "timezoneChangeable">> {
   try {
-    return (await call(ClusterService.method.status, {})).timezone || "UTC";
+    const { timezone, timezoneChangeable } = await call(ClusterService.method.status, {});
+    return { timezone: timezone || "UTC", timezoneChangeable };
   } catch (error) {
-    if (problemOf(error).kind === "permission_denied") return "UTC";
+    if (problemOf(error).kind === "permission_denied") return { timezone: "UTC" };
     throw error;
   }
 }
@@ -67,7 +69,7 @@ export async function fetchSession(): Promise<Session> {
     authenticated: Boolean(whoAmI),
     actor: whoAmI?.actor ?? "",
     scope,
-    timezone,
+    ...timezone,
     whoAmI,
     can,
   };

@@ -18,7 +18,12 @@ import { cssVariables, theme } from "./theme";
 const colorSchemes = localStorageColorSchemeManager({ key: "tagma.theme" });
 
 function SignedIn() {
-  const session = useQuery({ queryKey: ["session"], queryFn: fetchSession });
+  const session = useQuery({
+    queryKey: ["session"],
+    queryFn: fetchSession,
+    // Another user can still choose the time zone.
+    refetchOnWindowFocus: ({ state }) => (state.data?.timezoneChangeable ? "always" : false),
+  });
   if (!session.data) {
     return (
       <Center component="main" h="100dvh">

@@ -4,6 +4,7 @@ import { RefreshCw } from "lucide-react";
 import { refresh, useLoad, useReadPoint } from "@/api";
 import { useFormat } from "@/i18n/format";
 import { useT } from "./texts";
+import { zoneOffset } from "./zoneLabel";
 
 export function ReadPointButton() {
   const [t, f, point] = [useT(), useFormat(), useReadPoint()];
@@ -19,7 +20,7 @@ export function ReadPointButton() {
         rightSection={<RefreshCw size={14} />}
         onClick={() => refresh()}
       >
-        {t("readPoint", { time: f.time(point.asOfUnixUs) })}
+        {t("readPoint", { time: `${f.time(point.asOfUnixUs)} ${zoneOffset(f.zone)}` })}
       </Button>
     </Tooltip>
   );

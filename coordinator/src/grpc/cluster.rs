@@ -10,9 +10,10 @@ use tagma_proto::{
         AddCoordinatorRequest, AddCoordinatorResponse, ClusterSize, DrainWorkerRequest,
         DrainWorkerResponse, IdentityRules, Node, RemoveCoordinatorRequest,
         RemoveCoordinatorResponse, RemoveWorkerRequest, RemoveWorkerResponse, ScaleRequest,
-        ScaleResponse, SetReplicationRequest, SetReplicationResponse, Shard, ShardHolder,
-        SkipEntryRequest, SkipEntryResponse, StatusRequest, StatusResponse,
-        cluster_service_client::ClusterServiceClient, cluster_service_server::ClusterService,
+        ScaleResponse, SetReplicationRequest, SetReplicationResponse, SetTimezoneRequest,
+        SetTimezoneResponse, Shard, ShardHolder, SkipEntryRequest, SkipEntryResponse,
+        StatusRequest, StatusResponse, cluster_service_client::ClusterServiceClient,
+        cluster_service_server::ClusterService,
     },
 };
 use tonic::{Request, Response, Status};
@@ -72,6 +73,8 @@ impl Cluster {
             served_log_index: now.served.0,
             floor_log_index: now.floor.0,
             timezone: now.zone,
+            timezone_changeable: now.can_change_zone,
+            timezone_chosen: now.is_zone_chosen,
             feature_level: now.feature_level,
             ..StatusResponse::default()
         })
@@ -176,6 +179,15 @@ impl Cluster {
         let log_index = log_index.map_err(status)?.0;
         Ok(SetReplicationResponse { log_index })
     }
+
+    async fn set_timezone_here(
+        &self,
+        request: SetTimezoneRequest,
+    ) -> Result<SetTimezoneResponse, Status> {
+        let log_index = self.service.set_timezone(&request.timezone).await;
+        let log_index = log_index.map_err(status)?.0;
+        Ok(SetTimezoneResponse { log_index })
+    }
 }
 
 #[tagma_macros::async_impl]
@@ -224,6 +236,8 @@ impl ClusterService for Cluster {
                 barred: now.rules.barred,
             }),
             timezone: now.zone,
+            timezone_changeable: now.can_change_zone,
+            timezone_chosen: now.is_zone_chosen,
             feature_level: now.feature_level,
             replication: u32::try_from(now.replication).unwrap_or(u32::MAX),
             declared_size: (!now.size.is_undeclared()).then(|| cluster_size(now.size)),
@@ -268,6 +282,14 @@ impl ClusterService for Cluster {
         request: Request<SetReplicationRequest>,
     ) -> Result<Response<SetReplicationResponse>, Status> {
         let here = |request| self.set_replication_here(request);
+        self.forwarder.led(request, here).await
+    }
+
+    async fn set_timezone(
+        &self,
+        request: Request<SetTimezoneRequest>,
+    ) -> Result<Response<SetTimezoneResponse>, Status> {
+        let here = |request| self.set_timezone_here(request);
         self.forwarder.led(request, here).await
     }
 

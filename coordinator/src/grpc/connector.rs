@@ -82,6 +82,8 @@ fn message(context: &Context, stored: StoredConnector) -> pb::Connector {
     let totals = document.totals(&context.catalog());
     let (last_error_unix_us, last_error) = now.last_error.unzip();
     let lag_ms = |synced: i64| u64::try_from((now_micros() - synced) / 1_000).unwrap_or(0);
+    let (warnings, warning_details) =
+        tagma_proto::messages_to_wire(&[totals.warnings, now.warnings].concat());
     pb::Connector {
         name: document.name.to_string(),
         kind: document.kind().to_owned(),
@@ -97,9 +99,11 @@ fn message(context: &Context, stored: StoredConnector) -> pb::Connector {
         backlog: now.backlog,
         lag_ms: now.synced.map(lag_ms),
         next_run_unix_us: now.next_run,
-        last_error: last_error.unwrap_or_default(),
+        last_error_detail: last_error.as_ref().and_then(tagma_proto::message_detail),
+        last_error: last_error.unwrap_or_default().text,
         last_error_unix_us,
-        warnings: [totals.warnings, now.warnings].concat(),
+        warnings,
+        warning_details,
         compared_unix_us: totals.compared,
         held_deletions: totals.held_deletions + now.held_deletions,
     }

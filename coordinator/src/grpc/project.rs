@@ -1,12 +1,13 @@
 //! ProjectService.
 
+use tagma_mapping::{DocumentState, MappedDocument, MappedField, MappedTable};
 use tagma_proto::pb::catalog::v1::{
-    GetProjectRequest, GetProjectResponse, SampleFile, SourceFile,
+    self as pb, GetProjectRequest, GetProjectResponse, SampleFile, SourceFile,
     project_service_server::{ProjectService, ProjectServiceServer},
 };
 use tonic::{Request, Response, Status, service::Routes};
 
-use super::convert::status;
+use super::{convert::status, guard::caller};
 use crate::service::{
     Context,
     project::{self, ProjectFile},
@@ -27,10 +28,14 @@ impl ProjectService for Projects {
         &self,
         request: Request<GetProjectRequest>,
     ) -> Result<Response<GetProjectResponse>, Status> {
+        let context = self.context.acting_for(caller(&request)?);
         let request = request.into_inner();
-        let files = project::files(&self.context, &request.template).map_err(status)?;
+        let files = project::files(&context, &request.template).map_err(status)?;
+        let choices = request.mapping.map(|own| own.choices.into_iter().collect());
+        let compared = project::compare(&context, &files, choices.as_ref()).await;
+        let (conflicts, mapped) = compared.map_err(status)?;
         let samples = if request.with_samples {
-            project::samples(&self.context, request.template)
+            project::samples(&context, request.template)
                 .await
                 .map_err(status)?
         } else {
@@ -45,6 +50,45 @@ impl ProjectService for Projects {
             definitions: files.definitions.into_iter().map(source).collect(),
             campaigns: files.campaigns.into_iter().map(source).collect(),
             samples: samples.collect(),
+            conflicts,
+            tables: mapped.tables.into_iter().map(table).collect(),
+            documents: mapped.documents.into_iter().map(document).collect(),
         }))
+    }
+}
+
+fn table(mapped: MappedTable) -> pb::MappedTable {
+    let field = |field: MappedField| pb::MappedField {
+        key: field.key,
+        display: field.display.into_iter().collect(),
+        target: field.target.unwrap_or_default(),
+        candidates: field.candidates,
+    };
+    pb::MappedTable {
+        table: Some(field(mapped.table)),
+        columns: mapped.columns.into_iter().map(field).collect(),
+        events: mapped.events.into_iter().map(field).collect(),
+    }
+}
+
+fn document(mapped: MappedDocument) -> pb::MappedDocument {
+    let (state, json, yaml) = match mapped.state {
+        DocumentState::New(node) => ("new", node.to_json(), node.to_yaml()),
+        DocumentState::Exists => ("exists", String::new(), String::new()),
+        DocumentState::LeftOut => ("left_out", String::new(), String::new()),
+    };
+    let missing = mapped.missing.into_iter().map(|one| pb::MissingInput {
+        kind: one.kind.name().to_owned(),
+        key: one.key,
+        display: one.display.into_iter().collect(),
+    });
+    pb::MappedDocument {
+        kind: mapped.kind.to_owned(),
+        name: mapped.name,
+        display: mapped.display.into_iter().collect(),
+        state: state.to_owned(),
+        json,
+        yaml,
+        missing: missing.collect(),
     }
 }

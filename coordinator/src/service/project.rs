@@ -1,12 +1,13 @@
 //! The project templates, which the program that starts the coordinator supplies. Clients install
 //! them through the ordinary calls, with their own permissions.
 
-use std::{fmt::Debug, sync::OnceLock};
+use std::{collections::BTreeMap, fmt::Debug, sync::OnceLock};
 
-use tagma_core::ErrorKind;
+use tagma_core::{ErrorKind, access::Permission};
+use tagma_mapping::{Destination, MappedProject, Template};
 use tokio::task::spawn_blocking;
 
-use super::Context;
+use super::{Context, catalog::definitions::CatalogService, read::point::ReadRequest};
 use crate::{
     clock::now_micros,
     error::{Error, Result},
@@ -33,7 +34,7 @@ pub trait ProjectTemplates: Debug + Sync {
 pub struct ProjectFiles {
     /// The identifier types, tables, tags, segments and profile templates.
     pub definitions: Vec<ProjectFile>,
-    /// A sandbox channel and the campaigns.
+    /// A sandbox channel, the campaigns, and the dashboard that shows them.
     pub campaigns: Vec<ProjectFile>,
 }
 
@@ -68,6 +69,39 @@ fn installed(context: &Context) -> Result<&'static dyn ProjectTemplates> {
 /// NotFound, with the names that exist.
 pub(crate) fn files(context: &Context, template: &str) -> Result<ProjectFiles> {
     installed(context)?.files(template)
+}
+
+/// The existing definitions that `files` would replace and, if there are `choices`, their documents
+/// for the tables that the caller can see.
+///
+/// # Errors
+/// Invalid for a wrong choice; those of reading a table's events.
+pub(crate) async fn compare(
+    context: &Context,
+    files: &ProjectFiles,
+    choices: Option<&BTreeMap<String, String>>,
+) -> Result<(Vec<String>, MappedProject)> {
+    let [definitions, campaigns] = [&files.definitions, &files.campaigns]
+        .map(|files| Vec::from_iter(files.iter().map(|file| file.text.as_str())));
+    let template = Template::parse(&definitions, &campaigns)?;
+    let mut destination = Destination::of(&*context.listed_catalog().await);
+    let conflicts = template.conflicts(&destination);
+    let Some(choices) = choices else {
+        return Ok((conflicts, MappedProject::default()));
+    };
+    let allows = |permission| context.caller.allows(permission);
+    destination.allows_campaigns =
+        allows(Permission::ManageChannels) && allows(Permission::Deliver);
+    let (service, latest) = (CatalogService::new(context.clone()), ReadRequest::default());
+    for table in &destination.tables {
+        if table.event.is_some() && !table.identifiers.is_empty() && allows(Permission::Count) {
+            let described = Box::pin(service.describe_table(table.name.as_str(), &latest)).await?;
+            let events = described.contents.events.iter();
+            let events = events.map(|(event, _)| event.clone()).collect();
+            destination.events.insert(table.name.clone(), events);
+        }
+    }
+    Ok((conflicts, template.map(&destination, choices)?))
 }
 
 /// Generates sample data that ends yesterday.

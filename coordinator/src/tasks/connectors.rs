@@ -35,6 +35,7 @@ struct JobInputs {
     revision: LogIndex,
     table: Option<TableSchema>,
     generation: LogIndex,
+    zone: String,
 }
 
 impl JobInputs {
@@ -44,6 +45,7 @@ impl JobInputs {
             revision: connector.revision,
             table: catalog.table_at(table.as_str(), catalog.applied).cloned(),
             generation: catalog.table_generation(table, catalog.applied),
+            zone: catalog.zone_at(catalog.applied).to_owned(),
         }
     }
 }
@@ -109,7 +111,7 @@ impl Supervisor {
             }
             let status = connector::status(&self.context, connector);
             self.report(name, &status);
-            runs.extend(new_run(connector, &status));
+            runs.extend(new_run(connector, &status, catalog.level));
         }
         self.gauges.finish_sample();
         if !runs.is_empty() {
@@ -186,7 +188,11 @@ impl Supervisor {
 }
 
 /// Records a run that has just completed, so that the next leader keeps to the schedule.
-fn new_run(connector: &StoredConnector, status: &ConnectorStatus) -> Option<RecordChange> {
+fn new_run(
+    connector: &StoredConnector,
+    status: &ConnectorStatus,
+    level: u32,
+) -> Option<RecordChange> {
     let started = status
         .synced
         .filter(|_| !connector.document.is_continuous())?;
@@ -195,10 +201,13 @@ fn new_run(connector: &StoredConnector, status: &ConnectorStatus) -> Option<Reco
     if !is_new {
         return None;
     }
+    let mut stored = Vec::new();
     for warning in &status.warnings {
-        if last_run.is_none_or(|run| !run.warnings.contains(warning)) {
+        let one = warning.to_stored(level);
+        if last_run.is_none_or(|run| !run.warnings.contains(&one)) {
             warn!(connector = %connector.document.name, %warning, "connector warning");
         }
+        stored.push(one);
     }
-    Some(connector.record_run(started, status.warnings.clone()))
+    Some(connector.record_run(started, stored))
 }

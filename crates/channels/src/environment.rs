@@ -7,7 +7,7 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
-use tagma_core::catalog::STORED_SECRET;
+use tagma_core::{catalog::STORED_SECRET, message};
 use url::{Host, Url};
 
 use crate::{
@@ -107,8 +107,11 @@ impl Environment {
         };
         if !self.secret_variables.iter().any(matches) {
             let allowed = list(&self.secret_variables);
-            return Err(invalid(format!(
-                "the variable {name} is not allowed: --channel-secret-variables allows {allowed}"
+            return Err(ChannelError::NotAllowed(message!(
+                "variable_not_allowed",
+                "the variable {name} is not allowed: --channel-secret-variables allows {allowed}",
+                name,
+                allowed
             )));
         }
         let defined = self
@@ -124,8 +127,12 @@ impl Environment {
         let shown = path.display();
         let resolved = confine(path, self.secret_directories.iter().map(PathBuf::as_path))
             .ok_or_else(|| {
-                invalid(format!(
-                    "{shown} is not in an allowed directory: see --channel-secret-dirs"
+                ChannelError::NotAllowed(message!(
+                    "secret_file_not_allowed",
+                    "{path} is not in an allowed directory: ask the operator to add {directory} to \
+                     --channel-secret-dirs",
+                    path = shown,
+                    directory = path.parent().unwrap_or(path).display()
                 ))
             })?;
         if !resolved.is_file() {
@@ -153,8 +160,11 @@ impl Environment {
         if patterns.any(|pattern| pattern.matches(&host, port)) {
             return Ok(());
         }
-        Err(invalid(format!(
-            "{host}:{port} is not an allowed channel host: add it to --channel-hosts"
+        Err(ChannelError::NotAllowed(message!(
+            "host_not_allowed",
+            "{host}:{port} is not an allowed channel host: add it to --channel-hosts",
+            host,
+            port
         )))
     }
 
@@ -175,7 +185,7 @@ impl Environment {
     /// Resolves a directory that need not exist yet, and checks that it is under a file root.
     pub(crate) fn check_directory(&self, path: &Path) -> Result<PathBuf, ChannelError> {
         let roots = self.file_roots.iter().filter(|root| !root.contains("://"));
-        confine(path, roots.map(Path::new)).ok_or_else(|| self.not_a_root())
+        confine(path, roots.map(Path::new)).ok_or_else(|| self.not_a_root(&path.to_string_lossy()))
     }
 
     /// Checks that a bucket URL is under a file root.
@@ -189,15 +199,19 @@ impl Environment {
         if plain && self.file_roots.iter().any(contains) {
             Ok(())
         } else {
-            Err(self.not_a_root())
+            Err(self.not_a_root(url))
         }
     }
 
-    fn not_a_root(&self) -> ChannelError {
-        let allowed = list(&self.file_roots);
-        invalid(format!(
-            "the location is not under an allowed file root: --channel-file-roots allows {allowed}"
-        ))
+    fn not_a_root(&self, location: &str) -> ChannelError {
+        // These characters could introduce credentials.
+        let location = Some(location).filter(|text| !text.contains(['@', '?']));
+        let message = message!(
+            "location_not_allowed",
+            "the location is not under an allowed file root: --channel-file-roots allows {allowed}",
+            allowed = list(&self.file_roots)
+        );
+        ChannelError::NotAllowed(message.with_optional("location", location))
     }
 }
 
@@ -268,6 +282,6 @@ fn list(entries: &[String]) -> String {
     }
 }
 
-fn invalid(message: impl Into<String>) -> ChannelError {
+fn invalid(message: impl Into<tagma_core::Message>) -> ChannelError {
     ChannelError::Invalid(message.into())
 }

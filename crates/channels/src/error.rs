@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tagma_core::error::ErrorKind;
+use tagma_core::{Message, ToMessage, error::ErrorKind, message};
 
 /// Why a call failed. The text never contains a secret, a URL or a person's address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -13,26 +13,55 @@ pub enum ChannelError {
         /// The delay that the service requested. `None`: back off.
         after: Option<Duration>,
         /// What happened.
-        reason: String,
+        reason: Message,
     },
     /// The call may have taken effect. A later error of a repeated call does not change that.
     #[error("{0}")]
-    Unknown(String),
+    Unknown(Message),
     /// Nothing was sent. The cause may be one person's data or the account, so the caller finds
     /// out by splitting the batch. Equal causes have equal texts.
     #[error("{0}")]
     Rejected(String),
     /// Nothing was sent, and no call will succeed until the stated problem is fixed.
     #[error("{0}")]
-    Fatal(String),
+    Fatal(Message),
     /// The settings, content or callback are wrong. Nothing was sent.
     #[error("{0}")]
-    Invalid(String),
+    Invalid(Message),
+    /// A setting is outside the operator's allow-lists. The message names the flag to change.
+    #[error("{0}")]
+    NotAllowed(Message),
+}
+
+impl ToMessage for ChannelError {
+    fn to_message(&self) -> Message {
+        match self {
+            Self::Retry {
+                reason: message, ..
+            }
+            | Self::Unknown(message)
+            | Self::Fatal(message)
+            | Self::Invalid(message)
+            | Self::NotAllowed(message)
+                if !message.diagnostic.is_empty() =>
+            {
+                message.clone()
+            }
+            // What a service says exists only in its own words, so only the kind is translated.
+            Self::Retry { reason, .. } => message!("channel_unavailable", "{reason}", reason),
+            Self::Unknown(reason) => message!("channel_no_result", "{reason}", reason),
+            Self::Rejected(reason) => message!("channel_rejected", "{reason}", reason),
+            Self::Fatal(reason) => message!("channel_refused", "{reason}", reason),
+            Self::Invalid(reason) | Self::NotAllowed(reason) => {
+                message!("channel_invalid", "{reason}", reason)
+            }
+        }
+    }
 }
 
 impl ChannelError {
     /// A [`Self::Retry`] without a requested delay.
-    pub fn retry(reason: impl Into<String>) -> Self {
+    pub fn retry(reason: impl Into<Message>) -> Self {
         Self::Retry {
             after: None,
             reason: reason.into(),
@@ -40,7 +69,7 @@ impl ChannelError {
     }
 
     /// A [`Self::Retry`] with a delay.
-    pub fn retry_after(after: Duration, reason: impl Into<String>) -> Self {
+    pub fn retry_after(after: Duration, reason: impl Into<Message>) -> Self {
         Self::Retry {
             after: Some(after),
             reason: reason.into(),
@@ -74,11 +103,17 @@ impl ChannelError {
         match self {
             Self::Retry { .. } => ErrorKind::Unavailable,
             Self::Unknown(_) => ErrorKind::Timeout,
-            Self::Rejected(_) | Self::Fatal(_) | Self::Invalid(_) => ErrorKind::Invalid,
+            Self::Rejected(_) | Self::Fatal(_) | Self::Invalid(_) | Self::NotAllowed(_) => {
+                ErrorKind::Invalid
+            }
         }
     }
 
     pub(crate) fn unsupported(operation: &str) -> Self {
-        Self::Invalid(format!("this kind of channel does not support {operation}"))
+        Self::Invalid(message!(
+            "channel_unsupported",
+            "this kind of channel does not support {operation}",
+            operation
+        ))
     }
 }

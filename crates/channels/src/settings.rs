@@ -1,7 +1,7 @@
 //! Validation of settings and content against their fields, and typed access to settings.
 
 use serde_json::{Map, Value};
-use tagma_core::catalog::STORED_SECRET;
+use tagma_core::{Diagnostic, Message, catalog::STORED_SECRET, message};
 
 use crate::{ChannelError, Environment, FieldInfo, FieldType, Secret, secret::SecretReference};
 
@@ -19,8 +19,13 @@ impl Settings<'_> {
 
     /// A text setting that must be present.
     pub(crate) fn text(&self, name: &str) -> Result<String, ChannelError> {
-        self.optional(name)
-            .ok_or_else(|| ChannelError::Invalid(format!("the setting `{name}` is required")))
+        self.optional(name).ok_or_else(|| {
+            ChannelError::Invalid(message!(
+                "missing_key",
+                "the setting `{key}` is required",
+                key = name
+            ))
+        })
     }
 
     pub(crate) fn integer(&self, name: &str) -> Option<u64> {
@@ -35,7 +40,20 @@ impl Settings<'_> {
     pub(crate) fn secret(&self, name: &str) -> Result<Secret, ChannelError> {
         self.environment
             .setting_secret(name, &self.text(name)?)
-            .map_err(|error| ChannelError::Invalid(format!("the setting `{name}`: {error}")))
+            .map_err(|error| match error {
+                ChannelError::NotAllowed(problem) => ChannelError::NotAllowed(message!(
+                    "channel_setting_not_allowed",
+                    "the setting `{name}`: {problem}",
+                    name,
+                    problem
+                )),
+                _ => ChannelError::Invalid(message!(
+                    "unusable_setting",
+                    "the setting `{name}`: {error}",
+                    name,
+                    error
+                )),
+            })
     }
 
     pub(crate) fn optional_secret(&self, name: &str) -> Result<Option<Secret>, ChannelError> {
@@ -73,9 +91,9 @@ pub(crate) fn validate(
         } else {
             names.join(", ")
         };
-        return Err(ChannelError::Invalid(format!(
-            "unknown {noun} `{key}`; allowed: {allowed}"
-        )));
+        return Err(ChannelError::Invalid(
+            format!("unknown {noun} `{key}`; allowed: {allowed}").into(),
+        ));
     }
     for field in fields {
         let problem = match values.get(field.name).filter(|value| !is_blank(value)) {
@@ -83,10 +101,12 @@ pub(crate) fn validate(
             None => field.required.then(|| "is required".to_owned()),
         };
         if let Some(problem) = problem {
-            return Err(ChannelError::Invalid(format!(
-                "the {noun} `{}` {problem}",
-                field.name
-            )));
+            let diagnostic = match values.get(field.name).filter(|value| !is_blank(value)) {
+                Some(_) => Diagnostic::new("invalid_setting").with("key", field.name),
+                None => Diagnostic::new("missing_key").with("key", field.name),
+            };
+            let text = format!("the {noun} `{}` {problem}", field.name);
+            return Err(ChannelError::Invalid(Message::new(text, diagnostic)));
         }
     }
     Ok(())

@@ -1,8 +1,8 @@
 //! The error of every operation in this crate, and of the host.
 
 use tagma_channels::ChannelError;
-use tagma_core::ErrorKind;
 use tagma_core::error::ServiceError;
+use tagma_core::{ErrorKind, Message, ToMessage};
 
 /// The result of an operation on deliveries.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -12,18 +12,18 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 #[error("{message}")]
 pub struct Error {
     kind: ErrorKind,
-    message: String,
+    message: Message,
 }
 
 impl Error {
     /// An error of any kind.
-    pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
+    pub fn new(kind: ErrorKind, message: impl Into<Message>) -> Self {
         let message = message.into();
         Self { kind, message }
     }
 
     /// The request or document is wrong.
-    pub fn invalid(message: impl Into<String>) -> Self {
+    pub fn invalid(message: impl Into<Message>) -> Self {
         Self::new(ErrorKind::Invalid, message)
     }
 
@@ -52,17 +52,17 @@ impl Error {
     }
 
     /// The named thing does not exist.
-    pub fn not_found(message: impl Into<String>) -> Self {
+    pub fn not_found(message: impl Into<Message>) -> Self {
         Self::new(ErrorKind::NotFound, message)
     }
 
     /// The state has changed since it was read, or does not allow the operation.
-    pub fn conflict(message: impl Into<String>) -> Self {
+    pub fn conflict(message: impl Into<Message>) -> Self {
         Self::new(ErrorKind::Conflict, message)
     }
 
     /// A stored record or object cannot be decoded.
-    pub fn corrupt(message: impl Into<String>) -> Self {
+    pub fn corrupt(message: impl Into<Message>) -> Self {
         Self::new(ErrorKind::Corrupt, message)
     }
 
@@ -83,20 +83,26 @@ impl Error {
     }
 }
 
+impl ToMessage for Error {
+    fn to_message(&self) -> Message {
+        self.message.clone()
+    }
+}
+
 impl From<ChannelError> for Error {
     fn from(error: ChannelError) -> Self {
-        Self::new(error.kind(), error.to_string())
+        Self::new(error.kind(), error.to_message())
     }
 }
 
 impl From<Error> for ServiceError {
     fn from(error: Error) -> Self {
-        Self::new(error.kind(), error.to_string())
+        Self::new(error.kind, error.message)
     }
 }
 
 impl From<ServiceError> for Error {
     fn from(error: ServiceError) -> Self {
-        Self::new(error.kind(), error.to_string())
+        Self::new(error.kind(), error.to_message())
     }
 }

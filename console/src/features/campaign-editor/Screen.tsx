@@ -9,9 +9,10 @@ import {
   Text,
   TextInput,
 } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
 import { Plus } from "lucide-react";
 import { useState } from "react";
-import { useRpc, useWrite } from "@/api";
+import { useRpc, write } from "@/api";
 import { type Campaign, CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { go, useFragment, useFragmentValue } from "@/app/navigation";
 import { paths } from "@/app/paths";
@@ -35,6 +36,7 @@ import { Section } from "@/ui/Section";
 import { gapsOf, NEW_STEPS, withLayer } from "./edits";
 import { StartFields } from "./StartFields";
 import { StepCard } from "./StepCard";
+import { standingSegment } from "./standing";
 import { useT } from "./texts";
 
 const NEW_CAMPAIGN: CampaignSpec = {
@@ -135,7 +137,14 @@ function Editor({ saved }: { saved?: Campaign }) {
   // A draft keeps the revision that it began with, so that it cannot overwrite a newer change.
   const [revision, setRevision] = useFragment("revision");
   const [checked, setChecked] = useState(false);
-  const save = useWrite(CampaignService.method.saveCampaign);
+  const save = useMutation({
+    async mutationFn({ spec, revision }: { spec: CampaignSpec; revision?: bigint }) {
+      const { enters } = spec.start;
+      const start = enters ? { enters: await standingSegment(enters) } : spec.start;
+      const json = JSON.stringify({ ...spec, start });
+      await write(CampaignService.method.saveCampaign, { json, revision });
+    },
+  });
   function set(part: Partial<CampaignSpec>) {
     if (saved && !revision) setRevision(String(saved.revision));
     setTyped({ ...typed, ...part });
@@ -152,7 +161,7 @@ function Editor({ saved }: { saved?: Campaign }) {
     setChecked(true);
     if (gaps.length > 0) return;
     const request = {
-      json: JSON.stringify(spec),
+      spec,
       revision: saved && (/^\d+$/.test(revision) ? BigInt(revision) : saved.revision),
     };
     save.mutate(request, { onSuccess: () => go(paths.campaign(spec.campaign), { replace: true }) });

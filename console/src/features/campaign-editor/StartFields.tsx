@@ -6,6 +6,7 @@ import { START_KINDS, type Start, startKind } from "@/features/campaigns/spec";
 import { ScheduleFields } from "@/features/tag-builder/SettingsSection";
 import { cronOf, REPEATS, readSchedule } from "@/features/tags/schedule";
 import { useFormat } from "@/i18n/format";
+import { useZoneLabel } from "@/ui/zoneLabel";
 import { useT } from "./texts";
 
 const NEW_STARTS = {
@@ -23,7 +24,7 @@ function ScheduleInput({ cron, onChange }: { cron: string; onChange(cron: string
       schedule={schedule}
       label={useT()("start.repeat")}
       repeats={REPEATS.filter((repeat) => repeat !== "manual")}
-      zone={useFormat().zone}
+      zone={useZoneLabel()}
       onChange={(next) => {
         setSchedule(next);
         onChange(cronOf(next) ?? "");
@@ -40,7 +41,7 @@ interface Props {
 
 export function StartFields({ value, onChange, checked }: Props) {
   const [t, f] = [useT(), useFormat()];
-  const standing = useSegments().data?.segments.filter((segment) => segment.standing) ?? [];
+  const [segments, zone] = [useSegments().data?.segments, useZoneLabel()];
   const kind = startKind(value);
   const error = checked && !value[kind] && t("required");
   return (
@@ -57,9 +58,9 @@ export function StartFields({ value, onChange, checked }: Props) {
       </Input.Wrapper>
       {kind === "at" && (
         <TextInput
-          w={240}
+          styles={{ wrapper: { width: 240 } }}
           type="datetime-local"
-          label={t("start.time", { zone: f.zone })}
+          label={t("start.time", { zone })}
           error={error}
           value={f.value("timestamp", value.at).replace(" ", "T").slice(0, 16)}
           onChange={({ target }) =>
@@ -79,12 +80,15 @@ export function StartFields({ value, onChange, checked }: Props) {
           description={t("start.segmentNote")}
           styles={{ wrapper: { maxWidth: 320 } }}
           error={error}
-          data={standing.map((segment) => ({ value: segment.name, label: f.name(segment) }))}
+          searchable
+          data={segments?.map((segment) => ({ value: segment.name, label: f.name(segment) }))}
           value={value.enters || null}
           onChange={(enters) => onChange({ enters: enters ?? "" })}
         />
       )}
-      {kind === "enters" && standing.length === 0 && <Text c="dimmed">{t("start.noSegment")}</Text>}
+      {kind === "enters" && segments?.length === 0 && (
+        <Text c="dimmed">{t("start.noSegment")}</Text>
+      )}
     </Stack>
   );
 }

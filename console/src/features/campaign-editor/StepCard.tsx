@@ -20,7 +20,8 @@ import {
   type TaskSpec,
 } from "@/features/campaigns/spec";
 import { useT as useCampaignT } from "@/features/campaigns/texts";
-import { useChannelOptions } from "@/features/deliveries/queries";
+import { FailedTestNotice } from "@/features/channels/ConnectionProblem";
+import { useChannel, useChannelOptions } from "@/features/deliveries/queries";
 import type { Message } from "@/features/deliveries/spec";
 import { ExpressionInput } from "@/features/delivery-form/ExpressionInput";
 import { onChannel } from "@/features/delivery-form/edits";
@@ -47,6 +48,7 @@ function MessageForm<M extends Message>({
 }: FormProps<M> & { toStaff: boolean }) {
   const t = useT();
   const [previewing, setPreviewing] = useState(false);
+  const { channel } = useChannel(value.channel);
   // An alert can also go to a webhook, but never to a customer's own address.
   const options = useChannelOptions().filter(
     ({ mode, kind }) =>
@@ -85,6 +87,7 @@ function MessageForm<M extends Message>({
           </Button>
         )}
       </Group>
+      <FailedTestNotice channel={channel} />
       <MessageEditor value={value} onChange={onChange} layer={spec.layer} checked={checked} />
       {previewing && (
         <Modal opened onClose={() => setPreviewing(false)} title={t("preview")}>

@@ -19,10 +19,10 @@ export const en = {
   "start.enters": "On entering an audience",
   "start.repeat": "Repeat",
   "start.time": "Time ({{zone}})",
-  "start.segment": "Standing audience",
+  "start.segment": "Audience to watch",
   "start.segmentNote": "Its members at the start of the campaign do not enter.",
-  "start.noSegment":
-    "No audience is standing yet. An engineer can set “standing: true” in an audience’s document.",
+  "start.noSegment": "Save an audience first, then choose it here.",
+  "start.copy": "{{title}} (campaign trigger)",
   audience: "Audience",
   filter: "Only people who match",
   step: "Step {{number}}",

@@ -5,6 +5,7 @@ import { segmentName, useVocabulary } from "@/conditions/vocabulary";
 import { useWords } from "@/features/deliveries/words";
 import { readSchedule, weekdayName } from "@/features/tags/schedule";
 import { localeOf } from "@/i18n";
+import { zoneOffset } from "@/ui/zoneLabel";
 import type { Start } from "./spec";
 import { useT } from "./texts";
 
@@ -25,14 +26,15 @@ export function StateBadge({ campaign }: { campaign: Campaign }) {
 
 export function StartWords({ start: { at, schedule, enters } }: { start: Start }) {
   const [t, v] = [useT(), useVocabulary()];
-  if (at) return t("start.at", { time: v.f.value("timestamp", at) });
+  const zone = zoneOffset(v.f.zone);
+  if (at) return t("start.at", { time: `${v.f.value("timestamp", at)} (${zone})` });
   if (enters) return t("start.enters", { name: segmentName(v, enters) });
   if (!schedule) return t("start.once");
   const { repeat, time, weekday, day } = readSchedule(schedule);
   return t(`start.${repeat === "manual" ? "cron" : repeat}`, {
-    time,
+    time: `${time} (${zone})`,
     day,
-    schedule,
+    schedule: `${schedule} (${zone})`,
     weekday: weekdayName(weekday, localeOf(v.language)),
   });
 }

@@ -1,13 +1,15 @@
-// The form of a new or existing channel. Its settings come from the server's list of kinds.
-import { Autocomplete, Divider, Select, SimpleGrid, TextInput } from "@mantine/core";
+// The form of a new or existing channel. It stays open until the channel passes its test.
+import { Divider, Select, SimpleGrid, Stack, TextInput } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { useWrite } from "@/api";
-import { useTables, useTags } from "@/api/catalog";
+import { write } from "@/api";
+import { useIdentifierTypes, useTables } from "@/api/catalog";
 import {
   type Channel,
   type ChannelKind,
   ChannelService,
 } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
+import { useChannels } from "@/features/deliveries/queries";
 import { useWords } from "@/features/deliveries/words";
 import { Fields } from "@/features/delivery-form/Fields";
 import { splitSecrets } from "@/features/delivery-form/secrets";
@@ -15,88 +17,77 @@ import { FormPanel } from "@/features/settings/FormPanel";
 import { isName, nameFromTitle } from "@/features/tag-builder/names";
 import { AlertFields } from "@/features/tag-health/AlertFields";
 import { useCommon } from "@/i18n";
-import { type ChannelDocument, isComplete } from "./document";
-import { RuleFields } from "./RuleFields";
+import { AddressFields } from "./AddressFields";
+import { ConnectionProblem } from "./ConnectionProblem";
+import { defaultAddress, freeNumber } from "./defaults";
+import { type ChannelDocument, isComplete, isWebhook } from "./document";
+import { BatchInput, RuleFields } from "./RuleFields";
 import { useT } from "./texts";
+import { WebhookFields } from "./WebhookFields";
 
-const ADDRESS_TYPES = ["any", "phone", "email", "service_id", "wecom_contact", "staff"] as const;
+/** The settings that most channels leave as they are. */
+const RARE = /^(endpoint|token_url|timeout_ms|concurrency|idempotent|ehlo_name|partitioner|raw)$/;
 
-interface AddressProps {
-  document: ChannelDocument;
-  set(part: Partial<ChannelDocument>): void;
-  kind: ChannelKind;
-  checked: boolean;
-}
-
-function AddressFields({ document, set, kind, checked }: AddressProps) {
-  const [t, tables, tags] = [useT(), useTables().data?.tables ?? [], useTags().data?.tags ?? []];
-  const columns = tables
-    .filter((table) => table.kind !== "reference")
-    .flatMap(({ name, identifiers, columns }) =>
-      [...identifiers.map(({ column }) => column), ...columns.map((column) => column.name)].map(
-        (column) => `${name}.${column}`,
-      ),
-    );
-  const data = [...new Set([...columns, ...tags.map(({ name }) => name)])];
-  const type = ADDRESS_TYPES.find((each) => each === kind.addressType) ?? "service_id";
-  return (
-    <>
-      <Autocomplete
-        label={t("address")}
-        description={t("address.note", { what: t(`address.${type}`) })}
-        withAsterisk={kind.requiresAddress}
-        placeholder={kind.requiresAddress ? undefined : "OneID"}
-        error={checked && kind.requiresAddress && !document.address && t("required")}
-        data={data}
-        limit={50}
-        value={document.address ?? ""}
-        onChange={(address) => set({ address: address.trim() || undefined })}
-      />
-      {type === "wecom_contact" && (
-        <Autocomplete
-          label={t("staff")}
-          description={t("staff.note")}
-          data={data}
-          limit={50}
-          value={document.staff ?? ""}
-          onChange={(staff) => set({ staff: staff.trim() || undefined })}
-        />
-      )}
-    </>
-  );
-}
+const reveal = (element: HTMLElement | null) => element?.scrollIntoView({ block: "nearest" });
 
 interface Props {
   /** Absent for a new channel. */
   channel?: Channel;
   kinds: readonly ChannelKind[];
-  onSaved(name: string): void;
+  onTested(channel: Channel): void;
   onClose(): void;
 }
 
-export function ChannelPanel({ channel, kinds, onSaved, onClose }: Props) {
+/** What was typed, with the defaults of a new channel for what was not. */
+function useCompleted(typed: ChannelDocument, kind: ChannelKind | undefined): ChannelDocument {
+  const [words, tables, types] = [useWords(), useTables().data, useIdentifierTypes().data];
+  const taken = useChannels().data?.channels.map(({ name }) => name) ?? [];
+  const stem = nameFromTitle(typed.title ?? "") || typed.kind;
+  const number = freeNumber(stem, taken);
+  return {
+    address: kind && defaultAddress(kind, tables?.tables ?? [], types?.types ?? []),
+    ...typed,
+    channel: typed.channel || [stem, number].filter(Boolean).join("_"),
+    title: typed.title || [words.name("kind", typed.kind), number].filter(Boolean).join(" "),
+  };
+}
+
+export function ChannelPanel({ channel, kinds, onTested, onClose }: Props) {
   const [t, common, words] = [useT(), useCommon(), useWords()];
+  const [saved, setSaved] = useState(channel);
   const [typed, setTyped] = useState<ChannelDocument>(
-    channel ? JSON.parse(channel.json) : { channel: "", kind: "" },
+    channel ? JSON.parse(channel.json) : { channel: "", kind: "webhook" },
   );
   const [checked, setChecked] = useState(false);
-  const save = useWrite(ChannelService.method.saveChannel);
+  const kind = kinds.find(({ name }) => name === typed.kind);
+  const completed = useCompleted(typed, kind);
+  const document = saved ? typed : completed;
   const set = (part: Partial<ChannelDocument>) => setTyped({ ...typed, ...part });
-  const document = {
-    ...typed,
-    channel: typed.channel || nameFromTitle(typed.title ?? "") || typed.kind,
-  };
-  const kind = kinds.find(({ name }) => name === document.kind);
   const complete = kind && isComplete(document, kind);
+  const save = useMutation({
+    async mutationFn({ settings: fields }: ChannelKind) {
+      const names = fields.filter(({ secret }) => secret).map(({ name }) => name);
+      const { settings, secrets } = splitSecrets(document.settings ?? {}, names);
+      const json = JSON.stringify({ ...document, settings });
+      const request = { json, secrets, revision: saved?.revision };
+      const stored = (await write(ChannelService.method.saveChannel, request)).channel;
+      // The typed secrets stay in the form, because a corrected URL needs them again.
+      setTyped(document);
+      setSaved(stored);
+      const test = await write(ChannelService.method.testChannel, { name: document.channel });
+      if (stored && !test.problem) onTested(stored);
+      return test;
+    },
+  });
   function submit() {
     setChecked(true);
-    if (!complete) return;
-    const names = kind.settings.filter(({ secret }) => secret).map(({ name }) => name);
-    const { settings, secrets } = splitSecrets(document.settings ?? {}, names);
-    const json = JSON.stringify({ ...document, settings });
-    const request = { json, secrets, revision: channel?.revision };
-    save.mutate(request, { onSuccess: () => onSaved(document.channel) });
+    if (complete) save.mutate(kind);
   }
+  const settings = {
+    value: document.settings ?? {},
+    onChange: (next: ChannelDocument["settings"]) => set({ settings: next }),
+    checked,
+  };
   return (
     <FormPanel
       title={channel ? channel.title || channel.name : t("new")}
@@ -106,57 +97,67 @@ export function ChannelPanel({ channel, kinds, onSaved, onClose }: Props) {
       onSubmit={submit}
       onClose={onClose}
     >
-      <Select
-        label={t("kind")}
-        withAsterisk
-        searchable
-        allowDeselect={false}
-        disabled={Boolean(channel)}
-        error={checked && !kind && t("required")}
-        maxDropdownHeight={400}
-        data={(["send", "sync"] as const).map((mode) => ({
-          group: t(`mode.${mode}`),
-          items: kinds
-            .filter((each) => each.mode === mode)
-            .map(({ name }) => ({ value: name, label: words.name("kind", name) })),
-        }))}
-        value={document.kind || null}
-        onChange={(chosen) =>
-          setTyped({ channel: typed.channel, title: typed.title, kind: chosen ?? "" })
-        }
-      />
+      {save.data?.problem && (
+        <div ref={reveal}>
+          <ConnectionProblem
+            title={t("test.savedButFailed")}
+            problem={save.data.problem}
+            detail={save.data.problemDetail}
+          />
+        </div>
+      )}
+      <SimpleGrid cols={2}>
+        <Select
+          label={t("kind")}
+          withAsterisk
+          searchable
+          allowDeselect={false}
+          disabled={Boolean(saved)}
+          maxDropdownHeight={400}
+          data={(["send", "sync"] as const).map((mode) => ({
+            group: t(`mode.${mode}`),
+            items: kinds
+              .filter((each) => each.mode === mode)
+              .map(({ name }) => ({ value: name, label: words.name("kind", name) })),
+          }))}
+          value={document.kind}
+          onChange={(chosen) =>
+            setTyped({ channel: typed.channel, title: typed.title, kind: chosen ?? typed.kind })
+          }
+        />
+        <TextInput
+          label={common("name")}
+          placeholder={document.title}
+          value={typed.title ?? ""}
+          onChange={({ target }) => set({ title: target.value })}
+        />
+      </SimpleGrid>
       {kind && (
         <>
-          <SimpleGrid cols={2}>
-            <TextInput
-              label={common("name")}
-              value={typed.title ?? ""}
-              onChange={({ target }) => set({ title: target.value })}
-            />
-            <TextInput
-              label={t("id")}
-              disabled={Boolean(channel)}
-              placeholder={document.channel}
-              error={!isName(document.channel) && t("id.rule")}
-              value={typed.channel}
-              onChange={({ target }) => set({ channel: target.value.trim().toLowerCase() })}
-            />
-          </SimpleGrid>
-          <AddressFields {...{ document, set, kind, checked }} />
-          {kind.settings.length > 0 && (
-            <>
-              <Divider label={t("settings")} labelPosition="left" />
-              <Fields
-                fields={kind.settings}
-                value={document.settings}
-                onChange={(settings) => set({ settings })}
-                checked={checked}
-              />
-            </>
+          {isWebhook(kind) ? (
+            <WebhookFields {...settings} />
+          ) : (
+            <Fields {...settings} fields={kind.settings.filter(({ name }) => !RARE.test(name))} />
           )}
+          <AddressFields {...{ document, set, kind, checked }} />
           <Divider label={t("rules")} labelPosition="left" />
           <RuleFields document={document} set={set} sends={kind.mode === "send"} />
-          <AlertFields document={document} set={set} />
+          <details>
+            <summary>{t("more")}</summary>
+            <Stack mt="sm">
+              <TextInput
+                label={t("id")}
+                disabled={Boolean(saved)}
+                placeholder={document.channel}
+                error={!isName(document.channel) && t("id.rule")}
+                value={typed.channel}
+                onChange={({ target }) => set({ channel: target.value.trim().toLowerCase() })}
+              />
+              <Fields {...settings} fields={kind.settings.filter(({ name }) => RARE.test(name))} />
+              <BatchInput document={document} set={set} />
+              <AlertFields document={document} set={set} />
+            </Stack>
+          </details>
         </>
       )}
     </FormPanel>

@@ -12,7 +12,7 @@ import {
 import { Plus, X } from "lucide-react";
 import { SpanInput } from "@/features/delivery-form/SpanInput";
 import { useCommon } from "@/i18n";
-import { useFormat } from "@/i18n/format";
+import { useZoneLabel } from "@/ui/zoneLabel";
 import type { ChannelDocument } from "./document";
 import { useT } from "./texts";
 
@@ -80,7 +80,7 @@ interface Props {
 }
 
 export function RuleFields({ document, set, sends }: Props) {
-  const [t, { zone }] = [useT(), useFormat()];
+  const [t, zone] = [useT(), useZoneLabel()];
   const { quiet_hours: quiet, caps = [], rate = [] } = document;
   return (
     <>
@@ -129,14 +129,20 @@ export function RuleFields({ document, set, sends }: Props) {
           set({ rate: limits.map(({ amount, per }) => ({ people: amount, per })) })
         }
       />
-      <NumberInput
-        {...WHOLE}
-        styles={{ wrapper: { width: 128 } }}
-        label={t("batch")}
-        description={t("batch.note")}
-        value={document.batch_size ?? ""}
-        onChange={(size) => set({ batch_size: Number(size) || undefined })}
-      />
     </>
+  );
+}
+
+export function BatchInput({ document, set }: Omit<Props, "sends">) {
+  const t = useT();
+  return (
+    <NumberInput
+      {...WHOLE}
+      styles={{ wrapper: { width: 128 } }}
+      label={t("batch")}
+      description={t("batch.note")}
+      value={document.batch_size ?? ""}
+      onChange={(size) => set({ batch_size: Number(size) || undefined })}
+    />
   );
 }

@@ -2,46 +2,54 @@
 import { ActionIcon, Badge, Button, Group, Menu, Stack, Text } from "@mantine/core";
 import { Ellipsis, Plug, Plus } from "lucide-react";
 import { useState } from "react";
-import { call, write } from "@/api";
+import { write } from "@/api";
 import { type Channel, ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { useSession } from "@/api/session";
 import { setFragment, useFragment } from "@/app/navigation";
 import { Simulated } from "@/features/deliveries/Badges";
 import { Inbox } from "@/features/deliveries/Inbox";
-import { useChannels, useKinds } from "@/features/deliveries/queries";
+import { useChannel, useChannels, useKinds } from "@/features/deliveries/queries";
 import { useWords } from "@/features/deliveries/words";
+import { SecretsPanel } from "@/features/delivery-form/SecretsPanel";
+import { STORED } from "@/features/delivery-form/secrets";
+import { useT as useFormT } from "@/features/delivery-form/texts";
 import { useCommon } from "@/i18n";
-import { useErrorText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";
-import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Loaded } from "@/ui/Loaded";
+import { notifyError } from "@/ui/notify";
 import { Page } from "@/ui/Page";
 import { Section } from "@/ui/Section";
+import { zoneOffset } from "@/ui/zoneLabel";
+import { useAddressLabels } from "./AddressFields";
 import { ChannelPanel } from "./ChannelPanel";
+import { FailedTestNotice } from "./ConnectionProblem";
 import { ConsentPanel } from "./Consent";
 import type { ChannelDocument } from "./document";
 import { useT } from "./texts";
 
-/** The result of each tested channel: `null` while it runs, and an empty problem if it passed. */
+/** The tests of this visit. The server stores the failures. */
 function useTests() {
-  const errorText = useErrorText();
-  const [results, setResults] = useState(new Map<string, string | null>());
-  const set = (name: string, problem: string | null) =>
-    setResults((all) => new Map(all).set(name, problem));
+  const [states, setStates] = useState(new Map<string, "running" | "passed" | undefined>());
+  const set = (name: string, state?: "running" | "passed") =>
+    setStates((all) => new Map(all).set(name, state));
   async function run(name: string) {
-    set(name, null);
-    set(
-      name,
-      await call(ChannelService.method.testChannel, { name }).then(
-        ({ problem }) => problem,
-        errorText,
-      ),
-    );
+    set(name, "running");
+    const result = await write(ChannelService.method.testChannel, { name }).catch(notifyError);
+    set(name, result && !result.problem ? "passed" : undefined);
   }
-  return { results, run };
+  return { states, set, run };
+}
+
+/** The secret settings that a channel's document declares as `stored`. */
+function useStoredSettings({ name, json }: Channel) {
+  const [words, { kind }] = [useWords(), useChannel(name)];
+  const { settings = {} }: ChannelDocument = JSON.parse(json);
+  return (kind?.settings ?? [])
+    .filter((field) => field.secret && settings[field.name] === STORED)
+    .map((field) => ({ name: field.name, label: words.name("field", field.name) }));
 }
 
 function Rules({ channel }: { channel: Channel }) {
@@ -54,7 +62,7 @@ function Rules({ channel }: { channel: Channel }) {
   }: ChannelDocument = JSON.parse(channel.json);
   const rules = [
     require_opt_in && t("optIn"),
-    quiet_hours && t("quiet.words", quiet_hours),
+    quiet_hours && t("quiet.words", { ...quiet_hours, zone: zoneOffset(f.zone) }),
     ...caps.map(({ messages, per }) => t("caps.words", { count: messages, span: words.span(per) })),
     ...rate.map(({ people, per }) =>
       t("rate.words", { amount: f.number(people), span: words.span(per) }),
@@ -71,19 +79,18 @@ interface ActionProps {
 
 function Actions({ channel, tests, onEdit }: ActionProps) {
   const [t, common, { can, scope }] = [useT(), useCommon(), useSession()];
-  const { name, simulated, origin } = channel;
+  const { name, simulated, origin, json, revision, failedTest } = channel;
+  const [form, stored] = [useFormT(), useStoredSettings(channel)];
+  const [entering, setEntering] = useState(false);
   const [deleting, setDeleting] = useState(false);
   const title = channel.title || name;
   const small = { variant: "subtle", size: "compact-sm" };
-  const problem = tests.results.get(name);
+  const state = tests.states.get(name);
   return (
     <Group gap={4} justify="flex-end" wrap="nowrap">
       <span role="status">
-        {typeof problem === "string" && (
-          <Badge color={problem ? "red" : "green"}>
-            {t(problem ? "test.failed" : "test.passed")}
-          </Badge>
-        )}
+        {failedTest && <Badge color="red">{t("test.failed")}</Badge>}
+        {!failedTest && state === "passed" && <Badge color="green">{t("test.passed")}</Badge>}
       </span>
       {simulated && can("lookup") && (
         <Button {...small} onClick={() => setFragment({ inbox: name })}>
@@ -97,7 +104,7 @@ function Actions({ channel, tests, onEdit }: ActionProps) {
       )}
       {can("manage_channels") && (
         <>
-          <Button {...small} loading={problem === null} onClick={() => tests.run(name)}>
+          <Button {...small} loading={state === "running"} onClick={() => tests.run(name)}>
             {t("test")}
           </Button>
           <Menu>
@@ -108,6 +115,9 @@ function Actions({ channel, tests, onEdit }: ActionProps) {
             </Menu.Target>
             <Menu.Dropdown>
               {origin === "repository" && <Menu.Label>{t("repository")}</Menu.Label>}
+              {origin === "repository" && stored.length > 0 && (
+                <Menu.Item onClick={() => setEntering(true)}>{form("secrets.enter")}</Menu.Item>
+              )}
               <Menu.Item disabled={origin === "repository"} onClick={onEdit}>
                 {common("edit")}
               </Menu.Item>
@@ -121,6 +131,17 @@ function Actions({ channel, tests, onEdit }: ActionProps) {
             </Menu.Dropdown>
           </Menu>
         </>
+      )}
+      {entering && (
+        <SecretsPanel
+          title={title}
+          fields={stored}
+          onClose={() => setEntering(false)}
+          onSave={async (secrets) => {
+            await write(ChannelService.method.saveChannel, { json, revision, secrets });
+            void tests.run(name);
+          }}
+        />
       )}
       {deleting && (
         <ConfirmDialog
@@ -144,6 +165,7 @@ export default function Screen() {
   // The form keeps the revision that it was opened with, so that a concurrent change is a conflict.
   const [editing, setEditing] = useState<{ channel?: Channel }>();
   const [consentName, setConsentName] = useFragment("consent");
+  const addresses = useAddressLabels();
   const all = query.data?.channels ?? [];
   const consenting = all.find(({ name }) => name === consentName);
   const columns: Column<Channel>[] = [
@@ -161,7 +183,10 @@ export default function Screen() {
     {
       key: "address",
       header: t("address"),
-      cell: ({ json }) => <Text c="dimmed">{JSON.parse(json).address ?? "OneID"}</Text>,
+      cell: ({ json }) => {
+        const { address = "OneID" }: ChannelDocument = JSON.parse(json);
+        return <Text c="dimmed">{addresses.get(address) ?? address}</Text>;
+      },
     },
     { key: "rules", header: t("rules"), cell: (channel) => <Rules channel={channel} /> },
     {
@@ -185,17 +210,9 @@ export default function Screen() {
   return (
     <Page title={t("title")} readPoint={false} actions={create}>
       <Stack>
-        {all.map(({ name, title }) => {
-          const problem = tests.results.get(name);
-          return (
-            problem && (
-              <ErrorNotice
-                key={name}
-                error={t("test.problem", { title: title || name, problem })}
-              />
-            )
-          );
-        })}
+        {all.map((channel) => (
+          <FailedTestNotice key={channel.name} channel={channel} />
+        ))}
         <Section flush>
           <Loaded query={query}>
             {({ channels }) => (
@@ -215,9 +232,9 @@ export default function Screen() {
           channel={editing.channel}
           kinds={kinds}
           onClose={() => setEditing(undefined)}
-          onSaved={(name) => {
+          onTested={({ name }) => {
             setEditing(undefined);
-            void tests.run(name);
+            tests.set(name, "passed");
           }}
         />
       )}

@@ -4,6 +4,7 @@ import { useState } from "react";
 import { useRpc } from "@/api";
 import { ClusterService, type StatusResponse } from "@/api/gen/tagma/cluster/v1/cluster_service_pb";
 import { useSession } from "@/api/session";
+import { TimezoneNotice } from "@/features/timezone/TimezoneNotice";
 import { useFormat } from "@/i18n/format";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Loaded } from "@/ui/Loaded";
@@ -53,6 +54,7 @@ export default function Screen() {
           error={isStale ? t("stale", when(atMs)) : status.leader === 0n && noLeader.join(" ")}
         />
         <Summary status={status} />
+        <TimezoneNotice />
         <Coordinators status={status} />
         <Workers status={status} />
         <Shards status={status} />

@@ -17,6 +17,7 @@ import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { SidePanel } from "@/ui/SidePanel";
+import { useZoneLabel } from "@/ui/zoneLabel";
 import { SecretInput } from "../delivery-form/SecretInput";
 import { splitSecrets } from "../delivery-form/secrets";
 import { isName } from "../sources/mapping";
@@ -97,6 +98,7 @@ export function ConnectorEditor({ saved, onClose, onSaved }: Props) {
   const [draft, setDraft] = useState<ConnectorDocument>(() =>
     saved ? JSON.parse(saved.json) : { connector: "", table: "", schedule: "*/5 * * * *" },
   );
+  const zone = useZoneLabel(draft.timezone);
   const document = isName(draft.connector) && completed(draft, kind);
   const input = (setting: Setting) => (
     <SettingInput
@@ -156,7 +158,7 @@ export function ConnectorEditor({ saved, onClose, onSaved }: Props) {
           <TextInput
             required
             label={t("schedule")}
-            description={t("scheduleHint")}
+            description={t("scheduleHint", { zone })}
             value={draft.schedule ?? ""}
             onChange={({ target }) => setDraft({ ...draft, schedule: target.value })}
           />

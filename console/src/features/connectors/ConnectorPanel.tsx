@@ -1,17 +1,25 @@
 // One connector: its state, position and last error, and what can be done with it.
+
 import { Alert, Badge, Button, Group, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { useWrite, write } from "@/api";
 import { type Connector, ConnectorService } from "@/api/gen/tagma/ingest/v1/connector_service_pb";
 import { useSession } from "@/api/session";
 import { useCommon } from "@/i18n";
+import { useWarningTexts } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
 import { CodeBlock } from "@/ui/CodeBlock";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Facts } from "@/ui/Facts";
 import { SidePanel } from "@/ui/SidePanel";
+import { zoneOffset } from "@/ui/zoneLabel";
+import { ConnectionProblem } from "../channels/ConnectionProblem";
+import { SecretsPanel } from "../delivery-form/SecretsPanel";
+import { STORED } from "../delivery-form/secrets";
+import { useT as useFormT } from "../delivery-form/texts";
 import { TableLink } from "../sources/TableLink";
+import { type ConnectorDocument, kindOf, secretKeys } from "./settings";
 import { useT } from "./texts";
 
 const STATES = [
@@ -39,7 +47,24 @@ export function ConnectorPanel({ connector, onEdit, onClose }: Props) {
   const [t, common, f, { can }] = [useT(), useCommon(), useFormat(), useSession()];
   const control = useWrite(ConnectorService.method.controlConnector);
   const [deleting, setDeleting] = useState(false);
-  const { name, state, lastError } = connector;
+  const [form, [entering, setEntering]] = [useFormT(), useState(false)];
+  const { name, state, lastError, json, revision } = connector;
+  const warnings = useWarningTexts()(connector);
+  const time = (unixUs?: bigint) => f.time(unixUs) + (unixUs ? ` ${zoneOffset(f.zone)}` : "");
+  const [kind, document] = [kindOf(connector.kind), JSON.parse(json) as ConnectorDocument];
+  const stored = secretKeys(kind).filter((key) => document[kind]?.[key] === STORED);
+  if (entering) {
+    return (
+      <SecretsPanel
+        title={name}
+        fields={stored.map((key) => ({ name: key, label: t(`key.${key}`) }))}
+        onClose={() => setEntering(false)}
+        onSave={(secrets) =>
+          write(ConnectorService.method.saveConnector, { json, revision, secrets })
+        }
+      />
+    );
+  }
   const actions = state === "paused" ? (["resume"] as const) : (["pause", "run"] as const);
   const footer = (
     <Group gap="xs">
@@ -52,6 +77,11 @@ export function ConnectorPanel({ connector, onEdit, onClose }: Props) {
             {common("edit")}
           </Button>
         </>
+      )}
+      {can("manage_connectors") && connector.fromRepository && stored.length > 0 && (
+        <Button variant="default" onClick={() => setEntering(true)}>
+          {form("secrets.enter")}
+        </Button>
       )}
       {connector.kind === "database" && state !== "paused" && (
         <Button
@@ -79,17 +109,17 @@ export function ConnectorPanel({ connector, onEdit, onClose }: Props) {
       <Stack>
         <ErrorNotice error={control.error} />
         {lastError && (
-          <Alert
+          <ConnectionProblem
             color={isFailing(connector) ? "red" : "gray"}
-            title={t("lastError", { time: f.time(connector.lastErrorUnixUs) })}
-          >
-            {lastError}
-          </Alert>
+            title={t("lastError", { time: time(connector.lastErrorUnixUs) })}
+            problem={lastError}
+            detail={connector.lastErrorDetail}
+          />
         )}
-        {connector.warnings.length > 0 && (
+        {warnings.length > 0 && (
           <Alert color="yellow" title={t("warnings")}>
             <Stack gap="xs">
-              {connector.warnings.map((warning) => (
+              {warnings.map((warning) => (
                 <Text key={warning} size="sm">
                   {warning}
                 </Text>
@@ -107,11 +137,11 @@ export function ConnectorPanel({ connector, onEdit, onClose }: Props) {
             { label: t("position"), value: connector.position },
             { label: t("lag"), value: f.duration(connector.lagMs) },
             { label: t("backlog"), value: f.number(connector.backlog) },
-            { label: t("nextRun"), value: f.time(connector.nextRunUnixUs) },
-            { label: t("compared"), value: f.time(connector.comparedUnixUs) },
+            { label: t("nextRun"), value: time(connector.nextRunUnixUs) },
+            { label: t("compared"), value: time(connector.comparedUnixUs) },
           ]}
         />
-        <CodeBlock>{JSON.stringify(JSON.parse(connector.json), null, 2)}</CodeBlock>
+        <CodeBlock>{JSON.stringify(document, null, 2)}</CodeBlock>
         {connector.fromRepository && <Text c="dimmed">{t("repository")}</Text>}
       </Stack>
       <ConfirmDialog

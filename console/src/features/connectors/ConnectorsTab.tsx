@@ -7,6 +7,7 @@ import { type Connector, ConnectorService } from "@/api/gen/tagma/ingest/v1/conn
 import { useSession } from "@/api/session";
 import { useFragment } from "@/app/navigation";
 import { useCommon } from "@/i18n";
+import { useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";
@@ -26,6 +27,7 @@ export function ConnectorsTab() {
   const [name, setName] = useFragment("connector");
   // Keeps the revision that the editor was opened with, so that a concurrent change is noticed.
   const [editing, setEditing] = useState<{ saved?: Connector }>();
+  const messageText = useMessageText();
   const opened = query.data?.connectors.find((one) => one.name === name);
   const figure = (key: "rows" | "rejected" | "backlog"): Column<Connector> => ({
     key,
@@ -65,7 +67,10 @@ export function ConnectorsTab() {
     {
       key: "error",
       header: t("error"),
-      cell: (one) => isFailing(one) && <span title={one.lastError}>{one.lastError}</span>,
+      cell: (one) => {
+        const text = isFailing(one) && messageText(one.lastError, one.lastErrorDetail);
+        return text && <span title={text}>{text}</span>;
+      },
     },
   ];
   const create = can("manage_connectors") && (

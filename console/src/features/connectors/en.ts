@@ -36,7 +36,7 @@ export const en = {
   deleteHint: "Its rows and its position are kept.",
   advanced: "More settings",
   schedule: "Schedule (cron)",
-  scheduleHint: "*/5 * * * * is every five minutes, and 0 3 * * * is daily at 03:00.",
+  scheduleHint: "*/5 * * * * is every five minutes, and 0 3 * * * is daily at 03:00 ({{zone}}).",
   nameRule: "Use letters, digits and _, and do not start with a digit.",
   "key.url": "URL",
   "key.password": "Password",

@@ -39,7 +39,7 @@ export const zh: Translation<typeof en> = {
   deleteHint: "已写入的数据和同步位置都会保留。",
   advanced: "更多设置",
   schedule: "同步计划（cron）",
-  scheduleHint: "*/5 * * * * 表示每 5 分钟，0 3 * * * 表示每天 03:00。",
+  scheduleHint: "*/5 * * * * 表示每 5 分钟，0 3 * * * 表示每天 03:00（{{zone}}）。",
   nameRule: "只能使用文字、数字和下划线，且不能以数字开头。",
   "key.url": "地址",
   "key.password": "密码",

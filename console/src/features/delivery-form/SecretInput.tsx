@@ -7,9 +7,11 @@ import { useT } from "./texts";
 interface Props extends Omit<TextInputProps, "value" | "onChange"> {
   value: string;
   onChange(value: string): void;
+  /** The text is always the secret itself, never a reference. */
+  literal?: boolean;
 }
 
-export function SecretInput({ value, onChange, description, ...rest }: Props) {
+export function SecretInput({ value, onChange, description, literal, ...rest }: Props) {
   const t = useT();
   // An empty field keeps the stored secret, until the user removes it.
   const [hasStored, setHasStored] = useState(value === STORED);
@@ -26,10 +28,10 @@ export function SecretInput({ value, onChange, description, ...rest }: Props) {
   return (
     <TextInput
       {...rest}
-      type={text !== STORED && isReference(text) ? "text" : "password"}
+      type={!literal && text !== STORED && isReference(text) ? "text" : "password"}
       autoComplete="new-password"
       spellCheck={false}
-      description={[description, t("secret")].filter(Boolean).join(". ")}
+      description={[description, !literal && t("secret")].filter(Boolean).join(". ")}
       placeholder={hasStored ? t("secret.stored") : undefined}
       rightSection={hasStored && <CloseButton aria-label={t("secret.remove")} onClick={remove} />}
       rightSectionPointerEvents="all"

@@ -16,6 +16,9 @@ export const en = {
   "pair.value": "Value",
   "pair.add": "Add a value",
   secret: "Stored encrypted, and never shown again. Or enter env:NAME or file:/PATH.",
+  "secrets.enter": "Enter secrets",
+  "secrets.note":
+    "They are stored encrypted, and never shown again. An empty field changes nothing.",
   "secret.stored": "Stored. Enter it again if you change the server.",
   "secret.remove": "Remove the stored value",
   layer: "Layer tag",
@@ -42,7 +45,7 @@ export const en = {
   preview: "Preview",
   "preview.incomplete": "Write the message to see it as a real person would.",
   "preview.nobody": "No one is in the audience.",
-  "preview.for": "For person {{oneid}}",
+  "preview.for": "For {{name}}",
   "preview.skipped": "This person would be skipped: {{reason}}",
   "preview.variant": "Variant to preview",
   "preview.own": "The person’s own",

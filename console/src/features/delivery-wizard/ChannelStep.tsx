@@ -1,10 +1,8 @@
 // The first step: one click chooses the channel.
-import { Button, Group, SimpleGrid, Stack, Text, UnstyledButton } from "@mantine/core";
-import { Plug } from "lucide-react";
+import { Badge, Button, Group, SimpleGrid, Stack, Text, UnstyledButton } from "@mantine/core";
+import { Plug, Plus } from "lucide-react";
 import type { Channel } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { useSession } from "@/api/session";
-import { Link } from "@/app/navigation";
-import { paths } from "@/app/paths";
 import { Simulated } from "@/features/deliveries/Badges";
 import { useWords } from "@/features/deliveries/words";
 import { Empty } from "@/ui/Empty";
@@ -15,22 +13,36 @@ interface Props {
   channels: readonly Channel[];
   chosen: string;
   onChoose(channel: Channel): void;
+  onConnect(): void;
 }
 
-export function ChannelStep({ channels, chosen, onChoose }: Props) {
-  const [t, words, { can }] = [useT(), useWords(), useSession()];
-  if (channels.length === 0) {
-    const connect = (
-      <Button variant="default" component={Link} to={paths.channels()}>
-        {t("channel.connect")}
-      </Button>
-    );
-    return can("manage_channels") ? (
-      <Empty icon={Plug} title={t("channel.none")} action={connect} />
-    ) : (
-      <Empty icon={Plug} title={t("channel.none")} description={t("channel.askAdmin")} />
-    );
+export function ChannelStep(props: Props) {
+  const [t, { can }] = [useT(), useSession()];
+  const isFirst = props.channels.length === 0;
+  const connect = can("manage_channels") && (
+    <Button
+      variant={isFirst ? "filled" : "default"}
+      mr={isFirst ? undefined : "auto"}
+      leftSection={<Plus size={16} />}
+      onClick={props.onConnect}
+    >
+      {t("channel.connect")}
+    </Button>
+  );
+  if (isFirst) {
+    const description = t(connect ? "channel.what" : "channel.askAdmin");
+    return <Empty icon={Plug} title={t("channel.none")} {...{ description }} action={connect} />;
   }
+  return (
+    <>
+      <ChannelCards {...props} />
+      {connect}
+    </>
+  );
+}
+
+function ChannelCards({ channels, chosen, onChoose }: Props) {
+  const [t, words] = [useT(), useWords()];
   return (["send", "sync"] as const).map((mode) => {
     const offered = channels.filter((channel) => channel.mode === mode);
     if (offered.length === 0) return null;
@@ -48,6 +60,7 @@ export function ChannelStep({ channels, chosen, onChoose }: Props) {
               <Group component="span" gap="xs" fw={600}>
                 {channel.title || channel.name}
                 <Simulated if={channel.simulated} />
+                {channel.failedTest && <Badge color="red">{t("channel.failed")}</Badge>}
               </Group>
               <Text span size="xs" c="dimmed">
                 {words.name("kind", channel.kind)}

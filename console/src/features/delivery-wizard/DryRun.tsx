@@ -7,6 +7,7 @@ import { useFormat } from "@/i18n/format";
 import { DataTable } from "@/ui/DataTable";
 import { PeopleCount } from "@/ui/PeopleCount";
 import { Section } from "@/ui/Section";
+import { zoneOffset } from "@/ui/zoneLabel";
 import { useT } from "./texts";
 
 interface Props {
@@ -40,7 +41,7 @@ export function DryRun({ plan, audience, mode }: Props) {
         </Text>
         {plan.endsUnixUs !== undefined && plan.recipients > 0n && (
           <Text c="dimmed" title={f.zone}>
-            {t("ends", { time: f.time(plan.endsUnixUs) })}
+            {t("ends", { time: `${f.time(plan.endsUnixUs)} ${zoneOffset(f.zone)}` })}
           </Text>
         )}
       </Group>

@@ -7,6 +7,8 @@ import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { textOf } from "@/api/people";
 import { useFragment, useFragmentValue, usePeopleInUrl } from "@/app/navigation";
 import { paths } from "@/app/paths";
+import { ChannelPanel } from "@/features/channels/ChannelPanel";
+import { FailedTestNotice } from "@/features/channels/ConnectionProblem";
 import { Simulated } from "@/features/deliveries/Badges";
 import classes from "@/features/deliveries/Deliveries.module.css";
 import { useChannel, useChannels, useKinds } from "@/features/deliveries/queries";
@@ -23,6 +25,7 @@ import { LayerInput, MessageEditor } from "@/features/delivery-form/MessageEdito
 import { Preview } from "@/features/delivery-form/Preview";
 import { SpanInput } from "@/features/delivery-form/SpanInput";
 import { useDraft } from "@/features/delivery-form/useDraft";
+import { StaleTags } from "@/features/tags/StaleTags";
 import { useCommon } from "@/i18n";
 import { Loaded } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
@@ -125,14 +128,20 @@ interface Props {
   kinds: readonly ChannelKind[];
 }
 
-function Wizard({ initial, channels, kinds }: Props) {
+function Wizard({ initial, channels: listed, kinds }: Props) {
   const [t, common] = [useT(), useCommon()];
+  const [connecting, setConnecting] = useState(false);
+  // A channel that was just connected is used before the list has it.
+  const [added, setAdded] = useState<Channel>();
+  const isListed = !added || listed.some(({ name }) => name === added.name);
+  const channels = isListed ? listed : [...listed, added];
   const [spec, setSpec] = useDraft(initial, isDelivery);
   const [asked, setAsked] = useFragment("step", "channel");
   const [checked, setChecked] = useState(false);
   const set = (part: Partial<DeliverySpec>) => setSpec({ ...spec, ...part });
   const kindOf = (channel?: Channel) => kinds.find(({ name }) => name === channel?.kind);
-  const kind = kindOf(channels.find(({ name }) => name === spec.channel));
+  const chosen = channels.find(({ name }) => name === spec.channel);
+  const kind = kindOf(chosen);
   const mode = kind?.mode === "sync" ? "sync" : "send";
   const steps: readonly (typeof STEPS)[typeof mode][number][] = STEPS[mode];
   const done = {
@@ -174,8 +183,17 @@ function Wizard({ initial, channels, kinds }: Props) {
           {/* An edit that completes a step must not move on to a later one that was open before. */}
           <Stack onFocus={() => setAsked(step)}>
             {step === "channel" && (
-              <ChannelStep channels={channels} chosen={spec.channel} onChoose={choose} />
+              <ChannelStep
+                channels={channels}
+                chosen={spec.channel}
+                onChoose={choose}
+                onConnect={() => setConnecting(true)}
+              />
             )}
+            {spec.audience && (
+              <StaleTags people={{ expr: spec.audience }} sending={mode === "send"} />
+            )}
+            {step !== "channel" && <FailedTestNotice channel={chosen} />}
             {step === "content" && (
               <>
                 <LayerInput
@@ -206,6 +224,17 @@ function Wizard({ initial, channels, kinds }: Props) {
         </Section>
         <Aside {...{ spec, set, checked }} />
       </div>
+      {connecting && (
+        <ChannelPanel
+          kinds={kinds}
+          onClose={() => setConnecting(false)}
+          onTested={(channel) => {
+            setConnecting(false);
+            setAdded(channel);
+            choose(channel);
+          }}
+        />
+      )}
     </Box>
   );
 }

@@ -11,6 +11,8 @@ export const en = {
   "mode.sync": "Keep an outside set in sync",
   "channel.none": "No channel is connected",
   "channel.connect": "Connect a channel",
+  "channel.what": "Connect SMS, WeCom, e-mail or your own system, and continue here.",
+  "channel.failed": "Test failed",
   "channel.askAdmin": "Ask an administrator to connect one.",
   audience: "Audience",
   "audience.none": "Not chosen",

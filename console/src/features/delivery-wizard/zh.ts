@@ -14,6 +14,8 @@ export const zh: Translation<typeof en> = {
   "mode.sync": "同步人群包",
   "channel.none": "还没有接入渠道",
   "channel.connect": "接入渠道",
+  "channel.what": "接入短信、企业微信、邮件或自有系统后，即可在这里继续。",
+  "channel.failed": "测试未通过",
   "channel.askAdmin": "请联系管理员接入。",
   audience: "目标人群",
   "audience.none": "未选择",

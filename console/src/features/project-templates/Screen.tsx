@@ -1,9 +1,21 @@
-// The templates of `tagma init`: choose one, read its files, and install it in an empty cluster.
-import { Button, Checkbox, Group, Radio, Select, SimpleGrid, Stack, Text } from "@mantine/core";
+// The templates of `tagma init`: choose one, read its files, and install it with its own tables
+// or over those of the user.
+import {
+  Button,
+  Checkbox,
+  Group,
+  Radio,
+  SegmentedControl,
+  Select,
+  SimpleGrid,
+  Stack,
+  Text,
+} from "@mantine/core";
 import { useSessionStorage } from "@mantine/hooks";
 import { useState } from "react";
 import { useRpc } from "@/api";
 import { useTables } from "@/api/catalog";
+import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { ProjectService } from "@/api/gen/tagma/catalog/v1/project_service_pb";
 import { useSession } from "@/api/session";
 import { Link, useFragment } from "@/app/navigation";
@@ -14,13 +26,18 @@ import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Loaded } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
 import { Section } from "@/ui/Section";
+import { TimezoneNotice } from "../timezone/TimezoneNotice";
 import { useInstall } from "./install";
+import { Mapping } from "./Mapping";
 import { useT } from "./texts";
 
 const TEMPLATES = ["clinic", "beauty", "retail", "health"] as const;
 
+/** Built-in tables, such as that of delivery outcomes, have no identifiers. */
+const isOwn = ({ kind, identifiers }: Table) => kind === "reference" || identifiers.length > 0;
+
 export default function Screen() {
-  const t = useT();
+  const [t, tables] = [useT(), useTables()];
   const [chosen, setChosen] = useFragment("template");
   const template = TEMPLATES.find((name) => name === chosen) ?? "clinic";
   return (
@@ -35,35 +52,80 @@ export default function Screen() {
             ))}
           </SimpleGrid>
         </Radio.Group>
-        <Section title={t("install")} description={t("install.note")}>
-          <Stack gap="sm" align="flex-start">
-            <Installer template={template} />
-          </Stack>
-        </Section>
+        <TimezoneNotice withUpload />
+        <Loaded query={tables}>
+          {({ tables }) => (
+            <Installation key={template} template={template} hasTables={tables.some(isOwn)} />
+          )}
+        </Loaded>
         <Files template={template} />
       </Stack>
     </Page>
   );
 }
 
-function Installer({ template }: { template: string }) {
-  const [t, { can }, tables] = [useT(), useSession(), useTables()];
-  const [withSamples, setWithSamples] = useState(true);
-  // Not in the URL: a link must not unlock an installation in a cluster that has data.
-  const [unfinished, setUnfinished] = useSessionStorage({
-    key: "tagma.template",
-    defaultValue: "",
+interface Unfinished {
+  template: string;
+  /** Whether the cluster had no tables when the installation began. */
+  wasEmpty: boolean;
+}
+
+/** Not in the URL: a link must not unlock sample data in a cluster that has real data. */
+const useUnfinished = () =>
+  useSessionStorage<Unfinished | null>({
+    key: "tagma.installation",
+    defaultValue: null,
+    getInitialValueInEffect: false,
   });
+
+const MODES = ["mapped", "own"] as const;
+
+function Installation({ template, hasTables }: { template: string; hasTables: boolean }) {
+  const [t, [unfinished]] = [useT(), useUnfinished()];
+  const resumed = unfinished?.template === template ? unfinished : undefined;
+  // An installation creates tables, which must not change the screen while it runs.
+  const [wasEmpty] = useState(resumed?.wasEmpty ?? !hasTables);
+  const [mode, setMode] = useState<(typeof MODES)[number]>(wasEmpty || resumed ? "own" : "mapped");
+  return (
+    <Stack gap="md">
+      {!wasEmpty && (
+        <SegmentedControl
+          mr="auto"
+          aria-label={t("mode")}
+          data={MODES.map((value) => ({ value, label: t(`mode.${value}`) }))}
+          value={mode}
+          onChange={setMode}
+        />
+      )}
+      {mode === "mapped" ? (
+        <Mapping template={template} />
+      ) : (
+        <Section title={t("install")} description={t("install.note")}>
+          <Stack gap="sm" align="flex-start">
+            <Installer template={template} wasEmpty={wasEmpty} />
+          </Stack>
+        </Section>
+      )}
+    </Stack>
+  );
+}
+
+function Installer({ template, wasEmpty }: Unfinished) {
+  const [t, { can }] = [useT(), useSession()];
+  const project = useRpc(ProjectService.method.getProject, { template });
+  const [withSamples, setWithSamples] = useState(wasEmpty);
+  const [unfinished, setUnfinished] = useUnfinished();
   const { install, step } = useInstall();
+  const isResumed = unfinished?.template === template;
   const withCampaigns = can("manage_channels") && can("deliver");
   function start() {
-    setUnfinished(template);
+    setUnfinished({ template, wasEmpty });
     install.mutateAsync({ template, withSamples, withCampaigns }).then(
-      () => setUnfinished(""),
+      () => setUnfinished(null),
       () => undefined,
     );
   }
-  if (install.isSuccess && install.variables.template === template) {
+  if (install.isSuccess) {
     return (
       <Group gap="sm">
         <Text role="status">{t("done")}</Text>
@@ -78,29 +140,28 @@ function Installer({ template }: { template: string }) {
       </Group>
     );
   }
-  if (!tables.data) return <ErrorNotice error={tables.error} onRetry={tables.refetch} />;
-  if (tables.data.tables.length > 0 && unfinished !== template && !install.isPending) {
-    return (
-      <>
-        <Text>{t("notEmpty")}</Text>
-        <CodeBlock>{`tagma init --template ${template}`}</CodeBlock>
-      </>
-    );
-  }
+  if (!project.data) return <ErrorNotice error={project.error} onRetry={project.refetch} />;
+  const conflicts = project.data.conflicts.map((one) => one.replace(/^\w+ /, ""));
+  if (conflicts.length > 0 && !isResumed && !install.isPending)
+    return <Text>{t("conflicts", { count: conflicts.length, name: conflicts[0] })}</Text>;
   if (!can("define") || !can("load")) return <Text>{t("denied")}</Text>;
   return (
     <>
-      <Checkbox
-        label={t("samples")}
-        checked={withSamples}
-        disabled={install.isPending}
-        onChange={() => setWithSamples(!withSamples)}
-      />
+      {wasEmpty ? (
+        <Checkbox
+          label={t("samples")}
+          checked={withSamples}
+          disabled={install.isPending}
+          onChange={() => setWithSamples(!withSamples)}
+        />
+      ) : (
+        <Text>{t("beside")}</Text>
+      )}
       {!withCampaigns && <Text c="dimmed">{t("noCampaigns")}</Text>}
       <ErrorNotice error={install.error} />
       <Group gap="sm">
         <Button loading={install.isPending} onClick={start}>
-          {t(unfinished === template && !install.isPending ? "resume" : "install")}
+          {t(isResumed && !install.isPending ? "resume" : "install")}
         </Button>
         <Text role="status" c="dimmed">
           {install.isPending && step}

@@ -3,11 +3,19 @@ import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { call, refresh, write } from "@/api";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
-import { ProjectService, type SampleFile } from "@/api/gen/tagma/catalog/v1/project_service_pb";
+import {
+  type MappedDocument,
+  ProjectService,
+  type SampleFile,
+} from "@/api/gen/tagma/catalog/v1/project_service_pb";
+import { CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
+import { ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { UploadService, UploadState } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { TagService } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { discard, sendFile } from "@/features/sources/sendFile";
+import { acceptProposedZone } from "@/features/timezone/TimezoneNotice";
 import { useErrorText } from "@/i18n/errors";
+import { useFormat } from "@/i18n/format";
 import { useT } from "./texts";
 
 const WAIT_MS = 5000;
@@ -44,8 +52,11 @@ export function useInstall() {
     setStep(t("step.define"));
     const project = await call(ProjectService.method.getProject, { template, withSamples });
     const { tables } = await call(CatalogService.method.listTables, {});
-    if (tables.length === 0)
-      await write(CatalogService.method.apply, { files: project.definitions });
+    if (project.conflicts.length === 0) {
+      await acceptProposedZone();
+      const files = project.definitions;
+      await write(CatalogService.method.apply, { files, keepIdentifierTypes: true });
+    }
     for (const sample of project.samples) {
       const { table } = sample;
       if (tables.some(({ name, rows }) => name === table && rows > 0n)) continue;
@@ -63,4 +74,27 @@ export function useInstall() {
     if (withCampaigns) await write(CatalogService.method.apply, { files: project.campaigns });
   }
   return { install: useMutation({ mutationFn }), step };
+}
+
+/** Saves mapped documents as the console's own, and returns a warning for each tag that failed. */
+export function useMappedInstall() {
+  const [t, f] = [useT(), useFormat()];
+  async function mutationFn(documents: readonly MappedDocument[]): Promise<string[]> {
+    const of = (...kinds: string[]) => documents.filter(({ kind }) => kinds.includes(kind));
+    async function apply(...kinds: string[]) {
+      const edits = of(...kinds).map(({ json }) => ({ json }));
+      if (edits.length > 0) await write(CatalogService.method.apply, { edits });
+    }
+    await apply("tag", "segment", "template");
+    const names = of("tag").map(({ name }) => name);
+    const failures = names.length ? (await write(TagService.method.run, { names })).failures : [];
+    for (const { json } of of("channel")) await write(ChannelService.method.saveChannel, { json });
+    for (const { json } of of("campaign"))
+      await write(CampaignService.method.saveCampaign, { json });
+    // A dashboard can show campaigns.
+    await apply("view");
+    const failed = of("tag").filter(({ name }) => failures.some(({ tag }) => tag === name));
+    return failed.map((tag) => t("failed.tag", { tag: f.name(tag) }));
+  }
+  return useMutation({ mutationFn });
 }

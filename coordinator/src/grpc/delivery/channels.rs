@@ -3,9 +3,9 @@
 use std::future::{Ready, ready};
 
 use tagma_channels::{AddressType, FieldInfo, FieldType, KindInfo, Mode, Secret, SecretValues};
-use tagma_core::{OneId, catalog::Origin};
+use tagma_core::{Message, OneId, access::Permission, catalog::Origin};
 use tagma_delivery::{ChannelView, Consent, channel::with_stored_settings};
-use tagma_proto::pb::delivery::v1 as pb;
+use tagma_proto::{message_detail, pb::delivery::v1 as pb};
 
 use super::leader::person;
 use crate::{
@@ -27,8 +27,23 @@ pub(super) async fn list_channels(
 ) -> Result<pb::ListChannelsResponse> {
     let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
-    let channels = engine.list_channels()?.into_iter();
-    let channels = channels.map(|one| channel(access.redacted(one))).collect();
+    let mut channels = Vec::new();
+    for view in engine.list_channels()? {
+        let failed_test = engine.failed_test(&view)?.map(|mut failed| {
+            if !context.caller.allows(Permission::ManageChannels) {
+                failed.problem = Message::default();
+            }
+            pb::FailedTest {
+                tested_unix_us: failed.time,
+                problem_detail: message_detail(&failed.problem),
+                problem: failed.problem.text,
+            }
+        });
+        channels.push(pb::Channel {
+            failed_test,
+            ..channel(access.redacted(view))
+        });
+    }
     Ok(pb::ListChannelsResponse { channels })
 }
 
@@ -71,7 +86,10 @@ pub(super) async fn test_channel(
         .test_channel(&request.name)
         .await?
         .unwrap_or_default();
-    Ok(pb::TestChannelResponse { problem })
+    Ok(pb::TestChannelResponse {
+        problem_detail: message_detail(&problem),
+        problem: problem.text,
+    })
 }
 
 pub(super) async fn set_consent(
@@ -80,8 +98,7 @@ pub(super) async fn set_consent(
 ) -> Result<pb::SetConsentResponse> {
     let engine = LeaderEngine::get(context).await?;
     let consent: Option<Consent> = if request.status == "lift_suppression" {
-        let permission = tagma_core::access::Permission::ManageChannels;
-        context.caller.require(permission)?;
+        context.caller.require(Permission::ManageChannels)?;
         None
     } else {
         Some(request.status.parse()?)
@@ -193,6 +210,7 @@ fn channel(view: ChannelView) -> pb::Channel {
         revision: view.revision.0,
         origin: origin.name().to_owned(),
         simulated: view.simulated,
+        failed_test: None,
     }
 }
 

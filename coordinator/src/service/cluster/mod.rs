@@ -7,3 +7,4 @@ pub(super) mod forward;
 pub(super) mod registry;
 mod scale;
 pub(super) mod status;
+mod timezone;

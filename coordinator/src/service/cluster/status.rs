@@ -32,6 +32,9 @@ pub(crate) const COORDINATOR: &str = "coordinator";
 pub(crate) struct ClusterStatus {
     pub(crate) cluster_id: String,
     pub(crate) zone: String,
+    pub(crate) can_change_zone: bool,
+    /// Whether an admin has set the zone since the first start.
+    pub(crate) is_zone_chosen: bool,
     pub(crate) applied: LogIndex,
     pub(crate) served: LogIndex,
     pub(crate) floor: LogIndex,
@@ -121,6 +124,8 @@ impl ClusterService {
         Ok(ClusterStatus {
             cluster_id: cluster.cluster_id,
             zone: cluster.zone,
+            can_change_zone: catalog.can_change_zone(),
+            is_zone_chosen: !catalog.earlier_zones.is_empty(),
             applied: catalog.applied,
             served,
             floor: catalog.floor,

@@ -117,7 +117,12 @@ async fn files_stay_within_the_roots() {
     let channel = open_in("files", json!({"location": path("root")}), &environment).unwrap();
     for set in ["", "../root2", "a/b", "link"] {
         let result = channel.change_set(set, &change("k", &["a"], &[])).await;
-        assert!(matches!(result, Err(ChannelError::Invalid(_))), "{set}");
+        let is_expected = match result {
+            Err(ChannelError::NotAllowed(_)) => set == "link",
+            Err(ChannelError::Invalid(_)) => set != "link",
+            _ => false,
+        };
+        assert!(is_expected, "{set}");
     }
     assert_eq!(fs::read_dir(path("root2")).unwrap().count(), 0);
 }

@@ -4,20 +4,20 @@ use std::path::PathBuf;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use serde::Serialize;
-use tagma_client::{Connection, Failure};
+use tagma_client::{Connection, Failure, request_id};
 use tagma_core::ErrorKind;
 use tagma_demo::{Project, ProjectTemplate, require_empty};
+use tagma_proto::pb::catalog::v1::{ApplyRequest, GetProjectRequest};
 
-use super::demo::load::today;
+use super::{demo::load::today, init_mapped};
 use crate::console::Console;
-
-const NOT_EMPTY: &str = "--install needs an empty cluster, and this one has tables or identifier \
-                         types: run `tagma up` with a new --data directory, or omit --install";
 
 /// Write a project with tables, tags, segments, profile templates, campaigns and sample data
 ///
 ///     tagma init --template retail
 ///     tagma init --template beauty shop --install
+///     tagma init --template retail --use-tables --dry-run
+///     tagma init --template retail --map store_sales=orders --map members.consent= --install
 ///
 /// clinic: five sources, lifecycle campaigns, and a profile template for each member class
 /// beauty: skin type and preferences, recommendations and lookalikes
@@ -33,9 +33,38 @@ pub(crate) struct InitArgs {
     template: ProjectTemplate,
     /// Directory of the project; existing files are never replaced [default: the template's name]
     directory: Option<PathBuf>,
-    /// Also apply the project to an empty cluster, load its sample data and compute its tags
+    /// Also apply the project and compute its tags. Sample data is loaded only into an empty
+    /// cluster
     #[arg(long)]
-    pub(crate) install: bool,
+    install: bool,
+    /// Rewrite the template for the cluster's tables, and leave out what they have no data for
+    #[arg(long)]
+    use_tables: bool,
+    /// Replace a proposal of --use-tables, which it implies. KEY is TABLE, TABLE.COLUMN or
+    /// TABLE:EVENT; an empty TARGET means none, and `*` every row of a table without events
+    #[arg(long, value_name = "KEY=TARGET", value_parser = parse_choice)]
+    map: Vec<(String, String)>,
+    /// Only show the mapping to the cluster's tables and what would be left out
+    #[arg(long, conflicts_with = "install")]
+    dry_run: bool,
+}
+
+impl InitArgs {
+    /// Whether the command needs no server.
+    pub(crate) fn is_local(&self) -> bool {
+        !self.install && !self.is_mapped()
+    }
+
+    fn is_mapped(&self) -> bool {
+        self.use_tables || self.dry_run || !self.map.is_empty()
+    }
+}
+
+fn parse_choice(text: &str) -> Result<(String, String), String> {
+    let (key, target) = text
+        .split_once('=')
+        .ok_or("expected KEY=TARGET, such as orders.amount=total")?;
+    Ok((key.to_owned(), target.to_owned()))
 }
 
 #[derive(Debug, Serialize)]
@@ -54,18 +83,29 @@ pub(crate) async fn run(
     let template = args.template.name();
     let root = args.directory.clone().unwrap_or_else(|| template.into());
     let directory = root.display().to_string();
-    if args.install {
-        require_empty(connection)
-            .await
-            .map_err(|failure| match failure.kind() {
-                ErrorKind::Conflict => Failure::local(ErrorKind::Conflict, NOT_EMPTY),
-                _ => failure,
-            })?;
+    if args.is_mapped() {
+        let options = init_mapped::Options {
+            template,
+            choices: &args.map,
+            directory: (!args.dry_run).then_some(root.as_path()),
+            install: args.install,
+        };
+        return Box::pin(init_mapped::run(&options, connection, console)).await;
     }
+    let beside = if args.install {
+        Box::pin(beside_existing(template, connection)).await?
+    } else {
+        None
+    };
     let project = Project::generate(args.template, today()?).await?;
     let files = project.write(&root)?;
     let mut next = project.setup_commands();
-    if args.install {
+    if let Some(request) = beside {
+        let applied = connection.apply(request).await?;
+        connection.wait_served(applied.log_index).await?;
+        console.note("the template's tables are empty: sample people must not mix with real ones");
+        next.clear();
+    } else if args.install {
         let mut report = |step: &str| console.note(step);
         let installed = Box::pin(project.install(connection, &root, &mut report)).await;
         let hint = format!("to finish the installation, run the commands in {directory}/README.md");
@@ -94,4 +134,33 @@ pub(crate) async fn run(
         }
     }
     Ok(())
+}
+
+/// The request that installs a template in a cluster that has data; `None` for an empty cluster.
+async fn beside_existing(
+    template: &str,
+    connection: &Connection,
+) -> Result<Option<ApplyRequest>, Failure> {
+    match require_empty(connection).await {
+        Err(failure) if failure.kind() == ErrorKind::Conflict => {}
+        empty => return empty.map(|()| None),
+    }
+    let request = GetProjectRequest {
+        template: template.to_owned(),
+        ..GetProjectRequest::default()
+    };
+    let project = connection.get_project(request).await?;
+    if let Some(first) = project.conflicts.first() {
+        let message = format!(
+            "the template would replace existing definitions, such as {first}: add --use-tables \
+             to keep them and map the template to your tables"
+        );
+        return Err(Failure::local(ErrorKind::Conflict, message));
+    }
+    Ok(Some(ApplyRequest {
+        files: [project.definitions, project.campaigns].concat(),
+        request_id: request_id(),
+        keep_identifier_types: true,
+        ..ApplyRequest::default()
+    }))
 }

@@ -14,7 +14,7 @@ use super::{
     outcome::Refusal,
     state::Catalog,
 };
-use crate::{error::ErrorKind, id::LogIndex, schema::Name};
+use crate::{Diagnostic, error::ErrorKind, id::LogIndex, schema::Name};
 
 /// The feature level from which records, and the permissions for them, may be proposed.
 pub const RECORDS_LEVEL: u32 = 3;
@@ -209,6 +209,10 @@ impl RecordChange {
             Some(("outcomes", _)) => super::GUARDS_LEVEL,
             // Older versions would keep these after their owner is deleted.
             Some(("secret" | "oauth", _)) if self.action != RecordAction::Delete => GUARDS_LEVEL,
+            // Older versions would keep this after its channel is deleted.
+            Some(("channel-test", _)) if self.action != RecordAction::Delete => {
+                super::ANALYSIS_LEVEL
+            }
             // Older versions send to these addresses.
             Some(("suppression" | "account-opt-outs", _)) => super::GUARDS_LEVEL,
             // Older versions reject a channel that has an unknown key.
@@ -275,6 +279,7 @@ impl RecordChange {
             None => format!("record `{}`", self.key),
         };
         Refusal::new(ErrorKind::Conflict, format!("{subject} {problem}"))
+            .with_diagnostic(Diagnostic::new("concurrent_change"))
     }
 
     fn check(&self, current: Option<&Record>) -> Result<(), Refusal> {

@@ -26,6 +26,7 @@ mod skipped;
 mod stored_names;
 mod tag_deletion;
 mod tag_reuse;
+mod timezone;
 mod undo;
 
 use super::*;

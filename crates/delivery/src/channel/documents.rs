@@ -3,11 +3,12 @@
 use serde::{Deserialize, Serialize};
 use tagma_channels::{ContactPage, Mode, SecretValues};
 use tagma_core::{
-    ErrorKind, LogIndex,
+    LogIndex, Message,
     catalog::{Expected, Record, RecordChange, STORED_SECRET},
+    message,
 };
 
-use super::{secrets, token_records};
+use super::{last_test, secrets, token_records};
 use crate::{ChannelView, Engine, Error, Result, codec, delivery, spec::ChannelDocument};
 
 const PREFIX: &str = "channel/";
@@ -23,7 +24,7 @@ pub(super) fn key(name: &str) -> String {
 }
 
 fn not_found(name: &str) -> Error {
-    Error::not_found(format!("channel `{name}` does not exist"))
+    Error::not_found(Message::unknown("channel", &name))
 }
 
 fn view(record: &Record) -> Result<ChannelView> {
@@ -101,8 +102,10 @@ fn with_defaults(mut document: ChannelDocument, old: Option<&ChannelView>) -> Ch
 fn stage(old: Option<&ChannelView>, body: Body) -> Result<RecordChange> {
     let name = &body.document.name;
     if old.is_some_and(|old| old.document.kind != body.document.kind) {
-        return Err(Error::invalid(format!(
-            "the kind of channel `{name}` cannot change: define a channel with another name"
+        return Err(Error::invalid(message!(
+            "channel_kind_fixed",
+            "the kind of channel `{name}` cannot change: define a channel with another name",
+            name
         )));
     }
     let expected = old.map_or(Expected::Absent, |old| Expected::Revision(old.revision));
@@ -129,17 +132,25 @@ pub fn stage_delete<'a>(
         .iter()
         .find(|user| key(&user.header.spec.channel) == own_key)
     {
-        let user = match &user.header.step {
-            Some(step) => format!("campaign `{}`: end", step.campaign),
-            None => format!("delivery `{}`: cancel", user.id),
-        };
-        return Err(Error::conflict(format!(
-            "channel `{name}` is used by {user} it first"
-        )));
+        return Err(Error::conflict(match &user.header.step {
+            Some(step) => message!(
+                "channel_in_campaign",
+                "channel `{name}` is used by campaign `{campaign}`: end it first",
+                name,
+                campaign = step.campaign
+            ),
+            None => message!(
+                "channel_in_delivery",
+                "channel `{name}` is used by delivery `{id}`: cancel it first",
+                name,
+                id = user.id
+            ),
+        }));
     }
     let (values, tokens) = (format!("secret/{own_key}"), token_records::prefix(name));
     let keys = records.into_iter().map(|(key, _)| key);
-    let secrets = keys.filter(|key| **key == values || key.starts_with(&tokens));
+    let test = last_test::key(name);
+    let secrets = keys.filter(|key| **key == values || **key == test || key.starts_with(&tokens));
     let mut changes = vec![codec::delete_record(own_key, Expected::Revision(revision))];
     changes.extend(secrets.map(|key| RecordChange::delete(key, Expected::Any)));
     Ok(changes)
@@ -206,12 +217,21 @@ impl Engine {
             .map(view)
             .transpose()?;
         if old.as_ref().map_or(LogIndex::ZERO, |old| old.revision).0 != revision {
-            let problem = if revision == 0 {
-                "already exists"
+            return Err(Error::conflict(if revision == 0 {
+                message!(
+                    "name_in_use",
+                    "channel `{name}` already exists",
+                    name,
+                    kind = "channel"
+                )
             } else {
-                "has changed: reload it"
-            };
-            return Err(Error::conflict(format!("channel `{name}` {problem}")));
+                message!(
+                    "changed_meanwhile",
+                    "channel `{name}` has changed: reload it",
+                    name,
+                    kind = "channel"
+                )
+            }));
         }
         let document = with_defaults(document, old.as_ref());
         let old_document = old.as_ref().map(|old| &old.document);
@@ -242,22 +262,6 @@ impl Engine {
         self.host.commit(changes).await?;
         self.close_channel(name);
         Ok(())
-    }
-
-    /// Reads a channel's secrets again and checks them with its service. Returns what is wrong.
-    #[tagma_macros::boxed]
-    pub async fn test_channel(&self, name: &str) -> Result<Option<String>> {
-        self.close_channel(name);
-        match self.open_channel(name) {
-            Ok(channel) => Ok(channel
-                .client
-                .test()
-                .await
-                .err()
-                .map(|error| error.to_string())),
-            Err(error) if error.kind() == ErrorKind::NotFound => Err(error),
-            Err(error) => Ok(Some(error.to_string())),
-        }
     }
 
     /// A page of a WeCom channel's contacts.

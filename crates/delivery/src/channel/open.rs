@@ -236,6 +236,7 @@ impl OpenChannel {
             Err(ChannelError::Unknown(_)) => "unknown",
             Err(ChannelError::Rejected(_)) => "rejected",
             Err(ChannelError::Fatal(_) | ChannelError::Invalid(_)) => "fatal",
+            Err(ChannelError::NotAllowed(_)) => "fatal",
         };
         let name = self.name().to_owned();
         metrics::histogram!("tagma_channel_call_seconds", "channel" => name.clone())

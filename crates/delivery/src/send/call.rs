@@ -8,6 +8,7 @@ use std::{collections::HashSet, time::Duration};
 
 use futures::future::join_all;
 use tagma_channels::{Batch, ChannelError, Limits, Sent, Status};
+use tagma_core::{Message, ToMessage, message};
 use tokio_util::sync::CancellationToken;
 
 use super::{
@@ -65,13 +66,19 @@ pub(super) struct Health {
     failed_rounds: u32,
     silent_rounds: u32,
     not_before: i64,
-    problem: String,
+    problem: Message,
     has_results: bool,
 }
 
 impl Health {
     pub(super) fn wait(&self, now: i64) -> Option<Next> {
-        let reason = || format!("waiting to call the service again: {}", self.problem);
+        let reason = || {
+            message!(
+                "waiting_for_service",
+                "waiting to call the service again: {error}",
+                error = self.problem
+            )
+        };
         (now < self.not_before).then(|| Next::Wait(self.not_before, reason()))
     }
 
@@ -98,18 +105,23 @@ impl Health {
             let delay = match &error {
                 ChannelError::Retry { after, .. } => after.unwrap_or(backoff(self.failed_rounds)),
                 ChannelError::Unknown(_) if self.silent_rounds >= SILENT_ROUNDS_MAX => {
-                    return Err(Error::invalid(format!(
-                        "the last {SILENT_ROUNDS_MAX} calls had an unknown outcome ({error}): \
-                         check the service, then resume"
+                    return Err(Error::invalid(message!(
+                        "service_silent",
+                        "the last {calls} calls had an unknown outcome ({error}): check the \
+                         service, then resume",
+                        calls = SILENT_ROUNDS_MAX,
+                        error
                     )));
                 }
                 ChannelError::Unknown(_) if self.failed_rounds == 0 => continue,
                 ChannelError::Unknown(_) => backoff(self.failed_rounds),
                 ChannelError::Rejected(_) => continue,
-                ChannelError::Fatal(_) | ChannelError::Invalid(_) => return Err(error.into()),
+                ChannelError::Fatal(_) | ChannelError::Invalid(_) | ChannelError::NotAllowed(_) => {
+                    return Err(error.into());
+                }
             };
             self.not_before = self.not_before.max(now + micros(delay));
-            self.problem = error.to_string();
+            self.problem = error.to_message();
         }
         Ok(())
     }

@@ -7,7 +7,7 @@ use std::{collections::VecDeque, sync::Arc};
 
 use async_trait::async_trait;
 use tagma_channels::{ChannelError, SyncSummary};
-use tagma_core::{LogIndex, time::MICROS_PER_SECOND};
+use tagma_core::{LogIndex, Message, message, time::MICROS_PER_SECOND};
 
 use super::{
     SetSlot,
@@ -20,7 +20,7 @@ use crate::{
     channel::OpenChannel,
     delivery::{Delivery, Progress, progress_key},
     isolation::Isolation,
-    job::{Job, Next, RATE_LIMITED, backoff, micros},
+    job::{Job, Next, backoff, micros, rate_limited},
     storage::RecordWriter,
 };
 
@@ -48,8 +48,8 @@ pub(super) struct State {
     pub(super) changed: (u64, u64),
     pub(super) failures: u32,
     /// When changes, and when publishing, may be tried again; and why not before.
-    pub(super) change_retry: (i64, String),
-    publish_retry: (i64, String),
+    pub(super) change_retry: (i64, Message),
+    publish_retry: (i64, Message),
 }
 
 pub(super) struct Run {
@@ -138,8 +138,8 @@ impl State {
             isolation: Isolation::default(),
             changed: (0, 0),
             failures: 0,
-            change_retry: (0, String::new()),
-            publish_retry: (0, String::new()),
+            change_retry: Default::default(),
+            publish_retry: Default::default(),
         })
     }
 
@@ -176,7 +176,7 @@ impl State {
             return self.publish(step).await;
         }
         if let Err(until) = step.channel.allowance(now, 1) {
-            return Ok(Next::Wait(until, RATE_LIMITED.to_owned()));
+            return Ok(Next::Wait(until, rate_limited()));
         }
         let is_current = |run: &Run| {
             now - run.started_at < DIFFERENCE_LIFETIME
@@ -293,18 +293,25 @@ impl State {
     }
 
     /// When to repeat a failed call, and why it waits. A fatal error is returned instead.
-    pub(super) fn retry(&mut self, engine: &Engine, error: ChannelError) -> Result<(i64, String)> {
+    pub(super) fn retry(&mut self, engine: &Engine, error: ChannelError) -> Result<(i64, Message)> {
         self.failures += 1;
         let delay = match &error {
             ChannelError::Retry {
                 after: Some(after), ..
             } => *after,
             ChannelError::Retry { .. } | ChannelError::Unknown(_) => backoff(self.failures),
-            ChannelError::Rejected(_) | ChannelError::Fatal(_) | ChannelError::Invalid(_) => {
+            ChannelError::Rejected(_)
+            | ChannelError::Fatal(_)
+            | ChannelError::Invalid(_)
+            | ChannelError::NotAllowed(_) => {
                 return Err(error.into());
             }
         };
-        let reason = format!("waiting to call the service again: {error}");
+        let reason = message!(
+            "waiting_for_service",
+            "waiting to call the service again: {error}",
+            error
+        );
         Ok((engine.host.now() + micros(delay), reason))
     }
 }

@@ -1,7 +1,7 @@
 //! Sample data of the beauty template. Skin type decides what people buy, and age and channel
 //! decide how much.
 
-use super::sample::{CITIES, SampleTable, people, time_before};
+use super::sample::{CITIES, SampleTable, name_of, people, time_before};
 
 /// Each skin type with its most common concern.
 const SKINS: [(&str, &str); 4] = [
@@ -32,14 +32,14 @@ const PRODUCTS: [(&str, &str, u32, [u32; 4]); 14] = [
 ];
 
 pub(super) fn samples(today: i32) -> Vec<SampleTable> {
-    let mut members = SampleTable::new("members", "member_id,age,city,channel,consent");
+    let mut members = SampleTable::new("members", "member_id,name,age,city,channel,consent");
     let mut tests = SampleTable::new("skin_tests", "member_id,tested_at,skin_type,concern");
     let mut orders = SampleTable::new("orders", "member_id,ordered_at,product,category,amount");
     let mut views = SampleTable::new("product_views", "member_id,viewed_at,product,category");
     for (id, mut random) in people() {
         let (age, channel) = (random.between(18, 55), random.weighted(&[4, 4, 2]));
         let (city, consent) = (random.pick(&CITIES), random.percent(88));
-        members.row(&[&id, &age, city, &CHANNELS[channel], &consent]);
+        members.row(&[&id, &name_of(&id), &age, city, &CHANNELS[channel], &consent]);
         let skin = random.weighted(&[25, 28, 20, 27]);
         if random.percent(85) {
             let concern = if random.percent(75) {

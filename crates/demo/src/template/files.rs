@@ -55,7 +55,8 @@ impl ProjectTemplate {
     pub fn definitions(self) -> Vec<SourceFile> {
         let files = match self {
             Self::Clinic => {
-                let own = files!("clinic": "member_classes.yaml", "recommendations.yaml");
+                let own =
+                    files!("clinic": "member_classes.yaml", "names.yaml", "recommendations.yaml");
                 [DEFINITIONS, own.as_slice()].concat()
             }
             Self::Beauty => files!("beauty"),
@@ -69,18 +70,22 @@ impl ProjectTemplate {
         files.collect()
     }
 
-    /// A sandbox channel and the campaigns.
+    /// A sandbox channel, the campaigns, and the dashboard that shows them.
     pub fn campaigns(self) -> Vec<SourceFile> {
-        let text = match self {
-            Self::Clinic => campaigns::DOCUMENTS,
-            Self::Beauty => include_str!("../../templates/beauty/campaigns.yaml"),
-            Self::Retail => include_str!("../../templates/retail/campaigns.yaml"),
-            Self::Health => include_str!("../../templates/health/campaigns.yaml"),
+        let files = match self {
+            Self::Clinic => {
+                let shared = vec![("campaigns.yaml", campaigns::DOCUMENTS)];
+                [shared, files!("clinic": "dashboards.yaml")].concat()
+            }
+            Self::Beauty => files!("beauty": "campaigns.yaml", "dashboards.yaml"),
+            Self::Retail => files!("retail": "campaigns.yaml", "dashboards.yaml"),
+            Self::Health => files!("health": "campaigns.yaml", "dashboards.yaml"),
         };
-        vec![SourceFile {
-            name: "campaigns.yaml".to_owned(),
+        let files = files.into_iter().map(|(name, text)| SourceFile {
+            name: name.to_owned(),
             text: text.to_owned(),
-        }]
+        });
+        files.collect()
     }
 
     /// Sample data that ends the day before `today`, in the order in which to load it.
@@ -117,6 +122,7 @@ async fn clinic_samples(today: i32) -> Result<Vec<SampleTable>, Failure> {
             people: PEOPLE,
             seed: 1,
             today,
+            dataset: crate::Dataset::Reference,
         },
     );
     generate(settings, FileFormat::Csv, root, false, &Progress::hidden()).await?;

@@ -3,7 +3,7 @@
 
 use tagma_core::time::print_date;
 
-use super::sample::{SampleTable, people, time_before};
+use super::sample::{SampleTable, name_of, people, time_before};
 
 /// The name, price, and demand without a finding and with rising pressure, glucose or weight.
 const PACKAGES: [(&str, u32, [u32; 4]); 6] = [
@@ -20,7 +20,7 @@ fn tenths(value: i32) -> String {
 }
 
 pub(super) fn samples(today: i32) -> Vec<SampleTable> {
-    let mut members = SampleTable::new("members", "member_id,birthday,manager,consent");
+    let mut members = SampleTable::new("members", "member_id,name,birthday,manager,consent");
     let mut checkups = SampleTable::new(
         "checkups",
         "member_id,checked_at,systolic,diastolic,glucose,bmi",
@@ -33,7 +33,7 @@ pub(super) fn samples(today: i32) -> Vec<SampleTable> {
         let age = random.between(24, 72);
         let birthday = print_date(today - age * 365 - random.between(20, 360));
         let manager = format!("manager{}", random.between(1, 5));
-        members.row(&[&id, &birthday, &manager, &random.percent(88)]);
+        members.row(&[&id, &name_of(&id), &birthday, &manager, &random.percent(88)]);
         let finding = random.weighted(&[130, age.unsigned_abs(), 25, 30]);
         let (latest, weight) = (today - random.between(0, 420), random.between(195, 245));
         for years_ago in (0..random.between(1, 3)).rev() {

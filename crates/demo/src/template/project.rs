@@ -41,7 +41,9 @@ impl Project {
                 sample.table
             ));
         }
-        commands.extend(["tagma tag run", "tagma apply -f campaigns.yaml"].map(str::to_owned));
+        commands.push("tagma tag run".to_owned());
+        let later = self.template.campaigns().into_iter();
+        commands.extend(later.map(|file| format!("tagma apply -f {}", file.name)));
         commands
     }
 

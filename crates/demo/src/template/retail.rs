@@ -3,7 +3,7 @@
 
 use tagma_core::time::print_date;
 
-use super::sample::{CITIES, SampleTable, people, time_before};
+use super::sample::{CITIES, SampleTable, name_of, people, time_before};
 
 /// The name and typical price, and the demand of families, commuters and athletes.
 const CATEGORIES: [(&str, i32, [u32; 3]); 9] = [
@@ -19,14 +19,21 @@ const CATEGORIES: [(&str, i32, [u32; 3]); 9] = [
 ];
 
 pub(super) fn samples(today: i32) -> Vec<SampleTable> {
-    let mut members = SampleTable::new("members", "member_id,email,store,joined_on,consent");
+    let mut members = SampleTable::new("members", "member_id,name,email,store,joined_on,consent");
     let mut sales = SampleTable::new("store_sales", "member_id,sold_at,store,category,amount");
     let mut online = SampleTable::new("online_events", "email,happened_at,event,category,amount");
     for (id, mut random) in people() {
         let email = format!("{}@example.com", id.to_lowercase());
         let store = format!("{}店", random.pick(&CITIES));
         let joined = print_date(today - random.between(365, 1_500));
-        members.row(&[&id, &email, &store, &joined, &random.percent(88)]);
+        members.row(&[
+            &id,
+            &name_of(&id),
+            &email,
+            &store,
+            &joined,
+            &random.percent(88),
+        ]);
         let household = random.weighted(&[4, 4, 2]);
         let demand = CATEGORIES.map(|(.., demand)| demand[household]);
         let online_percent = *random.pick(&[0, 30, 50, 90]);

@@ -50,6 +50,20 @@ pub(super) fn people() -> impl Iterator<Item = (String, Random)> {
     })
 }
 
+/// A fictional name for a member number. It does not draw from the person's random stream.
+pub(super) fn name_of(member: &str) -> String {
+    const FAMILY: [&str; 11] = [
+        "王", "李", "张", "刘", "陈", "杨", "赵", "黄", "周", "吴", "徐",
+    ];
+    const GIVEN: [&str; 10] = ["雨", "子", "思", "晓", "嘉", "欣", "文", "雅", "一", "梦"];
+    const LAST: [&str; 13] = [
+        "涵", "婷", "轩", "怡", "宁", "然", "琪", "华", "晨", "悦", "萱", "阳", "彤",
+    ];
+    let number: usize = member[1..].parse().unwrap_or_default();
+    let parts = [&FAMILY[..], &GIVEN, &LAST];
+    parts.map(|all| all[number % all.len()]).concat()
+}
+
 /// A local time on one of the `days` days before `end`.
 pub(super) fn time_before(random: &mut Random, end: i32, days: i32) -> String {
     let date = print_date(end - random.between(1, days));

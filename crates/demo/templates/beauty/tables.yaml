@@ -9,11 +9,13 @@ kind: attributes
 display: {zh: 会员, en: Members}
 identifiers: {member_id: member_id}
 columns:
+  name: text
   age: int
   city: text
   channel: text
   consent: bool
 column_display:
+  name: {zh: 姓名, en: Name}
   age: {zh: 年龄, en: Age}
   city: {zh: 城市, en: City}
   channel: {zh: 入会渠道, en: Sign-up channel}

@@ -1,11 +1,22 @@
 # From skin type and preferences to recommendations and a lookalike score.
+tag: member_name
+display: {zh: 姓名, en: Name}
+description: 显示客户时使用的姓名。The name by which the member is shown.
+level: base
+category: 会员
+owner: data
+refresh: on_load
+kind: text
+text: name
+source: members.name
+---
 tag: marketing_consent
 display: {zh: 营销授权, en: Marketing consent}
 description: 是否同意接收营销信息。Whether the member accepts marketing messages.
 level: base
 category: 会员
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 source: members.consent
 ---
 tag: age
@@ -14,7 +25,7 @@ description: 会员档案中的年龄。The age in the member record.
 level: base
 category: 会员
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 source: members.age
 ---
 tag: city
@@ -23,7 +34,7 @@ description: 常住城市。The city of residence.
 level: base
 category: 会员
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 source: members.city
 ---
 tag: signup_channel
@@ -32,7 +43,7 @@ description: 在哪里入会。Where the member signed up.
 level: base
 category: 会员
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 source: members.channel
 ---
 tag: skin_type
@@ -41,10 +52,15 @@ description: 最近一次测试的结果。The result of the latest skin test.
 level: derived
 category: 肌肤
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 last: {table: skin_tests, column: skin_type}
 tests:
   - accepted: [干性, 油性, 敏感性, 混合性]
+values:
+  - {value: 干性, display: {en: Dry}}
+  - {value: 混合性, display: {en: Combination}}
+  - {value: 油性, display: {en: Oily}}
+  - {value: 敏感性, display: {en: Sensitive}}
 ---
 tag: skin_concern
 display: {zh: 护肤诉求, en: Skin concern}
@@ -52,7 +68,7 @@ description: 最近一次测试中的首要诉求。The main concern in the late
 level: derived
 category: 肌肤
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 last: {table: skin_tests, column: concern}
 ---
 tag: favorite_category
@@ -61,7 +77,7 @@ description: 消费金额最高的品类。The category with the highest spend.
 level: derived
 category: 偏好
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 preference: {table: orders, column: category, amount: amount}
 ---
 tag: viewed_products
@@ -70,7 +86,7 @@ description: 近 60 天浏览最多的三件商品。The three products viewed m
 level: derived
 category: 偏好
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 preference: {table: product_views, days: 60, column: product, top: 3}
 ---
 tag: views_60d
@@ -79,7 +95,7 @@ description: 商品页的浏览次数。The number of product page views.
 level: derived
 category: 偏好
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 aggregate: {table: product_views, days: 60, function: count, include_zero: true}
 ---
 tag: spend_365d
@@ -88,7 +104,7 @@ description: 订单金额之和。The sum of order amounts.
 level: derived
 category: 消费
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 aggregate: {table: orders, days: 365, function: sum, column: amount, include_zero: true}
 ---
 tag: days_since_order
@@ -97,7 +113,7 @@ description: 没有订单的人没有值。People without an order have no value
 level: derived
 category: 消费
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 last: {table: orders, value: days_since}
 ---
 tag: next_products

@@ -9,10 +9,12 @@ kind: attributes
 display: {zh: 会员, en: Members}
 identifiers: {member_id: member_id}
 columns:
+  name: text
   birthday: date
   manager: text
   consent: bool
 column_display:
+  name: {zh: 姓名, en: Name}
   birthday: {zh: 生日, en: Birthday}
   manager: {zh: 健康管理师, en: Health manager}
   consent: {zh: 营销授权, en: Marketing consent}

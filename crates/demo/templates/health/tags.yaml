@@ -1,12 +1,23 @@
 # Latest values, trends and thresholds, and the recommendation and risk level that follow from them.
 # The thresholds are examples, not medical advice. Have a clinician set your own.
+tag: member_name
+display: {zh: 姓名, en: Name}
+description: 显示客户时使用的姓名。The name by which the member is shown.
+level: base
+category: 会员
+owner: data
+refresh: on_load
+kind: text
+text: name
+source: members.name
+---
 tag: marketing_consent
 display: {zh: 营销授权, en: Marketing consent}
 description: 是否同意接收营销信息。Whether the member accepts marketing messages.
 level: base
 category: 会员
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 source: members.consent
 ---
 tag: birthday
@@ -15,7 +26,7 @@ description: 出生日期。The date of birth.
 level: base
 category: 会员
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 source: members.birthday
 ---
 tag: health_manager
@@ -24,7 +35,7 @@ description: 负责跟进的用户。The user who looks after the member.
 level: base
 category: 会员
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 source: members.manager
 ---
 tag: days_since_checkup
@@ -33,7 +44,7 @@ description: 按自然日计算。Counted in calendar days.
 level: derived
 category: 体检
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 last: {table: checkups, value: days_since}
 ---
 tag: systolic
@@ -42,7 +53,7 @@ description: 最近一次测量值（mmHg）。The latest measurement in mmHg.
 level: derived
 category: 体检/最新值
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 last: {table: checkups, column: systolic}
 ---
 tag: diastolic
@@ -51,7 +62,7 @@ description: 最近一次测量值（mmHg）。The latest measurement in mmHg.
 level: derived
 category: 体检/最新值
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 last: {table: checkups, column: diastolic}
 ---
 tag: glucose
@@ -60,7 +71,7 @@ description: 最近一次测量值（mmol/L）。The latest measurement in mmol/
 level: derived
 category: 体检/最新值
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 last: {table: checkups, column: glucose}
 ---
 tag: bmi
@@ -69,7 +80,7 @@ description: 最近一次测量值（kg/m²）。The latest measurement in kg/m�
 level: derived
 category: 体检/最新值
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 last: {table: checkups, column: bmi}
 ---
 tag: systolic_trend
@@ -78,7 +89,7 @@ description: 最近两次测量相差 8 或以上为上升或下降。A change o
 level: derived
 category: 体检/趋势
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 kind: category
 sql: |
   SELECT oneid, CASE WHEN delta >= 8 THEN '上升' WHEN delta <= -8 THEN '下降' ELSE '平稳' END AS value
@@ -87,6 +98,10 @@ sql: |
       row_number() OVER (PARTITION BY oneid ORDER BY ts DESC) AS place
     FROM checkups WHERE systolic IS NOT NULL
   ) WHERE place = 1 AND delta IS NOT NULL
+values:
+  - {value: 上升, display: {en: Rising}}
+  - {value: 平稳, display: {en: Stable}}
+  - {value: 下降, display: {en: Falling}}
 ---
 tag: glucose_trend
 display: {zh: 血糖趋势, en: Glucose trend}
@@ -94,7 +109,7 @@ description: 最近两次测量相差 0.5 或以上为上升或下降。A change
 level: derived
 category: 体检/趋势
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 kind: category
 sql: |
   SELECT oneid, CASE WHEN delta >= 0.5 THEN '上升' WHEN delta <= -0.5 THEN '下降' ELSE '平稳' END AS value
@@ -103,6 +118,10 @@ sql: |
       row_number() OVER (PARTITION BY oneid ORDER BY ts DESC) AS place
     FROM checkups WHERE glucose IS NOT NULL
   ) WHERE place = 1 AND delta IS NOT NULL
+values:
+  - {value: 上升, display: {en: Rising}}
+  - {value: 平稳, display: {en: Stable}}
+  - {value: 下降, display: {en: Falling}}
 ---
 tag: smokes
 display: {zh: 吸烟, en: Smokes}
@@ -110,7 +129,7 @@ description: 最近一份问卷的回答。The answer in the latest questionnair
 level: derived
 category: 生活方式
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 last: {table: questionnaires, column: smokes}
 ---
 tag: sleep_hours
@@ -119,7 +138,7 @@ description: 最近一份问卷中的每晚小时数。Hours per night in the la
 level: derived
 category: 生活方式
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 last: {table: questionnaires, column: sleep_hours}
 ---
 tag: activity_level
@@ -128,13 +147,17 @@ description: 按近 30 天的日均步数分级。By average daily steps in 30 d
 level: derived
 category: 生活方式
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 aggregate:
   table: activity
   days: 30
   function: avg
   column: steps
   bins: [{below: 5000, value: 久坐}, {below: 8000, value: 一般}, {value: 活跃}]
+values:
+  - {value: 久坐, display: {en: Sedentary}}
+  - {value: 一般, display: {en: Moderate}}
+  - {value: 活跃, display: {en: Active}}
 ---
 tag: pressure_band
 display: {zh: 血压分级, en: Pressure band}
@@ -142,7 +165,7 @@ description: 最新血压与阈值的比较。The latest pressure against its th
 level: business
 category: 体检/分级
 owner: marketing
-schedule: '0 3 * * *'
+refresh: on_load
 kind: category
 rules:
   - when: systolic >= 140 OR diastolic >= 90
@@ -151,6 +174,10 @@ rules:
     value: 临界
   - when: systolic IS NOT NULL
     value: 正常
+values:
+  - {value: 正常, display: {en: Normal}}
+  - {value: 临界, display: {en: Borderline}}
+  - {value: 偏高, display: {en: High}}
 ---
 tag: glucose_band
 display: {zh: 血糖分级, en: Glucose band}
@@ -158,7 +185,7 @@ description: 最新血糖与阈值的比较。The latest glucose against its thr
 level: business
 category: 体检/分级
 owner: marketing
-schedule: '0 3 * * *'
+refresh: on_load
 kind: category
 rules:
   - when: glucose >= 7.0
@@ -169,6 +196,11 @@ rules:
     value: 偏低
   - when: glucose IS NOT NULL
     value: 正常
+values:
+  - {value: 偏低, display: {en: Low}}
+  - {value: 正常, display: {en: Normal}}
+  - {value: 临界, display: {en: Borderline}}
+  - {value: 偏高, display: {en: High}}
 ---
 tag: weight_band
 display: {zh: 体重分级, en: Weight band}
@@ -176,7 +208,7 @@ description: 最新体重指数与阈值的比较。The latest BMI against its t
 level: business
 category: 体检/分级
 owner: marketing
-schedule: '0 3 * * *'
+refresh: on_load
 kind: category
 rules:
   - when: bmi >= 28
@@ -187,6 +219,11 @@ rules:
     value: 正常
   - when: bmi IS NOT NULL
     value: 偏瘦
+values:
+  - {value: 偏瘦, display: {en: Underweight}}
+  - {value: 正常, display: {en: Normal}}
+  - {value: 超重, display: {en: Overweight}}
+  - {value: 肥胖, display: {en: Obese}}
 ---
 tag: risk_level
 display: {zh: 风险等级, en: Risk level}
@@ -194,7 +231,7 @@ description: 指标超限为高；临界且上升，或生活方式欠佳为中�
 level: business
 category: 风险
 owner: marketing
-schedule: '0 3 * * *'
+refresh: on_load
 kind: category
 rules:
   - when: pressure_band = '偏高' OR glucose_band IN ('偏高', '偏低')
@@ -205,6 +242,10 @@ rules:
     value: 中
   - when: days_since_checkup IS NOT NULL
     value: 低
+values:
+  - {value: 高, display: {en: High}}
+  - {value: 中, display: {en: Medium}}
+  - {value: 低, display: {en: Low}}
 ---
 tag: next_package
 display: {zh: 推荐套餐, en: Next best package}

@@ -7,7 +7,6 @@ campaign: follow_up
 title: 高价值会员跟进 High-value follow-up
 audience: segment('high_value_lapsing') AND marketing_consent
 start: {once: true}
-layer: shopping_channel
 holdout: 10
 goal: {table: store_sales, value: amount, within: 14d}
 steps:

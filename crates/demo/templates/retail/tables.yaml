@@ -13,10 +13,12 @@ kind: attributes
 display: {zh: 会员, en: Members}
 identifiers: {member_id: member_id, email: email}
 columns:
+  name: text
   store: text
   joined_on: date
   consent: bool
 column_display:
+  name: {zh: 姓名, en: Name}
   store: {zh: 门店, en: Store}
   joined_on: {zh: 入会日期, en: Joined on}
   consent: {zh: 营销授权, en: Marketing consent}

@@ -1,11 +1,22 @@
 # Store and online behavior, combined into one view of each member.
+tag: member_name
+display: {zh: 姓名, en: Name}
+description: 显示客户时使用的姓名。The name by which the member is shown.
+level: base
+category: 会员
+owner: data
+refresh: on_load
+kind: text
+text: name
+source: members.name
+---
 tag: marketing_consent
 display: {zh: 营销授权, en: Marketing consent}
 description: 是否同意接收营销信息。Whether the member accepts marketing messages.
 level: base
 category: 会员
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 source: members.consent
 ---
 tag: home_store
@@ -14,7 +25,7 @@ description: 负责跟进的门店。The store that looks after the member.
 level: base
 category: 会员
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 source: members.store
 ---
 tag: joined_on
@@ -23,7 +34,7 @@ description: 成为会员的日期。The first day of the membership.
 level: base
 category: 会员
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 source: members.joined_on
 ---
 tag: store_spend
@@ -32,7 +43,7 @@ description: 近一年的门店消费。Spend in stores in 365 days.
 level: derived
 category: 门店
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 aggregate: {table: store_sales, days: 365, function: sum, column: amount, include_zero: true}
 ---
 tag: store_rfm
@@ -41,7 +52,7 @@ description: 按门店消费划分的八类客户。The RFM class by store purch
 level: business
 category: 门店
 owner: marketing
-schedule: '0 3 * * *'
+refresh: on_load
 rfm: {table: store_sales, days: 365, amount: amount}
 ---
 tag: online_spend
@@ -50,7 +61,7 @@ description: 近一年的线上订单金额。Online orders in 365 days.
 level: derived
 category: 线上
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 aggregate: {table: online_events, event: order, days: 365, function: sum, column: amount, include_zero: true}
 ---
 tag: online_interest
@@ -59,7 +70,7 @@ description: 近 30 天浏览或加购最多的品类。The category viewed or a
 level: derived
 category: 线上
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 preference: {table: online_events, event: [view, cart], days: 30, column: category}
 ---
 tag: total_spend
@@ -68,9 +79,13 @@ description: 门店与线上消费之和。Store spend plus online spend.
 level: derived
 category: 全渠道
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 kind: decimal(18,2)
-sql: SELECT oneid, store_spend + online_spend AS value FROM people
+sql: |
+  SELECT oneid, round(sum(spend), 2) AS value FROM (
+    SELECT oneid, store_spend AS spend FROM people
+    UNION ALL SELECT oneid, online_spend AS spend FROM people
+  ) GROUP BY oneid
 ---
 tag: days_since_purchase
 display: {zh: 距上次购买天数, en: Days since last purchase}
@@ -78,7 +93,7 @@ description: 门店和线上都算。Counts both store and online purchases.
 level: derived
 category: 全渠道
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 kind: int
 sql: |
   SELECT oneid, days_between(max(ts), now()) AS value FROM (
@@ -92,11 +107,11 @@ description: 在任一渠道买过的品类。The categories bought in any chann
 level: derived
 category: 全渠道
 owner: data
-schedule: '0 3 * * *'
+refresh: on_load
 kind: set
 sql: |
   SELECT oneid, category AS value FROM store_sales
-  UNION ALL SELECT oneid, category FROM online_events WHERE event = 'order'
+  UNION ALL SELECT oneid, category AS value FROM online_events WHERE event = 'order'
 ---
 tag: shopping_channel
 display: {zh: 购物渠道, en: Shopping channel}
@@ -104,7 +119,7 @@ description: 近一年在哪里购物。Where the member shopped in 365 days.
 level: business
 category: 全渠道
 owner: marketing
-schedule: '0 3 * * *'
+refresh: on_load
 kind: category
 rules:
   - when: store_spend > 0 AND online_spend > 0
@@ -113,6 +128,10 @@ rules:
     value: 仅门店
   - when: online_spend > 0
     value: 仅线上
+values:
+  - {value: 全渠道, display: {en: Stores and online}}
+  - {value: 仅门店, display: {en: Stores only}}
+  - {value: 仅线上, display: {en: Online only}}
 ---
 tag: value_tier
 display: {zh: 价值等级, en: Value tier}
@@ -120,7 +139,7 @@ description: 按全渠道消费分级。The tier by total spend.
 level: business
 category: 全渠道
 owner: marketing
-schedule: '0 3 * * *'
+refresh: on_load
 kind: category
 rules:
   - when: total_spend >= 2500
@@ -129,6 +148,10 @@ rules:
     value: 成长
   - when: 'TRUE'
     value: 普通
+values:
+  - {value: 高价值, display: {en: High value}}
+  - {value: 成长, display: {en: Growing}}
+  - {value: 普通, display: {en: Regular}}
 ---
 tag: next_store_category
 display: {zh: 到店推荐品类, en: Next store category}

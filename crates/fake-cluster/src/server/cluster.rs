@@ -66,7 +66,7 @@ impl cluster::cluster_service_server::ClusterService for Fake {
             timezone: "Asia/Shanghai".to_owned(),
             feature_level: 1,
             replication: 2,
-            declared_size: None,
+            ..cluster::StatusResponse::default()
         }))
     }
 
@@ -110,6 +110,14 @@ impl cluster::cluster_service_server::ClusterService for Fake {
         Ok(Response::new(cluster::SetReplicationResponse {
             log_index: 11,
         }))
+    }
+
+    async fn set_timezone(
+        &self,
+        _: Request<cluster::SetTimezoneRequest>,
+    ) -> Result<Response<cluster::SetTimezoneResponse>, Status> {
+        self.enter("set_timezone")?;
+        Ok(Response::new(cluster::SetTimezoneResponse::default()))
     }
 
     async fn scale(

@@ -11,13 +11,13 @@ use std::{
 
 use serde::Deserialize;
 use tagma_client::{Failure, Progress, thousands};
-use tagma_core::{catalog::Catalog, schema::Name};
+use tagma_core::{Diagnostic, Message, catalog::Catalog, message, schema::Name};
 use tagma_proto::pb::ingest::v1::{ListLoadsRequest, Load};
 use tagma_store::{BucketOptions, BucketUrl, Credentials, Patience};
 
 use super::{
     ConnectorEnvironment, ConnectorJob, ConnectorState, RunRequest, Totals,
-    environment::{invalid_setting, secret},
+    environment::{invalid_setting, rejected_setting, secret},
     job::state_after,
 };
 use crate::{
@@ -98,7 +98,7 @@ impl BucketSource {
             .transpose();
         let key = |key, reference| secret(environment, key, Some(reference));
         Ok(BucketOptions {
-            endpoint: endpoint.map_err(|problem| invalid_setting("endpoint", problem))?,
+            endpoint: endpoint.map_err(|problem| rejected_setting("endpoint", problem))?,
             region: self.region.clone(),
             path_style: self.path_style,
             allow_http: true,
@@ -121,7 +121,7 @@ impl BucketSource {
         job: &ConnectorJob,
         seen: &mut SeenObjects,
         request: &RunRequest,
-    ) -> Result<Vec<String>, Failure> {
+    ) -> Result<Vec<Message>, Failure> {
         let mut options = self.options(&job.document.table, job.environment.as_ref())?;
         let mut found = list_objects(&self.url, &options.bucket, options.format.is_some()).await?;
         found.objects.retain(|(_, bytes)| *bytes > 0);
@@ -295,32 +295,42 @@ fn report(
     job: &ConnectorJob,
     url: &str,
     outcome: &LoadOutcome,
-    warnings: &mut Vec<String>,
+    warnings: &mut Vec<Message>,
 ) -> bool {
     let duplicates = outcome
         .loads
         .iter()
         .filter_map(|load| load.duplicates.as_ref());
-    warnings.extend(duplicates.map(|found| found.message.clone()));
+    warnings.extend(duplicates.map(|found| {
+        Message::new(
+            &found.message,
+            Diagnostic::new("duplicate_rows").with("rows", found.rows),
+        )
+    }));
     for warning in &outcome.warnings {
-        if !warnings.contains(warning) {
-            warnings.push(warning.clone());
+        let warning = Message::from(warning);
+        if !warnings.contains(&warning) {
+            warnings.push(warning);
         }
     }
     let detected = outcome.loads.iter().flat_map(|load| &load.detected);
     let doubts = detected.filter_map(|decision| crate::read::notation::warning_in(decision));
-    warnings.extend(doubts.map(|doubt| format!("`{url}`: {doubt}")));
+    warnings
+        .extend(doubts.map(|doubt| message!("object_doubtful", "`{url}`: {doubt}", url, doubt)));
     let Some(replacement) = &outcome.replacement else {
         return false;
     };
     let Some(reason) = &replacement.held else {
         return false;
     };
-    warnings.push(format!(
-        "`{url}` was loaded, but {} rows that it lacks were not deleted: {reason}. Confirm with \
-         `tagma connector run {} --allow-deletions`",
-        thousands(replacement.deleted),
-        job.document.name
+    warnings.push(message!(
+        "object_deletions_held",
+        "`{url}` was loaded, but {rows} rows that it lacks were not deleted: {reason}. Confirm \
+         with `tagma connector run {name} --allow-deletions`",
+        url,
+        rows = thousands(replacement.deleted),
+        reason,
+        name = job.document.name
     ));
     (job.monitor).update(|status| status.held_deletions = replacement.deleted);
     true

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tagma_client::{Connection, Failure};
 use tagma_core::{
-    ErrorKind, ErrorReason, LogIndex,
+    ErrorKind, ErrorReason, LogIndex, Message, ToMessage,
     schema::{TableKind, TableSchema},
     time::{MICROS_PER_SECOND, Zone},
 };
@@ -111,15 +111,25 @@ impl ConnectorJob {
                     status.active = RunRequest::default();
                 }
                 status.errors += u64::from(result.is_err());
-                let redact = |message| self.environment.redact(message);
+                let redact = |message| self.redact(message);
                 match result {
                     Ok(warnings) => {
                         status.synced = Some(started);
                         status.warnings = warnings.into_iter().map(redact).collect();
                     }
-                    Err(error) => status.last_error = Some((now(), redact(error.to_string()))),
+                    Err(error) => status.last_error = Some((now(), redact(error.to_message()))),
                 }
             });
+        }
+    }
+
+    /// Removes secrets from the text. If it had any, the diagnostic is dropped too.
+    fn redact(&self, message: Message) -> Message {
+        let redacted = self.environment.redact(message.text.clone());
+        if redacted == message.text {
+            message
+        } else {
+            redacted.into()
         }
     }
 
@@ -128,7 +138,7 @@ impl ConnectorJob {
         &self,
         memory: &mut Memory,
         request: &RunRequest,
-    ) -> Result<Vec<String>, Failure> {
+    ) -> Result<Vec<Message>, Failure> {
         let table = self.destination()?;
         let mut warnings = match &self.document.source {
             SourceSettings::Kafka(source) => source.run(self, table).await.map(|()| Vec::new()),
@@ -142,8 +152,8 @@ impl ConnectorJob {
             let listing = self.connection.list_quality(ListQualityRequest { table });
             // The run is complete, with or without them.
             if let Some(Ok(listed)) = self.stop.run_until_cancelled(listing).await {
-                warnings.retain(|warning| !listed.warnings.contains(warning));
-                warnings.extend(listed.warnings);
+                warnings.retain(|warning| !listed.warnings.contains(&warning.text));
+                warnings.extend(listed.warnings.into_iter().map(Message::from));
             }
         }
         Ok(warnings)

@@ -12,7 +12,7 @@ use tagma_core::{
 
 use super::{
     ConnectorEnvironment, ConnectorJob, ConnectorState, ConnectorStatus, Totals,
-    environment::{invalid_setting, secret},
+    environment::{invalid_setting, rejected_setting, secret},
     monitor::now,
 };
 use crate::{
@@ -103,7 +103,7 @@ impl KafkaSource {
         for broker in &self.brokers {
             let (host, port) = broker.rsplit_once(':').ok_or_else(malformed)?;
             let allowed = environment.check_host(host, port.parse().map_err(|_| malformed())?);
-            allowed.map_err(|problem| invalid_setting("brokers", problem))?;
+            allowed.map_err(|problem| rejected_setting("brokers", problem))?;
         }
         let tls = KafkaTls {
             ca: secret(environment, "tls_ca", self.tls_ca.as_ref())?,
@@ -144,7 +144,8 @@ impl KafkaSource {
     pub(super) async fn run(&self, job: &ConnectorJob, table: &TableSchema) -> Result<(), Failure> {
         let environment = Arc::clone(&job.environment);
         let mut config = self.config(environment.as_ref())?;
-        let check = move |host: &str, port: u16| environment.check_host(host, port);
+        let check =
+            move |host: &str, port: u16| environment.check_host(host, port).map_err(|e| e.text);
         config.host_check = Some(HostCheck::new(check));
         let log = KafkaLog::new(config, &self.topic);
         let streaming = Streaming {
@@ -237,10 +238,10 @@ impl StreamTracker {
         status.start();
         status.errors += report.errors.saturating_sub(self.errors);
         self.errors = report.errors;
-        status.warnings.clone_from(&report.warnings);
+        status.warnings = report.warnings.iter().map(Into::into).collect();
         if let Some(error) = report.error {
             status.state = ConnectorState::Retrying;
-            status.last_error = Some((now(), error));
+            status.last_error = Some((now(), error.into()));
             status.backlog = None;
             return;
         }

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use tagma_core::catalog::Producer;
+use tagma_core::{Message, catalog::Producer};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
@@ -50,11 +50,11 @@ pub struct ConnectorStatus {
     /// The time of the next run or retry.
     pub next_run: Option<i64>,
     /// The time and message of the last error.
-    pub last_error: Option<(i64, String)>,
+    pub last_error: Option<(i64, Message)>,
     /// The number of errors.
     pub errors: u64,
     /// What the last run has left out or found doubtful.
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Message>,
     /// Deletions that the last run has held, apart from those in [`Totals`].
     pub held_deletions: u64,
     /// The run that a user has asked for, if it has not started yet.
@@ -169,7 +169,7 @@ pub struct Totals {
     /// The deletions that this comparison has held.
     pub held_deletions: u64,
     /// Lasting differences between the table and the source.
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Message>,
 }
 
 impl Totals {

@@ -81,7 +81,8 @@ impl ConnectorJob {
     ) -> Result<(), Failure> {
         let environment = Arc::clone(&self.environment);
         let mut config = source.config(environment.as_ref())?;
-        let check = move |host: &str, port: u16| environment.check_host(host, port);
+        let check =
+            move |host: &str, port: u16| environment.check_host(host, port).map_err(|e| e.text);
         config.host_check = Some(HostCheck::new(check));
         let log = KafkaLog::new(config, &source.topic);
         let log = log.map_err(|error| invalid_setting("kafka", error))?;

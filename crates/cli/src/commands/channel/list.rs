@@ -34,6 +34,7 @@ struct ChannelAnswer {
     origin: String,
     simulated: bool,
     document: Value,
+    last_test_failed: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -88,6 +89,7 @@ pub(super) async fn channels(
     let channels = listed.channels.into_iter().map(|channel| ChannelAnswer {
         title: text(&channel.title),
         document: serde_json::from_str(&channel.json).unwrap_or_default(),
+        last_test_failed: channel.failed_test.is_some(),
         name: channel.name,
         kind: channel.kind,
         mode: channel.mode,
@@ -102,6 +104,12 @@ pub(super) async fn channels(
     }
     let mut grid = Grid::new(&["channel", "title", "kind", "mode", "address"]);
     for channel in answer.channels {
+        if channel.last_test_failed {
+            let name = &channel.name;
+            console.note(&format!(
+                "channel {name} failed its last test: run `tagma channel test {name}`"
+            ));
+        }
         let address = channel.document["address"].as_str().unwrap_or("OneID");
         grid.row([
             channel.name,

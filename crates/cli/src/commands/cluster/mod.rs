@@ -10,6 +10,7 @@ mod scale;
 mod settled;
 mod skip;
 mod status;
+mod timezone;
 mod verb;
 
 pub(crate) use self::verb::{ClusterVerb, run};

@@ -5,7 +5,7 @@ use tagma_client::{Connection, Failure};
 
 use super::{
     add_coordinator, drain, remove, remove_coordinator, replace_coordinator, replicate, scale,
-    skip, status,
+    skip, status, timezone,
 };
 use crate::console::Console;
 
@@ -13,6 +13,7 @@ use crate::console::Console;
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterVerb {
     Status(status::StatusArgs),
+    Timezone(timezone::TimezoneArgs),
     Scale(scale::ScaleArgs),
     Drain(drain::DrainArgs),
     Remove(remove::RemoveArgs),
@@ -34,6 +35,7 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     match verb {
         ClusterVerb::Status(_) => status::run(line, console).await,
+        ClusterVerb::Timezone(args) => timezone::run(args, line, console).await,
         ClusterVerb::Scale(args) => scale::run(args, line, console).await,
         ClusterVerb::Drain(args) => drain::run(args, line, console).await,
         ClusterVerb::Remove(args) => remove::run(args, line, console).await,

@@ -93,7 +93,7 @@ pub(crate) struct CoordinatorArgs {
     #[arg(long, value_name = "N", default_value_t = SHARDS_DEFAULT,
         value_parser = clap::value_parser!(u16).range(1..=32_767))]
     shards: u16,
-    /// Time zone of a new cluster
+    /// Time zone of a new cluster; `tagma cluster timezone` changes it while no table exists
     #[arg(long, value_name = "ZONE", default_value = "UTC", value_parser = parse_zone)]
     timezone: String,
     /// File with the secret key used to hash identifiers, the same on all coordinators

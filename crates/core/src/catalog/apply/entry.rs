@@ -119,6 +119,7 @@ impl Catalog {
             Command::SettleSkipped { entry } => self.settle_skipped(*entry),
             Command::RaiseLevel { level } => self.raise_level(*level),
             Command::Scale(change) => self.scale(change),
+            Command::SetTimezone { zone } => self.set_timezone(index, zone),
             Command::ChangeAccounts(change) => self.accounts.apply(change, self.stamp),
             Command::ChangeRecords(changes) => self.change_records(index, changes),
         }

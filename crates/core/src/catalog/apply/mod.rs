@@ -23,4 +23,5 @@ mod shards;
 mod skipped;
 mod table_deletion;
 mod tag_deletion;
+mod timezone;
 mod undo;

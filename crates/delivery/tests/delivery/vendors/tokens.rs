@@ -67,7 +67,7 @@ async fn no_failed_commit_loses_a_token() {
     for _ in 0..10 {
         cluster.state().faults.host_errors = 0.3;
         while let Some(problem) = cluster.engine().test_channel("ads").await.unwrap() {
-            assert!(problem.contains("cannot store the token"), "{problem}");
+            assert!(problem.text.contains("cannot store the token"), "{problem}");
             failures += 1;
         }
         // Commits that have timed out are applied now, after the later ones.

@@ -9,7 +9,7 @@ use tagma_core::{schedule::Schedule, time::Zone};
 use crate::{
     connector::{
         ConnectorEnvironment,
-        environment::{invalid_setting, secret},
+        environment::{invalid_setting, rejected_setting, secret},
     },
     read::database::{Address, Overlap, Secrets},
 };
@@ -70,7 +70,7 @@ impl DatabaseSource {
         }
         for (host, port) in address.hosts() {
             let allowed = environment.check_host(host, *port);
-            allowed.map_err(|problem| invalid_setting("url", problem))?;
+            allowed.map_err(|problem| rejected_setting("url", problem))?;
         }
         Ok(Secrets {
             password: secret(environment, "password", self.password.as_ref())?,

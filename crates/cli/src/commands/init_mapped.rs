@@ -1,0 +1,204 @@
+//! `tagma init --use-tables`: a template that is rewritten for the cluster's tables.
+
+use std::{collections::BTreeMap, fs, path::Path};
+
+use serde::Serialize;
+use tagma_client::{Connection, Failure, request_id};
+use tagma_core::ErrorKind;
+use tagma_proto::pb::{
+    catalog::v1::{
+        ApplyRequest, GetProjectRequest, GetProjectResponse, MappedDocument, MissingInput,
+        ProjectMapping, SourceFile,
+    },
+    tag::v1::RunRequest,
+};
+
+use crate::{
+    console::Console,
+    output::{Grid, text},
+};
+
+/// What `tagma init` was asked to do.
+pub(super) struct Options<'a> {
+    pub(super) template: &'static str,
+    pub(super) choices: &'a [(String, String)],
+    /// `None`: nothing is written.
+    pub(super) directory: Option<&'a Path>,
+    pub(super) install: bool,
+}
+
+#[derive(Debug, Serialize)]
+struct Answer {
+    template: &'static str,
+    directory: Option<String>,
+    files: Vec<String>,
+    installed: bool,
+    mapping: Vec<FieldAnswer>,
+    documents: Vec<DocumentAnswer>,
+}
+
+#[derive(Debug, Serialize)]
+struct FieldAnswer {
+    key: String,
+    target: Option<String>,
+    candidates: Vec<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct DocumentAnswer {
+    kind: String,
+    name: String,
+    state: String,
+    missing: Vec<String>,
+}
+
+pub(super) async fn run(
+    options: &Options<'_>,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let request = GetProjectRequest {
+        template: options.template.to_owned(),
+        with_samples: false,
+        mapping: Some(ProjectMapping {
+            choices: options.choices.iter().cloned().collect(),
+        }),
+    };
+    let project = connection.get_project(request).await?;
+    let mut answer = answer(options, &project);
+    if let Some(directory) = options.directory {
+        let files = files(&project.documents)?;
+        write(directory, &files)?;
+        answer.files = files.iter().map(|file| file.name.clone()).collect();
+        if options.install {
+            install(files, &project.documents, connection, console).await?;
+        }
+    }
+    if console.json(&answer)? {
+        return Ok(());
+    }
+    let mut grid = Grid::new(&["key", "mapped to", "candidates"]);
+    for field in answer.mapping {
+        let target = field.target.unwrap_or_else(|| "-".to_owned());
+        grid.row([field.key, target, field.candidates.join(", ")]);
+    }
+    console.grid(&grid)?;
+    console.line("")?;
+    let mut grid = Grid::new(&["kind", "name", "state", "missing"]);
+    for one in answer.documents {
+        grid.row([one.kind, one.name, one.state, one.missing.join(", ")]);
+    }
+    console.grid(&grid)?;
+    console.note(&match answer.directory {
+        None => "change a mapping with --map KEY=TARGET".to_owned(),
+        Some(path) if answer.installed => format!("installed the files in {path}"),
+        Some(path) => format!("wrote the files; next: tagma apply -f {path}, and tagma tag run"),
+    });
+    Ok(())
+}
+
+fn answer(options: &Options<'_>, project: &GetProjectResponse) -> Answer {
+    let tables = project.tables.iter();
+    let fields = tables.flat_map(|one| one.table.iter().chain(&one.columns).chain(&one.events));
+    let mapping = fields.map(|field| FieldAnswer {
+        key: field.key.clone(),
+        target: text(&field.target),
+        candidates: field.candidates.clone(),
+    });
+    let documents = project.documents.iter().map(|one| DocumentAnswer {
+        kind: one.kind.clone(),
+        name: one.name.clone(),
+        state: one.state.clone(),
+        missing: one.missing.iter().map(cause).collect(),
+    });
+    Answer {
+        template: options.template,
+        directory: options.directory.map(|path| path.display().to_string()),
+        files: Vec::new(),
+        installed: options.install,
+        mapping: mapping.collect(),
+        documents: documents.collect(),
+    }
+}
+
+fn cause(MissingInput { kind, key, .. }: &MissingInput) -> String {
+    match kind.as_str() {
+        "name" => format!("tag {key} (yours has another kind)"),
+        "type" => format!("suitable columns for tag {key}"),
+        "permission" => "permissions manage_channels and deliver".to_owned(),
+        _ => format!("{kind} {key}"),
+    }
+}
+
+/// The new documents, with one file for each kind.
+fn files(documents: &[MappedDocument]) -> Result<Vec<SourceFile>, Failure> {
+    let mut texts: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for document in documents.iter().filter(|one| one.state == "new") {
+        let name = match document.kind.as_str() {
+            "tag" => "tags.yaml",
+            "segment" => "segments.yaml",
+            "template" => "profiles.yaml",
+            "view" => "dashboards.yaml",
+            _ => "campaigns.yaml",
+        };
+        texts.entry(name).or_default().push(&document.yaml);
+    }
+    if texts.is_empty() {
+        return Err(Failure::invalid(
+            "the template adds nothing for these tables: see why with --dry-run, and choose \
+             tables with --map",
+        ));
+    }
+    let files = texts.into_iter().map(|(name, texts)| SourceFile {
+        name: name.to_owned(),
+        text: texts.join("---\n"),
+    });
+    Ok(files.collect())
+}
+
+fn write(directory: &Path, files: &[SourceFile]) -> Result<(), Failure> {
+    let mut paths = files.iter().map(|file| directory.join(&file.name));
+    if let Some(path) = paths.find(|path| path.symlink_metadata().is_ok()) {
+        let message = format!("{} already exists: name another directory", path.display());
+        return Err(Failure::local(ErrorKind::AlreadyExists, message));
+    }
+    let failed = |error| Failure::file("cannot write to", directory, &error);
+    fs::create_dir_all(directory).map_err(failed)?;
+    for file in files {
+        fs::write(directory.join(&file.name), &file.text).map_err(failed)?;
+    }
+    Ok(())
+}
+
+async fn install(
+    files: Vec<SourceFile>,
+    documents: &[MappedDocument],
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let request = ApplyRequest {
+        files,
+        request_id: request_id(),
+        ..ApplyRequest::default()
+    };
+    let applied = connection.apply(request).await?;
+    connection.wait_served(applied.log_index).await?;
+    let tags = documents.iter();
+    let tags = tags.filter(|one| one.kind == "tag" && one.state == "new");
+    let names: Vec<String> = tags.map(|tag| tag.name.clone()).collect();
+    if names.is_empty() {
+        return Ok(());
+    }
+    let request = RunRequest {
+        names,
+        ..RunRequest::default()
+    };
+    let run = connection.run_tags(request).await?;
+    // A model may need more rows than there are yet, which is no reason to undo the rest.
+    for failure in &run.failures {
+        let (tag, error) = (&failure.tag, &failure.error);
+        console.note(&format!("warning: tag {tag} was not computed: {error}"));
+    }
+    connection.wait_served(run.log_index).await?;
+    Ok(())
+}
