@@ -31,6 +31,8 @@ test.each(languages)("held people enter only when they are admitted (%s)", async
   const tab = await open({ language, path: paths.campaign(name) });
   const admit = { name: t("action.admit"), exact: true };
   await tab.page.getByText(t("held.volume")).waitFor();
+  expect((await campaign())?.problemDetail?.id).toBe("entries_held");
+  expect(await tab.page.getByText(/people are held, because|位客户被拦截，请核实/).count()).toBe(0);
   expect(await tab.axe()).toEqual([]);
   const directory = process.env.TAGMA_SCREENSHOTS;
   if (directory) await tab.page.screenshot({ path: `${directory}/held-entries-${language}.png` });

@@ -24,6 +24,11 @@ const KINDS = {
 /** The error kinds of `docs/api.md`, and `offline` for a server that cannot be reached. */
 export type ProblemKind = (typeof KINDS)[Code] | "offline";
 
+/** The kind that an `ErrorDetail` names, if this version knows it. */
+export function kindNamed(name: string | undefined): ProblemKind | undefined {
+  return Object.values(KINDS).find((kind) => kind === name);
+}
+
 export interface Problem {
   kind: ProblemKind;
   /** The machine-readable cause within the kind, or empty. */

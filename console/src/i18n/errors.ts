@@ -1,13 +1,14 @@
 // The server's errors and warnings in the user's language.
-import { useCallback } from "react";
+import { useCallback, useEffect, useSyncExternalStore } from "react";
 import type { Diagnostic, ErrorDetail } from "@/api/gen/tagma/common/v1/error_pb";
-import { problemOf } from "@/api/problem";
-import { reasons, translateDiagnostic } from "./diagnostics";
+import { kindNamed, problemOf } from "@/api/problem";
+
 import { type Language, useLanguage } from "./language";
-import { sentenceIn } from "./sentences";
+
 import { defineTexts } from "./texts";
 
 const en = {
+  warning: "Warning",
   offline: "The server cannot be reached. Your changes are kept.",
   invalid: "The input is not valid",
   not_found: "Not found",
@@ -26,6 +27,7 @@ const en = {
 };
 
 const useKinds = defineTexts("errors", en, {
+  warning: "提示",
   offline: "无法连接服务器，已填写的内容不会丢失。",
   invalid: "输入有误",
   not_found: "未找到",
@@ -43,42 +45,108 @@ const useKinds = defineTexts("errors", en, {
   permission_denied: "没有权限",
 });
 
+/** Chinese for the `reason` of an error that has no message ID. */
+const REASONS: Record<string, string | undefined> = {
+  queue_full: "服务器繁忙，请稍后重试",
+  disk_full: "服务器磁盘空间不足，暂时无法写入",
+  credentials_missing: "请先登录",
+  credentials_invalid: "用户名或密码不正确",
+  token_expired: "登录已过期，请重新登录",
+  token_revoked: "登录已失效，请重新登录",
+  login_throttled: "登录失败次数过多，请稍后重试",
+};
+
+type Translator = (language: Language, diagnostic: Diagnostic) => string | undefined;
+
+let translate: Translator | undefined;
+let loading: Promise<void> | undefined;
+const listeners = new Set<() => void>();
+
+/** Fetches the texts of the message IDs, which are too many for the first load. */
+export function loadMessages(): Promise<void> {
+  loading ??= import("./diagnostics").then(
+    (loaded) => {
+      translate = loaded.translate;
+      for (const listener of listeners) listener();
+    },
+    () => {
+      loading = undefined;
+    },
+  );
+  return loading;
+}
+
+function subscribe(listener: () => void): () => void {
+  listeners.add(listener);
+  return () => listeners.delete(listener);
+}
+
+/** The user's language, and a value that changes once the texts have arrived. */
+function useMessages(): [Language, Translator | undefined] {
+  useEffect(() => void loadMessages(), []);
+  const current = () => translate;
+  return [useLanguage(), useSyncExternalStore(subscribe, current, current)];
+}
+
 type Detail = ErrorDetail | Diagnostic;
 
 /** `error` is what a call threw, or the English text of a problem inside a response. */
-export function errorText(language: Language, error: unknown, given?: Detail): string {
+export function errorText(
+  language: Language,
+  error: unknown,
+  given?: Detail,
+  translator = translate,
+): string {
   const problem = problemOf(error);
   const detail = given ?? problem.detail;
   const t = useKinds.in(language);
   if (problem.kind === "offline") return t("offline");
   if (language === "en") return problem.message || t(problem.kind);
-  const diagnostic = detail && "id" in detail ? detail : detail?.diagnostic;
-  const translated = (diagnostic && translateDiagnostic(diagnostic)) ?? reasons[problem.reason];
+  const [full, diagnostic] =
+    detail && "kind" in detail ? [detail, detail.diagnostic] : [undefined, detail];
+  const translated =
+    (diagnostic && translator?.(language, diagnostic)) ?? REASONS[full?.reason ?? ""];
   if (translated) return translated;
+  const kind = problem.remote ? problem.kind : kindNamed(full?.kind);
   // Errors of the console itself are already in the user's language.
-  return problem.remote ? `${t(problem.kind)}：${problem.message}` : problem.message;
+  return kind ? `${t(kind)}：${problem.message}` : problem.message;
 }
 
 export function useErrorText(): (error: unknown, detail?: Detail) => string {
-  const language = useLanguage();
-  return useCallback((error, detail) => errorText(language, error, detail), [language]);
+  const [language, translator] = useMessages();
+  return useCallback(
+    (error, detail) => errorText(language, error, detail, translator),
+    [language, translator],
+  );
+}
+
+/** A text of a response, with the diagnostic beside it. Without a known ID it is shown as it is. */
+export function useMessageText(): (english: string, detail: Diagnostic | undefined) => string {
+  const [language, translator] = useMessages();
+  return useCallback(
+    (english, detail) => (detail && translator?.(language, detail)) ?? english,
+    [language, translator],
+  );
 }
 
 export interface WithWarnings {
   warnings: readonly string[];
-  warningDetails?: readonly Diagnostic[];
+  /** Absent for the console's own warnings. */
+  warningDetails?: readonly (Diagnostic | undefined)[];
 }
 
 export function useWarningTexts(): (response: WithWarnings | undefined) => string[] {
-  const [text, language] = [useErrorText(), useLanguage()];
+  const [language, translator] = useMessages();
   return useCallback(
     (response) =>
-      response?.warnings.map((warning, index) =>
-        text(
-          language === "zh" ? sentenceIn(language, warning) : warning,
-          response.warningDetails?.[index],
-        ),
-      ) ?? [],
-    [text, language],
+      response?.warnings.map((warning, index) => {
+        if (language === "en" || !response.warningDetails) return warning;
+        const detail = response.warningDetails[index];
+        return (
+          (detail && translator?.(language, detail)) ??
+          `${useKinds.in(language)("warning")}：${warning}`
+        );
+      }) ?? [],
+    [language, translator],
   );
 }

@@ -3,10 +3,13 @@ import { create } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { expect, test } from "vitest";
 import { DiagnosticSchema, ErrorDetailSchema } from "@/api/gen/tagma/common/v1/error_pb";
-import { errorText } from "./errors";
+import { translate } from "./diagnostics";
+import { errorText, loadMessages } from "./errors";
 import { formats } from "./format";
-import { sentenceIn } from "./sentences";
+
 import { defineTexts } from "./texts";
+
+await loadMessages();
 
 const [zh, en] = [formats("zh", "Asia/Shanghai"), formats("en", "UTC")];
 
@@ -74,10 +77,11 @@ test.each<[string, Record<string, string>, string]>([
     { key: "value", value: "a", type: "decimal(18,2)" },
     "标签值“a”无效，应为小数(18,2)类型",
   ],
+  ["syntax_error", { line: "1", column: "3", near: "", problem: "p" }, "表达式不完整（p）"],
   [
-    "unreadable_row",
-    { row: "2", reason: "the row has 3 fields, expected 2" },
-    "第 2 行无法读取：该行有 3 个字段，应为 2 个",
+    "in_use",
+    { kind: "tag", name: "a", readers: "segment b, a row scope" },
+    "标签“a”正被人群“b”、其他对象引用，无法删除",
   ],
 ])("the arguments of %s are translated too", (id, given, expected) => {
   expect(errorText("zh", "English", create(DiagnosticSchema, { id, arguments: given }))).toBe(
@@ -85,29 +89,32 @@ test.each<[string, Record<string, string>, string]>([
   );
 });
 
-test.each([
-  ["column `n`: `$1 %2` is not a 64-bit integer", "字段“n”的值“$1 %2”不是整数"],
-  [
-    "no usable identifier: `a` is a masked value; `b` is all zeros",
-    "客户标识无效：“a”是脱敏后的值；“b”是占位值",
-  ],
-  ["the row is not valid UTF-8: byte 3 is 0xff", "该行不是有效的 UTF-8 编码"],
-  ["read as gb18030 (--encoding)", "按 gb18030 编码读取"],
-  [
-    "column `n` is inferred as text: besides int values, it contains `x` in row 7 (and 1 more like it)",
-    "“n”被识别为文本，因为其中有“x”这样的值；改选类型后，这类行将记为异常数据",
-  ],
-  [
-    "2 of 9 people have a value that is not accepted, such as a, b",
-    "9 人中有 2 人的取值不在允许范围内，如 a, b",
-  ],
-  ["2 of 9 people have a value: 22.2%", "9 人中有 2 人有值，覆盖率为 22.2%"],
-  ["2 people have a value", "2 人有值"],
-  ["something new", "something new"],
-])("a stored sentence is translated by its wording: %s", (english, chinese) => {
-  expect(sentenceIn("zh", english)).toBe(chinese);
+test("nested messages are translated, and one without an ID keeps its English", () => {
+  const problems = {
+    id: "list",
+    arguments: { 0: "English", 1: "from an older version" },
+    nested: {
+      0: {
+        id: "bad_value",
+        arguments: { value: "{problem} [$&]", problem: "a masked value" },
+        nested: { problem: { id: "masked_identifier" } },
+      },
+    },
+  };
+  const reason = create(DiagnosticSchema, { id: "row_unusable_identifier", nested: { problems } });
+  expect(translate("zh", reason)).toBe(
+    "客户标识无效：“{problem} [$&]”是脱敏后的值；from an older version",
+  );
+  expect(translate("en", reason)).toBeUndefined();
+  expect(translate("zh", create(DiagnosticSchema, { id: "constructor" }))).toBeUndefined();
 });
 
-test("an English sentence loses its command-line flag", () => {
-  expect(sentenceIn("en", "read as gb18030 (--encoding)")).toBe("read as gb18030");
+test("an English note has no command-line flag", () => {
+  const note = create(DiagnosticSchema, { id: "read_as_encoding", arguments: { name: "gb18030" } });
+  expect(translate("en", note)).toBe("read as gb18030");
+});
+
+test("a problem in a response that has no ID is introduced by its kind", () => {
+  const detail = create(ErrorDetailSchema, { kind: "expired" });
+  expect(errorText("zh", "English", detail)).toBe("该数据快照已过期，请刷新：English");
 });

@@ -1,6 +1,6 @@
 //! `DeadLetterService` over gRPC.
 
-use tagma_core::{LogIndex, catalog::ProducerId};
+use tagma_core::{Diagnostic, LogIndex, Message, catalog::ProducerId};
 use tagma_proto::pb::ingest::v1::{
     ListDeadLettersRequest, ListDeadLettersResponse, ReplayDeadLettersRequest,
     ReplayDeadLettersResponse, StoredDeadLetter, dead_letter_service_server::DeadLetterService,
@@ -43,7 +43,7 @@ impl DeadLetters {
         let letters = Letters {
             table: request.table,
             source: request.source,
-            reason: request.reason,
+            reason: reason_filter(request.reason, request.reason_id),
             after: request.after,
             limit: request.page_size as usize,
         };
@@ -77,7 +77,7 @@ impl DeadLetterService for DeadLetters {
         let letters = Letters {
             table: request.table,
             source: request.source,
-            reason: request.reason,
+            reason: reason_filter(request.reason, request.reason_id),
             after: request.after,
             limit: request.page_size as usize,
         };
@@ -103,6 +103,16 @@ impl DeadLetterService for DeadLetters {
     }
 }
 
+/// The filter for workers. One that is too old to read the ID finds nothing, which is correct: no
+/// dead letter has an ID yet.
+fn reason_filter(text: String, id: String) -> String {
+    let diagnostic = Diagnostic {
+        id,
+        ..Diagnostic::default()
+    };
+    Message::new(text, diagnostic).to_stored(tagma_core::catalog::FEATURE_LEVEL)
+}
+
 fn load(number: u64) -> Option<ProducerId> {
     (number > 0).then_some(ProducerId(number))
 }
@@ -113,7 +123,8 @@ fn letter(letter: DeadLetter) -> StoredDeadLetter {
         table: letter.table,
         source: letter.source,
         source_row: letter.source_row,
-        reason: letter.reason,
+        reason_detail: tagma_proto::message_detail(&letter.reason),
+        reason: letter.reason.text,
         original: letter.original,
         log_index: letter.letter.index().0,
         at_unix_us: letter.at.map(|at| at.0),

@@ -145,6 +145,7 @@ fn preview_to_wire(preview: TagPreview) -> PreviewTagResponse {
             value => vec![value.to_text()],
         },
     });
+    let (warnings, warning_details) = tagma_proto::messages_to_wire(&preview.warnings);
     PreviewTagResponse {
         kind: preview.tag.kind.to_string(),
         sql: preview.tag.sql,
@@ -157,7 +158,8 @@ fn preview_to_wire(preview: TagPreview) -> PreviewTagResponse {
         rfm: preview.rfm.map(rfm),
         log_index: preview.index.0,
         as_of_unix_us: preview.as_of.0,
-        warnings: preview.warnings,
+        warnings,
+        warning_details,
     }
 }
 

@@ -440,7 +440,10 @@ fn opened_response(opened: service::OpenedProducer) -> OpenProducerResponse {
 fn raw_write(request: WriteRequest) -> RawWrite {
     let rejected = request.rejected.into_iter().map(|dead| DeadRow {
         source_row: dead.source_row,
-        reason: dead.reason,
+        reason: tagma_core::Message::new(
+            dead.reason,
+            tagma_proto::diagnostic_from_wire(dead.reason_detail.unwrap_or_default()),
+        ),
         original: dead.original,
     });
     RawWrite {

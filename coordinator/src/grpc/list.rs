@@ -107,7 +107,11 @@ impl ListService for Lists {
         let written = service.write((&header.name, change), draft, id).await;
         let (index, kept) = written.map_err(status)?;
         let sample = sample.into_iter();
-        let sample = sample.map(|(entry, reason)| RejectedEntry { entry, reason });
+        let sample = sample.map(|(entry, reason)| RejectedEntry {
+            entry,
+            reason_detail: tagma_proto::message_detail(&reason),
+            reason: reason.text,
+        });
         Ok(Response::new(WriteListResponse {
             log_index: index.0,
             list: Some(to_wire(kept)),
@@ -171,10 +175,21 @@ fn to_wire((name, kept): NamedList) -> KeptList {
         oneids: kept.people,
         changed_unix_us: kept.changed,
         creator: kept.creator.map(|one| one.actor).unwrap_or_default(),
-        frozen: kept.frozen.map(|frozen| Frozen {
-            log_index: frozen.index.0,
-            as_of_unix_us: frozen.as_of.0,
-            expr: frozen.expr,
-        }),
+        frozen: kept.frozen.map(|frozen| frozen_to_wire(&frozen)),
+    }
+}
+
+fn frozen_to_wire(frozen: &tagma_core::catalog::Frozen) -> Frozen {
+    let (origin, source) = match frozen.expr.strip_prefix(tagma_lookalike::FROZEN_PREFIX) {
+        _ if frozen.partner.is_some() => ("partner", ""),
+        Some(source) => ("lookalike", source),
+        None => ("expression", frozen.expr.as_str()),
+    };
+    Frozen {
+        log_index: frozen.index.0,
+        as_of_unix_us: frozen.as_of.0,
+        expr: frozen.expr.clone(),
+        origin: origin.to_owned(),
+        source_expr: source.to_owned(),
     }
 }

@@ -1,6 +1,6 @@
 //! PolicyService.
 
-use tagma_core::{LogIndex, TagVersion, catalog::DefinitionKind, schema::Name};
+use tagma_core::{LogIndex, Message, TagVersion, catalog::DefinitionKind, schema::Name};
 use tagma_proto::{
     MESSAGE_BYTES_MAX, diagnostic_to_wire,
     pb::catalog::v1::{
@@ -259,18 +259,22 @@ fn plan(plan: StoredPlan) -> pb::PlanResponse {
             readers: one.readers.iter().map(reader).collect(),
         }
     });
-    let segments = plan.segments.into_iter().map(|one| pb::SegmentEffect {
-        name: one.name,
-        before: one.before,
-        after: one.after,
-        entered: one.entered,
-        left: one.left,
-        entered_sample: one.entered_sample,
-        left_sample: one.left_sample,
-        problem: one.problem.unwrap_or_default(),
-        awaited_tags: one.awaited_tags,
-        unknown_tags: one.unknown_tags,
-        ..pb::SegmentEffect::default()
+    let segments = plan.segments.into_iter().map(|one| {
+        let problem = Message::from_stored(&one.problem.unwrap_or_default());
+        pb::SegmentEffect {
+            name: one.name,
+            before: one.before,
+            after: one.after,
+            entered: one.entered,
+            left: one.left,
+            entered_sample: one.entered_sample,
+            left_sample: one.left_sample,
+            problem_detail: tagma_proto::message_detail(&problem),
+            problem: problem.text,
+            awaited_tags: one.awaited_tags,
+            unknown_tags: one.unknown_tags,
+            ..pb::SegmentEffect::default()
+        }
     });
     let deliveries = plan.deliveries.into_iter().map(|one| pb::AffectedDelivery {
         kind: one.kind,
@@ -278,6 +282,8 @@ fn plan(plan: StoredPlan) -> pb::PlanResponse {
         title: one.title,
         reads: one.reads,
     });
+    let warnings = Vec::from_iter(plan.warnings.iter().map(|one| Message::from_stored(one)));
+    let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
     pb::PlanResponse {
         definitions_index: plan.definitions.0,
         changes: changes.collect(),
@@ -285,7 +291,8 @@ fn plan(plan: StoredPlan) -> pb::PlanResponse {
         log_index: plan.index.0,
         as_of_unix_us: plan.at_us,
         population: plan.population,
-        warnings: plan.warnings,
+        warnings,
+        warning_details,
         deliveries: deliveries.collect(),
         ..pb::PlanResponse::default()
     }

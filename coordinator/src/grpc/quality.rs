@@ -89,8 +89,10 @@ fn flagged(drift: &quality::Drift) -> Drift {
             .as_ref()
             .map(Name::to_string)
             .unwrap_or_default(),
-        before: drift.before.clone(),
-        now: drift.now.clone(),
+        before: drift.before.text.clone(),
+        now: drift.now.text.clone(),
+        before_detail: tagma_proto::message_detail(&drift.before),
+        now_detail: tagma_proto::message_detail(&drift.now),
         message: drift.to_string(),
     }
 }

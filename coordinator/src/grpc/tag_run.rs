@@ -1,6 +1,7 @@
 //! Runs of tags on the wire.
 
 use tagma_core::{
+    Message,
     catalog::{EndedRun, RunEnd},
     schema::Name,
 };
@@ -38,6 +39,7 @@ pub(super) fn ended_run(run: &EndedRun) -> TagRun {
         RunEnd::Failed(reason) => (RunState::Failed, reason.as_str(), 0),
         RunEnd::Cancelled => (RunState::Cancelled, "", 0),
     };
+    let error = Message::from_stored(error);
     TagRun {
         run: run.job.0,
         state: state.into(),
@@ -47,7 +49,8 @@ pub(super) fn ended_run(run: &EndedRun) -> TagRun {
         scheduled: run.is_due,
         opened_unix_us: run.opened,
         ended_unix_us: Some(run.ended),
-        error: error.to_owned(),
+        error_detail: tagma_proto::message_detail(&error),
+        error: error.text,
         not_taken,
         ..TagRun::default()
     }

@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use tagma_core::{
     ErrorKind, LogIndex,
     catalog::{Catalog, ClusterInfo},
+    message,
 };
 use tagma_load::upload::Uploads;
 use tagma_sql::SqlThreads;
@@ -115,7 +116,10 @@ impl Context {
     pub(crate) fn cluster(&self) -> Result<ClusterInfo> {
         takes_part(&self.raft)?;
         self.catalog().cluster.clone().ok_or_else(|| {
-            let message = "the cluster has not been created yet: try again";
+            let message = message!(
+                "starting",
+                "the cluster has not been created yet: try again"
+            );
             Error::new(ErrorKind::Unavailable, message)
         })
     }

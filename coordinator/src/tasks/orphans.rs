@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use tagma_core::{
     ErrorKind, Term,
     catalog::{Command, JobEnd, JobId},
+    message,
 };
 use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
@@ -41,7 +42,11 @@ pub(crate) async fn close_orphans(raft: RaftNode, runs: Arc<ActiveRuns>, stop: C
 async fn close(raft: &RaftNode, job: JobId, term: Term) {
     let command = Command::FailJob {
         job,
-        reason: "the run's coordinator stopped or lost leadership: run it again".to_owned(),
+        reason: message!(
+            "run_interrupted",
+            "the run's coordinator stopped or lost leadership: run it again"
+        )
+        .to_stored(raft.catalog().level),
         end: JobEnd::Lost,
     };
     match propose(raft, command, None, Some(term)).await {

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use tagma_core::error::ServiceError;
 use tagma_core::{ErrorKind, ErrorReason};
+use tagma_core::{Message, error::ServiceError};
 
 /// Why credentials or their settings were not accepted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -50,6 +50,9 @@ pub enum AuthError {
     /// A setting or a new password breaks a rule.
     #[error("{0}")]
     BadInput(String),
+    /// A new password is too short or too long.
+    #[error("{0}")]
+    PasswordLength(Message),
     /// A bug.
     #[error("{0}")]
     Internal(String),
@@ -65,7 +68,7 @@ impl AuthError {
             Self::NoRole { .. } | Self::NoRowScope(_) => ErrorKind::PermissionDenied,
             Self::Throttled(_) | Self::Busy => ErrorKind::Exhausted,
             Self::ProviderUnavailable | Self::SignInUnavailable => ErrorKind::Unavailable,
-            Self::BadInput(_) => ErrorKind::Invalid,
+            Self::BadInput(_) | Self::PasswordLength(_) => ErrorKind::Invalid,
             Self::Internal(_) => ErrorKind::Internal,
         }
     }
@@ -95,7 +98,11 @@ impl AuthError {
 
 impl From<AuthError> for ServiceError {
     fn from(error: AuthError) -> Self {
-        let mut converted = Self::new(error.kind(), error.to_string());
+        let message = match &error {
+            AuthError::PasswordLength(message) => message.clone(),
+            other => other.to_string().into(),
+        };
+        let mut converted = Self::new(error.kind(), message);
         if let Some(reason) = error.reason() {
             converted = converted.because(reason);
         }

@@ -8,7 +8,7 @@ use argon2::{
 };
 use parking_lot::Mutex;
 use rand::distr::{Alphanumeric, SampleString};
-use tagma_core::catalog::accounts::SecretHash;
+use tagma_core::{catalog::accounts::SecretHash, message};
 use tokio::{sync::Semaphore, task::spawn_blocking};
 
 use crate::{
@@ -49,14 +49,16 @@ impl Password {
     /// Checks the rules for a new password.
     ///
     /// # Errors
-    /// `BadInput` if it is too short or too long.
+    /// `PasswordLength` if it is too short or too long.
     pub fn check(&self) -> Result<(), AuthError> {
         if self.0.chars().count() >= CHARACTERS_MIN && self.0.len() <= BYTES_MAX {
             return Ok(());
         }
-        Err(AuthError::BadInput(format!(
-            "a password must have at least {CHARACTERS_MIN} characters and at most {BYTES_MAX} \
-             bytes"
+        Err(AuthError::PasswordLength(message!(
+            "password_length",
+            "a password must have at least {minimum} characters and at most {limit} bytes",
+            minimum = CHARACTERS_MIN,
+            limit = BYTES_MAX
         )))
     }
 }
@@ -100,7 +102,7 @@ impl Passwords {
     /// Validates a new password and hashes it with a random salt.
     ///
     /// # Errors
-    /// `BadInput`, `Busy`.
+    /// `PasswordLength`, `Busy`.
     #[tagma_macros::boxed]
     pub async fn hash(&self, password: Password) -> Result<SecretHash, AuthError> {
         password.check()?;

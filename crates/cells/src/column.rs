@@ -7,6 +7,7 @@ use arrow::array::{
     Int64Builder, StringBuilder, TimestampMicrosecondBuilder,
 };
 use tagma_core::{
+    Diagnostic, Message, message,
     number::{Decimal, power_of_ten},
     schema::ColumnType,
     time::{self, MICROS_PER_DAY, TimeError, TimestampText, Zone},
@@ -99,7 +100,7 @@ impl ColumnBuilder {
     ///
     /// # Errors
     /// Why it has none, for people.
-    pub fn append(&mut self, text: &str) -> Result<(), String> {
+    pub fn append(&mut self, text: &str) -> Result<(), Message> {
         let appended = self.try_append(text);
         if appended.is_err() {
             self.append_null();
@@ -110,7 +111,12 @@ impl ColumnBuilder {
         }
         appended.map_err(|what| {
             let start: String = text.chars().take(64).collect();
-            format!("`{start}` is {what}")
+            message!(
+                "bad_value",
+                "`{value}` is {problem}",
+                value = start,
+                problem = what
+            )
         })
     }
 
@@ -119,18 +125,20 @@ impl ColumnBuilder {
         std::mem::take(&mut self.null_markers)
     }
 
-    fn try_append(&mut self, text: &str) -> Result<(), String> {
+    fn try_append(&mut self, text: &str) -> Result<(), Message> {
         let rules = self.rules;
         match &mut self.values {
             Values::Text(builder) if rules.is_identifier => {
-                builder.append_value(identifier(text)?);
+                builder.append_value(identifier(text).map_err(lost_digits)?);
             }
             Values::Text(builder) => builder.append_value(text),
             Values::Bool(builder) => builder.append_value(parse_bool(text.trim())?),
             Values::Int(builder) => {
                 let number = rules.spelling.number(text.trim());
                 let value = number.and_then(|number| number.parse().ok());
-                builder.append_value(value.ok_or("not a 64-bit integer")?);
+                builder.append_value(
+                    value.ok_or_else(|| message!("not_an_integer", "not a 64-bit integer"))?,
+                );
             }
             Values::Float(builder) => {
                 builder.append_value(parse_float(&rules.number(text.trim())?)?);
@@ -158,14 +166,24 @@ impl ColumnBuilder {
 }
 
 impl CellRules {
-    fn number(self, text: &str) -> Result<Cow<'_, str>, String> {
+    fn number(self, text: &str) -> Result<Cow<'_, str>, Message> {
         let number = self.spelling.number(text);
         number.ok_or_else(|| match self.spelling.thousands {
             _ if self.spelling.formatted => {
-                "not written like the other numbers of its column".to_owned()
+                message!(
+                    "other_number_format",
+                    "not written like the other numbers of its column"
+                )
             }
-            None => "written with a decimal point, but a decimal comma is expected".to_owned(),
-            Some(mark) => format!("not a number with `{mark}` as the thousands separator"),
+            None => message!(
+                "decimal_comma_expected",
+                "written with a decimal point, but a decimal comma is expected"
+            ),
+            Some(mark) => message!(
+                "wrong_thousands",
+                "not a number with `{mark}` as the thousands separator",
+                mark
+            ),
         })
     }
 
@@ -224,11 +242,11 @@ impl CellRules {
         Some(standard.unwrap_or(Cow::Borrowed(text)))
     }
 
-    fn parse_date(&self, text: &str) -> Result<i32, String> {
+    fn parse_date(&self, text: &str) -> Result<i32, Message> {
         let compact = parse_compact_date(text).filter(|_| self.has_numeric_times());
         let days = compact.or_else(|| time::parse_date(text).ok());
         let days = days.or_else(|| self.day_of(text));
-        days.ok_or_else(|| "not a date: expected YYYY-MM-DD".to_owned())
+        days.ok_or_else(|| message!("not_a_date", "not a date: expected YYYY-MM-DD"))
     }
 
     /// The day of a date that is written otherwise, or as its midnight.
@@ -241,7 +259,7 @@ impl CellRules {
         }
     }
 
-    fn parse_timestamp(&self, text: &str) -> Result<i64, String> {
+    fn parse_timestamp(&self, text: &str) -> Result<i64, Message> {
         let compact = parse_compact_date(text).filter(|_| self.has_numeric_times());
         let micros = match compact {
             Some(days) => time::local_midnight(days, self.zone),
@@ -249,8 +267,12 @@ impl CellRules {
                 .or_else(|error| self.other_time(text).ok_or(error))
                 .and_then(|written| self.instant(written)),
         };
-        let needed = "not a timestamp: expected YYYY-MM-DD HH:MM:SS in years 1 to 9999";
-        micros.map_err(|_| needed.to_owned())
+        micros.map_err(|_| {
+            message!(
+                "not_a_timestamp",
+                "not a timestamp: expected YYYY-MM-DD HH:MM:SS in years 1 to 9999"
+            )
+        })
     }
 
     fn instant(&self, written: TimestampText) -> Result<i64, TimeError> {
@@ -270,23 +292,32 @@ pub fn parse_compact_date(text: &str) -> Option<i32> {
     time::parse_date(&dashed).ok()
 }
 
-fn parse_bool(text: &str) -> Result<bool, String> {
+fn lost_digits(text: &str) -> Message {
+    Message::new(text, Diagnostic::new("lost_digits"))
+}
+
+fn parse_bool(text: &str) -> Result<bool, Message> {
     if text.eq_ignore_ascii_case("true") {
         return Ok(true);
     }
     if text.eq_ignore_ascii_case("false") {
         return Ok(false);
     }
-    Err("neither true nor false".to_owned())
+    Err(message!("not_a_boolean", "neither true nor false"))
 }
 
-fn parse_float(text: &str) -> Result<f64, String> {
-    let value: f64 = text.parse().map_err(|_| "not a number".to_owned())?;
+fn parse_float(text: &str) -> Result<f64, Message> {
+    let value: f64 = text
+        .parse()
+        .map_err(|_| message!("not_a_number", "not a number"))?;
     if !value.is_finite() {
-        return Err("not finite".to_owned());
+        return Err(message!("not_finite", "not finite"));
     }
     if is_rounded_integer(text, value) {
-        return Err("too long for a float column, which would round it".to_owned());
+        return Err(message!(
+            "too_long_for_float",
+            "too long for a float column, which would round it"
+        ));
     }
     Ok(value)
 }
@@ -306,19 +337,26 @@ fn is_rounded_integer(text: &str, value: f64) -> bool {
     is_integer && digits != value.to_string() && digits != format!("{value:.0}")
 }
 
-fn parse_decimal(text: &str, column_type: ColumnType) -> Result<i128, String> {
+fn parse_decimal(text: &str, column_type: ColumnType) -> Result<i128, Message> {
     let ColumnType::Decimal { precision, scale } = column_type else {
-        return Err("not in a decimal column".to_owned());
+        return Err("not in a decimal column".into());
     };
     let number: Decimal = text
         .parse()
-        .map_err(|_| "not a decimal number".to_owned())?;
+        .map_err(|_| message!("not_a_number", "not a decimal number"))?;
     let exact = number.rescale_exact(scale);
     let bound = power_of_ten(u32::from(precision)).unwrap_or(i128::MAX);
     let unscaled = exact
         .map(Decimal::unscaled)
         .filter(|value| value.abs() < bound);
-    unscaled.ok_or_else(|| format!("too precise or too large for decimal({precision},{scale})"))
+    unscaled.ok_or_else(|| {
+        message!(
+            "too_many_digits",
+            "too precise or too large for decimal({precision},{scale})",
+            precision,
+            scale
+        )
+    })
 }
 
 #[cfg(test)]

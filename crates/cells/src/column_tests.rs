@@ -21,7 +21,7 @@ fn rules(column_type: ColumnType) -> CellRules {
 
 fn read(column_type: ColumnType, text: &str) -> Result<String, String> {
     let mut builder = ColumnBuilder::new(rules(column_type));
-    builder.append(text)?;
+    builder.append(text).map_err(|problem| problem.text)?;
     let array = builder.finish();
     Ok(array_value_to_string(&array, 0).expect("a value"))
 }
@@ -148,7 +148,7 @@ fn numbers_and_dates_are_read_as_their_source_says() {
             spelling,
             ..rules(column_type)
         });
-        builder.append(text)?;
+        builder.append(text).map_err(|problem| problem.text)?;
         let array = builder.finish();
         Ok::<_, String>(array_value_to_string(&array, 0).expect("a value"))
     };

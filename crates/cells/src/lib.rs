@@ -18,6 +18,7 @@ mod null_marker;
 mod numeric_time;
 mod object;
 mod original;
+pub mod row_reasons;
 mod spelling;
 
 pub use self::column::{CellRules, ColumnBuilder, parse_compact_date};

@@ -52,7 +52,7 @@ impl Callback {
             return Ok(());
         }
         Err(ChannelError::Invalid(
-            "the callback's token is not valid".to_owned(),
+            "the callback's token is not valid".into(),
         ))
     }
 }

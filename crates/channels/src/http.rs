@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use reqwest::{Client, Method, RequestBuilder, StatusCode, header, redirect, retry};
 use serde_json::Value;
+use tagma_core::{Message, message};
 
 use crate::{ChannelError, settings::Settings};
 
@@ -59,7 +60,9 @@ impl Http {
             .user_agent(concat!("Tagma/", env!("CARGO_PKG_VERSION")))
             .build()
             .map_err(|error| {
-                ChannelError::Fatal(format!("cannot create an HTTP client: {}", cause(&error)))
+                ChannelError::Fatal(
+                    format!("cannot create an HTTP client: {}", cause(&error)).into(),
+                )
             })?;
         Ok(Self { client, base })
     }
@@ -103,7 +106,7 @@ impl Http {
         while let Some(chunk) = response.chunk().await.map_err(classify)? {
             if body.len() + chunk.len() > MAX_REPLY_BYTES {
                 return Err(ChannelError::Unknown(
-                    "the response is larger than 16 MiB".to_owned(),
+                    "the response is larger than 16 MiB".into(),
                 ));
             }
             body.extend_from_slice(&chunk);
@@ -122,9 +125,10 @@ pub(crate) fn timeout(settings: &Settings<'_>) -> Result<Duration, ChannelError>
     match settings.integer("timeout_ms") {
         None => Ok(DEFAULT_TIMEOUT),
         Some(ms @ 1..=120_000) => Ok(Duration::from_millis(ms)),
-        Some(_) => Err(ChannelError::Invalid(
-            "`timeout_ms` must be from 1 to 120000".to_owned(),
-        )),
+        Some(_) => Err(ChannelError::Invalid(message!(
+            "timeout_range",
+            "`timeout_ms` must be from 1 to 120000"
+        ))),
     }
 }
 
@@ -138,8 +142,19 @@ pub(crate) struct Reply {
 impl Reply {
     /// Classifies any status but 2xx as an error.
     pub(crate) fn check_status(&self) -> Result<(), ChannelError> {
-        let reason = format!("the service responded with HTTP {}", self.status);
-        let fatal = |advice| Err(ChannelError::Fatal(format!("{reason}: {advice}")));
+        let reason = message!(
+            "http_status",
+            "the service responded with HTTP {status}",
+            status = self.status
+        );
+        let fatal = |advice: Message| {
+            Err(ChannelError::Fatal(message!(
+                "http_refused",
+                "{reason}: {advice}",
+                reason,
+                advice
+            )))
+        };
         match self.status.as_u16() {
             200..=299 => Ok(()),
             408 | 429 | 503 => Err(ChannelError::Retry {
@@ -147,10 +162,19 @@ impl Reply {
                 reason,
             }),
             // 303 is how some servers acknowledge a POST that they have processed.
-            300..=302 | 304..=399 => fatal("redirects are not followed, so set the final URL"),
-            401 | 403 => fatal("check the channel's credentials"),
-            413 => fatal("lower the channel's batch_size"),
-            400..=499 => fatal("check the channel's settings"),
+            300..=302 | 304..=399 => fatal(message!(
+                "use_final_url",
+                "redirects are not followed, so set the final URL"
+            )),
+            401 | 403 => fatal(message!(
+                "check_credentials",
+                "check the channel's credentials"
+            )),
+            413 => fatal(message!(
+                "lower_batch_size",
+                "lower the channel's batch_size"
+            )),
+            400..=499 => fatal(message!("check_settings", "check the channel's settings")),
             _ => Err(ChannelError::Unknown(reason)),
         }
     }
@@ -159,9 +183,10 @@ impl Reply {
     pub(crate) fn json(&self) -> Result<Value, ChannelError> {
         serde_json::from_slice(&self.body).or_else(|_| {
             self.check_status()?;
-            Err(ChannelError::Unknown(
-                "the service's response is not JSON".to_owned(),
-            ))
+            Err(ChannelError::Unknown(message!(
+                "response_not_json",
+                "the service's response is not JSON"
+            )))
         })
     }
 
@@ -176,15 +201,26 @@ fn classify(error: reqwest::Error) -> ChannelError {
     // The URL can hold a token.
     let error = error.without_url();
     if error.is_builder() {
-        ChannelError::Fatal("cannot build the request: check the channel's settings".to_owned())
+        ChannelError::Fatal(message!(
+            "request_not_built",
+            "cannot build the request: check the channel's settings"
+        ))
     } else if error.is_connect() {
-        ChannelError::retry(format!("cannot connect to the service: {}", cause(&error)))
+        ChannelError::retry(message!(
+            "cannot_connect",
+            "cannot connect to the service: {cause}",
+            cause = cause(&error)
+        ))
     } else if error.is_timeout() {
-        ChannelError::Unknown("the service did not respond in time".to_owned())
+        ChannelError::Unknown(message!(
+            "service_timeout",
+            "the service did not respond in time"
+        ))
     } else {
-        ChannelError::Unknown(format!(
-            "the connection to the service broke: {}",
-            cause(&error)
+        ChannelError::Unknown(message!(
+            "connection_broke",
+            "the connection to the service broke: {cause}",
+            cause = cause(&error)
         ))
     }
 }

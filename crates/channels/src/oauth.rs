@@ -164,7 +164,7 @@ impl OAuth {
             return Ok(None);
         } else if !has(REFRESH_TOKEN) && !has(CLIENT_SECRET) {
             let rule = "OAuth needs a `refresh_token`, a `client_secret`, or both";
-            return Err(ChannelError::Invalid(rule.to_owned()));
+            return Err(ChannelError::Invalid(rule.into()));
         }
         let endpoint = StandardEndpoint {
             http: Http::allowed(settings, &settings.text(TOKEN_URL.name)?)?,
@@ -297,8 +297,8 @@ impl TokenEndpoint for StandardEndpoint {
                 return IssuedTokens::from_json(&body, "expires_in");
             }
         };
-        Err(ChannelError::Fatal(format!(
-            "the token endpoint rejected the request: {advice}"
-        )))
+        Err(ChannelError::Fatal(
+            format!("the token endpoint rejected the request: {advice}").into(),
+        ))
     }
 }

@@ -45,10 +45,9 @@ pub fn kind(name: &str) -> Result<&'static KindInfo, ChannelError> {
         .find(|kind| kind.name == name)
         .ok_or_else(|| {
             let names: Vec<_> = KINDS.iter().map(|kind| kind.name).collect();
-            ChannelError::Invalid(format!(
-                "unknown channel kind `{name}`: use {}",
-                names.join(", ")
-            ))
+            ChannelError::Invalid(
+                format!("unknown channel kind `{name}`: use {}", names.join(", ")).into(),
+            )
         })
 }
 

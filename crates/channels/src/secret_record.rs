@@ -136,7 +136,7 @@ impl SecretOwner {
         };
         let (kind, owner) = (self.kind, &self.name);
         let message = format!("{kind} `{owner}`: {problem}");
-        Err(ChannelError::Invalid(message))
+        Err(ChannelError::Invalid(message.into()))
     }
 
     fn staged(&self, record: Option<&Record>, is_same: bool, added: Ciphertexts) -> StagedSecrets {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use base64::{Engine, engine::general_purpose::STANDARD};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use ring::{digest, hmac};
+use tagma_core::message;
 
 use crate::{ChannelError, Secret};
 
@@ -37,10 +38,10 @@ impl WebhookKey {
         let key = key
             .filter(|key| (24..=64).contains(&key.len()))
             .ok_or_else(|| {
-                ChannelError::Invalid(
+                ChannelError::Invalid(message!(
+                    "webhook_secret",
                     "a webhook secret must be `whsec_` followed by 24 to 64 bytes in base64"
-                        .to_owned(),
-                )
+                ))
             })?;
         Ok(Self(hmac::Key::new(hmac::HMAC_SHA256, &key)))
     }

@@ -23,13 +23,13 @@ pub struct Diagnostic {
     /// The stable ID; empty for a message that has none.
     pub id: String,
     /// The values that the message mentions. They must not reveal more than the message does.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub arguments: BTreeMap<String, String>,
     /// The diagnostics of the arguments that are messages themselves.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub nested: BTreeMap<String, Diagnostic>,
     /// Offset of the problem in an expression's text.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub offset_bytes: Option<usize>,
 }
 

@@ -146,6 +146,13 @@ impl ServiceError {
         }
     }
 
+    /// Names the definition that the error is about in the English text, and keeps the diagnostic.
+    #[must_use]
+    pub fn about(mut self, kind: &str, name: &dyn fmt::Display) -> Self {
+        self.message = format!("{kind} `{name}`: {}", self.message);
+        self
+    }
+
     /// Adds how long to wait before a retry.
     #[must_use]
     pub fn retry_after_ms(mut self, ms: u64) -> Self {

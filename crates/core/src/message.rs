@@ -1,10 +1,16 @@
 //! An English text together with its [`Diagnostic`], and the macro that builds both.
 
-use std::fmt::{self, Display};
+use std::{
+    fmt::{self, Display},
+    ops::Deref,
+};
 
 use serde::{Deserialize, Serialize};
 
-use crate::Diagnostic;
+use crate::{Diagnostic, catalog::ANALYSIS_LEVEL};
+
+/// Separates the text from the diagnostic in a stored message. JSON never contains it.
+const STORED_SEPARATOR: char = '\u{1f}';
 
 /// Builds a [`Message`] from a stable ID, an English template and named arguments.
 ///
@@ -56,6 +62,24 @@ impl Message {
         }
     }
 
+    /// That there is no `kind`, such as `tag`, with this name.
+    pub fn unknown(kind: &str, name: &dyn Display) -> Self {
+        let diagnostic = Diagnostic::unknown(kind, name, None::<&str>);
+        Self::new(format_args!("{kind} `{name}` does not exist"), diagnostic)
+    }
+
+    /// This message as one about the definition of a `kind`, such as `tag`, with this name.
+    #[must_use]
+    pub fn about(self, kind: &str, name: &dyn Display) -> Self {
+        message!(
+            "in_definition",
+            "{kind} `{name}`: {problem}",
+            kind,
+            name,
+            problem = self
+        )
+    }
+
     /// Several messages as one, with the ID `list`. A single message is returned as it is.
     pub fn join(messages: &[Self], separator: &str) -> Self {
         if let [only] = messages {
@@ -69,6 +93,26 @@ impl Message {
         Self::new(texts.join(separator), list)
     }
 
+    /// The form for a stored string in which version 0.2.0 keeps only the text, such as the reason
+    /// of a dead letter: the text, U+001F, and the diagnostic as JSON. Only the text is stored if
+    /// there is no ID, or if the cluster's feature `level` admits nodes that would show the rest.
+    pub fn to_stored(&self, level: u32) -> String {
+        if level < ANALYSIS_LEVEL || self.diagnostic.is_empty() {
+            return self.text.clone();
+        }
+        let json = serde_json::to_string(&self.diagnostic).expect("all keys are strings");
+        format!("{}{STORED_SEPARATOR}{json}", self.text)
+    }
+
+    /// The inverse of [`Message::to_stored`]. Any other string is a text without an ID.
+    pub fn from_stored(stored: &str) -> Self {
+        let parts = stored.rsplit_once(STORED_SEPARATOR);
+        match parts.map(|(text, json)| (text, serde_json::from_str(json))) {
+            Some((text, Ok(diagnostic))) => Self::new(text, diagnostic),
+            _ => stored.into(),
+        }
+    }
+
     /// Adds an argument that the text does not mention, if it has a value.
     #[must_use]
     pub fn with_optional(mut self, name: &'static str, value: Option<impl Display>) -> Self {
@@ -80,6 +124,20 @@ impl Message {
 impl Display for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)
+    }
+}
+
+impl Deref for Message {
+    type Target = str;
+
+    fn deref(&self) -> &str {
+        &self.text
+    }
+}
+
+impl PartialEq<&str> for Message {
+    fn eq(&self, text: &&str) -> bool {
+        self.text == *text
     }
 }
 
@@ -230,6 +288,23 @@ mod tests {
         assert_eq!(message.text, "{{other}} 2");
         let expected = Diagnostic::new("a").with("name", name).with("other", 2);
         assert_eq!(*message.diagnostic, expected.with("more", "x"));
+    }
+
+    #[test]
+    fn a_stored_message_keeps_its_id_once_every_node_can_read_it() {
+        let value = "a\u{1f}{\"id\":\"other\"}";
+        let message = message!(
+            "outer",
+            "{inner}",
+            inner = message!("inner", "`{value}`", value)
+        );
+        assert_eq!(
+            Message::from_stored(&message.to_stored(ANALYSIS_LEVEL)),
+            message
+        );
+        let old = message.to_stored(ANALYSIS_LEVEL - 1);
+        assert_eq!(old, message.text);
+        assert_eq!(Message::from_stored(&old), Message::from(old.as_str()));
     }
 
     #[test]

@@ -11,7 +11,7 @@ use std::{
 
 use parking_lot::Mutex;
 use tagma_channels::Grants;
-use tagma_core::{LogIndex, OneId};
+use tagma_core::{LogIndex, Message, OneId};
 use tokio::{
     sync::{Notify, OnceCell},
     task::{AbortHandle, JoinSet},
@@ -165,7 +165,7 @@ impl Engine {
     }
 
     /// Why a running delivery makes no progress, or nothing.
-    pub(crate) fn waiting_reason(&self, id: &str) -> String {
+    pub(crate) fn waiting_reason(&self, id: &str) -> Message {
         self.handle(id).waiting_reason.lock().clone()
     }
 

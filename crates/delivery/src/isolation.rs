@@ -9,6 +9,8 @@
 
 use std::collections::{HashMap, HashSet};
 
+use tagma_core::message;
+
 use crate::{Error, Result};
 
 /// Suspects in a row after which people are tried alone, from all over the audience, so that a
@@ -180,9 +182,12 @@ impl Isolation {
             ..
         } = std::mem::take(self);
         self.last_tries = last_tries;
-        Err(Error::invalid(format!(
+        Err(Error::invalid(message!(
+            "rejected_in_a_row",
             "the service rejected {run} people in a row ({reason}): check the account and the \
-             content, then resume to try the pending people again"
+             content, then resume to try the pending people again",
+            run,
+            reason
         )))
     }
 }

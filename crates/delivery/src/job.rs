@@ -4,6 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
+use tagma_core::{Message, message};
 use tokio::sync::Notify;
 
 use crate::{Engine, Result, ledger::LedgerSlot};
@@ -11,14 +12,16 @@ use crate::{Engine, Result, ledger::LedgerSlot};
 /// How often an idle task reads its records again although nothing woke it.
 pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-pub(crate) const RATE_LIMITED: &str = "waiting for the channel's rate limit";
+pub(crate) fn rate_limited() -> Message {
+    message!("rate_limited", "waiting for the channel's rate limit")
+}
 
 /// The in-memory state of one delivery.
 #[derive(Default)]
 pub(crate) struct Handle {
     pub(crate) ledger: LedgerSlot,
     pub(crate) wake: Notify,
-    pub(crate) waiting_reason: Mutex<String>,
+    pub(crate) waiting_reason: Mutex<Message>,
 }
 
 /// What a job does after a step.
@@ -27,7 +30,7 @@ pub(crate) enum Next {
     /// There is nothing to do until the records change.
     Idle,
     /// There is work, but not before this time, for this reason.
-    Wait(i64, String),
+    Wait(i64, Message),
     /// Everything is done and saved.
     Stop,
 }
@@ -55,9 +58,12 @@ pub(crate) async fn run(engine: Arc<Engine>, id: String, mut job: impl Job) {
         let result = job.step(&engine, &id).await;
         failures = if result.is_ok() { 0 } else { failures + 1 };
         let (delay, reason) = match result {
-            Ok(Next::Stop) => return handle.waiting_reason.lock().clear(),
-            Ok(Next::Continue) => (Duration::ZERO, String::new()),
-            Ok(Next::Idle) => (CHECK_INTERVAL, String::new()),
+            Ok(Next::Stop) => {
+                *handle.waiting_reason.lock() = Message::default();
+                return;
+            }
+            Ok(Next::Continue) => (Duration::ZERO, Message::default()),
+            Ok(Next::Idle) => (CHECK_INTERVAL, Message::default()),
             Ok(Next::Wait(until, reason)) => {
                 let left = (until - engine.host.now()).max(1_000).unsigned_abs();
                 (Duration::from_micros(left).min(CHECK_INTERVAL), reason)
@@ -70,7 +76,7 @@ pub(crate) async fn run(engine: Arc<Engine>, id: String, mut job: impl Job) {
                 }
                 (
                     backoff(failures),
-                    format!("retrying after an error: {error}"),
+                    message!("retrying", "retrying after an error: {error}", error),
                 )
             }
         };

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, str::FromStr};
 
 use serde::{Deserialize, Serialize};
-use tagma_core::{LogIndex, OneId};
+use tagma_core::{LogIndex, Message, OneId};
 
 use crate::{
     Error, Outcome,
@@ -212,7 +212,7 @@ pub struct DeliveryView {
     /// Its state.
     pub state: DeliveryState,
     /// Why it is paused, held or waiting, and what to do; or empty.
-    pub problem: String,
+    pub problem: Message,
     /// The user with whose permissions it runs.
     pub author: String,
     /// The campaign that it is a step of, or empty.

@@ -375,6 +375,7 @@ impl catalog::catalog_service_server::CatalogService for Fake {
             log_index: 7,
             changes,
             warnings: Vec::new(),
+            warning_details: Vec::new(),
         }))
     }
 

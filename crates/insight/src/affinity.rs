@@ -4,7 +4,7 @@
 //! bit per item and counts the people of each combination, so no rows are joined.
 
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex,
+    AsOf, ErrorKind, LogIndex, Message, message,
     schema::{ColumnType, RowSelection, TagKind},
     segment::{Expr, ExpressionInput, Scalar, Warning, print_scalar},
     sql_text::{quoted, string_literal},
@@ -181,8 +181,10 @@ fn column_items(point: &dyn Snapshot, exists: Expr, name: &str) -> Result<Purcha
     let table = point.named_table(rows.table.as_str())?;
     let column = column_named(&table, name)?;
     let Some(kind @ (ColumnType::Text | ColumnType::Int)) = table.queried_type(column) else {
-        return Err(invalid(format!(
-            "the column `{column}` must be of type text or int"
+        return Err(invalid(message!(
+            "item_column_type",
+            "the column `{column}` must be of type text or int",
+            column
         )));
     };
     note_column(point, &table, column);
@@ -207,7 +209,13 @@ fn column_items(point: &dyn Snapshot, exists: Expr, name: &str) -> Result<Purcha
 fn tag_items(point: &dyn Snapshot, name: String) -> Result<Purchases> {
     let tag = tag_slots(point, std::slice::from_ref(&name))?.pop();
     let tag = tag.filter(|tag| tag.kind == TagKind::Set);
-    let tag = tag.ok_or_else(|| invalid(format!("the tag `{name}` must be of kind set")))?;
+    let tag = tag.ok_or_else(|| {
+        invalid(message!(
+            "not_a_set_tag",
+            "the tag `{name}` must be of kind set",
+            name
+        ))
+    })?;
     point.note("tags", tag.name.as_str());
     let tag = quoted(&tag.name);
     Ok(Purchases {
@@ -302,6 +310,6 @@ impl PairCounts {
     }
 }
 
-fn invalid(message: String) -> Error {
+fn invalid(message: impl Into<Message>) -> Error {
     Error::new(ErrorKind::Invalid, message)
 }

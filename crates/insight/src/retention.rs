@@ -3,6 +3,7 @@
 use tagma_core::{
     ErrorKind,
     insight::{PERIODS_MAX, Periods, cells, shared, within},
+    message,
     segment::{DateUnit, Expr, ExpressionInput, Predicate, Rows, Scalar, print},
     time::{TimeError, local_date, print_date, zone},
 };
@@ -50,9 +51,11 @@ pub struct Cohort {
 #[tagma_macros::boxed]
 pub async fn retention(host: &dyn Host, query: RetentionQuery) -> Result<Insight<Vec<Cohort>>> {
     if !(2..=PERIODS_MAX).contains(&query.periods) {
-        let message = format!(
-            "the number of periods must be from 2 to {PERIODS_MAX}, not {}",
-            query.periods
+        let message = message!(
+            "period_count",
+            "the number of periods must be from 2 to {limit}, not {count}",
+            limit = PERIODS_MAX,
+            count = query.periods
         );
         return Err(Error::new(ErrorKind::Invalid, message));
     }
@@ -108,10 +111,11 @@ fn rows_of(question: ExpressionInput, point: &dyn Snapshot) -> Result<Rows> {
     };
     let table = point.names().table(rows.table.as_str());
     if table.is_some_and(|table| table.time.is_none()) {
-        let message = format!(
-            "table `{}` has no time column, which retention requires: declare `time:` for the \
+        let message = message!(
+            "no_time_column",
+            "table `{table}` has no time column, which retention requires: declare `time:` for the \
              table",
-            rows.table
+            table = rows.table
         );
         return Err(Error::new(ErrorKind::Invalid, message));
     }

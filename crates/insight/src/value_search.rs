@@ -6,8 +6,9 @@
 use std::cmp::Reverse;
 
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, Value,
+    AsOf, ErrorKind, LogIndex, Message, Value,
     insight::{Group, GroupBy, TagCounts},
+    message,
     schema::{Name, TableSchema, TagKind},
     segment::{Expr, TagSlot},
     sql_text::{count_in, people_count, quoted, string_literal},
@@ -110,8 +111,10 @@ pub async fn suggest_values(host: &dyn Host, query: ValueQuery) -> Result<Sugges
         )));
     }
     if query.search.chars().count() > SEARCH_CHARS_MAX {
-        return Err(invalid(format!(
-            "`search` must have at most {SEARCH_CHARS_MAX} characters"
+        return Err(invalid(message!(
+            "search_too_long",
+            "`search` must have at most {limit} characters",
+            limit = SEARCH_CHARS_MAX
         )));
     }
     let point = &*host.snapshot().await?;
@@ -339,9 +342,10 @@ fn event_filter(table: &TableSchema, events: &[String]) -> Result<Option<String>
         )));
     }
     let Some(column) = &table.event else {
-        return Err(invalid(format!(
-            "table `{}` has no event column: leave `events` empty",
-            table.name
+        return Err(invalid(message!(
+            "no_event_column",
+            "table `{table}` has no event column: leave `events` empty",
+            table = table.name
         )));
     };
     let events: Vec<String> = events.iter().map(|event| string_literal(event)).collect();
@@ -352,6 +356,6 @@ fn event_filter(table: &TableSchema, events: &[String]) -> Result<Option<String>
     )))
 }
 
-fn invalid(message: String) -> Error {
+fn invalid(message: impl Into<Message>) -> Error {
     Error::new(ErrorKind::Invalid, message)
 }

@@ -6,7 +6,7 @@ use std::{
 };
 
 use tagma_client::{Failure, thousands};
-use tagma_core::{Diagnostic, ErrorKind};
+use tagma_core::{Diagnostic, ErrorKind, Message};
 
 use crate::read::{header::COLUMNS_MAX, text::RECORD_BYTES_MAX};
 
@@ -49,7 +49,7 @@ pub enum LoadError {
         /// The file.
         file: PathBuf,
         /// What it is and what to do, as the end of a sentence.
-        reason: String,
+        reason: Message,
     },
     /// A compressed file that ends too early.
     #[error(
@@ -108,7 +108,7 @@ pub enum LoadError {
         /// The first row.
         row: u64,
         /// What is wrong with it.
-        reason: String,
+        reason: Message,
     },
     /// A row of a file of which every row counts.
     #[error("`{}`: row {row} cannot be read: {reason}; nothing was sent", .file.display())]
@@ -118,7 +118,7 @@ pub enum LoadError {
         /// Its number.
         row: u64,
         /// What is wrong with it.
-        reason: String,
+        reason: Message,
     },
     /// A key of JSON that can be no column.
     #[error("`{}`: key `{path}` in row {row} {reason}", .file.display())]
@@ -322,7 +322,7 @@ pub enum LoadError {
     },
     /// A flag is missing or contradicts the table.
     #[error("{0}")]
-    Options(String),
+    Options(Message),
 }
 
 fn no_files(argument: &Path, passed_over: usize) -> String {
@@ -352,7 +352,15 @@ impl LoadError {
     pub fn diagnostic(&self) -> Diagnostic {
         match self {
             Self::Empty { .. } | Self::NoRows { .. } => Diagnostic::new("empty_file"),
-            Self::Foreign { reason, .. } | Self::Parquet { reason, .. } => match reason.as_str() {
+            Self::Foreign { reason, .. } if !reason.diagnostic.is_empty() => {
+                (*reason.diagnostic).clone()
+            }
+            Self::Options(message) => (*message.diagnostic).clone(),
+            Self::Foreign {
+                reason: Message { text: reason, .. },
+                ..
+            }
+            | Self::Parquet { reason, .. } => match reason.as_str() {
                 OLD_WORKBOOK => Diagnostic::new("old_workbook"),
                 PROTECTED_WORKBOOK => Diagnostic::new("protected_workbook"),
                 ZIP_ARCHIVE => Diagnostic::new("zip_archive"),
@@ -366,7 +374,7 @@ impl LoadError {
             }
             Self::NoGoodRow { row, reason, .. } | Self::WrongRow { row, reason, .. } => {
                 let diagnostic = Diagnostic::new("unreadable_row").with("row", row);
-                diagnostic.with("reason", reason)
+                diagnostic.with_message("reason", reason)
             }
             Self::TooLong { row, .. } | Self::TooLarge { row, .. } => {
                 Diagnostic::new("row_too_long").with("row", row)
@@ -387,6 +395,19 @@ impl LoadError {
             Self::NoTime { name, .. } => {
                 Diagnostic::new("invalid_time_column").with("column", name)
             }
+            Self::TooManyColumns { .. } => {
+                Diagnostic::new("too_many_columns").with("limit", COLUMNS_MAX)
+            }
+            Self::ColumnsDiffer { named, found, .. } => Diagnostic::new("column_count_differs")
+                .with("named", named)
+                .with("found", found),
+            Self::Column { name, reason, .. }
+            | Self::Key {
+                path: name, reason, ..
+            } => Diagnostic::new("unreadable_column")
+                .with("column", name)
+                .with("problem", reason),
+            Self::Read { reason, .. } => Diagnostic::new("unreadable_file").with("problem", reason),
             _ => Diagnostic::default(),
         }
     }

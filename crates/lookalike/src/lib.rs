@@ -13,6 +13,6 @@ mod score_tag;
 mod training;
 
 pub use self::host::{Host, PartnerSource, ResolvedLists, Snapshot, ValueVisitor};
-pub use self::query::{LookalikeQuery, LookalikeSource, report, save};
+pub use self::query::{FROZEN_PREFIX, LookalikeQuery, LookalikeSource, report, save};
 pub use self::report::{Report, WeightedValue};
 pub use self::score_tag::{check_score_tag, scoring_plan};

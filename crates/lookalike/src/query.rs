@@ -1,9 +1,10 @@
 //! Lookalikes on request: the report, and the top people as a static list.
 
 use tagma_core::{
-    ErrorKind, LogIndex,
+    Diagnostic, ErrorKind, LogIndex,
     access::Label,
     catalog::{DataObject, Frozen, RequestId},
+    message,
     schema::{LookalikeModel, Name},
     segment::{Expr, ExpressionInput, print},
 };
@@ -14,6 +15,9 @@ use crate::{
     features::requested,
     training::{TrainedModel, TrainingSpec},
 };
+
+/// Precedes the source audience in the stored expression of a saved lookalike.
+pub const FROZEN_PREFIX: &str = "lookalike of ";
 
 /// The people whom a lookalike resembles.
 pub enum LookalikeSource {
@@ -77,9 +81,16 @@ pub async fn save(
     request: Option<RequestId>,
 ) -> Result<(LogIndex, u64)> {
     host.await_leadership().await;
-    let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+    let name = Name::new(name).map_err(|error| {
+        let diagnostic =
+            Diagnostic::new("invalid_name").with("limit", tagma_core::limits::NAME_BYTES_MAX);
+        Error::wrap(ErrorKind::Invalid, &error).with_diagnostic(diagnostic)
+    })?;
     if size == 0 {
-        return Err(Error::new(ErrorKind::Invalid, "`size` must be at least 1"));
+        return Err(Error::new(
+            ErrorKind::Invalid,
+            message!("lookalike_size", "`size` must be at least 1"),
+        ));
     }
     let (point, spec) = resolve(host, query).await?;
     let _permit = point.admit().await?;
@@ -93,7 +104,7 @@ pub async fn save(
     let frozen = Frozen {
         index: trained.point.index(),
         as_of: trained.point.as_of(),
-        expr: format!("lookalike of {}", print(&trained.spec.source)),
+        expr: format!("{FROZEN_PREFIX}{}", print(&trained.spec.source)),
         label: Some(label(&trained).await),
         partner: None,
     };
@@ -128,8 +139,11 @@ async fn resolve(
             (point.bind(&[&source])?, source, None)
         }
         LookalikeSource::Partner(_) if query.model != LookalikeModel::NaiveBayes => {
-            let message = "a partner audience requires the model `naive_bayes`, whose \
-                           weights for small groups can be withheld";
+            let message = message!(
+                "partner_needs_bayes",
+                "a partner audience requires the model `naive_bayes`, whose weights for small \
+                 groups can be withheld"
+            );
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         LookalikeSource::Partner(name) => {
@@ -165,7 +179,11 @@ fn of_score_tag(point: Box<dyn Snapshot>, name: &str) -> Result<(Box<dyn Snapsho
         .ok_or_else(|| Error::unknown("tag", name, None))?
         .clone();
     let Some(form) = tag.lookalike() else {
-        let message = format!("tag `{name}` is not a lookalike tag");
+        let message = message!(
+            "not_a_lookalike",
+            "tag `{name}` is not a lookalike tag",
+            name
+        );
         return Err(Error::new(ErrorKind::Invalid, message));
     };
     let zone = tag

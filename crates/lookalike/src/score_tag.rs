@@ -3,6 +3,7 @@
 use tagma_core::{
     AsOf, ErrorKind,
     job::{RulePlan, ShardPlan},
+    message,
     schema::{LookalikeForm, Name},
     segment::{Expr, Predicate, Scope, bind},
 };
@@ -38,7 +39,10 @@ pub fn check_score_tag(
     let source = inputs("source", &form.source_expr)?;
     let tags = inputs("tags", &form.tags_expr)?;
     if source.iter().chain(&tags).any(|slot| slot.name == *name) {
-        let message = "a lookalike tag cannot read its own scores";
+        let message = message!(
+            "lookalike_reads_itself",
+            "a lookalike tag cannot read its own scores"
+        );
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     tags.iter().try_for_each(check_kind)

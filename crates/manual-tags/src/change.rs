@@ -4,8 +4,9 @@ use std::{collections::BTreeSet, time::Duration};
 
 use futures::TryStreamExt;
 use tagma_core::{
-    Diagnostic, ErrorKind, LogIndex, OneId,
+    Diagnostic, ErrorKind, LogIndex, Message, OneId,
     access::Permission,
+    message,
     schema::{ManualForm, Name, Sensitivity, TagDefinition, TagKind},
     segment::nearest,
     time::{self, MICROS_PER_DAY, TimestampText},
@@ -71,14 +72,18 @@ pub async fn set_value(host: &dyn Host, update: ManualUpdate) -> Result<StoredUp
         return Err(unknown_tag(&point, &name));
     };
     let (Some(form), Some(table)) = (tag.manual(), tag.manual_table()) else {
-        return Err(invalid(format!(
-            "tag `{name}` is computed: only a tag that is defined with `manual` can be set by hand"
+        return Err(invalid(message!(
+            "not_manual",
+            "tag `{name}` is computed: only a tag that is defined with `manual` can be set by hand",
+            name
         )));
     };
     host.authorize_write(&table.name).await?;
     if update.note.chars().count() > NOTE_CHARS_MAX {
-        return Err(invalid(format!(
-            "a note must have at most {NOTE_CHARS_MAX} characters"
+        return Err(invalid(message!(
+            "note_too_long",
+            "a note must have at most {limit} characters",
+            limit = NOTE_CHARS_MAX
         )));
     }
     let zone = tag.timezone.as_ref().unwrap_or(&point.cluster_zone);
@@ -122,9 +127,12 @@ fn values(
         (_, true) => (0..=0, "no value".to_owned()),
     };
     if !counts.contains(&given.len()) {
-        return Err(invalid(format!(
-            "tag `{name}` is of kind {}, so this change must name {expected}",
-            tag.kind
+        return Err(invalid(message!(
+            "manual_value_count",
+            "tag `{name}` is of kind {kind}, so this change must name {expected}",
+            name,
+            kind = tag.kind,
+            expected
         )));
     }
     if given.is_empty() {
@@ -185,27 +193,32 @@ async fn people(
     host.require(Permission::Count)?;
     let Audience { label, mut members } = point.reader.audience(&text).await?;
     if label.identifying {
-        return Err(invalid(format!(
-            "the audience is based on a partner audience or on raw identifiers, and tag `{}` \
+        return Err(invalid(message!(
+            "manual_identifying_audience",
+            "the audience is based on a partner audience or on raw identifiers, and tag `{tag}` \
              would show its members to users without `reveal`: define a tag with `rules` instead",
-            tag.name
+            tag = tag.name
         )));
     }
     let needed = label.sensitivity;
     if needed > tag.sensitivity.max(Sensitivity::Internal) {
-        return Err(invalid(format!(
-            "the audience is {0}, and tag `{1}` would reveal its members: use a {0} tag",
-            needed.name(),
-            tag.name
+        return Err(invalid(message!(
+            "manual_audience_sensitive",
+            "the audience is {sensitivity}, and tag `{tag}` would reveal its members: use a \
+             {sensitivity} tag",
+            sensitivity = needed.name(),
+            tag = tag.name
         )));
     }
     let mut people = Vec::new();
     while let Some(page) = members.try_next().await? {
         people.extend(page);
         if people.len() > limit {
-            return Err(invalid(format!(
+            return Err(invalid(message!(
+                "manual_audience_too_large",
                 "nothing was changed: the audience has more than {limit} people, the limit for \
-                 this change; split it with bucket(), or define a tag with `rules`"
+                 this change; split it with bucket(), or define a tag with `rules`",
+                limit
             )));
         }
     }
@@ -240,6 +253,6 @@ fn invalid_value(message: String, key: &str, value: &str) -> Error {
     invalid(message).with_diagnostic(diagnostic)
 }
 
-fn invalid(message: String) -> Error {
+fn invalid(message: impl Into<Message>) -> Error {
     Error::new(ErrorKind::Invalid, message)
 }

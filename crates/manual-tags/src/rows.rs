@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tagma_core::{ErrorKind, LogIndex, OneId, schema::TableSchema, time::print_timestamp};
+use tagma_core::{ErrorKind, LogIndex, OneId, message, schema::TableSchema, time::print_timestamp};
 
 use crate::{ChangeBatch, Error, Host, Result};
 
@@ -41,8 +41,10 @@ impl ChangeRows {
         let mut last_time = clock.0.lock().await;
         // The identity repair could remove a person between the lookup and the commit.
         if !host.catalog().pending_undos.is_empty() {
-            let message =
-                "a load undo or table deletion is running: try again when it has finished";
+            let message = message!(
+                "undo_running",
+                "a load undo or table deletion is running: try again when it has finished"
+            );
             return Err(Error::new(ErrorKind::Unavailable, message));
         }
         let position = host.open_producer(PRODUCER).await?;

@@ -3,6 +3,7 @@
 use tagma_core::{
     ErrorKind,
     insight::{Against, Counted, GroupBy, SUPPORT_MIN, TagCounts, Tgi, tgi, withheld},
+    message,
     segment::{Bound, ExpressionInput, Predicate, print},
 };
 use tagma_insight::{Error, Insight, InsightQuery, Result, TagGroups, count, published};
@@ -80,7 +81,11 @@ fn bind_audiences(
     audiences: Vec<ExpressionInput>,
 ) -> Result<Bound> {
     if audiences.len() > AUDIENCES_MAX {
-        let message = format!("at most {AUDIENCES_MAX} audiences can be compared");
+        let message = message!(
+            "too_many_audiences",
+            "at most {limit} audiences can be compared",
+            limit = AUDIENCES_MAX
+        );
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     let others = audiences.into_iter().map(ExpressionInput::read);

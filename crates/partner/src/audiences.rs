@@ -6,6 +6,7 @@ use tagma_core::{
     Diagnostic, ErrorKind, LogIndex,
     access::Label,
     catalog::{Creator, Frozen, KeptList, PartnerImport, RequestId},
+    message,
     schema::{Name, Sensitivity},
     segment::{Bound, Expr},
 };
@@ -96,7 +97,11 @@ pub async fn import(
     let name = parse_name(&upload.name)?;
     let min_group_size = upload.min_group_size.unwrap_or(GROUP_SIZE_MIN);
     if min_group_size < GROUP_SIZE_MIN {
-        let message = format!("the minimum group size must be at least {GROUP_SIZE_MIN}");
+        let message = message!(
+            "group_size_too_small",
+            "the minimum group size must be at least {minimum}",
+            minimum = GROUP_SIZE_MIN
+        );
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     let _permit = host.admit_export().await?;
@@ -172,5 +177,9 @@ pub(crate) fn require_group(people: u64, minimum: u64) -> Result<()> {
 }
 
 fn parse_name(name: &str) -> Result<Name> {
-    Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))
+    Name::new(name).map_err(|error| {
+        let diagnostic =
+            Diagnostic::new("invalid_name").with("limit", tagma_core::limits::NAME_BYTES_MAX);
+        Error::wrap(ErrorKind::Invalid, &error).with_diagnostic(diagnostic)
+    })
 }

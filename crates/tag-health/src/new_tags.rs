@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use tagma_core::{
-    Value,
+    Message, Value,
     catalog::Catalog,
+    message,
     schema::{TagDefinition, TagKind},
     segment::{Expr, Predicate},
 };
@@ -34,12 +35,15 @@ fn original<'a>(catalog: &'a Catalog, tag: &TagDefinition) -> Option<&'a TagDefi
 }
 
 /// A warning for each new tag that is defined like an existing one.
-pub fn repeated_definitions(catalog: &Catalog, tags: &[TagDefinition]) -> Vec<String> {
+pub fn repeated_definitions(catalog: &Catalog, tags: &[TagDefinition]) -> Vec<Message> {
     let new = tags.iter().filter(|tag| is_new(catalog, tag));
     let warnings = new.filter_map(|tag| {
         let (name, other) = (&tag.name, &original(catalog, tag)?.name);
-        Some(format!(
-            "tag `{name}` repeats tag `{other}`: they have the same definition"
+        Some(message!(
+            "same_definition",
+            "tag `{name}` repeats tag `{other}`: they have the same definition",
+            name,
+            other
         ))
     });
     warnings.collect()
@@ -51,7 +55,7 @@ pub async fn repeated_values(
     host: &dyn Host,
     snapshot: &dyn Snapshot,
     tags: &[TagDefinition],
-) -> Vec<String> {
+) -> Vec<Message> {
     let (catalog, mut warnings) = (snapshot.catalog(), Vec::new());
     if !host.sees_statistics() || catalog.tags.values().all(|tag| tag.versions.is_empty()) {
         return warnings;
@@ -78,7 +82,7 @@ async fn repeated_tag(
     host: &dyn Host,
     snapshot: &dyn Snapshot,
     tag: &TagDefinition,
-) -> Result<Option<String>> {
+) -> Result<Option<Message>> {
     let snapshot = &*snapshot.in_zone(tag.timezone.as_deref());
     let (catalog, index) = (snapshot.catalog(), snapshot.index());
     let sketch = if tag.rules.is_empty() {
@@ -116,9 +120,14 @@ async fn repeated_tag(
         });
     let best = matches.min_by_key(|(overlap, _)| overlap.of - overlap.part);
     Ok(best.map(|(overlap, other)| {
-        format!(
-            "tag `{}` repeats tag `{other}`: they agree for {} of {} compared people",
-            tag.name, overlap.part, overlap.of
+        message!(
+            "same_values",
+            "tag `{name}` repeats tag `{other}`: they agree for {agreeing} of {compared} compared \
+             people",
+            name = tag.name,
+            other,
+            agreeing = overlap.part,
+            compared = overlap.of
         )
     }))
 }

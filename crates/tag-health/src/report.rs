@@ -3,7 +3,8 @@
 use std::{cmp::Reverse, collections::BTreeMap, sync::Arc, time::Duration};
 
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, catalog::Catalog, quality::Share, schema::Name, segment::nearest,
+    AsOf, ErrorKind, LogIndex, catalog::Catalog, message, quality::Share, schema::Name,
+    segment::nearest,
 };
 use tokio::{sync::Mutex, time::timeout};
 
@@ -87,7 +88,10 @@ impl TagHealth {
 #[tagma_macros::boxed]
 pub async fn health_report(host: &dyn Host, names: &[String]) -> Result<HealthReport> {
     if !host.sees_statistics() {
-        let message = "tag health describes all people: it is not available with a row scope";
+        let message = message!(
+            "health_needs_all",
+            "tag health describes all people: it is not available with a row scope"
+        );
         return Err(Error::new(ErrorKind::PermissionDenied, message));
     }
     let view = host.view().await;

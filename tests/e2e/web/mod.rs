@@ -8,6 +8,7 @@ mod event_sources;
 mod events;
 mod input_limits;
 mod message_ids;
+mod nested_message_ids;
 mod oidc;
 mod oidc_grants;
 mod ports;

@@ -10,9 +10,9 @@ use arrow::compute::{
 };
 use arrow::error::ArrowError;
 use arrow::ipc::writer::StreamWriter;
-use tagma_core::id::RowSeq;
 use tagma_core::journal::DEAD_LETTERS;
 use tagma_core::schema::HIDDEN_COLUMNS;
+use tagma_core::{Message, id::RowSeq};
 use tagma_sql::columns::{numbers, texts};
 use tagma_sql::run::{BlockReader, SectionFile};
 
@@ -39,7 +39,8 @@ pub struct Letters {
     pub table: String,
     /// Those of this source; empty: of any.
     pub source: String,
-    /// Those whose reason holds this text, in any case; empty: any.
+    /// Those whose reason holds this text, in any case; empty: any. It is a stored message,
+    /// and if that has an ID, the reason must have the same one.
     pub reason: String,
     /// Those that arrived after this `_seq`.
     pub after: i64,
@@ -58,9 +59,15 @@ impl Letters {
         let seqs = numbers(batch, SEQ)?;
         let (tables, sources) = (texts(batch, TABLE)?, texts(batch, SOURCE)?);
         let reasons = texts(batch, REASON)?;
-        let reason = self.reason.to_lowercase();
-        let is_meant =
-            |row| reason.is_empty() || reasons.value(row).to_lowercase().contains(&reason);
+        let filter = Message::from_stored(&self.reason);
+        let (text, id) = (filter.text.to_lowercase(), &filter.diagnostic.id);
+        let is_meant = |row| {
+            self.reason.is_empty() || {
+                let found = Message::from_stored(reasons.value(row));
+                (id.is_empty() || found.diagnostic.id == *id)
+                    && found.to_lowercase().contains(&text)
+            }
+        };
         let is = |wanted: &str, found: &str| wanted.is_empty() || wanted == found;
         let wanted = (0..batch.num_rows()).map(|row| {
             let seq = seqs.value(row);

@@ -21,7 +21,7 @@ pub(super) fn status(error: &service::Error) -> Status {
         leader_address: None,
         retry_after_ms: error.retry_after_ms(),
         reason: error.reason(),
-        diagnostic: None,
+        diagnostic: error.diagnostic().map(Box::new),
     })
 }
 

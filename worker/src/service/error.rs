@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use tagma_core::{ErrorKind, ErrorReason, LogIndex, ShardEpoch, ShardId};
+use tagma_core::{Diagnostic, ErrorKind, ErrorReason, LogIndex, ShardEpoch, ShardId};
 use tagma_proto::admission::Full;
 
 use crate::{exec, shard};
@@ -142,5 +142,17 @@ impl Error {
             Self::Full(full) => Some(full.retry_after_ms()),
             _ => None,
         }
+    }
+
+    /// The message for translation, if a user can cause the error.
+    pub fn diagnostic(&self) -> Option<Diagnostic> {
+        if matches!(self, Self::Late) {
+            return Some(Diagnostic::new("rows_timeout"));
+        }
+        let first: &(dyn std::error::Error + 'static) = self;
+        let mut causes = std::iter::successors(Some(first), |&error| error.source());
+        let of_tag =
+            causes.find_map(|cause| cause.downcast_ref::<Box<tagma_sql::tag_run::Error>>());
+        Some(of_tag?.diagnostic()).filter(|diagnostic| !diagnostic.is_empty())
     }
 }

@@ -28,7 +28,7 @@ export default function TextEditor({ draft, timezone, onChange }: Props) {
     const offset = syntaxError?.offsetBytes ?? result.problemDetail?.diagnostic?.offsetBytes;
     const range =
       offset === undefined
-        ? rangeOfName(text, result.problem)
+        ? rangeOfName(text, result.problemDetail?.diagnostic?.arguments)
         : rangeAt(text, offsetOfByte(text, offset));
     return { ...range, message: errorText(result.problem, result.problemDetail) };
   }

@@ -60,7 +60,7 @@ test("only top-level operands get their own line, and quotes hide comments", () 
 test("a problem underlines its token", () => {
   expect(rangeAt("age == 25", 4)).toEqual({ from: 4, to: 6 });
   expect(rangeAt("age > ", 6)).toEqual({ from: 4, to: 5 });
-  expect(rangeOfName("a AND Gendr = 1", "tag `gendr` does not exist")).toEqual({ from: 6, to: 11 });
+  expect(rangeOfName("a AND Gendr = 1", { name: "gendr" })).toEqual({ from: 6, to: 11 });
 });
 
 test.each([

@@ -46,13 +46,14 @@ export function rangeAt(text: string, offset: number): { from: number; to: numbe
   return { from, to };
 }
 
-/** The first token that spells one of the names in a message, or else the whole text. */
-export function rangeOfName(text: string, message: string): { from: number; to: number } {
-  const tokens = tokenize(text);
-  const found = [...message.matchAll(/`([^`]+)`/g)]
-    .map(([, name]) =>
-      tokens.find((token) => token.text.replace(/^['"]|['"]$/g, "").toLowerCase() === name),
-    )
-    .find(Boolean);
+/** The first token that spells what an error is about, or else the whole text. */
+export function rangeOfName(
+  text: string,
+  about: Record<string, string> = {},
+): { from: number; to: number } {
+  const name = about.name ?? about.tag ?? about.fragment;
+  const found = tokenize(text).find(
+    (token) => token.text.replace(/^['"]|['"]$/g, "").toLowerCase() === name,
+  );
   return { from: found?.from ?? 0, to: found?.to ?? text.length };
 }

@@ -41,12 +41,11 @@ export function useSubject(): { name?: string; subject?: Subject; query: UseQuer
   );
 
   /** A saved lookalike or a partner audience has a description in place of an expression. */
-  function originOf(text: string) {
-    if (text.startsWith("partner audience by ")) return { description: t("partnerMatch") };
-    const expr = text.replace(/^lookalike of /, "");
+  function originOf({ origin = "", sourceExpr: expr = "" } = {}) {
+    if (origin === "partner") return { description: t("partnerMatch") };
     return {
       definition: expr ? { expr } : undefined,
-      description: expr === text ? undefined : t("lookalikeOf"),
+      description: origin === "lookalike" ? t("lookalikeOf") : undefined,
     };
   }
   function subject(): Subject | undefined {
@@ -73,7 +72,7 @@ export function useSubject(): { name?: string; subject?: Subject; query: UseQuer
         key: `list:${name}`,
         title: name,
         people: { tree: inList(name) },
-        ...originOf(frozen?.expr ?? ""),
+        ...originOf(frozen),
         list,
       };
     }

@@ -10,7 +10,7 @@ import { paths, withFragment } from "@/app/paths";
 import { ExpressionWords } from "@/conditions";
 import { tagName, useVocabulary } from "@/conditions/vocabulary";
 import { PinButton } from "@/features/dashboards/PinButton";
-import { Problem, Simulated } from "@/features/deliveries/Badges";
+import { ReportedProblem, Simulated } from "@/features/deliveries/Badges";
 import classes from "@/features/deliveries/Deliveries.module.css";
 import { GoalWords } from "@/features/deliveries/MessageView";
 import { POLL_MS } from "@/features/deliveries/queries";
@@ -200,7 +200,8 @@ export function CampaignPage({ name }: { name: string }) {
         {() =>
           shown && (
             <Stack>
-              <Problem text={campaign.problem} />
+              {/* Held entries have their own panel. */}
+              {campaign.problemDetail?.id !== "entries_held" && <ReportedProblem of={campaign} />}
               {campaign.heldEntries && <HeldEntries name={name} held={campaign.heldEntries} />}
               {campaign.entered > 0n && (
                 <Report

@@ -7,7 +7,7 @@ import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { ExpressionWords } from "@/conditions";
 import { tagName, useVocabulary } from "@/conditions/vocabulary";
-import { Problem } from "@/features/deliveries/Badges";
+import { ReportedProblem } from "@/features/deliveries/Badges";
 import { ContentView, MessageView } from "@/features/deliveries/MessageView";
 import { LedgerCount, OutcomeBar } from "@/features/deliveries/Outcomes";
 import { POLL_MS, useChannel } from "@/features/deliveries/queries";
@@ -17,13 +17,14 @@ import { useWords } from "@/features/deliveries/words";
 import { type Step, stepKind } from "./spec";
 import { useT } from "./texts";
 
-function Results({ delivery: { id, title, outcomes, problem } }: { delivery: Delivery }) {
+function Results({ delivery }: { delivery: Delivery }) {
+  const { id, title, outcomes, problem } = delivery;
   const [t, words] = [useT(), useWords()];
   const names = Object.keys(OUTCOME_COLORS).filter((name) => peopleWith(outcomes, name) > 0n);
   if (names.length === 0 && !problem) return null;
   return (
     <>
-      <Problem text={problem} />
+      <ReportedProblem of={delivery} />
       <OutcomeBar outcomes={outcomes} />
       <Group gap="0 16px" fz="xs" lh="24px">
         {names.map((name) => (

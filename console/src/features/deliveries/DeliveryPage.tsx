@@ -21,7 +21,7 @@ import { Loaded } from "@/ui/Loaded";
 import { notifyError } from "@/ui/notify";
 import { Page } from "@/ui/Page";
 import { Section } from "@/ui/Section";
-import { Problem, Simulated, StatusBadge } from "./Badges";
+import { Problem, ReportedProblem, Simulated, StatusBadge } from "./Badges";
 import classes from "./Deliveries.module.css";
 import { Inbox } from "./Inbox";
 import { GoalWords, MessageView } from "./MessageView";
@@ -130,7 +130,7 @@ function Details({ delivery }: { delivery: Delivery }) {
   const measured = !sync && !campaign;
   return (
     <Stack>
-      <Problem text={delivery.problem} />
+      <ReportedProblem of={delivery} />
       <Problem text={peopleWith(outcomes, "unknown") > 0n && t("unknownNote")} />
       <div className={classes.columns}>
         {sync ? <Sync sync={sync} /> : <Progress delivery={delivery} />}

@@ -1,4 +1,5 @@
 // A message as one real person would get it, and a test send.
+
 import { Button, Group, Select, Stack, Text, TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
@@ -14,8 +15,10 @@ import { ContentView } from "@/features/deliveries/MessageView";
 import { useChannel } from "@/features/deliveries/queries";
 import type { DeliverySpec } from "@/features/deliveries/spec";
 import { useWords } from "@/features/deliveries/words";
+import { useMessageText } from "@/i18n/errors";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Loaded } from "@/ui/Loaded";
+import { usePersonLabel } from "@/ui/PersonLink";
 import { isMessageComplete } from "./edits";
 import { useT } from "./texts";
 
@@ -78,10 +81,10 @@ function TestSend({ request, needsStaff }: TestProps) {
         staff: staff.trim(),
       }),
   });
-  const { outcome = "", reason = "" } = test.data ?? {};
-  const result = [words.name("outcome", outcome), words.name("reason", reason)]
-    .filter(Boolean)
-    .join(" · ");
+  const messageText = useMessageText();
+  const { outcome = "", reason = "", reasonDetail } = test.data ?? {};
+  const why = reasonDetail ? messageText(reason, reasonDetail) : words.name("reason", reason);
+  const result = [words.name("outcome", outcome), why].filter(Boolean).join(" · ");
   const passed = ["accepted", "delivered", "awaiting_staff"].includes(outcome);
   return (
     <form onSubmit={submitting(test.mutate)}>
@@ -140,6 +143,7 @@ export function Preview({ spec }: { spec: DeliverySpec }) {
     DeliveryService.method.previewMessage,
     json ? { json, oneid, variant } : undefined,
   );
+  const recipient = usePersonLabel(query.data?.oneid);
   if (!json) return <Text c="dimmed">{t("preview.incomplete")}</Text>;
   return (
     <Stack>
@@ -148,7 +152,7 @@ export function Preview({ spec }: { spec: DeliverySpec }) {
           <Stack gap="xs" data-testid="preview">
             <Group gap="sm" fz="xs" c="dimmed">
               <Link to={paths.person(message.oneid)} target="_blank">
-                {t("preview.for", { oneid: message.oneid })}
+                {t("preview.for", { name: recipient })}
               </Link>
               {message.variant && t("variant", { name: message.variant })}
             </Group>

@@ -44,7 +44,7 @@ function Sections({ profile, search, showEmpty }: { profile: ProfileResponse } &
     : categorySections(tags, t("profile.uncategorized"));
   return (
     <Stack>
-      <Warnings of={{ warnings: profile.problems }} />
+      <Warnings of={{ warnings: profile.problems, warningDetails: [] }} />
       {sections.map((section, index) => (
         <ProfileSectionCard key={index} section={section} />
       ))}

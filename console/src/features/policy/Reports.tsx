@@ -11,7 +11,7 @@ import {
 } from "@/api/gen/tagma/catalog/v1/policy_service_pb";
 import { Link } from "@/app/navigation";
 import { definitionPath, paths } from "@/app/paths";
-import { useErrorText } from "@/i18n/errors";
+import { useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
 import { CodeBlock } from "@/ui/CodeBlock";
 import { DataTable } from "@/ui/DataTable";
@@ -28,7 +28,7 @@ function TagLink({ name }: { name: string }) {
 }
 
 export function Violations({ violations }: { violations: PolicyViolation[] }) {
-  const [t, text] = [useT(), useErrorText()];
+  const [t, text] = [useT(), useMessageText()];
   return (
     <Section flush title={t("tab.violations")} description={t("violations.about")}>
       <DataTable
@@ -42,7 +42,10 @@ export function Violations({ violations }: { violations: PolicyViolation[] }) {
           {
             key: "problem",
             header: t("problem"),
-            cell: (row) => text(row.message, row.detail).replace(/^.*?(: |：)/, ""),
+            cell: ({ message, detail }) => {
+              const problem = text(detail?.arguments.problem ?? message, detail?.nested.problem);
+              return [problem, detail?.arguments.advice].filter(Boolean).join(" · ");
+            },
           },
         ]}
       />

@@ -71,7 +71,11 @@ pub(super) async fn send_test(
     };
     let (outcome, reason) = engine.send_test(&context.author(), &spec, &test).await?;
     let outcome = outcome.name().to_owned();
-    Ok(pb::SendTestResponse { outcome, reason })
+    Ok(pb::SendTestResponse {
+        outcome,
+        reason_detail: tagma_proto::message_detail(&reason),
+        reason: reason.text,
+    })
 }
 
 pub(super) async fn create_delivery(
@@ -157,7 +161,8 @@ fn delivery(view: DeliveryView) -> pb::Delivery {
         channel: view.spec.channel,
         mode: mode(sync.is_some()),
         state: view.state.name().to_owned(),
-        problem: view.problem,
+        problem_detail: tagma_proto::message_detail(&view.problem),
+        problem: view.problem.text,
         author: view.author,
         campaign: view.campaign,
         created_unix_us: view.created_at,

@@ -93,7 +93,7 @@ async fn a_letter_is_read_as_the_table_says_now() {
     let told: Vec<(u64, &str)> = write
         .dead
         .iter()
-        .map(|dead| (dead.source_row, dead.reason.as_str()))
+        .map(|dead| (dead.source_row, dead.reason.text.as_str()))
         .collect();
     let expected = [
         (2, "column `amount`: `much` is not a decimal number"),
@@ -121,7 +121,7 @@ async fn a_row_takes_away_columns_of_its_table_and_nothing_else() {
     assert_eq!(write.source_rows, [0, 1]);
     let cleared = write.columns["_clear"].as_string::<i32>();
     assert_eq!((cleared.value(0), cleared.value(1)), ("City, n", "n"));
-    let told = write.dead.iter().map(|dead| dead.reason.as_str());
+    let told = write.dead.iter().map(|dead| dead.reason.text.as_str());
     let expected = [
         "the row clears `town`, but table `orders` has no such column",
         "the row clears `phone`, but identifier columns cannot be cleared",

@@ -4,6 +4,7 @@ use tagma_audit::AuditLog;
 use tagma_core::{
     ErrorKind,
     catalog::{Command, RequestId, accounts::AccountChange},
+    message,
 };
 
 use crate::{
@@ -56,7 +57,10 @@ pub(super) fn principal(caller: &Caller) -> Result<&Principal> {
 }
 
 fn open_server() -> Error {
-    let message = "this server runs without authentication, so it has no logins, users, tokens or \
-                   audit log: start it with --auth";
+    let message = message!(
+        "no_authentication",
+        "this server runs without authentication, so it has no logins, users, tokens or audit log: \
+         start it with --auth"
+    );
     Error::new(ErrorKind::Invalid, message)
 }

@@ -6,6 +6,7 @@ use tagma_core::{
     ErrorKind,
     access::{Grant, Permission, Role},
     catalog::GOVERNANCE_LEVEL,
+    message,
     schema::Sensitivity,
 };
 
@@ -80,16 +81,27 @@ impl GrantPatch {
 /// `manage_access`, and therefore no row scope.
 pub(super) fn check_within(own: &Grant, grant: &Grant) -> Result<()> {
     let excess = if grant.role == Role::Admin && own.role != Role::Admin {
-        "the admin role".to_owned()
+        message!("grant_admin_role", "the admin role")
     } else if let Some(permission) = grant.permissions().find(|one| !may_give(own, grant, *one)) {
-        format!("the permission `{permission}`")
+        message!(
+            "grant_permission",
+            "the permission `{permission}`",
+            permission
+        )
     } else if grant.clearance() > own.clearance() {
-        format!("the clearance `{}`", grant.clearance().name())
+        message!(
+            "grant_clearance",
+            "the clearance `{clearance}`",
+            clearance = grant.clearance().name()
+        )
     } else {
         return Ok(());
     };
-    let message =
-        format!("the caller lacks {excess}, so it cannot give it or change a user who has it");
+    let message = message!(
+        "grant_exceeds_own",
+        "the caller lacks {excess}, so it cannot give it or change a user who has it",
+        excess
+    );
     Err(Error::new(ErrorKind::PermissionDenied, message))
 }
 

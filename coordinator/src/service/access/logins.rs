@@ -4,6 +4,7 @@ use tagma_auth::{AuthError, LoginAttempt, Password};
 use tagma_core::{
     ErrorKind,
     catalog::accounts::{AccountChange, TokenKind, UserUpdate},
+    message,
 };
 
 use super::{
@@ -34,8 +35,11 @@ impl AccountService {
     ) -> Result<IssuedToken> {
         let access = self.access()?;
         if self.context.catalog().accounts.users.is_empty() {
-            let message = "the first admin has not been created yet: retry, and check that every \
-                           coordinator is running and upgraded";
+            let message = message!(
+                "starting",
+                "the first admin has not been created yet: retry, and check that every coordinator \
+                 is running and upgraded"
+            );
             return Err(Error::new(ErrorKind::Unavailable, message));
         }
         let name = name.to_ascii_lowercase();
@@ -95,7 +99,10 @@ impl AccountService {
     ) -> Result<()> {
         let (principal, passwords) = (principal(caller)?, &self.access()?.passwords);
         let name = principal.user.clone().ok_or_else(|| {
-            let message = "the caller is not a local user, so it has no password";
+            let message = message!(
+                "no_password",
+                "the caller is not a local user, so it has no password"
+            );
             Error::new(ErrorKind::Invalid, message)
         })?;
         new.check()?;

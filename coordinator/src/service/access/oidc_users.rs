@@ -8,6 +8,7 @@ use tagma_core::{
         GUARDS_LEVEL, RequestId,
         accounts::{AccountChange, OidcAccess, OidcChange, OidcUser},
     },
+    message,
 };
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -78,7 +79,10 @@ impl AccountService {
     ) -> Result<()> {
         let (principal, catalog) = (principal(caller)?, self.context.catalog());
         if !self.knows_oidc_user(&format!("{OIDC_PREFIX}{name}")) {
-            let message = "no OIDC user with this name has signed in: see `tagma user list`";
+            let message = message!(
+                "unknown_oidc_user",
+                "no OIDC user with this name has signed in: see `tagma user list`"
+            );
             return Err(Error::new(ErrorKind::NotFound, message));
         }
         let stored = catalog.accounts.oidc.users.get(name);

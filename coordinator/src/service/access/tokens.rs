@@ -7,6 +7,7 @@ use tagma_core::{
     ErrorKind,
     access::{Permission, Role},
     catalog::accounts::{AccountChange, SecretHash, Token, TokenKind},
+    message,
 };
 
 use super::{
@@ -82,8 +83,11 @@ impl AccountService {
             }
             (None, Some(user)) => TokenKind::Personal(user.clone()),
             (None, None) => {
-                let message = "only a local user has personal tokens: set a role (--role) to \
-                               create a standalone token, which requires `manage_access`";
+                let message = message!(
+                    "token_needs_role",
+                    "only a local user has personal tokens: set a role (--role) to create a \
+                     standalone token, which requires `manage_access`"
+                );
                 return Err(Error::new(ErrorKind::Invalid, message));
             }
         };
@@ -151,8 +155,12 @@ impl AccountService {
             let entry = self
                 .token(id)
                 .filter(|entry| is_reachable(caller, &entry.token));
-            entry
-                .ok_or_else(|| Error::new(ErrorKind::NotFound, format!("no token has the ID {id}")))
+            entry.ok_or_else(|| {
+                Error::new(
+                    ErrorKind::NotFound,
+                    message!("unknown_token", "no token has the ID {id}", id),
+                )
+            })
         };
         let id = find()?.id;
         self.propose(AccountChange::RevokeToken { id }, None)
@@ -200,7 +208,10 @@ impl AccountService {
 /// A trusted key merges people, so its creator must be allowed to do that too.
 fn check_trustable(caller: &Caller, kind: &TokenKind) -> Result<()> {
     if !matches!(kind, TokenKind::Standalone(grant) if grant.allows(Permission::Collect)) {
-        let message = "only a write key can be trusted: set the role (--role) to `collector`";
+        let message = message!(
+            "trusted_not_write_key",
+            "only a write key can be trusted: set the role (--role) to `collector`"
+        );
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     caller.require(Permission::EditIdentity)
@@ -218,7 +229,11 @@ fn is_reachable(caller: &Caller, token: &Token) -> bool {
 pub(super) fn expiry(now: i64, lifetime: Option<Duration>, limit: Option<i64>) -> Result<i64> {
     let duration = lifetime.unwrap_or(LIFETIME_DEFAULT);
     if duration.as_secs() > LIFETIME_DAYS_MAX * DAY_SECONDS {
-        let message = format!("a token's lifetime must be at most {LIFETIME_DAYS_MAX} days");
+        let message = message!(
+            "token_lifetime",
+            "a token's lifetime must be at most {limit} days",
+            limit = LIFETIME_DAYS_MAX
+        );
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     let wanted = now + duration.as_micros() as i64;
@@ -226,8 +241,11 @@ pub(super) fn expiry(now: i64, lifetime: Option<Duration>, limit: Option<i64>) -
         None => Ok(wanted),
         Some(limit) if lifetime.is_none() => Ok(limit),
         Some(_) => {
-            let message = "a token cannot create a token that outlives it: choose a shorter \
-                           lifetime, or log in with a password";
+            let message = message!(
+                "token_outlives_creator",
+                "a token cannot create a token that outlives it: choose a shorter lifetime, or log \
+                 in with a password"
+            );
             Err(Error::new(ErrorKind::PermissionDenied, message))
         }
     }

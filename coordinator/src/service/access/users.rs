@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use tagma_auth::Password;
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, Message,
     catalog::{
         RequestId,
         accounts::{AccountChange, GrantChange, User, UserUpdate, check_account_name},
     },
+    message,
 };
 
 use super::{
@@ -41,7 +42,11 @@ impl AccountService {
     ) -> Result<(String, User)> {
         let (principal, name) = (principal(caller)?, normalized(name)?);
         if name == Caller::default().actor() {
-            let message = format!("the name `{name}` is reserved for callers without credentials");
+            let message = message!(
+                "reserved_user_name",
+                "the name `{name}` is reserved for callers without credentials",
+                name
+            );
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         self.context.reject_former_author(&name)?;
@@ -127,7 +132,7 @@ impl AccountService {
 
     pub(super) fn user(&self, name: &str) -> Result<User> {
         let user = self.context.catalog().accounts.users.get(name).cloned();
-        user.ok_or_else(|| Error::new(ErrorKind::NotFound, format!("user `{name}` does not exist")))
+        user.ok_or_else(|| Error::new(ErrorKind::NotFound, Message::unknown("user", &name)))
     }
 }
 

@@ -14,6 +14,7 @@ use tagma_audit::{AuditEvent, Category};
 use tagma_core::{
     Diagnostic, ErrorKind,
     access::{Label, Permission, redact_literals},
+    message,
     schema::Name,
 };
 
@@ -262,6 +263,9 @@ fn shortened(mut text: String) -> String {
 
 fn unrecorded(kind: ErrorKind, error: &dyn std::error::Error) -> Error {
     tracing::warn!(error = %tagma_core::error::chain(error), "cannot write the audit log");
-    let message = "the audit log cannot be written, and this request requires a record: try again";
+    let message = message!(
+        "audit_unavailable",
+        "the audit log cannot be written, and this request requires a record: try again"
+    );
     Error::new(kind, message)
 }

@@ -15,6 +15,7 @@ use tagma_core::{
     ErrorKind,
     access::{Grant, Permission, Role},
     catalog::accounts::{Accounts, TokenKind},
+    message,
 };
 
 use crate::{
@@ -54,9 +55,12 @@ impl Context {
 
     fn acting_with_any(&self, author: &str, permissions: &[Permission]) -> Result<Self> {
         let denied = |problem: &str| {
-            let message = format!(
+            let message = message!(
+                "author_without_access",
                 "the author `{author}` {problem}: restore the author's access, or create the \
-                 delivery or campaign again as another user"
+                 delivery or campaign again as another user",
+                author,
+                problem
             );
             Error::new(ErrorKind::PermissionDenied, message)
         };

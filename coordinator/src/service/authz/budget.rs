@@ -4,8 +4,9 @@
 use futures::{FutureExt, StreamExt, TryStreamExt, stream};
 use tagma_audit::{AuditEvent, Category, Disclosure, Spending};
 use tagma_core::{
-    Diagnostic, ErrorKind, OneId,
+    Diagnostic, ErrorKind, Message, OneId,
     access::{Permission, Role},
+    message,
     schema::Name,
     time::{TimeError, local_date, zone},
 };
@@ -75,11 +76,13 @@ impl Context {
     pub(in crate::service) async fn spend_examples(
         &self,
         people: &[OneId],
-    ) -> Result<Option<String>> {
+    ) -> Result<Option<Message>> {
         match self.spend_people(people).await {
-            Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-                Ok(Some(format!("example people are omitted: {error}")))
-            }
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => Ok(Some(message!(
+                "examples_omitted",
+                "example people are omitted: {error}",
+                error
+            ))),
             spent => spent.map(|()| None),
         }
     }

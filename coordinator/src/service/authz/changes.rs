@@ -4,9 +4,10 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex,
+    AsOf, ErrorKind, LogIndex, Message, ToMessage,
     access::Permission,
     catalog::{ApplyDocuments, Catalog, DataObject, DefinitionKind},
+    message,
     segment::{ExpressionInput, bind, parse, print},
 };
 
@@ -24,15 +25,22 @@ impl Context {
     /// # Errors
     /// Invalid if it is not a segment expression over existing definitions.
     pub(crate) async fn check_scope(&self, expression: &str) -> Result<String> {
-        let invalid = |problem: String| {
-            Error::new(ErrorKind::Invalid, format!("invalid row scope: {problem}"))
+        let invalid = |problem: Message| {
+            Error::new(
+                ErrorKind::Invalid,
+                message!(
+                    "invalid_scope_expression",
+                    "invalid row scope: {problem}",
+                    problem
+                ),
+            )
         };
         let expr = ExpressionInput::Text(expression.to_owned()).read();
-        let expr = expr.map_err(|error| invalid(error.to_string()))?;
+        let expr = expr.map_err(|error| invalid(error.to_message()))?;
         let (view, zone) = (self.view().await, self.cluster()?.zone);
         let names = CatalogScope::new(view.visible(), view.visible().applied, &zone);
         let bound = bind(&expr, &names, AsOf(now_micros()), &zone);
-        bound.map_err(|error| invalid(tagma_core::error::chain(&error)))?;
+        bound.map_err(|error| invalid(error.to_message()))?;
         Ok(print(&expr))
     }
 
@@ -95,8 +103,10 @@ impl Context {
             .chain(templates.map(DataObject::Template));
         if let Some(object) = objects.find(|object| view.hides(object)) {
             let object = described(&object);
-            return Err(denied(format!(
-                "you may not define {object}: use another name"
+            return Err(denied(message!(
+                "name_not_allowed",
+                "you may not define {object}: use another name",
+                object
             )));
         }
         let hidden = view.partly_hidden_tables();
@@ -105,9 +115,11 @@ impl Context {
             .iter()
             .find(|new| hidden.contains(&new.name))
         {
-            Some(table) => Err(denied(format!(
-                "you may not define table `{}`: ask an admin to change it",
-                table.name
+            Some(table) => Err(denied(message!(
+                "admin_only",
+                "you may not define table `{name}`: ask an admin to change it",
+                name = table.name,
+                kind = "table"
             ))),
             None => Ok(()),
         }
@@ -170,8 +182,10 @@ impl Context {
             let inputs = lineage.upstream(&scope);
             if let Some(object) = changed.iter().find(|object| inputs.contains(object)) {
                 let object = described(object);
-                return Err(denied(format!(
-                    "a row scope depends on {object}, so only an admin may change it"
+                return Err(denied(message!(
+                    "used_by_row_scope",
+                    "a row scope depends on {object}, so only an admin may change it",
+                    object
                 )));
             }
         }
@@ -197,6 +211,6 @@ fn changed(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<DataObject> {
         .collect()
 }
 
-fn denied(message: String) -> Error {
+fn denied(message: Message) -> Error {
     Error::new(ErrorKind::PermissionDenied, message)
 }

@@ -1,9 +1,10 @@
 //! Authorization of what the console defines: tags under `define_tags`, and saved views.
 
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, Message,
     access::Permission,
     catalog::{ApplyDocuments, Catalog, DefinitionKind, DefinitionRef, Origin},
+    message,
     schema::{Name, TagDefinition},
 };
 
@@ -60,13 +61,16 @@ impl Context {
         view: &View,
         documents: &ApplyDocuments,
     ) -> Result<()> {
-        let denied = |message: String| Err(Error::new(ErrorKind::PermissionDenied, message));
+        let denied = |message: Message| Err(Error::new(ErrorKind::PermissionDenied, message));
         for (DefinitionRef { kind, name }, _) in &documents.revisions {
             let [whole, visible] = [view.whole(), view.visible()].map(|c| c.templates.get(name));
             let [whole, visible] = [whole, visible].map(|known| known?.current());
             if *kind == DefinitionKind::Template && whole != visible {
-                return denied(format!(
-                    "you may not change template `{name}`: ask an admin to change it"
+                return denied(message!(
+                    "admin_only",
+                    "you may not change template `{name}`: ask an admin to change it",
+                    name,
+                    kind = "template"
                 ));
             }
         }
@@ -74,8 +78,10 @@ impl Context {
             let definition = DefinitionRef::new(DefinitionKind::View, &saved.name);
             if self.hides_saved_view(view, &definition) {
                 let name = &saved.name;
-                return denied(format!(
-                    "you may not define view `{name}`: use another name"
+                return denied(message!(
+                    "name_not_allowed",
+                    "you may not define view `{name}`: use another name",
+                    name
                 ));
             }
         }

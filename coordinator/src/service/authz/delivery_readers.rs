@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use tagma_core::{
     ErrorKind,
     catalog::{Catalog, ChangeKind, DataObject, DefinitionRef, PlannedChange},
+    message,
     schema::Name,
 };
 use tagma_delivery::{
@@ -164,7 +165,13 @@ fn refuse_read(readers: &[DeliveryReader], kind: &str, name: &Name) -> Result<()
         return Ok(());
     }
     let users = users.join(", ");
-    let message = format!("{kind} `{name}` is used by {users}: cancel or end them first");
+    let message = message!(
+        "used_by_deliveries",
+        "{kind} `{name}` is used by {users}: cancel or end them first",
+        kind,
+        name,
+        users
+    );
     Err(Error::new(ErrorKind::Conflict, message))
 }
 

@@ -6,9 +6,10 @@
 use std::sync::Arc;
 
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, Message,
     access::Label,
     catalog::{ApplyDocuments, Catalog, Command, GUARDS_LEVEL},
+    message,
     segment::{Expr, parse},
 };
 use tagma_delivery::visibility::{OutcomeLabels, SourceInputs, SourceSpec};
@@ -73,7 +74,7 @@ impl Context {
         &self,
         view: &View,
         documents: &ApplyDocuments,
-    ) -> Vec<String> {
+    ) -> Vec<Message> {
         let catalog = view.whole();
         let (labels, limit) = (
             self.outcome_labels(catalog).await,
@@ -82,10 +83,11 @@ impl Context {
         let tags = documents.tags.iter();
         let omitting = tags.filter(|tag| labels.omits_rows_for(catalog, tag, limit));
         let warnings = omitting.map(|tag| {
-            format!(
-                "tag `{}` omits the outcome rows of campaigns and deliveries that are more \
+            message!(
+                "outcomes_omitted",
+                "tag `{tag}` omits the outcome rows of campaigns and deliveries that are more \
                  sensitive than the tag: declare `sensitivity: restricted` to include all rows",
-                tag.name
+                tag = tag.name
             )
         });
         warnings.collect()
@@ -140,7 +142,10 @@ impl Context {
 }
 
 pub(super) fn hidden_source() -> Error {
-    let message = "you may not use the outcomes of a campaign or delivery that is above your \
-                   clearance: remove its name";
+    let message = message!(
+        "hidden_outcomes",
+        "you may not use the outcomes of a campaign or delivery that is above your clearance: \
+         remove its name"
+    );
     Error::new(ErrorKind::PermissionDenied, message)
 }

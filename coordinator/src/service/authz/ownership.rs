@@ -8,6 +8,7 @@ use tagma_core::{
     catalog::{
         ApplyDocuments, Catalog, Creator, DataObject, DefinitionKind, DefinitionRef, GUARDS_LEVEL,
     },
+    message,
     schema::Name,
 };
 use tagma_delivery::{
@@ -108,10 +109,12 @@ impl Context {
         if left.is_empty() {
             return Ok(());
         }
-        let message = format!(
-            "a deleted user named `{user}` started {}, which would run with the new user's grant: \
-             cancel or end them first, or choose another name",
-            left.join(", ")
+        let message = message!(
+            "name_of_deleted_user",
+            "a deleted user named `{user}` started {started}, which would run with the new user's \
+             grant: cancel or end them first, or choose another name",
+            user,
+            started = left.join(", ")
         );
         Err(Error::new(ErrorKind::Conflict, message))
     }

@@ -2,7 +2,7 @@
 //!
 //! Adding rows needs no clearance, so that a service can write what it may not read, and undo it.
 
-use tagma_core::{ErrorKind, schema::Name};
+use tagma_core::{ErrorKind, message, schema::Name};
 
 use crate::{
     error::{Error, Result},
@@ -29,9 +29,11 @@ impl Context {
         {
             return Ok(());
         }
-        let message = format!(
+        let message = message!(
+            "table_above_clearance",
             "you may not delete or replace rows of table `{table}`, which has columns above your \
-             clearance: ask an admin to do it, or to raise your clearance"
+             clearance: ask an admin to do it, or to raise your clearance",
+            table
         );
         Err(Error::new(ErrorKind::PermissionDenied, message))
     }

@@ -4,7 +4,7 @@
 //! that a caller reads, and are put back when that caller saves the dashboard.
 
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, Message,
     access::{Label, Permission},
     catalog::{ApplyDocuments, ChangeKind, DataObject, DefinitionKind, DefinitionRef, Preview},
     document::{Definition, key_changes},
@@ -116,7 +116,7 @@ impl TileAccess<'_> {
         &self,
         documents: &mut ApplyDocuments,
         campaigns: &[(CampaignSpec, String)],
-    ) -> Result<Vec<String>> {
+    ) -> Result<Vec<Message>> {
         let mut warnings = self.removal_warnings(documents);
         let mut views = documents.views.clone();
         for saved in &mut views {
@@ -143,8 +143,11 @@ impl TileAccess<'_> {
             }
             let kept = Tile::keep_hidden(tiles, stored, &|tile| !self.shows(tile));
             if kept > 0 {
-                warnings.push(format!(
-                    "dashboard `{name}` keeps its tiles that you may not see ({kept})"
+                warnings.push(message!(
+                    "hidden_tiles_kept",
+                    "dashboard `{name}` keeps its tiles that you may not see ({kept})",
+                    name,
+                    kept
                 ));
             }
             if tiles.len() > TILES_MAX {
@@ -226,7 +229,7 @@ impl TileAccess<'_> {
     }
 
     /// Names the tiles of other dashboards whose targets pruning removes.
-    fn removal_warnings(&self, documents: &ApplyDocuments) -> Vec<String> {
+    fn removal_warnings(&self, documents: &ApplyDocuments) -> Vec<Message> {
         let mut warnings = Vec::new();
         let is_removed = |one: DefinitionRef| documents.removed.contains(&one);
         for (name, saved) in &self.view.visible().views {
@@ -330,11 +333,15 @@ fn definition_of(tile: &Tile) -> Option<DefinitionRef> {
     DefinitionRef::of_document(tile.kind.target(), &Name::new(&tile.name).ok()?)
 }
 
-fn dangling(dashboard: &Name, tile: &Tile) -> String {
+fn dangling(dashboard: &Name, tile: &Tile) -> Message {
     let (kind, name) = (tile.kind.target(), &tile.name);
-    format!(
+    message!(
+        "dangling_tile",
         "dashboard `{dashboard}` has a tile for {kind} `{name}`, which no longer exists: remove \
-         the tile"
+         the tile",
+        dashboard,
+        kind,
+        name
     )
 }
 

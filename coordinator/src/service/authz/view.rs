@@ -3,9 +3,10 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use tagma_core::{
-    ErrorKind, LogIndex,
+    Diagnostic, ErrorKind, LogIndex, Message,
     access::{Label, Permission},
     catalog::{Catalog, DataObject, Lineage},
+    message,
     schema::{Name, OutcomeFilter, Sensitivity, ViewDefinition},
 };
 
@@ -133,7 +134,10 @@ impl View {
         if !self.hides(object) {
             return Ok(());
         }
-        let message = format!("{} does not exist", described(object));
+        let message = Message::new(
+            format!("{} does not exist", described(object)),
+            unknown(object),
+        );
         Err(Error::new(ErrorKind::NotFound, message))
     }
 
@@ -147,9 +151,25 @@ impl View {
         if error.kind() != ErrorKind::Conflict || !names.any(is_hidden) {
             return error;
         }
-        let message = "other definitions use it: ask an admin to delete it";
+        let message = message!(
+            "used_by_hidden",
+            "other definitions use it: ask an admin to delete it"
+        );
         Error::new(ErrorKind::Conflict, message)
     }
+}
+
+/// The diagnostic of a hidden object, which must not differ from that of a missing one.
+fn unknown(object: &DataObject) -> Diagnostic {
+    let (kind, name) = match object {
+        DataObject::Rows(name) | DataObject::Table(name) => ("table", name),
+        DataObject::Column(_, name) => ("column", name),
+        DataObject::Tag(name) => ("tag", name),
+        DataObject::Segment(name) => ("segment", name),
+        DataObject::List(name) => ("list", name),
+        DataObject::Template(name) => ("template", name),
+    };
+    Diagnostic::unknown(kind, name, None::<&str>)
 }
 
 /// An object as messages name it.

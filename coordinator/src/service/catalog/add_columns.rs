@@ -1,8 +1,9 @@
 //! Adding columns to a table whose definition has `add_columns: true`.
 
 use tagma_core::{
-    ErrorKind, LogIndex,
+    ErrorKind, LogIndex, Message,
     catalog::{ApplyDocuments, Catalog, RequestId},
+    message,
     schema::{AddColumnError, Name, NewColumn, TableSchema, TagDefinition},
 };
 
@@ -45,7 +46,7 @@ impl CatalogService {
         for _ in 0..ATTEMPTS {
             let catalog = self.context.catalog();
             let Some(current) = DeclaredTable::of(&catalog, table) else {
-                let message = format!("table `{table}` does not exist");
+                let message = Message::unknown("table", &table);
                 return Err(Error::new(ErrorKind::NotFound, message));
             };
             let extended = extension(&current.schema, columns);
@@ -108,9 +109,13 @@ impl CatalogService {
                 |name: &Name| old.tags.contains(name) || old.columns.iter().any(|(_, c)| c == name);
             let mut added = new.columns.difference(&old.columns);
             if let Some((table, column)) = added.find(|(_, column)| was_read(column)) {
-                let message = format!(
+                let message = message!(
+                    "new_column_shadows",
                     "`{column}` in tag `{tag}` would refer to the new column of table `{table}`: \
-                     qualify it with its table in the tag's SQL"
+                     qualify it with its table in the tag's SQL",
+                    column,
+                    tag,
+                    table
                 );
                 return Err(Error::new(ErrorKind::Invalid, message));
             }

@@ -6,12 +6,13 @@ use std::{
 };
 
 use tagma_core::{
-    Diagnostic, ErrorKind, LogIndex,
+    ErrorKind, LogIndex, Message, ToMessage,
     access::Permission,
     catalog::{
         ApplyDocuments, Catalog, Command, Creator, DataObject, DefinitionKind, DefinitionRef,
         RequestId,
     },
+    message,
     schema::{ColumnType, IdentifierType, Name, TableSchema},
     segment::{Expr, SegmentDefinition, bind},
 };
@@ -173,15 +174,17 @@ impl CatalogService {
         &self,
         view: &View,
         documents: &ApplyDocuments,
-    ) -> Result<Vec<String>> {
+    ) -> Result<Vec<Message>> {
         let mut warnings = self.check_against(view.visible(), documents).await?;
         self.check_spared_readers(view.whole(), documents).await?;
         warnings.extend(takeover_warnings(view.visible(), documents));
         let remaining = view.visible().without(&documents.removed);
         warnings.extend(repeated_definitions(&remaining, &documents.tags));
         if view.hides_anything() && self.check_against(view.whole(), documents).await.is_err() {
-            let message =
-                "these documents conflict with other definitions: ask an admin to apply them";
+            let message = message!(
+                "conflicts_with_hidden",
+                "these documents conflict with other definitions: ask an admin to apply them"
+            );
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         Ok(warnings)
@@ -191,59 +194,52 @@ impl CatalogService {
         &self,
         catalog: &Catalog,
         documents: &ApplyDocuments,
-    ) -> Result<Vec<String>> {
+    ) -> Result<Vec<Message>> {
         let catalog = catalog.without(&documents.removed);
         let zone = self.context.cluster()?.zone;
         let staged = StagedCatalog::new(&catalog, documents, &zone);
         let as_of = tagma_core::AsOf(now_micros());
-        let (mut wrong, mut diagnostic) = (Vec::new(), Diagnostic::default());
-        let mut warnings = Vec::new();
+        let (mut wrong, mut warnings) = (Vec::new(), Vec::new());
         for segment in &documents.segments {
             if wrong.len() >= super::drafts::WRONG_MAX {
                 break;
             }
             let own = segment.timezone.as_deref().unwrap_or(&zone);
             let named = Expr::Segment(segment.name.clone());
-            let subject = format!("segment `{}`", segment.name);
+            let name = &segment.name;
             match bind(&named, &staged, as_of, own) {
-                Ok((_, found)) => warnings.extend(StagedCatalog::date_warnings(&subject, found)),
-                Err(error) => {
-                    wrong.push(format!("{subject}: {}", Error::wrap(error.kind(), &error)));
-                    diagnostic = error.diagnostic();
+                Ok((_, found)) => {
+                    warnings.extend(StagedCatalog::date_warnings("segment", name, found))
                 }
+                Err(error) => wrong.push(error.to_message().about("segment", name)),
             }
         }
         let checked = staged.check_tags(self.context.sql.sql(), &documents.tags);
         for (tag, checked) in documents.tags.iter().zip(checked.await) {
             match checked {
                 Ok(found) => warnings.extend(found),
-                Err(error) => {
-                    wrong.push(format!("tag `{}`: {error}", tag.name));
-                    diagnostic = error.diagnostic().cloned().unwrap_or_default();
-                }
+                Err(error) => wrong.push(error.to_message().about("tag", &tag.name)),
             }
         }
         for template in &documents.templates {
             if let Err(error) = staged.check_template(template, as_of) {
-                wrong.push(format!("template `{}`: {error}", template.name));
+                wrong.push(error.to_message().about("template", &template.name));
             }
         }
         for view in &documents.views {
             if let Err(error) = staged.check_view(&self.context.sql, view, as_of).await {
-                wrong.push(format!("view `{}`: {error}", view.name));
+                wrong.push(error.to_message().about("view", &view.name));
             }
         }
         if wrong.is_empty() {
             wrong = self.broken_tags(&catalog, &staged, documents).await?;
         }
-        let missed = missed(&documents.removed, &wrong);
-        wrong.extend(missed);
-        let error = Error::new(ErrorKind::Invalid, wrong.join("\n"));
-        match wrong.len() {
-            0 => Ok(warnings),
-            1 => Err(error.with_diagnostic(diagnostic)),
-            _ => Err(error),
+        if wrong.is_empty() {
+            return Ok(warnings);
         }
+        let lines = Vec::from_iter(wrong.iter().map(ToString::to_string));
+        wrong.extend(missed(&documents.removed, &lines).map(Message::from));
+        Err(rejection(&wrong))
     }
 
     /// Tags beside the documents that can run now and then could not: their SQL over changed
@@ -253,7 +249,7 @@ impl CatalogService {
         catalog: &Catalog,
         staged: &StagedCatalog<'_>,
         documents: &ApplyDocuments,
-    ) -> Result<Vec<String>> {
+    ) -> Result<Vec<Message>> {
         let known = |table: &TableSchema| catalog.table_at(table.name.as_str(), catalog.applied);
         let changes = documents.tables.iter();
         let mut changes = changes.filter_map(|new| Some((known(new)?, new)));
@@ -279,15 +275,30 @@ impl CatalogService {
                 continue;
             };
             if before.check_tag(self.context.sql.sql(), tag).await.is_ok() {
-                broken.push(format!(
-                    "these documents would break tag `{}`, so include an updated definition of it: \
-                     {error}",
-                    tag.name
+                broken.push(message!(
+                    "breaks_tag",
+                    "these documents would break tag `{tag}`, so include an updated definition of \
+                     it: {error}",
+                    tag = tag.name,
+                    error
                 ));
             }
         }
         Ok(broken)
     }
+}
+
+/// The error for the `problems` of definitions. A single one has its own ID at the top.
+fn rejection(problems: &[Message]) -> Error {
+    let mut message = Message::join(problems, "\n");
+    if message.diagnostic.id == "in_definition" {
+        *message.diagnostic = message
+            .diagnostic
+            .nested
+            .remove("problem")
+            .unwrap_or_default();
+    }
+    Error::new(ErrorKind::Invalid, message)
 }
 
 /// Says of what goes, and is named in what is wrong, why it is not found.

@@ -14,6 +14,7 @@ use tagma_core::{
         RecordAction, RecordChange, apply_record_changes,
     },
     document::{KeyChange, OpaqueDocument, TagPolicy},
+    message,
     segment::{Scope, bind, parse},
 };
 use tagma_delivery::{
@@ -87,7 +88,7 @@ impl DeliveryDocuments {
         catalog: &Catalog,
         documents: &mut ApplyDocuments,
         prunes: bool,
-    ) -> Result<Vec<String>> {
+    ) -> Result<Vec<tagma_core::Message>> {
         context.refuse_pruning_delivered(&documents.removed).await?;
         let mut warnings = connector::stage(context, &self.connectors, documents, prunes)?;
         if self.is_empty() && !prunes {
@@ -143,7 +144,7 @@ impl DeliveryDocuments {
         catalog: &Catalog,
         documents: &mut ApplyDocuments,
         prunes: bool,
-    ) -> Result<Vec<String>> {
+    ) -> Result<Vec<tagma_core::Message>> {
         let (known, mut warnings) = (channel::list(catalog.records.iter())?, Vec::new());
         for new in &self.channels {
             let name = &new.name;
@@ -162,7 +163,7 @@ impl DeliveryDocuments {
             documents.records.push(change);
             let (secrets, missing) = channel::stage_secrets(catalog.records.iter(), new)?;
             documents.records.extend(secrets);
-            warnings.extend(missing);
+            warnings.extend(missing.map(Into::into));
         }
         for stored in known.iter().filter(|one| prunes && one.from_repository) {
             let name = &stored.document.name;
@@ -181,7 +182,7 @@ fn address_warnings(
     channel: &ChannelDocument,
     catalog: &Catalog,
     documents: &ApplyDocuments,
-) -> Vec<String> {
+) -> Vec<tagma_core::Message> {
     let staged = StagedCatalog::new(catalog, documents, "UTC");
     let exists = |object: &DataObject| match object {
         DataObject::Tag(name) => staged.tag(name.as_str()).is_some(),
@@ -195,7 +196,12 @@ fn address_warnings(
     let missing = sources.filter(|source| !address_objects(source).iter().all(exists));
     let name = &channel.name;
     let warning = |source: &String| {
-        format!("channel `{name}` reads `{source}`, which does not exist: deliveries will fail")
+        message!(
+            "channel_address_missing",
+            "channel `{name}` reads `{source}`, which does not exist: deliveries will fail",
+            name,
+            source
+        )
     };
     missing.map(warning).collect()
 }

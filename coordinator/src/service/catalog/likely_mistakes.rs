@@ -7,8 +7,9 @@ use std::{
 };
 
 use tagma_core::{
-    AsOf, Value,
+    AsOf, Diagnostic, Message, Value,
     catalog::{ApplyDocuments, Catalog},
+    message,
     schema::{IdentifierType, Name, TableSchema, TagForm},
     segment::nearest,
     sql_text::quoted,
@@ -35,7 +36,7 @@ impl CatalogService {
         &self,
         view: &View,
         documents: &ApplyDocuments,
-    ) -> Vec<String> {
+    ) -> Vec<Message> {
         let mut warnings = Vec::new();
         if !self.context.caller.sees_statistics() {
             return warnings;
@@ -61,13 +62,18 @@ impl CatalogService {
             };
             for (event, tags) in events.iter().filter(|(event, _)| !names.contains(**event)) {
                 let near = nearest(event, names.iter().map(String::as_str));
+                let diagnostic = Diagnostic::new("unknown_event")
+                    .with("table", table)
+                    .with("event", event)
+                    .with_optional("nearest", near.as_ref());
                 let near = near.map(|near| format!("; did you mean `{near}`?"));
-                warnings.push(format!(
+                let text = format!(
                     "no row of table `{table}` has the event `{event}`, so it selects nothing for \
                      `{}`{}",
                     tags.join("`, `"),
                     near.unwrap_or_default()
-                ));
+                );
+                warnings.push(Message::new(text, diagnostic));
             }
         }
         warnings
@@ -93,7 +99,7 @@ impl CatalogService {
 }
 
 /// Warns if the documents newly let a table link types between which no rule limits sharing.
-pub(super) fn priority_warning(catalog: &Catalog, documents: &ApplyDocuments) -> Option<String> {
+pub(super) fn priority_warning(catalog: &Catalog, documents: &ApplyDocuments) -> Option<Message> {
     let mut types = BTreeMap::from_iter(catalog.identifiers.iter());
     let tables = catalog.tables.values().filter_map(|table| table.current());
     let mut tables = BTreeMap::from_iter(tables.map(|table| (&table.name, table)));
@@ -108,11 +114,12 @@ pub(super) fn priority_warning(catalog: &Catalog, documents: &ApplyDocuments) ->
     let names = after.difference(&before).flatten();
     let names = Vec::from_iter(BTreeSet::from_iter(names.map(|name| name.as_str())));
     (!names.is_empty()).then(|| {
-        format!(
-            "identifier types `{}` share a table with a type of the same priority, so no sharing \
-             limit applies between them, and one shared value, such as a shop's device, can merge \
-             many people: give the more reliable type a lower `priority`",
-            names.join("`, `")
+        message!(
+            "same_priority",
+            "identifier types `{names}` share a table with a type of the same priority, so no \
+             sharing limit applies between them, and one shared value, such as a shop's device, \
+             can merge many people: give the more reliable type a lower `priority`",
+            names = names.join("`, `")
         )
     })
 }

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use futures::{StreamExt, TryStreamExt, stream};
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, OneId,
+    AsOf, ErrorKind, LogIndex, Message, OneId, ToMessage,
     access::Permission,
     catalog::{ApplyDocuments, Awaited, Catalog, ChangeKind, PlannedChange, Preview, SqlReads},
     schema::{Name, TagDefinition},
@@ -69,7 +69,7 @@ pub(crate) struct Planned {
     /// People in all.
     pub(crate) population: u64,
     /// Warnings about the SQL of the tags in the documents.
-    pub(crate) warnings: Vec<String>,
+    pub(crate) warnings: Vec<Message>,
     /// Active deliveries and campaigns that read what would change.
     pub(crate) deliveries: Vec<DeliveryReader>,
 }
@@ -88,7 +88,7 @@ pub(crate) struct SegmentEffect {
     /// Some who would go, ascending.
     pub(crate) left_sample: Vec<OneId>,
     /// Why there are no sizes.
-    pub(crate) problem: Option<String>,
+    pub(crate) problem: Option<Message>,
     /// Tags whose next run changes who is in it: it counts by their next values where these are
     /// known.
     pub(crate) awaited: Awaited,
@@ -129,7 +129,7 @@ impl CatalogService {
     }
 
     /// Warnings about new tags whose values repeat those of a tag that the caller may see.
-    pub(super) async fn repeated_tags(&self, checked: &CheckedChange) -> Result<Vec<String>> {
+    pub(super) async fn repeated_tags(&self, checked: &CheckedChange) -> Result<Vec<Message>> {
         let (context, index) = (&self.context, checked.view.whole().applied);
         context.served_at(index, PATIENCE).await?;
         let (at, zone) = ((index, AsOf(now_micros())), context.cluster()?.zone);
@@ -142,7 +142,7 @@ impl CatalogService {
         &self,
         view: &View,
         documents: &ApplyDocuments,
-        warnings: Vec<String>,
+        warnings: Vec<Message>,
         extent: PlanExtent,
     ) -> Result<Planned> {
         let catalog = view.visible();
@@ -233,7 +233,7 @@ impl Comparison<'_> {
         match self.sized(name).await {
             Err(error) if error.kind() == ErrorKind::Invalid => Ok(SegmentEffect {
                 name: name.to_string(),
-                problem: Some(error.to_string()),
+                problem: Some(error.to_message()),
                 awaited: self.preview.awaited(name),
                 ..SegmentEffect::default()
             }),

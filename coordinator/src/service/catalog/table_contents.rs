@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures::future::try_join;
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, Value,
+    AsOf, ErrorKind, LogIndex, Message, Value,
     catalog::Catalog,
     schema::{Column, Name, TableSchema},
     sql_text::{count_in, people_count, quoted},
@@ -79,7 +79,7 @@ impl CatalogService {
         context.caller.note("table", &schema.name);
         let listed = context.listed_catalog().await;
         let table = DeclaredTable::of(&listed, &schema.name).ok_or_else(|| {
-            let message = format!("table `{name}` does not exist");
+            let message = Message::unknown("table", &name);
             Error::new(ErrorKind::NotFound, message)
         })?;
         let zone = zone(&point.zone).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;

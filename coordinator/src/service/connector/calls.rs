@@ -5,8 +5,9 @@ use std::{collections::BTreeMap, sync::Arc};
 use parking_lot::Mutex;
 use tagma_channels::SecretValues;
 use tagma_core::{
-    Diagnostic, ErrorKind, LogIndex,
+    Diagnostic, ErrorKind, LogIndex, Message, ToMessage,
     catalog::{Command, RecordChange},
+    message,
     schema::Name,
 };
 use tagma_load::connector::{
@@ -51,7 +52,11 @@ pub(crate) fn status(context: &Context, connector: &StoredConnector) -> Connecto
     let mut status = ConnectorMonitors::shared(context).of(connector).status();
     if let Some(run) = &connector.last_run {
         if status.synced.is_none() && run.revision == connector.revision {
-            status.warnings.clone_from(&run.warnings);
+            status.warnings = run
+                .warnings
+                .iter()
+                .map(|one| Message::from_stored(one))
+                .collect();
         }
         status.synced = status.synced.max(Some(run.started));
     }
@@ -73,7 +78,7 @@ pub(crate) async fn save(
     entered: &SecretValues,
 ) -> Result<LogIndex> {
     let new = ConnectorDocument::from_json(&secrets::with_stored_settings(json, entered));
-    let new = new.map_err(|error| Error::new(error.kind(), error.to_string()))?;
+    let new = new.map_err(|error| Error::new(error.kind(), error.to_message()))?;
     let (catalog, name) = (context.catalog(), &new.name);
     let known = StoredConnector::all(&catalog)?;
     let old = known.iter().find(|one| one.document.name == *name);
@@ -115,7 +120,11 @@ pub(crate) async fn control(
             commit(context, vec![connector.set_paused(action == "pause")]).await?;
         }
         "run" | "compare" if connector.is_paused => {
-            let message = format!("connector `{name}` is paused: resume it first");
+            let message = message!(
+                "connector_paused",
+                "connector `{name}` is paused: resume it first",
+                name
+            );
             return Err(Error::new(ErrorKind::Conflict, message));
         }
         "run" | "compare" => {
@@ -130,7 +139,7 @@ pub(crate) async fn control(
             }
             if let Some(table) = catalog.table_at(document.table.as_str(), catalog.applied) {
                 let checked = document.check_run(table.kind, &request);
-                checked.map_err(|error| Error::new(error.kind(), error.to_string()))?;
+                checked.map_err(|error| Error::new(error.kind(), error.to_message()))?;
             }
             let monitor = ConnectorMonitors::shared(context).of(&connector);
             monitor.request(request);

@@ -3,10 +3,11 @@
 use serde_json::Value as Json;
 use tagma_channels::SecretValues;
 use tagma_core::{
-    ErrorKind, LogIndex,
+    ErrorKind, LogIndex, Message,
     access::Permission,
     catalog::{ApplyDocuments, Catalog},
     document::{KeyChange, OpaqueDocument},
+    message,
     schema::{Name, TableKind, TableSchema},
     segment::nearest,
 };
@@ -27,7 +28,7 @@ pub(in crate::service) fn stage(
     written: &[OpaqueDocument],
     documents: &mut ApplyDocuments,
     prunes: bool,
-) -> Result<Vec<String>> {
+) -> Result<Vec<Message>> {
     let catalog = context.catalog();
     let known = StoredConnector::all(&catalog)?;
     let (mut others, mut warnings) = (Vec::new(), Vec::new());
@@ -68,7 +69,7 @@ pub(in crate::service) fn stage(
         let secrets = secrets::stage(context, &catalog, before, &new, &SecretValues::new())?;
         documents.records.extend(secrets.change);
         let warning = |missing| format!("{missing}; see `tagma connector set-secret --help`");
-        warnings.extend(secrets.missing.map(warning));
+        warnings.extend(secrets.missing.map(warning).map(Message::from));
         others.push(new);
     }
     Ok(warnings)
@@ -85,7 +86,7 @@ pub(super) fn check_change(
     new: &ConnectorDocument,
     old: Option<&StoredConnector>,
     others: &[ConnectorDocument],
-) -> Result<Option<String>> {
+) -> Result<Option<Message>> {
     let (name, table) = (&new.name, new.table.as_str());
     catalog.check_user_table(&new.table)?;
     let staged = new_tables.iter().find(|one| one.name == new.table);
@@ -97,29 +98,32 @@ pub(super) fn check_change(
     let suits_table = new.check_run(schema.kind, &RunRequest::default());
     suits_table
         .map_err(|error| Error::new(error.kind(), format!("connector `{name}`: {error}")))?;
-    let conflict = |problem: String| {
+    let conflict = |problem: Message| {
         Err(Error::new(
             ErrorKind::Conflict,
-            format!("connector `{name}` {problem}"),
+            Message::new(format!("connector `{name}` {problem}"), *problem.diagnostic),
         ))
     };
     if others.iter().any(|other| other.name == *name) {
-        return conflict("is defined more than once".to_owned());
+        return conflict("is defined more than once".into());
     }
     if let Some(other) = others.iter().find(|other| other.shares_position_with(new)) {
-        return conflict(format!(
-            "has the same source and table as `{}`: keep one of them, or give each Kafka cluster \
-             its own `cluster` name",
-            other.name
+        return conflict(message!(
+            "connector_duplicate",
+            "has the same source and table as `{other}`: keep one of them, or give each Kafka \
+             cluster its own `cluster` name",
+            other = other.name
         ));
     }
     let restarts = old.map(|old| &old.document).is_some_and(|old| {
         old.table == new.table && !old.shares_position_with(new) && old.totals(catalog).rows > 0
     });
     if restarts && new.kind() == "database" && schema.kind == TableKind::Events {
-        return conflict(format!(
+        return conflict(message!(
+            "connector_cursor_changed",
             "would load all rows into `{table}` again, because its `cursor` has changed: if that \
-             is intended, give the connector a new name"
+             is intended, give the connector a new name",
+            table
         ));
     }
     let old = old.map(|old| &old.document);
@@ -131,9 +135,11 @@ pub(super) fn check_change(
                 && (schema.kind == TableKind::Events || !totals.knows_source)
         });
     Ok(keeps_position.then(|| {
-        format!(
+        message!(
+            "connector_keeps_position",
             "connector `{name}` keeps its position although its query or database changes, so \
-             earlier rows are not read: see `tagma connector reset --help`"
+             earlier rows are not read: see `tagma connector reset --help`",
+            name
         )
     }))
 }

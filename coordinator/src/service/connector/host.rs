@@ -8,8 +8,9 @@ use parking_lot::Mutex;
 use tagma_channels::StoredSecrets;
 use tagma_client::{Connection, Failure};
 use tagma_core::{
-    ErrorKind, LogIndex,
+    ErrorKind, LogIndex, ToMessage,
     catalog::Catalog,
+    message,
     schema::Name,
     time::{self, Zone},
 };
@@ -46,7 +47,12 @@ impl JobFactory {
 
     pub(super) fn installed(context: &Context) -> Result<Arc<Self>> {
         let factory = context.state::<InstalledFactory>().0.lock().upgrade();
-        factory.ok_or_else(|| Error::new(ErrorKind::Unavailable, "connectors are not running yet"))
+        factory.ok_or_else(|| {
+            Error::new(
+                ErrorKind::Unavailable,
+                message!("starting", "connectors are not running yet"),
+            )
+        })
     }
 
     /// A job that has not started.
@@ -116,5 +122,5 @@ impl ConnectorHost for CoordinatorHost {
 }
 
 fn failure(error: Error) -> Failure {
-    Failure::local(error.kind(), error.to_string())
+    Failure::local(error.kind(), error.to_message())
 }

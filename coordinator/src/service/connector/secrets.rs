@@ -3,7 +3,7 @@
 use serde_json::Value as Json;
 use tagma_channels::{SecretCipher, SecretOwner, SecretValues, StagedSecrets};
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, ToMessage,
     catalog::{Catalog, STORED_SECRET},
 };
 use tagma_load::connector::ConnectorDocument;
@@ -70,5 +70,5 @@ pub(super) fn stage(
     let (old, new) = (old.map(owner), owner(new));
     let record = catalog.records.get(&new.key());
     let staged = new.stage_entered(old.as_ref(), record, entered, &cipher(context));
-    staged.map_err(|error| Error::new(ErrorKind::Invalid, error.to_string()))
+    staged.map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))
 }

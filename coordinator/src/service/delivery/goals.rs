@@ -13,8 +13,9 @@ use arrow::{
 };
 use futures::{StreamExt, stream::BoxStream};
 use tagma_core::{
-    ErrorKind, RowSeq,
+    ErrorKind, Message, RowSeq,
     catalog::Catalog,
+    message,
     schema::{Column, ColumnType, Name, RowSelection, TableSchema},
     segment::{Expr, Scalar},
     sql_text::quoted,
@@ -46,7 +47,11 @@ impl PeopleReader {
     ) -> Result<BoxStream<'static, Result<Vec<GoalRow>>>> {
         let mut table = self.people_table(&goal.table)?;
         let Some(time) = table.time.clone() else {
-            let problem = format!("table `{}` has no time column", table.name);
+            let problem = message!(
+                "no_time_column",
+                "table `{table}` has no time column",
+                table = table.name
+            );
             return Err(invalid(problem));
         };
         let selection = RowSelection {
@@ -108,7 +113,11 @@ fn value_sql(table: &TableSchema, goal: &Goal) -> Result<String> {
         Some(ColumnType::Int | ColumnType::Float | ColumnType::Decimal { .. }) => {
             Ok(quoted(&column))
         }
-        _ => Err(invalid(format!("column `{column}` is not numeric"))),
+        _ => Err(invalid(message!(
+            "not_numeric",
+            "column `{column}` is not numeric",
+            column
+        ))),
     }
 }
 
@@ -153,6 +162,10 @@ fn time_error(error: TimeError) -> Error {
     invalid(error.to_string())
 }
 
-fn invalid(problem: String) -> Error {
-    Error::new(ErrorKind::Invalid, format!("invalid goal: {problem}"))
+fn invalid(problem: impl Into<Message>) -> Error {
+    let problem = problem.into();
+    Error::new(
+        ErrorKind::Invalid,
+        message!("invalid_goal", "invalid goal: {problem}", problem),
+    )
 }

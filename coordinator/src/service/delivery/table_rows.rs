@@ -8,7 +8,7 @@ use std::{cmp::Reverse, sync::Arc, time::Duration};
 use arrow::array::RecordBatch;
 use futures::{StreamExt, TryStreamExt, stream::BoxStream};
 use tagma_core::{
-    ErrorKind, OneId, Value,
+    ErrorKind, OneId, Value, message,
     schema::{Name, TableKind, TableSchema},
     segment::nearest,
     sql_text::quoted,
@@ -98,7 +98,11 @@ impl PeopleReader {
     pub(super) fn people_table(&self, name: &str) -> Result<TableSchema> {
         let table = self.point.named_table(name)?;
         if table.kind == TableKind::Reference {
-            let message = format!("`{name}` is a reference table: use a table of people's rows");
+            let message = message!(
+                "reference_table",
+                "`{name}` is a reference table: use a table of people's rows",
+                name
+            );
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         Ok(table)

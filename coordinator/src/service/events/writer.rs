@@ -186,7 +186,7 @@ impl Session {
             .zip(rejected)
             .map(|(source_row, event)| DeadRow {
                 source_row,
-                reason: event.reason,
+                reason: event.reason.into(),
                 original: event.original,
             });
         let rejected: Vec<DeadRow> = rejected.collect();

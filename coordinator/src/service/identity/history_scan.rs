@@ -14,6 +14,7 @@ use tagma_core::{
     catalog::Catalog,
     journal::{IDENTITIES, LEFT_OUT},
     limits::PERSON_BYTES_MAX,
+    message,
     schema::Name,
 };
 use tagma_identity::{
@@ -197,9 +198,10 @@ impl<'a> HistoryScan<'a> {
                     .map(|(_, rows)| rows.len())
                     .sum::<usize>();
                 if found.people == 0 || (!hidden_only && bytes > PERSON_BYTES_MAX) {
-                    let message = format!(
-                        "the group of people linked to {} has too many rows",
-                        leavers.people[0]
+                    let message = message!(
+                        "too_many_linked_rows",
+                        "the group of people linked to {person} has too many rows",
+                        person = leavers.people[0]
                     );
                     return Err(Error::new(ErrorKind::Exhausted, message));
                 }

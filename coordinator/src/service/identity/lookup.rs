@@ -1,6 +1,8 @@
 //! Who is who: names of people, and what they are known as.
 
-use tagma_core::{Diagnostic, ErrorKind, LogIndex, OneId, catalog::Catalog, segment::Expr};
+use tagma_core::{
+    Diagnostic, ErrorKind, LogIndex, OneId, catalog::Catalog, message, segment::Expr,
+};
 use tagma_identity::{Normalized, TypeRule};
 
 use crate::{
@@ -51,9 +53,10 @@ impl PersonName {
     /// Invalid for anything but `type:value` and `oneid:N`.
     pub(crate) fn parse(text: &str) -> Result<Self> {
         let Some((kind, value)) = text.split_once(':') else {
-            let message = format!(
-                "`{text}` is not a valid person reference: use type:value (phone:138…) or \
-                     oneid:N"
+            let message = message!(
+                "invalid_person_reference",
+                "`{text}` is not a valid person reference: use type:value (phone:138…) or oneid:N",
+                text
             );
             return Err(Error::new(ErrorKind::Invalid, message));
         };
@@ -186,17 +189,25 @@ impl IdentityService {
         raw: &str,
     ) -> Result<NamedIdentifier> {
         let rule = type_rule(&self.context.catalog(), type_name)?;
-        let value = match rule.normalize(raw) {
+        let normalized = rule.normalize(raw);
+        let is_blocked = matches!(normalized, Normalized::Blocked(_));
+        let value = match normalized {
             Normalized::Value(value) => value,
             Normalized::Empty => {
                 return Err(Error::new(
                     ErrorKind::Invalid,
-                    "the identifier value must not be empty",
+                    message!("empty_identifier", "the identifier value must not be empty"),
                 ));
             }
             Normalized::Blocked(reason) | Normalized::Invalid(reason) => {
-                let message =
-                    format!("`{type_name}:{raw}` is not a usable identifier: it is {reason}");
+                let reason = rule.explain(is_blocked, reason);
+                let message = message!(
+                    "unusable_identifier",
+                    "`{identifier}:{value}` is not a usable identifier: it is {reason}",
+                    identifier = type_name,
+                    value = raw,
+                    reason
+                );
                 return Err(Error::new(ErrorKind::Invalid, message));
             }
         };
@@ -230,9 +241,11 @@ pub(in crate::service) fn type_rule(catalog: &Catalog, type_name: &str) -> Resul
             .keys()
             .map(|name| name.as_str())
             .collect();
-        let message = format!(
-            "identifier type `{type_name}` does not exist; declared types: {}",
-            known.join(", ")
+        let message = message!(
+            "unknown_identifier_type",
+            "identifier type `{name}` does not exist; declared types: {known}",
+            name = type_name,
+            known = known.join(", ")
         );
         return Err(Error::new(ErrorKind::NotFound, message));
     };

@@ -6,6 +6,7 @@ use std::time::Duration;
 use tagma_core::{
     ErrorKind, LogIndex, OneId,
     catalog::{Catalog, PeopleChanged, RequestId, UNBIND_LEVEL},
+    message,
 };
 use tokio::time::{Instant, timeout_at};
 
@@ -124,9 +125,11 @@ impl IdentityService {
         match name {
             PersonName::Identifier(kind, raw) => self.identifier(kind, raw),
             PersonName::OneId(oneid) => {
-                let message = format!(
+                let message = message!(
+                    "identifier_not_oneid",
                     "oneid:{oneid} refers to a person, but an identifier is required: use \
-                     type:value"
+                     type:value",
+                    oneid
                 );
                 Err(Error::new(ErrorKind::Invalid, message))
             }
@@ -158,10 +161,11 @@ impl IdentityService {
         match timeout_at(deadline, landed).await {
             Ok(Ok(_)) => Ok(context.catalog().applied),
             _ => {
-                let message = format!(
-                    "the change was committed at index {}, but its rows have not been moved yet: \
-                     see `tagma cluster status`",
-                    changed.index
+                let message = message!(
+                    "change_not_applied",
+                    "the change was committed at index {index}, but its rows have not been moved \
+                     yet: see `tagma cluster status`",
+                    index = changed.index
                 );
                 Err(Error::new(ErrorKind::Unavailable, message))
             }

@@ -124,7 +124,7 @@ impl DeadLetterService {
             let letter = StoredDeadLetter {
                 shard: letter.shard,
                 source_row: letter.source_row,
-                reason: letter.reason,
+                reason: letter.reason.text,
                 original: letter.original,
             };
             group.letters.insert(number, letter);

@@ -8,9 +8,10 @@ use std::{io::Cursor, sync::Arc};
 use arrow::{error::ArrowError, ipc::reader::StreamReader};
 use futures::future::try_join_all;
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex, ShardId,
+    AsOf, ErrorKind, LogIndex, Message, ShardId,
     catalog::{Catalog, ProducerId},
     id::RowSeq,
+    message,
 };
 use tagma_sql::columns::{numbers, texts};
 use tokio::sync::Mutex;
@@ -57,7 +58,7 @@ pub(crate) struct DeadLetter {
     /// Row in it.
     pub(crate) source_row: u64,
     /// Why.
-    pub(crate) reason: String,
+    pub(crate) reason: Message,
     /// The row.
     pub(crate) original: String,
     /// Commit time, where it is still known.
@@ -102,8 +103,11 @@ impl DeadLetterService {
         if !hidden.any(|hidden| table.is_empty() || hidden.as_str() == table) {
             return Ok(());
         }
-        let message = "dead letters contain whole rows: specify a table for all of whose columns \
-                       you have the clearance";
+        let message = message!(
+            "dead_letters_hidden",
+            "dead letters contain whole rows: specify a table for all of whose columns you have \
+             the clearance"
+        );
         Err(Error::new(ErrorKind::PermissionDenied, message))
     }
 
@@ -141,9 +145,11 @@ impl DeadLetterService {
             wanted.after = wanted.after.max(first - 1);
         }
         if !wanted.table.is_empty() && catalog.table_at(&wanted.table, index).is_none() {
-            let message = format!(
-                "table `{}` does not exist: see `tagma table list`",
-                wanted.table
+            let message = message!(
+                "unknown_name",
+                "table `{name}` does not exist: see `tagma table list`",
+                name = wanted.table,
+                kind = "table"
             );
             return Err(Error::new(ErrorKind::NotFound, message));
         }
@@ -203,14 +209,21 @@ fn rows_of(catalog: &Catalog, load: ProducerId) -> Result<(String, Vec<(i64, i64
     let known = catalog.producers.get(&load);
     let known = known.and_then(|producer| producer.load.as_ref());
     let Some(known) = known else {
-        let message = format!("load {} does not exist: see `tagma load list`", load.0);
+        let message = message!(
+            "unknown_name",
+            "load {name} does not exist: see `tagma load list`",
+            name = load.0,
+            kind = "load"
+        );
         return Err(Error::new(ErrorKind::NotFound, message));
     };
     let Some(rows) = &known.rows_at else {
-        let message = format!(
-            "load {} ({}) was started by an older version that did not record where its rows are \
-             stored: specify its file as the source instead",
-            load.0, known.file
+        let message = message!(
+            "load_too_old",
+            "load {number} ({file}) was started by an older version that did not record where its \
+             rows are stored: specify its file as the source instead",
+            number = load.0,
+            file = known.file
         );
         return Err(Error::new(ErrorKind::Conflict, message));
     };
@@ -235,7 +248,7 @@ fn read(stream: &[u8], shard: ShardId, catalog: &Catalog) -> Result<Vec<DeadLett
                 table: tables.value(row).to_owned(),
                 source: sources.value(row).to_owned(),
                 source_row: rows.value(row).cast_unsigned(),
-                reason: reasons.value(row).to_owned(),
+                reason: Message::from_stored(reasons.value(row)),
                 original: originals.value(row).to_owned(),
                 at: catalog.arrival_time(letter.index()),
             }
@@ -260,7 +273,7 @@ mod tests {
             table: "t".to_owned(),
             source: "s".to_owned(),
             source_row: 1,
-            reason: "r".to_owned(),
+            reason: "r".into(),
             original: "o".to_owned(),
             at: None,
         };

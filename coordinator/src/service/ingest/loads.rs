@@ -7,6 +7,7 @@ use tagma_core::{
     ErrorKind, ErrorReason, LogIndex, Term,
     catalog::{Command, LoadInfo, LoadState, OpenLoad, Outcome, Producer, ProducerId, Recorded},
     limits::PRODUCER_NAME_BYTES_MAX,
+    message,
     quality::FileProfile,
     schema::Name,
 };
@@ -148,7 +149,12 @@ impl IngestService {
             .table_at(open.table.as_str(), catalog.applied)
             .is_none()
         {
-            let message = format!("table `{}` does not exist: load with --create", open.table);
+            let message = message!(
+                "unknown_name",
+                "table `{name}` does not exist: load with --create",
+                name = open.table,
+                kind = "table"
+            );
             return Err(Error::new(ErrorKind::NotFound, message));
         }
         catalog.check_user_table(&open.table)?;
@@ -372,9 +378,11 @@ impl IngestService {
         let landed = self.landed(load.state.last_index);
         let landed = tokio::time::timeout(SETTLING_PATIENCE, landed).await;
         load.settled = landed.ok().flatten().ok_or_else(|| {
-            let message = "all rows were loaded, but the resulting merges have not been applied \
-                           yet: see `tagma cluster status`, and run the load again to wait for \
-                           them";
+            let message = message!(
+                "merges_pending",
+                "all rows were loaded, but the resulting merges have not been applied yet: see \
+                 `tagma cluster status`, and run the load again to wait for them"
+            );
             Error::new(ErrorKind::Unavailable, message)
         })?;
         Ok(load)

@@ -157,7 +157,9 @@ fn record_batch(batch: &ChangeBatch) -> Result<RecordBatch, ArrowError> {
         });
         for row in &batch.rows {
             match &row[position] {
-                Some(text) => builder.append(text).map_err(ArrowError::ParseError)?,
+                Some(text) => builder
+                    .append(text)
+                    .map_err(|problem| ArrowError::ParseError(problem.text))?,
                 None => builder.append_null(),
             }
         }

@@ -8,6 +8,7 @@ use tagma_core::{
     ErrorKind, OneId,
     insight::{Tally, TallySpec},
     job::SqlRowScope,
+    message,
     segment::{Bound, Decision, Expr, KeyCuts, Next, NodeKind, Order, Predicate, Selection},
 };
 
@@ -230,7 +231,13 @@ pub(in crate::service) async fn name_people(
     while let Some(name) = sets.iter().find_map(Predicate::list).cloned() {
         let list = point.whole.list_at(name.as_str(), point.index);
         let list = list.ok_or_else(|| {
-            let message = format!("list `{name}` does not exist at index {}", point.index);
+            let message = message!(
+                "unknown_name",
+                "list `{name}` does not exist at index {index}",
+                name,
+                index = point.index,
+                kind = "list"
+            );
             Error::new(ErrorKind::NotFound, message)
         })?;
         let found = context.lists.people(list, point.index).await?;

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::{ErrorKind, OneId, catalog::Catalog, limits::LIST_IDENTIFIERS_MAX};
+use tagma_core::{
+    ErrorKind, Message, OneId, catalog::Catalog, limits::LIST_IDENTIFIERS_MAX, message,
+};
 use tagma_identity::{Entries, HashKey, IdentifierHash, TypeRule, listed::hash_values};
 
 use crate::{
@@ -25,7 +27,7 @@ pub(crate) struct ListDraft {
     /// How many identified nobody.
     pub(crate) rejected: u64,
     /// The first of them, with the reason.
-    pub(crate) sample: Vec<(String, String)>,
+    pub(crate) sample: Vec<(String, Message)>,
 }
 
 impl ListDraft {
@@ -58,7 +60,11 @@ impl ListDraft {
             self.reject(&type_name, value, reason);
         }
         if self.identifiers.len() > LIST_IDENTIFIERS_MAX {
-            let message = format!("a list can have at most {LIST_IDENTIFIERS_MAX} identifiers");
+            let message = message!(
+                "list_too_long",
+                "a list can have at most {limit} identifiers",
+                limit = LIST_IDENTIFIERS_MAX
+            );
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         Ok(())
@@ -69,25 +75,27 @@ impl ListDraft {
         Entries::new(self.identifiers, self.people)
     }
 
-    fn reject(&mut self, type_name: &str, value: &str, reason: &str) {
+    fn reject(&mut self, type_name: &str, value: &str, reason: Message) {
         self.rejected += 1;
         if self.sample.len() < SAMPLE_MAX {
             let shown: String = value.chars().take(64).collect();
             let entry = format!("{type_name}:{shown}");
-            self.sample.push((entry, reason.to_owned()));
+            self.sample.push((entry, reason));
         }
     }
 }
 
-fn known_person(catalog: &Catalog, value: &str) -> std::result::Result<OneId, &'static str> {
+fn known_person(catalog: &Catalog, value: &str) -> std::result::Result<OneId, Message> {
     let person: OneId = value
         .trim()
         .parse()
-        .map_err(|_: String| "not a valid OneID")?;
+        .map_err(|_: String| message!("invalid_oneid", "not a valid OneID"))?;
     let next = &catalog.people.next_ordinal;
     let next = next.get(usize::from(person.shard().get()) - 1);
     let is_known = next.is_some_and(|next| person.ordinal() < *next);
-    is_known.then_some(person).ok_or("no person has this OneID")
+    is_known
+        .then_some(person)
+        .ok_or_else(|| message!("unknown_oneid", "no person has this OneID"))
 }
 
 #[cfg(test)]

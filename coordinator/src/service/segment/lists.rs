@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures::StreamExt;
 use tagma_core::{
-    ErrorKind, LogIndex, OneId,
+    Diagnostic, ErrorKind, LogIndex, OneId,
     catalog::{Catalog, Command, DataObject, Frozen, KeepList, KeptList, Outcome, RequestId},
     known_bug,
     schema::Name,
@@ -79,7 +79,7 @@ impl ListService {
         request: Option<RequestId>,
     ) -> Result<(LogIndex, NamedList)> {
         self.context.leads().await;
-        let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        let name = list_name(name)?;
         let view = self.context.view().await;
         let known = match change {
             ListChange::Create => None,
@@ -122,7 +122,7 @@ impl ListService {
         request: Option<RequestId>,
     ) -> Result<(LogIndex, NamedList)> {
         self.context.leads().await;
-        let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        let name = list_name(name)?;
         let point = ReadPoint::resolve(&self.context, read).await?;
         let expr = written.read()?;
         let bound = point.bind(&[&expr])?;
@@ -194,7 +194,7 @@ impl ListService {
     /// proposing.
     pub(crate) async fn delete(&self, name: &str, request: Option<RequestId>) -> Result<LogIndex> {
         self.context.leads().await;
-        let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+        let name = list_name(name)?;
         if request.is_none() {
             current(self.context.view().await.visible(), &name)?;
         }
@@ -287,6 +287,14 @@ pub(in crate::service) async fn members_of(
     Ok(people)
 }
 
+fn list_name(text: &str) -> Result<Name> {
+    Name::new(text).map_err(|error| {
+        let diagnostic =
+            Diagnostic::new("invalid_name").with("limit", tagma_core::limits::NAME_BYTES_MAX);
+        Error::wrap(ErrorKind::Invalid, &error).with_diagnostic(diagnostic)
+    })
+}
+
 /// A list as it is now.
 ///
 /// # Errors
@@ -296,8 +304,6 @@ fn current<'c>(catalog: &'c Catalog, name: &Name) -> Result<&'c KeptList> {
     found.ok_or_else(|| {
         let known = catalog.list_names_at(catalog.applied);
         let near = nearest(name.as_str(), known.into_iter().map(Name::as_str));
-        let hint = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-        let message = format!("list `{name}` does not exist{hint}");
-        Error::new(ErrorKind::NotFound, message)
+        Error::unknown("list", name.as_str(), near)
     })
 }

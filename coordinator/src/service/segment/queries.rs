@@ -5,6 +5,7 @@ use std::ops::Range;
 use tagma_core::{
     AsOf, Diagnostic, ErrorKind, LogIndex, OneId,
     access::Permission,
+    message,
     schema::Name,
     segment::{
         Bound, Expr, ExpressionInput, Order, Predicate, TagSlot, Warning, conjuncts, leaves, print,
@@ -197,7 +198,12 @@ impl SegmentService {
                 .identifiers
                 .contains_key(name.to_lowercase().as_str())
             {
-                let message = format!("identifier type `{name}` does not exist");
+                let message = message!(
+                    "unknown_name",
+                    "identifier type `{name}` does not exist",
+                    name,
+                    kind = "identifier"
+                );
                 return Err(Error::new(ErrorKind::NotFound, message));
             }
         }

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use tagma_core::{
-    AsOf, ErrorKind,
+    AsOf, Diagnostic, ErrorKind, Message, ToMessage,
     catalog::{ApplyDocuments, Catalog, RecordChange},
+    message,
     schema::{
         Name, TableKind, TableSchema, TagDefinition, TagForm, TagSource, TemplateDefinition,
         ViewDefinition,
@@ -61,7 +62,7 @@ impl<'a> StagedCatalog<'a> {
         &self,
         sql: &SqlRuntime,
         tag: &TagDefinition,
-    ) -> Result<Vec<String>> {
+    ) -> Result<Vec<Message>> {
         self.check_tag_with(sql, tag, None).await
     }
 
@@ -70,7 +71,7 @@ impl<'a> StagedCatalog<'a> {
         &self,
         sql: &SqlRuntime,
         tags: &[TagDefinition],
-    ) -> Vec<Result<Vec<String>>> {
+    ) -> Vec<Result<Vec<Message>>> {
         let sql_tags = tags.iter().filter(|tag| !tag.has_conditions());
         let specs = sql_tags.filter_map(|tag| TagSpec::of(tag, self.zone).ok());
         let specs: Vec<TagSpec> = specs.collect();
@@ -91,7 +92,7 @@ impl<'a> StagedCatalog<'a> {
         sql: &SqlRuntime,
         tag: &TagDefinition,
         known: Option<Vec<String>>,
-    ) -> Result<Vec<String>> {
+    ) -> Result<Vec<Message>> {
         if tag.has_conditions() {
             let as_of = AsOf(now_micros());
             check_rules(tag, self, as_of, self.zone)?;
@@ -99,9 +100,9 @@ impl<'a> StagedCatalog<'a> {
             let bound = tag
                 .conditions()
                 .filter_map(|expr| bind(expr, self, as_of, zone).ok());
-            let subject = format!("tag `{}`", tag.name);
+
             let warnings = bound.flat_map(|(_, warnings)| warnings).collect();
-            return Ok(Self::date_warnings(&subject, warnings));
+            return Ok(Self::date_warnings("tag", &tag.name, warnings));
         }
         if let Some(source) = &tag.source {
             self.check_source(source)?;
@@ -113,15 +114,19 @@ impl<'a> StagedCatalog<'a> {
             Some(warnings) => warnings.into_iter(),
             None => self.query(sql, tag).await?.warnings.into_iter(),
         };
-        let named = warnings.map(|warning| format!("tag `{}`: {warning}", tag.name));
+        let named = warnings.map(|warning| Message::from(warning).about("tag", &tag.name));
         Ok(named.collect())
     }
 
     /// The binder's warnings about dates, each after `subject`. Queries report the others.
-    pub(in crate::service) fn date_warnings(subject: &str, warnings: Vec<Warning>) -> Vec<String> {
+    pub(in crate::service) fn date_warnings(
+        kind: &str,
+        name: &Name,
+        warnings: Vec<Warning>,
+    ) -> Vec<Message> {
         let warnings = warnings.into_iter();
         let of_dates = warnings.filter(|warning| matches!(warning, Warning::DateIsMidnight { .. }));
-        Vec::from_iter(of_dates.map(|warning| format!("{subject}: {warning}")))
+        Vec::from_iter(of_dates.map(|warning| warning.to_message().about(kind, name)))
     }
 
     /// What a tag's SQL is found to be.
@@ -153,7 +158,7 @@ impl<'a> StagedCatalog<'a> {
         as_of: AsOf,
     ) -> Result<()> {
         let bound = bind(&template.expr, self, as_of, self.zone);
-        bound.map_err(|error| Error::wrap(error.kind(), &error))?;
+        bound.map_err(|error| Error::new(error.kind(), error.to_message()))?;
         let tables = self.tables();
         let tables = tables.iter().filter(|table| table.kind.is_of_people());
         let tables: Vec<String> = tables.map(|table| table.name.to_string()).collect();
@@ -175,7 +180,8 @@ impl<'a> StagedCatalog<'a> {
         for (key, expr) in view.expressions() {
             if let Err(error) = bind(&expr, self, as_of, self.zone) {
                 let problem = Error::wrap(error.kind(), &error);
-                return Err(Error::new(error.kind(), format!("`{key}`: {problem}")));
+                return Err(Error::new(error.kind(), format!("`{key}`: {problem}"))
+                    .with_diagnostic(error.diagnostic()));
             }
         }
         let Some(sql) = view.sql().map(str::to_owned) else {
@@ -223,18 +229,26 @@ impl<'a> StagedCatalog<'a> {
         let problem = match found {
             None => {
                 let names = attributes.map(|known| known.name.as_str());
-                format!("table `{table}` does not exist{}", hint(table, names))
+                Message::new(
+                    format!("table `{table}` does not exist{}", hint(table, names)),
+                    Diagnostic::unknown("table", table, None::<&str>),
+                )
             }
-            Some(known) if known.kind != TableKind::Attributes => format!(
-                "`source` requires a table of kind attributes, but `{table}` is of kind {}: use \
-                 `sql` instead",
-                known.kind.name()
+            Some(known) if known.kind != TableKind::Attributes => message!(
+                "source_not_attributes",
+                "`source` requires a table of kind attributes, but `{table}` is of kind {kind}: \
+                 use `sql` instead",
+                table,
+                kind = known.kind.name()
             ),
             Some(known) if known.column(column).is_none() => {
                 let names = known.columns.iter().map(|known| known.name.as_str());
-                format!(
-                    "table `{table}` has no column `{column}`{}",
-                    hint(column, names)
+                Message::new(
+                    format!(
+                        "table `{table}` has no column `{column}`{}",
+                        hint(column, names)
+                    ),
+                    Diagnostic::unknown("column", column, None::<&str>),
                 )
             }
             Some(_) => return Ok(()),
@@ -283,7 +297,14 @@ fn known(names: Vec<&Name>, what: &str, there: &[String]) -> Result<()> {
     };
     let hint = hint(name, there.iter().map(String::as_str));
     let message = format!("{what} `{name}` does not exist{hint}");
-    Err(Error::new(ErrorKind::Invalid, message))
+    let kind = what.rsplit(' ').next().unwrap_or(what);
+    Err(
+        Error::new(ErrorKind::Invalid, message).with_diagnostic(Diagnostic::unknown(
+            kind,
+            name,
+            None::<&str>,
+        )),
+    )
 }
 
 fn hint<'n>(name: &str, known: impl Iterator<Item = &'n str>) -> String {

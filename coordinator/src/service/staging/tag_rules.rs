@@ -1,7 +1,7 @@
 //! The conditions of rule and lookalike tags: checked with every definition, bound for every run.
 
 use tagma_core::{
-    AsOf, Diagnostic, ErrorKind,
+    AsOf, Diagnostic, ErrorKind, ToMessage,
     job::{RulePlan, ShardPlan},
     schema::TagDefinition,
     segment::{Expr, Scope, bind, bind_many, references},
@@ -87,13 +87,13 @@ pub(in crate::service) fn rule_plans(
 ) -> Result<Vec<RulePlan>> {
     let mut plans = Vec::new();
     for tag in tags.iter().filter(|tag| tag.has_conditions()) {
-        let told = |error: Error| Error::new(error.kind(), format!("tag `{}`: {error}", tag.name));
+        let told = |error: Error| error.about("tag", &tag.name);
         let scope = scope.in_run(tags, tag);
         check_rules(tag, &scope, as_of, zone).map_err(told)?;
         let own = tag.timezone.as_deref().unwrap_or(zone);
         let conditions: Vec<&Expr> = tag.conditions().collect();
         let bound = bind_many(&conditions, &scope, as_of, own);
-        let bound = bound.map_err(|error| Error::wrap(error.kind(), &error))?;
+        let bound = bound.map_err(|error| Error::new(error.kind(), error.to_message()))?;
         plans.push(RulePlan {
             tag: tag.name.clone(),
             conditions: ShardPlan {

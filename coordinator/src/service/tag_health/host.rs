@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use tagma_core::{
-    AsOf, LogIndex, Term,
+    AsOf, LogIndex, Message, Term,
     access::Permission,
     catalog::{Catalog, DataObject, Lineage, ObjectRef, RecordChange},
     schema::TagDefinition,
@@ -52,7 +52,7 @@ pub(in crate::service) async fn repeated_values(
     context: &Context,
     point: ReadPoint,
     tags: &[TagDefinition],
-) -> Vec<String> {
+) -> Vec<Message> {
     let snapshot = ClusterSnapshot::new(context, point);
     health::repeated_values(&HealthHost::new(context), &snapshot, tags).await
 }

@@ -47,7 +47,7 @@ pub(crate) fn check_credentials(
         _ if access_token.required => "set both `client_id` and `client_secret`, or neither",
         _ => "set `client_id`, `client_secret` and `refresh_token`, or only a fixed `access_token`",
     };
-    Err(ChannelError::Invalid(rule.to_owned()))
+    Err(ChannelError::Invalid(rule.into()))
 }
 
 enum Credentials {
@@ -137,7 +137,7 @@ impl AdAccount {
                 if self.unlisted_failures.fetch_add(1, Relaxed) + 1 < UNLISTED_ATTEMPTS {
                     Err(ChannelError::retry_after(UNLISTED_DELAY, reason))
                 } else {
-                    Err(ChannelError::Fatal(reason))
+                    Err(ChannelError::Fatal(reason.into()))
                 }
             }
             Err(error) => Err(error),

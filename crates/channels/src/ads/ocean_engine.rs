@@ -151,9 +151,9 @@ impl OceanEngine {
             Some(_) => return Err(still_processing()),
             None => "was deleted",
         };
-        Err(ChannelError::Fatal(format!(
-            "the Ocean Engine data source {problem}: create a new sync"
-        )))
+        Err(ChannelError::Fatal(
+            format!("the Ocean Engine data source {problem}: create a new sync").into(),
+        ))
     }
 
     /// Uploads the hashes of `ids`, and returns a list with the path of the file.
@@ -226,10 +226,13 @@ impl OceanEngine {
         }
         let problem = "Ocean Engine could not process an update of the data source";
         if self.repeats.lock().get(set) == Some(&MAX_REPEATS) {
-            return Err(ChannelError::Fatal(format!(
-                "{problem}, so the audience is not current: resume to try again, or sync to \
+            return Err(ChannelError::Fatal(
+                format!(
+                    "{problem}, so the audience is not current: resume to try again, or sync to \
                  another `set`"
-            )));
+                )
+                .into(),
+            ));
         }
         let mut delay = PROCESSING_DELAY;
         for update in updates {

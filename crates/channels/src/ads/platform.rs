@@ -64,9 +64,9 @@ impl Platform {
             ChannelError::Fatal(format!(
                 "{prefix}: the access token is invalid or expired: store a new one in the secret \
                  of `access_token`"
-            ))
+            ).into())
         } else if let Some((_, advice)) = self.fatal_codes.iter().find(|(own, _)| *own == code) {
-            ChannelError::Fatal(format!("{prefix}: {advice}"))
+            ChannelError::Fatal(format!("{prefix}: {advice}").into())
         } else {
             ChannelError::Rejected(format!(
                 "{prefix}: look up the code in the service's documentation"
@@ -85,7 +85,7 @@ impl Platform {
 
     /// The error for a reply that lacks a field.
     pub(super) fn lacks(&self, field: &str) -> ChannelError {
-        ChannelError::Unknown(format!("the response of {} has no `{field}`", self.name))
+        ChannelError::Unknown(format!("the response of {} has no `{field}`", self.name).into())
     }
 }
 
@@ -94,7 +94,7 @@ pub(super) fn check_name(length: usize, maximum: usize, unit: &str) -> Result<()
     if length <= maximum {
         return Ok(());
     }
-    Err(ChannelError::Fatal(format!(
-        "an audience's name has at most {maximum} {unit}: shorten `set`"
-    )))
+    Err(ChannelError::Fatal(
+        format!("an audience's name has at most {maximum} {unit}: shorten `set`").into(),
+    ))
 }

@@ -250,7 +250,7 @@ impl TencentAds {
                     return Err(ChannelError::Fatal(
                         "Tencent Ads could not process a file, so the audience lacks its changes: \
                          sync to another `set`"
-                            .to_owned(),
+                            .into(),
                     ));
                 }
                 Some("ERROR") => {

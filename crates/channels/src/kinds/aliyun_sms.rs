@@ -134,7 +134,7 @@ impl AliyunSms {
         match code {
             "OK" => Ok(Status::Accepted),
             _ if body["BizId"].as_str().is_some_and(|id| !id.is_empty()) => Err(
-                ChannelError::Unknown("Aliyun reported both an error and a message ID".to_owned()),
+                ChannelError::Unknown("Aliyun reported both an error and a message ID".into()),
             ),
             "isv.MOBILE_NUMBER_ILLEGAL" => failed("bad_address"),
             "isv.BUSINESS_LIMIT_CONTROL" => failed("service_cap"),
@@ -204,7 +204,7 @@ fn classify(code: &str, reply: &Reply) -> ChannelError {
             .bytes()
             .all(|b| b.is_ascii_alphabetic() || b"._".contains(&b));
     if code.is_empty() || !is_code {
-        let unknown = ChannelError::Unknown("Aliyun's response has no valid code".to_owned());
+        let unknown = ChannelError::Unknown("Aliyun's response has no valid code".into());
         return reply.check_status().err().unwrap_or(unknown);
     }
     let reason = format!("Aliyun responded with {code}");
@@ -215,7 +215,7 @@ fn classify(code: &str, reply: &Reply) -> ChannelError {
         "isp.RAM_PERMISSION_DENY" | "Forbidden.RAM" => "give the AccessKey permission to send SMS",
         // The prefix `isp` marks a fault of the platform, and `isv` one of the request.
         _ if code.starts_with("isp.") || reply.status.is_server_error() => {
-            return ChannelError::Unknown(reason);
+            return ChannelError::Unknown(reason.into());
         }
         "isv.AMOUNT_NOT_ENOUGH" | "isv.OUT_OF_SERVICE" => "top up the account",
         "isv.DAY_LIMIT_CONTROL" | "isv.MONTH_LIMIT_CONTROL" => "raise the account's sending limit",
@@ -236,9 +236,9 @@ fn classify(code: &str, reply: &Reply) -> ChannelError {
         _ if code.starts_with("isv.") || reply.status.is_client_error() => {
             return ChannelError::Rejected(format!("{reason}: look it up in its documentation"));
         }
-        _ => return ChannelError::Unknown(reason),
+        _ => return ChannelError::Unknown(reason.into()),
     };
-    ChannelError::Fatal(format!("{reason}: {advice}"))
+    ChannelError::Fatal(format!("{reason}: {advice}").into())
 }
 
 /// The event in one entry of a pushed `SmsReport` or `SmsUp`.
@@ -299,7 +299,7 @@ impl Channel for AliyunSms {
     async fn send(&self, batch: &Batch) -> Result<Sent, ChannelError> {
         let [message] = batch.messages.as_slice() else {
             return Err(ChannelError::Invalid(
-                "a call must have exactly one message".to_owned(),
+                "a call must have exactly one message".into(),
             ));
         };
         let status = self.send_one(&batch.key, message).await?;
@@ -327,7 +327,7 @@ impl Channel for AliyunSms {
             Vec::new()
         } else {
             serde_json::from_slice(&request.body)
-                .map_err(|_| ChannelError::Invalid("the body must be a JSON array".to_owned()))?
+                .map_err(|_| ChannelError::Invalid("the body must be a JSON array".into()))?
         };
         Ok(CallbackReply {
             content_type: "application/json",

@@ -78,7 +78,7 @@ fn bucket(settings: &Settings<'_>, location: &str) -> Result<Store, ChannelError
     settings.environment.check_bucket(location)?;
     let url = location
         .parse::<BucketUrl>()
-        .map_err(|e| ChannelError::Invalid(e.to_string()))?;
+        .map_err(|e| ChannelError::Invalid(e.to_string().into()))?;
     let region = settings.optional("region");
     let path_style = settings.flag("path_style").unwrap_or(false);
     let endpoint = settings.optional("endpoint");
@@ -86,7 +86,7 @@ fn bucket(settings: &Settings<'_>, location: &str) -> Result<Store, ChannelError
     let is_label = |text: &String| text.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
     if !region.as_ref().map_or(endpoint.is_some(), is_label) {
         let rule = "a bucket needs an `endpoint`, or a `region` of letters, digits and hyphens";
-        return Err(ChannelError::Invalid(rule.to_owned()));
+        return Err(ChannelError::Invalid(rule.into()));
     }
     let endpoint = endpoint
         .map(|text| settings.environment.check_url(&text))
@@ -111,7 +111,8 @@ fn bucket(settings: &Settings<'_>, location: &str) -> Result<Store, ChannelError
             ..Patience::default()
         },
     };
-    Store::open_bucket(&url, &options).map_err(|error| ChannelError::Invalid(error.to_string()))
+    Store::open_bucket(&url, &options)
+        .map_err(|error| ChannelError::Invalid(error.to_string().into()))
 }
 
 enum Location {
@@ -138,7 +139,7 @@ impl Files {
             .all(|c| c.is_alphanumeric() || c == '_' || c == '-');
         if !is_plain || !(1..=128).contains(&set.len()) {
             let rule = "a set's name must be 1 to 128 bytes of letters, digits, `_` and `-`";
-            return Err(ChannelError::Invalid(rule.to_owned()));
+            return Err(ChannelError::Invalid(rule.into()));
         }
         match &self.location {
             Location::Bucket(store) => Ok(store),
@@ -158,7 +159,7 @@ async fn open_directory(path: PathBuf) -> Result<Store, ChannelError> {
     let opened = tokio::task::spawn_blocking(move || Store::open_local(&path)).await;
     opened
         .map_err(|_| ChannelError::retry("opening the directory was interrupted"))?
-        .map_err(|error| ChannelError::Fatal(tagma_core::error::chain(&error)))
+        .map_err(|error| ChannelError::Fatal(tagma_core::error::chain(&error).into()))
 }
 
 /// The keys and sizes of the change files of `set`, in order.
@@ -188,11 +189,11 @@ fn classify(error: tagma_store::Error) -> ChannelError {
     let has_status = |status: &u16| causes.contains(&format!("status code: {status}"));
     if [400, 401, 403, 404].iter().any(has_status) || causes.contains("redirect") {
         let advice = "check its name, and the channel's keys, region and endpoint";
-        return ChannelError::Fatal(format!("the bucket rejected the request: {advice}"));
+        return ChannelError::Fatal(format!("the bucket rejected the request: {advice}").into());
     }
     match error.kind() {
         ErrorKind::Unavailable | ErrorKind::Timeout => ChannelError::retry(error.to_string()),
-        _ => ChannelError::Fatal(format!("{error}: check the location and its permissions")),
+        _ => ChannelError::Fatal(format!("{error}: check the location and its permissions").into()),
     }
 }
 

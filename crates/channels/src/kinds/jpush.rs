@@ -119,7 +119,7 @@ impl JPush {
             .call(&self.api, self.api.post_json("v3/push", body))
             .await?;
         let id = scalar(&checked(&reply)?["msg_id"])
-            .ok_or_else(|| ChannelError::Unknown("JPush's response has no msg_id".to_owned()))?;
+            .ok_or_else(|| ChannelError::Unknown("JPush's response has no msg_id".into()))?;
         Ok(Sent::all(batch, Status::Accepted, Some(id)))
     }
 }
@@ -136,12 +136,12 @@ fn checked(reply: &Reply) -> Result<Value, ChannelError> {
         2002 => {
             return Err(ChannelError::Retry {
                 after: reply.delay("x-rate-limit-reset"),
-                reason,
+                reason: reason.into(),
             });
         }
         // 1030 is an internal timeout. Repeating the push under its `cid` is safe either way.
         _ if matches!(code, 1000 | 1030) || !reply.status.is_client_error() => {
-            return Err(ChannelError::Unknown(reason));
+            return Err(ChannelError::Unknown(reason.into()));
         }
         1004 | 1008 => "check `app_key` and `master_secret`",
         2004 => "add the coordinators' IP addresses to the app's allow-list",
@@ -150,7 +150,7 @@ fn checked(reply: &Reply) -> Result<Value, ChannelError> {
         1011 => return rejected("bad_address", "the registration IDs must belong to the app"),
         _ => return rejected("rejected", "look the code up in JPush's documentation"),
     };
-    Err(ChannelError::Fatal(format!("{reason}: {advice}")))
+    Err(ChannelError::Fatal(format!("{reason}: {advice}").into()))
 }
 
 fn notification(content: &Content, hmos_category: &str) -> Value {
@@ -217,7 +217,7 @@ impl Channel for JPush {
                     .iter()
                     .all(|message| message.content == **content)
             })
-            .ok_or_else(|| ChannelError::Invalid("a push needs one content for all".to_owned()))?;
+            .ok_or_else(|| ChannelError::Invalid("a push needs one content for all".into()))?;
         let notification = notification(content, &self.hmos_category);
         if notification["ios"].to_string().len() > MAX_NOTIFICATION_BYTES {
             return Ok(Sent::all(

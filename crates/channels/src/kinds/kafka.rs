@@ -81,7 +81,7 @@ fn open(settings: &Settings<'_>) -> Result<Arc<dyn Channel>, ChannelError> {
             .rsplit_once(':')
             .and_then(|(host, port)| Some((host, port.parse().ok()?)));
         let (host, port) = parts.ok_or_else(|| {
-            ChannelError::Invalid("`brokers` must be HOST:PORT, separated by commas".to_owned())
+            ChannelError::Invalid("`brokers` must be HOST:PORT, separated by commas".into())
         })?;
         settings.environment.check_host(host, port)?;
         brokers.push(broker.to_owned());
@@ -108,7 +108,7 @@ fn open(settings: &Settings<'_>) -> Result<Arc<dyn Channel>, ChannelError> {
     };
     Ok(Arc::new(Kafka {
         partitioner,
-        topic: topic.map_err(|error| ChannelError::Invalid(error.to_string()))?,
+        topic: topic.map_err(|error| ChannelError::Invalid(error.to_string().into()))?,
         timeout: http::timeout(settings)?,
     }))
 }
@@ -134,7 +134,9 @@ fn sasl(settings: &Settings<'_>) -> Result<Option<KafkaSasl>, ChannelError> {
     }
     let mechanism = settings.text("sasl_mechanism")?;
     Ok(Some(KafkaSasl {
-        mechanism: mechanism.parse().map_err(ChannelError::Invalid)?,
+        mechanism: mechanism
+            .parse()
+            .map_err(|problem: String| ChannelError::Invalid(problem.into()))?,
         username: settings.text("username")?,
         password: settings.secret("password")?.expose().to_owned(),
     }))
@@ -186,7 +188,7 @@ impl Kafka {
         &self,
         call: impl Future<Output = Result<T, ChannelError>>,
     ) -> Result<T, ChannelError> {
-        let timed_out = |_| ChannelError::Unknown("Kafka did not respond in time".to_owned());
+        let timed_out = |_| ChannelError::Unknown("Kafka did not respond in time".into());
         tokio::time::timeout(self.timeout, call)
             .await
             .map_err(timed_out)?
@@ -225,8 +227,8 @@ fn records(
 
 fn classify(error: Error) -> ChannelError {
     match error {
-        Error::Transient(why) => ChannelError::Unknown(why),
-        permanent => ChannelError::Fatal(permanent.to_string()),
+        Error::Transient(why) => ChannelError::Unknown(why.into()),
+        permanent => ChannelError::Fatal(permanent.to_string().into()),
     }
 }
 

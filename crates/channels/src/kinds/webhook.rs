@@ -77,7 +77,7 @@ pub(crate) static SYNC: KindInfo = KindInfo {
 fn open(settings: &Settings<'_>, concurrency: u64) -> Result<Arc<dyn Channel>, ChannelError> {
     if !(1..=64).contains(&concurrency) {
         return Err(ChannelError::Invalid(
-            "`concurrency` must be from 1 to 64".to_owned(),
+            "`concurrency` must be from 1 to 64".into(),
         ));
     }
     Ok(Arc::new(Webhook {
@@ -269,11 +269,11 @@ impl Channel for Webhook {
 
     fn callback(&self, request: &Callback) -> Result<CallbackReply, ChannelError> {
         self.verify(request).ok_or_else(|| {
-            ChannelError::Invalid("the callback's signature or timestamp is not valid".to_owned())
+            ChannelError::Invalid("the callback's signature or timestamp is not valid".into())
         })?;
         let Events { events } = serde_json::from_slice(&request.body).map_err(|_| {
             ChannelError::Invalid(
-                "the body must hold `events` of the types delivered, failed and opt_out".to_owned(),
+                "the body must hold `events` of the types delivered, failed and opt_out".into(),
             )
         })?;
         let receipt = |id, status| {

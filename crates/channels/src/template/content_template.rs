@@ -8,7 +8,7 @@ use std::{
 
 use minijinja::{Environment, ErrorKind as JinjaErrorKind, Value};
 use serde_json::Map;
-use tagma_core::{ErrorKind, Value as TagValue, time::Zone};
+use tagma_core::{ErrorKind, Value as TagValue, message, time::Zone};
 
 use super::{
     calls, formats, jinja,
@@ -114,7 +114,13 @@ impl ContentTemplate {
             let added = engine.add_template_owned(template.clone(), scan.rewritten);
             added.map_err(|error| {
                 let (line, detail) = (error.line().unwrap_or(1), error.detail().unwrap_or(""));
-                ChannelError::Invalid(format!("syntax error in line {line} of `{name}`: {detail}"))
+                ChannelError::Invalid(message!(
+                    "template_syntax",
+                    "syntax error in line {line} of `{name}`: {detail}",
+                    line,
+                    name,
+                    detail
+                ))
             })?;
             fields.push(Field {
                 name: name.into(),
@@ -135,7 +141,8 @@ impl ContentTemplate {
         };
         if variables.is_empty() {
             let constant = template.render(&[], None);
-            template.constant = Some(constant.map_err(|e| ChannelError::Invalid(e.to_string()))?);
+            template.constant =
+                Some(constant.map_err(|e| ChannelError::Invalid(e.to_string().into()))?);
         }
         Ok(template)
     }
@@ -260,8 +267,10 @@ fn limited_scan<'s>(name: &str, source: &'s str, tokens: usize) -> Result<Scan<'
         return Err(error_at(name, source, *offset, problem));
     }
     if tokens + scan.tokens > MAX_TOKENS {
-        return Err(ChannelError::Invalid(format!(
-            "the templates of a message can have at most {MAX_TOKENS} names, literals and signs"
+        return Err(ChannelError::Invalid(message!(
+            "template_too_complex",
+            "the templates of a message can have at most {limit} names, literals and signs",
+            limit = MAX_TOKENS
         )));
     }
     Ok(scan)
@@ -269,7 +278,13 @@ fn limited_scan<'s>(name: &str, source: &'s str, tokens: usize) -> Result<Scan<'
 
 fn error_at(name: &str, source: &str, offset: usize, problem: &str) -> ChannelError {
     let line = 1 + source[..offset].matches('\n').count();
-    ChannelError::Invalid(format!("error in line {line} of `{name}`: {problem}"))
+    ChannelError::Invalid(message!(
+        "template_error",
+        "error in line {line} of `{name}`: {problem}",
+        line,
+        name,
+        problem
+    ))
 }
 
 /// The tags of `variables`, sorted.
@@ -303,8 +318,11 @@ fn sources(
         .map(|(name, source, _)| name.len() + source.len())
         .sum();
     if bytes > MAX_SOURCE_BYTES || sources.len() > MAX_FIELDS {
-        return Err(ChannelError::Invalid(format!(
-            "content must have at most {MAX_FIELDS} fields and {MAX_SOURCE_BYTES} bytes"
+        return Err(ChannelError::Invalid(message!(
+            "content_too_long",
+            "content must have at most {fields} fields and {limit} bytes",
+            fields = MAX_FIELDS,
+            limit = MAX_SOURCE_BYTES
         )));
     }
     Ok(sources)

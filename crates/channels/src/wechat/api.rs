@@ -162,9 +162,9 @@ impl Api {
         }
         let prefix = format!("{} error {}", self.vendor.name, reply.code);
         if reply.code == BUSY {
-            return Err(ChannelError::Unknown(format!(
-                "{prefix}: the service is busy"
-            )));
+            return Err(ChannelError::Unknown(
+                format!("{prefix}: the service is busy").into(),
+            ));
         }
         let retry = self
             .vendor
@@ -182,7 +182,7 @@ impl Api {
         let advice = advice
             .as_deref()
             .unwrap_or("look up the code in the service's documentation");
-        Err(ChannelError::Fatal(format!("{prefix}: {advice}")))
+        Err(ChannelError::Fatal(format!("{prefix}: {advice}").into()))
     }
 
     /// As [`Self::success`], for a call about people. Any of them can be the cause of a code that
@@ -200,17 +200,18 @@ impl Api {
         let has_id = reply.message_id().is_some();
         self.success(reply).map_err(|error| match error {
             ChannelError::Fatal(problem) if has_id => ChannelError::Unknown(problem),
-            ChannelError::Fatal(problem) if !concerns_account => ChannelError::Rejected(problem),
+            ChannelError::Fatal(problem) if !concerns_account => {
+                ChannelError::Rejected(problem.text)
+            }
             other => other,
         })
     }
 
     /// The error for a successful reply that lacks a field.
     pub(crate) fn lacks(&self, field: &str) -> ChannelError {
-        ChannelError::Unknown(format!(
-            "the response of {} has no `{field}`",
-            self.vendor.name
-        ))
+        ChannelError::Unknown(
+            format!("the response of {} has no `{field}`", self.vendor.name).into(),
+        )
     }
 }
 

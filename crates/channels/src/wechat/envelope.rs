@@ -153,5 +153,5 @@ pub(crate) fn reply(body: impl Into<String>, events: Vec<CallbackEvent>) -> Call
 }
 
 fn invalid(problem: &str) -> ChannelError {
-    ChannelError::Invalid(problem.to_owned())
+    ChannelError::Invalid(problem.into())
 }

@@ -41,7 +41,7 @@ async fn check_sample(api: &Api, messages: &[Message]) -> Result<(), ChannelErro
         }
     }
     let problem = "WeChat does not know the openids: they must belong to `app_id`";
-    Err(ChannelError::Fatal(problem.to_owned()))
+    Err(ChannelError::Fatal(problem.into()))
 }
 
 /// `None`: an invalid openid failed the whole call.

@@ -56,7 +56,7 @@ fn message(content: &Content) -> Result<Value, ChannelError> {
             Ok(json!({"msgtype": "mpnews", "mpnews": {"media_id": id}, "send_ignore_reprint": 0}))
         }
         _ => Err(ChannelError::Invalid(
-            "set exactly one of `text` and `media_id`".to_owned(),
+            "set exactly one of `text` and `media_id`".into(),
         )),
     }
 }

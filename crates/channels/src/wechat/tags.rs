@@ -110,7 +110,7 @@ impl Channel for FollowerTags {
     }
 
     async fn change_set(&self, set: &str, change: &SetChange) -> Result<SetChanged, ChannelError> {
-        let invalid = |_| ChannelError::Invalid("the ID of a WeChat tag is a number".to_owned());
+        let invalid = |_| ChannelError::Invalid("the ID of a WeChat tag is a number".into());
         let tag = set.parse().map_err(invalid)?;
         let mut failed_removes = self
             .apply("tags/members/batchuntagging", tag, &change.remove)

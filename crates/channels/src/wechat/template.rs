@@ -144,7 +144,7 @@ impl Channel for TemplateMessages {
     async fn send(&self, batch: &Batch) -> Result<Sent, ChannelError> {
         let [message] = batch.messages.as_slice() else {
             return Err(ChannelError::Invalid(
-                "a call must have exactly one message".to_owned(),
+                "a call must have exactly one message".into(),
             ));
         };
         let (path, body) = request(self.account, &batch.key, message);

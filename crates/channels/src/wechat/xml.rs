@@ -10,7 +10,7 @@ pub(crate) struct XmlFields(Vec<(String, String)>);
 impl XmlFields {
     /// Reads a document. Entities are dropped: IDs and event names contain none.
     pub(crate) fn parse(document: &[u8]) -> Result<Self, ChannelError> {
-        let invalid = || ChannelError::Invalid("the callback is not well-formed XML".to_owned());
+        let invalid = || ChannelError::Invalid("the callback is not well-formed XML".into());
         let mut reader = Reader::from_reader(document);
         let (mut fields, mut text) = (Vec::new(), Vec::new());
         loop {

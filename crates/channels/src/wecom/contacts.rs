@@ -43,7 +43,7 @@ pub(super) async fn require_staff(api: &Api) -> Result<(), ChannelError> {
         return Err(ChannelError::Fatal(
             "WeCom lets the app act for no staff member: add staff who use customer contact \
              (客户联系) to its scope"
-                .to_owned(),
+                .into(),
         ));
     }
     Ok(())
@@ -55,9 +55,7 @@ pub(super) async fn list(api: &Api, cursor: Option<&str>) -> Result<ContactPage,
         .map(serde_json::from_str::<Position>)
         .transpose()
         .map_err(|_| {
-            ChannelError::Invalid(
-                "the cursor is invalid: pass that of the previous page".to_owned(),
-            )
+            ChannelError::Invalid("the cursor is invalid: pass that of the previous page".into())
         })?;
     let Position {
         staff: mut group,

@@ -67,7 +67,7 @@ fn open(settings: &Settings<'_>) -> Result<Arc<dyn Channel>, ChannelError> {
 }
 
 fn task(messages: &[Message]) -> Result<Value, ChannelError> {
-    let invalid = |problem: &str| Err(ChannelError::Invalid(problem.to_owned()));
+    let invalid = |problem: &str| Err(ChannelError::Invalid(problem.into()));
     // With a sender and no list, WeCom would address all of the sender's customers.
     let Some(Message { content, staff, .. }) = messages.first() else {
         return invalid("a batch must not be empty");

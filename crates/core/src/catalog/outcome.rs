@@ -166,7 +166,7 @@ impl Outcome {
     }
 
     /// A refusal.
-    pub(crate) fn refused(kind: ErrorKind, message: impl Into<String>) -> Self {
+    pub(crate) fn refused(kind: ErrorKind, message: impl Into<Message>) -> Self {
         Self::Refused(Refusal::new(kind, message))
     }
 }

@@ -7,7 +7,8 @@ use super::{
     yaml::{Content, Entry, Yaml, is_null},
 };
 use crate::{
-    diagnostic::Diagnostic, limits::NAME_BYTES_MAX, schema::Name, segment::nearest, time::zone,
+    Message, diagnostic::Diagnostic, limits::NAME_BYTES_MAX, message, schema::Name,
+    segment::nearest, time::zone,
 };
 
 /// The keys of one document that have not been read yet.
@@ -41,14 +42,17 @@ impl<'a> Fields<'a> {
     }
 
     /// Notes a fault.
-    pub(super) fn fault(&mut self, line: u32, problem: impl Into<String>, hint: &str) {
-        let problem: String = problem.into();
+    pub(super) fn fault(&mut self, line: u32, problem: impl Into<Message>, hint: &str) {
+        let Message {
+            text: problem,
+            diagnostic,
+        } = problem.into();
         self.faults.push(Fault {
             document: self.number,
             line,
             problem: format!("{}{problem}", self.part),
             hint: (!hint.is_empty()).then(|| hint.to_owned()),
-            diagnostic: None,
+            diagnostic: (!diagnostic.is_empty()).then_some(*diagnostic),
         });
     }
 
@@ -89,7 +93,11 @@ impl<'a> Fields<'a> {
             _ => {
                 self.fault(
                     entry.line,
-                    format!("`{key}` must be a non-empty list of maps"),
+                    message!(
+                        "missing_key",
+                        "`{key}` must be a non-empty list of maps",
+                        key
+                    ),
                     hint,
                 );
                 return Vec::new();
@@ -150,7 +158,7 @@ impl<'a> Fields<'a> {
     }
 
     fn absent(&mut self, key: &str) {
-        let problem = format!("the key `{key}` is missing");
+        let problem = message!("missing_key", "the key `{key}` is missing", key);
         self.fault(self.line, problem, "");
     }
 
@@ -254,7 +262,12 @@ impl<'a> Fields<'a> {
             _ => {
                 self.fault(
                     line,
-                    format!("invalid value `{text}` for `{key}`"),
+                    message!(
+                        "invalid_value",
+                        "invalid value `{value}` for `{key}`",
+                        value = text,
+                        key
+                    ),
                     "expected true or false",
                 );
                 None
@@ -278,6 +291,7 @@ impl<'a> Fields<'a> {
             None => format!("expected one of {}", words.join(", ")),
         };
         self.fault(line, format!("invalid value `{text}` for `{key}`"), &hint);
+        self.diagnose(Diagnostic::invalid_value(key, &text));
         None
     }
 
@@ -395,8 +409,11 @@ impl<'a> Fields<'a> {
                 names.insert(language, text);
                 continue;
             }
-            let problem = format!(
-                "`{path}.{language}` must be a language code with a non-empty display name"
+            let problem = message!(
+                "invalid_display_name",
+                "`{path}.{language}` must be a language code with a non-empty display name",
+                path,
+                language
             );
             self.fault(line, problem, "for example {zh: …, en: …}");
         }

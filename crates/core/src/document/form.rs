@@ -4,6 +4,7 @@ use super::{fields::Fields, value::value_of};
 use crate::{
     diagnostic::Diagnostic,
     limits::CATEGORY_BYTES_MAX,
+    message,
     number::Decimal,
     schema::{
         AggregateForm, AggregateFunction, Bin, Computation, EventValue, Name, OrderLines,
@@ -109,7 +110,16 @@ impl Fields<'_> {
         let name = function.name();
         let takes_column = !matches!(function, Count | CountDays);
         if takes_column && !has_column {
-            self.fault(line, format!("the function `{name}` requires `column`"), "");
+            self.fault(
+                line,
+                message!(
+                    "missing_key",
+                    "the function `{function}` requires `column`",
+                    function = name,
+                    key = "column"
+                ),
+                "",
+            );
         } else if has_column && !takes_column {
             let problem = format!("the function `{name}` takes no `column`");
             self.fault(line, problem, "remove it, or use `count_distinct`");
@@ -145,13 +155,21 @@ impl Fields<'_> {
         });
         let bounds: Vec<Decimal> = bins.iter().map_while(|(below, _)| *below).collect();
         if is_there && !(2..=BINS_MAX).contains(&bins.len()) {
-            let problem = format!("`bins` must have 2 to {BINS_MAX} valid bins");
+            let problem = message!(
+                "bin_count",
+                "`bins` must have 2 to {limit} valid bins",
+                limit = BINS_MAX
+            );
             self.fault(line, problem, BINS_HINT);
         } else if is_there && bounds.len() + 1 != bins.len() {
             let problem = "every bin except the last must have `below`, and the last must not";
             self.fault(line, problem, BINS_HINT);
         } else if !bounds.is_sorted_by(|low, high| low < high) {
-            self.fault(line, "the boundaries of `bins` must ascend", BINS_HINT);
+            self.fault(
+                line,
+                message!("bins_unordered", "the boundaries of `bins` must ascend"),
+                BINS_HINT,
+            );
         }
         let bins = bins.into_iter().map(|(below, value)| Bin {
             below: below.map(|below| below.to_string()),

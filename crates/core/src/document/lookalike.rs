@@ -3,6 +3,7 @@
 use super::{fields::Fields, node::Node, write::ToDocument};
 use crate::{
     insight::lookalike::FEATURES_MAX,
+    message,
     schema::{LookalikeForm, LookalikeModel, Name},
     segment::{Expr, Scalar, parse},
 };
@@ -18,7 +19,11 @@ impl Fields<'_> {
         let model = self.choice("model", &LookalikeModel::ALL.map(|one| (one.name(), one)));
         let include_source = self.flag("include_source").is_some_and(|(flag, _)| flag);
         if !(1..=FEATURES_MAX).contains(&tags.len()) {
-            let problem = format!("`tags` must list 1 to {FEATURES_MAX} tags");
+            let problem = message!(
+                "lookalike_tag_count",
+                "`tags` must list 1 to {limit} tags",
+                limit = FEATURES_MAX
+            );
             let hint =
                 "`tagma lookalike SOURCE --yaml NAME` prints a document with all usable tags";
             self.fault(tags_line, problem, hint);

@@ -4,6 +4,7 @@ use super::{fields::Fields, form::FORM_KEYS, value::value_of};
 use crate::{
     diagnostic::Diagnostic,
     limits::TAG_RULES_MAX,
+    message,
     schema::{ColumnType, Name, TableSchema, TagForm, TagKind, TagRule, TagSource},
     segment::parse,
     sql_text::SqlDialect,
@@ -141,7 +142,11 @@ impl Fields<'_> {
         }
         if sql.is_empty() {
             let hint = "expected SELECT oneid, … AS value FROM …";
-            self.fault(line, "`sql` is empty", hint);
+            self.fault(
+                line,
+                message!("missing_key", "`sql` is empty", key = "sql"),
+                hint,
+            );
         }
         let dialect = dialect.or(declared);
         Some(dialect.map_or_else(|| sql.to_owned(), |dialect| dialect.declare(sql)))
@@ -166,9 +171,11 @@ impl Fields<'_> {
         let line = self.line_of("rules");
         let rules = self.records("rules", ("rule", RULES_HINT), |fields| fields.rule(kind));
         if rules.len() > TAG_RULES_MAX {
-            let problem = format!(
-                "the tag has {} rules, the limit is {TAG_RULES_MAX}",
-                rules.len()
+            let problem = message!(
+                "too_many_rules",
+                "the tag has {count} rules, the limit is {limit}",
+                count = rules.len(),
+                limit = TAG_RULES_MAX
             );
             self.fault(line, problem, "load a reference table and join it in SQL");
         }

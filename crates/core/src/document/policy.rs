@@ -9,7 +9,9 @@ use super::{
     key_values::{Definition, Said},
 };
 use crate::{
+    Message, ToMessage,
     diagnostic::Diagnostic,
+    message,
     schema::{Name, TagDefinition, TagLevel, ValuePattern},
 };
 
@@ -229,7 +231,7 @@ fn is_under(path: &str, root: &str) -> bool {
 fn has_field(tag: &TagDefinition, field: &str) -> bool {
     let text = match field {
         "tests" => return !tag.tests.is_empty(),
-        "schedule" => return tag.live || tag.schedule.is_some(),
+        "schedule" => return tag.live || tag.schedule.is_some() || tag.refreshes_on_load(),
         "owner" => tag.owner.as_ref(),
         "description" => tag.description.as_ref(),
         "category" => tag.category.as_ref(),
@@ -257,27 +259,50 @@ impl Definition for TagPolicy {
 }
 
 impl Violation {
+    fn problem(&self) -> Message {
+        let value = &self.value;
+        match self.check {
+            "pattern" => message!("policy_pattern", "its name must match `{value}`", value),
+            "require" => message!("policy_require", "`{value}` is required", value),
+            "may_read" => message!(
+                "policy_may_read",
+                "it may not read tags of the level of `{value}`",
+                value
+            ),
+            _ => message!(
+                "policy_category",
+                "`{value}` is not in the category tree",
+                value
+            ),
+        }
+    }
+
     /// The violation for translation.
     pub fn diagnostic(&self) -> Diagnostic {
         Diagnostic::new("policy_violation")
             .with("tag", &self.tag)
             .with("policy_rule", &self.rule)
+            .with_message("problem", &self.problem())
             .with("check", self.check)
             .with("value", &self.value)
             .with_optional("advice", self.advice.as_ref())
     }
 }
 
+impl ToMessage for Violation {
+    fn to_message(&self) -> Message {
+        Message::new(self, self.diagnostic())
+    }
+}
+
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let value = &self.value;
-        write!(f, "tag `{}` breaks policy rule `{}`: ", self.tag, self.rule)?;
-        match self.check {
-            "pattern" => write!(f, "its name must match `{value}`"),
-            "require" => write!(f, "`{value}` is required"),
-            "may_read" => write!(f, "it may not read tags of the level of `{value}`"),
-            _ => write!(f, "`{value}` is not in the category tree"),
-        }?;
+        let (tag, rule) = (&self.tag, &self.rule);
+        write!(
+            f,
+            "tag `{tag}` breaks policy rule `{rule}`: {}",
+            self.problem()
+        )?;
         self.advice
             .iter()
             .try_for_each(|advice| write!(f, " ({advice})"))

@@ -1,7 +1,10 @@
 //! The keys of `recommend` in a `tag:` document.
 
 use super::{fields::Fields, form::TOP_MAX};
-use crate::schema::{Name, ReasonTexts, RecommendForm, RecommendOptions};
+use crate::{
+    message,
+    schema::{Name, ReasonTexts, RecommendForm, RecommendOptions},
+};
 
 const TAGS_MAX: usize = 20;
 
@@ -34,7 +37,15 @@ impl Fields<'_> {
             tags.extend(name);
         }
         if tags.len() > TAGS_MAX {
-            self.fault(line, format!("`tags` can list at most {TAGS_MAX} tags"), "");
+            self.fault(
+                line,
+                message!(
+                    "too_many_tags",
+                    "`tags` can list at most {limit} tags",
+                    limit = TAGS_MAX
+                ),
+                "",
+            );
         }
         tags
     }
@@ -59,7 +70,11 @@ impl Fields<'_> {
         let rest = known.fold(text.clone(), |rest, known| rest.replace(*known, " "));
         if text.is_empty() || rest.contains(['{', '}']) {
             let hint = format!("write a text with only {}", placeholders.join(", "));
-            let problem = format!("`{key}` is empty or has an unknown placeholder");
+            let problem = message!(
+                "invalid_reason_text",
+                "`{key}` is empty or has an unknown placeholder",
+                key
+            );
             self.fault(line, problem, &hint);
         }
         Some(text)

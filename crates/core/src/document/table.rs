@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::fields::Fields;
 use crate::{
+    message,
     schema::{
         CLEAR_COLUMN, Column, ColumnType, DateOrder, DecimalMark, HIDDEN_COLUMNS, KeyScope, Name,
         Sensitivity, TableKind, TableLabels, TableSchema, ValuePattern,
@@ -109,13 +110,21 @@ fn columns(fields: &mut Fields<'_>) -> Vec<(Column, u32)> {
         if HIDDEN_COLUMNS.contains(&name.as_str()) {
             fields.fault(
                 line,
-                format!("the column name `{name}` is reserved"),
+                message!(
+                    "reserved_column",
+                    "the column name `{column}` is reserved",
+                    column = name
+                ),
                 "rename it",
             );
         } else if columns.iter().any(|(column, _)| column.name == name) {
             fields.fault(
                 line,
-                format!("duplicate column `{name}`"),
+                message!(
+                    "duplicate_column",
+                    "duplicate column `{column}`",
+                    column = name
+                ),
                 "names are case-insensitive",
             );
         } else {
@@ -157,7 +166,11 @@ fn identifiers(fields: &mut Fields<'_>, kind: Option<TableKind>) -> Vec<Mapped> 
     }
     if written.as_ref().is_none_or(Vec::is_empty) {
         let hint = "map identifier types to columns, for example {phone: mobile}";
-        fields.fault(fields.first_line(), "a table needs `identifiers`", hint);
+        fields.fault(
+            fields.first_line(),
+            message!("identifier_required", "a table needs `identifiers`"),
+            hint,
+        );
     }
     let mut mapped: Vec<Mapped> = Vec::new();
     for (identifier, column, line) in written.unwrap_or_default() {
@@ -198,7 +211,11 @@ fn key_and_version(
         return (Vec::new(), None);
     }
     if written.is_empty() {
-        let problem = format!("a {} table needs a `key`", kind.name());
+        let problem = message!(
+            "key_required",
+            "a {kind} table needs a `key`",
+            kind = kind.name()
+        );
         let hint = "list the columns that uniquely identify a row, for example [order_id, line]";
         fields.fault(lines[0], problem, hint);
     }
@@ -247,7 +264,11 @@ fn key(
             let problem = format!("the column `{name}` appears twice in the key");
             fields.fault(line, problem, "names are case-insensitive");
         } else if key.len() == KEY_COLUMNS_MAX {
-            let problem = format!("the key has more than {KEY_COLUMNS_MAX} columns");
+            let problem = message!(
+                "too_many_key_columns",
+                "the key has more than {limit} columns",
+                limit = KEY_COLUMNS_MAX
+            );
             fields.fault(line, problem, "");
             break;
         } else {
@@ -398,10 +419,24 @@ fn check_column(
         None => {
             let add = "add it to `columns`, or set `keep_ids: true` if it is an identifier column";
             let hint = instead(columns, name, add);
-            fields.fault(line, format!("unknown column `{name}`"), &hint);
+            fields.fault(
+                line,
+                message!(
+                    "unknown_name",
+                    "unknown column `{name}`",
+                    name,
+                    kind = "column"
+                ),
+                &hint,
+            );
         }
         Some((column, _)) if !fits(column.column_type) => {
-            let problem = format!("the column `{name}` is of type {}", column.column_type);
+            let problem = message!(
+                "unfit_key_column",
+                "the column `{name}` is of type {found}",
+                name,
+                found = column.column_type
+            );
             fields.fault(line, problem, hint);
         }
         Some(_) => {}
@@ -422,7 +457,16 @@ fn check_role(
     match columns.iter().find(|(column, _)| column.name == *name) {
         None => {
             let hint = instead(columns, name, "add it to `columns`");
-            fields.fault(*line, format!("unknown column `{name}`"), &hint);
+            fields.fault(
+                *line,
+                message!(
+                    "unknown_name",
+                    "unknown column `{name}`",
+                    name,
+                    kind = "column"
+                ),
+                &hint,
+            );
         }
         Some((column, _)) if !types.contains(&column.column_type) => {
             let hint = match alias {
@@ -431,7 +475,11 @@ fn check_role(
             };
             fields.fault(
                 *line,
-                format!("the column `{name}` has the wrong type"),
+                message!(
+                    "wrong_column_type",
+                    "the column `{name}` has the wrong type",
+                    name
+                ),
                 hint,
             );
         }
@@ -441,9 +489,11 @@ fn check_role(
         .iter()
         .find(|(column, _)| column.name.as_str() == alias);
     if let Some((column, line)) = other.filter(|(column, _)| column.name != *name) {
-        let problem = format!(
-            "the column name `{}` conflicts with the built-in alias of `{name}`",
-            column.name
+        let problem = message!(
+            "column_shadows_alias",
+            "the column name `{column}` conflicts with the built-in alias of `{name}`",
+            column = column.name,
+            name
         );
         fields.fault(*line, problem, "rename it");
     }
@@ -454,7 +504,11 @@ fn check_kept(fields: &mut Fields<'_>, columns: &[(Column, u32)], identifiers: &
     for (column, line) in columns {
         let mut sources = identifiers.iter().map(|((_, source), _)| source);
         if column.column_type != ColumnType::Text && sources.any(|source| *source == column.name) {
-            let problem = format!("the identifier column `{}` must be text", column.name);
+            let problem = message!(
+                "identifier_not_text",
+                "the identifier column `{column}` must be text",
+                column = column.name
+            );
             fields.fault(*line, problem, "change its type to `text`");
         }
     }

@@ -3,6 +3,7 @@
 use super::fields::Fields;
 use crate::{
     limits::{TEMPLATE_PRIORITY_DEFAULT, TEMPLATE_SECTIONS_MAX},
+    message,
     schema::{Name, TemplateDefinition, TemplateSection},
     segment::{Expr, parse},
 };
@@ -45,6 +46,7 @@ fn condition(fields: &mut Fields<'_>) -> Option<(Option<String>, Expr)> {
         Ok(expr) => Some((Some(text), expr)),
         Err(error) => {
             fields.fault(line, format!("`when`: {error}"), "");
+            fields.diagnose(error.diagnostic());
             None
         }
     }
@@ -57,9 +59,11 @@ fn sections(fields: &mut Fields<'_>) -> Option<Vec<TemplateSection>> {
     }
     let sections = fields.records("sections", ("section", SECTIONS_HINT), section);
     if sections.len() > TEMPLATE_SECTIONS_MAX {
-        let problem = format!(
-            "the template has {} sections, the limit is {TEMPLATE_SECTIONS_MAX}",
-            sections.len()
+        let problem = message!(
+            "too_many_sections",
+            "the template has {count} sections, the limit is {limit}",
+            count = sections.len(),
+            limit = TEMPLATE_SECTIONS_MAX
         );
         fields.fault(line, problem, "");
     }
@@ -75,7 +79,7 @@ fn section(fields: &mut Fields<'_>) -> Option<TemplateSection> {
         let line = fields.first_line();
         fields.fault(
             line,
-            "the section is empty",
+            message!("empty_section", "the section is empty"),
             "add `tags`, `tables` or `segments`",
         );
     }

@@ -3,6 +3,7 @@
 use super::{fields::Fields, value::value_of};
 use crate::{
     diagnostic::Diagnostic,
+    message,
     number::Decimal,
     schema::{Millionths, TagKind, TagTest},
 };
@@ -94,7 +95,11 @@ impl Fields<'_> {
         if is_there && values.is_empty() {
             self.fault(
                 line,
-                "`accepted` must list at least one value",
+                message!(
+                    "missing_key",
+                    "`accepted` must list at least one value",
+                    key = "accepted"
+                ),
                 "for example [a, b]",
             );
         }
@@ -114,7 +119,7 @@ impl Fields<'_> {
         let line = self.line_of(key);
         let given = self.map_like(key, hint)?;
         if given.is_empty() {
-            self.fault(line, format!("`{key}` is empty"), hint);
+            self.fault(line, message!("missing_key", "`{key}` is empty", key), hint);
         }
         let mut found = [const { None }; N];
         for (name, text, line) in given {

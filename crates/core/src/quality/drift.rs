@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::schema::Name;
+use crate::{Message, schema::Name};
 
 /// A rule of `docs/source-quality.md`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,9 +49,9 @@ pub struct Drift {
     /// The column; for [`DriftRule::Coverage`] the identifier type; `None`: the whole load.
     pub subject: Option<Name>,
     /// How it was; empty where there was nothing.
-    pub before: String,
+    pub before: Message,
     /// How it is; empty where there is nothing.
-    pub now: String,
+    pub now: Message,
 }
 
 /// One line for people, without a line end.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{ColumnProfile, Drift, DriftRule, LoadQuality, Share};
 use crate::{
+    Message, message,
     schema::{ColumnType, Name},
     time::{TimestampText, parse_date, parse_timestamp},
 };
@@ -69,8 +70,8 @@ impl Pair<'_> {
         is_flagged.then(|| Drift {
             rule: DriftRule::Rows,
             subject: None,
-            before: before.to_string(),
-            now: now.to_string(),
+            before: before.to_string().into(),
+            now: now.to_string().into(),
         })
     }
 
@@ -93,8 +94,8 @@ impl Pair<'_> {
         is_told.then(|| Drift {
             rule,
             subject: Some(column.name.clone()),
-            before,
-            now,
+            before: before.into(),
+            now: now.into(),
         })
     }
 
@@ -169,7 +170,12 @@ fn range(old: &ColumnProfile, new: &ColumnProfile) -> Option<Drift> {
     let is_flagged = width > 0.0 && (new_low < low - room || new_high > high + room);
     let shown = |column: &ColumnProfile| {
         let value = |value: &Option<String>| value.clone().unwrap_or_default();
-        format!("{} to {}", value(&column.min), value(&column.max))
+        message!(
+            "value_range",
+            "{min} to {max}",
+            min = value(&column.min),
+            max = value(&column.max)
+        )
     };
     is_flagged.then(|| Drift {
         rule: DriftRule::Range,
@@ -219,10 +225,10 @@ fn differs_twofold(before: (u64, u64), now: (u64, u64), inclusive: bool) -> bool
     large > small * 2 || (inclusive && large == small * 2 && small > 0)
 }
 
-fn counted(column: &ColumnProfile) -> String {
+fn counted(column: &ColumnProfile) -> Message {
     match column.is_exact {
-        true => column.distinct.to_string(),
-        false => format!("about {}", column.distinct),
+        true => column.distinct.to_string().into(),
+        false => message!("about_count", "about {count}", count = column.distinct),
     }
 }
 
@@ -230,7 +236,7 @@ fn shares(rule: DriftRule, subject: Option<Name>, both: (Share, Share)) -> Drift
     Drift {
         rule,
         subject,
-        before: both.0.to_string(),
-        now: both.1.to_string(),
+        before: both.0.to_string().into(),
+        now: both.1.to_string().into(),
     }
 }

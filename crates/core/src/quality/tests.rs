@@ -107,14 +107,8 @@ fn columns_that_come_and_go_are_flagged_where_all_are_told() {
         ]
     );
     let found = drift(&before, &now);
-    assert_eq!(
-        (found[0].before.as_str(), found[0].now.as_str()),
-        ("", "text")
-    );
-    assert_eq!(
-        (found[1].before.as_str(), found[1].now.as_str()),
-        ("date", "")
-    );
+    assert_eq!((&*found[0].before, &*found[0].now), ("", "text"));
+    assert_eq!((&*found[1].before, &*found[1].now), ("date", ""));
     now.profile.columns_left_out = 1;
     assert_eq!(lines(&before, &now), [""; 0]);
 }

@@ -112,7 +112,8 @@ fn each_test_says_what_it_found_instead() {
             Some("the population stability index (PSI) is 0.250"),
         ),
     ] {
-        assert_eq!(judge(test, &evidence).as_deref(), found, "{test}");
+        let text = judge(test, &evidence).map(|message| message.text);
+        assert_eq!(text.as_deref(), found, "{test}");
     }
     let fine = Evidence {
         offenders: 0,

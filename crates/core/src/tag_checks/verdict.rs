@@ -1,7 +1,9 @@
 //! Whether a test fails, and what was found instead.
 
 use crate::{
+    Message,
     job::TagStats,
+    message,
     quality::Share,
     schema::{Millionths, TagTest},
     value::Value,
@@ -24,23 +26,42 @@ pub struct Evidence<'a> {
 }
 
 /// What was found instead of what the test asks for; `None` where it passes.
-pub fn judge(test: &TagTest, evidence: &Evidence<'_>) -> Option<String> {
+pub fn judge(test: &TagTest, evidence: &Evidence<'_>) -> Option<Message> {
     let rows = evidence.stats.rows;
     match test {
         TagTest::Range { .. } if evidence.offenders > 0 => {
             let text = |end: &Option<Value>| end.as_ref().map(Value::to_text).unwrap_or_default();
             let (min, max) = (text(&evidence.stats.min), text(&evidence.stats.max));
             let people = evidence.offenders;
-            Some(format!(
+            Some(message!(
+                "test_out_of_range",
                 "{people} of {rows} values are out of range: the minimum is {min} and the maximum \
-                 is {max}"
+                 is {max}",
+                people,
+                rows,
+                min,
+                max
             ))
         }
         TagTest::Accepted(accepted) if evidence.offenders > 0 => {
-            let (people, named) = (evidence.offenders, others(accepted, evidence.stats));
-            Some(format!(
-                "{people} of {rows} people have a value that is not accepted{named}"
-            ))
+            let (people, examples) = (evidence.offenders, others(accepted, evidence.stats));
+            Some(if examples.is_empty() {
+                message!(
+                    "test_not_accepted",
+                    "{people} of {rows} people have a value that is not accepted",
+                    people,
+                    rows
+                )
+            } else {
+                message!(
+                    "test_not_accepted",
+                    "{people} of {rows} people have a value that is not accepted, such as \
+                     {examples}",
+                    people,
+                    rows,
+                    examples
+                )
+            })
         }
         TagTest::Coverage { min, max } => {
             let part = u128::from(rows) * u128::from(Millionths::ALL.0);
@@ -48,16 +69,27 @@ pub fn judge(test: &TagTest, evidence: &Evidence<'_>) -> Option<String> {
             let people = evidence.population;
             (part < bound(min) || part > bound(max)).then(|| {
                 let share = Share::new(rows, people);
-                format!("{rows} of {people} people have a value: {share}")
+                message!(
+                    "test_coverage",
+                    "{rows} of {people} people have a value: {share}",
+                    rows,
+                    people,
+                    share
+                )
             })
         }
         TagTest::Rows { min, max } => {
             let is_over = max.is_some_and(|max| rows > u64::from(max));
-            (rows < u64::from(*min) || is_over).then(|| format!("{rows} people have a value"))
+            (rows < u64::from(*min) || is_over)
+                .then(|| message!("test_rows", "{rows} people have a value", rows))
         }
         TagTest::Drift { psi_max } => {
             let psi = evidence.psi.filter(|psi| *psi > limit(*psi_max))?;
-            Some(format!("the population stability index (PSI) is {psi:.3}"))
+            Some(message!(
+                "test_drift",
+                "the population stability index (PSI) is {psi}",
+                psi = format!("{psi:.3}")
+            ))
         }
         TagTest::Range { .. } | TagTest::Accepted(_) => None,
     }
@@ -72,8 +104,5 @@ fn others(accepted: &[Value], stats: &TagStats) -> String {
     let others = stats.top.iter().map(|(value, _)| value);
     let others = others.filter(|value| accepted.binary_search(value).is_err());
     let others: Vec<String> = others.take(VALUES_NAMED).map(Value::to_text).collect();
-    match others.is_empty() {
-        true => String::new(),
-        false => format!(", such as {}", others.join(", ")),
-    }
+    others.join(", ")
 }

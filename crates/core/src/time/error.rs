@@ -1,6 +1,6 @@
 //! Why a time could not be read, named or stepped to.
 
-use crate::error::ErrorKind;
+use crate::{Diagnostic, Message, ToMessage, error::ErrorKind};
 
 /// Errors of dates, timestamps and zones.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -37,6 +37,19 @@ impl TimeError {
     /// Always the input's fault.
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid
+    }
+}
+
+impl ToMessage for TimeError {
+    fn to_message(&self) -> Message {
+        let diagnostic = match self {
+            Self::OutOfRange => Diagnostic::new("time_out_of_range"),
+            Self::Date { text } | Self::Timestamp { text } => {
+                Diagnostic::new("invalid_time").with("fragment", text)
+            }
+            Self::Zone { name, nearest } => Diagnostic::unknown("timezone", name, nearest.as_ref()),
+        };
+        Message::new(self, diagnostic)
     }
 }
 

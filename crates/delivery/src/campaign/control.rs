@@ -5,6 +5,7 @@ use std::time::Duration;
 use tagma_core::{
     ErrorKind,
     catalog::{Creator, Expected, RecordChange},
+    message,
     time::MICROS_PER_SECOND,
 };
 
@@ -56,11 +57,20 @@ impl Engine {
             .map_or(0, |record| record.revision.0);
         if let Some(change) = records.stage_save(spec, "console", creator)? {
             if current != revision {
-                let problem = match revision {
-                    0 => "already exists: choose another name",
-                    _ => "has changed since it was read: read it again",
-                };
-                return Err(Error::conflict(format!("campaign `{name}` {problem}")));
+                return Err(Error::conflict(match revision {
+                    0 => message!(
+                        "name_in_use",
+                        "campaign `{name}` already exists: choose another name",
+                        name,
+                        kind = "campaign"
+                    ),
+                    _ => message!(
+                        "changed_meanwhile",
+                        "campaign `{name}` has changed since it was read: read it again",
+                        name,
+                        kind = "campaign"
+                    ),
+                }));
             }
             self.host.commit(vec![change]).await?;
         }
@@ -286,7 +296,11 @@ fn wrong_state(name: &str, state: CampaignState, verb: &str) -> Error {
         CampaignState::Draft => "a draft",
         other => other.name(),
     };
-    Error::conflict(format!(
-        "campaign `{name}` is {state}, so it cannot be {verb}"
+    Error::conflict(message!(
+        "campaign_state",
+        "campaign `{name}` is {state}, so it cannot be {verb}",
+        name,
+        state,
+        verb
     ))
 }

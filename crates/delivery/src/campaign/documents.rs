@@ -3,7 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tagma_core::catalog::{Creator, Expected, Record, RecordChange};
+use tagma_core::{
+    Message,
+    catalog::{Creator, Expected, Record, RecordChange},
+    message,
+};
 
 use super::{
     CampaignSpec, CampaignState,
@@ -122,7 +126,7 @@ impl CampaignRecords {
     }
 
     pub(super) fn stored(&self, name: &str) -> Result<StoredCampaign> {
-        let missing = || Error::not_found(format!("campaign `{name}` does not exist"));
+        let missing = || Error::not_found(Message::unknown("campaign", &name));
         let record = self.document.as_ref().ok_or_else(missing)?;
         let (document, run): (Document, _) = (from_record(record)?, self.decode_run()?);
         Ok(StoredCampaign {
@@ -146,10 +150,11 @@ impl CampaignRecords {
             run.spec.title.clone_from(&spec.title);
             run.spec.confirm_above = spec.confirm_above;
             if run.spec != spec {
-                return Err(Error::conflict(format!(
-                    "campaign `{}` has been started, so only its title can change, and \
+                return Err(Error::conflict(message!(
+                    "campaign_started",
+                    "campaign `{name}` has been started, so only its title can change, and \
                      `confirm_above`: save the new version under another name",
-                    spec.name
+                    name = spec.name
                 )));
             }
         }
@@ -169,8 +174,11 @@ impl CampaignRecords {
         let state = self.stored(name)?.state;
         if matches!(state, CampaignState::Running | CampaignState::Paused) {
             let state = state.name();
-            return Err(Error::conflict(format!(
-                "campaign `{name}` is {state}: end it before deleting it"
+            return Err(Error::conflict(message!(
+                "campaign_not_ended",
+                "campaign `{name}` is {state}: end it before deleting it",
+                name,
+                state
             )));
         }
         let expected = unchanged(self.document.as_ref());

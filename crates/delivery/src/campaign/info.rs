@@ -1,6 +1,6 @@
 //! The progress of campaigns, read from their records alone.
 
-use tagma_core::{catalog::Creator, time::print_timestamp};
+use tagma_core::{Message, catalog::Creator, time::print_timestamp};
 
 use super::{CampaignState, documents::CampaignRecords, state::DOCUMENT_PREFIX};
 use crate::{DeliveryState, Engine, Result, WaveCause};
@@ -21,7 +21,7 @@ pub struct CampaignInfo {
     /// Whether it advances.
     pub state: CampaignState,
     /// Why it or one of its deliveries is paused or entries are held, and what to do; or empty.
-    pub problem: String,
+    pub problem: Message,
     /// The user who started it, with whose permissions it runs.
     pub author: String,
     /// Who first saved it; `None`: it was not recorded.
@@ -94,7 +94,7 @@ impl Engine {
             revision: stored.revision,
             origin: stored.origin,
             state: stored.state,
-            problem: String::new(),
+            problem: Default::default(),
             author: String::new(),
             creator: stored.creator,
             started: None,
@@ -106,7 +106,7 @@ impl Engine {
         let Some(run) = records.decode_run()? else {
             return Ok(info);
         };
-        info.problem.clone_from(&run.problem);
+        info.problem = tagma_core::Message::from_stored(&run.problem);
         for (index, step) in info.steps.iter_mut().enumerate() {
             step.waiting = run.waiting[index];
             step.deliveries = run.step_deliveries(index);

@@ -7,8 +7,9 @@ use std::{
 };
 
 use tagma_core::{
-    ErrorKind, OneId,
+    ErrorKind, OneId, ToMessage,
     catalog::{GUARDS_LEVEL, Record, RecordChange},
+    message,
 };
 use tokio::{
     sync::{Mutex, Notify},
@@ -170,7 +171,7 @@ impl Runner {
     async fn drive(mut self) {
         loop {
             let turn = match self.turn().await {
-                Err(error) if error.is_permanent() => self.pause(&error.to_string()).await,
+                Err(error) if error.is_permanent() => self.pause(error.to_message()).await,
                 other => other,
             };
             match turn {
@@ -194,8 +195,11 @@ impl Runner {
             return Ok(None);
         }
         if self.run.cluster != self.engine.host.cluster_id() {
-            let problem = "the cluster was restored from a backup, so steps taken since then would \
-                           be repeated: resume the campaign to accept that, or end it";
+            let problem = message!(
+                "campaign_restored",
+                "the cluster was restored from a backup, so steps taken since then would be \
+                 repeated: resume the campaign to accept that, or end it"
+            );
             return self.pause(problem).await;
         }
         // A wave that waits for the cluster's upgrade must not stop the members.
@@ -265,9 +269,10 @@ impl Runner {
         Ok(true)
     }
 
-    async fn pause(&self, problem: &str) -> Result<Option<Duration>> {
-        tracing::warn!(campaign = self.run.spec.name, problem, "pausing a campaign");
-        self.stop(Action::Pause, problem).await
+    async fn pause(&self, problem: tagma_core::Message) -> Result<Option<Duration>> {
+        tracing::warn!(campaign = self.run.spec.name, %problem, "pausing a campaign");
+        let problem = problem.to_stored(self.engine.host.feature_level());
+        self.stop(Action::Pause, &problem).await
     }
 
     /// Pauses or closes the campaign, unless it has changed since it was read.

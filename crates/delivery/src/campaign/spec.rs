@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
+    Diagnostic, message,
     schedule::Schedule,
     schema::Name,
     time::{MICROS_PER_SECOND, TimestampText, Zone, local_to_utc, parse_timestamp},
@@ -155,11 +156,18 @@ impl CampaignSpec {
     /// As [`Self::parse`], but accepts the templates that an earlier version has accepted.
     pub fn parse_stored(json: &str) -> Result<Self> {
         if json.len() > JSON_BYTES_MAX {
-            return Err(Error::invalid("a campaign can have at most 256 KiB"));
+            return Err(Error::invalid(message!(
+                "document_too_large",
+                "a campaign can have at most 256 KiB"
+            )));
         }
         let mut spec: Self = serde_json::from_str(json)
             .map_err(|error| Error::invalid_document("campaign", json, &error))?;
-        let name = Name::new(&spec.name).map_err(|error| Error::invalid(error.to_string()))?;
+        let name = Name::new(&spec.name).map_err(|error| {
+            let diagnostic =
+                Diagnostic::new("invalid_name").with("limit", tagma_core::limits::NAME_BYTES_MAX);
+            Error::invalid(tagma_core::Message::new(error, diagnostic))
+        })?;
         spec.name = name.into();
         spec.validate()?;
         Ok(spec)
@@ -168,18 +176,25 @@ impl CampaignSpec {
     fn validate(&self) -> Result<()> {
         self.start.first_time(0, Zone::UTC)?;
         if self.audience.is_none() && !matches!(self.start, Start::Enters(_)) {
-            return Err(Error::invalid(
-                "`audience` is required, unless `start` is `enters`",
-            ));
+            return Err(Error::invalid(message!(
+                "audience_required",
+                "`audience` is required, unless `start` is `enters`"
+            )));
         }
         if self
             .holdout
             .is_some_and(|percent| !(0.0..100.0).contains(&percent))
         {
-            return Err(Error::invalid("`holdout` must be a percentage below 100"));
+            return Err(Error::invalid(message!(
+                "invalid_holdout",
+                "`holdout` must be a percentage below 100"
+            )));
         }
         if !(1..=STEPS_MAX).contains(&self.steps.len()) {
-            return Err(Error::invalid("a campaign needs 1 to 50 steps"));
+            return Err(Error::invalid(message!(
+                "step_count",
+                "a campaign needs 1 to 50 steps"
+            )));
         }
         for (index, step) in self.steps.iter().enumerate() {
             self.validate_step(step)
@@ -195,7 +210,10 @@ impl CampaignSpec {
             ));
         }
         if step.messages().count() > 2 {
-            return Err(Error::invalid("a fallback cannot have a fallback"));
+            return Err(Error::invalid(message!(
+                "nested_fallback",
+                "a fallback cannot have a fallback"
+            )));
         }
         step.messages()
             .try_for_each(|message| self.delivery(message).validate())
@@ -264,13 +282,22 @@ impl CampaignSpec {
 
 /// Adds the number of a step to an error.
 pub(super) fn in_step(index: usize, error: &Error) -> Error {
-    Error::new(error.kind(), format!("step {}: {error}", index + 1))
+    Error::new(
+        error.kind(),
+        message!("in_step", "step {step}: {error}", step = index + 1, error),
+    )
 }
 
 impl Start {
     /// When the audience first enters a campaign that is started at `now`.
     pub(super) fn first_time(&self, now: i64, zone: Zone) -> Result<Option<i64>> {
-        let invalid = |problem: String| Error::invalid(format!("invalid `start`: {problem}"));
+        let invalid = |problem: String| {
+            Error::invalid(message!(
+                "invalid_start",
+                "invalid `start`: {problem}",
+                problem
+            ))
+        };
         match self {
             Self::Once(true) => Ok(Some(now)),
             Self::Once(false) => Err(invalid("`once` must be true".to_owned())),

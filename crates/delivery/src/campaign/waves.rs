@@ -7,8 +7,9 @@ use std::collections::{BTreeSet, HashSet};
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    ErrorKind, OneId,
+    ErrorKind, Message, OneId,
     catalog::{Expected, RecordChange},
+    message,
     time::{MICROS_PER_DAY, MICROS_PER_SECOND},
 };
 
@@ -112,17 +113,19 @@ impl Waves {
 
 impl HeldWave {
     /// What happened and what to do.
-    pub(super) fn problem(&self) -> String {
+    pub(super) fn problem(&self) -> Message {
         let cause = match self.cause {
             WaveCause::Redefinition => "a tag or segment was redefined",
             WaveCause::Rollback => "a tag was rolled back",
             WaveCause::Undo => "a load was undone",
             WaveCause::Volume => "far more people than usual would enter",
         };
-        format!(
-            "the entries of {} people are held, because {cause}: check them, then admit or \
+        message!(
+            "entries_held",
+            "the entries of {people} people are held, because {cause}: check them, then admit or \
              discard them",
-            self.people
+            people = self.people,
+            cause
         )
     }
 }
@@ -219,8 +222,10 @@ impl Runner {
         cause: WaveCause,
     ) -> Result<()> {
         if !self.has_guards_level() {
-            let message =
-                "an unusual wave of entries waits until the cluster's upgrade is complete";
+            let message = message!(
+                "upgrade_required",
+                "an unusual wave of entries waits until the cluster's upgrade is complete"
+            );
             return Err(Error::new(ErrorKind::Unavailable, message));
         }
         let (host, now) = (self.engine.host.clone(), self.now());
@@ -240,7 +245,7 @@ impl Runner {
         }
         tracing::warn!(
             campaign = run.spec.name,
-            problem = wave.problem(),
+            problem = %wave.problem(),
             "holding entries"
         );
         let oldest = hour_of(now - HISTORY - run.spec.reentry_span().map_or(0, Span::micros));
@@ -299,9 +304,12 @@ impl Engine {
             return Ok(Vec::new());
         };
         if let Some(checked) = people_max.filter(|&checked| wave.people > checked) {
-            return Err(Error::conflict(format!(
-                "campaign `{name}` holds {} people, not {checked}: check them again",
-                wave.people
+            return Err(Error::conflict(message!(
+                "held_count_changed",
+                "campaign `{name}` holds {people} people, not {checked}: check them again",
+                name,
+                people = wave.people,
+                checked
             )));
         }
         let mut changes = Vec::new();
@@ -311,8 +319,10 @@ impl Engine {
         } else if run.state == CampaignState::Running {
             wave.is_admitted = true;
         } else {
-            return Err(Error::conflict(format!(
-                "campaign `{name}` is paused: resume it, then admit the held entries"
+            return Err(Error::conflict(message!(
+                "admit_while_paused",
+                "campaign `{name}` is paused: resume it, then admit the held entries",
+                name
             )));
         }
         let (expected, objects) = (unchanged(Some(&record)), record.objects.into_iter());

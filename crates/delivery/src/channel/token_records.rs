@@ -66,7 +66,7 @@ impl TokenRecords {
     fn newest(&self, copies: &[(String, Record)]) -> Result<Body, ChannelError> {
         let mut newest = Body::default();
         for (_, record) in copies {
-            let corrupt = |error: Error| ChannelError::Fatal(error.to_string());
+            let corrupt = |error: Error| ChannelError::Fatal(error.to_string().into());
             let body: Body = codec::from_record(record).map_err(corrupt)?;
             if body.generation > newest.generation {
                 newest = body;
@@ -91,7 +91,7 @@ impl TokenStore for TokenRecords {
         let decrypt = |text: &String| {
             let problem = "cannot decrypt the stored token: authorize the app again";
             let token = cipher(&*self.host).decrypt(text, &suffix);
-            token.ok_or_else(|| ChannelError::Fatal(problem.to_owned()))
+            token.ok_or_else(|| ChannelError::Fatal(problem.into()))
         };
         let token = body.token.as_ref().map(decrypt).transpose()?;
         let own = prefix(&self.channel) + &suffix;

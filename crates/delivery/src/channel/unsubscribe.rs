@@ -10,7 +10,7 @@
 //! | rest | The channel's name |
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
-use tagma_core::OneId;
+use tagma_core::{OneId, message};
 
 use crate::{Consent, Engine, Error, Host, Result, storage::AddressHash};
 
@@ -28,10 +28,11 @@ fn signing_key(host: &dyn Host) -> [u8; 32] {
 impl UnsubscribeLinks {
     pub(crate) fn new(host: &dyn Host, channel: &str) -> Result<Self> {
         let url = host.public_url().ok_or_else(|| {
-            Error::invalid(
+            Error::invalid(message!(
+                "no_unsubscribe_url",
                 "these messages need an unsubscribe link: start the server with `--http-url`, the \
-                 URL at which recipients reach it",
-            )
+                 URL at which recipients reach it"
+            ))
         })?;
         Ok(Self {
             prefix: format!("{}/unsubscribe/", url.trim_end_matches('/')),

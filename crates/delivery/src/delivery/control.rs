@@ -1,8 +1,12 @@
 //! Actions on a delivery. Each only changes the header; the delivery's task carries it out.
 
-use tagma_core::catalog::{Expected, RecordChange};
+use tagma_core::{
+    ToMessage,
+    catalog::{Expected, RecordChange},
+    message,
+};
 
-use super::record::{Delivery, Header, RESTORED, header_key};
+use super::record::{Delivery, Header, header_key, restored};
 use crate::{Action, DeliveryState, DeliveryView, Engine, Error, Outcome, Result, codec};
 
 fn replace_header(delivery: &Delivery, header: &Header) -> RecordChange {
@@ -15,7 +19,14 @@ impl Engine {
     pub fn stage_control(&self, id: &str, action: Action) -> Result<Option<RecordChange>> {
         let delivery = self.load_delivery(id)?;
         let (state, mut header) = (delivery.state(), delivery.header.clone());
-        let reject = |problem: &str| Err(Error::conflict(format!("delivery `{id}` {problem}")));
+        let reject = |problem: &str| {
+            Err(Error::conflict(message!(
+                "delivery_state",
+                "delivery `{id}` {problem}",
+                id,
+                problem
+            )))
+        };
         let may_await_staff = || {
             let channel = self.channel_view(&delivery.header.spec.channel);
             let kind = channel.and_then(|channel| channel.document.kind_info());
@@ -61,7 +72,9 @@ impl Engine {
         }
         if !state.is_active() {
             // A pause that arrived during the last batch must not hold back a later retry.
-            header.paused = delivery.is_restored.then(|| RESTORED.to_owned());
+            header.paused = delivery
+                .is_restored
+                .then(|| restored(self.host.feature_level()));
         }
         Ok(Some(replace_header(&delivery, &header)))
     }
@@ -83,7 +96,7 @@ impl Engine {
         let delivery = self.load_delivery(id)?;
         if delivery.header.is_running() {
             let header = Header {
-                paused: Some(problem.to_string()),
+                paused: Some(problem.to_message().to_stored(self.host.feature_level())),
                 ..delivery.header.clone()
             };
             self.host

@@ -6,6 +6,7 @@ use tagma_channels::Mode;
 use tagma_core::{
     ErrorKind, OneId,
     catalog::{Expected, GUARDS_LEVEL, RecordChange},
+    message,
 };
 
 use super::record::{Header, header_key, queue_prefix};
@@ -29,9 +30,13 @@ impl Engine {
                 && kind == own_kind
                 && contents.any(|content| content.contains_key(field))
             {
-                let message = format!(
-                    "`{field}` needs feature level {GUARDS_LEVEL}, and the cluster is at level \
-                     {level}: upgrade all nodes, or remove the field"
+                let message = message!(
+                    "upgrade_required",
+                    "`{field}` needs feature level {needed}, and the cluster is at level {level}: \
+                     upgrade all nodes, or remove the field",
+                    field,
+                    needed = GUARDS_LEVEL,
+                    level
                 );
                 return Err(Error::new(ErrorKind::Incompatible, message));
             }
@@ -61,9 +66,11 @@ impl Engine {
             }
             _ => return Ok(channel),
         };
-        Err(Error::invalid(format!(
-            "channel `{}` {problem}",
-            channel.name()
+        Err(Error::invalid(message!(
+            "unfit_for_channel",
+            "channel `{channel}` {problem}",
+            channel = channel.name(),
+            problem
         )))
     }
 
@@ -74,9 +81,10 @@ impl Engine {
         spec: &DeliverySpec,
     ) -> Result<Arc<OpenChannel>> {
         if spec.audience.trim().is_empty() {
-            return Err(Error::invalid(
-                "a delivery needs an `audience`: a segment expression",
-            ));
+            return Err(Error::invalid(message!(
+                "audience_required",
+                "a delivery needs an `audience`: a segment expression"
+            )));
         }
         let channel = self.check_spec(spec)?;
         let fields = match channel.kind.mode {
@@ -96,8 +104,10 @@ impl Engine {
     pub async fn check_step(&self, author: &str, spec: &DeliverySpec) -> Result<()> {
         if self.channel_view(&spec.channel)?.is_sync {
             let name = &spec.channel;
-            return Err(Error::invalid(format!(
-                "channel `{name}` syncs a set, and cannot send"
+            return Err(Error::invalid(message!(
+                "channel_cannot_send",
+                "channel `{name}` syncs a set, and cannot send",
+                name
             )));
         }
         let composer = Composer::new(&*self.host, "", spec, self.check_spec(spec)?)?;
@@ -155,7 +165,10 @@ impl Engine {
         }
         let delivery = self.delivery(&id)?;
         if delivery.spec != header.spec {
-            let message = "this request ID was already used for a different delivery";
+            let message = message!(
+                "request_reused",
+                "this request ID was already used for a different delivery"
+            );
             return Err(Error::new(ErrorKind::AlreadyExists, message));
         }
         Ok(delivery)
@@ -169,9 +182,11 @@ impl Engine {
         let mut others = self.deliveries_on(&header.spec.channel)?;
         others.retain(|other| other.id != id && other.header.spec.set.as_ref() == Some(set));
         match others.iter().find(|other| other.state().is_active()) {
-            Some(other) => Err(Error::conflict(format!(
-                "delivery `{}` already syncs the set `{set}`: cancel it first",
-                other.id
+            Some(other) => Err(Error::conflict(message!(
+                "set_in_use",
+                "delivery `{id}` already syncs the set `{set}`: cancel it first",
+                id = other.id,
+                set
             ))),
             None => Ok(()),
         }

@@ -13,8 +13,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    LogIndex,
+    LogIndex, Message,
     catalog::{Catalog, Record},
+    message,
 };
 
 use crate::{
@@ -24,8 +25,15 @@ use crate::{
 
 const PREFIX: &str = "delivery/";
 
-pub(super) const RESTORED: &str = "the cluster was restored from a backup, which lacks later \
-    messages and opt-outs: resume only if nothing was sent after the backup, or cancel";
+/// Why a delivery is paused after a restore, in its stored form.
+pub(super) fn restored(level: u32) -> String {
+    message!(
+        "delivery_restored",
+        "the cluster was restored from a backup, which lacks later messages and opt-outs: resume \
+         only if nothing was sent after the backup, or cancel"
+    )
+    .to_stored(level)
+}
 
 pub(super) fn header_key(id: &str) -> String {
     format!("{PREFIX}{id}")
@@ -259,8 +267,7 @@ pub fn list_specs<'a>(
 impl Engine {
     pub(crate) fn load_delivery(&self, id: &str) -> Result<Delivery> {
         let header = self.host.record(&header_key(id));
-        let header =
-            header.ok_or_else(|| Error::not_found(format!("delivery `{id}` does not exist")))?;
+        let header = header.ok_or_else(|| Error::not_found(Message::unknown("delivery", &id)))?;
         // People move from the queue to the ledger in one commit: read both at one revision.
         let mut progress = self.host.record(&progress_key(id));
         let queue = loop {
@@ -279,7 +286,7 @@ impl Engine {
         let cluster = self.host.cluster_id();
         delivery.is_restored = delivery.header.cluster != cluster;
         if delivery.is_restored && delivery.state().is_active() {
-            delivery.header.paused = Some(RESTORED.to_owned());
+            delivery.header.paused = Some(restored(self.host.feature_level()));
         }
         delivery.header.cluster = cluster;
         Ok(delivery)
@@ -395,24 +402,30 @@ impl Engine {
         }
     }
 
-    fn problem(&self, delivery: &Delivery) -> String {
+    fn problem(&self, delivery: &Delivery) -> Message {
         let Progress { sync, rejected, .. } = &delivery.progress;
         let waiting = self.waiting_reason(&delivery.id);
         match delivery.state() {
-            DeliveryState::Paused => delivery.header.paused.clone().unwrap_or_default(),
-            DeliveryState::Held => format!(
-                "the sync would remove {} of {} members: check the audience, then confirm the \
-                 removals or cancel",
-                sync.held_removals, sync.members
+            DeliveryState::Paused => {
+                Message::from_stored(delivery.header.paused.as_deref().unwrap_or_default())
+            }
+            DeliveryState::Held => message!(
+                "removals_held",
+                "the sync would remove {removals} of {members} members: check the audience, then \
+                 confirm the removals or cancel",
+                removals = sync.held_removals,
+                members = sync.members
             ),
             DeliveryState::Running | DeliveryState::Preparing if !waiting.is_empty() => waiting,
             DeliveryState::Cancelled if delivery.may_await_staff(false) => waiting,
             DeliveryState::Running | DeliveryState::Completed if *rejected > 0 => {
-                format!(
-                    "the service rejected {rejected} of the changes: run the sync to retry them"
+                message!(
+                    "changes_rejected",
+                    "the service rejected {rejected} of the changes: run the sync to retry them",
+                    rejected
                 )
             }
-            _ => String::new(),
+            _ => Message::default(),
         }
     }
 }

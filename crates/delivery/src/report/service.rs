@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::{OneId, time::print_timestamp};
+use tagma_core::{OneId, message, time::print_timestamp};
 
 use super::{
     Report, ReportRow, Uplift,
@@ -137,7 +137,11 @@ impl Engine {
     pub async fn delivery_report(&self, viewer: &str, id: &str) -> Result<Report> {
         let delivery = self.delivery(id)?;
         if delivery.sync.is_some() {
-            let message = format!("delivery `{id}` is a sync, and only sends have a report");
+            let message = message!(
+                "sync_has_no_report",
+                "delivery `{id}` is a sync, and only sends have a report",
+                id
+            );
             return Err(Error::invalid(message));
         }
         let _one_at_a_time = self.campaigns.report.lock().await;
@@ -173,7 +177,11 @@ impl Engine {
         let _one_at_a_time = self.campaigns.report.lock().await;
         let Some((run, record)) = Run::read(&*self.host, name)? else {
             self.campaign(name)?;
-            let message = format!("campaign `{name}` is a draft: start it to get a report");
+            let message = message!(
+                "draft_has_no_report",
+                "campaign `{name}` is a draft: start it to get a report",
+                name
+            );
             return Err(Error::conflict(message));
         };
         let mut members = Journal::<Member>::default();

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use tagma_channels::{Content, ContentTemplate};
-use tagma_core::{OneId, Value};
+use tagma_core::{OneId, Value, message};
 
 use crate::{
     Error, Field, Host, Person, Result, bucket,
@@ -62,8 +62,14 @@ impl Composer {
         for variant in &spec.variants {
             let mut content = spec.content.clone();
             content.extend(variant.content.clone());
-            let content = ContentTemplate::compile(channel.kind, &content)
-                .map_err(|error| Error::invalid(format!("variant `{}`: {error}", variant.name)))?;
+            let content = ContentTemplate::compile(channel.kind, &content).map_err(|error| {
+                Error::invalid(message!(
+                    "in_variant",
+                    "variant `{name}`: {error}",
+                    name = variant.name,
+                    error
+                ))
+            })?;
             contents.push(Some(content));
         }
         let needs_links = channel.kind.needs_unsubscribe_url()

@@ -4,14 +4,14 @@ use std::{cmp::Reverse, collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures::TryStreamExt;
 use tagma_channels::{Batch, ChannelError, Content, Message, Mode, Status};
-use tagma_core::OneId;
+use tagma_core::{Diagnostic, OneId, ToMessage, message};
 
 use super::{Composer, gate::Gate, ids};
 use crate::{
     Engine, Error, InboxMessage, Outcome, Person, Preview, Result, TestSend,
     channel::{ConsentBook, OpenChannel, Usage},
     delivery::Delivery,
-    job::RATE_LIMITED,
+    job::rate_limited,
     ledger::outcome_of,
     reason,
     spec::DeliverySpec,
@@ -45,19 +45,22 @@ fn display(composer: &Composer, variant: u8, person: &Person) -> Result<Content,
     composer.render(variant, person, link.as_deref())
 }
 
-async fn send_one(channel: Arc<OpenChannel>, batch: Batch) -> (Outcome, String) {
+async fn send_one(channel: Arc<OpenChannel>, batch: Batch) -> (Outcome, tagma_core::Message) {
     match channel.measure(channel.client.send(&batch)).await {
         Ok(sent) => {
             let (outcome, reason) = outcome_of(sent.statuses.first().unwrap_or(&Status::Unknown));
-            (outcome, reason.to_owned())
+            (outcome, reason.into())
         }
-        Err(ChannelError::Unknown(problem)) => (Outcome::Unknown, problem),
+        Err(error @ ChannelError::Unknown(_)) => (Outcome::Unknown, error.to_message()),
         // Without a specific code, the service's error helps more.
         Err(ChannelError::Rejected(problem)) => match ChannelError::rejection_code(&problem) {
-            "rejected" => (Outcome::Failed, problem),
-            code => (Outcome::Failed, code.to_owned()),
+            "rejected" => (
+                Outcome::Failed,
+                ChannelError::Rejected(problem).to_message(),
+            ),
+            code => (Outcome::Failed, code.into()),
         },
-        Err(error) => (Outcome::Failed, error.to_string()),
+        Err(error) => (Outcome::Failed, error.to_message()),
     }
 }
 
@@ -78,7 +81,10 @@ impl Engine {
     ) -> Result<Sample> {
         let channel = self.check_spec(spec)?;
         if channel.kind.mode == Mode::Sync {
-            return Err(Error::invalid("a sync has no message"));
+            return Err(Error::invalid(message!(
+                "sync_has_no_message",
+                "a sync has no message"
+            )));
         }
         let composer = Composer::new(&*self.host, "", spec, channel)?;
         let oneid = match oneid {
@@ -91,15 +97,25 @@ impl Engine {
             .await?
             .pop()
             .flatten();
-        let person =
-            person.ok_or_else(|| Error::not_found(format!("no person has OneID {oneid}")))?;
+        let person = person.ok_or_else(|| {
+            Error::not_found(tagma_core::Message::new(
+                format!("no person has OneID {oneid}"),
+                Diagnostic::new("unknown_person"),
+            ))
+        })?;
         let variant = match variant {
             Some(name) => {
                 let index = spec
                     .variants
                     .iter()
                     .position(|variant| variant.name == name);
-                index.ok_or_else(|| Error::invalid(format!("there is no variant `{name}`")))? as u8
+                index.ok_or_else(|| {
+                    Error::invalid(message!(
+                        "unknown_variant",
+                        "there is no variant `{name}`",
+                        name
+                    ))
+                })? as u8
                     + 1
             }
             None => composer.variant(person.oneid, &composer.layer(&person)),
@@ -133,9 +149,10 @@ impl Engine {
                 return Ok(person.oneid);
             }
         }
-        Err(Error::not_found(
-            "the audience is empty: choose a person by OneID",
-        ))
+        Err(Error::not_found(message!(
+            "empty_audience",
+            "the audience is empty: choose a person by OneID"
+        )))
     }
 
     /// Renders the message for a person, or for a member of the audience.
@@ -193,12 +210,12 @@ impl Engine {
         author: &str,
         spec: &DeliverySpec,
         test: &TestSend,
-    ) -> Result<(Outcome, String)> {
+    ) -> Result<(Outcome, tagma_core::Message)> {
         let sample = self
             .sample(author, spec, test.oneid, test.variant.as_deref())
             .await?;
         let channel = &sample.composer.channel;
-        let skipped = |reason: &str| Ok((Outcome::Skipped, reason.to_owned()));
+        let skipped = |reason: &str| Ok((Outcome::Skipped, reason.into()));
         let Some(address) = channel.client.normalize(&test.address) else {
             return skipped(reason::NO_ADDRESS);
         };
@@ -220,7 +237,11 @@ impl Engine {
         if channel.allowance(now, 1).is_err() {
             return Ok((
                 Outcome::Failed,
-                format!("deliveries are {RATE_LIMITED}: try again later"),
+                message!(
+                    "test_rate_limited",
+                    "deliveries are {waiting}: try again later",
+                    waiting = rate_limited()
+                ),
             ));
         }
         channel.spend(&mut Usage::default(), now, 1, 1);
@@ -246,11 +267,11 @@ impl Engine {
         if !forbidden {
             tokio::spawn(async move {
                 let (outcome, reason) = sending.await;
-                tracing::info!(outcome = outcome.name(), reason, "sent a test message");
+                tracing::info!(outcome = outcome.name(), %reason, "sent a test message");
             });
         }
         tokio::time::sleep(CONCEALED_TEST_DELAY).await;
-        Ok((Outcome::Accepted, UNCONFIRMED.to_owned()))
+        Ok((Outcome::Accepted, UNCONFIRMED.into()))
     }
 
     /// The newest messages of a sandbox channel that `viewer` may see. A `limit` of 0 means 100.
@@ -269,8 +290,10 @@ impl Engine {
     ) -> Result<Vec<InboxMessage>> {
         let channel = self.open_channel(name)?;
         if !channel.kind.is_simulated() {
-            return Err(Error::invalid(format!(
-                "channel `{name}` is no sandbox, and has no inbox"
+            return Err(Error::invalid(message!(
+                "no_inbox",
+                "channel `{name}` is no sandbox, and has no inbox",
+                name
             )));
         }
         let limit = if limit == 0 {

@@ -6,7 +6,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use tagma_channels::Status;
-use tagma_core::ErrorKind;
+use tagma_core::{ErrorKind, Message, message};
 
 use super::receipts::{TASK_PERIOD, rebuild_batch};
 use crate::{
@@ -28,7 +28,7 @@ const LOOK_UP_FAILURES_MAX: u32 = 3;
 pub(super) struct Withdrawal {
     failures: u32,
     not_before: i64,
-    problem: String,
+    problem: Message,
 }
 
 impl Withdrawal {
@@ -59,7 +59,11 @@ impl Withdrawal {
             backoff(self.failures)
         };
         self.not_before = engine.host.now() + micros(delay);
-        self.problem = format!("cannot cancel the staff's tasks yet, and will retry: {error}");
+        self.problem = message!(
+            "withdrawal_pending",
+            "cannot cancel the staff's tasks yet, and will retry: {error}",
+            error
+        );
         Next::Wait(self.not_before, self.problem.clone())
     }
 }

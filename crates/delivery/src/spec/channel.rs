@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use tagma_channels::{KindInfo, Mode};
 use tagma_core::{
+    Message, ToMessage, message,
     schema::Name,
     time::{MICROS_PER_DAY, MICROS_PER_SECOND, Zone, local_to_utc, utc_to_local},
 };
@@ -85,12 +86,18 @@ impl TagAlertRoutes {
         own.or(self.default.as_ref()).map(String::as_str)
     }
 
-    fn problem(&self, kind: &str) -> Option<&'static str> {
+    fn problem(&self, kind: &str) -> Option<Message> {
         let addresses = Vec::from_iter(self.owners.values().chain(&self.default));
         if !["webhook", "email", "wecom_staff"].contains(&kind) {
-            Some("`tag_alerts` needs a channel of kind `webhook`, `email` or `wecom_staff`")
+            Some(message!(
+                "alerts_channel_kind",
+                "`tag_alerts` needs a channel of kind `webhook`, `email` or `wecom_staff`"
+            ))
         } else if addresses.is_empty() || addresses.iter().any(|one| one.trim().is_empty()) {
-            Some("`tag_alerts` needs `owners` or a `default`, and no address may be empty")
+            Some(message!(
+                "alerts_recipients",
+                "`tag_alerts` needs `owners` or a `default`, and no address may be empty"
+            ))
         } else {
             None
         }
@@ -133,7 +140,7 @@ impl ChannelDocument {
         let document: Self = serde_json::from_str(json)
             .map_err(|error| Error::invalid_document("channel", json, &error))?;
         let name = &document.name;
-        let named = |error| Error::invalid(format!("channel `{name}`: {error}"));
+        let named = |error: Error| Error::invalid(error.to_message().about("channel", name));
         document.validate().map_err(named)?;
         Ok(document)
     }
@@ -153,10 +160,11 @@ impl ChannelDocument {
         if self.address.is_none() || self.kind_info()?.addresses_staff() {
             return Ok(());
         }
-        Err(Error::invalid(format!(
-            "channel `{}` addresses customers: an alert needs a channel of kind `wecom_staff`, or \
-             one without an `address`",
-            self.name
+        Err(Error::invalid(message!(
+            "alert_to_customers",
+            "channel `{name}` addresses customers: an alert needs a channel of kind `wecom_staff`, \
+             or one without an `address`",
+            name = self.name
         )))
     }
 
@@ -166,23 +174,42 @@ impl ChannelDocument {
         let is_source = |text: &String| text.splitn(2, '.').all(|part| Name::new(part).is_ok());
         let hours = self.quiet_hours.as_ref();
         let problem = if kind.needs_address() && self.address.is_none() {
-            "this kind needs an `address`: a tag, or table.column"
+            message!(
+                "address_required",
+                "this kind needs an `address`: a tag, or table.column"
+            )
         } else if !self.address.iter().chain(&self.staff).all(is_source) {
-            "`address` and `staff` must be a tag's name, or table.column"
+            message!(
+                "invalid_address_source",
+                "`address` and `staff` must be a tag's name, or table.column"
+            )
         } else if self.staff.is_some() && !kind.uses_staff() {
-            "only channels to WeCom contacts have `staff`"
+            message!(
+                "staff_not_applicable",
+                "only channels to WeCom contacts have `staff`"
+            )
         } else if self.staff.is_none() && kind.uses_staff() && kind.mode == Mode::Sync {
-            "WeCom tags belong to pairs of a customer and a staff member, so `staff` is needed"
+            message!(
+                "staff_required",
+                "WeCom tags belong to pairs of a customer and a staff member, so `staff` is needed"
+            )
         } else if hours.is_some_and(|hours| hours.bounds().is_none()) {
-            "`quiet_hours` needs two different times, such as from: \"20:00\" and to: \"08:00\""
+            message!(
+                "invalid_quiet_hours",
+                "`quiet_hours` needs two different times, such as from: \"20:00\" and to: \
+                 \"08:00\""
+            )
         } else if kind.mode == Mode::Sync && (hours.is_some() || !self.caps.is_empty()) {
-            "a sync sends no messages, so it has no `quiet_hours` or `caps`"
+            message!(
+                "sync_has_no_limits",
+                "a sync sends no messages, so it has no `quiet_hours` or `caps`"
+            )
         } else if self.caps.iter().any(|cap| cap.messages == 0) {
-            "a cap must allow at least 1 message"
+            message!("cap_too_low", "a cap must allow at least 1 message")
         } else if self.rate.iter().any(|rate| rate.people == 0) {
-            "a rate must allow at least 1 person"
+            message!("rate_too_low", "a rate must allow at least 1 person")
         } else if self.batch_size == Some(0) {
-            "`batch_size` must be at least 1"
+            message!("batch_too_small", "`batch_size` must be at least 1")
         } else if let Some(problem) = self
             .tag_alerts
             .as_ref()

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value as Json;
 use tagma_channels::ContentTemplate;
+use tagma_core::message;
 
 use super::Span;
 use crate::{Error, Result};
@@ -111,7 +112,10 @@ impl DeliverySpec {
     /// Parses and validates a delivery.
     pub fn from_json(json: &str) -> Result<Self> {
         if json.len() > JSON_BYTES_MAX {
-            return Err(Error::invalid("a delivery can have at most 256 KiB"));
+            return Err(Error::invalid(message!(
+                "document_too_large",
+                "a delivery can have at most 256 KiB"
+            )));
         }
         let spec: Self = serde_json::from_str(json)
             .map_err(|error| Error::invalid_document("delivery", json, &error))?;
@@ -168,10 +172,16 @@ impl DeliverySpec {
             .holdout
             .is_some_and(|percent| !(0.0..100.0).contains(&percent))
         {
-            return Err(Error::invalid("`holdout` must be a percentage below 100"));
+            return Err(Error::invalid(message!(
+                "invalid_holdout",
+                "`holdout` must be a percentage below 100"
+            )));
         }
         if self.variants.len() > VARIANTS_MAX {
-            return Err(Error::invalid("a delivery can have at most 100 variants"));
+            return Err(Error::invalid(message!(
+                "too_many_variants",
+                "a delivery can have at most 100 variants"
+            )));
         }
         let mut names = BTreeSet::new();
         for Variant {
@@ -182,15 +192,23 @@ impl DeliverySpec {
         } in &self.variants
         {
             let problem = if name.is_empty() || !names.insert(name) {
-                "needs a name of its own"
+                message!("variant_name", "needs a name of its own")
             } else if *weight == Some(0) {
-                "needs a positive `weight`"
+                message!("variant_weight", "needs a positive `weight`")
             } else if layer.is_some() && self.layer.is_none() {
-                "has a `layer`, so `layer` must also name a tag at the top level"
+                message!(
+                    "variant_layer",
+                    "has a `layer`, so `layer` must also name a tag at the top level"
+                )
             } else {
                 continue;
             };
-            return Err(Error::invalid(format!("variant `{name}` {problem}")));
+            return Err(Error::invalid(message!(
+                "in_variant",
+                "variant `{name}` {error}",
+                name,
+                error = problem
+            )));
         }
         Ok(())
     }

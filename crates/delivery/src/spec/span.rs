@@ -3,7 +3,7 @@
 use std::{fmt, str::FromStr, time::Duration};
 
 use serde::{Deserialize, Serialize};
-use tagma_core::time::MICROS_PER_SECOND;
+use tagma_core::{message, time::MICROS_PER_SECOND};
 
 use crate::Error;
 
@@ -40,9 +40,11 @@ impl FromStr for Span {
             number.checked_mul(seconds).filter(|&seconds| seconds > 0)
         });
         seconds.map(Self).ok_or_else(|| {
-            Error::invalid(format!(
-                "`{text}` is not a duration: write a positive number and a unit, such as 30s, \
-                 15m, 2h or 7d"
+            Error::invalid(message!(
+                "invalid_duration",
+                "`{text}` is not a duration: write a positive number and a unit, such as 30s, 15m, \
+                 2h or 7d",
+                text
             ))
         })
     }

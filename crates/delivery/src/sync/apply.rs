@@ -13,7 +13,7 @@ use crate::{
     Result,
     channel::{ConsentBook, Identity},
     isolation::Remainder,
-    job::{Next, RATE_LIMITED},
+    job::{Next, rate_limited},
 };
 
 const CALLS_PER_COMMIT: usize = 10;
@@ -70,7 +70,7 @@ impl State {
                 Err(until) => Some(until),
             };
             if let Some(until) = until {
-                return Ok(Next::Wait(until, RATE_LIMITED.to_owned()));
+                return Ok(Next::Wait(until, rate_limited()));
             }
             channel.spend(&mut self.progress.usage, now, size, 1);
             self.spent_at = now;

@@ -95,7 +95,7 @@ async fn polling_resolves_timeouts_and_interrupted_batches() {
     cluster.service().limits.concurrent_calls = 1;
     cluster.service().limits.can_look_up = true;
     cluster.channel("main", json!({"batch_size": 2})).await;
-    let lost = Reply::Fail(ChannelError::Unknown("timed out".to_owned()));
+    let lost = Reply::Fail(ChannelError::Unknown("timed out".into()));
     cluster.service().script.extend([Reply::TimeoutAfter, lost]);
     let id = cluster.deliver(json!({})).await;
     until(|| cluster.service().received.len() == 4).await;

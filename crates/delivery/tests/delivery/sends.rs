@@ -217,7 +217,7 @@ async fn problems_that_a_user_must_fix_pause_the_send() {
         let problem = cluster.view(&id).problem;
         assert!(problem.contains(text), "{problem}");
     };
-    let fatal = ChannelError::Fatal("the account has no balance: top it up".to_owned());
+    let fatal = ChannelError::Fatal("the account has no balance: top it up".into());
     cluster.service().script.push_back(Reply::Fail(fatal));
     paused_for("top it up").await;
     assert_eq!(summary(&cluster.view(&id)), "pending 100");

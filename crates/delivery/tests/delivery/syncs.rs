@@ -151,7 +151,7 @@ async fn an_unusual_share_of_removals_is_held_but_opt_outs_are_not() {
 async fn one_sync_owns_a_set_and_its_successor_continues() {
     let cluster = sync_cluster(0, 5).await;
     cluster.service().rejected.insert(address(4));
-    let fatal = ChannelError::Fatal("the token has expired: replace it".to_owned());
+    let fatal = ChannelError::Fatal("the token has expired: replace it".into());
     cluster.service().script.push_back(Reply::Fail(fatal));
     let id = cluster.deliver(spec(Some("10s"))).await;
     until(|| cluster.view(&id).state == DeliveryState::Paused).await;

@@ -211,7 +211,7 @@ async fn a_concealed_test_send_has_one_result_and_skips_an_opted_out_address() {
             ..TestSend::default()
         };
         let result = engine.send_test("ann", &spec, &test).await.unwrap();
-        assert_eq!(result, (Outcome::Accepted, "unconfirmed".to_owned()));
+        assert_eq!(result, (Outcome::Accepted, "unconfirmed".into()));
     }
     assert_eq!(cluster.service().addresses(), [address(9)]);
 }

@@ -128,6 +128,7 @@ pub(super) fn plan() -> catalog::PlanResponse {
         population: 23_570,
         people: None,
         warnings: Vec::new(),
+        warning_details: Vec::new(),
         deliveries: Vec::new(),
     }
 }

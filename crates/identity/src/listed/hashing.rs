@@ -1,5 +1,7 @@
 //! From the texts of a list to the hashes that it stores.
 
+use tagma_core::{Message, message};
+
 use crate::key::{HashKey, IdentifierHash};
 use crate::normalize::{Normalized, TypeRule};
 
@@ -10,15 +12,14 @@ pub fn hash_values<'v>(
     key: &HashKey,
     values: &'v [String],
     hashes: &mut Vec<IdentifierHash>,
-) -> Vec<(&'v str, &'static str)> {
+) -> Vec<(&'v str, Message)> {
     let mut rejected = Vec::new();
     for value in values.iter().map(String::as_str) {
         match rule.normalize(value) {
             Normalized::Value(normal) => hashes.push(key.hash(rule.number(), normal.as_bytes())),
-            Normalized::Empty => rejected.push((value, "an empty value")),
-            Normalized::Blocked(reason) | Normalized::Invalid(reason) => {
-                rejected.push((value, reason));
-            }
+            Normalized::Empty => rejected.push((value, message!("empty_value", "an empty value"))),
+            Normalized::Blocked(reason) => rejected.push((value, rule.explain(true, reason))),
+            Normalized::Invalid(reason) => rejected.push((value, rule.explain(false, reason))),
         }
     }
     rejected

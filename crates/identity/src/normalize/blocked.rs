@@ -8,6 +8,9 @@ const MASK: &str = "***";
 
 /// Why `value` identifies nobody, if so.
 ///
+/// The reason for blocking a value such as `138****0000`.
+pub(super) const MASKED: &str = "a masked value";
+
 /// `0+`, `-1`, the words above (any case), and values with three or more `*` in a row.
 pub(super) fn general(value: &str) -> Option<&'static str> {
     let value = value.trim();
@@ -22,7 +25,7 @@ pub(super) fn general(value: &str) -> Option<&'static str> {
     }
     // Searching for a text costs more than all the rest, and hardly any value has a star.
     if value.as_bytes().contains(&b'*') && value.contains(MASK) {
-        return Some("a masked value");
+        return Some(MASKED);
     }
     None
 }

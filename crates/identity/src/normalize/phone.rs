@@ -58,7 +58,7 @@ pub(super) fn strip(raw: &str) -> Result<String, Normalized<'static>> {
         match c {
             '0'..='9' => stripped.push(c),
             '+' if stripped.is_empty() => stripped.push(c),
-            '*' => return Err(Normalized::Blocked("a masked value")),
+            '*' => return Err(Normalized::Blocked(super::blocked::MASKED)),
             _ if is_separator(c) => {}
             _ => return Err(Normalized::Invalid(NOT_A_NUMBER)),
         }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use tagma_core::ErrorKind;
 use tagma_core::schema::{BlockedPatterns, IdentifierType, InvalidPattern, Normalizer};
+use tagma_core::{Diagnostic, ErrorKind, Message};
 
 use super::normalized::canonical;
 use super::region::Region;
@@ -114,6 +114,18 @@ impl TypeRule {
     /// 1 is strongest.
     pub fn priority(&self) -> u16 {
         self.priority
+    }
+
+    /// The `reason` of a [`Normalized::Blocked`] or [`Normalized::Invalid`] value with its ID.
+    pub fn explain(&self, is_blocked: bool, reason: &str) -> Message {
+        let diagnostic = match self.normalizer {
+            _ if reason == super::blocked::MASKED => Diagnostic::new("masked_identifier"),
+            _ if is_blocked => Diagnostic::new("blocked_identifier"),
+            Normalizer::Phone => Diagnostic::new("invalid_phone"),
+            Normalizer::Email => Diagnostic::new("invalid_email"),
+            _ => Diagnostic::new("invalid_identifier"),
+        };
+        Message::new(reason, diagnostic)
     }
 
     /// What `raw` is as a value of this type.

@@ -1,6 +1,6 @@
 //! Why an operator's change cannot be.
 
-use tagma_core::{ErrorKind, OneId};
+use tagma_core::{Diagnostic, ErrorKind, Message, OneId, ToMessage};
 
 use crate::key::IdentifierHash;
 use crate::{layer, map};
@@ -43,6 +43,22 @@ pub enum Error {
     /// The identifier is not in quarantine.
     #[error("identifier {0} is not in quarantine")]
     NotQuarantined(IdentifierHash),
+}
+
+impl ToMessage for Error {
+    fn to_message(&self) -> Message {
+        let diagnostic = match self {
+            Self::Map(_) | Self::Layer(_) => Diagnostic::default(),
+            Self::UnknownPerson(_) | Self::UnknownIdentifier => Diagnostic::new("unknown_person"),
+            Self::NotMerged(_) => Diagnostic::new("not_merged"),
+            Self::Pending { .. } => Diagnostic::new("merge_pending"),
+            Self::SamePerson(..) => Diagnostic::new("same_person"),
+            Self::Separated(..) => Diagnostic::new("people_separated"),
+            Self::NotSeparated(..) => Diagnostic::new("people_not_separated"),
+            Self::NotQuarantined(_) => Diagnostic::new("not_quarantined"),
+        };
+        Message::new(tagma_core::error::chain(self), diagnostic)
+    }
 }
 
 impl Error {

@@ -1,6 +1,6 @@
 //! What becomes of a batch: of each record, of the people, and how often each rule spoke.
 
-use tagma_core::OneId;
+use tagma_core::{Diagnostic, Message, OneId, ToMessage};
 
 use crate::layer::Layer;
 
@@ -41,6 +41,16 @@ impl Rejection {
             Self::NoIdentifier => "no_identifier",
             Self::Quarantined => "quarantined",
         }
+    }
+}
+
+impl ToMessage for Rejection {
+    fn to_message(&self) -> Message {
+        let diagnostic = match self {
+            Self::NoIdentifier => Diagnostic::new("row_no_identifier"),
+            Self::Quarantined => Diagnostic::new("row_quarantined"),
+        };
+        Message::new(self.reason(), diagnostic)
     }
 }
 

@@ -1,7 +1,7 @@
 //! The expressions that select the people of a transition's cell or of a path's branch.
 
 use tagma_core::{
-    ErrorKind, Value,
+    ErrorKind, Value, message,
     segment::{CompareOp, Expr, Literal, Scalar, print},
 };
 
@@ -29,8 +29,11 @@ impl<'a> SubsetPrinter<'a> {
         ));
         self.bytes += text.len();
         if self.bytes > PRINTED_BYTES_MAX {
-            let message = "the expressions of the result exceed 16 MiB: save the audience as a \
-                           segment, or shorten the conditions";
+            let message = message!(
+                "conditions_too_long",
+                "the expressions of the result exceed 16 MiB: save the audience as a segment, or \
+                 shorten the conditions"
+            );
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         Ok(text)

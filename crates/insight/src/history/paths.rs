@@ -7,6 +7,7 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, Value,
     insight::{GroupTally, TallySpec, VALUES_MAX},
+    message,
     segment::{Expr, ExpressionInput, Key, KeyCuts, Literal, PathStep, Scalar, Warning, bind_many},
 };
 
@@ -103,9 +104,11 @@ pub async fn paths(
             warnings,
         });
     }
-    let message = format!(
-        "the first step has more than {VALUES_MAX} distinct labels: use a label with fewer \
-             values, or filter the rows"
+    let message = message!(
+        "too_many_path_labels",
+        "the first step has more than {limit} distinct labels: use a label with fewer values, or \
+         filter the rows",
+        limit = VALUES_MAX
     );
     Err(Error::new(ErrorKind::Invalid, message))
 }

@@ -8,6 +8,7 @@ use tagma_core::{
     AsOf, Diagnostic, ErrorKind, LogIndex, TagVersion, Value,
     catalog::Published,
     insight::{GroupTally, Grouping, Tally, TallySpec},
+    message,
     schema::{Name, TagKind},
     segment::{Expr, ExpressionInput, Predicate, Scalar, VersionChoice, Warning, nearest},
 };
@@ -175,24 +176,33 @@ impl<'a> VersionPair<'a> {
         let before = |version: TagVersion| {
             let found = retained.iter().copied().rfind(|one| one.version < version);
             found.ok_or_else(|| {
-                let message = format!("tag `{name}` has no earlier version to compare with");
+                let message = message!(
+                    "no_earlier_version",
+                    "tag `{name}` has no earlier version to compare with",
+                    name
+                );
                 Error::new(ErrorKind::NotFound, message)
             })
         };
         let to = to.map_or_else(|| before(TagVersion(u64::MAX)), numbered)?;
         let from = from.map_or_else(|| before(to.version), numbered)?;
         if from.version >= to.version {
-            let message = format!(
-                "version {} is not earlier than version {}",
-                from.version, to.version
+            let message = message!(
+                "versions_unordered",
+                "version {from} is not earlier than version {to}",
+                from = from.version,
+                to = to.version
             );
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         for kind in [from.definition.kind, to.definition.kind] {
             if !matches!(kind, TagKind::Category | TagKind::Bool) {
-                let message = format!(
+                let message = message!(
+                    "no_transitions",
                     "transitions require a category or bool tag, but `{name}` has kind {kind}: \
-                     compare it with previous({name}) in a segment instead"
+                     compare it with previous({name}) in a segment instead",
+                    name,
+                    kind
                 );
                 return Err(Error::new(ErrorKind::Invalid, message));
             }

@@ -7,13 +7,14 @@ use std::collections::BTreeMap;
 
 use arrow::{array::RecordBatch, error::ArrowError, ipc::writer::StreamWriter};
 use tagma_core::{
-    ErrorKind, OneId, ShardId, Term,
+    Diagnostic, ErrorKind, OneId, ShardId, Term, ToMessage,
     catalog::{
         Catalog, DeleteTable, DropTable, PeopleList, PeopleOperation, ProducerId, Replacement,
         TableDeletion,
     },
     journal::{DeletionStep, IDENTITIES, MERGES, Retraction, SectionParts},
     limits::ORIGINS_PER_UNMERGE,
+    message,
     row_changes::RowChange,
     schema::Name,
 };
@@ -168,10 +169,13 @@ fn unmerge(map: &IdentityMap, person: &NamedPerson) -> Result<Parts> {
     let loser = origin(map, person)?;
     let parted = operate::unmerge(map, loser).map_err(|error| refused(&error, None))?;
     if parted.origins.len() > ORIGINS_PER_UNMERGE {
-        let message = format!(
-            "{loser} consists of {} people, but one unmerge can restore at most \
-             {ORIGINS_PER_UNMERGE}: first unmerge the people who were merged into it",
-            parted.origins.len()
+        let message = message!(
+            "unmerge_too_large",
+            "{loser} consists of {count} people, but one unmerge can restore at most {limit}: \
+             first unmerge the people who were merged into it",
+            loser,
+            count = parted.origins.len(),
+            limit = ORIGINS_PER_UNMERGE
         );
         return Err(Error::new(ErrorKind::Exhausted, message));
     }
@@ -289,6 +293,7 @@ fn drop_table(catalog: &Catalog, step: &DropTable) -> Result<Parts> {
 /// at once.
 fn unsettled(why: &str) -> Error {
     Error::new(ErrorKind::Unavailable, format!("{why}: try again shortly"))
+        .with_diagnostic(Diagnostic::new("identities_busy"))
 }
 
 /// The OneID that a name came to first.
@@ -310,7 +315,7 @@ fn unknown(identifier: &NamedIdentifier) -> Error {
         "no person has the identifier {}:{}",
         identifier.kind, identifier.value
     );
-    Error::new(ErrorKind::NotFound, message)
+    Error::new(ErrorKind::NotFound, message).with_diagnostic(Diagnostic::new("unknown_person"))
 }
 
 fn refused(error: &operate::Error, identifier: Option<&NamedIdentifier>) -> Error {
@@ -318,10 +323,15 @@ fn refused(error: &operate::Error, identifier: Option<&NamedIdentifier>) -> Erro
         (operate::Error::UnknownIdentifier, Some(identifier)) => unknown(identifier),
         (operate::Error::NotQuarantined(_), Some(identifier)) => {
             let NamedIdentifier { kind, value, .. } = identifier;
-            let message = format!("{kind}:{value} is not in quarantine");
+            let message = message!(
+                "not_quarantined",
+                "{kind}:{value} is not in quarantine",
+                kind,
+                value
+            );
             Error::new(error.kind(), message)
         }
-        _ => Error::wrap(error.kind(), error),
+        _ => Error::new(error.kind(), error.to_message()),
     }
 }
 

@@ -16,7 +16,7 @@ use arrow::{
     ipc::writer::StreamWriter,
 };
 use tagma_core::{
-    OneId, ShardId,
+    OneId, ShardId, ToMessage,
     catalog::{BatchRequest, CreatedPeople},
     journal::{DEAD_LETTERS, IDENTITIES, LEFT_OUT, MERGES, SectionParts},
     schema::Name,
@@ -195,7 +195,7 @@ impl<'a> BatchRows<'a> {
                     let original = originals.as_ref().map(|all| all.of_row(row));
                     let dead = DeadRow {
                         source_row,
-                        reason: rejection.reason().to_owned(),
+                        reason: rejection.to_message(),
                         original: original.unwrap_or_default(),
                     };
                     self.dead_row(write, dead);
@@ -388,7 +388,7 @@ impl<'a> BatchRows<'a> {
             return self.dead.push(write, dead, number);
         };
         let known = letters.get(dead.source_row);
-        if let Some(letter) = known.filter(|letter| letter.reason != dead.reason) {
+        if let Some(letter) = known.filter(|letter| letter.reason != dead.reason.text) {
             let reread = self.reread.entry(letter.shard).or_default();
             reread.stays(write, letter, dead);
         }

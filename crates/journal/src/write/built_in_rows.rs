@@ -234,7 +234,8 @@ impl DeadLetters {
     pub(crate) fn push(&mut self, write: &PreparedWrite, dead: DeadRow, number: i64) {
         self.hidden.push_nobody(number);
         self.tables.append_value(write.table.name.as_str());
-        self.reasons.append_value(dead.reason);
+        self.reasons
+            .append_value(dead.reason.to_stored(write.level));
         self.originals.append_value(dead.original);
         self.evidence.push(write, dead.source_row);
     }

@@ -6,7 +6,9 @@ use arrow::{
     array::{Array, ArrayRef, AsArray, RecordBatch},
     datatypes::{DataType, Float64Type, TimestampMicrosecondType},
 };
+use tagma_cells::row_reasons::invalid_value;
 use tagma_core::{
+    Message, message,
     quality::Reason,
     schema::{Name, TableSchema},
 };
@@ -45,7 +47,7 @@ impl<'a> Checks<'a> {
     }
 
     /// Why the row cannot be stored, if so.
-    pub(super) fn unfit(&self, row: usize) -> Option<(Reason, String)> {
+    pub(super) fn unfit(&self, row: usize) -> Option<(Reason, Message)> {
         if self.all_fit {
             return None;
         }
@@ -55,9 +57,15 @@ impl<'a> Checks<'a> {
     }
 
     /// Why the row replaces nothing and is replaced by nothing, if so.
-    fn missing(&self, row: usize) -> Option<String> {
+    fn missing(&self, row: usize) -> Option<Message> {
         let missing = self.key.iter().find(|(_, column)| column.is_null(row));
-        missing.map(|(name, _)| format!("key column `{name}` is empty"))
+        missing.map(|(name, _)| {
+            message!(
+                "row_no_key",
+                "key column `{column}` is empty",
+                column = name
+            )
+        })
     }
 }
 
@@ -78,7 +86,7 @@ fn has_only_good_values(column: &ArrayRef) -> bool {
 }
 
 /// Why a value of the row cannot be stored, if one cannot.
-fn bad_value(columns: &RecordBatch, row: usize) -> Option<String> {
+fn bad_value(columns: &RecordBatch, row: usize) -> Option<Message> {
     columns
         .columns()
         .iter()
@@ -90,16 +98,23 @@ fn bad_value(columns: &RecordBatch, row: usize) -> Option<String> {
             match column.data_type() {
                 DataType::Float64 => {
                     let value = column.as_primitive::<Float64Type>().value(row);
-                    (!value.is_finite())
-                        .then(|| format!("column `{}`: {value} is not finite", field.name()))
+                    (!value.is_finite()).then(|| {
+                        invalid_value(
+                            field.name(),
+                            message!("value_not_finite", "{value} is not finite", value),
+                        )
+                    })
                 }
                 DataType::Timestamp(..) => {
                     let value = column.as_primitive::<TimestampMicrosecondType>().value(row);
                     let inside = TIMESTAMP_RANGE.contains(&value);
                     (!inside).then(|| {
-                        format!(
-                            "column `{}`: the timestamp is outside years 1 to 9999",
-                            field.name()
+                        invalid_value(
+                            field.name(),
+                            message!(
+                                "value_out_of_range",
+                                "the timestamp is outside years 1 to 9999"
+                            ),
                         )
                     })
                 }

@@ -6,7 +6,10 @@
 use std::collections::HashSet;
 
 use arrow::array::{Array, AsArray, RecordBatch, StringArray};
-use tagma_core::schema::{CLEAR_COLUMN, TableKind, TableSchema, cleared_names};
+use tagma_core::{
+    Message, message,
+    schema::{CLEAR_COLUMN, TableKind, TableSchema, cleared_names},
+};
 
 /// Characters of a name that are shown.
 const SHOWN_CHARS: usize = 64;
@@ -42,7 +45,7 @@ impl<'a> Cleared<'a> {
     }
 
     /// Why the row takes away what cannot be taken, if so.
-    pub(super) fn unfit(&self, row: usize) -> Option<String> {
+    pub(super) fn unfit(&self, row: usize) -> Option<Message> {
         if self.texts.is_null(row) {
             return None;
         }
@@ -52,10 +55,16 @@ impl<'a> Cleared<'a> {
         let is_identifier = identifiers.any(|(_, column)| column.as_str() == folded);
         let shown: String = name.chars().take(SHOWN_CHARS).collect();
         Some(match is_identifier {
-            true => format!("the row clears `{shown}`, but identifier columns cannot be cleared"),
-            false => format!(
-                "the row clears `{shown}`, but table `{}` has no such column",
-                self.table.name
+            true => message!(
+                "row_clears_identifier",
+                "the row clears `{column}`, but identifier columns cannot be cleared",
+                column = shown
+            ),
+            false => message!(
+                "row_clears_unknown",
+                "the row clears `{column}`, but table `{table}` has no such column",
+                column = shown,
+                table = self.table.name
             ),
         })
     }

@@ -16,9 +16,10 @@ use tagma_cells::{
     Cell, CellRules, ColumnBuilder, Spelling, cells_for, column_data_type, key_column,
 };
 use tagma_core::{
-    ErrorKind, ShardId,
+    ErrorKind, Message, ShardId,
     catalog::ProducerId,
     id::RowSeq,
+    message,
     schema::{ColumnType, TableSchema},
     time::Zone,
 };
@@ -134,7 +135,7 @@ impl<'t> Rows<'t> {
     }
 
     /// Appends a row; one of anything where it is none.
-    fn push(&mut self, original: &str) -> Result<(), String> {
+    fn push(&mut self, original: &str) -> Result<(), Message> {
         let values = self.values(original);
         let Ok(values) = values else {
             self.builders
@@ -154,33 +155,51 @@ impl<'t> Rows<'t> {
                     Ok(())
                 }
             };
-            outcome = outcome.and(appended.map_err(|reason| format!("column `{name}`: {reason}")));
+            outcome = outcome.and(
+                appended.map_err(|reason| tagma_cells::row_reasons::invalid_value(name, reason)),
+            );
         }
         outcome
     }
 
     /// One value per column.
-    fn values<'o>(&self, original: &'o str) -> Result<Vec<Option<Cow<'o, str>>>, String> {
+    fn values<'o>(&self, original: &'o str) -> Result<Vec<Option<Cow<'o, str>>>, Message> {
         let mut found = Vec::new();
         let place_of = |path: &str| {
             let name = key_column(path).map_or_else(|| path.to_owned(), String::from);
             let place = self.columns.iter().position(|(known, _)| *known == name);
-            place.ok_or_else(|| format!("the table has no column `{name}`"))
+            place.ok_or_else(|| {
+                message!(
+                    "row_unknown_column",
+                    "the table has no column `{column}`",
+                    column = name
+                )
+            })
         };
         cells_for(original, &mut |path| place_of(path).is_ok(), &mut found)
-            .map_err(|why| format!("the row is not a JSON object: {why}"))?;
+            .map_err(|why| tagma_cells::row_reasons::not_an_object(&why))?;
         found.retain(|(_, cell)| *cell != Cell::Null);
         let mut values = vec![None; self.columns.len()];
         for (path, cell) in found {
             let place = place_of(&path)?;
             if values[place].is_some() {
                 let (name, _) = self.columns[place];
-                return Err(format!(
-                    "key `{path}` is a second value for column `{name}`"
+                return Err(message!(
+                    "row_repeated_key",
+                    "key `{path}` is a second value for column `{column}`",
+                    path,
+                    column = name
                 ));
             }
             let value = cell.into_text(self.accepts_json[place]);
-            values[place] = value.map_err(|reason| format!("key `{path}` {reason}"))?;
+            values[place] = value.map_err(|reason| {
+                message!(
+                    "row_nested_value",
+                    "key `{path}` {problem}",
+                    path,
+                    problem = reason
+                )
+            })?;
         }
         Ok(values)
     }

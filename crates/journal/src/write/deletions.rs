@@ -4,8 +4,9 @@ use std::collections::HashSet;
 
 use arrow::array::{Array, AsArray, RecordBatch};
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, Message,
     catalog::ROW_CHANGES_LEVEL,
+    message,
     quality::Reason,
     schema::{DELETED_COLUMN, TableSchema},
 };
@@ -58,10 +59,13 @@ pub(super) fn check_table_wide(
     write: &PreparedWrite,
     columns: &RecordBatch,
     row: usize,
-) -> Result<(), (Reason, String)> {
+) -> Result<(), (Reason, Message)> {
     if write.letters().is_some() && has_rank(&write.table, columns, row) == Some(false) {
-        let reason = "a deletion without a version cannot be replayed: send it again";
-        return Err((Reason::Value, reason.to_owned()));
+        let reason = message!(
+            "row_unversioned_deletion",
+            "a deletion without a version cannot be replayed: send it again"
+        );
+        return Err((Reason::Value, reason));
     }
     Ok(())
 }

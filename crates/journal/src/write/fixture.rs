@@ -48,6 +48,7 @@ pub(crate) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite
         letters: None,
     };
     PreparedWrite {
+        level: 0,
         producer: ProducerId(producer),
         epoch: 1,
         sequence,

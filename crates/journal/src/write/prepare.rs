@@ -9,11 +9,12 @@ use arrow::{
     datatypes::Schema,
 };
 use tagma_core::{
-    ErrorKind, ErrorReason,
+    ErrorKind, ErrorReason, Message,
     catalog::{Catalog, ProducerId, ROW_CHANGES_LEVEL},
     limits::{
         POSITION_BYTES_MAX, REFERENCE_BYTES_MAX, REFERENCE_COPIES_BYTES_MAX, ROWS_PER_ENTRY_MAX,
     },
+    message,
     quality::{LoadCounts, Reason},
     schema::{Name, TableSchema},
     time::{self, Zone},
@@ -83,6 +84,7 @@ impl<'a> Preparer<'a> {
             epoch: raw.epoch,
             sequence: raw.sequence,
             source: self.source(&raw)?,
+            level: self.catalog.level,
             table,
             columns: columns.slice(0, 0),
             source_rows: Vec::with_capacity(rows.num_rows()),
@@ -209,8 +211,12 @@ impl<'a> Preparer<'a> {
         let folded = name.to_lowercase();
         let found = self.catalog.table_at(&folded, self.catalog.applied);
         found.cloned().map(Arc::new).ok_or_else(|| {
-            let message =
-                format!("table `{name}` does not exist: declare it, or load with --create");
+            let message = message!(
+                "unknown_name",
+                "table `{name}` does not exist: declare it, or load with --create",
+                name,
+                kind = "table"
+            );
             Error::new(ErrorKind::NotFound, message)
         })
     }
@@ -264,23 +270,28 @@ impl<'a> Preparer<'a> {
         let is_taken = producer.is_some_and(|producer| raw.sequence <= producer.last_sequence);
         let exhausted = |message| Err(Error::new(ErrorKind::Exhausted, message));
         if bytes > REFERENCE_COPIES_BYTES_MAX / u64::from(shards) {
-            return exhausted(format!(
-                "a request of {bytes} bytes is too large for reference table `{}`: it is copied to \
-                 each of {shards} shards, and the limit for all copies together is \
-                 {REFERENCE_COPIES_BYTES_MAX} bytes; send smaller requests, or make it a keyed \
-                 table",
-                table.name
+            return exhausted(message!(
+                "reference_rows_too_large",
+                "a request of {bytes} bytes is too large for reference table `{table}`: it is \
+                 copied to each of {shards} shards, and the limit for all copies together is \
+                 {limit} bytes; send smaller requests, or make it a keyed table",
+                bytes,
+                table = table.name,
+                shards,
+                limit = REFERENCE_COPIES_BYTES_MAX
             ));
         }
         let stored = self.catalog.rows_of(&table.name).bytes;
         // A repeated request gets its first answer.
         if !is_taken && stored + bytes > REFERENCE_BYTES_MAX {
-            return exhausted(format!(
-                "reference table `{}` would have {} bytes including all row versions, but the \
-                 limit is {REFERENCE_BYTES_MAX} because every shard stores a copy: load into a new \
+            return exhausted(message!(
+                "reference_table_full",
+                "reference table `{table}` would have {bytes} bytes including all row versions, \
+                 but the limit is {limit} because every shard stores a copy: load into a new \
                  table, or make it a keyed table, whose rows belong to people",
-                table.name,
-                stored + bytes
+                table = table.name,
+                bytes = stored + bytes,
+                limit = REFERENCE_BYTES_MAX
             ));
         }
         Ok(usize::from(shards))
@@ -350,7 +361,7 @@ impl<'a> Preparer<'a> {
         columns: &mut [IdentifierColumn],
         write: &mut PreparedWrite,
         tally: &mut Tally,
-    ) -> Result<(), (Reason, String)> {
+    ) -> Result<(), (Reason, Message)> {
         let start = write.identifiers.len();
         let mut unusable = Vec::new();
         tally.look();
@@ -367,6 +378,7 @@ impl<'a> Preparer<'a> {
             }
             let normalized = column.rule.normalize(text);
             tally.count(number, &normalized);
+            let is_blocked = matches!(normalized, Normalized::Blocked(_));
             match normalized {
                 Normalized::Value(value) => {
                     let number = column.rule.number();
@@ -383,7 +395,7 @@ impl<'a> Preparer<'a> {
                 }
                 Normalized::Empty => {}
                 Normalized::Blocked(reason) | Normalized::Invalid(reason) => {
-                    unusable.push(format!("`{}` is {reason}", column.name));
+                    unusable.push((&*column, is_blocked, reason));
                 }
             }
         }
@@ -391,14 +403,33 @@ impl<'a> Preparer<'a> {
             (true, _) => Ok(()),
             (false, true) => Err((
                 Reason::NoIdentifier,
-                "no identifier: every identifier column is empty".to_owned(),
+                message!(
+                    "row_no_identifier",
+                    "no identifier: every identifier column is empty"
+                ),
             )),
-            (false, false) => Err((
-                Reason::UnusableIdentifier,
-                format!("no usable identifier: {}", unusable.join("; ")),
-            )),
+            (false, false) => Err((Reason::UnusableIdentifier, unusable_identifiers(&unusable))),
         }
     }
+}
+
+/// Why a row is rejected, given each identifier's column, whether it is blocked, and the reason.
+fn unusable_identifiers(unusable: &[(&IdentifierColumn, bool, &str)]) -> Message {
+    let problems = Vec::from_iter(unusable.iter().map(|(column, is_blocked, reason)| {
+        let problem = column.rule.explain(*is_blocked, reason);
+        message!(
+            "bad_value",
+            "`{value}` is {problem}",
+            value = column.name,
+            problem
+        )
+    }));
+    let problems = Message::join(&problems, "; ");
+    message!(
+        "row_unusable_identifier",
+        "no usable identifier: {problems}",
+        problems
+    )
 }
 
 /// Nothing at all is no rows.

@@ -62,6 +62,8 @@ pub struct PreparedWrite {
     pub sequence: u64,
     /// Where the rows come from, for dead letters.
     pub(crate) source: String,
+    /// The cluster's feature level, which selects the stored form of the reasons in `dead`.
+    pub(crate) level: u32,
     /// The table.
     pub(crate) table: Arc<TableSchema>,
     /// Stored columns of the rows that count, in the schema's order.
@@ -148,7 +150,7 @@ impl PreparedWrite {
             let known = self
                 .letters()
                 .and_then(|letters| letters.get(dead.source_row));
-            known.is_none_or(|letter| letter.reason != dead.reason)
+            known.is_none_or(|letter| letter.reason != dead.reason.text)
         };
         !self.source_rows.is_empty() || self.dead.iter().any(is_news)
     }

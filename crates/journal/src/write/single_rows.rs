@@ -16,7 +16,7 @@ use arrow::{
 use serde_json::{Map, Value};
 use tagma_cells::column_data_type;
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, Message, message,
     number::{Decimal, power_of_ten},
     schema::{ColumnType, DELETED_COLUMN, TableSchema},
     time::{self, TimestampText, Zone},
@@ -179,7 +179,7 @@ struct Cells<'a> {
     rows: &'a [SingleRow],
     name: &'a str,
     /// Why each row cannot be read: the first reason.
-    reasons: &'a mut [Option<String>],
+    reasons: &'a mut [Option<Message>],
 }
 
 impl Cells<'_> {
@@ -210,9 +210,13 @@ impl Cells<'_> {
             let value = given.and_then(&read);
             if let (Some(given), None) = (given, &value) {
                 let text: String = given.to_string().chars().take(64).collect();
-                let why = format!(
-                    "column `{}`: `{text}` is not valid for the column's type",
-                    self.name
+                let why = tagma_cells::row_reasons::invalid_value(
+                    &self.name,
+                    message!(
+                        "value_of_other_type",
+                        "`{value}` is not valid for the column's type",
+                        value = text
+                    ),
                 );
                 reason.get_or_insert(why);
             }

@@ -85,7 +85,7 @@ impl Column {
         self.rows += 1;
         let appended = if column_type == ColumnType::Float && is_code(text) {
             self.builder.append_null();
-            Err("a float would not keep all digits of the value".to_owned())
+            Err("a float would not keep all digits of the value".into())
         } else {
             self.builder.append(text)
         };

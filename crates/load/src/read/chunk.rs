@@ -13,8 +13,11 @@ use arrow::{
     datatypes::{Field, Schema, SchemaRef},
     ipc::writer::StreamWriter,
 };
-use tagma_core::quality::Reason;
-use tagma_proto::{MESSAGE_BYTES_MAX, pb::ingest::v1::DeadLetter};
+use tagma_core::{Message, quality::Reason};
+use tagma_proto::{
+    MESSAGE_BYTES_MAX,
+    pb::{common, ingest::v1::DeadLetter},
+};
 
 use super::clears::Clears;
 use crate::{LoadError, table::plan::FilePlan};
@@ -31,6 +34,38 @@ const OVERHEAD_BYTES: usize = 64 * 1024;
 /// Rows of a chunk of so many columns, at most.
 pub(crate) fn rows_per_chunk(columns: usize) -> usize {
     (CELLS_PER_CHUNK / columns.max(1)).clamp(1, ROWS_PER_CHUNK)
+}
+
+/// The rejected row with the number `source_row`.
+pub(crate) fn dead_letter(source_row: u64, reason: Message, original: String) -> DeadLetter {
+    DeadLetter {
+        source_row,
+        reason_detail: tagma_proto::message_detail(&reason),
+        reason: reason.text,
+        original,
+    }
+}
+
+/// The text of a response and the diagnostic beside it as one message.
+pub(crate) fn message_of(text: &str, detail: Option<&common::v1::Diagnostic>) -> Message {
+    Message::new(
+        text,
+        tagma_proto::diagnostic_from_wire(detail.cloned().unwrap_or_default()),
+    )
+}
+
+/// An upper bound of the encoded size of `detail`.
+fn detail_bytes(detail: &common::v1::Diagnostic) -> usize {
+    const FRAMING: usize = 16;
+    let arguments = detail
+        .arguments
+        .iter()
+        .map(|(name, value)| FRAMING + name.len() + value.len());
+    let nested = detail
+        .nested
+        .iter()
+        .map(|(name, nested)| FRAMING + name.len() + detail_bytes(nested));
+    FRAMING + detail.id.len() + arguments.chain(nested).sum::<usize>()
 }
 
 /// The rows of one request.
@@ -177,7 +212,10 @@ impl Sifted {
     /// # Errors
     /// [`LoadError::TooLarge`] where a row alone fits into no message.
     pub(crate) fn encode(self, file: &Path) -> Result<Vec<Chunk>, LoadError> {
-        let original = |letter: &DeadLetter| letter.original.len() + letter.reason.len();
+        let original = |letter: &DeadLetter| {
+            let detail = letter.reason_detail.as_ref().map_or(0, detail_bytes);
+            letter.original.len() + letter.reason.len() + detail
+        };
         let (mut chunks, mut left) = (Vec::new(), vec![self]);
         while let Some(part) = left.pop() {
             let rows_ipc = stream(&part.good);

@@ -8,6 +8,7 @@ use std::io::Read;
 
 use encoding_rs::Encoding;
 use tagma_client::Progress;
+use tagma_core::message;
 
 use super::{
     merged_amounts, notation,
@@ -55,7 +56,8 @@ pub(crate) fn scan_file(
         };
         let mut scanned = scan(source, &rules, progress)?;
         let encoding = detected.map(|found| found.name().to_lowercase());
-        let encoding = encoding.map(|name| format!("read as {name} (--encoding)"));
+        let encoding =
+            encoding.map(|name| message!("read_as_encoding", "read as {name} (--encoding)", name));
         let earlier = source.decisions.iter().cloned().chain(encoding);
         let earlier = earlier.chain(rules.text.decisions.iter().cloned());
         scanned.decisions.splice(..0, earlier);

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use arrow::array::AsArray;
 use tagma_cells::{CellRules, Spelling};
 use tagma_client::Progress;
-use tagma_core::schema::ColumnType;
+use tagma_core::{message, schema::ColumnType};
 use tagma_proto::pb::segment::v1::{
     ListEnd, ListEntries, ListHeader, WriteListRequest, write_list_request::Message,
 };
@@ -94,7 +94,7 @@ impl IdentifierFile {
                 return Err(LoadError::WrongRow {
                     file: self.path.clone(),
                     row: wrong.source_row,
-                    reason: wrong.reason.clone(),
+                    reason: super::chunk::message_of(&wrong.reason, wrong.reason_detail.as_ref()),
                 });
             }
             for id in &self.ids {
@@ -111,9 +111,10 @@ impl IdentifierFile {
                 });
             }
             if memory > memory_max {
-                return Err(LoadError::Options(format!(
-                    "`{}` has too many identifiers for an upload: use `tagma list create`",
-                    self.path.display()
+                return Err(LoadError::Options(message!(
+                    "too_many_identifiers",
+                    "`{file}` has too many identifiers for an upload: use `tagma list create`",
+                    file = self.path.display()
                 )));
             }
         }

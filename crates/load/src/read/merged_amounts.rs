@@ -5,7 +5,10 @@
 
 use std::{borrow::Cow, sync::Arc};
 
-use tagma_core::schema::{ColumnType, Name};
+use tagma_core::{
+    message,
+    schema::{ColumnType, Name},
+};
 
 use super::{
     header_words::Meaning,
@@ -64,13 +67,23 @@ pub(super) fn decide(scan: &mut Scan) {
         if has_role || !ranges.any(|r| r.first_row <= last_row && r.fields.contains(&field)) {
             continue;
         }
-        let done = if is_amount(column, column_type, field) {
+        let decision = if is_amount(column, column_type, field) {
             merged.amount_fields.push(field);
-            "each counts once, in its first row (--no-detect repeats it in every row)"
+            message!(
+                "merged_amounts",
+                "column `{column}` has merged cells: each counts once, in its first row \
+                 (--no-detect repeats it in every row)",
+                column = name
+            )
         } else {
-            "each is repeated in all its rows, as a code or attribute: do not add them up"
+            message!(
+                "merged_codes",
+                "column `{column}` has merged cells: each is repeated in all its rows, as a code \
+                 or attribute: do not add them up",
+                column = name
+            )
         };
-        let decision = format!("column `{name}` has merged cells: {done}");
+
         scan.decisions.push(decision);
     }
 }

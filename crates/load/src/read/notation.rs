@@ -6,7 +6,10 @@
 
 use std::sync::Arc;
 
-use tagma_core::schema::{ColumnType, DecimalMark};
+use tagma_core::{
+    Message, message,
+    schema::{ColumnType, DecimalMark},
+};
 
 use super::{
     header_words::Meaning,
@@ -108,7 +111,7 @@ pub(crate) fn warning_in(decision: &str) -> Option<&str> {
 }
 
 /// Where the notation of a file is not that of its table, as sentences.
-fn differences(file: Evidence, table: &TableFacts) -> impl Iterator<Item = String> {
+fn differences(file: Evidence, table: &TableFacts) -> impl Iterator<Item = Message> {
     let marks = file.decimal_mark().zip(table.notation.decimal_mark());
     let orders = file.date_order().zip(table.notation.date_order());
     let marks = marks.map(|(file, table)| ("decimal_mark", file.name(), table.name()));
@@ -116,18 +119,25 @@ fn differences(file: Evidence, table: &TableFacts) -> impl Iterator<Item = Strin
     let both = marks.into_iter().chain(orders);
     both.filter(|(_, file, table)| file != table)
         .map(|(key, file, table)| {
-            format!(
+            message!(
+                "other_notation",
                 "read with `{key}: {file}`, although the table has `{key}: {table}`: if the source \
-                 has changed, change the table too, because ambiguous files follow it"
+                 has changed, change the table too, because ambiguous files follow it",
+                key,
+                file,
+                table
             )
         })
 }
 
-fn rounding_warning(column: &ScannedColumn, Example { row, value }: &Example) -> String {
-    format!(
-        "column `{}` has numbers that may have lost digits, such as `{value}` in row {row}: if \
-         they are IDs, make the column text in the source application and export the file again",
-        column.name
+fn rounding_warning(column: &ScannedColumn, Example { row, value }: &Example) -> Message {
+    message!(
+        "maybe_lost_digits",
+        "column `{column}` has numbers that may have lost digits, such as `{value}` in row {row}: \
+         if they are IDs, make the column text in the source application and export the file again",
+        column = column.name,
+        value,
+        row
     )
 }
 
@@ -138,18 +148,27 @@ fn judge_ambiguity(
     context: &ColumnContext,
     table: &TableFacts,
     format: Format,
-) -> Option<Result<String, String>> {
+) -> Option<Result<Message, Message>> {
     let ambiguity = column.ambiguity.as_ref()?;
     let Example { row, value } = &ambiguity.example;
-    let cause = format!(
-        "column `{}` is ambiguous, because the point of `{value}` in row {row} can mark decimals \
-         or thousands",
-        column.name
+    let cause = message!(
+        "ambiguous_point",
+        "column `{column}` is ambiguous, because the point of `{value}` in row {row} can mark \
+         decimals or thousands",
+        column = column.name,
+        value,
+        row
     );
     let remedy = "use --decimal-comma --thousands . if it marks thousands, or --thousands , if it \
                   marks decimals; for all files of a table, set `decimal_mark: comma` or \
                   `decimal_mark: point` in its definition";
-    let warning = || Ok(format!("{cause}. It is read as a decimal point: {remedy}"));
+    let with_remedy = |more: &str| {
+        Message::new(
+            format!("{cause}{more}: {remedy}"),
+            (*cause.diagnostic).clone(),
+        )
+    };
+    let warning = || Ok(with_remedy(". It is read as a decimal point"));
     if context.related.decimal_mark() == Some(DecimalMark::Point) {
         return ambiguity.suggests_thousands.then(warning);
     }
@@ -162,7 +181,7 @@ fn judge_ambiguity(
         || has_fewer_decimals
         || ambiguity.suggests_thousands && may_be_local;
     Some(match is_probably_wrong {
-        true => Err(format!("{cause}: {remedy}")),
+        true => Err(with_remedy("")),
         false => warning(),
     })
 }

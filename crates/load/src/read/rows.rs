@@ -1,7 +1,7 @@
 //! Rows of text being collected into a chunk.
 
-use tagma_cells::{CellRules, ColumnBuilder};
-use tagma_core::quality::Reason;
+use tagma_cells::{CellRules, ColumnBuilder, row_reasons::invalid_value};
+use tagma_core::{Message, quality::Reason};
 use tagma_proto::pb::ingest::v1::DeadLetter;
 
 use super::chunk::{self, BYTES_PER_CHUNK, Read, Rejections};
@@ -57,7 +57,7 @@ impl RowsBuilder {
     pub(crate) fn append<'v>(
         &mut self,
         values: impl Iterator<Item = Option<&'v str>>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Message> {
         let mut outcome = Ok(());
         let columns = self.builders.iter_mut().zip(&self.names);
         for (number, ((builder, name), value)) in columns.zip(values).enumerate() {
@@ -67,7 +67,7 @@ impl RowsBuilder {
             };
             let appended = builder.append(value);
             self.refusals.by_column[number] += u64::from(appended.is_err());
-            outcome = outcome.and(appended.map_err(|reason| format!("column `{name}`: {reason}")));
+            outcome = outcome.and(appended.map_err(|reason| invalid_value(name, reason)));
         }
         outcome
     }
@@ -80,13 +80,11 @@ impl RowsBuilder {
     }
 
     /// Sets the row that was counted last aside; it has to be filled all the same.
-    pub(crate) fn reject(&mut self, why: Reason, reason: String, original: String) {
+    pub(crate) fn reject(&mut self, why: Reason, reason: Message, original: String) {
         self.refusals.rows(why, 1);
-        self.rejected.push(DeadLetter {
-            source_row: self.first_row + self.rows as u64 - 1,
-            reason,
-            original,
-        });
+        let row = self.first_row + self.rows as u64 - 1;
+        self.rejected
+            .push(chunk::dead_letter(row, reason, original));
     }
 
     /// The rows so far, leaving none; `None` where there are none.

@@ -8,7 +8,10 @@ use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 use encoding_rs::Encoding;
 use tagma_cells::{Spelling, column_name};
 use tagma_client::{Progress, thousands};
-use tagma_core::schema::{ColumnType, Name};
+use tagma_core::{
+    Diagnostic, Message, message,
+    schema::{ColumnType, Name},
+};
 
 use super::{
     header::{Header, NameRules},
@@ -69,15 +72,15 @@ pub(crate) struct Scan {
     /// The rules that it was read with, including what was detected.
     pub(crate) rules: ScanRules,
     /// What people should know about the file, though it can be loaded.
-    pub(crate) notes: Vec<String>,
+    pub(crate) notes: Vec<Message>,
     /// What was detected about the file as a whole, as sentences.
-    pub(crate) decisions: Vec<String>,
+    pub(crate) decisions: Vec<Message>,
     /// Whether flags decided its layout or its encoding where detection would have.
     pub(crate) is_overridden: bool,
     /// The notation that its values or the flags prove.
     pub(crate) notation: Evidence,
     /// Why it must not be loaded until the user says what its numbers mean.
-    pub(crate) ambiguity: Option<String>,
+    pub(crate) ambiguity: Option<Message>,
     /// Whether the table has a load of it. Only looked up if it may be ambiguous.
     pub(crate) is_known: bool,
     pub(crate) merged: MergedAmounts,
@@ -96,15 +99,15 @@ pub(crate) struct ScannedColumn {
     /// A value that made the guess what it is.
     pub(crate) example: Option<Example>,
     /// Why the inferred type may not be the intended one.
-    pub(crate) doubt: Option<String>,
+    pub(crate) doubt: Option<Message>,
     /// The flags that would make values of the column's texts.
-    pub(crate) hint: Option<String>,
+    pub(crate) hint: Option<Message>,
     /// In the time column: the first value that is no time.
     pub(crate) odd_time: Option<Example>,
     /// How its numbers or dates are written, if that was detected.
     pub(crate) spelling: Option<Spelling>,
     /// The same as the end of a sentence about the column.
-    pub(crate) decision: Option<String>,
+    pub(crate) decision: Option<Message>,
     /// Whether it has values such as `N/A`.
     pub(crate) has_null_markers: bool,
     /// In the time column: whether most values are not numbers.
@@ -251,9 +254,9 @@ impl Scan {
     /// [`LoadError::Options`], which names the remedy.
     pub(crate) fn require_unambiguous(&self) -> Result<(), LoadError> {
         match &self.ambiguity {
-            Some(problem) => Err(LoadError::Options(format!(
-                "`{}`: {problem}",
-                self.file.display()
+            Some(problem) => Err(LoadError::Options(Message::new(
+                format!("`{}`: {problem}", self.file.display()),
+                (*problem.diagnostic).clone(),
             ))),
             None => Ok(()),
         }
@@ -307,10 +310,10 @@ pub(crate) struct Rows {
     pub(crate) is_ended: bool,
     good: bool,
     undecodable: u64,
-    first_undecodable: Option<(u64, String)>,
-    first_wrong: Option<(u64, String)>,
+    first_undecodable: Option<(u64, Message)>,
+    first_wrong: Option<(u64, Message)>,
     /// Why the last row is wrong, if it is.
-    last_wrong: Option<String>,
+    last_wrong: Option<Message>,
 }
 
 impl Rows {
@@ -320,7 +323,7 @@ impl Rows {
     }
 
     /// Takes a row; `outcome` says why it cannot be read.
-    pub(crate) fn count(&mut self, row: u64, is_undecodable: bool, outcome: Result<(), String>) {
+    pub(crate) fn count(&mut self, row: u64, is_undecodable: bool, outcome: Result<(), Message>) {
         self.all += 1;
         self.good |= outcome.is_ok();
         self.last_wrong = outcome.err();
@@ -344,7 +347,7 @@ impl Rows {
         self,
         source: &Source,
         encoding: Option<&'static Encoding>,
-    ) -> Result<Vec<String>, LoadError> {
+    ) -> Result<Vec<Message>, LoadError> {
         let file = || source.path.clone();
         if self.all == 0 {
             // Whoever asks a database may well get nothing.
@@ -360,13 +363,19 @@ impl Rows {
                 wrong: self.undecodable,
                 rows: self.all,
                 row,
-                reason,
+                reason: reason.text,
                 is_default: encoding.is_none(),
             };
             if self.undecodable * 2 > self.all {
                 return Err(error);
             }
-            notes.push(format!("{error}. These rows are stored as dead letters"));
+            let diagnostic = Diagnostic::new("undecodable_rows")
+                .with("count", self.undecodable)
+                .with("row", row);
+            notes.push(Message::new(
+                format!("{error}. These rows are stored as dead letters"),
+                diagnostic,
+            ));
         }
         if let Some((row, reason)) = self.first_wrong.filter(|_| !self.good) {
             return Err(LoadError::NoGoodRow {
@@ -376,11 +385,13 @@ impl Rows {
             });
         }
         if let Some(reason) = self.last_wrong.filter(|_| !self.is_ended) {
-            notes.push(format!(
-                "`{}`: the last row ({}) is invalid and has no line ending, so the file may be \
-                 truncated: {reason}",
-                source.path.display(),
-                thousands(self.all)
+            notes.push(message!(
+                "last_row_cut",
+                "`{file}`: the last row ({row}) is invalid and has no line ending, so the file may \
+                 be truncated: {reason}",
+                file = source.path.display(),
+                row = thousands(self.all),
+                reason
             ));
         }
         Ok(notes)

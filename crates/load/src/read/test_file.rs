@@ -87,7 +87,7 @@ pub(super) fn load_into(
         columns: columns
             .map(|c| format!("{} {}", c.name, c.column_type))
             .collect(),
-        decisions: scan.decisions.clone(),
+        decisions: scan.decisions.iter().map(ToString::to_string).collect(),
         doubts: doubts(options, &scan),
         table: Some(table.clone()),
         ..Loaded::default()

@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, AsArray, BooleanArray, RecordBatch};
 use serde_json::Value;
-use tagma_core::{quality::Reason, schema::DELETED_COLUMN};
-use tagma_proto::pb::ingest::v1::DeadLetter;
+use tagma_core::{message, quality::Reason, schema::DELETED_COLUMN};
 
 use crate::{
     LoadError,
@@ -49,13 +48,17 @@ impl DeletionChunks {
             let letters = &read.rejected;
             let find = || letters.binary_search_by_key(&source_row, |letter| letter.source_row);
             if let Some(text) = text.filter(|_| flag.is_none() && find().is_err()) {
-                rejected.push(DeadLetter {
-                    source_row,
-                    reason: format!(
-                        "column `{DELETED_COLUMN}`: `{text}` is neither true nor false"
-                    ),
-                    original: tagma_cells::original_of_row(&batch, row),
-                });
+                let problem = message!(
+                    "bad_value",
+                    "`{value}` is {problem}",
+                    value = text,
+                    problem = message!("not_a_boolean", "neither true nor false")
+                );
+                let reason = tagma_cells::row_reasons::invalid_value(&DELETED_COLUMN, problem);
+                let original = tagma_cells::original_of_row(&batch, row);
+                rejected.push(crate::read::chunk::dead_letter(
+                    source_row, reason, original,
+                ));
             }
         }
         read.columns[position] = Arc::new(BooleanArray::from(flags));

@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 
 use tagma_client::{Connection, Failure};
-use tagma_core::schema::{DELETED_COLUMN, TableKind, TableSchema};
+use tagma_core::{
+    message,
+    schema::{DELETED_COLUMN, TableKind, TableSchema},
+};
 use tagma_proto::pb::ingest::v1::ReplaceTableRequest;
 
 use crate::{
@@ -27,18 +30,24 @@ pub(super) async fn check(
         LoadMode::Replace { .. } => "--replace",
     };
     let problem = match table {
-        None if deletes => format!("--delete requires an existing table, and `{name}` is none"),
-        None if options.kind.is_none_or(|kind| kind == TableKind::Events) => {
-            "--create --replace requires --kind keyed, attributes or reference".to_owned()
+        None if deletes => {
+            format!("--delete requires an existing table, and `{name}` is none").into()
         }
-        Some(table) if table.kind == TableKind::Events => format!(
-            "{flag} requires a keyed, attributes or reference table, but `{name}` is an events \
-             table: change it with `tagma table convert`, or use `tagma load undo`"
+        None if options.kind.is_none_or(|kind| kind == TableKind::Events) => {
+            "--create --replace requires --kind keyed, attributes or reference".into()
+        }
+        Some(table) if table.kind == TableKind::Events => message!(
+            "events_not_replaceable",
+            "{flag} requires a keyed, attributes or reference table, but `{table}` is an events \
+             table: change it with `tagma table convert`, or use `tagma load undo`",
+            flag,
+            table = name
         ),
         Some(table) if deletes && table.column(DELETED_COLUMN).is_some() => format!(
             "table `{name}` stores a column named `{DELETED_COLUMN}`, so its rows cannot be \
              deleted by key: use --replace"
-        ),
+        )
+        .into(),
         _ if supports_row_changes(connection).await? => return Ok(()),
         _ => return Err(unsupported(flag)),
     };
@@ -61,9 +70,10 @@ pub(super) async fn replace(
     let loads = loads.iter().map(|load| load.producer);
     let loads: BTreeSet<u64> = loads.filter(|load| *load > 0).collect();
     if loads.is_empty() {
-        return Err(Failure::invalid(format!(
-            "the source has no rows, so table `{}` was not replaced",
-            options.table
+        return Err(Failure::invalid(message!(
+            "nothing_to_replace",
+            "the source has no rows, so table `{table}` was not replaced",
+            table = options.table
         )));
     }
     let request = ReplaceTableRequest {

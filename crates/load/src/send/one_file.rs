@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use tagma_client::{Failure, Progress, thousands};
 use tagma_core::{
-    ErrorKind,
+    Diagnostic, ErrorKind,
     schema::{ColumnType, DELETED_COLUMN, TableKind},
 };
 use tagma_proto::pb::ingest::v1::{ListLoadsRequest, Load, OpenLoadRequest};
@@ -76,7 +76,11 @@ impl OneFile<'_> {
             Some(load) => {
                 let file = self.scan.file.display();
                 let message = format!("`{file}`: nothing was sent: {}", advice(load));
-                return Err(Failure::local(ErrorKind::Conflict, message));
+                let diagnostic =
+                    Diagnostic::new("earlier_load_incomplete").with("number", load.producer);
+                return Err(
+                    Failure::local(ErrorKind::Conflict, message).with_diagnostic(diagnostic)
+                );
             }
             None => self.open().await?,
         };

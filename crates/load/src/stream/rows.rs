@@ -13,7 +13,10 @@ use arrow::{
 };
 use tagma_cells::column_data_type;
 use tagma_cells::{Cell, CellRules, ColumnBuilder, Spelling, cells_for, key_column};
-use tagma_core::schema::{ColumnType, DELETED_COLUMN, Name, TableKind, TableSchema};
+use tagma_core::{
+    Message,
+    schema::{ColumnType, DELETED_COLUMN, Name, TableKind, TableSchema},
+};
 use tagma_proto::pb::ingest::v1::DeadLetter;
 
 use super::{Envelope, StreamOptions, change::stored_parts, entry::Entry};
@@ -187,7 +190,7 @@ impl RowsBuilder {
             self.append_nulls();
             let letter = unreplayable(reason, message);
             self.bytes += letter.1.len();
-            return self.record(entry.offset, Err(letter));
+            return self.record(entry.offset, Err((letter.0.into(), letter.1)));
         }
         self.skipped += u64::from(entry.rows.is_empty());
         for row in &entry.rows {
@@ -197,16 +200,13 @@ impl RowsBuilder {
         }
     }
 
-    fn record(&mut self, offset: i64, outcome: Result<(), (String, String)>) {
+    fn record(&mut self, offset: i64, outcome: Result<(), (Message, String)>) {
         let number = u64::try_from(offset).unwrap_or_default();
         self.offsets.push(number);
         self.is_good.push(outcome.is_ok());
         if let Err((reason, original)) = outcome {
-            self.rejected.push(DeadLetter {
-                source_row: number,
-                reason,
-                original,
-            });
+            self.rejected
+                .push(crate::read::chunk::dead_letter(number, reason, original));
         }
     }
 
@@ -249,13 +249,13 @@ impl RowsBuilder {
     }
 
     /// Adds one cell to every column, whether or not the message is a row.
-    fn append(&mut self, value: &[u8]) -> Result<(), (String, String)> {
+    fn append(&mut self, value: &[u8]) -> Result<(), (Message, String)> {
         let read = self.read(value);
         let values = match read {
             Ok(values) => values,
-            Err(error) => {
+            Err((reason, original)) => {
                 self.append_nulls();
-                return Err(error);
+                return Err((reason.into(), original));
             }
         };
         let mut outcome = Ok(());
@@ -265,7 +265,9 @@ impl RowsBuilder {
                 continue;
             };
             let appended = builder.append(cell);
-            outcome = outcome.and(appended.map_err(|reason| format!("column `{name}`: {reason}")));
+            outcome = outcome.and(
+                appended.map_err(|reason| tagma_cells::row_reasons::invalid_value(name, reason)),
+            );
         }
         outcome.map_err(|reason| (reason, String::from_utf8_lossy(value).into_owned()))
     }

@@ -2,7 +2,7 @@
 
 use tagma_client::{Connection, Failure};
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, message,
     schema::{KeyScope, Name, TableKind, TableSchema},
 };
 use tagma_proto::pb::catalog::v1::{
@@ -89,10 +89,12 @@ pub(crate) async fn find(
     if declared.is_some() || options.create {
         return Ok(declared);
     }
-    let message = format!(
-        "table `{}` does not exist: add --create to create it from the file, or declare it in YAML \
-         and run `tagma apply`",
-        options.table
+    let message = message!(
+        "unknown_name",
+        "table `{name}` does not exist: add --create to create it from the file, or declare it in \
+         YAML and run `tagma apply`",
+        name = options.table,
+        kind = "table"
     );
     Err(Failure::local(ErrorKind::NotFound, message))
 }

@@ -15,7 +15,7 @@
 //! Detection also reads strings as numbers and ignores a few stray texts, unless they may be codes.
 
 use tagma_cells::{NumericTime, Spelling, is_null_marker};
-use tagma_core::schema::ColumnType;
+use tagma_core::{Message, message, schema::ColumnType};
 
 use super::{
     conventions::{Ambiguity, CellTypes, Conventions, Evidence, NumberSource},
@@ -251,14 +251,18 @@ impl ColumnObservations {
     }
 
     /// How the column is read, for the load's report; `None` if nothing was detected.
-    pub(crate) fn decision(&self) -> Option<String> {
+    pub(crate) fn decision(&self) -> Option<Message> {
         if let Some(notation) = self.notation.filter(|_| !self.has_text_times()) {
-            return Some(format!("holds {notation}"));
+            return Some(message!("numeric_times", "holds {notation}", notation));
         }
         let (detected, flags) = (self.detected?, self.rules.spelling);
         if detected.date_order != flags.date_order {
             let order = detected.date_order?.name();
-            return Some(format!("has dates in the order {order} (--date-order)"));
+            return Some(message!(
+                "date_order",
+                "has dates in the order {order} (--date-order)",
+                order
+            ));
         }
         let mark = match detected.decimal_comma {
             true => "comma (--decimal-comma)",
@@ -266,8 +270,11 @@ impl ColumnObservations {
         };
         let currency = detected.currency.map(|sign| format!(" in {sign}"));
         let currency = currency.unwrap_or_default();
-        Some(format!(
-            "has formatted numbers{currency} with a decimal {mark}"
+        Some(message!(
+            "formatted_numbers",
+            "has formatted numbers{currency} with a decimal {mark}",
+            currency,
+            mark
         ))
     }
 
@@ -292,31 +299,44 @@ impl ColumnObservations {
     }
 
     /// Why the inferred type may not be the intended one; `None` where nothing says so.
-    pub(crate) fn doubt(&self) -> Option<String> {
+    pub(crate) fn doubt(&self) -> Option<Message> {
         let inferred = self.guess()?.column_type;
         if let Some((Example { row, value }, count)) = &self.strays {
             let more = match count - 1 {
                 0 => String::new(),
                 more => format!(" (and {more} more like it)"),
             };
-            return Some(format!(
+            return Some(message!(
+                "stray_values",
                 "is inferred as {inferred}, although it contains `{value}` in row {row}{more}: \
-                 such rows are stored as dead letters"
+                 such rows are stored as dead letters",
+                inferred,
+                value,
+                row,
+                more
             ));
         }
         if self.strings > 0 && self.tally.numbers() > 0 && inferred != ColumnType::Text {
-            return Some(format!(
-                "is inferred as {inferred}, although the file stores numbers in it as strings"
+            return Some(message!(
+                "numbers_as_text",
+                "is inferred as {inferred}, although the file stores numbers in it as strings",
+                inferred
             ));
         }
         self.tally.doubt().filter(|_| !self.has_string_codes())
     }
 
     /// The flags that would make values of all its texts, if any would.
-    pub(crate) fn hint(&self) -> Option<String> {
+    pub(crate) fn hint(&self) -> Option<Message> {
         let Example { row, value } = self.tally.first_text()?;
         let told = self.hint.told(value)?;
-        Some(format!("`{value}` in row {row} {told}"))
+        Some(message!(
+            "needs_read_option",
+            "`{value}` in row {row} {advice}",
+            value,
+            row,
+            advice = told
+        ))
     }
 }
 

@@ -163,7 +163,7 @@ fn flags_that_would_make_values_of_texts_are_told() {
         for (row, value) in (1..).zip(values) {
             looks.see(value, row, InferenceRules::default());
         }
-        looks.hint()
+        looks.hint().map(|hint| hint.text)
     };
     let told = |value: &str, row: u64, flags: &str| {
         let cause = match (flags.contains(" or "), flags.contains("date")) {
@@ -208,7 +208,7 @@ fn few_values_that_make_a_text_of_a_column_are_named() {
         for (row, value) in (1..).zip(values) {
             looks.see(value, row, InferenceRules::default());
         }
-        looks.doubt()
+        looks.doubt().map(|doubt| doubt.text)
     };
     let mut values = vec!["7"; 20];
     assert_eq!(doubt(&values), None);

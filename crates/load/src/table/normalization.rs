@@ -4,7 +4,10 @@
 
 use std::str::FromStr;
 
-use tagma_core::schema::{Name, Normalizer, TableSchema};
+use tagma_core::{
+    message,
+    schema::{Name, Normalizer, TableSchema},
+};
 use tagma_proto::pb::catalog::v1::IdentifierType;
 
 use crate::{LoadError, LoadOptions};
@@ -90,7 +93,7 @@ pub(crate) fn check(options: &LoadOptions, known: &[IdentifierType]) -> Result<(
         if !options.ids.iter().any(|id| id.identifier == *name) {
             let message =
                 format!("--normalize refers to identifier type `{name}`, which no --id specifies");
-            return Err(LoadError::Options(message));
+            return Err(LoadError::Options(message.into()));
         }
         let Some(known) = known.iter().find(|known| known.name == name.as_str()) else {
             continue;
@@ -99,10 +102,12 @@ pub(crate) fn check(options: &LoadOptions, known: &[IdentifierType]) -> Result<(
         let is_same = known.normalize == comparison.normalizer.name()
             && known.region.eq_ignore_ascii_case(region);
         if !is_same {
-            return Err(LoadError::Options(format!(
-                "identifier type `{name}` already exists with the rule `{}`, which --normalize \
-                 cannot change: omit --normalize, or use a different type name",
-                [known.normalize.as_str(), known.region.as_str()]
+            return Err(LoadError::Options(message!(
+                "normalization_differs",
+                "identifier type `{name}` already exists with the rule `{normalizer}`, which \
+                 --normalize cannot change: omit --normalize, or use a different type name",
+                name,
+                normalizer = [known.normalize.as_str(), known.region.as_str()]
                     .join(":")
                     .trim_end_matches(':')
             )));

@@ -4,6 +4,7 @@ use std::{collections::HashMap, path::Path, sync::LazyLock};
 
 use tagma_cells::{CellRules, Spelling};
 use tagma_core::{
+    message,
     schema::{CLEAR_COLUMN, ColumnType, DELETED_COLUMN, Name, TableKind, TableSchema},
     time::Zone,
 };
@@ -109,10 +110,14 @@ fn refuse_swapped(
                 .is_some_and(|own| own != header)
             && let Some(other) = by_header.get(header)
         {
-            return Err(LoadError::Options(format!(
-                "`{}`: `{header}` would be loaded into column `{name}`, but is the header of \
+            return Err(LoadError::Options(message!(
+                "swapped_header",
+                "`{file}`: `{header}` would be loaded into column `{name}`, but is the header of \
                  column `{other}`: use --rename '{header}={other}'",
-                scan.file.display()
+                file = scan.file.display(),
+                header,
+                name,
+                other
             )));
         }
     }
@@ -129,7 +134,7 @@ fn has_numeric_times(column: &ScannedColumn, column_type: ColumnType) -> bool {
 /// What was detected about a file and affects the rows of `table`, as sentences.
 pub(crate) fn decisions(scan: &Scan, table: &TableSchema) -> Vec<String> {
     let types = column_types(table);
-    let mut decisions = scan.decisions.clone();
+    let mut decisions = Vec::from_iter(scan.decisions.iter().map(ToString::to_string));
     for column in &scan.columns {
         let name = &column.name;
         let Some(column_type) = types.get(name).copied() else {
@@ -143,7 +148,11 @@ pub(crate) fn decisions(scan: &Scan, table: &TableSchema) -> Vec<String> {
         }
         let numeric = || "holds Unix times or Excel serial dates".to_owned();
         let numeric = has_numeric_times(column, column_type).then(numeric);
-        let decision = column.decision.clone().or(numeric);
+        let decision = column
+            .decision
+            .as_ref()
+            .map(ToString::to_string)
+            .or(numeric);
         if let Some(decision) = decision.filter(|_| column_type != ColumnType::Text) {
             decisions.push(format!("column `{name}` {decision}"));
         }
@@ -179,7 +188,7 @@ pub(crate) fn refuse_own_clears(options: &LoadOptions, scan: &Scan) -> Result<()
         "`{}`: the rows already specify which values to clear, in `{CLEAR_COLUMN}` or `$clear`: \
          omit --null-clears",
         scan.file.display()
-    )))
+    ).into()))
 }
 
 /// Checks that a file's own `_deleted` column can take effect in `table`, or in a new one.
@@ -203,10 +212,13 @@ pub(crate) fn check_deletions(
     } else {
         return Ok(());
     };
-    Err(LoadError::Options(format!(
-        "`{}`: column `{DELETED_COLUMN}` marks the rows to delete, but {remedy}",
-        scan.file.display()
-    )))
+    Err(LoadError::Options(
+        format!(
+            "`{}`: column `{DELETED_COLUMN}` marks the rows to delete, but {remedy}",
+            scan.file.display()
+        )
+        .into(),
+    ))
 }
 
 /// Whether a file says only which keys to delete, so that it needs no time and no version.

@@ -1,6 +1,6 @@
 //! The looks of a column's values, counted, and the type that holds them all.
 
-use tagma_core::schema::ColumnType;
+use tagma_core::{Diagnostic, Message, message, schema::ColumnType};
 
 use super::{column_type, look::Look};
 use crate::read::header_words::Meaning;
@@ -266,14 +266,18 @@ impl Tally {
     }
 
     /// Why the column may well not be the text that it is taken for; `None` where nothing says so.
-    pub(super) fn doubt(&self) -> Option<String> {
+    pub(super) fn doubt(&self) -> Option<Message> {
         let types = self.types();
         if self.texts.count == 0 && self.number() == ColumnType::Text {
             let first = self.floats.first.as_ref().or(self.decimals.first.as_ref());
             let Example { row, value } = first?;
-            return Some(format!(
+            return Some(message!(
+                "too_long_numbers",
                 "is inferred as text: it contains `{value}` in row {row}, and a float would round \
-                 its numbers of more than {FLOAT_DIGITS} digits"
+                 its numbers of more than {digits} digits",
+                value,
+                row,
+                digits = FLOAT_DIGITS
             ));
         }
         let (last, odd) = types.last()?;
@@ -297,8 +301,13 @@ impl Tally {
             count => format!(" (and {} more like it)", count - 1),
         };
         let Example { row, value } = first;
-        Some(format!(
-            "is inferred as text: {beside} contains `{value}` in row {row}{why}{more}"
+        let text =
+            format!("is inferred as text: {beside} contains `{value}` in row {row}{why}{more}");
+        Some(Message::new(
+            text,
+            Diagnostic::new("inferred_as_text")
+                .with("value", value)
+                .with("row", row),
         ))
     }
 

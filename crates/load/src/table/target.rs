@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use tagma_client::{Connection, Failure};
 use tagma_core::{
+    message,
     schema::{
         CLEAR_COLUMN, Column, DecimalMark, KeyScope, Name, Sensitivity, TableKind, TableSchema,
     },
@@ -115,11 +116,7 @@ pub(crate) struct Target {
 /// The first flag that does not.
 pub(crate) fn check(options: &LoadOptions, table: &TableSchema) -> Result<(), LoadError> {
     let name = &table.name;
-    let differs = |what: String| {
-        Err(LoadError::Options(format!(
-            "table `{name}` already exists and {what}: omit the flag, or load into another table"
-        )))
-    };
+    let differs = |what: String| Err(difference(name, &what));
     if options.kind.is_some_and(|kind| kind != table.kind) {
         return differs(format!("its --kind is {}", table.kind.name()));
     }
@@ -144,15 +141,20 @@ pub(crate) fn check(options: &LoadOptions, table: &TableSchema) -> Result<(), Lo
         }
     }
     if options.null_clears && table.column(CLEAR_COLUMN).is_none() {
-        return Err(LoadError::Options(format!(
-            "--null-clears requires a table of kind attributes with a text column \
-             `{CLEAR_COLUMN}`: add the column to the definition of `{name}` and run `tagma apply`"
+        return Err(LoadError::Options(message!(
+            "clears_need_attributes",
+            "--null-clears requires a table of kind attributes with a text column `{column}`: add \
+             the column to the definition of `{name}` and run `tagma apply`",
+            column = CLEAR_COLUMN,
+            name
         )));
     }
     if options.add_columns && !table.add_columns {
-        return Err(LoadError::Options(format!(
+        return Err(LoadError::Options(message!(
+            "table_adds_no_columns",
             "table `{name}` does not add columns: set `add_columns: true` in its definition and \
-             run `tagma apply`"
+             run `tagma apply`",
+            name
         )));
     }
     if options.timezone.is_some() && options.timezone != table.timezone {
@@ -179,6 +181,15 @@ pub(crate) fn check(options: &LoadOptions, table: &TableSchema) -> Result<(), Lo
         }
     }
     Ok(())
+}
+
+fn difference(name: &Name, difference: &str) -> LoadError {
+    LoadError::Options(message!(
+        "table_differs",
+        "table `{name}` already exists and {difference}: omit the flag, or load into another table",
+        name,
+        difference
+    ))
 }
 
 /// The zone of the table's timestamps without offset: its own, else the cluster's.

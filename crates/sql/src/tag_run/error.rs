@@ -143,6 +143,22 @@ impl Error {
             Self::Refused { source, .. } => source.diagnostic(),
             Self::Unfit { source, .. } => source.diagnostic(),
             Self::Plan { reason, .. } => planning_diagnostic(reason),
+            Self::Execute { tag, source } => Diagnostic::new("tag_sql_failed")
+                .with("tag", tag)
+                .with("problem", source),
+            Self::TooBig { .. } => Diagnostic::new("sql_too_large"),
+            Self::TimedOut { .. } => Diagnostic::new("sql_timeout"),
+            Self::TwoValues { tag, examples } => Diagnostic::new("tag_two_values")
+                .with("tag", tag)
+                .with("examples", examples.join("; ")),
+            Self::Value {
+                tag,
+                person,
+                reason,
+            } => Diagnostic::new("tag_invalid_value")
+                .with("tag", tag)
+                .with("person", person)
+                .with("problem", reason),
             _ => Diagnostic::default(),
         }
     }

@@ -14,7 +14,7 @@ fn host() -> FakeHost {
     host
 }
 
-async fn warnings(host: &FakeHost, documents: &[String]) -> Vec<String> {
+async fn warnings(host: &FakeHost, documents: &[String]) -> Vec<tagma_core::Message> {
     let tags = Vec::from_iter(documents.iter().map(|yaml| definition(yaml)));
     repeated_values(host, &*host.latest().await.unwrap(), &tags).await
 }

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, Message,
     access::{Label, Permission},
     catalog::{DefinitionKind, DefinitionRef},
+    message,
     schema::Name,
 };
 
@@ -98,29 +99,41 @@ impl CatalogService {
         };
         if !fits {
             let (verb, id, state) = (action.name(), request.id, state.name());
-            let message = format!("cannot {verb} change request {id}: its state is `{state}`");
+            let message = message!(
+                "change_state",
+                "cannot {verb} change request {id}: its state is `{state}`",
+                verb,
+                id,
+                state
+            );
             return Err(Error::new(ErrorKind::Conflict, message));
         }
-        let denied = |message: &str| Err(Error::new(ErrorKind::PermissionDenied, message));
+        let denied = |message: Message| Err(Error::new(ErrorKind::PermissionDenied, message));
         let is_author = request.author == self.actor();
         match action {
-            Submit | Approve | Reject if caller.principal().is_none() => {
-                denied("a review requires a second user: save a draft, or start Tagma with --auth")
-            }
-            Approve | Reject if is_author => {
-                denied("a change request must be reviewed by someone other than its author")
-            }
+            Submit | Approve | Reject if caller.principal().is_none() => denied(message!(
+                "review_needs_second_user",
+                "a review requires a second user: save a draft, or start Tagma with --auth"
+            )),
+            Approve | Reject if is_author => denied(message!(
+                "own_change",
+                "a change request must be reviewed by someone other than its author"
+            )),
             _ if is_author => Ok(()),
             Approve | Reject if self.is_linked_to_author(request) => {
                 caller.require(Permission::Approve)?;
-                denied(
+                denied(message!(
+                    "own_change",
                     "a change request must be reviewed by someone other than its author, and a \
-                     standalone token counts as its creator: ask another user with `approve`",
-                )
+                     standalone token counts as its creator: ask another user with `approve`"
+                ))
             }
             Approve | Reject | Replan => caller.require(Permission::Approve),
             Withdraw => caller.require(Permission::ManagePolicy),
-            Draft | Submit | Publish => denied("only the author of a change request may do this"),
+            Draft | Submit | Publish => denied(message!(
+                "not_change_author",
+                "only the author of a change request may do this"
+            )),
         }
     }
 

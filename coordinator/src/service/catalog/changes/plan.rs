@@ -6,13 +6,14 @@ use std::{collections::BTreeSet, sync::Arc};
 use futures::FutureExt;
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    ErrorKind, LogIndex, OneId, TagVersion,
+    ErrorKind, LogIndex, OneId, TagVersion, ToMessage,
     access::Label,
     catalog::{
         ApplyDocuments, Catalog, Change, ChangeKind, DataObject, DefinitionKind, DefinitionRef,
         PlannedChange,
     },
     document::{Definition, KeyChange, key_changes},
+    message,
     schema::{Name, Sensitivity},
     segment::Expr,
 };
@@ -152,7 +153,10 @@ impl CatalogService {
             .changes
             .retain(|one| one.change.change != ChangeKind::Unchanged);
         if planned.changes.is_empty() {
-            let message = "the request changes nothing: the definitions are already as proposed";
+            let message = message!(
+                "empty_change",
+                "the request changes nothing: the definitions are already as proposed"
+            );
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         if let Some((tag, version)) = &documents.rollback {
@@ -163,20 +167,23 @@ impl CatalogService {
         }
         let repeated = self.repeated_tags(checked).boxed().await?;
         let changes = planned.changes.into_iter();
+        let warnings = checked.warnings.iter().chain(&repeated);
+        let level = self.context.catalog().level;
+        let segments = planned.segments.into_iter();
         Ok(StoredPlan {
             definitions: planned.definitions,
             index: planned.index,
             at_us: planned.as_of.0,
             population: planned.population,
             changes: changes.map(|one| stored_change(one, documents)).collect(),
-            segments: planned.segments.into_iter().map(stored_effect).collect(),
+            segments: segments.map(|one| stored_effect(one, level)).collect(),
             deliveries: planned
                 .deliveries
                 .into_iter()
                 .map(stored_delivery)
                 .collect(),
             approval_rules: checked.approvals.rules(),
-            warnings: [checked.warnings.clone(), repeated].concat(),
+            warnings: warnings.map(|one| one.to_stored(level)).collect(),
             label,
             warnings_label: self.context.caller.label_limit(),
         })
@@ -219,7 +226,7 @@ impl CatalogService {
             let expr = Expr::Segment(segment.name.clone());
             let mut effect = match self.compare_members(&points, &expr).await {
                 Err(error) if error.kind() == ErrorKind::Invalid => SegmentEffect {
-                    problem: Some(error.to_string()),
+                    problem: Some(error.to_message()),
                     ..SegmentEffect::default()
                 },
                 other => other?,
@@ -301,7 +308,7 @@ fn stored_change(planned: PlannedChange, documents: &ApplyDocuments) -> StoredCh
     }
 }
 
-fn stored_effect(effect: SegmentEffect) -> StoredEffect {
+fn stored_effect(effect: SegmentEffect, level: u32) -> StoredEffect {
     let people = |people: Vec<OneId>| people.into_iter().map(OneId::get).collect();
     let names = |names: &BTreeSet<Name>| names.iter().map(Name::to_string).collect();
     StoredEffect {
@@ -312,7 +319,7 @@ fn stored_effect(effect: SegmentEffect) -> StoredEffect {
         left: effect.left,
         entered_sample: people(effect.entered_sample),
         left_sample: people(effect.left_sample),
-        problem: effect.problem,
+        problem: effect.problem.map(|one| one.to_stored(level)),
         awaited_tags: names(&effect.awaited.known),
         unknown_tags: names(&effect.awaited.unknown),
     }

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    ErrorKind, LogIndex,
+    ErrorKind, LogIndex, Message,
     catalog::{Catalog, Expected, RecordChange},
+    message,
 };
 
 use super::plan::StoredPlan;
@@ -213,10 +214,13 @@ impl ChangeRequest {
     /// As [`Self::put`], and deletes the oldest closed requests that exceed the limits. The highest
     /// ID always stays, so that no ID is used twice.
     pub(super) fn put_within_limits(&self, stored: &[Self]) -> Result<Vec<RecordChange>> {
-        let invalid = |message: &str| Err(Error::new(ErrorKind::Invalid, message));
+        let invalid = |message: Message| Err(Error::new(ErrorKind::Invalid, message));
         let mut bytes = self.body().len();
         if bytes > REQUEST_BYTES_MAX {
-            return invalid("a change request with its plan is limited to 2 MiB: split the change");
+            return invalid(message!(
+                "change_too_large",
+                "a change request with its plan is limited to 2 MiB: split the change"
+            ));
         }
         let others = stored.iter().filter(|one| one.id != self.id);
         bytes += others.clone().map(|one| one.body().len()).sum::<usize>();
@@ -228,7 +232,10 @@ impl ChangeRequest {
         let mut changes = vec![self.put()];
         while count > STORED_MAX || bytes > STORED_BYTES_MAX {
             let Some(oldest) = closed.next() else {
-                return invalid("too many change requests are open: review or withdraw some");
+                return invalid(message!(
+                    "too_many_changes",
+                    "too many change requests are open: review or withdraw some"
+                ));
             };
             changes.push(RecordChange::delete(key(oldest.id), Expected::Any));
             count -= 1;
@@ -241,7 +248,12 @@ impl ChangeRequest {
 pub(super) fn not_found(id: u64) -> Error {
     Error::new(
         ErrorKind::NotFound,
-        format!("change request {id} does not exist"),
+        message!(
+            "unknown_name",
+            "change request {name} does not exist",
+            name = id,
+            kind = "change"
+        ),
     )
 }
 

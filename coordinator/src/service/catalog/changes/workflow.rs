@@ -4,8 +4,9 @@
 //! That entry is rejected if the request or any definition has changed since it was checked.
 
 use tagma_core::{
-    Diagnostic, ErrorKind, LogIndex,
+    Diagnostic, ErrorKind, LogIndex, Message, ToMessage,
     catalog::{Command, GOVERNANCE_LEVEL, RecordChange},
+    message,
 };
 
 use super::{
@@ -50,7 +51,7 @@ pub(crate) struct ChangeControl {
     pub(crate) request_id: String,
 }
 
-fn require(holds: bool, message: &str) -> Result<()> {
+fn require(holds: bool, message: impl Into<Message>) -> Result<()> {
     holds
         .then_some(())
         .ok_or_else(|| Error::new(ErrorKind::Invalid, message))
@@ -70,7 +71,13 @@ impl CatalogService {
     pub(crate) async fn save_change(&self, new: NewChange) -> Result<VisibleChange> {
         let (context, title) = (&self.context, new.title.trim().to_owned());
         let has_title = (1..=TITLE_CHARS_MAX).contains(&title.chars().count());
-        require(has_title, "`title` must have 1 to 200 characters")?;
+        require(
+            has_title,
+            message!(
+                "invalid_change_title",
+                "`title` must have 1 to 200 characters"
+            ),
+        )?;
         let action = if new.is_draft {
             ChangeAction::Draft
         } else {
@@ -86,7 +93,10 @@ impl CatalogService {
         let is_cleared = plan.label.is_within(context.caller.label_limit());
         require(
             is_cleared,
-            "the change would be above your clearance: ask an admin to request it",
+            message!(
+                "change_above_clearance",
+                "the change would be above your clearance: ask an admin to request it"
+            ),
         )?;
         let unsaved = ChangeRequest {
             id: 0,
@@ -162,7 +172,10 @@ impl CatalogService {
         )?;
         require(
             action != ChangeAction::Reject || !event.comment.is_empty(),
-            "a rejection requires a `comment` with the reason",
+            message!(
+                "rejection_needs_comment",
+                "a rejection requires a `comment` with the reason"
+            ),
         )?;
         if revision.is_some_and(|read| read != request.revision) {
             return Err(plan_changed(id));
@@ -186,9 +199,11 @@ impl CatalogService {
             .context
             .with_grant_of(&request.grantee)
             .map_err(|problem| {
-                let message = format!(
-                    "the author `{}` {problem}: another user must request this change",
-                    request.author
+                let message = message!(
+                    "change_author_without_access",
+                    "the author `{author}` {problem}: another user must request this change",
+                    author = request.author,
+                    problem
                 );
                 Error::new(ErrorKind::PermissionDenied, message)
             })?;
@@ -243,13 +258,20 @@ impl CatalogService {
         }
         let limit = self.context.caller.label_limit();
         let reason = if author.context.caller.label_limit().is_within(limit) {
-            error.to_string()
+            error.to_message()
         } else {
-            "its author can replan it to see why".to_owned()
+            message!(
+                "change_reason_hidden",
+                "its author can replan it to see why"
+            )
         };
         Error::new(
             error.kind(),
-            format!("the change can no longer be applied: {reason}"),
+            message!(
+                "change_not_applicable",
+                "the change can no longer be applied: {reason}",
+                reason
+            ),
         )
     }
 
@@ -261,7 +283,11 @@ impl CatalogService {
     ) -> Result<ChangeEvent> {
         require(
             comment.chars().count() <= COMMENT_CHARS_MAX,
-            "`comment` must have at most 2,000 characters",
+            message!(
+                "note_too_long",
+                "`comment` must have at most 2,000 characters",
+                limit = COMMENT_CHARS_MAX
+            ),
         )?;
         require(
             request_id.len() <= REQUEST_ID_BYTES_MAX,

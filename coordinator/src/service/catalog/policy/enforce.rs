@@ -1,9 +1,10 @@
 //! Rejects the policy violations that a change introduces, and reports those that exist.
 
 use tagma_core::{
-    ErrorKind, LogIndex,
+    ErrorKind, LogIndex, Message,
     catalog::{ApplyDocuments, Catalog, DataObject, DefinitionKind, DefinitionRef, POLICY_PREFIX},
     document::{TagPolicy, Violation},
+    message,
 };
 
 use super::life_cycle::check_deprecations;
@@ -51,14 +52,17 @@ impl CatalogService {
         &self,
         view: &View,
         documents: &mut ApplyDocuments,
-        warnings: &mut Vec<String>,
+        warnings: &mut Vec<Message>,
     ) -> Result<Approvals> {
         let (catalog, mut approvals) = (view.whole(), Approvals::default());
         if !is_governed(catalog, documents) {
             return Ok(approvals);
         }
         if *documents.planned.get_or_insert(catalog.defined) != catalog.defined {
-            let message = "definitions have changed since the plan was made: run the plan again";
+            let message = message!(
+                "definitions_changed",
+                "definitions have changed since the plan was made: run the plan again"
+            );
             return Err(Error::new(ErrorKind::Conflict, message));
         }
         let transition = Transition::of(&self.context, catalog, documents).await?;
@@ -71,7 +75,7 @@ impl CatalogService {
             for kept in kept_violations(view, policy, &transition)? {
                 let tag = DefinitionRef::new(DefinitionKind::Tag, &kept.tag);
                 if old != new || transition.changes.contains_key(&tag) {
-                    warnings.push(format!("existing {kept}"));
+                    warnings.push(message!("existing_violation", "existing {kept}", kept));
                 }
             }
         }
@@ -111,7 +115,10 @@ fn kept_violations(
     }
     new.retain(|one| is_visible(view, one));
     let Some(first) = new.first() else {
-        let message = "this change would make another tag break the policy: ask an admin";
+        let message = message!(
+            "breaks_hidden_policy",
+            "this change would make another tag break the policy: ask an admin"
+        );
         return Err(Error::new(ErrorKind::Invalid, message));
     };
     let lines = Vec::from_iter(new.iter().map(Violation::to_string));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::TryStreamExt;
 use serde_json::Value as Json;
 use tagma_core::{
-    AsOf, ErrorKind, LogIndex,
+    AsOf, ErrorKind, LogIndex, Message,
     access::Permission,
     catalog::{ApplyDocuments, DataObject},
     document::{Document, parse_json_document},
@@ -47,7 +47,7 @@ pub(crate) struct TagPreview {
     pub(crate) rfm: Option<RfmSummary>,
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
-    pub(crate) warnings: Vec<String>,
+    pub(crate) warnings: Vec<Message>,
 }
 
 /// The snapshot of one preview.
@@ -153,7 +153,7 @@ async fn read_tag(context: &Context, point: &ReadPoint, json: &str) -> Result<Ta
 }
 
 /// Checks the tag as `apply` does, and notes for the audit log what it reads. Returns warnings.
-async fn check(context: &Context, point: &ReadPoint, tag: &TagDefinition) -> Result<Vec<String>> {
+async fn check(context: &Context, point: &ReadPoint, tag: &TagDefinition) -> Result<Vec<Message>> {
     let (nothing, sql) = (ApplyDocuments::default(), context.sql.sql());
     let staged = StagedCatalog::new(&point.catalog, &nothing, &point.cluster_zone);
     let warnings = staged.check_tag(sql, tag).await?;

@@ -15,6 +15,7 @@ use lettre::{
 };
 use minijinja::HtmlEscape;
 use serde_json::Value;
+use tagma_core::message;
 
 use super::{feedback, mailed_reports, message_id::MessageIds, providers, smtp::SmtpClient};
 use crate::{
@@ -88,8 +89,10 @@ fn open(settings: &Settings<'_>) -> Result<Arc<dyn Channel>, ChannelError> {
             .ok()
             .filter(|parsed| parsed.email.to_string().is_ascii());
         mailbox.ok_or_else(|| {
-            ChannelError::Invalid(format!(
-                "`{name}` must be an e-mail address or NAME <ADDRESS>"
+            ChannelError::Invalid(message!(
+                "invalid_mailbox",
+                "`{name}` must be an e-mail address or NAME <ADDRESS>",
+                name
             ))
         })
     };
@@ -139,10 +142,10 @@ struct Email {
 impl Email {
     fn compose(&self, message: &Message, to: &Address) -> Result<Vec<u8>, ChannelError> {
         let link = message.unsubscribe_url.as_deref().ok_or_else(|| {
-            ChannelError::Fatal(
+            ChannelError::Fatal(message!(
+                "no_unsubscribe_url",
                 "e-mail needs an unsubscribe link: start the coordinators with --http-url"
-                    .to_owned(),
-            )
+            ))
         })?;
         let header = |name, value| HeaderValue::new(HeaderName::new_from_ascii_str(name), value);
         let mut builder = lettre::Message::builder()
@@ -175,7 +178,7 @@ impl Email {
             )),
         };
         let composed = composed.map_err(|error| {
-            ChannelError::Invalid(format!("cannot compose the e-mail: {error}"))
+            ChannelError::Invalid(format!("cannot compose the e-mail: {error}").into())
         })?;
         Ok(composed.formatted())
     }
@@ -221,7 +224,7 @@ impl Channel for Email {
     async fn send(&self, batch: &Batch) -> Result<Sent, ChannelError> {
         let [message] = batch.messages.as_slice() else {
             return Err(ChannelError::Invalid(
-                "an e-mail batch must hold one message".to_owned(),
+                "an e-mail batch must hold one message".into(),
             ));
         };
         let Ok(to) = message.address.parse::<Address>() else {
@@ -242,7 +245,7 @@ impl Channel for Email {
         let events = match request.body.trim_ascii_start().first() {
             None => Vec::new(),
             Some(b'{' | b'[') => {
-                let invalid = |_| ChannelError::Invalid("the body is not valid JSON".to_owned());
+                let invalid = |_| ChannelError::Invalid("the body is not valid JSON".into());
                 providers::events(&serde_json::from_slice(&request.body).map_err(invalid)?)?
             }
             Some(_) => mailed_reports::events(&request.body, &self.ids)?,

@@ -28,7 +28,7 @@ pub(super) fn events(raw: &[u8], ids: &MessageIds) -> Result<Vec<CallbackEvent>,
     let starts_with_header = text.lines().next().is_some_and(|line| line.contains(':'));
     if !starts_with_header || report.collect(&text, 0).is_none() {
         return Err(ChannelError::Invalid(
-            "the body must be a raw e-mail or a provider's JSON".to_owned(),
+            "the body must be a raw e-mail or a provider's JSON".into(),
         ));
     }
     let original = headers(&report.original);

@@ -21,7 +21,7 @@ pub(super) fn events(body: &Value) -> Result<Vec<CallbackEvent>, ChannelError> {
         Ok(ses(body))
     } else {
         Err(ChannelError::Invalid(
-            "the JSON must be a notification of Amazon SES, SendGrid or Mailgun".to_owned(),
+            "the JSON must be a notification of Amazon SES, SendGrid or Mailgun".into(),
         ))
     }
 }

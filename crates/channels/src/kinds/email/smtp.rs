@@ -56,7 +56,7 @@ pub(super) struct SmtpClient {
 impl SmtpClient {
     /// Greets with `domain`, unless the settings have an `ehlo_name`.
     pub(super) fn new(settings: &Settings<'_>, domain: &str) -> Result<Self, ChannelError> {
-        let invalid = |message: &str| ChannelError::Invalid(message.to_owned());
+        let invalid = |message: &str| ChannelError::Invalid(message.into());
         let host = settings.text("host")?;
         let (security, default_port) = match settings.optional("security").as_deref() {
             Some("none") => (Security::None, 25),
@@ -143,7 +143,7 @@ impl SmtpClient {
         let mut subject = "the recipient";
         if rejection.is_none() {
             let unknown =
-                || ChannelError::Unknown("the mail server did not confirm the message".to_owned());
+                || ChannelError::Unknown("the mail server did not confirm the message".into());
             let reply = timeout(self.timeout, connection.message(message)).await;
             if let Err(error) = reply.map_err(|_| unknown())? {
                 (subject, rejection) = ("the message", Some(reply_of(&error).ok_or_else(unknown)?));
@@ -176,9 +176,9 @@ impl SmtpClient {
         let problem = format!("the mail server {verb} {subject} with code {reply}");
         let concerns_account = matches!(reply.code, 421 | 454 | 530) || reply.concerns_sender();
         match reply.status.as_str() {
-            _ if concerns_account && reply.is_permanent() => Err(ChannelError::Fatal(format!(
-                "{problem}: check the channel's sender and credentials"
-            ))),
+            _ if concerns_account && reply.is_permanent() => Err(ChannelError::Fatal(
+                format!("{problem}: check the channel's sender and credentials").into(),
+            )),
             _ if concerns_account => Err(ChannelError::retry(problem)),
             _ if reply.is_hard_bounce() => Ok(Status::HardBounce),
             "5.2.1" => failed("bad_address"),
@@ -281,12 +281,13 @@ async fn present_token(
     Ok(Err(ChannelError::Fatal(
         "the mail server did not accept the OAuth token: check `username`, `scope` and that the \
          server allows XOAUTH2"
-            .to_owned(),
+            .into(),
     )))
 }
 
 fn tls(settings: &Settings<'_>, host: &str) -> Result<TlsParameters, ChannelError> {
-    let invalid = |error: Error| ChannelError::Invalid(format!("cannot set up TLS: {error}"));
+    let invalid =
+        |error: Error| ChannelError::Invalid(format!("cannot set up TLS: {error}").into());
     let mut builder = TlsParameters::builder(host.trim_matches(['[', ']']).to_owned());
     if let Some(pem) = settings.optional_secret("ca_certificate")? {
         let certificate = Certificate::from_pem(pem.expose().as_bytes()).map_err(invalid)?;
@@ -306,13 +307,15 @@ fn not_sent(error: &Error, subject: &str) -> ChannelError {
         Some(code) if error.is_transient() => ChannelError::retry(format!(
             "the mail server deferred {subject} with code {code}"
         )),
-        Some(code) => ChannelError::Fatal(format!(
-            "the mail server rejected {subject} with code {code}: check the channel's settings"
-        )),
-        None if error.is_client() || error.is_tls() => ChannelError::Fatal(format!(
-            "{}: check the channel's settings",
-            http::cause(error)
-        )),
+        Some(code) => ChannelError::Fatal(
+            format!(
+                "the mail server rejected {subject} with code {code}: check the channel's settings"
+            )
+            .into(),
+        ),
+        None if error.is_client() || error.is_tls() => ChannelError::Fatal(
+            format!("{}: check the channel's settings", http::cause(error)).into(),
+        ),
         None if error.is_response() => ChannelError::retry("the mail server's reply is not valid"),
         None => ChannelError::retry(format!(
             "cannot reach the mail server: {}",

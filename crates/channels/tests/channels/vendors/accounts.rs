@@ -54,7 +54,7 @@ pub(super) fn open<S: Service>(
 
 /// The text of a fatal error, which must quote neither a secret nor the double's message.
 pub(super) fn fatal<T: std::fmt::Debug>(result: Result<T, ChannelError>) -> String {
-    let Err(ChannelError::Fatal(text)) = result else {
+    let Err(ChannelError::Fatal(tagma_core::Message { text, .. })) = result else {
         panic!("not a fatal error: {result:?}");
     };
     let secrets = VARIABLES.iter().map(|(_, secret)| *secret);

@@ -25,6 +25,7 @@ impl<'a> Pages<'a> {
             page_size: PAGE,
             log_index: at,
             reason: chosen.reason.clone().unwrap_or_default(),
+            reason_id: String::new(),
             load: chosen.load.unwrap_or_default(),
         };
         Self {

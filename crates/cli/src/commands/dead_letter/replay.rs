@@ -62,6 +62,7 @@ pub(crate) async fn run(
         table: chosen.table(),
         source: chosen.source.clone().unwrap_or_default(),
         reason: chosen.reason.clone().unwrap_or_default(),
+        reason_id: String::new(),
         load: chosen.load.unwrap_or_default(),
         after: 0,
         page_size: 0,

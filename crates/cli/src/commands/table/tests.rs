@@ -64,6 +64,7 @@ fn quality() -> LoadQuality {
         before: "text".to_owned(),
         now: String::new(),
         message: "column `order_id` is missing".to_owned(),
+        ..Drift::default()
     };
     let refused = |reason: &str, rows| RefusedRows {
         reason: reason.to_owned(),

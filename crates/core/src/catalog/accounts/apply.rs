@@ -5,8 +5,10 @@ use super::{
     state::{Accounts, SecretHash, Token, User, check_account_name},
 };
 use crate::{
+    Message,
     catalog::{Outcome, Refusal},
     error::ErrorKind,
+    message,
 };
 
 /// How long an expired or revoked token is kept, so that its holder gets a precise error.
@@ -23,8 +25,11 @@ impl Accounts {
             return Outcome::Refused(refusal);
         }
         if self.has_admin() && !next.has_admin() {
-            let message = "the last enabled admin cannot be deleted, disabled, demoted or given a \
-                           row scope: create another admin first";
+            let message = message!(
+                "last_admin",
+                "the last enabled admin cannot be deleted, disabled, demoted or given a row scope: \
+                 create another admin first"
+            );
             return Outcome::refused(ErrorKind::Conflict, message);
         }
         next.prune(stamp);
@@ -51,7 +56,12 @@ impl Accounts {
                 Ok(())
             }
             AccountChange::RevokeToken { id } => {
-                let missing = || refusal(ErrorKind::NotFound, "no token has this ID");
+                let missing = || {
+                    refusal(
+                        ErrorKind::NotFound,
+                        message!("unknown_token", "no token has this ID"),
+                    )
+                };
                 let token = self.tokens.get_mut(id).ok_or_else(missing)?;
                 token.revoked_at.get_or_insert(stamp);
                 Ok(())
@@ -62,7 +72,12 @@ impl Accounts {
     fn create_user(&mut self, name: &str, user: &User) -> Result<(), Refusal> {
         check_account_name(name)?;
         if self.users.contains_key(name) {
-            let message = format!("user `{name}` already exists");
+            let message = message!(
+                "name_in_use",
+                "user `{name}` already exists",
+                name,
+                kind = "user"
+            );
             return Err(refusal(ErrorKind::AlreadyExists, message));
         }
         self.users.insert(name.to_owned(), user.clone());
@@ -75,7 +90,12 @@ impl Accounts {
         check_verified(user, update.verified.as_ref())?;
         if let Some(change) = &update.grant {
             if user.grant != change.from {
-                let message = format!("user `{name}` was changed concurrently: retry");
+                let message = message!(
+                    "changed_meanwhile",
+                    "user `{name}` was changed concurrently: retry",
+                    name,
+                    kind = "user"
+                );
                 return Err(refusal(ErrorKind::Conflict, message));
             }
             user.grant = change.to.clone();
@@ -115,10 +135,12 @@ impl Accounts {
         if !token.is_session()
             && let Some((other, _)) = self.tokens.iter().find(|(_, other)| has_same_name(other))
         {
-            let message = format!(
-                "an active token named `{}` already exists, with the ID {other}: revoke it, or \
+            let message = message!(
+                "token_name_in_use",
+                "an active token named `{name}` already exists, with the ID {other}: revoke it, or \
                  choose another name",
-                token.name
+                name = token.name,
+                other
             );
             return Err(refusal(ErrorKind::AlreadyExists, message));
         }
@@ -126,7 +148,7 @@ impl Accounts {
             let user = self.users.get(name).ok_or_else(|| no_user(name))?;
             check_verified(user, verified)?;
             if user.disabled {
-                let message = format!("user `{name}` is disabled");
+                let message = message!("user_disabled", "user `{name}` is disabled", name);
                 return Err(refusal(ErrorKind::Conflict, message));
             }
             self.evict_for(token, stamp)?;
@@ -151,8 +173,10 @@ impl Accounts {
             .min_by_key(|(_, other)| (other.is_active(stamp), other.created_at))
             .map(|(id, _)| id.clone());
         let Some(id) = evicted else {
-            let message = format!(
-                "a user may have at most {TOKENS_PER_USER_MAX} active personal tokens: revoke one"
+            let message = message!(
+                "too_many_tokens",
+                "a user may have at most {limit} active personal tokens: revoke one",
+                limit = TOKENS_PER_USER_MAX
             );
             return Err(refusal(ErrorKind::Conflict, message));
         };
@@ -189,16 +213,19 @@ impl Accounts {
 /// Rejects an entry that relies on a password which has changed since it was verified.
 fn check_verified(user: &User, verified: Option<&SecretHash>) -> Result<(), Refusal> {
     if verified.is_some_and(|hash| *hash != user.password) {
-        let message = "the password was changed concurrently: log in again";
+        let message = message!(
+            "password_changed",
+            "the password was changed concurrently: log in again"
+        );
         return Err(refusal(ErrorKind::Conflict, message));
     }
     Ok(())
 }
 
 fn no_user(name: &str) -> Refusal {
-    refusal(ErrorKind::NotFound, format!("user `{name}` does not exist"))
+    refusal(ErrorKind::NotFound, Message::unknown("user", &name))
 }
 
-fn refusal(kind: ErrorKind, message: impl Into<String>) -> Refusal {
+fn refusal(kind: ErrorKind, message: impl Into<Message>) -> Refusal {
     Refusal::new(kind, message)
 }

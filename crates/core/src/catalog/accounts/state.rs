@@ -10,6 +10,7 @@ use crate::{
     access::{Grant, Permission, Role},
     catalog::Refusal,
     error::ErrorKind,
+    message,
 };
 
 /// Maximum length of the name of a user or token.
@@ -150,9 +151,11 @@ pub fn check_account_name(name: &str) -> Result<(), Refusal> {
     }
     Err(Refusal::new(
         ErrorKind::Invalid,
-        format!(
-            "invalid name: use 1 to {NAME_BYTES_MAX} lower-case letters, digits and `._@-`, \
-             starting with a letter or digit"
+        message!(
+            "invalid_account_name",
+            "invalid name: use 1 to {limit} lower-case letters, digits and `._@-`, starting with a \
+             letter or digit",
+            limit = NAME_BYTES_MAX
         ),
     ))
 }

@@ -9,10 +9,12 @@ use super::super::{
     tag_lives::VersionsInUse,
 };
 use crate::{
+    Message,
     error::ErrorKind,
     id::{AsOf, LogIndex, TagVersion},
     known_bug,
     limits::{ENDED_RUN_TAGS_MAX, ENDED_RUNS_MAX, TAG_FAILURES_MAX},
+    message,
     schema::{Name, OnMissing, TagDefinition},
     tag_checks::held,
 };
@@ -211,13 +213,22 @@ impl Catalog {
         let tag = self.tags.get(name);
         let found = tag.and_then(|tag| tag.versions_at(index).find(is_wanted).cloned());
         let Some(old) = found else {
-            let message = format!("tag `{name}` has no retained version {version}");
+            let message = message!(
+                "unknown_tag_version",
+                "tag `{tag}` has no retained version {version}",
+                tag = name,
+                version
+            );
             return Outcome::refused(ErrorKind::NotFound, message);
         };
         if let Some(table) = self.table_outdating(&old) {
-            let message = format!(
+            let message = message!(
+                "version_outdated",
                 "version {version} of tag `{name}` is live, and table `{table}` has been converted \
-                 or widened to text since: apply that definition and run the tag instead"
+                 or widened to text since: apply that definition and run the tag instead",
+                version,
+                name,
+                table
             );
             return Outcome::refused(ErrorKind::Conflict, message);
         }
@@ -244,9 +255,7 @@ impl Catalog {
             .tags
             .get(name)
             .and_then(|tag| tag.definitions.current());
-        found.ok_or_else(|| {
-            Refusal::new(ErrorKind::NotFound, format!("tag `{name}` does not exist"))
-        })
+        found.ok_or_else(|| Refusal::new(ErrorKind::NotFound, Message::unknown("tag", &name)))
     }
 
     fn remember_run(&mut self, index: LogIndex, (job, run): (JobId, &Job), end: RunEnd) {

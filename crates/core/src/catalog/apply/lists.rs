@@ -6,7 +6,10 @@ use super::super::{
     state::Catalog,
     static_list::{KeepList, KeptList},
 };
-use crate::{diagnostic::Diagnostic, error::ErrorKind, id::LogIndex, schema::Name, segment::lists};
+use crate::{
+    Message, diagnostic::Diagnostic, error::ErrorKind, id::LogIndex, message, schema::Name,
+    segment::lists,
+};
 
 /// The feature level from which the objects of expired list versions are listed as dropped. Below
 /// it, the state must stay equal to that of older coordinators.
@@ -29,15 +32,24 @@ impl Catalog {
                 return Outcome::Refused(refusal.with_diagnostic(diagnostic));
             }
             (Some(_), None) => {
-                let message = format!("list `{name}` does not exist");
+                let message = Message::unknown("list", &name);
                 return Outcome::refused(ErrorKind::NotFound, message);
             }
             (Some(_), Some(known)) if known.frozen.is_some() => {
-                let message = format!("list `{name}` is a frozen segment and cannot be modified");
+                let message = message!(
+                    "frozen_list",
+                    "list `{name}` is a frozen segment and cannot be modified",
+                    name
+                );
                 return Outcome::refused(ErrorKind::Conflict, message);
             }
             (Some(before), Some(known)) if *before != known.entries.key => {
-                let message = format!("list `{name}` was modified concurrently: try again");
+                let message = message!(
+                    "changed_meanwhile",
+                    "list `{name}` was modified concurrently: try again",
+                    name,
+                    kind = "list"
+                );
                 return Outcome::refused(ErrorKind::Conflict, message);
             }
             (Some(_), Some(_)) => {}
@@ -54,7 +66,7 @@ impl Catalog {
 
     pub(super) fn delete_list(&mut self, index: LogIndex, name: &Name) -> Outcome {
         if self.lists.get(name).and_then(History::current).is_none() {
-            return Outcome::refused(ErrorKind::NotFound, format!("list `{name}` does not exist"));
+            return Outcome::refused(ErrorKind::NotFound, Message::unknown("list", &name));
         }
         let users = self.users(|expr| lists(expr).contains(&name));
         if !users.is_empty() {

@@ -4,6 +4,7 @@ use super::super::{history::History, outcome::Refusal, state::Catalog};
 use crate::{
     error::ErrorKind,
     id::LogIndex,
+    message,
     schema::{Name, TableSchema, TagDefinition},
 };
 
@@ -44,10 +45,13 @@ impl Catalog {
             // A new tag must not expose the values of a deleted one to more users.
             let fits = known.columns == new.columns && known.sensitivity == new.sensitivity;
             if !(is_own || (known.is_manual() && fits)) {
-                let message = format!(
-                    "manual tag `{}` stores its values in table `{}`, which already exists with \
-                     other columns or another sensitivity: use another name, or delete that table",
-                    tag.name, new.name
+                let message = message!(
+                    "manual_table_in_use",
+                    "manual tag `{tag}` stores its values in table `{table}`, which already exists \
+                     with other columns or another sensitivity: use another name, or delete that \
+                     table",
+                    tag = tag.name,
+                    table = new.name
                 );
                 return Err(Refusal::new(ErrorKind::Conflict, message));
             }

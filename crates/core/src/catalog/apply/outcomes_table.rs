@@ -13,6 +13,7 @@ use super::super::{
 use crate::{
     error::ErrorKind,
     id::LogIndex,
+    message,
     schema::{Column, ColumnType, Name, TableKind, TableLabels, TableSchema},
 };
 
@@ -95,17 +96,22 @@ impl Catalog {
     /// Invalid for the outcomes table and for that of a manual tag.
     pub fn check_user_table(&self, table: &Name) -> Result<(), Refusal> {
         if self.is_manual_table(table) {
-            let message = format!(
-                "`{table}` holds the changes of a manual tag, and is read-only: use `tagma tag set`"
+            let message = message!(
+                "read_only_table",
+                "`{table}` holds the changes of a manual tag, and is read-only: use `tagma tag \
+                 set`",
+                table
             );
             return Err(Refusal::new(ErrorKind::Invalid, message));
         }
         if self.outcomes_table.as_ref() != Some(table) {
             return Ok(());
         }
-        let message = format!(
+        let message = message!(
+            "read_only_table",
             "`{table}` is the built-in table of delivery outcomes, which is read-only: use another \
-             table"
+             table",
+            table
         );
         Err(Refusal::new(ErrorKind::Invalid, message))
     }

@@ -5,7 +5,7 @@ use super::super::{
     records::{POLICY_PREFIX, RecordAction, RecordChange, apply_record_changes},
     state::Catalog,
 };
-use crate::{error::ErrorKind, id::LogIndex};
+use crate::{error::ErrorKind, id::LogIndex, message};
 
 /// Microseconds for which a dropped object is listed. If garbage collection has not deleted it by
 /// then, it does so once the object's term is over.
@@ -54,7 +54,11 @@ impl Catalog {
         match (self.records_under(POLICY_PREFIX).next(), checked) {
             (Some((_, policy)), Some(checked)) if policy.revision > checked => Err(Refusal::new(
                 ErrorKind::Conflict,
-                "the policy changed while these documents were being validated: apply them again",
+                message!(
+                    "definitions_changed",
+                    "the policy changed while these documents were being validated: apply them \
+                     again"
+                ),
             )),
             _ => Ok(()),
         }

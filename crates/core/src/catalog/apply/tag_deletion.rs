@@ -6,7 +6,7 @@ use super::super::{
     readers::DefinitionKind,
     state::Catalog,
 };
-use crate::{error::ErrorKind, id::LogIndex, schema::Name};
+use crate::{error::ErrorKind, id::LogIndex, message, schema::Name};
 
 impl Catalog {
     /// `checked` are the definitions in whose SQL nobody was found who reads the tag.
@@ -19,9 +19,11 @@ impl Catalog {
             return Outcome::Refused(refusal);
         }
         if checked != self.defined {
-            let message = format!(
+            let message = message!(
+                "definitions_changed",
                 "definitions changed while the dependents of tag `{name}` were being checked: \
-                 retry the deletion"
+                 retry the deletion",
+                name
             );
             return Outcome::refused(ErrorKind::Conflict, message);
         }
@@ -75,9 +77,11 @@ impl Catalog {
             None => Ok(()),
             Some((name, _)) => Err(Refusal::new(
                 ErrorKind::Conflict,
-                format!(
+                message!(
+                    "definitions_changed",
                     "tag `{name}` was deleted while these documents were being validated: apply \
-                     them again"
+                     them again",
+                    name
                 ),
             )),
         }

@@ -14,6 +14,7 @@ use super::super::{
 use crate::{
     error::ErrorKind,
     id::{LogIndex, RowSeq},
+    message,
 };
 
 /// Where the next request's rows lie.
@@ -80,35 +81,53 @@ impl Catalog {
         let refuse = |kind, message| Err(Refusal::new(kind, message));
         let number = id.0;
         let Some(producer) = self.producers.get(&id) else {
-            let message = format!("load {number} does not exist: see `tagma load list`");
+            let message = message!(
+                "unknown_name",
+                "load {name} does not exist: see `tagma load list`",
+                name = number,
+                kind = "load"
+            );
             return refuse(ErrorKind::NotFound, message);
         };
         let Some(load) = &producer.load else {
             let name = producer.stream_name().unwrap_or(&producer.name);
-            let message =
-                format!("{number} is the ID of stream `{name}`: only file loads can be undone");
+            let message = message!(
+                "stream_not_undoable",
+                "{number} is the ID of stream `{name}`: only file loads can be undone",
+                number,
+                name
+            );
             return refuse(ErrorKind::Invalid, message);
         };
         let file = &load.file;
         if let Some(undone) = &load.undone {
-            let message = format!(
-                "load {number} ({file}) was already undone at index {}",
-                undone.index
+            let message = message!(
+                "load_already_undone",
+                "load {number} ({file}) was already undone at index {index}",
+                number,
+                file,
+                index = undone.index
             );
             return refuse(ErrorKind::Conflict, message);
         }
         // By this level, not by the version: all coordinators have to say the same of an entry.
         if !load.finished && self.level == 0 {
-            let message = format!(
+            let message = message!(
+                "load_incomplete",
                 "load {number} ({file}) is not complete: load the file again to complete it, or \
-                 upgrade all coordinators"
+                 upgrade all coordinators",
+                number,
+                file
             );
             return refuse(ErrorKind::Conflict, message);
         }
         if load.rows_at.is_none() {
-            let message = format!(
+            let message = message!(
+                "load_too_old",
                 "load {number} ({file}) cannot be undone: it was started by an older version that \
-                 did not record where its rows are stored"
+                 did not record where its rows are stored",
+                number,
+                file
             );
             return refuse(ErrorKind::Conflict, message);
         }

@@ -2,6 +2,7 @@
 
 use super::place;
 use crate::{
+    Message, ToMessage,
     diagnostic::Diagnostic,
     error::ErrorKind,
     id::TagVersion,
@@ -152,6 +153,12 @@ pub enum BindError {
     },
 }
 
+impl ToMessage for BindError {
+    fn to_message(&self) -> Message {
+        Message::new(crate::error::chain(self), self.diagnostic())
+    }
+}
+
 impl BindError {
     /// The same error, where a tag has the name of the column.
     pub(super) fn or_tag(mut self, has_tag: impl FnOnce() -> bool) -> Self {
@@ -170,7 +177,7 @@ impl BindError {
     pub fn diagnostic(&self) -> Diagnostic {
         match self {
             Self::Tree(error) => error.diagnostic(),
-            Self::Zone(_) | Self::AsOf(_) => Diagnostic::default(),
+            Self::Zone(error) | Self::AsOf(error) => *error.to_message().diagnostic,
             Self::RowScope => Diagnostic::new("invalid_row_scope"),
             Self::UnknownTag { name, nearest } => {
                 Diagnostic::unknown("tag", name, nearest.as_ref())

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::{diagnostic::Diagnostic, error::ErrorKind, segment::Position};
+use crate::{Message, ToMessage, diagnostic::Diagnostic, error::ErrorKind, segment::Position};
 
 /// Characters of the text that an error quotes.
 const NEAR: usize = 24;
@@ -18,6 +18,12 @@ pub struct ParseError {
     pub near: String,
     /// What to do, where that is not obvious.
     pub hint: Option<String>,
+}
+
+impl ToMessage for ParseError {
+    fn to_message(&self) -> Message {
+        Message::new(self, self.diagnostic())
+    }
 }
 
 impl ParseError {

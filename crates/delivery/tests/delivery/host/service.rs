@@ -103,7 +103,7 @@ impl Client {
         act: impl FnOnce(&mut Service) -> T + Send,
     ) -> Result<T, ChannelError> {
         self.travel().await;
-        let timeout = || ChannelError::Unknown("the call timed out".to_owned());
+        let timeout = || ChannelError::Unknown("the call timed out".into());
         let result = {
             let state = &mut *self.state();
             let is_faulty = state.random.random_bool(state.faults.service_errors);

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use tagma_client::thousands;
-use tagma_core::{catalog::Catalog, schema::Name};
+use tagma_core::{Message, catalog::Catalog, message, schema::Name};
 
 use super::DatabaseSource;
 use crate::connector::Totals;
@@ -56,7 +56,7 @@ pub(super) struct Comparison {
 }
 
 impl Position {
-    fn warnings(&self, name: &Name, is_events: bool) -> Vec<String> {
+    fn warnings(&self, name: &Name, is_events: bool) -> Vec<Message> {
         let mut warnings = Vec::new();
         let compare = format!("`tagma connector run {name} --compare");
         let remedy = if is_events {
@@ -69,45 +69,74 @@ impl Position {
             format!("run {compare}`")
         };
         if self.source_changed {
-            warnings.push(format!(
+            warnings.push(message!(
+                "source_changed",
                 "the query or the database has changed, and earlier rows were not read again \
-                 because an events table would have them twice: {remedy}"
+                 because an events table would have them twice: {remedy}",
+                remedy
             ));
         }
         if self.has_unmatched {
-            warnings.push(format!(
+            warnings.push(message!(
+                "unmatched_rows",
                 "some rows have changed without a new cursor value or were committed late, and \
-                 were not loaded because an events table might have them twice: {remedy}"
+                 were not loaded because an events table might have them twice: {remedy}",
+                remedy
             ));
         }
-        let Some(last) = &self.comparison else {
-            return warnings;
-        };
+        if let Some(last) = &self.comparison {
+            warnings.extend(Self::findings(last, &compare));
+        }
+        warnings
+    }
+
+    /// The warnings about the `last` comparison; `compare` starts the command that repeats it.
+    fn findings(last: &Comparison, compare: &str) -> Vec<Message> {
+        let mut warnings = Vec::new();
         let held = if last.is_shared {
-            "were not deleted, because the table also has rows of other writers: set `missing` to \
-             `keep` or `delete`"
-                .to_owned()
+            message!(
+                "held_shared_table",
+                "rows that the source lacks were not deleted, because the table also has rows of \
+                 other writers: set `missing` to `keep` or `delete`"
+            )
         } else {
-            format!(
-                "were not deleted, because that is an unusual share of the table's {} rows: check \
-                 the query, and confirm with {compare} --allow-deletions`",
-                thousands(last.rows)
+            message!(
+                "held_unusual_share",
+                "rows that the source lacks were not deleted, because that is an unusual share of \
+                 the table's {rows} rows: check the query, and confirm with {compare} \
+                 --allow-deletions`",
+                rows = thousands(last.rows),
+                compare
             )
         };
-        let invalid = "rows of the source are not in the table, because they have an invalid \
-                       value, an empty key or no usable identifier";
-        let uncleared = "people keep a value that is NULL in the source: set `null_clears: true` \
-                         to clear such values";
-        let undeletable = "rows that the source lacks were not deleted, because their people have \
-                           no usable identifier of the table's types";
-        for (count, text) in [
-            (last.held, format!("rows that the source lacks {held}")),
-            (last.invalid, invalid.to_owned()),
-            (last.uncleared, uncleared.to_owned()),
-            (last.undeletable, undeletable.to_owned()),
+        let invalid = message!(
+            "compared_invalid",
+            "rows of the source are not in the table, because they have an invalid value, an empty \
+             key or no usable identifier"
+        );
+        let uncleared = message!(
+            "compared_uncleared",
+            "people keep a value that is NULL in the source: set `null_clears: true` to clear such \
+             values"
+        );
+        let undeletable = message!(
+            "compared_undeletable",
+            "rows that the source lacks were not deleted, because their people have no usable \
+             identifier of the table's types"
+        );
+        for (count, finding) in [
+            (last.held, held),
+            (last.invalid, invalid),
+            (last.uncleared, uncleared),
+            (last.undeletable, undeletable),
         ] {
             if count > 0 {
-                warnings.push(format!("last comparison: {} {text}", thousands(count)));
+                warnings.push(message!(
+                    "last_comparison",
+                    "last comparison: {count} {finding}",
+                    count = thousands(count),
+                    finding
+                ));
             }
         }
         warnings

@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 
 use tagma_client::{Failure, thousands};
-use tagma_core::schema::TableKind;
+use tagma_core::{message, schema::TableKind};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
@@ -116,10 +116,11 @@ impl DatabaseRun<'_> {
         let mut comparer = RowComparer::open(self.job, self.source, self.table, Some(page)).await?;
         let mut found = comparer.compare(None).await?;
         if found.invalid > 0 {
-            self.warnings.push(format!(
-                "{} rows that were read again are not in the table, because they have an invalid \
-                 value, an empty key or no usable identifier",
-                thousands(found.invalid)
+            self.warnings.push(message!(
+                "reread_rejected",
+                "{rows} rows that were read again are not in the table, because they have an \
+                 invalid value, an empty key or no usable identifier",
+                rows = thousands(found.invalid)
             ));
         }
         if self.table.kind != TableKind::Events {
@@ -149,35 +150,51 @@ impl DatabaseRun<'_> {
         let coalesce =
             format!("select a value such as coalesce({cursor}, created_at) as the cursor");
         if self.table.kind == TableKind::Events && survey.nulls > 0 {
-            self.warnings.push(format!(
+            self.warnings.push(message!(
+                "null_cursor_skipped",
                 "{nulls} rows are not loaded, because their `{cursor}` is NULL and an events table \
                  would have them twice once it is set: convert the table to kind keyed, \
-                 {coalesce}, or exclude them in the query"
+                 {coalesce}, or exclude them in the query",
+                nulls,
+                cursor,
+                coalesce
             ));
         } else if survey.nulls > NULL_ROWS_MANY {
-            self.warnings.push(format!(
-                "{nulls} rows are read in every run, because their `{cursor}` is NULL: {coalesce}"
+            self.warnings.push(message!(
+                "null_cursor_reread",
+                "{nulls} rows are read in every run, because their `{cursor}` is NULL: {coalesce}",
+                nulls,
+                cursor,
+                coalesce
             ));
         }
         if survey.future > 0 {
-            self.warnings.push(format!(
+            self.warnings.push(message!(
+                "future_cursor",
                 "{future} rows have a `{cursor}` in the future, and the cursor does not read them \
                  until then: correct them, or add `?timezone=` to the URL if the application \
-                 writes another time zone than the database's"
+                 writes another time zone than the database's",
+                future,
+                cursor
             ));
         }
         if !self.allows_overlap && self.source.overlap()? != Overlap::Rows(0) {
-            self.warnings.push(format!(
+            self.warnings.push(message!(
+                "late_rows_missed",
                 "rows that are committed late are missed, because table `{table}` does not store \
-                 `{cursor}` with its type: add that column, or accept this with `overlap: 0`"
+                 `{cursor}` with its type: add that column, or accept this with `overlap: 0`",
+                table,
+                cursor
             ));
         }
         if !fetched.unknown.is_empty() {
-            self.warnings.push(format!(
-                "the source's columns `{}` are not loaded, because table `{table}` does not have \
-                 them: add them to the table, set its `add_columns: true`, or list them under the \
-                 connector's `exclude`",
-                fetched.unknown.join("`, `")
+            self.warnings.push(message!(
+                "columns_not_loaded",
+                "the source's columns `{columns}` are not loaded, because table `{table}` does not \
+                 have them: add them to the table, set its `add_columns: true`, or list them under \
+                 the connector's `exclude`",
+                columns = fetched.unknown.join("`, `"),
+                table
             ));
         }
         Ok(())

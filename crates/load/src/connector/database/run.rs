@@ -9,6 +9,7 @@ use std::path::Path;
 use tagma_cells::column_name;
 use tagma_client::{Failure, Progress};
 use tagma_core::{
+    Message,
     schema::{CLEAR_COLUMN, ColumnType, DELETED_COLUMN, TableKind, TableSchema},
     time::{parse_date, parse_timestamp},
 };
@@ -43,7 +44,7 @@ pub(super) struct DatabaseRun<'a> {
     pub(super) writer: RowWriter<'a>,
     /// Whether the table can tell which rows of an overlap it has.
     pub(super) allows_overlap: bool,
-    pub(super) warnings: Vec<String>,
+    pub(super) warnings: Vec<Message>,
 }
 
 /// The result of one query, in a temporary file.
@@ -69,7 +70,7 @@ impl DatabaseSource {
         table: &TableSchema,
         seen: &mut Option<SeenRows>,
         request: &RunRequest,
-    ) -> Result<Vec<String>, Failure> {
+    ) -> Result<Vec<Message>, Failure> {
         let mut run = DatabaseRun::open(self, job, table).await?;
         run.follow_source().await?;
         let reread = run.reread(seen).await?;

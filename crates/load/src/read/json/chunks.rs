@@ -4,7 +4,7 @@ use std::{borrow::Cow, collections::HashMap};
 
 use tagma_cells::cells_for;
 use tagma_client::Progress;
-use tagma_core::{quality::Reason, schema::ColumnType};
+use tagma_core::{Message, message, quality::Reason, schema::ColumnType};
 
 use super::shape::Objects;
 use crate::{
@@ -73,7 +73,7 @@ impl JsonChunks {
             }
             Err(wrong) => {
                 self.rows.append_nulls();
-                let reason = format!("the row {}", wrong.reason);
+                let reason = crate::read::text::wrong_text::row_reason(&wrong.reason);
                 self.rows.reject(wrong.why, reason, wrong.readable);
             }
         }
@@ -89,7 +89,7 @@ impl Chunks for JsonChunks {
 }
 
 /// Fills the row, with nulls where it is none.
-fn fill(rows: &mut RowsBuilder, columns: &Columns, text: &str) -> Result<(), (Reason, String)> {
+fn fill(rows: &mut RowsBuilder, columns: &Columns, text: &str) -> Result<(), (Reason, Message)> {
     let values = match columns.values(text) {
         Ok(values) => values,
         Err(reason) => {
@@ -103,7 +103,7 @@ fn fill(rows: &mut RowsBuilder, columns: &Columns, text: &str) -> Result<(), (Re
 
 impl Columns {
     /// One value per column.
-    fn values<'t>(&self, text: &'t str) -> Result<Vec<Option<Cow<'t, str>>>, (Reason, String)> {
+    fn values<'t>(&self, text: &'t str) -> Result<Vec<Option<Cow<'t, str>>>, (Reason, Message)> {
         let mut found = Vec::new();
         let read = cells_for(
             text,
@@ -111,23 +111,39 @@ impl Columns {
             &mut found,
         );
         read.map_err(|reason| {
-            let reason = format!("the row is not a JSON object: {reason}");
+            let reason = tagma_cells::row_reasons::not_an_object(&reason);
             (Reason::NotAnObject, reason)
         })?;
         let mut values = vec![None; self.accepts_json.len()];
         let mut is_given = vec![false; self.accepts_json.len()];
         for (path, cell) in found {
             let Some(number) = self.numbers.get(&*path) else {
-                let reason =
-                    format!("key `{path}` was not present when the file was first scanned");
+                let reason = message!(
+                    "row_unknown_column",
+                    "key `{column}` was not present when the file was first scanned",
+                    column = path
+                );
                 return Err((Reason::Fields, reason));
             };
             let Some(number) = *number else { continue };
             if std::mem::replace(&mut is_given[number], true) {
-                return Err((Reason::Fields, format!("key `{path}` appears twice")));
+                return Err((
+                    Reason::Fields,
+                    message!("row_repeated_key", "key `{path}` appears twice", path),
+                ));
             }
             let value = cell.into_text(self.accepts_json[number]);
-            values[number] = value.map_err(|why| (Reason::Value, format!("key `{path}` {why}")))?;
+            values[number] = value.map_err(|why| {
+                (
+                    Reason::Value,
+                    message!(
+                        "row_nested_value",
+                        "key `{path}` {problem}",
+                        path,
+                        problem = why
+                    ),
+                )
+            })?;
         }
         Ok(values)
     }

@@ -3,7 +3,10 @@
 use std::collections::{BTreeSet, HashMap};
 
 use tagma_cells::{Cell, cells_for, key_column};
-use tagma_core::schema::{ColumnType, Name};
+use tagma_core::{
+    Message,
+    schema::{ColumnType, Name},
+};
 
 use super::maps::{KeyPath, PLAIN_KEYS_MAX, find_maps, is_below};
 use crate::{
@@ -67,10 +70,10 @@ impl<'s> Keys<'s> {
     ///
     /// # Errors
     /// A key that can be no column, or too many keys.
-    pub(super) fn see(&mut self, line: &str, row: u64) -> Result<Result<(), String>, LoadError> {
+    pub(super) fn see(&mut self, line: &str, row: u64) -> Result<Result<(), Message>, LoadError> {
         let mut found = Vec::new();
         if let Err(reason) = cells_for(line, &mut |path| self.maps.contains(path), &mut found) {
-            return Ok(Err(format!("the row is not a JSON object: {reason}")));
+            return Ok(Err(tagma_cells::row_reasons::not_an_object(&reason)));
         }
         let mut objects = None;
         for (path, cell) in found {

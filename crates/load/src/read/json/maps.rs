@@ -4,7 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_cells::key_column;
-use tagma_core::schema::{ColumnType, Name, TableSchema};
+use tagma_core::{
+    Message, message,
+    schema::{ColumnType, Name, TableSchema},
+};
 
 use crate::{
     Format, TypedColumn,
@@ -72,8 +75,12 @@ pub(super) fn is_below(path: &str, object: &str) -> bool {
 }
 
 /// The sentence that reports a map.
-pub(super) fn map_decision(path: &str) -> String {
-    format!("kept the object `{path}` in one column, as JSON text")
+pub(super) fn map_decision(path: &str) -> Message {
+    message!(
+        "kept_json_object",
+        "kept the object `{path}` in one column, as JSON text",
+        path
+    )
 }
 
 /// Reads an object as one column if the table, `--type` or another file makes it one. A small file

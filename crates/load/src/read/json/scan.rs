@@ -1,6 +1,7 @@
 //! The first pass over a file of JSON objects.
 
 use tagma_client::Progress;
+use tagma_core::message;
 
 use super::{
     keys::Keys,
@@ -37,7 +38,7 @@ pub(crate) fn scan_json(
         let text = row_text(record, encoding);
         let outcome = match &text {
             Ok(text) => keys.see(text, row)?,
-            Err(error) => Err(format!("the row {}", error.reason)),
+            Err(error) => Err(crate::read::text::wrong_text::row_reason(&error.reason)),
         };
         let is_undecodable = text.is_err() && record.too_long.is_none();
         rows.count(row, is_undecodable, outcome);
@@ -48,7 +49,7 @@ pub(crate) fn scan_json(
     if count == 0 && shape == Shape::Array {
         return Err(LoadError::Foreign {
             file: source.path.clone(),
-            reason: "is an empty JSON array".to_owned(),
+            reason: message!("empty_file", "is an empty JSON array"),
         });
     }
     let notes = rows.judge(source, encoding)?;

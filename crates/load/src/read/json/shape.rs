@@ -4,6 +4,7 @@ use std::io::{BufRead, Read};
 
 use encoding_rs::{Encoding, UTF_8};
 use tagma_client::Progress;
+use tagma_core::{Message, message};
 
 use super::lines::{Nesting, ObjectLines};
 use crate::{
@@ -86,12 +87,14 @@ impl Shape {
     }
 
     /// What was detected, as a sentence.
-    pub(super) fn decision(&self) -> Option<String> {
+    pub(super) fn decision(&self) -> Option<Message> {
         let Self::Wrapped { key, .. } = self else {
             return None;
         };
-        Some(format!(
-            "read the elements of `{key}` as rows, and ignored any keys beside it (--no-detect)"
+        Some(message!(
+            "read_json_array",
+            "read the elements of `{key}` as rows, and ignored any keys beside it (--no-detect)",
+            key
         ))
     }
 }

@@ -8,8 +8,7 @@ use arrow::{
     datatypes::{DataType, Field},
 };
 use parquet::arrow::arrow_reader::ParquetRecordBatchReader;
-use tagma_core::quality::Reason;
-use tagma_proto::pb::ingest::v1::DeadLetter;
+use tagma_core::{Message, quality::Reason};
 
 use super::{
     column, flat,
@@ -129,7 +128,7 @@ impl Chunks for ParquetChunks {
         let first_row = self.row + 1;
         self.row += batch.num_rows() as u64;
         let mut columns = Vec::new();
-        let mut reasons: BTreeMap<usize, String> = BTreeMap::new();
+        let mut reasons: BTreeMap<usize, Message> = BTreeMap::new();
         let mut refusals = Rejections::none(self.plan.columns.len());
         std::mem::swap(&mut refusals.null_markers, &mut self.nans);
         let planned = self.plan.columns.iter().zip(batch.columns());
@@ -145,14 +144,13 @@ impl Chunks for ParquetChunks {
             for (row, reason) in wrong {
                 reasons
                     .entry(row)
-                    .or_insert_with(|| format!("column `{name}`: {reason}"));
+                    .or_insert_with(|| tagma_cells::row_reasons::invalid_value(name, reason));
             }
         }
         refusals.rows(Reason::Value, reasons.len() as u64);
-        let letter = |(row, reason)| DeadLetter {
-            source_row: first_row + row as u64,
-            reason,
-            original: tagma_cells::original_of_row(&batch, row),
+        let letter = |(row, reason)| {
+            let original = tagma_cells::original_of_row(&batch, row);
+            crate::read::chunk::dead_letter(first_row + row as u64, reason, original)
         };
         Ok(Some(Read {
             first_row,

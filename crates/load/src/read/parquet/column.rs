@@ -11,6 +11,7 @@ use arrow::{
 };
 use tagma_cells::{CellRules, ColumnBuilder, identifier};
 use tagma_core::{
+    Diagnostic, Message, message,
     schema::ColumnType,
     time::{check_timestamp, local_to_utc},
 };
@@ -107,7 +108,7 @@ pub(crate) fn fits(from: ColumnType, to: ColumnType) -> bool {
 }
 
 /// A converted column, and what was wrong at which row of it.
-pub(crate) type Converted = (ArrayRef, Vec<(usize, String)>);
+pub(crate) type Converted = (ArrayRef, Vec<(usize, Message)>);
 
 /// The values as those of the table's column. They are [`plain`], of a type that [`fits`]. Texts
 /// such as `N/A` that are read as null are added to `null_markers`.
@@ -135,7 +136,16 @@ pub(crate) fn convert(
             let floats = values.as_primitive::<Float64Type>();
             let is_odd = |row: &usize| floats.is_valid(*row) && !floats.value(*row).is_finite();
             let odd = (0..floats.len()).filter(is_odd);
-            wrong.extend(odd.map(|row| (row, format!("`{}` is not finite", floats.value(row)))));
+            wrong.extend(odd.map(|row| {
+                (
+                    row,
+                    message!(
+                        "value_not_finite",
+                        "`{value}` is not finite",
+                        value = floats.value(row)
+                    ),
+                )
+            }));
             Ok((values, wrong))
         }
         Some(from) if from == rules.column_type => {
@@ -165,7 +175,12 @@ fn checked(array: &ArrayRef, target: &DataType) -> Result<Converted, String> {
     let is_lost = |row: &usize| array.is_valid(*row) && values.is_null(*row);
     let wrong: Vec<_> = (0..array.len())
         .filter(is_lost)
-        .map(|row| (row, "the value is out of range".to_owned()))
+        .map(|row| {
+            (
+                row,
+                message!("value_out_of_range", "the value is out of range"),
+            )
+        })
         .collect();
     Ok((values, wrong))
 }
@@ -192,7 +207,10 @@ fn timestamps(array: &ArrayRef, rules: CellRules) -> Result<Converted, String> {
         converted.push(match instant.transpose() {
             Ok(instant) => instant,
             Err(error) => {
-                wrong.push((row, error.to_string()));
+                wrong.push((
+                    row,
+                    Message::new(error, Diagnostic::new("value_out_of_range")),
+                ));
                 None
             }
         });

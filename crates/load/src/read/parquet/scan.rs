@@ -10,7 +10,7 @@ use arrow::{
 };
 use parquet::basic::Type;
 use tagma_client::Progress;
-use tagma_core::schema::ColumnType;
+use tagma_core::{message, schema::ColumnType};
 
 use super::{
     column, flat,
@@ -57,7 +57,7 @@ pub(crate) fn scan_parquet(
     let has_int96 = leaves
         .iter()
         .any(|leaf| leaf.physical_type() == Type::INT96);
-    let decision = has_int96.then(|| "read INT96 timestamps as UTC".to_owned());
+    let decision = has_int96.then(|| message!("read_int96", "read INT96 timestamps as UTC"));
     let rows = u64::try_from(builder.metadata().file_metadata().num_rows()).unwrap_or(0);
     let batch_rows = check_pages(source, builder.metadata())?.min(ROWS_PER_BATCH);
     let reader = builder.with_batch_size(batch_rows).build();

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use calamine::{Reader, SheetType, SheetVisible};
+use tagma_core::{Message, message};
 
 use super::{
     convert::Book,
@@ -28,7 +29,7 @@ pub(crate) struct Chosen {
     /// The others, where nobody said which one to take.
     pub(crate) left_out: Vec<String>,
     /// What was detected, as sentences.
-    pub(crate) decisions: Vec<String>,
+    pub(crate) decisions: Vec<Message>,
     /// The digests of the texts that earlier versions made of the same rows, if they differ.
     pub(crate) released_content: Vec<String>,
     pub(crate) cells: SheetCells,
@@ -69,14 +70,19 @@ pub(super) fn choose(
     book: &mut Book<'_>,
     wanted: Option<&str>,
     detects: bool,
-) -> Result<Chosen, String> {
+) -> Result<Chosen, Message> {
     let mut sheets = book.sheets_metadata().to_vec();
     sheets.retain(|sheet| sheet.typ == SheetType::WorkSheet);
     let mut names: Vec<String> = sheets.iter().map(|sheet| sheet.name.clone()).collect();
     if let Some(wanted) = wanted {
         if !names.iter().any(|name| name == wanted) {
             let known = names.join("`, `");
-            return Err(format!("has no sheet `{wanted}`; its sheets are `{known}`"));
+            return Err(message!(
+                "unknown_sheet",
+                "has no sheet `{sheet}`; its sheets are `{known}`",
+                sheet = wanted,
+                known
+            ));
         }
         return Ok(Chosen {
             name: wanted.to_owned(),
@@ -96,7 +102,10 @@ pub(super) fn choose(
             best = (rows.len().min(2), Some(&sheet.name));
         }
     }
-    let name = best.1.ok_or("has no sheet with cells")?.clone();
+    let name = best
+        .1
+        .ok_or_else(|| message!("empty_file", "has no sheet with cells"))?
+        .clone();
     let all = names.clone();
     names.retain(|other| *other != name);
     Ok(Chosen {
@@ -131,12 +140,17 @@ pub(super) fn find_table(
     let first = u64::from(sample.numbers[found.skip]) + 1;
     if found.header_rows > 1 {
         let last = table.skip + 1;
-        chosen.decisions.push(format!(
-            "joined rows {first} and {last} into one header (--skip-rows)"
+        chosen.decisions.push(message!(
+            "joined_header",
+            "joined rows {first} and {last} into one header (--skip-rows)",
+            first,
+            last
         ));
     } else if found.skip > 0 {
-        chosen.decisions.push(format!(
-            "skipped the rows above the header in row {first} (--skip-rows)"
+        chosen.decisions.push(message!(
+            "skipped_to_header",
+            "skipped the rows above the header in row {row} (--skip-rows)",
+            row = first
         ));
     }
     // pandas writes its index under an empty header.

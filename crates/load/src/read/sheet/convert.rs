@@ -10,6 +10,7 @@ use std::{
 };
 
 use calamine::{DataRef, Xlsx, XlsxError};
+use tagma_core::{Message, message};
 
 use super::{
     limits::COLUMNS_MAX,
@@ -29,13 +30,17 @@ const FOOTER_ROWS: u32 = 12;
 #[derive(Debug)]
 pub(super) enum ConvertError {
     /// What is wrong with the workbook, as the end of a sentence.
-    Workbook(String),
+    Workbook(Message),
     Write(io::Error),
 }
 
 impl From<XlsxError> for ConvertError {
     fn from(error: XlsxError) -> Self {
-        Self::Workbook(format!("cannot be read as a workbook: {error}"))
+        Self::Workbook(message!(
+            "corrupt_workbook",
+            "cannot be read as a workbook: {error}",
+            error
+        ))
     }
 }
 
@@ -122,9 +127,11 @@ pub(super) fn convert(
             return Err(uncomputed(place));
         }
         if cell.pos.1 as usize >= COLUMNS_MAX {
-            return Err(ConvertError::Workbook(format!(
-                "has a cell {}, which is beyond the limit of {COLUMNS_MAX} columns per sheet",
-                shown(cell.pos)
+            return Err(ConvertError::Workbook(message!(
+                "cell_beyond_limit",
+                "has a cell {cell}, which is beyond the limit of {limit} columns per sheet",
+                cell = shown(cell.pos),
+                limit = COLUMNS_MAX
             )));
         }
         if let Some(corrector) = &mut corrector
@@ -227,9 +234,10 @@ fn place_of(name: &str) -> Option<(u32, u32)> {
 }
 
 fn uncomputed(place: (u32, u32)) -> ConvertError {
-    ConvertError::Workbook(format!(
-        "has a formula without a computed value in cell {}: open and save the file in a \
+    ConvertError::Workbook(message!(
+        "uncomputed_formula",
+        "has a formula without a computed value in cell {cell}: open and save the file in a \
          spreadsheet application to compute it",
-        shown(place)
+        cell = shown(place)
     ))
 }

@@ -47,7 +47,7 @@ fn write(
     output: impl Write,
 ) -> Result<Chosen, ConvertError> {
     let (limits, output) = (&options.limits, Limited::new(output, &options.limits));
-    require_workbook(content, limits).map_err(ConvertError::Workbook)?;
+    require_workbook(content, limits).map_err(|reason| ConvertError::Workbook(reason.into()))?;
     let mut book = Xlsx::new(limits.stoppable(SharedFile::buffered(content)))?;
     let mut chosen = choose(&mut book, sheet, options.detects).map_err(ConvertError::Workbook)?;
     chosen.file_bytes = content.metadata().map_or(0, |metadata| metadata.len());

@@ -9,7 +9,7 @@ use std::{
 };
 
 use tagma_client::Progress;
-use tagma_core::schema::ColumnType;
+use tagma_core::{Message, schema::ColumnType};
 
 use super::{
     bytes::{Counted, decompressed, open_bytes},
@@ -37,7 +37,7 @@ pub(crate) struct Source {
     /// The types of its columns, where it is the answer of a query.
     pub(crate) answer: Option<Arc<[Option<ColumnType>]>>,
     /// What was detected while it was converted to text, as sentences.
-    pub(crate) decisions: Vec<String>,
+    pub(crate) decisions: Vec<Message>,
     /// The digests that earlier versions computed for it, if they differ from the current one.
     pub(crate) released_content: Vec<String>,
     /// For a workbook, what its text does not show.
@@ -231,7 +231,7 @@ impl Source {
     pub(crate) fn unfit(&self, reason: &str) -> LoadError {
         LoadError::Foreign {
             file: self.path.clone(),
-            reason: reason.to_owned(),
+            reason: reason.into(),
         }
     }
 }

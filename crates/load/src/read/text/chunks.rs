@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use serde_json::Value;
 use tagma_client::Progress;
-use tagma_core::quality::Reason;
+use tagma_core::{Message, quality::Reason};
 
 use super::{TextReader, row_text, splitter::RowSplitter};
 use crate::{
@@ -68,7 +68,7 @@ impl TextChunks {
             }
             Err(wrong) => {
                 self.rows.append_nulls();
-                let reason = format!("the row {}", wrong.reason);
+                let reason = super::wrong_text::row_reason(&wrong.reason);
                 // Whole but for its encoding or length: with its columns it can be replayed.
                 let is_whole = match wrong.why {
                     Reason::Encoding => {
@@ -108,7 +108,7 @@ fn object(rows: &RowsBuilder, splitter: &RowSplitter, fields: &[Cow<'_, str>]) -
 fn fill(
     rows: &mut RowsBuilder,
     text: &str,
-    fields: Result<Vec<Cow<'_, str>>, String>,
+    fields: Result<Vec<Cow<'_, str>>, Message>,
     splitter: &RowSplitter,
 ) {
     match fields {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use tagma_client::Progress;
+use tagma_core::{Message, message};
 
 use super::{Delimiter, Dialect, TextReader, TextRules, fields, row_text, unwrap::unwrapped};
 use crate::read::{
@@ -65,8 +66,10 @@ impl TextRules {
             let cells = first.iter().map(|cell| cell.trim());
             let units: Vec<&str> = cells.filter(|cell| !cell.is_empty()).collect();
             let units: String = units.join(", ").chars().take(UNITS_CHARS_MAX).collect();
-            self.decisions.push(format!(
-                "skipped a row of units below the header: `{units}` (--no-detect)"
+            self.decisions.push(message!(
+                "skipped_units",
+                "skipped a row of units below the header: `{units}` (--no-detect)",
+                units
             ));
             (self.has_units_row, data) = (true, below);
         }
@@ -77,22 +80,32 @@ impl TextRules {
             values.any(|(value, mark)| unwrapped(value, *mark) != value)
         };
         if data.iter().any(is_wrapped) {
-            let decision = "removed the padding or the exporter's marks around values";
-            self.decisions.push(decision.to_owned());
+            let decision = message!(
+                "removed_padding",
+                "removed the padding or the exporter's marks around values"
+            );
+            self.decisions.push(decision);
         }
         self
     }
 }
 
-fn describe(layout: &Layout) -> impl Iterator<Item = String> {
+fn describe(layout: &Layout) -> impl Iterator<Item = Message> {
     let title = match layout.skip {
         0 => None,
-        1 => Some("skipped 1 row above the header (--skip-rows)".to_owned()),
-        rows => Some(format!(
-            "skipped {rows} rows above the header (--skip-rows)"
+        1 => Some(message!(
+            "skipped_title",
+            "skipped 1 row above the header (--skip-rows)",
+            rows = 1
+        )),
+        rows => Some(message!(
+            "skipped_title",
+            "skipped {rows} rows above the header (--skip-rows)",
+            rows
         )),
     };
-    let joined = (layout.header_rows > 1).then(|| "joined two header rows".to_owned());
+    let joined =
+        (layout.header_rows > 1).then(|| message!("joined_header", "joined two header rows"));
     title.into_iter().chain(joined)
 }
 

@@ -15,7 +15,7 @@ mod rules;
 mod scan;
 mod splitter;
 mod unwrap;
-mod wrong_text;
+pub(crate) mod wrong_text;
 
 pub(crate) use self::chunks::TextChunks;
 pub use self::delimiter::Delimiter;

@@ -6,7 +6,7 @@ use std::{
 };
 
 use encoding_rs::Encoding;
-use tagma_core::quality::Reason;
+use tagma_core::{Message, message, quality::Reason};
 
 use super::{
     Dialect, LETTER_BYTES_MAX, NotText, RECORD_BYTES_MAX, RawRecord, RecordError, Records,
@@ -159,7 +159,13 @@ pub(crate) fn row_text<'r>(
         let limit = LETTER_BYTES_MAX >> 20;
         return Err(NotText {
             why: Reason::TooLong,
-            reason: format!("is {bytes} bytes long, more than {limit} MiB: {ONLY_ITS_START}"),
+            reason: message!(
+                "row_oversized",
+                "is {bytes} bytes long, more than {limit} MiB: {note}",
+                bytes,
+                limit,
+                note = ONLY_ITS_START
+            ),
             readable: String::from_utf8_lossy(record.bytes).into_owned(),
         });
     }
@@ -168,14 +174,19 @@ pub(crate) fn row_text<'r>(
         let limit = RECORD_BYTES_MAX >> 20;
         return Err(NotText {
             why: Reason::TooLong,
-            reason: format!("is {bytes} bytes long, more than {limit} MiB"),
+            reason: message!(
+                "row_oversized",
+                "is {bytes} bytes long, more than {limit} MiB",
+                bytes,
+                limit
+            ),
             readable: text.to_owned(),
         });
     }
     if record.is_unclosed {
         return Err(NotText {
             why: Reason::OpenQuote,
-            reason: "has an unclosed quote".to_owned(),
+            reason: message!("row_open_quote", "has an unclosed quote"),
             readable: text.to_owned(),
         });
     }
@@ -199,14 +210,16 @@ pub(crate) fn fields_of<'r>(
     dialect: &Dialect,
     columns: usize,
     fields: &mut Vec<Cow<'r, str>>,
-) -> Result<(), String> {
+) -> Result<(), Message> {
     fields::split(text, dialect, fields);
     drop_empty_end(fields, columns);
     if fields.len() == columns {
         return Ok(());
     }
-    Err(format!(
-        "the row has {} fields, expected {columns}",
-        fields.len()
+    Err(message!(
+        "row_field_count",
+        "the row has {found} fields, expected {expected}",
+        found = fields.len(),
+        expected = columns
     ))
 }

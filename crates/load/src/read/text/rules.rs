@@ -2,7 +2,7 @@
 
 use encoding_rs::Encoding;
 use tagma_cells::Spelling;
-use tagma_core::schema::Name;
+use tagma_core::{Message, schema::Name};
 
 use super::Dialect;
 use crate::read::layout::Layout;
@@ -29,7 +29,7 @@ pub(crate) struct TextRules {
     /// For each field, the detected mark before its values.
     pub(crate) marks: Vec<Option<char>>,
     /// What was detected, as sentences.
-    pub(crate) decisions: Vec<String>,
+    pub(crate) decisions: Vec<Message>,
 }
 
 impl TextRules {

@@ -3,7 +3,10 @@
 use std::{collections::VecDeque, sync::Arc};
 
 use tagma_client::Progress;
-use tagma_core::schema::{ColumnType, DecimalMark};
+use tagma_core::{
+    Message, message,
+    schema::{ColumnType, DecimalMark},
+};
 
 use super::{Delimiter, RawRecord, TextReader, TextRules, fields, row_text, splitter::RowSplitter};
 use crate::{
@@ -64,9 +67,11 @@ pub(crate) fn scan_text(
     let fields = names.zip(splitter.positions()).collect();
     let is_full = rows.all == FULL_SHEET_ROWS && source.answer.is_none();
     let full = is_full.then(|| {
-        "the file has exactly as many rows as a sheet can hold, so a spreadsheet may have dropped \
-         the rest: compare the row count with the source"
-            .to_owned()
+        message!(
+            "full_sheet",
+            "the file has exactly as many rows as a sheet can hold, so a spreadsheet may have \
+             dropped the rest: compare the row count with the source"
+        )
     });
     let scan = Scan::new(source, digest.hex(), rows.all, columns);
     Ok(Scan {
@@ -85,13 +90,13 @@ struct Line {
     row: u64,
     text: String,
     /// Why the record is not text.
-    error: Option<String>,
+    error: Option<Message>,
     is_undecodable: bool,
     is_ended: bool,
 }
 
 impl Line {
-    fn set(&mut self, row: u64, record: RawRecord<'_>, text: Result<&str, String>) {
+    fn set(&mut self, row: u64, record: RawRecord<'_>, text: Result<&str, Message>) {
         self.row = row;
         self.is_ended = record.is_ended;
         self.is_undecodable = text.is_err() && record.too_long.is_none() && !record.is_unclosed;
@@ -120,15 +125,21 @@ fn footer(last: &[Line], headers: &[String], rules: &TextRules) -> usize {
     footer_rows(headers, &rows, previous.as_deref())
 }
 
-fn describe_footer(footer: &VecDeque<Line>) -> Option<String> {
+fn describe_footer(footer: &VecDeque<Line>) -> Option<Message> {
     let start: String = footer.front()?.text.chars().take(40).collect();
-    let rows = match footer.len() {
-        1 => "the last row".to_owned(),
-        rows => format!("the last {rows} rows"),
-    };
-    Some(format!(
-        "skipped {rows}, a footer that starts `{start}` (--skip-footer)"
-    ))
+    Some(match footer.len() {
+        1 => message!(
+            "skipped_footer",
+            "skipped the last row, a footer that starts `{start}` (--skip-footer)",
+            start
+        ),
+        rows => message!(
+            "skipped_footer",
+            "skipped the last {rows} rows, a footer that starts `{start}` (--skip-footer)",
+            rows,
+            start
+        ),
+    })
 }
 
 /// Whether a line has a point between digits.
@@ -182,7 +193,7 @@ impl<'a> Columns<'a> {
         let is_looking =
             self.is_looking || has_comma() || self.looks_at_points && has_point(&line.text);
         let outcome = match &line.error {
-            Some(reason) => Err(format!("the row {reason}")),
+            Some(reason) => Err(super::wrong_text::row_reason(reason)),
             None if is_looking || !self.rows.has_good() || !line.is_ended => self.see(line),
             None => Ok(()),
         };
@@ -206,7 +217,7 @@ impl<'a> Columns<'a> {
     }
 
     /// Rows that are wrong as a whole say nothing about types.
-    fn see(&mut self, line: &Line) -> Result<(), String> {
+    fn see(&mut self, line: &Line) -> Result<(), Message> {
         let fields = self.splitter.split(&line.text)?;
         let columns = self.looks.iter_mut().zip(&self.rules);
         for (value, (looks, rules)) in self.splitter.values(&fields).zip(columns) {

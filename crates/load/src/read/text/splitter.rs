@@ -2,6 +2,8 @@
 
 use std::{borrow::Cow, path::Path};
 
+use tagma_core::{Message, message};
+
 use super::{Dialect, TextReader, fields_of, unwrap::unwrapped};
 use crate::{
     LoadError,
@@ -92,17 +94,20 @@ impl RowSplitter {
     ///
     /// # Errors
     /// The reason why the row is not a data row.
-    pub(super) fn split<'r>(&self, text: &'r str) -> Result<Vec<Cow<'r, str>>, String> {
+    pub(super) fn split<'r>(&self, text: &'r str) -> Result<Vec<Cow<'r, str>>, Message> {
         let mut fields = Vec::with_capacity(self.headers.len());
         fields_of(text, &self.dialect, self.headers.len(), &mut fields)?;
         let Some(first) = fields.first().filter(|_| self.detects) else {
             return Ok(fields);
         };
         if fields.len() > 1 && fields.iter().eq(&self.headers) {
-            return Err("the row repeats the header".to_owned());
+            return Err(message!("row_repeats_header", "the row repeats the header"));
         }
         if is_subtotal(first, &fields) {
-            return Err("the row is a subtotal; use --no-detect to load it".to_owned());
+            return Err(message!(
+                "row_subtotal",
+                "the row is a subtotal; use --no-detect to load it"
+            ));
         }
         Ok(fields)
     }

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use encoding_rs::{Encoding, GB18030, UTF_8};
-use tagma_core::quality::Reason;
+use tagma_core::{Message, message, quality::Reason};
 
 /// Of a text that is shown.
 const SHOWN_CHARS: usize = 64;
@@ -14,15 +14,23 @@ pub(crate) struct NotText {
     /// As a word.
     pub(crate) why: Reason,
     /// For people, as the end of "the row …".
-    pub(crate) reason: String,
+    pub(crate) reason: Message,
     /// What can be read of them.
     pub(crate) readable: String,
+}
+
+/// The reason for rejecting a row that has the `problem` of a [`NotText`].
+pub(crate) fn row_reason(problem: &Message) -> Message {
+    Message::new(
+        format_args!("the row {problem}"),
+        (*problem.diagnostic).clone(),
+    )
 }
 
 impl NotText {
     /// The reason, and what the bytes say as GB18030 where they are that.
     pub(crate) fn reason_with_text(self) -> String {
-        let reason = self.reason;
+        let reason = self.reason.text;
         let start: String = self.readable.chars().take(SHOWN_CHARS).collect();
         match start.contains(char::REPLACEMENT_CHARACTER) {
             true => reason,
@@ -51,19 +59,22 @@ pub(crate) fn text_of<'a>(
     Err(match encoding {
         None => NotText {
             why: Reason::Encoding,
-            reason: format!(
-                "is not valid UTF-8: byte {} is {:#04x}",
-                start.len() + 1,
-                rest.first().copied().unwrap_or_default()
+            reason: message!(
+                "row_encoding",
+                "is not valid {encoding}: byte {position} is {byte}",
+                encoding = "UTF-8",
+                position = start.len() + 1,
+                byte = format!("{:#04x}", rest.first().copied().unwrap_or_default())
             ),
             readable: as_gb18030(bytes).unwrap_or_else(lossy),
         },
         Some(encoding) => NotText {
             why: Reason::Encoding,
-            reason: format!(
-                "is not valid {}: character {} cannot be decoded",
-                name_of(encoding),
-                String::from_utf8_lossy(start).chars().count() + 1
+            reason: message!(
+                "row_encoding",
+                "is not valid {encoding}: character {position} cannot be decoded",
+                encoding = name_of(encoding),
+                position = String::from_utf8_lossy(start).chars().count() + 1
             ),
             readable: lossy(),
         },

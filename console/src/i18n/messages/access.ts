@@ -1,0 +1,35 @@
+// Chinese texts for the message IDs of access.
+export default {
+  no_authentication:
+    "此服务器未开启登录认证，因此没有用户、令牌和审计日志。请运维人员使用 --auth 启动",
+  grant_admin_role: "管理员角色",
+  grant_permission: "“{permission:permission}”权限",
+  grant_clearance: "“{clearance:sensitivity}”数据级别",
+  grant_exceeds_own: "你没有{excess}，不能将其授予他人，也不能修改拥有它的用户",
+  starting: "服务器正在启动，请稍后重试",
+  no_password: "该账号通过单点登录或令牌访问，没有密码",
+  unknown_oidc_user: "该单点登录用户还没有登录过",
+  token_needs_role: "只有本地用户可以创建个人令牌，请为令牌选择一个角色",
+  unknown_token: "该令牌不存在{id:omit}",
+  trusted_not_write_key: "只有采集密钥可以设为可信",
+  token_lifetime: "令牌的有效期最长为 {limit:number} 天",
+  token_outlives_creator: "新令牌的有效期不能超过当前令牌，请缩短有效期，或改用密码登录",
+  reserved_user_name: "“{name}”是系统保留的名称，请换一个",
+  audit_unavailable: "审计日志暂时无法写入，请稍后重试",
+  author_without_access:
+    "创建人“{author}”已被停用、删除或不再有触达权限。请恢复其权限，或由其他用户重新创建{problem:omit}",
+  invalid_scope_expression: "数据范围有误：{problem}",
+  name_not_allowed: "该名称不可用，请换一个{object:omit}{name:omit}",
+  admin_only: "只有管理员可以修改{kind:kind}“{name}”",
+  used_by_row_scope: "有用户的数据范围依赖它，只有管理员可以修改{object:omit}",
+  scope_needs_oneid: "有数据范围的用户不能直接填写联系方式，请选择范围内的客户",
+  scope_no_repository_campaign: "有数据范围的用户不能操作由代码仓库维护的活动，请在控制台另建一个",
+  identifying_layer: "标签“{layer}”来自客户标识，不能用于分层，请另选一个标签",
+  used_by_deliveries: "{kind:kind}“{name}”正被{users:objects}使用，请先取消或结束它们",
+  hidden_outcomes: "你无权使用该活动或触达的结果，请将其移除",
+  name_of_deleted_user:
+    "已删除的同名用户“{user}”创建的{started:objects}仍在运行，请先结束它们，或换一个名称",
+  table_above_clearance: "数据表“{table}”含有你无权查看的字段，请联系管理员操作",
+  used_by_hidden: "有其他定义引用了它，请联系管理员删除",
+  password_length: "密码至少 {minimum} 个字符，最长 {limit:number} 字节",
+};

@@ -1,0 +1,30 @@
+// Chinese texts for the message IDs of analyses.
+export default {
+  item_column_type: "字段“{column}”不是文本或整数，不能作为商品",
+  not_a_set_tag: "标签“{name}”不是多值标签，请另选一个",
+  tag_required: "请至少选择一个标签",
+  audience_count: "请选择 2 到 {limit} 个人群进行对比{count:omit}",
+  conditions_too_long: "条件过长，请先将它保存为人群再分析",
+  too_many_path_labels: "第一步的取值超过 {limit:number} 种，请改用取值较少的字段，或添加筛选条件",
+  versions_unordered: "起始版本 {from} 须早于结束版本 {to}",
+  no_transitions: "标签“{name}”是{kind:type}类型，只有枚举或是否类型的标签可以分析流转",
+  trend_too_long: "趋势最多显示 {limit} 天{days:omit}",
+  no_text_trend: "文本标签“{name}”不记录趋势",
+  period_count: "周期数须在 2 到 {limit} 之间{count:omit}",
+  search_too_long: "搜索内容最多 {limit} 个字",
+  lookalike_text_tag: "文本标签“{tag}”不能用于相似人群",
+  lookalike_size: "相似人群至少要有 1 人",
+  partner_needs_bayes: "合作方人群只能使用朴素贝叶斯模型",
+  not_a_lookalike: "标签“{name}”不是相似度标签",
+  lookalike_reads_itself: "相似度标签不能引用自身",
+  too_many_audiences: "最多只能对比 {limit} 个人群",
+  group_size_too_small: "最小分组人数不能低于 {minimum}",
+  not_manual: "标签“{name}”由规则计算，不能手工设置",
+  manual_value_count: "所选取值的个数不适合{kind:type}标签“{name}”{expected:omit}",
+  manual_identifying_audience:
+    "该人群来自合作方或客户标识，不能用它批量设置标签“{tag}”，请改用分层标签",
+  manual_audience_sensitive:
+    "该人群的级别是“{sensitivity:sensitivity}”，标签“{tag}”会泄露其成员，请改用同级别的标签",
+  manual_audience_too_large: "人群超过 {limit:number} 人，未作任何修改。请拆分人群，或改用分层标签",
+  undo_running: "正在撤销导入或删除数据表，请稍后重试",
+};

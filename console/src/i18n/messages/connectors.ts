@@ -1,0 +1,32 @@
+// Chinese texts for the message IDs of connectors.
+export default {
+  connector_paused: "连接器“{name}”已暂停，请先恢复",
+  connector_duplicate: "连接器“{other}”已在把同一数据源导入这张表",
+  connector_cursor_changed:
+    "修改增量字段会把全部数据重新导入“{table}”；如确有需要，请另建一个连接器",
+  connector_keeps_position:
+    "连接器“{name}”的查询或数据库已改变，但仍从原来的位置继续，不会读取更早的数据",
+  duplicate_rows: "有 {rows:number} 行与表中已有的数据重复，会被重复计入。请为数据表指定主键",
+  object_doubtful: "请检查文件“{url}”的读取结果（{doubt}）",
+  object_deletions_held:
+    "已导入“{url}”，但没有删除该文件中缺少的 {rows} 行，请核实后确认删除{reason:omit}{name:omit}",
+  reread_rejected: "重新读取的数据中有 {rows} 行未入表：取值有误、主键为空或没有有效的客户标识",
+  null_cursor_skipped:
+    "有 {nulls} 行的“{cursor}”为空，未被导入。请为数据表指定主键，或改用不为空的增量字段{coalesce:omit}",
+  null_cursor_reread: "有 {nulls} 行的“{cursor}”为空，每次同步都会重新读取{coalesce:omit}",
+  future_cursor: "有 {future} 行的“{cursor}”是未来的时间，届时才会读取。请检查数据或数据库的时区",
+  late_rows_missed: "数据表“{table}”没有保存“{cursor}”，延迟提交的数据会被遗漏，请添加该字段",
+  columns_not_loaded: "数据表“{table}”没有字段 {columns}，这些列未被导入",
+  source_changed:
+    "查询或数据库已改变，为避免重复，没有重新读取更早的数据。请为数据表指定主键后执行全量比对{remedy:omit}",
+  unmatched_rows:
+    "部分数据的增量字段没有更新或延迟提交，为避免重复未被导入。请为数据表指定主键后执行全量比对{remedy:omit}",
+  last_comparison: "上次比对：{count} {finding}",
+  held_shared_table: "行在数据源中已不存在，但该表还有其他来源的数据，因此未删除",
+  held_unusual_share:
+    "行在数据源中已不存在，在全表 {rows} 行中占比异常，因此未删除。请检查查询后确认删除{compare:omit}",
+  compared_invalid: "行未入表：取值有误、主键为空或没有有效的客户标识",
+  compared_uncleared: "位客户仍保留着数据源中已清空的值",
+  compared_undeletable: "行在数据源中已不存在，但对应客户没有可用的标识，因此未删除",
+  invalid_connector_setting: "“{key:key}”的设置有误（{problem}）",
+};
