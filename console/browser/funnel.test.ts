@@ -238,3 +238,20 @@ test("the most common events start a funnel, and an audience of nobody is not an
   await tab.visit(withFragment(paths.funnel(), { view: "no_such_view" }));
   await page.getByText(shared("missing", { name: "no_such_view" })).waitFor();
 });
+
+test("steps can be in different tables", async () => {
+  const conditions = useConditionsT.in("zh");
+  const steps = [newStep(emptyRows(TABLE, "view")), newStep()];
+  const tab = await open({ user: "engineer", path: draft([], { steps }) });
+  const { page } = tab;
+  const { tables } = await api(CatalogService).listTables({});
+  const visits = tables.find(({ name }) => name === "visits");
+  await page.getByRole("button", { name: conditions("choose.event") }).click();
+  await page.getByRole("dialog").getByRole("combobox").fill(visits?.display.zh ?? "visits");
+  await page.getByRole("option").first().click();
+  const call = `funnel_step(604800, ${TABLE}, event = 'view', EXISTS (SELECT 1 FROM visits))`;
+  const reached = await Promise.all([1, 2].map((step) => count(`${call} >= ${step}`)));
+  expect(reached[1]).toBeGreaterThan(0);
+  await expect.poll(() => shown(tab)).toEqual(reached);
+  await expectExact(tab, page.locator("[data-bar]").last());
+});

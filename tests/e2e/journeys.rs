@@ -68,7 +68,34 @@ fn people_are_told_by_what_they_did_in_order() -> Result<()> {
     client.ask(&["tag", "run", "city"])?;
     funnels(client)?;
     retention(client)?;
-    sequences(client)
+    sequences(client)?;
+    funnel_across_tables(&server)
+}
+
+/// `a` books before viewing, `b` in the same second as the view, and `d` never views.
+const BOOKINGS: &str = "user,at,what
+a,2026-06-01 09:00:00,book
+b,2026-06-01 10:00:00,book
+c,2026-06-09 10:00:00,book
+d,2026-06-04 10:00:00,book
+";
+
+fn funnel_across_tables(server: &Server) -> Result<()> {
+    let (client, file) = (server.client(), server.folder().join("bookings.csv"));
+    fs::write(&file, BOOKINGS)?;
+    let load = ["load", &file.to_string_lossy(), "--table", "bookings"];
+    client.ask(&[&load[..], &LOAD[2..]].concat())?;
+    let booked = "EXISTS (SELECT 1 FROM bookings)";
+    let funnel = ["funnel", "event = 'view'", booked, "event = 'cart'"];
+    let found = client.ask(&[&funnel[..], &FUNNEL[4..]].concat())?;
+    ensure!(steps(&found) == [3, 2, 1], "{found}");
+    for step in found["steps"].as_array().into_iter().flatten() {
+        let segment = step["segment"].as_str().unwrap_or_default();
+        ensure!(step["count"] == client.count(segment)?, "{step}");
+    }
+    let found = client.ask(&[&FUNNEL[..], &["--exclude", booked]].concat())?;
+    ensure!(steps(&found) == [3, 1, 1], "{found}");
+    Ok(())
 }
 
 fn steps(found: &Value) -> Vec<u64> {

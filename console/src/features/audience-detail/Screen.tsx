@@ -1,11 +1,12 @@
 // The page of a saved audience, a list or an unsaved expression.
-import { ActionIcon, Badge, Button, Menu, Stack } from "@mantine/core";
+import { ActionIcon, Badge, Button, Group, Menu, Stack, Title } from "@mantine/core";
 import { Ellipsis, SearchX } from "lucide-react";
 import { useState } from "react";
 import { useSession } from "@/api/session";
 import { Link, useFragment } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { SaveAudienceDialog } from "@/features/audience-builder/SaveAudienceDialog";
+import { PinButton } from "@/features/dashboards/PinButton";
 import { DeliverButton } from "@/features/delivery-wizard/DeliverButton";
 import { Lookalike } from "@/features/lookalike/Lookalike";
 import { Nobody } from "@/features/people-panel/AudienceSize";
@@ -13,6 +14,7 @@ import { ExportButton } from "@/features/people-panel/ExportButton";
 import { Members } from "@/features/people-panel/Members";
 import { Profile } from "@/features/people-panel/Profile";
 import { type Audience, useAudience } from "@/features/people-panel/queries";
+import { StaleTags } from "@/features/tags/StaleTags";
 import { Trend } from "@/features/trend/Trend";
 import { useCommon } from "@/i18n";
 import { Empty } from "@/ui/Empty";
@@ -24,6 +26,7 @@ import { BaselineSelect, useBaseline } from "./AudienceSelect";
 import { Comparison } from "./Comparison";
 import { Overlap } from "./Overlap";
 import { PersonCheck } from "./PersonCheck";
+import { Portrait } from "./Portrait";
 import { Summary } from "./Summary";
 import { type Subject, useSubject } from "./subject";
 import { useT } from "./texts";
@@ -82,6 +85,7 @@ function SubjectPage({ subject }: { subject: Subject }) {
         {({ audience, counted }) => (
           <Stack gap="md">
             <Summary subject={subject} counted={counted} />
+            <StaleTags names={audience.tags} />
             <Warnings of={counted} />
             {audience.count || tab === "members" || tab === "trend" ? (
               <Tab tab={tab} subject={subject} audience={audience} />
@@ -110,14 +114,16 @@ function Tab({
   switch (tab) {
     case "profile":
       return (
-        <Profile
-          audience={audience}
-          baseline={baseline.people}
-          baselineTitle={baseline.title}
-          baselineInput={
+        <>
+          <Group gap="xs">
             <BaselineSelect label={t("baseline")} choice={baseline} except={subject.key} />
-          }
-        />
+          </Group>
+          <Portrait audience={audience} baseline={baseline.people} baselineTitle={baseline.title} />
+          <Title order={2} size="h3">
+            {t("portrait.tgi")}
+          </Title>
+          <Profile audience={audience} baseline={baseline.people} baselineTitle={baseline.title} />
+        </>
       );
     case "compare":
       return <Comparison audience={audience} ownKey={subject.key} />;
@@ -150,6 +156,7 @@ function Actions({ subject, audience }: { subject: Subject; audience?: Audience 
   const editable = mayDefine && subject.document?.origin === "console";
   return (
     <>
+      {subject.kind === "segment" && <PinButton compact tile={{ segment: subject.name }} />}
       {mayDefine && !isDraft && (
         <Menu>
           <Menu.Target>

@@ -1,8 +1,10 @@
 // The empty state of an analysis: the most common events, as a start.
 import { Button, Stack, Text, UnstyledButton } from "@mantine/core";
 import type { LucideIcon } from "lucide-react";
+import { useLoad } from "@/api";
 import { useTables } from "@/api/catalog";
 import type { DescribeTableResponse } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import type { At } from "@/api/readPoint";
 import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
@@ -18,11 +20,25 @@ import { useT } from "./texts";
 
 const STARTERS_MAX = 4;
 
+/** Events to start from. */
+export interface Starter {
+  events: EventRows[];
+  /** The time of the table's latest row. */
+  lastUnixUs?: bigint;
+}
+
+/** Makes starters from all events of each table, by querying the data. */
+export type Suggest = (
+  tables: Starter[],
+  context: { at: At; signal: AbortSignal },
+) => Promise<Starter[]>;
+
 interface Props {
   icon: LucideIcon;
   title: string;
   /** Chooses from a table's events, which are ordered by their number of people. */
-  choose(events: EventRows[]): EventRows[];
+  choose?(events: EventRows[]): EventRows[];
+  suggest?: Suggest;
   /** `lastUnixUs` is the time of the table's latest row. */
   onStart(events: EventRows[], lastUnixUs?: bigint): void;
 }
@@ -36,7 +52,7 @@ function eventsOf({ table, events }: DescribeTableResponse): EventRows[] {
     : [emptyRows(table?.name)];
 }
 
-export function Starters({ icon, title, choose, onStart }: Props) {
+export function Starters({ icon, title, choose, suggest, onStart }: Props) {
   const [t, f, nameOf, { can }] = [useT(), useFormat(), useRowsName(), useSession()];
   const tables = useTables();
   const timed = (tables.data?.tables ?? [])
@@ -47,6 +63,19 @@ export function Starters({ icon, title, choose, onStart }: Props) {
     timed.map(({ name }) => name),
     timed.length > 0,
   );
+  const ofTables = [...(described.data?.values() ?? [])].map((description) => ({
+    events: choose?.(eventsOf(description)) ?? eventsOf(description),
+    lastUnixUs: description.summary?.lastUnixUs,
+  }));
+  const suggested = useLoad(
+    ["starters", title, ofTables],
+    async (context) => (await suggest?.(ofTables, context)) ?? ofTables,
+    { enabled: described.data !== undefined },
+  );
+  const tableNames = (events: EventRows[]) =>
+    [...new Set(events.map(({ table }) => table))].map((name) =>
+      f.name(timed.find((table) => table.name === name) ?? { name }),
+    );
   if (timed.length === 0) {
     const upload = can("load") && (
       <Button variant="default" component={Link} to={paths.upload()}>
@@ -68,24 +97,25 @@ export function Starters({ icon, title, choose, onStart }: Props) {
   }
   const starters = (
     <Loaded query={described} height={160}>
-      {(descriptions) => (
-        <Stack gap="xs" w={400} maw="100%">
-          {[...descriptions].map(([name, description]) => {
-            const events = choose(eventsOf(description));
-            return (
-              <UnstyledButton
-                key={name}
-                className={classes.starter}
-                onClick={() => onStart(events, description.summary?.lastUnixUs)}
-              >
-                <Text span size="xs" c="dimmed">
-                  {f.name(description.table ?? { name })}
-                </Text>{" "}
-                <span>{events.map(nameOf).join(" → ")}</span>
-              </UnstyledButton>
-            );
-          })}
-        </Stack>
+      {() => (
+        <Loaded query={suggested} height={160}>
+          {(found) => (
+            <Stack gap="xs" w={400} maw="100%">
+              {found.map(({ events, lastUnixUs }) => (
+                <UnstyledButton
+                  key={events.map(({ table }) => table).join()}
+                  className={classes.starter}
+                  onClick={() => onStart(events, lastUnixUs)}
+                >
+                  <Text span size="xs" c="dimmed">
+                    {tableNames(events).join(" · ")}
+                  </Text>{" "}
+                  <span>{events.map(nameOf).join(" → ")}</span>
+                </UnstyledButton>
+              ))}
+            </Stack>
+          )}
+        </Loaded>
       )}
     </Loaded>
   );

@@ -12,7 +12,7 @@ import { RowsInput } from "@/features/event-analysis/RowsInput";
 import { filterOptions } from "@/features/people-panel/options";
 import { useFormat } from "@/i18n/format";
 import classes from "./Funnel.module.css";
-import { type FunnelForm, tableOf } from "./form";
+import { changed, type FunnelForm, tableOf, tablesOf } from "./form";
 import { Steps } from "./Steps";
 import { useT } from "./texts";
 
@@ -73,7 +73,7 @@ export function Editor({ form, onChange }: FormProps<FunnelForm>) {
 
 function Order({ form, onChange }: FormProps<FunnelForm>) {
   const t = useT();
-  const set = (changes: Partial<FunnelForm>) => onChange({ ...form, ...changes });
+  const set = (changes: Partial<FunnelForm>) => onChange(changed(form, changes));
   const { modes, gap } = form;
   return (
     <Stack gap="xs">
@@ -103,6 +103,7 @@ function Order({ form, onChange }: FormProps<FunnelForm>) {
       </Option>
       {(["exclude", "only"] as const).map((key) => {
         const rows = form[key];
+        if (key === "only" && !rows && tablesOf(form).length > 1) return null;
         return (
           <Option
             key={key}
@@ -112,7 +113,7 @@ function Order({ form, onChange }: FormProps<FunnelForm>) {
             {rows && (
               <RowsInput
                 value={rows}
-                table={tableOf(form)}
+                table={key === "only" ? tableOf(form) : undefined}
                 onChange={(next) => set({ [key]: next })}
               />
             )}

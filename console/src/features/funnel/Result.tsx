@@ -17,11 +17,9 @@ import { Warnings } from "@/ui/Warnings";
 import { Breakdown, useStepTitle } from "./Breakdown";
 import classes from "./Funnel.module.css";
 import { type FunnelForm, funnel, funnelCall, newStep, tableOf } from "./form";
+import { periodOf, suggestFunnels } from "./suggestions";
 import { useT } from "./texts";
 import { type Counted, type CountedStep, useFunnel } from "./useFunnel";
-
-const STARTER_STEPS = 3;
-const RECENT_US = 7n * 86_400_000_000n;
 
 export function Result({ form, onChange }: FormProps<FunnelForm>) {
   const t = useT();
@@ -30,21 +28,17 @@ export function Result({ form, onChange }: FormProps<FunnelForm>) {
   // A deleted tag or table is `not_found` too, and must be reported as an error.
   const nobody = problemOf(query.error).detail?.diagnostic?.id === "empty_audience";
 
-  function start(events: EventRows[], lastUnixUs = now) {
-    // The default period would miss the rows of a table that is no longer loaded.
-    const period = now - lastUnixUs > RECENT_US ? ({ kind: "all" } as const) : form.period;
+  function start(events: EventRows[], lastUnixUs?: bigint) {
     onChange({
       ...form,
       steps: events.map((rows) => newStep(rows)),
-      period,
+      period: periodOf(now, lastUnixUs),
       exclude: undefined,
       only: undefined,
     });
   }
   if (!tableOf(form)) {
-    const choose = (events: EventRows[]) =>
-      events.length > 1 ? events.slice(0, STARTER_STEPS) : [...events, ...events];
-    return <Starters icon={Funnel} title={t("start")} choose={choose} onStart={start} />;
+    return <Starters icon={Funnel} title={t("start")} suggest={suggestFunnels} onStart={start} />;
   }
   if (!funnelCall(form))
     return <Empty icon={Funnel} title={t("invalidTime")} description={t("invalidTime.hint")} />;

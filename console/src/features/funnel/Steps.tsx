@@ -24,7 +24,7 @@ import type { FormProps } from "@/features/event-analysis/AnalysisPage";
 import { RowsInput } from "@/features/event-analysis/RowsInput";
 import { useCommon } from "@/i18n";
 import classes from "./Funnel.module.css";
-import { copyOf, type FunnelForm, newStep, type Step, tableOf, withStep } from "./form";
+import { copyOf, type FunnelForm, newStep, type Step, withStep } from "./form";
 import { useT } from "./texts";
 
 export function Steps({ form, onChange }: FormProps<FunnelForm>) {
@@ -115,11 +115,7 @@ function StepItem({
         {index + 1}
       </button>
       <div data-node={step.id}>
-        <RowsInput
-          value={step.rows}
-          table={index > 0 ? tableOf(form) : undefined}
-          onChange={(rows) => onChange(withStep(form, step.id, rows))}
-        />
+        <RowsInput value={step.rows} onChange={(rows) => onChange(withStep(form, step.id, rows))} />
       </div>
       <Menu>
         <Menu.Target>

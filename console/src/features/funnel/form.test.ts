@@ -49,17 +49,19 @@ test("an unfinished step is left out of the count, and blocks saving", () => {
   expect(funnelCall({ ...form, window: { amount: "1.5", unit: "day" } })).toBeUndefined();
 });
 
-test("choosing another table clears the rows of the previous one", () => {
-  const changed = withStep(
-    { ...form, exclude: emptyRows("events", "refund") },
-    steps[0]?.id ?? "",
-    emptyRows("visits"),
-  );
-  expect([...changed.steps.map(({ rows }) => rows.table), changed.exclude?.table]).toEqual([
-    "visits",
-    "",
-    "",
+test("steps and the exclusion can be in other tables", () => {
+  const filtered = { ...form, exclude: emptyRows("refunds"), only: emptyRows("events", "view") };
+  const across = withStep(filtered, steps[1]?.id ?? "", emptyRows("visits", "arrived"));
+  expect(across.only).toBeUndefined();
+  const call = funnelCall(across) ?? boolean(false);
+  expect(call.operands.slice(0, 3)).toEqual([
+    is("event", "view"),
+    scalar({ case: "exists", value: { table: "visits" } }, is("event", "arrived")),
+    scalar({ case: "exists", value: { table: "refunds" } }),
   ]);
+  const opened = formOfCall(leaf(call));
+  expect(opened.steps.map(({ rows }) => rows.table)).toEqual(["events", "visits"]);
+  expect(funnelCall(opened)).toEqual(call);
 });
 
 test("a damaged URL is not a form", () => {

@@ -20,8 +20,10 @@ import { type Analysis, audienceOfText, audienceText } from "@/features/event-an
 import {
   conditionOf,
   type EventRows,
+  existsOf,
   filterOf,
   isEventRows,
+  rowsOfExists,
   rowsWhere,
 } from "@/features/event-analysis/rows";
 
@@ -65,15 +67,34 @@ const initial: FunnelForm = {
 export const chosenSteps = (form: FunnelForm) => form.steps.filter(({ rows }) => rows.table);
 export const tableOf = (form: FunnelForm) => chosenSteps(form)[0]?.rows.table;
 
-/** All rows are from one table, so those of another table are cleared. */
+/** The tables of the steps and of the exclusion. */
+export function tablesOf(form: FunnelForm): string[] {
+  const tables = [...form.steps.map(({ rows }) => rows.table), form.exclude?.table ?? ""];
+  return [...new Set(tables.filter(Boolean))];
+}
+
+/** Applies a change. `only` names columns of one table, so it is removed if the tables change. */
+export function changed(form: FunnelForm, changes: Partial<FunnelForm>): FunnelForm {
+  const next = { ...form, ...changes };
+  const [before, after] = [tablesOf(form), tablesOf(next)];
+  const keeps = before.length === 0 || after.every((table) => before.includes(table));
+  return keeps ? next : { ...next, only: undefined };
+}
+
 export function withStep(form: FunnelForm, id: string, rows: EventRows): FunnelForm {
-  const follow = (other: EventRows) => (other.table === rows.table ? other : emptyRows());
-  return {
-    ...form,
-    steps: form.steps.map((step) => ({ ...step, rows: step.id === id ? rows : follow(step.rows) })),
-    exclude: form.exclude && follow(form.exclude),
-    only: form.only && follow(form.only),
-  };
+  return changed(form, {
+    steps: form.steps.map((step) => (step.id === id ? { ...step, rows } : step)),
+  });
+}
+
+/** A step in the funnel's own table is a row condition, and one in another table an `EXISTS`. */
+function operandOf(table: string, rows: EventRows): Scalar {
+  const { kind } = existsOf(rows);
+  return rows.table !== table && kind.case === "leaf" ? kind.value : conditionOf(rows);
+}
+
+function rowsOfOperand(table: string, operand?: Scalar): EventRows {
+  return operand?.kind.case === "exists" ? rowsOfExists(leaf(operand)) : rowsWhere(table, operand);
 }
 
 function seconds({ amount, unit }: Span): bigint | undefined {
@@ -90,7 +111,7 @@ export function funnelCall(form: FunnelForm): Scalar | undefined {
   ];
   if (!table || windowS === undefined || (form.gap && gapS === undefined)) return undefined;
   if (!windowComplete(form.period)) return undefined;
-  const exclude = form.exclude?.table ? conditionOf(form.exclude) : undefined;
+  const exclude = form.exclude?.table ? operandOf(table, form.exclude) : undefined;
   const only = form.only?.table ? filterOf(form.only) : undefined;
   const where = scalarAnd([...conjuncts(only), ...windowBounds(form.period)]);
   const value = {
@@ -104,7 +125,7 @@ export function funnelCall(form: FunnelForm): Scalar | undefined {
   const options = [exclude, where].filter((operand) => operand !== undefined);
   return scalar(
     { case: "funnelStep", value },
-    ...chosenSteps(form).map(({ rows }) => conditionOf(rows)),
+    ...chosenSteps(form).map(({ rows }) => operandOf(table, rows)),
     ...options,
   );
 }
@@ -116,10 +137,10 @@ export function formOfCall(tree: Expression): FunnelForm {
   const { table, windowS, gapS, modes, hasExclude, hasWhere } = call.kind.value;
   const operands = [...call.operands];
   const { rest, window: period } = splitWindow(conjuncts(hasWhere ? operands.pop() : undefined));
-  const exclude = hasExclude ? rowsWhere(table, operands.pop()) : undefined;
+  const exclude = hasExclude ? rowsOfOperand(table, operands.pop()) : undefined;
   return {
     ...initial,
-    steps: operands.map((step) => newStep(rowsWhere(table, step))),
+    steps: operands.map((step) => newStep(rowsOfOperand(table, step))),
     window: spanOf(windowS),
     period,
     modes,

@@ -85,13 +85,13 @@ impl Contrast {
         })
     }
 
-    /// Whether target and rest differ; `None` where one side has nobody with the value, or nobody
-    /// with another one.
+    /// Whether target and rest differ; `None` if one side has no value of the tag at all, or if
+    /// the value is that of everybody or of nobody.
     pub fn significance(&self) -> Option<Significance> {
         let (a, n) = (self.target.value, self.target.present);
         let (r, m) = (self.rest.value, self.rest.present);
         let (with, all) = (a + r, n + m);
-        if a == 0 || r == 0 || with == all {
+        if n == 0 || m == 0 || with == 0 || with == all {
             return None;
         }
         let share = |part: u64, of: u64| part as f64 / of as f64;

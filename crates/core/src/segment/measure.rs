@@ -84,6 +84,8 @@ enum Place {
     Leaf,
     /// It is one of a row.
     Subquery,
+    /// It is a step or the exclusion of a funnel, where `EXISTS` selects rows of another table.
+    FunnelStep,
 }
 
 /// Walks a tree without recursion; calls `visit` for each value.
@@ -116,7 +118,15 @@ fn walk<'a>(first: Item<'a>, visit: &mut dyn FnMut(&'a Scalar, Place)) -> Measur
                     _ => place,
                 };
                 scalar.each_child(&mut |child| {
-                    open.push((Item::Scalar(child, below), depth + 1));
+                    let place = match (scalar, child) {
+                        (Scalar::FunnelStep(funnel), Scalar::Exists(_))
+                            if funnel.conditions().any(|step| std::ptr::eq(step, child)) =>
+                        {
+                            Place::FunnelStep
+                        }
+                        _ => below,
+                    };
+                    open.push((Item::Scalar(child, place), depth + 1));
                 });
             }
         }

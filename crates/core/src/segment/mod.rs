@@ -46,7 +46,8 @@ pub use self::plan::{Node, NodeKind, Plan, Predicate, TagSlot};
 pub use self::position::Position;
 pub use self::print::{print, print_scalar};
 pub use self::row_plan::{
-    JoinedTable, RowColumn, RowCondition, RowFigure, RowPath, RowPlan, RowQuery, RowSource,
+    FunnelPart, JoinedTable, RowColumn, RowCondition, RowFigure, RowPath, RowPlan, RowQuery,
+    RowSource,
 };
 pub use self::rows::{Aggregate, ColumnRef, Join, Rows, Subquery};
 pub use self::selection::{

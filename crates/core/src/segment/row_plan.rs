@@ -103,6 +103,22 @@ pub enum RowFigure {
     },
     /// The label of the step at an offset from the start of a path.
     PathStep(i32, Box<RowPath>),
+    /// One table's part of a funnel across tables.
+    FunnelPart(Box<FunnelPart>),
+}
+
+/// The conditions that a funnel across tables has on one table. The parts of a funnel are
+/// consecutive queries, in the order in which rows with the same time are taken.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FunnelPart {
+    /// The number of the first part's query, whose answer is the funnel's.
+    pub first: usize,
+    /// What a chain must satisfy beside the steps.
+    pub rule: FunnelRule,
+    /// The number of steps of the whole funnel.
+    pub steps: usize,
+    /// Each with its bit: that of its step, or `FunnelSearch::EXCLUDED`.
+    pub conditions: Vec<(u64, RowCondition)>,
 }
 
 /// A path through the rows of each person, in order of time and arrival.
@@ -121,7 +137,7 @@ impl RowQuery {
     pub fn answer_without_rows(&self) -> Value {
         match (&self.figure, self.value_type) {
             (RowFigure::Exists | RowFigure::Sequence(..), _) => Value::Bool(false),
-            (RowFigure::FunnelStep { .. }, _) => Value::Int(0),
+            (RowFigure::FunnelStep { .. } | RowFigure::FunnelPart(_), _) => Value::Int(0),
             (RowFigure::Aggregate(Aggregate::Count | Aggregate::CountDistinct, _), _) => {
                 Value::Int(0)
             }

@@ -20,7 +20,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::error::Error;
 use super::pruning::{of_people, of_person};
-use super::reader::{ChunkPass, Range, Reader};
+use super::reader::{ChunkPass, Range, Reader, read_all};
 use super::results::ChunkAnswers;
 use crate::session::{SqlRuntime, scan_context};
 use crate::tables::TableAt;
@@ -151,9 +151,7 @@ async fn find_in_chunks(
             people: chunk_len(rows.ordinals, chunk),
         };
         let mut answers = ChunkAnswers::new(plan, range.people, &memory)?;
-        for reader in &mut readers {
-            reader.read(range, &mut answers, &memory).await?;
-        }
+        read_all(&mut readers, range, &mut answers, &memory).await?;
         answers.finish();
         alive.chunk(chunk, &mut living);
         living.truncate(range.people);
@@ -198,9 +196,7 @@ pub async fn count_paths(
             continue;
         }
         let mut answers = ChunkAnswers::new(plan, range.people, &memory)?;
-        for reader in &mut readers {
-            reader.read(range, &mut answers, &memory).await?;
-        }
+        read_all(&mut readers, range, &mut answers, &memory).await?;
         for place in members.iter() {
             let Some(labels) = answers.path(place.into()).map_err(Error::Path)? else {
                 continue;
@@ -249,9 +245,8 @@ pub async fn ask_person(
     };
     let memory = reserve(&context);
     let mut answers = ChunkAnswers::new(plan, range.people, &memory)?;
-    for reader in &mut open(&context, &rows, plan, Some(of_person(oneid)), None).await? {
-        reader.read(range, &mut answers, &memory).await?;
-    }
+    let mut readers = open(&context, &rows, plan, Some(of_person(oneid)), None).await?;
+    read_all(&mut readers, range, &mut answers, &memory).await?;
     let asked = plan.queries.iter().zip(&answers.answers);
     Ok(asked.map(|(query, answer)| answer.of(query, 0)).collect())
 }

@@ -27,8 +27,10 @@ use crate::run::{ColumnCursor, StoredBlock};
 
 /// A question about the order of rows, with the rows that are noted for it.
 pub(super) struct InOrder<'p> {
-    /// Of the query in the plan.
+    /// Of the query in the plan that gets the answers.
     number: usize,
+    /// Its position among the parts of a funnel across tables.
+    part: Option<usize>,
     pub(super) query: &'p RowQuery,
     search: TimelineSearch,
     /// Each with its bit.
@@ -62,6 +64,10 @@ pub(super) fn ordered_conditions(figure: &RowFigure) -> Option<(Vec<(u64, &RowCo
             let conditions = bits.zip(steps).chain(excluded);
             Some((conditions.collect(), rule.sees_others()))
         }
+        RowFigure::FunnelPart(part) => {
+            let conditions = part.conditions.iter().map(|(bit, own)| (*bit, own));
+            Some((conditions.collect(), part.rule.sees_others()))
+        }
         RowFigure::Exists | RowFigure::Aggregate(..) | RowFigure::PathStep(..) => None,
     }
 }
@@ -75,17 +81,24 @@ impl<'p> InOrder<'p> {
         leaves: Option<&RowLeaves>,
     ) -> Option<Self> {
         let (conditions, sees_others) = ordered_conditions(&query.figure)?;
+        let (number, part) = match &query.figure {
+            RowFigure::FunnelPart(part) => (part.first, Some(number.checked_sub(part.first)?)),
+            _ => (number, None),
+        };
+        let funnel = |rule, steps| {
+            let funnel = Matcher::Funnel(FunnelSearch::new(rule, steps));
+            let max = funnel.max_level();
+            (funnel, leaves.map_or(1, |all| all.min_level(number, max)))
+        };
         let (matcher, min_level) = match &query.figure {
             RowFigure::Sequence(pattern, _) => (Matcher::Sequence(SequenceSearch::new(pattern)), 1),
-            RowFigure::FunnelStep { rule, steps, .. } => {
-                let funnel = Matcher::Funnel(FunnelSearch::new(rule, steps.len()));
-                let max = funnel.max_level();
-                (funnel, leaves.map_or(1, |all| all.min_level(number, max)))
-            }
+            RowFigure::FunnelStep { rule, steps, .. } => funnel(rule, steps.len()),
+            RowFigure::FunnelPart(part) => funnel(&part.rule, part.steps),
             RowFigure::Exists | RowFigure::Aggregate(..) | RowFigure::PathStep(..) => return None,
         };
         Some(Self {
             number,
+            part,
             query,
             search: TimelineSearch::new(matcher, min_level, sees_others),
             conditions,
@@ -93,6 +106,11 @@ impl<'p> InOrder<'p> {
             slot: 0,
             arrivals: BTreeMap::new(),
         })
+    }
+
+    /// Whether it is a part of a funnel across tables, which waits for [`join_parts`].
+    pub(super) fn is_part(&self) -> bool {
+        self.part.is_some()
     }
 
     /// Makes it query number `slot` of an index.
@@ -204,6 +222,18 @@ impl<'p> InOrder<'p> {
     /// Bytes that are held for noted rows.
     pub(super) fn bytes(&self) -> usize {
         self.search.bytes()
+    }
+}
+
+/// Moves the noted rows of each funnel across tables to its first part.
+pub(super) fn join_parts(mut parts: Vec<&mut InOrder<'_>>) {
+    parts.sort_by_key(|own| (own.number, own.part));
+    for funnel in parts.chunk_by_mut(|a, b| a.number == b.number) {
+        if let [first, others @ ..] = funnel {
+            for (table, other) in (1..).zip(others) {
+                first.search.take_scanned(&mut other.search, table);
+            }
+        }
     }
 }
 

@@ -101,8 +101,12 @@ impl<'p> IndexPlan<'p> {
 }
 
 impl QueryPlan {
-    /// `None` for a sequence or funnel that reads other columns than the event and the time.
+    /// `None` for a sequence or funnel that reads other columns than the event and the time, or
+    /// other tables.
     fn of(source: &RowSource, query: &RowQuery) -> Option<Self> {
+        if matches!(query.figure, RowFigure::FunnelPart(_)) {
+            return None;
+        }
         let mut plan = Self {
             tests: SplitTests::of(source, &query.tests),
             sees_others: None,

@@ -194,3 +194,76 @@ fn a_day_is_no_longer_than_the_window() {
     };
     assert_eq!((funnel(86_400), funnel(86_399)), (int(2), int(1)));
 }
+
+#[test]
+fn a_funnel_across_tables_equals_the_funnel_over_their_union() {
+    const EVENTS: [&str; 4] = ["a", "b", "c", "d"];
+    let mut state = 7_u64;
+    let mut below = |bound: u64| {
+        state = state
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1);
+        (state >> 33) % bound
+    };
+    let mut levels = std::collections::BTreeSet::new();
+    for round in 0..12 {
+        // Rows with the same time are taken table by table, so the union has them in that order.
+        let mut picks: Vec<usize> = (0..36).map(|_| below(4) as usize).collect();
+        picks.sort_by_key(|event| [0, 1, 0, 2][*event]);
+        let union: Vec<Row> = (1..)
+            .zip(picks)
+            .map(|(index, event)| {
+                let person = below(u64::from(PEOPLE)) as u32;
+                at(person, index, EVENTS[event], below(12) as i64)
+            })
+            .collect();
+        let mut world = World::new();
+        world.add(table("events", TableKind::Events), 1_000, &union, &[]);
+        // The tables arrive in the opposite order.
+        for (name, events, offset) in [
+            ("web", "ac", 200),
+            ("bookings", "b", 100),
+            ("refunds", "d", 0),
+        ] {
+            let own = union
+                .iter()
+                .filter(|row| row.event.is_some_and(|e| events.contains(e)));
+            let own: Vec<Row> = own
+                .map(|row| Row {
+                    index: row.index + offset,
+                    ..row.clone()
+                })
+                .collect();
+            let (stored, hot) = own.split_at(own.len().div_ceil(2));
+            world.add(table(name, TableKind::Events), 1_000, hot, &[stored]);
+        }
+        for options in [
+            "",
+            ", mode => 'strict_order'",
+            ", mode => 'once', gap => 120",
+            ", where => ts >= '2026-03-01 00:03'",
+        ] {
+            let one = format!(
+                "funnel_step(420, events, event = 'a', event = 'b', event = 'c', \
+                 exclude => event = 'd'{options})"
+            );
+            let across = format!(
+                "funnel_step(420, web, event = 'a', EXISTS (SELECT 1 FROM bookings), event = 'c', \
+                 exclude => EXISTS (SELECT 1 FROM refunds WHERE event = 'd'){options})"
+            );
+            let expected = answers(&world, &one);
+            assert_eq!(answers(&world, &across), expected, "{round}{options}");
+            levels.extend(expected.iter().map(|level| format!("{level:?}")));
+            for level in 1..=3 {
+                let reached = |funnel| members(&world, &format!("{funnel} >= {level}"));
+                let expected = reached(&one).expect("answers");
+                assert_eq!(
+                    reached(&across).expect("answers"),
+                    expected,
+                    "{round}{options}"
+                );
+            }
+        }
+    }
+    assert_eq!(levels.len(), 4, "every level occurs");
+}

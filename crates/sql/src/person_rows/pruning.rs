@@ -48,6 +48,9 @@ fn seen(source: &RowSource, figure: &RowFigure) -> Option<Expr> {
             steps,
             exclusion,
         } if !rule.sees_others() => steps.iter().chain(exclusion).collect(),
+        RowFigure::FunnelPart(part) if !part.rule.sees_others() => {
+            part.conditions.iter().map(|(_, own)| own).collect()
+        }
         _ => return None,
     };
     let each = conditions.into_iter().map(|condition| {

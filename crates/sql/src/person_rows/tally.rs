@@ -37,7 +37,7 @@ impl Tally {
             RowFigure::Aggregate(aggregate, argument) => (aggregate, argument),
             RowFigure::PathStep(..) => return Self::Edge(Edges::new(Ordering::Less, people)),
             RowFigure::Exists => return Self::Exists(ChunkSet::default()),
-            RowFigure::Sequence(..) | RowFigure::FunnelStep { .. } => {
+            RowFigure::Sequence(..) | RowFigure::FunnelStep { .. } | RowFigure::FunnelPart(_) => {
                 return Self::Steps(vec![0; people]);
             }
         };

@@ -146,15 +146,14 @@ pub fn figures(target: Part, baseline: Part, rest: Part) -> Figures {
         tgi_of_all,
         ..Figures::default()
     };
-    if target[0] == 0 || rest[0] == 0 {
-        return figures;
+    if target[0] > 0 && rest[0] > 0 {
+        let ratio = (a / n) / (r / m);
+        let error = (1.0 / a - 1.0 / n + 1.0 / r - 1.0 / m).max(0.0).sqrt();
+        let end = |sign: f64| (ratio.ln() + sign * 1.959_964 * error).exp();
+        figures.ratio = Some([ratio, end(-1.0), end(1.0)]);
     }
-    let ratio = (a / n) / (r / m);
-    let error = (1.0 / a - 1.0 / n + 1.0 / r - 1.0 / m).max(0.0).sqrt();
-    let end = |sign: f64| (ratio.ln() + sign * 1.959_964 * error).exp();
-    figures.ratio = Some([ratio, end(-1.0), end(1.0)]);
     let pooled = (a + r) / (n + m);
-    if target[0] + rest[0] < target[1] + rest[1] {
+    if n > 0.0 && m > 0.0 && pooled > 0.0 && pooled < 1.0 {
         let z = (a / n - r / m) / (pooled * (1.0 - pooled) * (1.0 / n + 1.0 / m)).sqrt();
         figures.test = Some([z, tails(z)]);
     }

@@ -6,7 +6,7 @@ use clap::ValueEnum;
 use tagma_client::{Connection, Failure, thousands};
 use tagma_core::{
     schema::Name,
-    segment::{Expr, FunnelMode, FunnelRule, FunnelStep, Scalar},
+    segment::{Expr, FunnelMode, FunnelRule, FunnelStep, Scalar, parse},
 };
 use tagma_proto::{
     convert::segment::expr_to_wire,
@@ -31,7 +31,8 @@ use crate::{
 ///
 /// Each step is a condition on a row of the table. A person counts towards the furthest step that
 /// any sequence of their rows reaches within the window, which starts at the first step. With
-/// --output json, each step includes an expression that you can save as a segment.
+/// --output json, each step includes an expression that you can save as a segment. Write a step in
+/// another table as "EXISTS (SELECT 1 FROM bookings WHERE …)".
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct FunnelArgs {
@@ -95,11 +96,18 @@ impl From<Mode> for FunnelMode {
 }
 
 impl FunnelArgs {
+    /// A condition on a row of `--table`, or an `EXISTS` that names its own table.
+    fn step(&self, what: &str, text: &str) -> Result<Scalar, Failure> {
+        match parse(text) {
+            Ok(Expr::Leaf(exists @ Scalar::Exists(_))) => Ok(exists),
+            _ => condition(what, &self.table, text),
+        }
+    }
+
     /// The funnel as a value of the segment language.
     fn funnel(&self) -> Result<FunnelStep, Failure> {
         let steps = (1..).zip(&self.steps);
-        let steps =
-            steps.map(|(number, step)| condition(&format!("step {number}"), &self.table, step));
+        let steps = steps.map(|(number, step)| self.step(&format!("step {number}"), step));
         let exclusion = self.exclude.as_ref();
         let filter = self.filter.as_deref().unwrap_or_default();
         let rule = FunnelRule {
@@ -120,7 +128,7 @@ impl FunnelArgs {
             table: self.table.clone(),
             steps: steps.collect::<Result<_, _>>()?,
             exclusion: exclusion
-                .map(|exclusion| condition("--exclude", &self.table, exclusion))
+                .map(|exclusion| self.step("--exclude", exclusion))
                 .transpose()?,
             filter: rows_where("--where", &self.table, filter)?.filter,
         })

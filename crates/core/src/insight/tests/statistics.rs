@@ -94,9 +94,15 @@ fn the_index_compares_shares_and_is_undefined_without_people() {
         assert_eq!(contrast(nobody).tgi(), None, "{nobody:?}");
     }
     for one_sided in [[0, 100, 170, 900], [30, 100, 0, 900], [0, 0, 0, 0]] {
-        let contrast = contrast(one_sided);
-        assert_eq!(contrast.interval(), None, "{one_sided:?}");
-        assert_eq!(contrast.significance(), None, "{one_sided:?}");
+        assert_eq!(contrast(one_sided).interval(), None, "{one_sided:?}");
+    }
+    for undefined in [[0, 0, 170, 900], [30, 100, 0, 0], [0, 100, 0, 900]] {
+        assert_eq!(contrast(undefined).significance(), None, "{undefined:?}");
+    }
+    // A value that only one side has is the greatest possible difference.
+    for (one_sided, z) in [([176, 256, 0, 2_430], 42.282), ([0, 100, 170, 900], -4.770)] {
+        let test = contrast(one_sided).significance().expect("defined");
+        assert!((test.z - z).abs() < 0.001 && test.p < 1e-5, "{test:?}");
     }
     let everybody = contrast([100, 100, 900, 900]);
     assert_eq!(everybody.significance(), None);

@@ -11,6 +11,7 @@ mod disjoint;
 mod error;
 mod family;
 mod fold;
+mod funnel_parts;
 mod growth;
 mod list;
 mod literal;

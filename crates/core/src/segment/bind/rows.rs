@@ -29,7 +29,7 @@ const ALIASES: [&str; 2] = ["ts", "event"];
 pub(super) struct RowBinding {
     pub(super) plan: RowPlan,
     /// The source whose columns are being named.
-    open: Option<usize>,
+    pub(super) open: Option<usize>,
     /// Questions by source, text and zone.
     known: BTreeMap<(usize, String, &'static str), usize>,
 }
@@ -58,9 +58,14 @@ impl Binder<'_> {
         let number = match self.rows.known.get(&key) {
             Some(number) => *number,
             None => {
-                let query = self.query(source, &rows, scalar)?;
-                self.rows.plan.queries.push(query);
-                let number = self.rows.plan.queries.len() - 1;
+                let number = self.rows.plan.queries.len();
+                let queries = match scalar {
+                    Scalar::FunnelStep(funnel) if funnel.spans_tables() => {
+                        self.funnel_parts(funnel, number, scalar)?
+                    }
+                    _ => vec![self.query(source, &rows, scalar)?],
+                };
+                self.rows.plan.queries.extend(queries);
                 self.rows.known.insert(key, number);
                 number
             }
@@ -147,7 +152,7 @@ impl Binder<'_> {
     }
 
     /// The source of such rows, found or made.
-    fn source(&mut self, rows: &Rows, part: &Scalar) -> Result<usize, BindError> {
+    pub(super) fn source(&mut self, rows: &Rows, part: &Scalar) -> Result<usize, BindError> {
         let table = self.table(&rows.table)?;
         if !table.kind.is_of_people() {
             let problem = format!(

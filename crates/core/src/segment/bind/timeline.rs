@@ -2,6 +2,7 @@
 
 use super::{disjoint::are_disjoint, error::BindError, set::Binder};
 use crate::{
+    schema::Name,
     segment::{
         conjuncts::EVENT,
         row_plan::{RowCondition, RowFigure, RowPath},
@@ -34,7 +35,7 @@ impl Binder<'_> {
     ) -> Result<(RowFigure, ValueType), BindError> {
         self.refuse_without_time("funnel_step()", source, part)?;
         let steps = self.row_conditions(&funnel.steps)?;
-        self.warn_of_overlap(funnel, &steps);
+        self.warn_of_overlap(funnel, &funnel.table, &Vec::from_iter((0..).zip(&steps)));
         let exclusion = funnel.exclusion.as_ref();
         let figure = RowFigure::FunnelStep {
             rule: funnel.rule.clone(),
@@ -78,18 +79,26 @@ impl Binder<'_> {
     }
 
     /// Only consecutive steps matter: a row that fills two steps also fills those between them.
-    fn warn_of_overlap(&mut self, funnel: &FunnelStep, conditions: &[RowCondition]) {
+    /// `conditions` are those on `table`, each with the index of its step.
+    pub(super) fn warn_of_overlap(
+        &mut self,
+        funnel: &FunnelStep,
+        table: &Name,
+        conditions: &[(usize, &RowCondition)],
+    ) {
         let modes = &funnel.rule.modes;
         if modes.contains(&FunnelMode::Once) || modes.contains(&FunnelMode::StrictIncrease) {
             return;
         }
-        let steps: Vec<usize> = (1..conditions.len())
-            .filter(|step| !are_disjoint(&conditions[step - 1], &conditions[*step]))
+        let steps: Vec<usize> = conditions
+            .windows(2)
+            .filter(|pair| pair[0].0 + 1 == pair[1].0 && !are_disjoint(pair[0].1, pair[1].1))
+            .map(|pair| pair[1].0)
             .collect();
         if steps.is_empty() {
             return;
         }
-        let table = funnel.table.clone();
+        let table = table.clone();
         let warning = Warning::OverlappingSteps { table, steps };
         if !self.warnings.contains(&warning) {
             self.warnings.push(warning);
@@ -103,7 +112,7 @@ impl Binder<'_> {
             .collect()
     }
 
-    fn refuse_without_time(
+    pub(super) fn refuse_without_time(
         &self,
         what: &str,
         source: usize,

@@ -22,6 +22,8 @@ pub(super) struct Grammar {
     nesting: usize,
     /// Whether a subquery is being read: names are columns there.
     pub(super) in_rows: bool,
+    /// Whether the arguments of `funnel_step` are being read: `EXISTS` is a step there.
+    pub(super) in_funnel: bool,
 }
 
 impl Grammar {
@@ -32,6 +34,7 @@ impl Grammar {
             end,
             nesting: 0,
             in_rows: false,
+            in_funnel: false,
         }
     }
 

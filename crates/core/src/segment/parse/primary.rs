@@ -77,7 +77,11 @@ impl Grammar {
             "exists" if self.peek_at(1) == Some(&Token::LParen) => {
                 self.skip();
                 self.skip();
-                self.nested(at, |grammar| grammar.exists(at))
+                let in_funnel = std::mem::take(&mut self.in_funnel);
+                self.in_rows &= !in_funnel;
+                let exists = self.nested(at, |grammar| grammar.exists(at));
+                (self.in_rows, self.in_funnel) = (in_funnel, in_funnel);
+                exists
             }
             _ if self.peek_at(1) == Some(&Token::LParen) => self.call(at, &word),
             "date" | "timestamp" => self.name(at),
@@ -158,12 +162,14 @@ impl Grammar {
         self.skip();
         self.skip();
         self.in_rows |= asks_about_rows;
+        self.in_funnel |= word == "funnel_step";
         let arguments = if word == "extract" {
             self.nested(at, Self::extract_arguments)?
         } else {
             self.nested(at, Self::arguments)?
         };
         self.in_rows &= !asks_about_rows;
+        self.in_funnel &= !asks_about_rows;
         Ast::new(at, AstKind::Call(word.to_owned(), arguments))
     }
 

@@ -35,11 +35,12 @@ pub struct FunnelStep {
     pub rule: FunnelRule,
     /// A table of people with a time.
     pub table: Name,
-    /// 1 to 32 conditions on a row, in order.
+    /// 1 to 32 conditions on a row, in order. `EXISTS (SELECT 1 FROM other WHERE …)` is a condition
+    /// on a row of another table.
     pub steps: Vec<Scalar>,
     /// A row for which it is TRUE, strictly between two steps, parts them.
     pub exclusion: Option<Scalar>,
-    /// Rows for which it is not TRUE are not seen.
+    /// Rows for which it is not TRUE are not seen. It applies to every table of the funnel.
     pub filter: Option<Scalar>,
 }
 
@@ -66,6 +67,17 @@ impl Sequence {
 }
 
 impl FunnelStep {
+    /// The steps, followed by the exclusion.
+    pub(in crate::segment) fn conditions(&self) -> impl Iterator<Item = &Scalar> {
+        self.steps.iter().chain(&self.exclusion)
+    }
+
+    /// Whether a step or the exclusion names its own table.
+    pub(in crate::segment) fn spans_tables(&self) -> bool {
+        self.conditions()
+            .any(|step| matches!(step, Scalar::Exists(_)))
+    }
+
     /// The rows that it looks at.
     pub(in crate::segment) fn rows(&self) -> Rows {
         Rows {
@@ -77,7 +89,9 @@ impl FunnelStep {
 
     /// What no text spells.
     pub(in crate::segment) fn problem(&self) -> Option<&'static str> {
+        let joins = |step: &Scalar| matches!(step, Scalar::Exists(rows) if rows.join.is_some());
         match self.steps.len() {
+            _ if self.conditions().any(joins) => Some("a funnel step cannot have a JOIN"),
             1..=CONDITIONS_MAX => self.rule.problem(),
             _ => Some("a funnel must have 1 to 32 steps"),
         }

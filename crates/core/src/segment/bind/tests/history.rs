@@ -48,3 +48,31 @@ fn history_functions_reject_invalid_arguments() {
         assert!(message.contains(expected), "{text}: {message}");
     }
 }
+
+#[test]
+fn only_a_whole_funnel_step_can_name_another_table() {
+    let booked = "EXISTS (SELECT 1 FROM bookings WHERE paid)";
+    let text = format!("funnel_step(60, events, seen, {booked}, exclude => {booked}) >= 2");
+    let tree = parse(&text).expect("valid");
+    assert_eq!(print(&tree), text);
+    assert!(tree.has_funnel_across_tables());
+    let tables = Vec::from_iter(tree.tables().into_iter().map(|name| name.as_str()));
+    assert_eq!(tables, ["bookings", "events"]);
+
+    for (arguments, expected) in [
+        (format!("seen AND {booked}"), "cannot be nested"),
+        (format!("seen, where => {booked}"), "cannot be nested"),
+        (
+            format!("EXISTS (SELECT 1 FROM t WHERE {booked})"),
+            "cannot be nested",
+        ),
+        (
+            "EXISTS (SELECT 1 FROM t JOIN p ON t.a = p.a)".to_owned(),
+            "cannot have a JOIN",
+        ),
+    ] {
+        let text = format!("funnel_step(60, events, {arguments}) > 0");
+        let message = parse(&text).expect_err(&text).to_string();
+        assert!(message.contains(expected), "{text}: {message}");
+    }
+}
