@@ -10,11 +10,12 @@ import { paths } from "@/app/paths";
 import { errorText, loadMessages } from "@/i18n/errors";
 import { api, languages, open, unique } from "./harness";
 
+await loadMessages();
+
 const HOUR_MS = 3_600_000;
 
 /** The Chinese text of the error that `call` fails with. */
-async function chinese(call: Promise<unknown>): Promise<string> {
-  await loadMessages();
+function chinese(call: Promise<unknown>): Promise<string> {
   return call.then(
     () => "no error",
     (error) => errorText("zh", error),

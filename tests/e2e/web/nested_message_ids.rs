@@ -51,14 +51,11 @@ async fn message_ids_survive_nesting_storage_and_forwarding() -> Result<()> {
     client.ask(&["apply", "-f", &definitions.to_string_lossy()])?;
     client.load_even_if_rejected(&["load", &orders.to_string_lossy(), "--table=orders"])?;
     client.ask(&["tag", "run", "spend"])?;
-    for failing in ["checked", "doubled"] {
-        client.refused(&["tag", "run", failing])?;
-    }
+
     let leader = client.status()?["leader"].as_u64().context("no leader")?;
     let follower = cluster.names()[leader as usize % 3].clone();
     let api = &mut Api(Browser::of(cluster.process(&follower)?)?);
-    let latest = json!({"expr": "TRUE", "at": {"linearizable": true}});
-    api.call("segment.v1.SegmentService/Count", latest).await?;
+    api.catch_up().await?;
 
     rejected_rows(api).await?;
     failed_tags(api).await?;
@@ -73,6 +70,14 @@ struct Api(Browser);
 impl Api {
     async fn call(&mut self, method: &str, body: Value) -> Result<Value> {
         self.0.call(&format!("/api/tagma.{method}"), body).await
+    }
+
+    /// Waits until this coordinator has applied every acknowledged change.
+    async fn catch_up(&mut self) -> Result<()> {
+        let latest = json!({"expr": "TRUE", "at": {"linearizable": true}});
+        self.call("segment.v1.SegmentService/Count", latest)
+            .await
+            .map(drop)
     }
 
     /// Asserts that each request fails with the diagnostic beside it.
@@ -144,7 +149,12 @@ async fn rejected_rows(api: &mut Api) -> Result<()> {
 }
 
 async fn failed_tags(api: &mut Api) -> Result<()> {
+    const RUN: &str = "tag.v1.TagService/Run";
     const SHOW: &str = "tag.v1.TagService/Show";
+    api.call(RUN, json!({"names": ["checked"]})).await?;
+    api.rejects(RUN, &[(json!({"names": ["doubled"]}), "tag_two_values")])
+        .await?;
+    api.catch_up().await?;
     let shown = api.call(SHOW, json!({"name": "checked"})).await?;
     let test = &shown["failures"][0]["tests"][0];
     assert_eq!(
@@ -275,7 +285,7 @@ async fn messaging(api: &mut Api) -> Result<()> {
     let channels = [
         (
             document(json!({"channel": "sandbox", "kind": "sandbox"})),
-            "name_in_use",
+            "maintained_in_repository",
         ),
         (
             document(json!({"channel": "c", "kind": "webhook"})),
