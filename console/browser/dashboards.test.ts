@@ -47,14 +47,14 @@ test.each(languages)("tiles follow the link's filters, or say so (%s)", async (l
   ];
   const views = await Promise.all(others.map(async (keys) => ({ view: await createView(keys) })));
   const [size, trend, report] = [
-    { segment: "cycle_due" },
+    { segment: "care_first" },
     { tag_trend: "lifecycle" },
     { campaign: "wake_up" },
   ];
   const name = await createView({ tiles: [size, funnel, ...views, trend, report] });
   const tab = await open({ language, user: "marketer", path: paths.dashboard(name) });
   const { page } = tab;
-  const own = "segment('cycle_due')";
+  const own = "segment('care_first')";
   await expect.poll(() => countsIn(tileOf(tab, size))).toEqual([await count(own)]);
 
   await page.getByRole("combobox", { name: t("filter.period") }).click();
@@ -126,13 +126,13 @@ test("a user pins and arranges tiles while another edits the dashboard", async (
   expect(await tab.axe()).toEqual([]);
 
   const { keys, revision } = await stored(name);
-  await save({ ...keys, tiles: [...keys.tiles, { segment: "cycle_due" }] }, revision);
+  await save({ ...keys, tiles: [...keys.tiles, { segment: "care_first" }] }, revision);
   await button(common("save")).click();
   await page.getByText(t("saved.combined")).waitFor();
   const expected: Tile[] = [
     { segment: "reachable", width: 4, height: 2 },
     { view, width: 8, height: 2 },
-    { segment: "cycle_due", width: 3, height: 1 },
+    { segment: "care_first", width: 3, height: 1 },
   ];
   expect((await stored(name)).keys.tiles).toEqual(expected);
 

@@ -14,7 +14,8 @@ test.each(languages)(
     await expect
       .poll(() => page.locator("[data-count]").first().getAttribute("data-count"))
       .toBe(String(await count("TRUE")));
-    const dormant = page.getByRole("listitem").filter({ hasText: "沉睡" }).getByRole("button");
+    const hasText = language === "zh" ? "沉睡" : "Dormant";
+    const dormant = page.getByRole("listitem").filter({ hasText }).getByRole("button");
     const expected = String(await count("lifecycle = '沉睡'"));
     expect(await dormant.getAttribute("data-count")).toBe(expected);
     await dormant.click();

@@ -146,7 +146,7 @@ function RetentionTile({ form }: { form: RetentionForm }) {
     <Loaded query={query} empty={emptyIf(query.error)}>
       {(counted) =>
         counted.response.cohorts.some(({ count }) => count > 0n) ? (
-          <div>
+          <div className={classes.cohorts}>
             <Warnings of={counted.response} />
             <CohortTable counted={counted} />
           </div>

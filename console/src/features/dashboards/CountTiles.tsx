@@ -13,7 +13,6 @@ import { useT as useDeliveryT } from "@/features/deliveries/texts";
 import { useWords } from "@/features/deliveries/words";
 import { Lines } from "@/features/trend/Trend";
 import { useT as useTrendT } from "@/features/trend/texts";
-import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { Loaded } from "@/ui/Loaded";
 import { PeopleCount } from "@/ui/PeopleCount";
@@ -38,7 +37,7 @@ interface SizeProps {
 }
 
 export function SizeTile({ name, title, filters }: SizeProps) {
-  const [t, common, f, { audience }] = [useT(), useCommon(), useFormat(), filters];
+  const [t, f, { audience }] = [useT(), useFormat(), filters];
   const expr = within(`segment('${name}')`, filters) ?? "";
   const size = useRead(SegmentService.method.count, counting(expr), NO_PLACEHOLDER);
   const whole = useRead(
@@ -58,9 +57,9 @@ export function SizeTile({ name, title, filters }: SizeProps) {
             />
           </Text>
           <Text c="dimmed" truncate>
-            {t("size.share", {
+            {t(audience ? "size.share" : "size.shareOfAll", {
               share: f.share(count, audience ? whole.data?.count : population),
-              whole: audience?.title ?? common("everybody"),
+              whole: audience?.title,
             })}
           </Text>
         </div>

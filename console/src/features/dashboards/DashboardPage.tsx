@@ -145,7 +145,7 @@ function Tiles({ tiles, onChange }: { tiles: Tile[]; onChange?(tiles: Tile[]): v
   return (
     <>
       <FilterBar filters={filters} />
-      {onChange && <Text c="dimmed">{t("editing.note")}</Text>}
+      {onChange && !problem && <Text c="dimmed">{t("editing.note")}</Text>}
       {problem === "loading" && <Loading height={400} />}
       {problem && problem !== "loading" && (
         <Empty

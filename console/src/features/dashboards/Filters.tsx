@@ -60,6 +60,7 @@ export function FilterBar({ filters: { audience, period, today } }: { filters: F
         aria-label={t("filter.audience")}
         leftSection={<UsersRound size={16} />}
         w={220}
+        placeholder={t("filter.audience")}
         searchable
         filter={filterOptions}
         nothingFoundMessage={t("noMatch")}

@@ -13,6 +13,7 @@ import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { allOf, everybody, hasValue, not, tagIs } from "@/api/people";
 import { useSession } from "@/api/session";
 import { useFragment } from "@/app/navigation";
+import { isUnique, useTagValues } from "@/features/tags/values";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { Loaded } from "@/ui/Loaded";
@@ -28,12 +29,20 @@ const Trend = lazy(async () => ({ default: (await import("@/features/trend/Trend
 const LAYERS_MAX = 8;
 
 function Layers({ tag, response }: { tag: Tag; response: DistributionResponse }) {
-  const [t, common, f] = [useT(), useCommon(), useFormat()];
+  const [t, common, f, labels] = [useT(), useCommon(), useFormat(), useTagValues()];
   const { groups = [], withValue: [withValue = 0n] = [] } = response.tags[0] ?? {};
-  const values = groups.slice(0, LAYERS_MAX).map(({ group, counts: [count = 0n] }, index) => {
-    const label = group?.values.case === "value" ? group.values.value : "";
-    return { label, count, tree: tagIs(tag, label), color: `var(--series-${index + 1})` };
-  });
+  const largest = groups.slice(0, LAYERS_MAX).map(({ group, counts: [count = 0n] }) => ({
+    value: group?.values.case === "value" ? group.values.value : "",
+    count,
+  }));
+  const values = labels
+    .sorted(tag.name, largest, ({ value }) => value)
+    .map(({ value, count }, index) => ({
+      label: labels.label(tag.name, value),
+      count,
+      tree: tagIs(tag, value),
+      color: `var(--series-${index + 1})`,
+    }));
   const rest = [
     {
       label: t("layers.others"),
@@ -94,10 +103,11 @@ export function Population({ tags }: { tags: Tag[] }) {
     defaultValue: null,
     getInitialValueInEffect: false,
   });
-  const categories = tags.filter((tag) => tag.kind === "category" && tag.newest);
+  const categories = tags.filter((tag) => tag.kind === "category" && tag.newest && !isUnique(tag));
   const tag =
     categories.find(({ name }) => name === chosen) ??
     categories.find(({ name }) => /lifecycle|生命周期/.test(name)) ??
+    categories.find(({ method }) => method === "rfm") ??
     categories.find(({ level }) => level === "business") ??
     categories[0];
   const distribution = useRead(

@@ -1,5 +1,5 @@
 // What the latest campaigns and deliveries achieved.
-import { Group } from "@mantine/core";
+import { Group, Text } from "@mantine/core";
 import { Send } from "lucide-react";
 import type { ReactNode } from "react";
 import { call, useLoad } from "@/api";
@@ -52,9 +52,11 @@ function Reports({ sent }: { sent: Sent[] }) {
       header: common("name"),
       cell: ({ title, to, simulated }) => (
         <Group gap="xs" wrap="nowrap">
-          <Link plain to={to}>
-            {title}
-          </Link>
+          <Text lineClamp={1} title={title}>
+            <Link plain to={to}>
+              {title}
+            </Link>
+          </Text>
           <Simulated if={simulated} />
         </Group>
       ),

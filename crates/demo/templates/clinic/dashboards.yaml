@@ -35,9 +35,9 @@ retention:
 view: clinic_dashboard
 display: {zh: 医美经营看板, en: Clinic performance}
 tiles:
-  - {segment: wake_valuable, width: 4}
-  - {segment: keep_at_risk, width: 4}
-  - {segment: cycle_due, width: 4}
+  - {segment: second_visit, width: 4}
+  - {segment: no_show_rebook, width: 4}
+  - {segment: care_first, width: 4}
   - {view: treatment_revenue}
   - {view: revenue_by_category}
   - {view: online_booking}
