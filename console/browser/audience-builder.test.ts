@@ -47,7 +47,8 @@ test.each(languages)(
       .getByRole("link", { name: useAppT.in(language)("newAudience") })
       .first()
       .click();
-    await add("沉睡", `${lifecycle} = 沉睡`);
+    const dormant = language === "zh" ? "沉睡" : "Dormant";
+    await add(dormant, `${lifecycle} = ${dormant}`);
     await add("上海", `${city} = 上海`);
     await add("杭州", `${city} = 杭州`);
     await add(visits, c("anyRow"));
@@ -252,7 +253,7 @@ test("the mouse reorders and groups cards, and drags entries out of the palette"
   await expectTotal(`${C} AND (${A} OR ${B})`);
 
   await palette.getByRole("combobox").fill("沉睡");
-  await drag(tab, option("Lifecycle = 沉睡"), card("City"), 1);
+  await drag(tab, option("Lifecycle = Dormant"), card("City"), 1);
   await expect.poll(() => order(cards)).toBe("Recency group Gender City Lifecycle");
   await expectTotal(`${C} AND (${A} OR ${B} OR lifecycle = '沉睡')`);
   await expectExact(

@@ -244,7 +244,7 @@ async fn responses(
             };
             let mut cells = [""; IDENTIFIERS.len()];
             cells[column] = value.as_str();
-            let amount = 100 * random.between(3, 30);
+            let amount = 100 * random.between(2, 12);
             text += &format!("{},{campaign},{amount},{time}\n", cells.join(","));
         }
     }

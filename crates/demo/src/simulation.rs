@@ -1,8 +1,8 @@
 //! Lifecycles of the served dataset, simulated forward from each person's arrival.
 //!
 //! `Lifecycle::new` draws the stage on the last day, and then dates that fit it. That crowds
-//! activity into the last weeks. Here the stage follows from the dates, so every past day looks like
-//! the last one, in a business that grows.
+//! activity into the last weeks. Here the stage follows from the dates, so every past day looks
+//! like the last one, in a business that grows.
 
 use crate::{
     calendar::{HISTORY_DAYS, visiting_day},

@@ -9,11 +9,12 @@ use tagma_proto::pb::{
 
 const NAME: &str = "city_fitness";
 
-/// The customers who also go to the gyms: mostly young people in large cities. Of 1,000 generated
-/// people, it selects well over the 50 that an import requires.
-const MEMBERS: &str = "member_level IS NOT NULL AND (sample(percent => 15, seed => 7) \
-    OR (age_band IN ('18-24', '25-30') AND city_tier IN ('一线', '新一线') \
-        AND sample(percent => 70, seed => 8)))";
+/// The customers who also go to the gyms: above all young people in large cities, and those with
+/// body treatments. Of 1,000 generated people, it selects well over the 50 that an import needs.
+const MEMBERS: &str = "sample(percent => 12, seed => 7) \
+    OR (age_band IN ('18-24', '25-30') AND city_tier = '一线' \
+        AND sample(percent => 50, seed => 8)) \
+    OR (has_any(projects_had, '溶脂塑形', '激光脱毛') AND sample(percent => 50, seed => 9))";
 
 /// Keeps the list below the size limit of an import.
 const MEMBERS_MAX: u64 = 20_000;

@@ -185,7 +185,8 @@ impl Writer<'_, '_> {
         self.row(&id, booking, part);
         if self.out.corrections.take() {
             let corrected = self.corrected(booking);
-            self.row(&id, &corrected, self.out.parts.corrections());
+            let part = self.out.parts.of_correction(day_of(corrected.updated));
+            self.row(&id, &corrected, part);
         }
     }
 
@@ -193,7 +194,11 @@ impl Writer<'_, '_> {
     fn corrected(&mut self, booking: &Booking) -> Booking {
         let random = &mut self.random;
         let mut corrected = booking.clone();
-        let end = local_seconds(self.person.today - 1, 22 * 3600);
+        let mut day = self.person.today - 1;
+        if self.person.dataset.is_served() {
+            day = day.min(day_of(booking.updated) + 1);
+        }
+        let end = local_seconds(day, 22 * 3600);
         corrected.updated = end + i64::from(random.between(60, 6000));
         match booking.status {
             DONE if random.percent(55) => corrected.deposit += 10_000,

@@ -58,9 +58,12 @@ impl Parts {
         month.clamp(0, self.months() as i32 - 1).unsigned_abs() as usize
     }
 
-    /// The file of corrected appointments.
-    pub(crate) fn corrections(self) -> usize {
-        self.weeks.unwrap_or_else(|| self.months())
+    /// The file of an appointment that was corrected on a day.
+    pub(crate) fn of_correction(self, day: i32) -> usize {
+        match self.weeks {
+            Some(_) => self.of_day(day),
+            None => self.months(),
+        }
     }
 
     /// The last day in a weekly file, or in a full dump of the CRM.
@@ -80,7 +83,7 @@ impl Parts {
             _ if self.weeks.is_some() => format!("until_{}", print_date(self.last_day(part))),
             Source::Crm => format!("full_{}", print_date(self.last_day(part))),
             Source::Wecom => format!("full_{}", print_date(self.today - 1)),
-            Source::Appointments if part == self.corrections() => {
+            Source::Appointments if part == self.months() => {
                 format!("corrections_{}", print_date(self.today - 1))
             }
             Source::Miniapp | Source::Appointments | Source::Visits => {
