@@ -126,7 +126,7 @@ test("variants, a tag and a goal survive a reload, and reach the webhook and the
   await page.getByRole("option").first().click();
   await button(page, form("variant.add")).click();
   const second = page.getByRole("group", { name: form("variant", { name: "B" }) });
-  await choose(page, form("variant.layer"), "沉睡", second);
+  await choose(page, form("variant.layer"), "Dormant", second);
   await text(second).fill("Come back");
   expect(await tab.axe()).toEqual([]);
   await button(page, common("next")).click();
