@@ -31,14 +31,24 @@ test.each(languages)("it opens on sales, and splits people exactly (%s)", async 
   const t = useT.in(language);
   const tab = await open({ language, user: "marketer", path: paths.events() });
   const { page } = tab;
-  expect(await total(tab)).toBe((await expected("--sum=amount")).all.current.total.value);
+  const paid = "--where=event <> 'refund'";
+  expect(await total(tab)).toBe((await expected(paid, "--sum=amount")).all.current.total.value);
   expect(await tab.axe()).toEqual([]);
 
   await page.getByText(t("unit.month"), { exact: true }).click();
-  await page.getByText(t("measure.people"), { exact: true }).click();
+  await page
+    .getByRole("radiogroup", { name: t("measure") })
+    .getByText(t("measure.people"))
+    .click();
   await page.getByPlaceholder(t("split.none")).click();
   await page.getByRole("option", { name: /^(项目|Treatment)$/ }).click();
-  const { all, groups } = await expected("--people", "--by=month", "--split=project", "--groups=5");
+  const { all, groups } = await expected(
+    paid,
+    "--people",
+    "--by=month",
+    "--split=project",
+    "--groups=5",
+  );
   const rows = page.locator("tbody tr");
   const shown = async () =>
     await Promise.all((await rows.all()).map(async (row) => (await countsIn(row))[0]));

@@ -230,7 +230,8 @@ function SplitPart({ table, settings, onChange }: PartProps) {
       ...settings,
       split_column: kind === "column" ? name : undefined,
       split_tag: kind === "tag" ? name : undefined,
-      groups: next ? (settings.groups ?? GROUPS[0]) : undefined,
+      // Most tags have few values, which should all be shown.
+      groups: kind === "column" ? (settings.groups ?? GROUPS[0]) : undefined,
     });
   }
   const top = (count: number) => ({ value: String(count), label: t("split.top", { count }) });

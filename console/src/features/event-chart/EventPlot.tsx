@@ -65,7 +65,7 @@ function seriesOption(events: Events, drawn: Drawn, color: string | undefined, s
 
 export function EventPlot({ height, ...props }: FigureProps & { height: number }) {
   const [t, f, { events, names }] = [useT(), useFormat(), props];
-  const { all, groups, range, settings } = events;
+  const [{ all, range, settings }, { groups }] = [events, names];
   const drawn = groups.map(
     (series): Drawn => ({ series, which: "current", name: names.series(series) }),
   );

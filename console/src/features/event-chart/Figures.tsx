@@ -89,6 +89,14 @@ export function PeriodTable(props: FigureProps) {
   );
   const { periods } = events.range;
   const name = (index: number) => periods[index] && names.period(periods[index]);
+  const compared = (index: number) => (
+    <Text span c="dimmed">
+      {names.days(events.previousRange?.periods[index])}
+    </Text>
+  );
+  if (events.previousRange) {
+    values.splice(1, 0, { key: "compared", header: t("compared"), align: "right", cell: compared });
+  }
   return (
     <DataTable
       label={t("details")}
@@ -117,7 +125,7 @@ export function GroupTable(props: FigureProps) {
   return (
     <DataTable
       label={t("groups", { name: names.split })}
-      rows={[...events.groups, events.all]}
+      rows={[...names.groups, events.all]}
       rowKey={({ kind, value }) => `${kind} ${value}`}
       columns={[{ key: "group", header: names.split, cell: names.series }, ...values]}
     />

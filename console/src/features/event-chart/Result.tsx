@@ -72,7 +72,7 @@ function Found({ events, form }: { events: Events; form: EventForm }) {
   ];
   const previous = events.previousRange?.whole;
   const description = [
-    isSplit && events.settings.measure === "people" && t("note.people"),
+    events.settings.split_column && events.settings.measure === "people" && t("note.people"),
     previous && t("note.previous", { days: names.days(previous) }),
   ].filter(Boolean);
   return (

@@ -1,5 +1,5 @@
-// The event analysis page, which opens on the sales of the last 30 days.
-import { useMemo } from "react";
+// The event analysis page, which opens on the revenue that the overview shows.
+import { useLoad } from "@/api";
 import { useTables } from "@/api/catalog";
 import { AnalysisPage } from "@/features/event-analysis/AnalysisPage";
 import { Loaded } from "@/ui/Loaded";
@@ -7,15 +7,27 @@ import { Page } from "@/ui/Page";
 import { Editor } from "./Editor";
 import { eventAnalysis } from "./form";
 import { Result } from "./Result";
+import { revenueForm } from "./start";
 import { useT } from "./texts";
 
 export default function Screen() {
   const [t, tables] = [useT(), useTables()];
-  const analysis = useMemo(() => tables.data && eventAnalysis(tables.data.tables), [tables.data]);
+  const known = tables.data?.tables;
+  const query = useLoad(
+    ["event analysis", known],
+    async (context) => {
+      const analysis = eventAnalysis(known ?? []);
+      // The page must open even if the statuses of a large table cannot be read in time.
+      const initial = await revenueForm(known ?? [], context).catch(() => undefined);
+      return { ...analysis, initial: initial ?? analysis.initial };
+    },
+    { enabled: known !== undefined },
+  );
+  const analysis = query.data;
   if (!analysis) {
     return (
       <Page title={t("title")}>
-        <Loaded query={tables}>{() => null}</Loaded>
+        <Loaded<unknown> query={known ? query : tables}>{() => null}</Loaded>
       </Page>
     );
   }

@@ -63,6 +63,7 @@ export const en = {
   "total.compared": "{{days}} · previous period {{value}}",
   current: "This period",
   previous: "Previous period",
+  compared: "Compared with",
   change: "Change",
   share: "Share",
   date: "Date",

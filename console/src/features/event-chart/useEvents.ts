@@ -61,7 +61,7 @@ export function cellOf(
 export const peopleOf = ({ series, period }: Cell) =>
   period && { expr: series.segmentStart + period.segmentEnd };
 
-export function useNames({ table, settings }: Events) {
+export function useNames({ table, settings, groups }: Events) {
   const [t, v, values] = [useT(), useVocabulary(), useTagValues()];
   const { measure = "count", split_column: column, split_tag: tag } = settings;
   /** A column can be written as `table.name`. */
@@ -69,6 +69,9 @@ export function useNames({ table, settings }: Events) {
     const [name = "", owner = table] = text.split(".").reverse();
     return columnName(v, owner, name);
   };
+
+  const named = groups.filter(({ kind }) => kind === EventSeriesKind.VALUE);
+  const rest = groups.slice(named.length);
 
   function valueName(value: string): string {
     if (value === "") return t("series.blank");
@@ -89,6 +92,8 @@ export function useNames({ table, settings }: Events) {
   return {
     measure: t(`name.${measure}`, { column: nameOf(settings.column) }),
     split: tag ? tagName(v, tag) : nameOf(column),
+    /** The groups, in the order that a tag declares for its values. */
+    groups: tag ? [...values.sorted(tag, named, ({ value }) => value), ...rest] : groups,
     series,
     days: (period?: EventPeriod) => (period ? days(period) : ""),
     period: (period: EventPeriod) =>

@@ -1,7 +1,11 @@
 // Finds the table of sales, and which of its rows are revenue.
+import { call } from "@/api";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
-import { amountOf, eventTables } from "@/features/event-chart/query";
+import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
+import type { At } from "@/api/readPoint";
+import { amountOf, type EventKeys, eventTables } from "@/features/event-chart/query";
 
+const STATUSES_MAX = 200;
 const MONEY = /paid|amount|revenue|sales|total|gmv|price|value|实付|实收|成交|金额|销售额|消费|价/i;
 const STATUS = /status|状态/i;
 const VOID =
@@ -46,4 +50,23 @@ export function revenueRows({ table, status }: Sales, found: string[]) {
     rule === "only" ? `${column} IN (${list})` : `${column} IS NULL OR ${column} NOT IN (${list})`;
   const where = values.length > 0 ? ` WHERE ${condition}` : "";
   return { rows: `EXISTS (SELECT 1 FROM "${table.name}"${where})`, rule, values };
+}
+
+/** The daily revenue of the last 30 days. The event analysis page opens on it too. */
+export async function loadRevenue(sales: Sales, options: { at: At; signal: AbortSignal }) {
+  const { table, amount, status } = sales;
+  const source = { case: "column", value: { table: table.name, name: status?.name } } as const;
+  const request = { source, limit: STATUSES_MAX, at: options.at };
+  const found = status && (await call(InsightService.method.suggestValues, request, options));
+  const statuses = found?.values.map((one) => one.value) ?? [];
+  const { rows, ...filter } = revenueRows(sales, statuses);
+  const events: EventKeys = {
+    rows,
+    measure: "sum",
+    column: amount.name,
+    period: "day",
+    periods: 30,
+    compare: true,
+  };
+  return { events, statuses: found?.hasMore ? undefined : statuses, ...filter };
 }

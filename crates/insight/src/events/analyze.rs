@@ -63,7 +63,10 @@ pub async fn analyze(
     let audience = audience.map_or(Ok(Expr::All), ExpressionInput::read)?;
     let point = &*host.snapshot().await?;
     // For the audit log, and to report errors and warnings as for any other expression.
-    let mut warnings = point.warnings(&point.bind(&[&query.rows.expr, &audience])?);
+    let mut read = point.bind(&[&query.rows.expr, &audience])?;
+    let tag = Vec::from_iter(query.split_tag.iter().map(ToString::to_string));
+    point.add_tags(&mut read, &tag)?;
+    let mut warnings = point.warnings(&read);
     let zone = time::zone(point.zone()).map_err(|error| Error::wrap(error.kind(), &error))?;
     let today = local_date(point.as_of().0, zone).map_err(out_of_range)?;
     let mut ranges = ranges(query, today)?;
