@@ -1,6 +1,7 @@
 // A tag's page: its numbers, runs, failures, versions and deletion.
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
+import { SegmentService } from "../src/api/gen/tagma/segment/v1/segment_service_pb";
 import {
   CancelRunRequestSchema,
   ListRunsResponseSchema,
@@ -10,7 +11,7 @@ import {
 import { paths } from "../src/app/paths";
 import { useT } from "../src/features/tag-detail/texts";
 import { useCommon } from "../src/i18n";
-import { api, cli, count, HOSTILE, languages, open, scope, type Tab } from "./harness";
+import { api, count, HOSTILE, languages, open, scope, type Tab } from "./harness";
 import { expectExact, hostileTag } from "./harness/people";
 import {
   cliNumbers,
@@ -49,16 +50,20 @@ test("a marketer with a row scope sees only that store's people", async () => {
 });
 
 test("a number tag's total and mean are those of the people in the row scope", async () => {
-  const tab = await open({ user: "scoped", path: paths.tag("frequency") });
-  const sql = `SELECT sum(frequency) AS total, count(frequency) AS people FROM people WHERE ${scope}`;
-  const [row] = (await cli<{ rows: { total: string; people: number }[] }>("sql", sql)).rows;
+  const tab = await open({ user: "scoped", path: paths.tag("recency") });
+  const expression = { case: "expr", value: `recency IS NOT NULL AND ${scope}` } as const;
+  const members = api(SegmentService).members({ expression, with: ["recency"], asText: true });
+  const values: number[] = [];
+  for await (const { rows } of members)
+    values.push(...rows.map(({ cells }) => Number(cells[1]?.text)));
+  const total = values.reduce((sum, value) => sum + value, 0);
   const figure = async (key: string) =>
     (await tab.page.locator(`[data-figure=${key}] dd`).textContent())?.replaceAll(",", "");
-  expect(await figure("sum")).toBe(String(row?.total));
-  expect(Number(await figure("mean"))).toBeCloseTo(Number(row?.total) / Number(row?.people), 2);
+  expect(await figure("sum")).toBe(String(total));
+  expect(Number(await figure("mean"))).toBeCloseTo(total / values.length, 2);
   const [withValue, , ...bins] = await pageNumbers(tab);
-  expect(withValue).toBe(row?.people);
-  expect(bins.length).toBeGreaterThan(5);
+  expect(withValue).toBe(values.length);
+  expect(bins.reduce((sum, people) => sum + people, 0)).toBe(values.length);
   expect(await tab.axe()).toEqual([]);
 });
 

@@ -11,7 +11,6 @@ import { useT as useDetailT } from "@/features/tag-detail/texts";
 import { useT as useTagsT } from "@/features/tags/texts";
 import { clientOf, cliOf, languages, open, startServer } from "./harness";
 import { builderOf } from "./harness/builder";
-import { countsIn } from "./harness/people";
 import { pageNumbers } from "./harness/tags";
 
 const day = (ago: number) => new Date(Date.now() - ago * 86_400_000).toISOString().slice(0, 10);
@@ -50,10 +49,12 @@ test.each(languages)("an RFM audience needs no entry and follows a load (%s)", a
   const expr = `"${tag?.name}" IN ('${t("class.7")}', '${t("class.8")}')`;
   await apply({ segment: "dormant", expr });
   await tab.visit(paths.audience("dormant"));
-  const size = async () => (await countsIn(tab.page.getByRole("main")))[0];
-  await expect.poll(size).toBe(10);
+  // The tab's list of audiences is older than this one.
+  await tab.page.reload();
+  const size = () => tab.page.getByTestId("audience-size").textContent();
+  await expect.poll(size).toBe("10");
   await sell(["c1", "c2", "c3"].map((id) => `${id},${day(1)},1,10.50,paid`));
-  await expect.poll(size, { timeout: 30_000 }).toBe(7);
+  await expect.poll(size, { timeout: 30_000 }).toBe("7");
   await expect.poll(() => tab.page.locator("[data-stale-tags]").count()).toBe(0);
 });
 

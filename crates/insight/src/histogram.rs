@@ -192,7 +192,12 @@ impl Percentiles {
         };
         // Small integers, such as numbers of orders, still fill all bins.
         let reach = ((high - low) * FENCE_RANGES).max(BINS / 2);
-        (self.min.max(low - reach), self.max.min(high + reach))
+        // The range ends at values that occur, so that no empty bins precede the outliers.
+        let known = self.bins.iter().map(|bin| bin.0).chain([self.max]);
+        let inside = known.filter(|value| (low - reach..=high + reach).contains(value));
+        inside.fold((low, high), |(low, high), value| {
+            (low.min(value), high.max(value))
+        })
     }
 
     /// The boundaries, and the width of the regular bins.
@@ -236,13 +241,13 @@ mod tests {
         assert_eq!(edges([1, 1, 2, 3]), (vec![1, 2, 3, 4], 1));
 
         let (found, width) = edges([-90_000].into_iter().chain(0..100).chain([1_000_003]));
-        assert_eq!(width, 20);
-        assert_eq!(found[..2], [-90_000, -140]);
-        assert_eq!(found[found.len() - 2..], [240, 1_000_020]);
+        assert_eq!(width, 5);
+        assert_eq!(found[..2], [-90_000, 0]);
+        assert_eq!(found[found.len() - 2..], [100, 1_000_005]);
 
         let mostly_zero = std::iter::repeat_n(0, 80).chain((1..20).map(|n| n * 100));
         let (found, width) = edges(mostly_zero.chain([9_000_000]));
-        assert_eq!((width, found[found.len() - 2]), (200, 4_200));
+        assert_eq!((width, found[found.len() - 2]), (100, 2_000));
 
         let (found, _) = edges([i64::MIN.into(), i64::MAX.into()]);
         assert!(found.len() <= 26 && found.is_sorted(), "{found:?}");

@@ -105,7 +105,10 @@ fn tags_follow_their_data() -> Result<()> {
     let reused = &shop.show("tier")?["versions"][0]["reused_from"];
     assert_eq!(*reused, shown["versions"][0]["version"]);
 
-    let tgi = shop.client().ask(&["tgi", "tier = 'high'"])?.to_string();
+    let tgi = shop
+        .client()
+        .ask(&["tgi", "--in", "tier = 'high'"])?
+        .to_string();
     ensure!(tgi.contains("spent") && !tgi.contains("item"), "{tgi}");
     Ok(())
 }
@@ -117,7 +120,7 @@ fn a_histogram_has_round_bins_and_an_exact_sum() -> Result<()> {
     rows.extend(["x", "y"].map(|id| format!("{id},2026-01-01,gold,9000000000000000000")));
     shop.sell(&rows)?;
     shop.apply(
-        "tag: largest\naggregate: {table: orders, function: max, column: amount}\n---\n\
+        "tag: largest\nkind: int\nsql: SELECT oneid, amount AS value FROM orders\n---\n\
          tag: tenth\nkind: decimal(9,2)\nsql: SELECT oneid, CAST(max(amount) * 0.1 AS \
          DECIMAL(9, 2)) AS value FROM orders WHERE item = 'soap' GROUP BY oneid",
     )?;
@@ -131,8 +134,7 @@ fn a_histogram_has_round_bins_and_an_exact_sum() -> Result<()> {
     };
     let (summary, counts) = histogram(&["largest"])?;
     assert_eq!(summary["sum"], "18000000000000020100");
-    assert_eq!(counts[..5], [49, 50, 50, 50, 1]);
-    assert_eq!((counts.last(), counts.iter().sum()), (Some(&2), 202));
+    assert_eq!(counts, [&[9][..], &[10; 19], &[1, 2]].concat());
 
     let (summary, counts) = histogram(&["tenth", "--in", "largest <= 100"])?;
     let expected = json!({"sum": "505.00", "mean": "5.0500", "min": "0.10", "max": "10.00"});

@@ -15,6 +15,7 @@ import { useRead } from "@/api";
 import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { useChannel } from "@/features/deliveries/queries";
 import { DEFAULT_WEIGHT, type Message, type Variant } from "@/features/deliveries/spec";
+import { useTagValues } from "@/features/tags/values";
 import { useFormat } from "@/i18n/format";
 import { hasOwnName, shareOf, withoutVariant, withVariant } from "./edits";
 import { Fields } from "./Fields";
@@ -55,6 +56,7 @@ function VariantHead({ variant, all, layer, onChange, onRemove }: HeadProps) {
     layer ? { source: { case: "tag", value: layer }, limit: LAYERS_MAX } : undefined,
   ).data?.values;
   const values = [variant.layer ?? [], suggested?.map(({ value }) => value) ?? []].flat();
+  const shown = useTagValues();
   return (
     <Group gap="xs" align="flex-end">
       <TextInput
@@ -71,7 +73,9 @@ function VariantHead({ variant, all, layer, onChange, onRemove }: HeadProps) {
           placeholder={t("variant.others")}
           clearable
           clearButtonProps={{ "aria-label": t("variant.others") }}
-          data={[...new Set(values)]}
+          data={shown
+            .sorted(layer, [...new Set(values)], (value) => value)
+            .map((value) => ({ value, label: shown.text(layer, value) }))}
           value={variant.layer ?? null}
           onChange={(value) => onChange({ layer: value ?? undefined })}
         />

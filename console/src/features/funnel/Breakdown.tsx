@@ -5,7 +5,8 @@ import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { allOf, hasValue, not } from "@/api/people";
 import { Bar } from "@/charts/Bar";
 import { useRowsName } from "@/features/event-analysis/RowsInput";
-import { groupExpression, groupLabel, isOrdered } from "@/features/people-panel/groups";
+import { groupExpression, groupStart, isOrdered } from "@/features/people-panel/groups";
+import { useTagValues } from "@/features/tags/values";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
@@ -43,15 +44,18 @@ export function Breakdown({
     useRowsName(),
     useStepTitle(),
   ];
+  const shown = useTagValues();
   const { tag, groups, withValue } = distribution;
   if (!tag) return null;
   // The first count of a distribution is that of the whole audience.
-  const values = groups.map(({ group, counts }) => ({
-    label: groupLabel(f, tag.kind, group),
+  const rows = groups.map(({ group, counts }) => ({
+    value: groupStart(group),
+    label: shown.group(tag.name, group),
     people: groupExpression(tag, group),
     counts: counts.slice(1),
   }));
-  if (!isOrdered(tag.kind)) values.sort((a, b) => Number(b.counts[0]) - Number(a.counts[0]));
+  if (!isOrdered(tag.kind)) rows.sort((a, b) => Number(b.counts[0]) - Number(a.counts[0]));
+  const values = shown.sorted(tag.name, rows, ({ value }) => value).map(({ value, ...row }) => row);
   const without = {
     label: common("noValue"),
     people: not(hasValue(tag.name)),

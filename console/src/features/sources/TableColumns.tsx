@@ -9,7 +9,7 @@ import { type Column, DataTable } from "@/ui/DataTable";
 import { Section } from "@/ui/Section";
 import { tableColumns } from "./mapping";
 import classes from "./sources.module.css";
-import { typeName, useT } from "./texts";
+import { identifierName, typeName, useT } from "./texts";
 
 type Row = ReturnType<typeof tableColumns>[number];
 
@@ -20,7 +20,7 @@ export function TableColumns({ table, quality }: { table: Table; quality?: LoadQ
   const typeOf = ({ name }: Row) => table.columns.find((one) => one.name === name)?.type ?? "text";
 
   function role({ name, identifier }: Row): string {
-    if (identifier) return t("map.id", { type: identifier });
+    if (identifier) return t("map.id", { type: identifierName(t, identifier) });
     if (name === table.time) return t("map.time");
     if (name === table.event) return t("map.event");
     return table.key.includes(name) ? t("map.key") : "";

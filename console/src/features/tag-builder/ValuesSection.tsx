@@ -60,7 +60,6 @@ function ValueList({ listed, found, onChange }: ListProps) {
           <td key={code}>
             <TextInput
               aria-label={t(`values.${code}.of`, { value })}
-              placeholder={value}
               value={display[code] ?? ""}
               onChange={({ target }) =>
                 onChange(rows.with(index, { value, display: { ...display, [code]: target.value } }))

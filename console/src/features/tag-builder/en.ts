@@ -148,7 +148,7 @@ export const en = {
   "text.code.about": "Shown without thousands separators, and left out of charts and lookalikes.",
   "values.list": "Order and labels",
   "values.about":
-    "Conditions, charts and profiles use this order and these labels. The data stays as it is.",
+    "Conditions, charts and profiles use this order and these labels. A value without a label is shown as it is.",
   "values.value": "Value",
   "values.zh": "Chinese label",
   "values.en": "English label",

@@ -144,7 +144,8 @@ export const zh: Translation<typeof en> = {
   "text.name.about": "会代替 OneID 显示，不参与画像和相似人群。",
   "text.code.about": "不加千位分隔符，不参与画像和相似人群。",
   "values.list": "顺序和显示名称",
-  "values.about": "圈选条件、图表和客户档案都按这里的顺序和名称显示，数据本身不变。",
+  "values.about":
+    "圈选条件、图表和客户档案都按这里的顺序和名称显示，留空则显示原值。数据本身不变。",
   "values.value": "取值",
   "values.zh": "中文名称",
   "values.en": "英文名称",

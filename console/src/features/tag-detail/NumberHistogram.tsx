@@ -69,7 +69,11 @@ export function NumberHistogram(props: Props) {
         height={240}
         option={(colors) => ({
           tooltip: { trigger: "axis", axisPointer: { type: "shadow" } },
-          xAxis: { type: "category", data: bins.map(({ tick }) => tick) },
+          xAxis: {
+            type: "category",
+            data: bins.map(({ tick }) => tick),
+            axisLabel: { showMaxLabel: true },
+          },
           yAxis: {
             type: "value",
             minInterval: 1,
@@ -108,7 +112,7 @@ export function NumberHistogram(props: Props) {
           ]),
         }}
       />
-      <Text size="xs" c="dimmed">
+      <Text size="xs" c="dimmed" mt="sm">
         {t(bins.some(({ isWide }) => isWide) ? "histogram.outliers" : "histogram.about", {
           width: f.number(short(summary.binWidth)),
         })}

@@ -45,7 +45,8 @@ export const en = {
     "Its definition, or an audience or list in it, has changed since the last run.",
   "cause.input": "A tag that it reads has newer values, or is out of date itself.",
   "cause.date": "It depends on the date, and has not run today.",
-  "stale.hint": "To keep it current, edit it and choose “Update when the data changes”.",
+  "stale.hint":
+    "Run it now, or keep it current: edit it and choose “Update when the data changes”.",
   definition: "Definition",
   "view.words": "In words",
   "view.yaml": "YAML",

@@ -44,7 +44,7 @@ export const zh: Translation<typeof en> = {
   "cause.definition": "上次计算之后，它的定义或它用到的人群、名单有了修改。",
   "cause.input": "它依赖的标签有了新的值，或者本身也待更新。",
   "cause.date": "它的值与日期有关，而今天还没有计算过。",
-  "stale.hint": "在编辑页勾选“数据变化后自动更新”，以后就不用手动计算了。",
+  "stale.hint": "可点击“立即计算”；或在编辑页勾选“数据变化后自动更新”，以后就不用手动计算了。",
   definition: "定义",
   "view.words": "说明",
   "view.yaml": "YAML",

@@ -1,6 +1,6 @@
 // Chinese texts for the message IDs of tag refreshes, value labels and histograms.
 export default {
-  refresh_not_needed: "实时标签和手动标签始终是最新的，无需设置自动更新",
+  refresh_not_needed: "实时标签和手工标签始终是最新的，无需设置自动更新",
   unique_text_kind: "{type:type}类型的标签不能设为姓名或编号",
   value_labels_kind: "只有枚举和多值标签可以设置取值的顺序和显示名称{type:omit}",
   too_many_value_labels: "最多只能为 {limit:number} 个取值设置顺序和显示名称",
