@@ -355,14 +355,16 @@ test.each(languages)(
 
 test("the profile opens with six charts whose bars open their people", async () => {
   const tab = await open({ user: "engineer", path: paths.audience("reachable") });
+  const chart = (name: string) =>
+    charts.locator("section").filter({ has: tab.page.getByRole("heading", { name }) });
   const charts = tab.page.getByTestId("portrait");
   await expect.poll(() => charts.getByRole("heading").count()).toBe(6);
-  const [gender, age] = [charts.locator("section").nth(0), charts.locator("section").nth(1)];
+  const [gender, spend] = [chart("性别"), chart("累计净消费")];
   const women = await count(`${REACHABLE} AND gender = 'female'`);
   expect(await gender.textContent()).toContain("女");
   expect(await countsIn(gender)).toContain(women);
-  const binned = (await countsIn(age)).reduce((sum, people) => sum + people, 0);
-  expect(binned).toBe(await count(`${REACHABLE} AND age IS NOT NULL`));
-  await expectExact(tab, age.locator("[data-people]").nth(1), gender.getByRole("button").first());
+  const binned = (await countsIn(spend)).reduce((sum, people) => sum + people, 0);
+  expect(binned).toBe(await count(`${REACHABLE} AND lifetime_value IS NOT NULL`));
+  await expectExact(tab, spend.locator("[data-people]").nth(1), gender.getByRole("button").first());
   expect(await tab.axe()).toEqual([]);
 });

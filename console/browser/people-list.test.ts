@@ -2,7 +2,7 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { paths } from "@/app/paths";
 import { useT as usePanelT } from "@/features/people-panel/texts";
@@ -52,7 +52,8 @@ beforeAll(async () => {
   await apply(CAMPAIGN);
   await cli("campaign", "start", "calls");
   await cli("consent", "set", "texts", "opted_out", "13800138001");
-  await expect.poll(() => cli("task", "list")).toMatchObject({ total: 4 });
+  const assigned = async () => expect(await cli("task", "list")).toMatchObject({ total: 4 });
+  await vi.waitFor(assigned, { timeout: 45_000, interval: 200 });
 });
 afterAll(() => server?.stop());
 

@@ -7,6 +7,7 @@ import { IdentityService } from "@/api/gen/tagma/identity/v1/identity_service_pb
 import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { WhyDialog } from "@/features/people-panel/WhyDialog";
 import { useErrorText } from "@/i18n/errors";
+import { PersonName } from "@/ui/PersonLink";
 import { useT } from "./texts";
 
 export function PersonCheck({ tree }: { tree: Expression }) {
@@ -54,7 +55,7 @@ export function PersonCheck({ tree }: { tree: Expression }) {
             found.length > 1 &&
             found.map(({ oneid }) => (
               <Button key={oneid} variant="subtle" onClick={() => setExplained(oneid)}>
-                {String(oneid)}
+                <PersonName oneid={oneid} />
               </Button>
             ))}
         </Group>

@@ -195,7 +195,7 @@ function MemberTable({ page, onExplain }: { page: Page; onExplain(oneid: bigint)
         },
         ...page.identifiers.map((name, index) => ({
           key: `identifier ${name}`,
-          header: name,
+          header: name === "phone" ? t("members.phone") : name,
           cell: (row: Row) => clipped(listText(row.identifiers[index]?.items)),
         })),
         ...page.tags

@@ -46,6 +46,7 @@ export const en = {
   "members.limit": "Your role can list the first {{count}} members.",
   "members.why": "Why?",
   "members.person": "Person",
+  "members.phone": "Phone",
   "members.whyOf": "Why is {{name}} in this audience?",
   "members.reason": "Reason",
   "columns.button": "Columns",

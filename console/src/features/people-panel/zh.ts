@@ -49,6 +49,7 @@ export const zh: Translation<typeof en> = {
   "members.limit": "你的角色最多可查看前 {{count}} 位成员。",
   "members.why": "入选原因",
   "members.person": "客户",
+  "members.phone": "手机号",
   "members.whyOf": "{{name}} 的入选原因",
   "members.reason": "原因",
   "columns.button": "选择列",

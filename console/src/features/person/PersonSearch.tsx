@@ -2,7 +2,7 @@
 import { ActionIcon, Button, Group, Stack, Text } from "@mantine/core";
 import { ChevronLeft, ChevronRight, Search, SearchX, Users } from "lucide-react";
 import { useEffect, useState } from "react";
-import { useRead } from "@/api";
+import { useRpc } from "@/api";
 import { useTags } from "@/api/catalog";
 import {
   ProfileService,
@@ -52,7 +52,7 @@ function Results({ text }: { text: string }) {
   const tags = listedTags(definitions.data?.tags ?? []);
   const [positions, setPositions] = useState<Position[]>([]);
   const { afterOneid, before } = positions.at(-1) ?? { afterOneid: 0n, before: 0 };
-  const query = useRead(
+  const query = useRpc(
     ProfileService.method.searchPeople,
     { query: text, with: tags.map(({ name }) => name), afterOneid },
     { enabled: !definitions.isPending, gcTime: 0 },

@@ -8,7 +8,7 @@ const TAGS_LISTED = 5;
 const USUAL = [
   /gender|sex|性别/,
   /city|城市/,
-  /level|tier|等级/,
+  /level|^(member_|loyalty_)?tier|等级/,
   /store|门店/,
   /lifecycle|生命周期/,
   /(^|_)age$|年龄/,
