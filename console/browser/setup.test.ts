@@ -22,7 +22,7 @@ const TABLES = `
 {identifier: phone, normalize: phone, region: CN, priority: 1}
 ---
 {table: 会员名单, kind: attributes, identifiers: {phone: 手机号},
-  columns: {姓名: text, 注册门店: text, 注册日期: date}}
+  columns: {姓名: text, 注册门店: text, 注册日期: date, 同意营销: bool}}
 ---
 {table: 订单明细, kind: keyed, key: [订单号], key_scope: table, time: 下单时间,
   identifiers: {phone: 手机号},
@@ -36,7 +36,7 @@ async function loadShop(server: Server) {
   onTestFinished(() => rm(directory, { recursive: true }));
   const time = new Date(Date.now() - 86_400_000).toISOString();
   const tables = {
-    会员名单: "手机号,姓名,注册门店,注册日期\n13800000001,王芳,徐汇店,2025-01-01\n",
+    会员名单: "手机号,姓名,注册门店,注册日期,同意营销\n13800000001,王芳,徐汇店,2025-01-01,true\n",
     订单明细: `订单号,下单时间,手机号,门店,品类,原价,实付金额
 1,${time},13800000001,徐汇店,护肤,3000,2600
 2,${time},13800000002,徐汇店,彩妆,2800,900
@@ -99,8 +99,8 @@ test.each(languages)("the zone, a mapped template and a trigger (%s)", async (la
   await check("template-installed");
   expect(await cliOf(server, "count", "segment('high_value')")).toMatchObject({ count: 2 });
 
-  const json = JSON.stringify({ channel: "sandbox", kind: "sandbox" });
-  await clientOf(server, ChannelService).saveChannel({ json });
+  expect(await cliOf(server, "campaign", "show", "follow_up")).toMatchObject({ state: "draft" });
+
   const files = [{ name: "s.yaml", text: "{segment: from_file, expr: total_spend > 0}" }];
   await clientOf(server, CatalogService).apply({ files });
   const audiences = [
@@ -150,7 +150,7 @@ test.each(languages)("a channel says what to ask the operator for (%s)", async (
   const request = page.getByText(`--channel-hosts=${new URL(other.settings.url).host}`);
   await request.waitFor();
   await check("channel-not-allowed");
-  await button(common("cancel")).click();
+  await button(common("close")).last().click();
 
   await page.reload();
   await page.getByRole("button", { name: wizard("channel.failed") }).click();

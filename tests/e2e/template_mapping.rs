@@ -118,7 +118,7 @@ fn compare(template: &str) -> Result<()> {
 }
 
 #[test]
-fn retail_gives_the_same_values() -> Result<()> {
+fn long_retail_gives_the_same_values() -> Result<()> {
     compare("retail")
 }
 
@@ -145,18 +145,20 @@ fn an_orders_export_gets_what_needs_only_orders_and_other_tables_fit_beside_it()
     let flags = ["--table", "订单", "--id", "id", "--time", "下单日期"];
     client.ask(&[&["load", &path("o.csv"), "--create"][..], &flags].concat())?;
 
+    client.ask(&["init", "--template", "health", &path("health"), "--install"])?;
+    assert_eq!(client.count("TRUE")?, 2);
+    assert_eq!(client.count("EXISTS (SELECT 1 FROM checkups)")?, 0);
+
     let init = ["init", "--template", "retail", &path("retail"), "--install"];
-    let wrong = client.refused(&[&init[..], &["--map", "store_sales.amount=品类"]].concat())?;
+    let wrong = ["--map=store_sales=订单", "--map=store_sales.amount=品类"];
+    let wrong = client.refused(&[&init[..], &wrong].concat())?;
     assert!(wrong.message.contains("choose one of 实付金额"));
-    let answer = client.ask(&[&init[..], &["--map", "online_events=订单"]].concat())?;
+    let choices = ["--map=online_events=订单", "--map=store_sales="];
+    let answer = client.ask(&[&init[..], &choices].concat())?;
     assert!(names(&answer, "tag", "left_out").contains(&"store_spend"));
     let expr = "segment('high_value') AND total_spend = 2600.5 AND days_since_purchase <= 1 \
                 AND has_all(categories_bought, '护肤', '彩妆')";
     assert_eq!(client.count(expr)?, 1);
     assert_eq!(client.count("value_tier = '成长'")?, 1);
-
-    client.ask(&["init", "--template", "health", &path("health"), "--install"])?;
-    assert_eq!(client.count("TRUE")?, 2);
-    assert_eq!(client.count("EXISTS (SELECT 1 FROM checkups)")?, 0);
     Ok(())
 }

@@ -4,6 +4,9 @@ use tagma_channels::ChannelError;
 use tagma_core::error::ServiceError;
 use tagma_core::{ErrorKind, Message, ToMessage};
 
+/// The argument of a channel's error that holds its location.
+const LOCATION: &str = "location";
+
 /// The result of an operation on deliveries.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
@@ -13,13 +16,23 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 pub struct Error {
     kind: ErrorKind,
     message: Message,
+    /// A channel's rejected location. It is a setting, which only managers of channels may see.
+    location: Option<String>,
 }
 
 impl Error {
     /// An error of any kind.
     pub fn new(kind: ErrorKind, message: impl Into<Message>) -> Self {
-        let message = message.into();
-        Self { kind, message }
+        Self {
+            kind,
+            message: message.into(),
+            location: None,
+        }
+    }
+
+    /// The message for a caller who may see the settings of channels.
+    pub(crate) fn with_settings(self) -> Message {
+        self.message.with_optional(LOCATION, self.location)
     }
 
     /// The request or document is wrong.
@@ -91,7 +104,13 @@ impl ToMessage for Error {
 
 impl From<ChannelError> for Error {
     fn from(error: ChannelError) -> Self {
-        Self::new(error.kind(), error.to_message())
+        let mut message = error.to_message();
+        let location = message.diagnostic.arguments.remove(LOCATION);
+        Self {
+            kind: error.kind(),
+            message,
+            location,
+        }
     }
 }
 
@@ -104,5 +123,21 @@ impl From<Error> for ServiceError {
 impl From<ServiceError> for Error {
     fn from(error: ServiceError) -> Self {
         Self::new(error.kind(), error.to_message())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::Diagnostic;
+
+    use super::*;
+
+    #[test]
+    fn a_location_is_shown_only_with_the_settings() {
+        let public = Message::new("not allowed", Diagnostic::new("location_not_allowed"));
+        let full = public.clone().with_optional(LOCATION, Some("/srv/exports"));
+        let error = Error::from(ChannelError::NotAllowed(full.clone()));
+        assert_eq!(error.to_message(), public);
+        assert_eq!(error.with_settings(), full);
     }
 }

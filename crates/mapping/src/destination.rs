@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
     catalog::Catalog,
-    schema::{Name, TableSchema, TagKind},
+    schema::{Name, TableSchema, TagKind, UniqueText},
 };
 
 /// The definitions that a template is mapped to or installed beside.
@@ -16,6 +16,8 @@ pub struct Destination {
     pub events: BTreeMap<Name, Vec<String>>,
     /// The kinds of the tags, by name.
     pub tags: BTreeMap<String, TagKind>,
+    /// Whether a tag holds people's names already.
+    pub has_name_tag: bool,
     /// The type key and name of each other definition.
     pub others: BTreeSet<(&'static str, String)>,
     /// Whether the caller may define channels and campaigns.
@@ -32,6 +34,7 @@ impl Destination {
         }
         for name in catalog.tag_names_at(index) {
             let tag = catalog.tag_at(name.as_str(), index);
+            found.has_name_tag |= tag.is_some_and(|tag| tag.text == Some(UniqueText::Name));
             found
                 .tags
                 .extend(tag.map(|tag| (name.to_string(), tag.kind)));

@@ -8,6 +8,7 @@ use tagma_core::{
 use crate::{
     inputs::Inputs,
     nodes::{self, as_text, get, get_mut, remove, rewrite, rewrite_list, set},
+    synonyms::names_a_store,
     template::TemplateDocument,
     tokens::{TokenKind, tokenize},
 };
@@ -90,9 +91,11 @@ impl<'a> Inputs<'a> {
             }
             Vec::from_iter(events.into_iter().map(|event| Node::Text(event.to_owned())))
         });
-        // With a key of several columns, a row is a line of an order.
-        if let Some([order, _, ..]) = self.table(table).map(|own| own.key.as_slice())
+        // With a key of several columns, a row is a line of an order. Stores that number their own
+        // orders come first in the key.
+        if let Some(key @ [_, _, ..]) = self.table(table).map(|own| own.key.as_slice())
             && method == "rfm"
+            && let Some(order) = key.iter().find(|column| !names_a_store(column.as_str()))
         {
             set(form, "order", order);
         }

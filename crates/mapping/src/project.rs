@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tagma_core::{
     document::{Node, parse_json_document},
     error::ServiceError,
-    schema::TagKind,
+    schema::{TagKind, UniqueText},
 };
 
 use crate::{
@@ -88,10 +88,12 @@ fn map_document(
         (DocumentState::LeftOut, BTreeSet::from([cause]))
     };
     let node = inputs.rewritten(document);
+    // No document reads the name tag, so any existing one serves as well.
+    let is_name = document.tag.as_ref().and_then(|tag| tag.text) == Some(UniqueText::Name);
     let kinds = document.tag.as_ref().zip(destination.tags.get(name));
     let (state, missing) = if kinds.is_some_and(|(tag, other)| !is_comparable(tag.kind, *other)) {
         left_out(MissingKind::Name, name)
-    } else if destination.has(kind, name) {
+    } else if destination.has(kind, name) || (is_name && destination.has_name_tag) {
         (DocumentState::Exists, BTreeSet::new())
     } else if *kind == "campaign" && !destination.allows_campaigns {
         let (kind, key, display) = (MissingKind::Permission, String::new(), BTreeMap::new());

@@ -222,8 +222,9 @@ fn existing_definitions_are_kept_and_used_if_their_kind_fits() {
     let conflicts = ["tag home_store", "tag online_spend", "segment high_value"];
     assert_eq!(template.conflicts(&existing), conflicts);
 
-    existing.allows_campaigns = false;
+    (existing.allows_campaigns, existing.has_name_tag) = (false, true);
     let mapped = template.map(&existing, &choices(&[])).unwrap();
+    check(&mapped, "member_name", "Exists", &[]);
     assert_eq!(
         find(&mapped, "follow_up").missing[0].kind.name(),
         "permission"
@@ -268,4 +269,11 @@ fn wrong_choices_are_rejected() {
         let message = tagma_core::ToMessage::to_message(&error.unwrap_err());
         assert_eq!(message.diagnostic.id, id);
     }
+}
+
+#[test]
+fn rfm_counts_orders_although_the_key_starts_with_the_store() {
+    let existing = destination(&UPLOADED.replace("key: [订单号,", "key: [门店, 订单号,"));
+    let mapped = template!("retail").map(&existing, &choices(&[])).unwrap();
+    check(&mapped, "store_rfm", r#""order":"订单号""#, &[]);
 }

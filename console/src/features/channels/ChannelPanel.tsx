@@ -92,6 +92,7 @@ export function ChannelPanel({ channel, kinds, onTested, onClose }: Props) {
     <FormPanel
       title={channel ? channel.title || channel.name : t("new")}
       submitLabel={t("saveAndTest")}
+      closeLabel={save.data && common("close")}
       pending={save.isPending}
       error={checked && !complete ? t("incomplete") : save.error}
       onSubmit={submit}
@@ -112,7 +113,7 @@ export function ChannelPanel({ channel, kinds, onTested, onClose }: Props) {
           withAsterisk
           searchable
           allowDeselect={false}
-          disabled={Boolean(saved)}
+          readOnly={Boolean(saved)}
           maxDropdownHeight={400}
           data={(["send", "sync"] as const).map((mode) => ({
             group: t(`mode.${mode}`),

@@ -40,7 +40,8 @@ export const en = {
   kept: "Already there",
   "kept.note": "These names exist. Your definitions are kept, and the template uses them.",
   leftOut: "Left out",
-  "leftOut.note": "When you have the data, come back and install the rest.",
+  "leftOut.note":
+    "When you have the data, come back and install the rest. What was added without that part stays as it is, until you edit it or delete it and install again.",
   reduced: "Added without that part: {{names}}",
   "cause.table": "No table for “{{name}}”",
   "cause.column": "No column for “{{name}}” in “{{table}}”",

@@ -36,7 +36,8 @@ export const zh: Translation<typeof en> = {
   kept: "已存在",
   "kept.note": "你已有同名的定义，它们会保留，并被模板直接使用。",
   leftOut: "不会添加",
-  "leftOut.note": "以后有了这些数据，可以再来补装。",
+  "leftOut.note":
+    "以后有了这些数据，可以再来补装。已添加的内容不会自动补上这部分，需要自行修改，或删除后重装。",
   reduced: "仍会添加，但不含这部分：{{names}}",
   "cause.table": "缺少数据表“{{name}}”",
   "cause.column": "“{{table}}”缺少字段“{{name}}”",

@@ -8,6 +8,8 @@ import { SidePanel } from "@/ui/SidePanel";
 interface Props {
   title: string;
   submitLabel: string;
+  /** Default: "Cancel". */
+  closeLabel?: string;
   pending: boolean;
   error: unknown;
   onSubmit(): void;
@@ -24,7 +26,7 @@ export function FormPanel(props: Props) {
         <ErrorNotice error={props.error} />
       </div>
       <Button variant="default" onClick={props.onClose}>
-        {common("cancel")}
+        {props.closeLabel ?? common("cancel")}
       </Button>
       <Button type="submit" form={id} loading={props.pending}>
         {props.submitLabel}

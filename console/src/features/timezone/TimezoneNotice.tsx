@@ -62,8 +62,8 @@ function ZonePicker({ initial, pending, onSet, onCancel }: PickerProps) {
         aria-label={t("zone")}
         searchable
         autoFocus
+        openOnFocus={false}
         allowDeselect={false}
-        limit={100}
         data={data}
         value={zone}
         onFocus={({ target }) => target.select()}

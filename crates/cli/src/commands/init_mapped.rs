@@ -1,10 +1,10 @@
 //! `tagma init --use-tables`: a template that is rewritten for the cluster's tables.
 
-use std::{collections::BTreeMap, fs, path::Path};
+use std::{collections::BTreeMap, path::Path};
 
 use serde::Serialize;
 use tagma_client::{Connection, Failure, request_id};
-use tagma_core::ErrorKind;
+use tagma_demo::Project;
 use tagma_proto::pb::{
     catalog::v1::{
         ApplyRequest, GetProjectRequest, GetProjectResponse, MappedDocument, MissingInput,
@@ -68,7 +68,8 @@ pub(super) async fn run(
     let mut answer = answer(options, &project);
     if let Some(directory) = options.directory {
         let files = files(&project.documents)?;
-        write(directory, &files)?;
+        let texts = files.iter().map(|one| (one.name.clone(), one.text.clone()));
+        Project::write_files(directory, &Vec::from_iter(texts))?;
         answer.files = files.iter().map(|file| file.name.clone()).collect();
         if options.install {
             install(files, &project.documents, connection, console).await?;
@@ -154,20 +155,6 @@ fn files(documents: &[MappedDocument]) -> Result<Vec<SourceFile>, Failure> {
         text: texts.join("---\n"),
     });
     Ok(files.collect())
-}
-
-fn write(directory: &Path, files: &[SourceFile]) -> Result<(), Failure> {
-    let mut paths = files.iter().map(|file| directory.join(&file.name));
-    if let Some(path) = paths.find(|path| path.symlink_metadata().is_ok()) {
-        let message = format!("{} already exists: name another directory", path.display());
-        return Err(Failure::local(ErrorKind::AlreadyExists, message));
-    }
-    let failed = |error| Failure::file("cannot write to", directory, &error);
-    fs::create_dir_all(directory).map_err(failed)?;
-    for file in files {
-        fs::write(directory.join(&file.name), &file.text).map_err(failed)?;
-    }
-    Ok(())
 }
 
 async fn install(

@@ -168,6 +168,12 @@ impl ApplyDocuments {
         exprs.any(test) || of_views.any(|(_, expr)| test(&expr))
     }
 
+    fn needs_analysis_level(&self) -> bool {
+        self.views.iter().any(|view| view.needs_analysis_level())
+            || self.tags.iter().any(|tag| tag.needs_analysis_level())
+            || self.any_expression(Expr::has_funnel_across_tables)
+    }
+
     /// The level from which on they may be proposed: older versions overlook templates, patterns of
     /// columns, which segments are standing, what goes, and the sensitivity of columns.
     pub fn level(&self) -> u32 {
@@ -177,14 +183,11 @@ impl ApplyDocuments {
         }) {
             return ROW_CHANGES_LEVEL;
         }
-        if self.views.iter().any(|view| view.needs_analysis_level()) {
+        if self.needs_analysis_level() {
             return ANALYSIS_LEVEL;
         }
         if self.creator.is_some() {
             return GUARDS_LEVEL;
-        }
-        if self.tags.iter().any(|tag| tag.needs_analysis_level()) {
-            return ANALYSIS_LEVEL;
         }
         if self.tags.iter().any(|tag| tag.needs_row_changes_level()) {
             return ROW_CHANGES_LEVEL;
@@ -192,9 +195,6 @@ impl ApplyDocuments {
         let mut records = self.records.iter();
         if records.any(|change| change.level() == ROW_CHANGES_LEVEL) {
             return ROW_CHANGES_LEVEL;
-        }
-        if self.any_expression(Expr::has_funnel_across_tables) {
-            return ANALYSIS_LEVEL;
         }
         if self.any_expression(Expr::uses_history) {
             return GOVERNANCE_LEVEL;

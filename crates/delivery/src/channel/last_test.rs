@@ -32,7 +32,7 @@ impl Engine {
         let problem = match self.open_channel(name) {
             Ok(channel) => channel.client.test().await.err().map(|e| e.to_message()),
             Err(error) if error.kind() == ErrorKind::NotFound => return Err(error),
-            Err(error) => Some(error.to_message()),
+            Err(error) => Some(error.with_settings()),
         };
         // The lock keeps the channel from being deleted before the result is stored.
         let _serial = self.changing.lock().await;

@@ -79,15 +79,23 @@ impl Project {
                 .iter()
                 .map(|sample| (sample.path(), sample.csv.clone())),
         );
-        for (name, _) in &files {
+        Self::write_files(root, &files)?;
+        Ok(files.into_iter().map(|(name, _)| name).collect())
+    }
+
+    /// Writes texts by their path below `root`, all or none.
+    ///
+    /// # Errors
+    /// As [`Project::write`].
+    pub fn write_files(root: &Path, files: &[(String, String)]) -> Result<(), Failure> {
+        for (name, _) in files {
             let entry = root.join(name.split('/').next().unwrap_or_default());
             if entry.symlink_metadata().is_ok() {
                 let message = format!("{} already exists: name another directory", entry.display());
                 return Err(Failure::local(ErrorKind::AlreadyExists, message));
             }
         }
-        DataFiles::write_all(root, &files)?;
-        Ok(files.into_iter().map(|(name, _)| name).collect())
+        DataFiles::write_all(root, files)
     }
 
     /// Installs the project that was written to `root`. Its campaigns stay drafts.
