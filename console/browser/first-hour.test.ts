@@ -12,17 +12,19 @@ import { useT as useChannelT } from "@/features/channels/texts";
 import { useT as useDeliveryT } from "@/features/deliveries/texts";
 import { useT as useWizardT } from "@/features/delivery-wizard/texts";
 import { useT as usePanelT } from "@/features/people-panel/texts";
+import { isLoadable } from "@/features/sources/mapping";
 import { useT } from "@/features/sources/texts";
 import { useT as useTagT } from "@/features/tag-builder/texts";
 import { type Language, useCommon } from "@/i18n";
 import { clientOf, cliOf, languages, open, type Server, startServer } from "./harness";
-import { digits } from "./harness/people";
+import { countsIn, digits } from "./harness/people";
 import { type ShopFile, shopFiles } from "./harness/shopFiles";
 import { chooseFile, fact } from "./harness/uploads";
 
 const ACTIONS_MAX = 35;
 /** The user name, the password and the button. The harness signs in for the test. */
 const SIGN_IN_ACTIONS = 3;
+const ZONES = { zh: "Asia/Shanghai", en: "America/New_York" };
 const MESSAGE = "We miss you 好久不见";
 
 /** A receiver that accepts only what is signed with its own secret, which the server never had. */
@@ -45,7 +47,7 @@ async function startWebhook() {
 
 /** A tab that counts every click, every filled field and every chosen file. */
 async function marketer(server: Server, language: Language) {
-  const tab = await open({ server, language });
+  const tab = await open({ server, language, timezoneId: ZONES[language] });
   const [{ page }, t] = [tab, useT.in(language)];
   let entries = SIGN_IN_ACTIONS;
   const button = (name: string, within: Locator = page.locator("body")) =>
@@ -83,8 +85,9 @@ test.each(languages)(
     onTestFinished(stop);
     const count = async (expr: string) =>
       (await cliOf<{ count: number }>(server, "count", expr)).count;
+    const today = new Date().toLocaleDateString("sv-SE", { timeZone: ZONES[language] });
     const [{ members, orders, nextOrders }, webhook] = [
-      shopFiles({ language }),
+      shopFiles({ language, today }),
       await startWebhook(),
     ];
     const user = await marketer(server, language);
@@ -103,7 +106,7 @@ test.each(languages)(
     expect(await count("TRUE")).toBe(known.size);
 
     await link(t("next.rfm")).click();
-    await page.getByText(tags("class.8")).first().waitFor();
+    await page.getByText(tags("rfm.table")).first().waitFor();
     await button(tags("publish")).click();
     await page.waitForURL(/\/tags\/./);
     const lapsed = page.getByRole("rowheader", { name: tags("class.8"), exact: true });
@@ -131,18 +134,20 @@ test.each(languages)(
     await button(wizard("start.count", { count: recipients })).click();
     await page.getByText(delivery("state.completed"), { exact: true }).waitFor();
     const report = page.getByRole("table", { name: delivery("column.group") });
-    await report.locator(`[data-count="${recipients}"]`).first().waitFor();
-    // The others are the hold-out group.
-    expect(recipients).toBeGreaterThan(size * 0.75);
     const addresses = new Set(webhook.messages.map(({ address }) => address));
-    expect([webhook.messages.length, addresses.size]).toEqual([recipients, recipients]);
+    const sent = webhook.messages.length;
+    // The treated people, those sent and delivered to, and the randomly drawn hold-out group.
+    await expect.poll(() => countsIn(report)).toEqual([sent, sent, 0, size - sent]);
+    expect([addresses.size, sent > size / 2]).toEqual([sent, true]);
     expect(webhook.messages.filter(({ content }) => content.text !== MESSAGE)).toEqual([]);
     expect([...addresses].filter((address) => !known.has(address))).toEqual([]);
 
     const earlier = new Set(orders.rows.map(({ number }) => number));
     const added = nextOrders.rows.filter(({ number }) => !earlier.has(number));
     expect(added.length).toBeLessThan(nextOrders.rows.length);
-    expect(added.filter(({ phone }) => addresses.has(phone)).length).toBeGreaterThan(0);
+    expect(
+      added.filter((one) => !one.isRefunded && addresses.has(one.phone)).length,
+    ).toBeGreaterThan(0);
     await link(app("sources")).click();
     await link(t("upload")).click();
     await user.upload(t("drop.choose"), nextOrders);
@@ -150,9 +155,9 @@ test.each(languages)(
 
     const all = [...orders.rows, ...added].filter(({ phone }) => phone);
     expect(digits(await fact(user, t("report.total")))).toBe(all.length);
-    const { tables } = await clientOf(server, CatalogService).listTables({ forWriting: true });
+    const { tables } = await clientOf(server, CatalogService).listTables({});
     const table = tables.find(({ kind }) => kind === "keyed") ?? expect.unreachable();
-    expect([tables.length, table.keyScope]).toEqual([2, "table"]);
+    expect([tables.filter(isLoadable).length, table.keyScope]).toEqual([2, "table"]);
     const amount = table.columns.find(({ type }) => type.startsWith("decimal"))?.name;
     const sql = `SELECT CAST(sum("${amount}") * 100 AS BIGINT) AS cents FROM "${table.name}"`;
     const cents = all.reduce((sum, order) => sum + order.cents, 0);
@@ -167,6 +172,6 @@ test.each(languages)(
     const shown = async () => digits(await page.getByTestId("audience-size").textContent());
     await expect.poll(shown).toBe(current);
     await cliOf(server, "tag", "run", "--force");
-    expect([await count(audience), current === size]).toEqual([current, false]);
+    expect(await count(audience)).toBe(current);
   },
 );

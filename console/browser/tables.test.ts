@@ -57,7 +57,7 @@ test("a table is proposed, tagged, renamed, converted and deleted", async () => 
   expect(await fact(tab, t("report.total"))).toBe("2");
 
   await act("订单", t("convert"));
-  await dialog.getByRole("combobox", { name: t("key.label") }).click();
+  await dialog.getByRole("combobox", { name: t("key.label") }).press("ArrowDown");
   await page.getByRole("option", { name: "商品名称" }).click();
   await dialog.getByText("现有 2 行有效数据，转换后为 3 行").waitFor();
   await page.keyboard.press("Tab");

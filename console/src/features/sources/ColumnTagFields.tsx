@@ -19,7 +19,7 @@ export function ColumnTagFields({ offered, choices, onChange }: Props) {
     <div className={classes.tags}>
       {offered.map((tag) => {
         const { column, isAge, roles } = tag;
-        const label = isAge ? t("tags.age") : column.header;
+        const label = isAge ? t("tags.age") : tag.title;
         const type = column.type === "text" ? t("role.value") : typeName(t, column.type);
         return (
           <Group key={tag.key} className={classes.tag} gap="xs" wrap="nowrap">

@@ -98,6 +98,7 @@ export function ConvertDialog({ table, proposedKey = table.key, onClose }: Props
               <Select
                 label={t("map.time")}
                 description={t("convert.time")}
+                placeholder={t("key.placeholder")}
                 data={options(dates)}
                 value={conversion.time ?? null}
                 onChange={(time) => set({ time: time ?? undefined })}

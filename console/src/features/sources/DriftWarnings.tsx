@@ -14,7 +14,6 @@ function driftText(t: T, shown: ReturnType<typeof useMessageText>, drift: Drift)
   const measure = MEASURES.find((known) => known === rule);
   if (!measure) return message;
   const what = t(`drift.${measure}`, { name });
-
   return t("drift.change", {
     what,
     before: shown(drift.before, drift.beforeDetail),
@@ -26,6 +25,8 @@ export function DriftWarnings({ of }: { of: LoadQuality | undefined }) {
   const [t, messageText] = [useT(), useMessageText()];
   if (!of?.drift.length) return null;
   const lines = of.drift.map((drift) => driftText(t, messageText, drift));
+  const rows = of.drift.find(({ rule }) => rule === "rows");
+  if (rows && Number(rows.now) < Number(rows.before)) lines.push(t("drift.fewer"));
   return <Warnings of={{ warnings: [t("drift.title", { file: of.previousFile }), ...lines] }} />;
 }
 

@@ -7,6 +7,7 @@ import { Link } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import { Section } from "@/ui/Section";
 import { mayCreateTags } from "../tags/access";
+import { isLoadable } from "./mapping";
 import { useT } from "./texts";
 
 const hasAmounts = ({ kind, time, columns, key }: Table) =>
@@ -20,7 +21,7 @@ export function NextSteps({ table, onFile }: { table: string; onFile(file: File)
   const isCurrent = !tables.isPlaceholderData && !tags.isPlaceholderData;
   const loaded = tables.data?.tables.find(({ name }) => name === table);
   if (!tables.data || !tags.data || !loaded || !isCurrent) return null;
-  const orders = [loaded, ...tables.data.tables].find(hasAmounts);
+  const orders = [loaded, ...tables.data.tables.filter(isLoadable)].find(hasAmounts);
   const hasCustomers = tables.data.tables.some(({ kind }) => kind === "attributes");
   const wanted = {
     orders: !orders && session.can("define"),

@@ -115,7 +115,7 @@ export function TableActions({ table }: { table: Table }) {
     <>
       <Menu position="bottom-end">
         <Menu.Target>
-          <ActionIcon variant="default" size="input-sm" aria-label={t("table.actions")}>
+          <ActionIcon variant="default" size={32} aria-label={t("table.actions")}>
             <Ellipsis size={16} />
           </ActionIcon>
         </Menu.Target>

@@ -7,7 +7,6 @@ import {
   type DescribeTableResponse,
   type Table,
 } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
-import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { type LoadQuality, QualityService } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
 import { useSession } from "@/api/session";
 import { Link, useFragment } from "@/app/navigation";
@@ -23,6 +22,7 @@ import { Page } from "@/ui/Page";
 import { PeopleCount } from "@/ui/PeopleCount";
 import { Section } from "@/ui/Section";
 import { DriftBadge, DriftWarnings } from "./DriftWarnings";
+import { isLoadable } from "./mapping";
 import { RejectedLink } from "./RejectedLink";
 import { TableActions } from "./TableActions";
 import { TableColumns } from "./TableColumns";
@@ -165,10 +165,6 @@ export function TablePage({ name }: { name: string }) {
   const [t, f, { can }] = [useT(), useFormat(), useSession()];
   const tables = useTables();
   const table = tables.data?.tables.find((one) => one.name === name);
-  // Built-in tables, such as the outcomes of deliveries, cannot be written or changed.
-  const request = can("load") || can("define") ? { kind: "table", metadataOnly: true } : undefined;
-  const declared = useRpc(DocumentService.method.getDocuments, request).data?.documents;
-  const isOwn = declared?.some((document) => document.name === name);
   const upload = withFragment(paths.upload(), { choices: JSON.stringify({ table: name }) });
   return (
     <Page
@@ -176,7 +172,7 @@ export function TablePage({ name }: { name: string }) {
       parent={{ label: t("title"), to: paths.sources() }}
       actions={
         table &&
-        isOwn && (
+        isLoadable(table) && (
           <>
             <TableActions table={table} />
             {can("load") && (

@@ -13,7 +13,7 @@ import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
 import { DriftBadge } from "./DriftWarnings";
-import { kindName, useT } from "./texts";
+import { identifierName, kindName, useT } from "./texts";
 
 export function TablesTab() {
   const [t, f] = [useT(), useFormat()];
@@ -40,7 +40,7 @@ export function TablesTab() {
     {
       key: "ids",
       header: t("identifiers"),
-      cell: (table) => f.list(table.identifiers.map((id) => id.type)) || "—",
+      cell: (table) => f.list(table.identifiers.map((id) => identifierName(t, id.type))) || "—",
     },
     {
       key: "rows",

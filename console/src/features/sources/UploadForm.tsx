@@ -31,6 +31,7 @@ import { MappingGrid } from "./MappingGrid";
 import {
   type Choices,
   fileColumns,
+  isLoadable,
   type Mapping,
   mappingOf,
   missing,
@@ -68,7 +69,12 @@ function useUploadForm({ id, file }: Upload) {
   const plan = useMemo(() => {
     if (!preview.data || !tables.data || !types.data) return undefined;
     const region = browserCountry();
-    const catalog = { tables: tables.data.tables, types: types.data.types, mayCreate, region };
+    const catalog = {
+      tables: tables.data.tables.filter(isLoadable),
+      types: types.data.types,
+      mayCreate,
+      region,
+    };
     const table = choices.table ?? preview.data.earlierLoads[0]?.load?.table;
     const mapping = mappingOf(file, fileColumns(preview.data), { ...choices, table }, catalog);
     const need = mapping.existing || mayCreate ? missing(mapping) : ("table" as const);

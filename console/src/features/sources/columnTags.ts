@@ -24,6 +24,8 @@ export interface OfferedTag {
   /** Identifies the offer among the user's choices. */
   key: string;
   column: SourceColumn;
+  /** The header with a capital, which the server drops from a header of one word. */
+  title: string;
   /** It is the age that is computed from the column, a birthday. */
   isAge: boolean;
   on: boolean;
@@ -83,7 +85,8 @@ export function offeredTags(
     const roles = rolesOf(column);
     const guessed = column === named ? "name" : guessRole(column);
     const role = roles.find((one) => one === chosen?.role) ?? guessed;
-    return { key, column, isAge, on: chosen?.on ?? onByDefault, role, roles };
+    const title = column.header.replace(/^[a-z](?=[a-z]*$)/, (first) => first.toUpperCase());
+    return { key, column, title, isAge, on: chosen?.on ?? onByDefault, role, roles };
   }
   return columns.flatMap((column) => [
     offer(column, false),
@@ -111,13 +114,13 @@ function genderLabels({ name, samples }: SourceColumn) {
   return values.length > 0 ? values : undefined;
 }
 
-function definition({ column, isAge, role }: OfferedTag, { table, language }: TagContext) {
+function definition({ column, title, isAge, role }: OfferedTag, { table, language }: TagContext) {
   if (isAge) {
     const born = `max("${column.name}")`;
     const sql = `SELECT oneid, timestampdiff(YEAR, ${born}, today()) AS value\nFROM "${table}"\nGROUP BY oneid\nHAVING ${born} <= today()`;
     return { display: { zh: "年龄", en: "Age" }, kind: "int", sql };
   }
-  const copied = { display: { [language]: column.header }, source: `${table}.${column.name}` };
+  const copied = { display: { [language]: title }, source: `${table}.${column.name}` };
   if (role === "value") return { ...copied, values: genderLabels(column) };
   return { ...copied, kind: column.type === "text" ? "text" : undefined, text: role };
 }

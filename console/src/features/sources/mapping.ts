@@ -276,6 +276,10 @@ export function withKey({ columns }: Mapping, key: readonly string[]): Record<st
   return Object.fromEntries(changed);
 }
 
+/** Whether files can be loaded into a table. Built-in tables of people have no identifiers. */
+export const isLoadable = ({ kind, identifiers }: Table) =>
+  kind === "reference" || identifiers.length > 0;
+
 export const isSensitive = ({ sensitivity }: Column) =>
   sensitivity === "sensitive" || sensitivity === "restricted";
 

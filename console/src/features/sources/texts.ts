@@ -16,6 +16,11 @@ export function kindName(t: T, kind: string): string {
   return known ? t(`kind.${known}`) : kind;
 }
 
+/** An identifier type, of which uploads name two in English. */
+export function identifierName(t: T, type: string): string {
+  return type === "phone" || type === "email" ? t(`id.${type}`) : type;
+}
+
 /** A decimal keeps its precision and scale. */
 export function typeName(t: T, type: string): string {
   const known = TYPES.find((one) => type.startsWith(one));
