@@ -227,7 +227,8 @@ test("the most common events start a funnel, and an audience of nobody is not an
   const shared = useAnalysisT.in("zh");
   const tab = await open({ user: "marketer", path: paths.funnel() });
   const { page } = tab;
-  await page.getByRole("button", { name: "→" }).first().click();
+  const saved = page.getByText(shared("starters.saved"));
+  await page.getByRole("button", { name: "→" }).filter({ hasNot: saved }).first().click();
   await expect.poll(async () => (await shown(tab)).filter((people) => people > 0).length).toBe(3);
   await tab.visit(
     draft(["view", "book"], {
@@ -247,7 +248,10 @@ test("steps can be in different tables", async () => {
   const { tables } = await api(CatalogService).listTables({});
   const visits = tables.find(({ name }) => name === "visits");
   await page.getByRole("button", { name: conditions("choose.event") }).click();
-  await page.getByRole("dialog").getByRole("combobox").fill(visits?.display.zh ?? "visits");
+  await page
+    .getByRole("dialog")
+    .getByRole("combobox")
+    .fill(visits?.display.zh ?? "visits");
   await page.getByRole("option").first().click();
   const call = `funnel_step(604800, ${TABLE}, event = 'view', EXISTS (SELECT 1 FROM visits))`;
   const reached = await Promise.all([1, 2].map((step) => count(`${call} >= ${step}`)));

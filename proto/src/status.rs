@@ -14,6 +14,10 @@ use crate::pb::common::v1::{self as common, ErrorDetail};
 /// Type URL of `ErrorDetail` inside a `google.rpc.Status`.
 const DETAIL_TYPE_URL: &str = "type.googleapis.com/tagma.common.v1.ErrorDetail";
 
+/// Maximum encoded size of an error's diagnostic that combines messages. It repeats their texts,
+/// and clients drop a response whose trailers exceed their limit, which can be 8 KiB.
+const COMBINED_BYTES_MAX: usize = 3 * 1024;
+
 /// `google.rpc.Status`.
 #[derive(Clone, PartialEq, Message)]
 struct RpcStatus {
@@ -145,13 +149,18 @@ pub fn messages_to_wire(
 
 /// The gRPC status of an error.
 pub fn to_status(error: &RemoteError) -> Status {
+    let diagnostic = error.diagnostic.as_deref().map(diagnostic_to_wire);
+    let fits = |wire: &common::Diagnostic| {
+        let is_combined = wire.id == "list" || !wire.nested.is_empty();
+        !is_combined || wire.encoded_len() <= COMBINED_BYTES_MAX
+    };
     let detail = ErrorDetail {
         kind: error.kind.name().to_owned(),
         leader_address: error.leader_address.clone().unwrap_or_default(),
         retry_after_ms: error.retry_after_ms.unwrap_or_default(),
         reason: error.reason.map_or("", ErrorReason::name).to_owned(),
         expected_sequence: error.reason.map_or(0, ErrorReason::expected_sequence),
-        diagnostic: error.diagnostic.as_deref().map(diagnostic_to_wire),
+        diagnostic: diagnostic.filter(fits),
     };
     let code = code_of(error.kind);
     Status::with_details(code, error.message.clone(), detail.encode_to_vec().into())
@@ -243,6 +252,25 @@ mod tests {
         assert_ne!(standard.details(), legacy.details());
         assert_eq!(from_status(&standard), error);
         assert_eq!(detail_of(&Status::internal("no details")), None);
+    }
+
+    #[test]
+    fn many_problems_are_sent_only_as_text() {
+        let problem = tagma_core::Message::unknown("column", &"amount").about("tag", &"spend");
+        for (count, has_diagnostic) in [(5, true), (60, false)] {
+            let list = tagma_core::Message::join(&vec![problem.clone(); count], "\n");
+            let error = RemoteError {
+                kind: ErrorKind::Invalid,
+                message: list.text,
+                leader_address: None,
+                retry_after_ms: None,
+                reason: None,
+                diagnostic: Some(list.diagnostic),
+            };
+            let received = from_status(&to_status(&error));
+            assert_eq!(received.message, error.message);
+            assert_eq!(received.diagnostic.is_some(), has_diagnostic, "{count}");
+        }
     }
 
     #[test]

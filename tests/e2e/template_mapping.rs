@@ -12,7 +12,7 @@ use tagma_tests::harness::{Client, Server};
 
 /// The table with the prefix `my_` on its name and on all stored columns. Display names stay.
 fn renamed(mut table: TableSchema) -> TableSchema {
-    let rename = |name: &mut Name| *name = Name::new(&format!("my_{name}")).unwrap();
+    let rename = |name: &mut Name| *name = Name::new(&format!("my_{name}")).expect("a name");
     let roles = [&mut table.time, &mut table.event, &mut table.version];
     let columns = table.columns.iter_mut().map(|column| &mut column.name);
     let names = columns.chain(roles.into_iter().flatten());

@@ -14,7 +14,10 @@ const TOPICS: RegExp[][] = [
   [AGE],
   [/(^|[\s_])city(\s|$)|城市(\s|$)/i, /province|region|省|地区/i, /store|门店/i],
   [/(member|vip|loyalty).?(level|tier)|会员(等级|级别)|卡级/i, /level|tier|等级/i],
-  [/ltv|total.?(spen|amount)|累计(消费|金额)|消费总/i, /spen[dt]|monetary|消费金额|金额/i],
+  [
+    /ltv|lifetime.?value|total.?(spen|amount)|累计.?(消费|金额)|消费总/i,
+    /spen[dt]|monetary|消费金额|金额/i,
+  ],
   [/life.?cycle|生命周期/i, /rfm|stage|阶段|分层/i],
 ];
 

@@ -1,9 +1,10 @@
 // The empty state of an analysis: the most common events, as a start.
 import { Button, Stack, Text, UnstyledButton } from "@mantine/core";
 import type { LucideIcon } from "lucide-react";
-import { useLoad } from "@/api";
+import { useLoad, useRpc } from "@/api";
 import { useTables } from "@/api/catalog";
 import type { DescribeTableResponse } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import type { At } from "@/api/readPoint";
 import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
@@ -14,9 +15,11 @@ import { useFormat } from "@/i18n/format";
 import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
 import classes from "./Analysis.module.css";
+import type { ViewKeys } from "./analysis";
 import { useRowsName } from "./RowsInput";
 import type { EventRows } from "./rows";
 import { useT } from "./texts";
+import { openView } from "./useDraft";
 
 const STARTERS_MAX = 4;
 
@@ -39,6 +42,8 @@ interface Props {
   /** Chooses from a table's events, which are ordered by their number of people. */
   choose?(events: EventRows[]): EventRows[];
   suggest?: Suggest;
+  /** Saved views of this kind are listed first. */
+  kind?: keyof ViewKeys;
   /** `lastUnixUs` is the time of the table's latest row. */
   onStart(events: EventRows[], lastUnixUs?: bigint): void;
 }
@@ -52,11 +57,13 @@ function eventsOf({ table, events }: DescribeTableResponse): EventRows[] {
     : [emptyRows(table?.name)];
 }
 
-export function Starters({ icon, title, choose, suggest, onStart }: Props) {
+export function Starters({ icon, title, choose, suggest, kind, onStart }: Props) {
   const [t, f, nameOf, { can }] = [useT(), useFormat(), useRowsName(), useSession()];
   const tables = useTables();
   const timed = (tables.data?.tables ?? [])
-    .filter(({ kind, time, event }) => time && (kind === "events" || (kind === "keyed" && event)))
+    .filter(({ kind, time }) => time && (kind === "events" || kind === "keyed"))
+    // Tagma's own tables have no identifiers.
+    .filter(({ identifiers }) => identifiers.length > 0)
     .toSorted((a, b) => Number(b.rows - a.rows))
     .slice(0, STARTERS_MAX);
   const described = useDescriptions(
@@ -101,6 +108,7 @@ export function Starters({ icon, title, choose, suggest, onStart }: Props) {
         <Loaded query={suggested} height={160}>
           {(found) => (
             <Stack gap="xs" w={400} maw="100%">
+              {kind && <SavedStarters kind={kind} />}
               {found.map(({ events, lastUnixUs }) => (
                 <UnstyledButton
                   key={events.map(({ table }) => table).join()}
@@ -120,4 +128,21 @@ export function Starters({ icon, title, choose, suggest, onStart }: Props) {
     </Loaded>
   );
   return <Empty icon={icon} title={title} description={t("starters")} action={starters} />;
+}
+
+function SavedStarters({ kind }: { kind: keyof ViewKeys }) {
+  const [t, f] = [useT(), useFormat()];
+  const { data } = useRpc(DocumentService.method.getDocuments, { kind: "view" });
+  const views = (data?.documents ?? []).map(({ json }): ViewKeys => JSON.parse(json));
+  return views
+    .filter((keys) => keys[kind])
+    .slice(0, STARTERS_MAX)
+    .map(({ view: name, display }) => (
+      <UnstyledButton key={name} className={classes.starter} onClick={() => openView(name)}>
+        <Text span size="xs" c="dimmed">
+          {t("starters.saved")}
+        </Text>{" "}
+        <span>{f.name({ name, display })}</span>
+      </UnstyledButton>
+    ));
 }

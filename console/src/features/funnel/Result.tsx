@@ -38,7 +38,15 @@ export function Result({ form, onChange }: FormProps<FunnelForm>) {
     });
   }
   if (!tableOf(form)) {
-    return <Starters icon={Funnel} title={t("start")} suggest={suggestFunnels} onStart={start} />;
+    return (
+      <Starters
+        icon={Funnel}
+        title={t("start")}
+        kind="funnel"
+        suggest={suggestFunnels}
+        onStart={start}
+      />
+    );
   }
   if (!funnelCall(form))
     return <Empty icon={Funnel} title={t("invalidTime")} description={t("invalidTime.hint")} />;

@@ -12,8 +12,8 @@ test("refunds are no steps, and several tables also make one funnel", () => {
     table("refunds", "full"),
     table("visits", "arrive"),
   ]);
-  expect(found.map(({ events }) => events.map((rows) => rows.events[0]))).toEqual([
-    ["view", "arrive"],
+  expect(found.map(({ events }) => events.map((rows) => rows.events[0] ?? rows.table))).toEqual([
+    ["web", "visits"],
     ["view", "cart", "pay"],
     ["arrive"],
   ]);

@@ -2,6 +2,7 @@
 import { call } from "@/api";
 import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { expressionOf } from "@/api/people";
+import { emptyRows } from "@/conditions/model/rows";
 import type { TimeWindow } from "@/conditions/model/types";
 import type { EventRows } from "@/features/event-analysis/rows";
 import type { Starter, Suggest } from "@/features/event-analysis/Starters";
@@ -24,7 +25,7 @@ export function permutations<T>(items: T[]): T[][] {
   );
 }
 
-/** One candidate per table, and one with the most common event of several tables. */
+/** One candidate per table, and one with a step for each of the largest tables. */
 export function candidates(tables: Starter[]): Starter[] {
   const wanted = tables
     .map((table) => ({
@@ -33,7 +34,7 @@ export function candidates(tables: Starter[]): Starter[] {
     }))
     .filter(({ events }) => events.length > 0);
   const within = wanted.map((table) => ({ ...table, events: table.events.slice(0, STEPS_MAX) }));
-  const firsts = wanted.slice(0, STEPS_MAX).flatMap(({ events }) => events.slice(0, 1));
+  const firsts = wanted.slice(0, STEPS_MAX).map(({ events }) => emptyRows(events[0]?.table));
   const across = { events: firsts, lastUnixUs: wanted[0]?.lastUnixUs };
   return firsts.length > 1 ? [across, ...within] : within;
 }

@@ -54,6 +54,7 @@ export function Result({ form, onChange }: FormProps<RetentionForm>) {
   if (!form.first.table) {
     return (
       <Starters
+        kind="retention"
         icon={CalendarRange}
         title={t("start")}
         choose={(events) => events.slice(0, 1)}

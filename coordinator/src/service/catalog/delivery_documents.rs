@@ -30,6 +30,7 @@ use crate::{
     error::{Error, Result},
     service::{
         Context, connector,
+        read::point::check_feature_level,
         staging::{
             delivery_inputs::{DeliveryInputs, address_objects},
             staged::StagedCatalog,
@@ -240,6 +241,9 @@ fn check_campaigns(
     let mut wrong = Vec::new();
     for spec in campaigns {
         let inputs = DeliveryInputs::of_campaign(spec);
+        for expr in inputs.0.iter().filter_map(|text| parse(text).ok()) {
+            check_feature_level(&expr, catalog.level)?;
+        }
         let messages = spec
             .steps
             .iter()

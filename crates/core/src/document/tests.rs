@@ -155,7 +155,10 @@ fn keys_are_known_or_refused() {
     refused(
         &format!("{tag}zzzzz: me\n"),
         4,
-        &["unknown key `zzzzz`", "keys are tag, live, kind, sql"],
+        &[
+            "unknown key `zzzzz`",
+            "keys are tag, live, refresh, kind, sql",
+        ],
     );
     refused(
         &format!("{tag}on_missing: keep\n"),

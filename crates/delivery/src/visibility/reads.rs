@@ -33,7 +33,7 @@ impl Reads {
             if !filters.is_empty() {
                 let is_narrow =
                     |filter: &Option<&Scalar>| filter.is_some_and(|f| narrows(table, f));
-                reads.is_open |= !filters.iter().all(is_narrow);
+                reads.is_open |= !filters.iter().all(is_narrow) || sees_other_rows(table, expr);
                 let values = expr.values().into_iter();
                 let named = values.flat_map(|value| compared(table, value));
                 reads.named.extend(named.cloned());
@@ -73,6 +73,20 @@ impl Reads {
     }
 }
 
+/// Whether a funnel with `strict_order` has a step in `table`. Every row that passes the funnel's
+/// own `where` can then end a chain, whatever the condition of that step.
+fn sees_other_rows(table: &Name, expr: &Expr) -> bool {
+    let is_in_table = |step: &Scalar| matches!(step, Scalar::Exists(rows) if rows.table == *table);
+    expr.values().into_iter().any(|value| match value {
+        Scalar::FunnelStep(funnel) if funnel.rule.sees_others() => {
+            let is_narrow = funnel.filter.iter().any(|own| narrows(table, own));
+            let mut conditions = funnel.steps.iter().chain(&funnel.exclusion);
+            !is_narrow && conditions.any(is_in_table)
+        }
+        _ => false,
+    })
+}
+
 /// Whether a condition holds only for rows of the sources that it names.
 fn narrows(table: &Name, condition: &Scalar) -> bool {
     match condition {
@@ -110,5 +124,27 @@ fn compared<'v>(table: &Name, value: &'v Scalar) -> Vec<&'v String> {
             _ => Vec::new(),
         },
         _ => Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::segment::parse;
+
+    use super::*;
+
+    #[test]
+    fn strict_order_reads_the_rows_that_no_step_names() {
+        let table = Name::new("outcomes").expect("a name");
+        for (options, expected) in [
+            ("", false),
+            (", mode => 'strict_order'", true),
+            (", mode => 'strict_order', where => campaign = 'a'", false),
+        ] {
+            let step = "EXISTS (SELECT 1 FROM outcomes WHERE campaign = 'a')";
+            let text = format!("funnel_step(60, orders, {step}, amount > 1{options}) = 2");
+            let expr = parse(&text).expect("valid");
+            assert_eq!(sees_other_rows(&table, &expr), expected, "{text}");
+        }
     }
 }

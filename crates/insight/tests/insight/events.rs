@@ -105,7 +105,10 @@ fn totals(found: &EventAnalysis) -> String {
             SeriesKind::Value(value) => value.to_text(),
             kind => format!("{kind:?}"),
         };
-        assert_eq!(series.current.points, [series.current.total.clone()]);
+        assert_eq!(
+            series.current.points,
+            std::slice::from_ref(&series.current.total)
+        );
         let value = series.current.total.value.as_deref();
         format!("{name}={}", value.unwrap_or("-"))
     };

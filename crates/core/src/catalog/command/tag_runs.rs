@@ -1,0 +1,72 @@
+//! The payloads of the commands that start and end tag runs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    catalog::{
+        objects::ObjectRef,
+        state::{FailureReason, JobId},
+    },
+    schema::Name,
+};
+
+/// A run's result.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct PublishTags {
+    /// The open job.
+    pub job: JobId,
+    /// The manifest object that names every shard's sections.
+    pub manifest: ObjectRef,
+    /// The tags in it.
+    pub tags: Vec<PublishedTag>,
+    /// Tags of the run whose new values are not taken: their last version stays.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failed: Vec<FailedTag>,
+    /// Which others of the run each tag was computed from; those that were from none are left out.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub reads: BTreeMap<Name, BTreeSet<Name>>,
+    /// Unchanged tags. Their new versions share the values that were current at the job's index.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub skipped: BTreeSet<Name>,
+}
+
+/// A tag that is due.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DueTag {
+    /// The tag.
+    pub name: Name,
+    /// Instants before this one that passed without a run.
+    pub missed: u32,
+}
+
+/// How a run without a result ended.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum JobEnd {
+    /// Something broke off that has nothing to do with the tags: they may be run again.
+    #[default]
+    Lost,
+    /// The tags cannot be computed.
+    Failed,
+    /// Somebody said so.
+    Cancelled,
+}
+
+/// A tag of a run that is not published, and why.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailedTag {
+    /// The tag.
+    pub name: Name,
+    /// Why.
+    pub reason: FailureReason,
+}
+
+/// One tag of a run's result.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PublishedTag {
+    /// The tag.
+    pub name: Name,
+    /// People with a value.
+    pub rows: u64,
+}

@@ -1,0 +1,63 @@
+//! Open and ended tag runs.
+
+use serde::{Deserialize, Serialize};
+
+use super::JobId;
+use crate::{
+    id::{AsOf, LogIndex},
+    schema::{Name, TagDefinition},
+};
+
+/// An open tag run.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Job {
+    /// Index whose rows it reads; pinned while the job is open.
+    pub index: LogIndex,
+    /// What `now()` means in it.
+    pub as_of: AsOf,
+    /// (tag, definition at the index).
+    pub tags: Vec<TagDefinition>,
+    /// Whether a schedule asked for it.
+    #[serde(default)]
+    pub is_due: bool,
+    /// When it was opened, UTC microseconds.
+    #[serde(default)]
+    pub opened: i64,
+}
+
+/// A tag run that is over.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EndedRun {
+    /// The run.
+    pub job: JobId,
+    /// Its first tags, by name.
+    pub tags: Vec<Name>,
+    /// How many it had in all.
+    pub tag_count: u32,
+    /// What `now()` meant.
+    pub as_of: AsOf,
+    /// Whether a schedule asked for it.
+    pub is_due: bool,
+    /// When it was opened, UTC microseconds.
+    pub opened: i64,
+    /// When it ended, UTC microseconds.
+    pub ended: i64,
+    /// Index of the entry that ended it.
+    pub index: LogIndex,
+    /// How it ended.
+    pub end: RunEnd,
+}
+
+/// How a tag run ended.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RunEnd {
+    /// With values of its tags.
+    Published {
+        /// Tags whose values were not taken.
+        not_taken: u32,
+    },
+    /// With an error.
+    Failed(String),
+    /// Somebody cancelled it.
+    Cancelled,
+}
