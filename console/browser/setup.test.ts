@@ -26,7 +26,8 @@ const TABLES = `
 ---
 {table: 订单明细, kind: keyed, key: [订单号], key_scope: table, time: 下单时间,
   identifiers: {phone: 手机号},
-  columns: {订单号: text, 下单时间: timestamp, 门店: text, 品类: text, 原价: int, 实付金额: int}}
+  columns: {订单号: text, 下单时间: timestamp, 门店: text, 品类: text, 原价: int, 实付金额: int,
+    订单状态: text}}
 `;
 
 async function loadShop(server: Server) {
@@ -37,9 +38,9 @@ async function loadShop(server: Server) {
   const time = new Date(Date.now() - 86_400_000).toISOString();
   const tables = {
     会员名单: "手机号,姓名,注册门店,注册日期,同意营销\n13800000001,王芳,徐汇店,2025-01-01,true\n",
-    订单明细: `订单号,下单时间,手机号,门店,品类,原价,实付金额
-1,${time},13800000001,徐汇店,护肤,3000,2600
-2,${time},13800000002,徐汇店,彩妆,2800,900
+    订单明细: `订单号,下单时间,手机号,门店,品类,原价,实付金额,订单状态
+1,${time},13800000001,徐汇店,护肤,3000,2600,已完成
+2,${time},13800000002,徐汇店,彩妆,2800,900,已退款
 `,
   };
   for (const [table, text] of Object.entries(tables)) {
@@ -91,6 +92,8 @@ test.each(languages)("the zone, a mapped template and a trigger (%s)", async (la
   await page.getByText(t("cause.table", { name: online })).waitFor();
   const column = page.getByRole("combobox", { name: `${sales} · ${amount}` });
   expect(await column.inputValue()).toBe("实付金额");
+  const refunds = { table: "订单明细", column: "订单状态", values: "已退款" };
+  await page.getByText(t("status.found", refunds)).waitFor();
   await check("template-mapping");
   await choose(`${sales} · ${amount}`, "原价");
   await tab.settled();

@@ -15,6 +15,7 @@ import { useMappedInstall } from "./install";
 import classes from "./Mapping.module.css";
 import { MappingFields } from "./MappingFields";
 import { DocumentList, LeftOut } from "./Outcome";
+import { StatusWarnings } from "./StatusWarnings";
 import { useT } from "./texts";
 
 export function Mapping({ template }: { template: string }) {
@@ -80,6 +81,7 @@ export function Mapping({ template }: { template: string }) {
                     </Group>
                   )}
                   <Warnings of={{ warnings: install.data ?? [] }} />
+                  {added.length > 0 && <StatusWarnings mapped={tables} />}
                   {added.length > 0 ? (
                     <DocumentList documents={added} />
                   ) : (

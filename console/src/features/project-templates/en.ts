@@ -32,6 +32,10 @@ export const en = {
   "map.unsuitable": "Nothing suitable",
   "map.event": "Event: {{name}}",
   "map.everyRow": "Every row",
+  "status.found":
+    "The template counts every row of “{{table}}”, including those whose “{{column}}” is {{values}}. Sales and purchase counts will be too high until you exclude these rows in the added tags and analyses.",
+  "status.possible":
+    "The template counts every row of “{{table}}”, whatever its “{{column}}”. If rows can be refunded or cancelled, exclude them in the added tags and analyses.",
   added: "Will be added",
   "added.done": "Added",
   "added.note":

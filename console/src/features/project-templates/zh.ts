@@ -29,6 +29,10 @@ export const zh: Translation<typeof en> = {
   "map.unsuitable": "没有合适的可选项",
   "map.event": "事件：{{name}}",
   "map.everyRow": "每一行都是",
+  "status.found":
+    "模板会统计“{{table}}”的每一行，包括“{{column}}”为“{{values}}”的记录，销售额和消费次数会因此偏高。安装后，请在添加的标签和分析中排除这些记录。",
+  "status.possible":
+    "模板会统计“{{table}}”的每一行，不区分“{{column}}”。如果会有退款或取消的记录，安装后请在添加的标签和分析中排除。",
   added: "将添加",
   "added.done": "已添加",
   "added.note": "其中的阈值和文案只是示例，安装后都可以修改。活动保持草稿状态。",

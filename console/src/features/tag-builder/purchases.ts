@@ -6,6 +6,7 @@ import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { nodeId } from "@/conditions/model/ids";
 import { emptyRows } from "@/conditions/model/rows";
 import type { RowFilter, RowSelection } from "@/conditions/model/types";
+import { isStatus, isVoid, repeatsOnLines } from "../overview/orders";
 import { isCodeColumn, namesOf } from "../tags/codes";
 import { type TagForm, withRows } from "./form";
 
@@ -20,11 +21,6 @@ const NOT_PAID =
 const ORDER_TABLE = /订单|交易|消费|销售|收银|order|purchase|sale|transaction|payment/;
 const BUILT_IN_TABLE = /^(delivery_outcomes|manual_)/;
 const ORDER_NUMBER = /订单号|订单编号|订单id|^单号|order[_ ]?(no|id|number)|invoice/;
-const STATUS = /状态|status/;
-const VOID_STATUS =
-  /退|取消|关闭|作废|未付|待付|未支付|待支付|失败|refund|return|cancel|void|unpaid|fail/;
-/** "Not refunded" and "partly refunded" are purchases. */
-const KEPT_STATUS = /未退|无退|部分|partial|^(no|not)[_ ]/;
 const PURCHASE_EVENT = /购买|下单|支付|付款|消费|成交|purchase|order|pay|paid|buy/;
 
 const isNamed = (named: Column | Table, pattern: RegExp) =>
@@ -40,6 +36,7 @@ export interface Purchases {
 function amountOf(table: Table) {
   const scored = table.columns
     .filter(({ name, type }) => /^(int|decimal|float)/.test(type) && !isCodeColumn(table, name))
+    .filter((column) => !repeatsOnLines(table, column))
     .map((column) => {
       const rank = AMOUNTS.findIndex((pattern) => isNamed(column, pattern));
       const named = isNamed(column, NOT_PAID) ? -1 : rank < 0 ? 0 : AMOUNTS.length - rank;
@@ -77,9 +74,6 @@ export function guessPurchases(tables: Table[], wanted?: string): Purchases | un
   };
 }
 
-export const isVoid = (value: string) =>
-  VOID_STATUS.test(value.toLowerCase()) && !KEPT_STATUS.test(value.toLowerCase());
-
 async function valuesOf(table: string, name: string): Promise<string[]> {
   const source = { case: "column", value: { table, name } } as const;
   const { values } = await call(InsightService.method.suggestValues, { source, limit: 100 });
@@ -88,7 +82,7 @@ async function valuesOf(table: string, name: string): Promise<string[]> {
 
 /** Leaves out refunded and cancelled orders, but not those without a status. */
 async function statusFilters(table: Table): Promise<RowFilter[]> {
-  const column = table.columns.find((each) => each.type === "text" && isNamed(each, STATUS))?.name;
+  const column = table.columns.find(isStatus)?.name;
   const values = column ? (await valuesOf(table.name, column)).filter(isVoid) : [];
   if (!column || values.length === 0) return [];
   const value = `EXISTS (SELECT 1 FROM "${table.name}" WHERE "${column}" IS NULL)`;
