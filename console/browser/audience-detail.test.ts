@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { CatalogService } from "../src/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { SegmentService } from "../src/api/gen/tagma/segment/v1/segment_service_pb";
+import { TagService } from "../src/api/gen/tagma/tag/v1/tag_service_pb";
 import { paths, withFragment } from "../src/app/paths";
 import { useT as useFrameT } from "../src/app/texts";
 import { useT as useBuilderT } from "../src/features/audience-builder/texts";
@@ -90,10 +91,12 @@ test.each(languages)(
     );
     expect(values.length).toBeGreaterThan(2);
     await expect.poll(() => table.locator("tbody tr").count()).toBe(values.length);
-    for (const { value, target, baseline, tgi } of values) {
+    const [lifecycle] = (await api(TagService).list({ names: ["lifecycle"] })).tags;
+    for (const { value = "", target, baseline, tgi } of values) {
+      const label = lifecycle?.values.find((one) => one.value === value)?.display[language];
       const row = table
         .getByRole("row")
-        .filter({ has: page.getByText(value ?? "", { exact: true }) });
+        .filter({ has: page.getByText(label ?? value, { exact: true }) });
       expect(await countsIn(row)).toEqual([target, baseline]);
       expect(digits(await row.getByRole("cell").nth(3).textContent())).toBe(Math.round(tgi ?? 0));
     }
@@ -258,7 +261,9 @@ test("a marketer of one store lists only its customers, with masked phone number
     members.push(...rows.map(({ cells }) => cells[0]?.text));
   expect(await sizeOf(tab)).toBe(members.length);
   const table = tab.page.getByRole("table", { name: usePanelT.in("en")("members.label") });
-  await expect.poll(() => table.getByRole("link").allTextContents()).toEqual(members.slice(0, 50));
+  const linked = () =>
+    table.getByRole("link").evaluateAll((all) => all.map((each) => each.getAttribute("href")));
+  await expect.poll(linked).toEqual(members.slice(0, 50).map((oneid = "") => paths.person(oneid)));
   expect(await table.textContent()).toMatch(/\+86\d{3}\*{4}\d{4}/);
   expect(await table.textContent()).not.toMatch(/\+86\d{11}/);
 });
@@ -271,7 +276,10 @@ test("the panel saves the people behind a number, and survives a reload", async 
     path: withFragment(paths.audience("reachable"), { tag: "city_tier" }),
   });
   const { page } = tab;
-  const number = page.locator("button[data-count]").first();
+  const number = page
+    .getByRole("table", { name: panel("tgi.label") })
+    .locator("button[data-count]")
+    .first();
   const shown = Number(await number.getAttribute("data-count"));
   await number.click();
   await page.reload();
