@@ -76,7 +76,7 @@ test.each(languages)(
     await button(page, common("next")).click();
     const recipients = digits(await page.getByTestId("recipients").textContent());
     expect(await tab.axe()).toEqual([]);
-    await button(page, wizard("start.count", { count: recipients })).click();
+    await button(page, wizard("start.about", { count: recipients })).click();
     const { outcomes, audience } = await finished(page);
     await page.getByText(t("state.completed"), { exact: true }).waitFor();
     await page.getByRole("table", { name: t("column.group") }).waitFor();

@@ -131,13 +131,14 @@ test.each(languages)(
     await button(common("next")).click();
     await button(common("next")).click();
     const recipients = digits(await page.getByTestId("recipients").textContent());
-    await button(wizard("start.count", { count: recipients })).click();
+    await button(wizard("start.about", { count: recipients })).click();
     await page.getByText(delivery("state.completed"), { exact: true }).waitFor();
     const report = page.getByRole("table", { name: delivery("column.group") });
     const addresses = new Set(webhook.messages.map(({ address }) => address));
     const sent = webhook.messages.length;
     // The treated people, those sent and delivered to, and the randomly drawn hold-out group.
-    await expect.poll(() => countsIn(report)).toEqual([sent, sent, 0, size - sent]);
+    // The goal is an order by default, and neither group has converted.
+    await expect.poll(() => countsIn(report)).toEqual([sent, sent, 0, 0, size - sent, 0]);
     expect([addresses.size, sent > size / 2]).toEqual([sent, true]);
     expect(webhook.messages.filter(({ content }) => content.text !== MESSAGE)).toEqual([]);
     expect([...addresses].filter((address) => !known.has(address))).toEqual([]);

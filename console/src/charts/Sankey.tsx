@@ -25,6 +25,9 @@ export function Sankey({ label, headings, nodes, links }: Props) {
   const { boxes, ribbons, columns, height } = layOut(nodes, links);
   const spans = Math.max(1, columns - 1);
   const left = (column: number) => `${(100 * column) / spans}%`;
+  // A last heading that is wider than the labels under it grows to the left.
+  const headingAt = (column: number) =>
+    column === spans ? { right: -LABEL_WIDTH, minWidth: LABEL_WIDTH } : { left: left(column) };
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
     <section className={classes.scroller} aria-label={label} tabIndex={0}>
@@ -47,7 +50,7 @@ export function Sankey({ label, headings, nodes, links }: Props) {
           ))}
         </svg>
         {headings.slice(0, columns).map((heading, column) => (
-          <div key={heading} className={classes.heading} style={{ left: left(column) }}>
+          <div key={heading} className={classes.heading} style={headingAt(column)}>
             {heading}
           </div>
         ))}

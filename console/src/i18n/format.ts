@@ -32,7 +32,11 @@ function orDash<T>(format: (value: T) => string): (value: Maybe<T>) => string {
 
 function numberFormats(locale: string) {
   const plain = new Intl.NumberFormat(locale, { maximumFractionDigits: 2 });
-  const compact = new Intl.NumberFormat(locale, { notation: "compact", maximumFractionDigits: 1 });
+  const compact = new Intl.NumberFormat(locale, {
+    notation: "compact",
+    maximumFractionDigits: 1,
+    useGrouping: true,
+  });
   const percent = new Intl.NumberFormat(locale, { style: "percent", minimumFractionDigits: 1 });
   const unit = (name: string, value: number) =>
     value

@@ -12,14 +12,12 @@ interface Props {
   people: People | undefined;
   /** Says who these people are. */
   title: string;
-  /** 12.3万 instead of 123,456. */
-  compact?: boolean;
   children?: ReactNode;
 }
 
-export function PeopleCount({ count, people, title, compact, children }: Props) {
+export function PeopleCount({ count, people, title, children }: Props) {
   const [t, f] = [useT(), useFormat()];
-  const content = children ?? (compact ? f.compact(count) : f.number(count));
+  const content = children ?? f.number(count);
   if (!count || !people) return <span data-count={count?.toString()}>{content}</span>;
   return (
     <button

@@ -68,7 +68,11 @@ function Headline({ report: { total, holdout, hasGoal } }: { report: GetReportRe
         </Text>
       </div>
       <Box flex="1 1 240px">
-        <Text fw={600}>{t(`verdict.${verdictOf(uplift)}`)}</Text>
+        <Text fw={600}>
+          {total.converted?.count || holdout?.converted?.count
+            ? t(`verdict.${verdictOf(uplift)}`)
+            : t("report.noConversions")}
+        </Text>
         <Text c="dimmed">
           {t("report.rates", {
             rate: f.percent(total.conversionRate),
@@ -181,6 +185,7 @@ export function Report({ of, title, version }: Props) {
     },
   );
   const {
+    total,
     simulated = false,
     hasGoal,
     isFinal,
@@ -190,6 +195,7 @@ export function Report({ of, title, version }: Props) {
   const notes = [
     simulated && t("simulated.note"),
     hasGoal && t(isFinal ? "report.final" : "report.open"),
+    Boolean(total?.sent?.count) && !total?.delivered?.count && t("report.noReceipts"),
     mergedPeople &&
       t("report.merged", { merged: f.number(mergedPeople), removed: f.number(removedFromHoldout) }),
   ];

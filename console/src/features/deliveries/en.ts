@@ -63,6 +63,8 @@ export const en = {
   "report.open": "The goal’s window is still open, so conversions can rise.",
   "report.merged":
     "People merged after the split: {{merged}}, each counted once. Removed from the hold-out because of that: {{removed}}.",
+  "report.noReceipts": "A message counts as delivered only when the channel returns a receipt.",
+  "report.noConversions": "No conversion is in the loaded data",
   "report.nobody": "No one has been contacted yet.",
   "report.noGoal": "Without a goal, conversions are not counted.",
   "report.noHoldout": "Without a hold-out group, the uplift cannot be measured.",

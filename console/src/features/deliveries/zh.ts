@@ -60,6 +60,8 @@ export const zh: Translation<typeof en> = {
   "report.open": "转化窗口尚未结束，转化数还会变化。",
   "report.merged":
     "分组后有 {{merged}} 人发生合并，每人只计一次；其中 {{removed}} 人因此移出对照组。",
+  "report.noReceipts": "渠道返回回执后，消息才计为已送达。",
+  "report.noConversions": "已导入的数据中暂无转化",
   "report.nobody": "尚未触达任何客户。",
   "report.noGoal": "未设置转化目标，因此不统计转化。",
   "report.noHoldout": "没有对照组，无法衡量增量效果。",

@@ -18,6 +18,7 @@ interface Props {
 
 export function DryRun({ plan, audience, mode }: Props) {
   const [t, f, words] = [useT(), useFormat(), useWords()];
+  const isDrawn = plan.removed.some(({ outcome, people }) => outcome === "held_out" && people > 0n);
   let left = plan.audience;
   const rules = plan.removed
     .filter(({ people }) => people > 0n)
@@ -81,7 +82,7 @@ export function DryRun({ plan, audience, mode }: Props) {
         />
       </Section>
       <Text size="xs" c="dimmed">
-        {t("dryRun.note")}
+        {t("dryRun.note")} {isDrawn && t("dryRun.drawn")}
       </Text>
     </Stack>
   );

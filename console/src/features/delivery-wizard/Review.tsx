@@ -73,7 +73,7 @@ export function Review({ spec, mode, onTitle, back }: Props) {
           }
         >
           {mode === "send" && count !== undefined
-            ? t("start.count", { count })
+            ? t(spec.holdout ? "start.about" : "start.count", { count })
             : t(`start.${mode}`)}
         </Button>
       </Group>

@@ -1,10 +1,12 @@
 // The delivery wizard: channel, content, hold-out and goal, and a dry run.
 import { Box, Button, Checkbox, Group, Stack, Stepper, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
-import { useLoad, useRead } from "@/api";
+import { call, useLoad, useRead } from "@/api";
+import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import type { Channel, ChannelKind } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { textOf } from "@/api/people";
+import type { At } from "@/api/readPoint";
 import { useFragment, useFragmentValue, usePeopleInUrl } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { ChannelPanel } from "@/features/channels/ChannelPanel";
@@ -12,7 +14,14 @@ import { FailedTestNotice } from "@/features/channels/ConnectionProblem";
 import { Simulated } from "@/features/deliveries/Badges";
 import classes from "@/features/deliveries/Deliveries.module.css";
 import { useChannel, useChannels, useKinds } from "@/features/deliveries/queries";
-import { DEFAULT_HOLDOUT, type DeliverySpec, isDelivery, isSpan } from "@/features/deliveries/spec";
+import {
+  DEFAULT_HOLDOUT,
+  DEFAULT_WINDOW,
+  type DeliverySpec,
+  type Goal,
+  isDelivery,
+  isSpan,
+} from "@/features/deliveries/spec";
 import { ExpressionInput } from "@/features/delivery-form/ExpressionInput";
 import {
   isMeasurementComplete,
@@ -25,6 +34,7 @@ import { LayerInput, MessageEditor } from "@/features/delivery-form/MessageEdito
 import { Preview } from "@/features/delivery-form/Preview";
 import { SpanInput } from "@/features/delivery-form/SpanInput";
 import { useDraft } from "@/features/delivery-form/useDraft";
+import { findSales, loadRevenue } from "@/features/overview/sales";
 import { StaleTags } from "@/features/tags/StaleTags";
 import { useCommon } from "@/i18n";
 import { Loaded } from "@/ui/Loaded";
@@ -239,13 +249,26 @@ function Wizard({ initial, channels: listed, kinds }: Props) {
   );
 }
 
+/** A purchase, as the overview counts revenue. A hold-out measures nothing without a goal. */
+async function purchaseGoal(options: { at: At; signal: AbortSignal }): Promise<Goal | undefined> {
+  const sales = findSales((await call(CatalogService.method.listTables, {}, options)).tables);
+  if (!sales) return undefined;
+  const { where } = await loadRevenue(sales, options);
+  return { table: sales.table.name, where, value: sales.amount.name, within: DEFAULT_WINDOW };
+}
+
 export default function Screen() {
   const [t, channels, kinds] = [useT(), useChannels(), useKinds()];
   const [people, title] = [usePeopleInUrl(), useFragmentValue("title")];
   const initial = useLoad(
     ["new delivery", people, title],
-    async ({ signal }): Promise<DeliverySpec> => {
-      return { title, audience: people && (await textOf(people, { signal })), channel: "" };
+    async ({ at, signal }): Promise<DeliverySpec> => {
+      const [audience, goal] = await Promise.all([
+        people && textOf(people, { signal }),
+        // Only a proposal: the last step warns if there is no goal.
+        purchaseGoal({ at, signal }).catch(() => undefined),
+      ]);
+      return { title, audience, goal, channel: "" };
     },
   );
   return (

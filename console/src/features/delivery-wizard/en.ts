@@ -34,11 +34,14 @@ export const en = {
   ends: "Expected to end {{time}}",
   "dryRun.note":
     "Nothing has been sent yet. The rules are applied again when sending, so the final numbers can differ.",
+  "dryRun.drawn": "The hold-out group is drawn again at random, so its size will differ too.",
   goal: "Goal",
   noGoal: "There is a hold-out but no goal, so the report cannot show an uplift.",
   name: "Name of the delivery",
   "start.send": "Send",
   "start.count_one": "Send to {{count}} person",
   "start.count_other": "Send to {{count}} people",
+  "start.about_one": "Send to about {{count}} person",
+  "start.about_other": "Send to about {{count}} people",
   "start.sync": "Start the sync",
 };

@@ -34,10 +34,12 @@ export const zh: Translation<typeof en> = {
   "recipients.sync_other": "人将进入人群包",
   ends: "预计 {{time}} 完成",
   "dryRun.note": "以上为预估，尚未发送。发送时会重新检查各项规则，实际人数可能略有不同。",
+  "dryRun.drawn": "对照组在发送时重新随机抽取，人数也会变化。",
   goal: "转化目标",
   noGoal: "已设对照组但未设转化目标，报告将无法计算增量。",
   name: "触达名称",
   "start.send": "发送",
   "start.count_other": "发送给 {{count}} 人",
+  "start.about_other": "发送给约 {{count}} 人",
   "start.sync": "开始同步",
 };

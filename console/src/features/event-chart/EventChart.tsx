@@ -1,5 +1,6 @@
 // The total and the chart of a saved event analysis, which it loads itself.
 import { Box, Text } from "@mantine/core";
+import { useElementSize } from "@mantine/hooks";
 import { Loaded } from "@/ui/Loaded";
 import { Warnings } from "@/ui/Warnings";
 import { EventPlot } from "./EventPlot";
@@ -35,12 +36,14 @@ export const hasRows = ({ all }: Events) =>
 
 export function TotalAndPlot({ events, height }: { events: Events; height: number }) {
   const [t, names] = [useT(), useNames(events)];
-  const plotHeight = height - TOTAL_HEIGHT;
-  const hasPlot = hasRows(events) && plotHeight >= PLOT_HEIGHT_MIN;
+  // In a narrow tile, the total takes several lines.
+  const total = useElementSize();
+  const plotHeight = Math.max(PLOT_HEIGHT_MIN, height - Math.max(TOTAL_HEIGHT, total.height));
+  const hasPlot = hasRows(events) && height - TOTAL_HEIGHT >= PLOT_HEIGHT_MIN;
   return (
     <div>
       <Warnings of={events} />
-      <Box pos="relative" mr={hasPlot ? 36 : 0} mb={hasPlot ? -TOOLBAR_HEIGHT : 0}>
+      <Box ref={total.ref} pos="relative" mr={hasPlot ? 36 : 0} mb={hasPlot ? -TOOLBAR_HEIGHT : 0}>
         <Total events={events} names={names} />
       </Box>
       {hasPlot && <EventPlot events={events} names={names} height={plotHeight} />}

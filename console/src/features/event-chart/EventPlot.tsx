@@ -79,7 +79,8 @@ export function EventPlot({ height, ...props }: FigureProps & { height: number }
   };
 
   const option = (colors: ChartColors): EChartsOption => ({
-    grid: { top: drawn.length > 1 ? 36 : 16 },
+    // Half of the last label can be right of the axis.
+    grid: { top: drawn.length > 1 ? 36 : 16, right: 24 },
     legend: { show: drawn.length > 1, type: "scroll", top: 0, left: 0, itemWidth: 14 },
     xAxis: {
       type: "category",

@@ -3,6 +3,7 @@ import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { EventMeasure } from "@/api/gen/tagma/insight/v1/event_analysis_service_pb";
 import { DateUnit } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { expressionOf, type People } from "@/api/people";
+import { repeatsOnLines } from "@/features/overview/orders";
 
 export const MEASURES = {
   count: EventMeasure.COUNT,
@@ -112,7 +113,8 @@ const wordsOf = (named: { name: string; display: Record<string, string>; display
 /** The column that most likely holds the money of a row. */
 export function amountOf(table: Table): string | undefined {
   const columns = table.columns.filter(
-    (column) => isNumeric(column) && !NOT_AN_AMOUNT.test(wordsOf(column)),
+    (column) =>
+      isNumeric(column) && !NOT_AN_AMOUNT.test(wordsOf(column)) && !repeatsOnLines(table, column),
   );
   const named = AMOUNTS.map((words) => columns.find((column) => words.test(wordsOf(column))));
   return (named.find(Boolean) ?? columns.find(({ type }) => type.startsWith("decimal")))?.name;

@@ -3,7 +3,7 @@ export const en = {
   people: "People",
   trend: "Trend",
   "people.scoped": "People in your scope",
-  counts: "{{tags}} tags · {{audiences}} audiences",
+  counts: "Tags: {{tags}} · Audiences: {{audiences}}",
   layers: "Tag to break people down by",
   "layers.none": "Publish a category tag to see people by layer.",
   "layers.others": "Other values",
@@ -34,6 +34,7 @@ export const en = {
   "attention.more": "and {{count}} more",
   revenue: "Revenue",
   "revenue.description": "{{column}} in {{table}}, last 30 days",
+  "revenue.latest": "{{column}} in {{table}}, the 30 days up to its newest row",
   "revenue.only": "only {{values}}",
   "revenue.except": "without {{values}}",
   "revenue.analyze": "Analyze",
@@ -54,7 +55,7 @@ export const en = {
   "start.waiting": "Ask an admin to do this",
   "start.load": "Load customer data",
   "start.load.description":
-    "Upload your members and your orders as Excel or CSV files, with a phone number or member number in each row.",
+    "Upload your members and your orders as Excel or CSV files, with a phone number, email or member number in each row.",
   "start.tag": "Group your customers",
   "start.tag.description":
     "A tag turns rows into a fact about each person. With orders, RFM finds your best and your lapsing customers.",

@@ -2,6 +2,7 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { TableSchema } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { guessPurchases } from "@/features/tag-builder/purchases";
 import { findSales, revenueRows } from "./sales";
 
 function table(name: string, columns: Record<string, string>, event = "") {
@@ -28,6 +29,22 @@ test("of a table of events, only the purchases are", () => {
   expect(sales && revenueRows(sales, ["cart", "order", "refund"]).rows).toBe(
     `EXISTS (SELECT 1 FROM "web" WHERE "action" IN ('order'))`,
   );
+});
+
+test("a partly refunded order is revenue", () => {
+  const sales = findSales([table("orders", { amount: "decimal(12,2)", status: "text" })]);
+  const statuses = ["Paid", "Refunded", "partially_refunded", "部分退款", "未退款"];
+  expect(sales && revenueRows(sales, statuses).values).toEqual(["Refunded"]);
+});
+
+test("the total of an order is not added up over its lines, nor is it in an RFM model", () => {
+  const orders = table("orders", { order_total: "decimal(12,2)", line_total: "decimal(12,2)" });
+  const amounts = (...key: string[]) => [
+    findSales([{ ...orders, key }])?.amount.name,
+    guessPurchases([{ ...orders, key }])?.amount,
+  ];
+  expect(amounts("order_id", "sku")).toEqual(["line_total", "line_total"]);
+  expect(amounts("order_id")).toEqual(["order_total", "order_total"]);
 });
 
 test("a table without money has no revenue", () => {

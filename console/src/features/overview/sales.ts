@@ -4,12 +4,11 @@ import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import type { At } from "@/api/readPoint";
 import { amountOf, type EventKeys, eventTables } from "@/features/event-chart/query";
+import { isVoid } from "./orders";
 
 const STATUSES_MAX = 200;
 const MONEY = /paid|amount|revenue|sales|total|gmv|price|value|实付|实收|成交|金额|销售额|消费|价/i;
 const STATUS = /status|状态/i;
-const VOID =
-  /refund|cancel|return|void|unpaid|fail|退款|退货|取消|关闭|作废|失败|[未待](支付|付款)/i;
 const PURCHASE = /^(pay|paid|payment|order|purchase|buy|sale|下单|支付|购买|成交|消费)$/i;
 
 type Column = Table["columns"][number];
@@ -43,13 +42,14 @@ export function revenueRows({ table, status }: Sales, found: string[]) {
   const isEvent = status?.name === table.event;
   const purchases = isEvent ? found.filter((value) => PURCHASE.test(value)) : [];
   const rule = purchases.length > 0 ? ("only" as const) : ("except" as const);
-  const values = rule === "only" ? purchases : found.filter((value) => VOID.test(value));
+  const values = rule === "only" ? purchases : found.filter(isVoid);
   const list = values.map((value) => `'${value.replaceAll("'", "''")}'`).join(", ");
   const column = `"${status?.name}"`;
   const condition =
     rule === "only" ? `${column} IN (${list})` : `${column} IS NULL OR ${column} NOT IN (${list})`;
-  const where = values.length > 0 ? ` WHERE ${condition}` : "";
-  return { rows: `EXISTS (SELECT 1 FROM "${table.name}"${where})`, rule, values };
+  const where = values.length > 0 ? condition : undefined;
+  const rows = `EXISTS (SELECT 1 FROM "${table.name}"${where ? ` WHERE ${where}` : ""})`;
+  return { rows, where, rule, values };
 }
 
 /** The daily revenue of the last 30 days. The event analysis page opens on it too. */

@@ -35,6 +35,7 @@ export const zh: Translation<typeof en> = {
   "attention.more": "另有 {{count}} 项",
   revenue: "销售额",
   "revenue.description": "最近 30 天，按“{{table}}”的“{{column}}”合计",
+  "revenue.latest": "截至最新一条记录的 30 天，按“{{table}}”的“{{column}}”合计",
   "revenue.only": "仅含{{values}}",
   "revenue.except": "不含{{values}}",
   "revenue.analyze": "深入分析",
@@ -54,7 +55,7 @@ export const zh: Translation<typeof en> = {
   "start.waiting": "请联系管理员完成",
   "start.load": "导入客户数据",
   "start.load.description":
-    "上传会员名单和订单明细（Excel 或 CSV），每行带有手机号或会员卡号即可。",
+    "上传会员名单和订单明细（Excel 或 CSV），每行带有手机号、邮箱或会员卡号即可。",
   "start.tag": "给客户分层",
   "start.tag.description": "用标签概括每位客户。有订单时，RFM 可以直接找出高价值和将流失的客户。",
   "start.count": "圈选人群",

@@ -159,7 +159,7 @@ function Tree({ counted }: { counted: Counted }) {
         ) : (
           <span title={step.name}>{step.name}</span>
         )}
-        <PeopleCount count={step.count} people={step.people} title={step.title} compact />
+        <PeopleCount count={step.count} people={step.people} title={step.title} />
       </>
     ),
   }));

@@ -191,11 +191,15 @@ function MemberTable({ page, onExplain }: { page: Page; onExplain(oneid: bigint)
         {
           key: "oneid",
           header: t("members.person"),
-          cell: ({ oneid }) => <PersonLink oneid={oneid} />,
+          cell: ({ oneid }) => (
+            <span className={classes.value}>
+              <PersonLink oneid={oneid} />
+            </span>
+          ),
         },
         ...page.identifiers.map((name, index) => ({
           key: `identifier ${name}`,
-          header: name === "phone" ? t("members.phone") : name,
+          header: name === "phone" || name === "email" ? t(`members.${name}`) : name,
           cell: (row: Row) => clipped(listText(row.identifiers[index]?.items)),
         })),
         ...page.tags

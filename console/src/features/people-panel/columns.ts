@@ -9,9 +9,10 @@ export interface Columns {
   tags: string[];
 }
 
-/** A phone number or the main identifier, the name, the audience's own tags, then basic ones. */
+/** An address or the main identifier, the name, the audience's own tags, then basic ones. */
 export function defaultColumns(types: IdentifierType[], tags: Tag[], own: string[]): Columns {
-  const main = types.find((type) => type.normalize === "phone") ?? types[0];
+  const address = (rule: string) => types.find((type) => type.normalize === rule);
+  const main = address("phone") ?? address("email") ?? types[0];
   const name = tags.find((tag) => tag.newest && tag.text === "name");
   const computed = tags.filter((tag) => tag.newest && tag.text !== "name");
   const basic = computed

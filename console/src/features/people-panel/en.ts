@@ -47,6 +47,7 @@ export const en = {
   "members.why": "Why?",
   "members.person": "Person",
   "members.phone": "Phone",
+  "members.email": "Email",
   "members.whyOf": "Why is {{name}} in this audience?",
   "members.reason": "Reason",
   "columns.button": "Columns",

@@ -50,6 +50,7 @@ export const zh: Translation<typeof en> = {
   "members.why": "入选原因",
   "members.person": "客户",
   "members.phone": "手机号",
+  "members.email": "邮箱",
   "members.whyOf": "{{name}} 的入选原因",
   "members.reason": "原因",
   "columns.button": "选择列",

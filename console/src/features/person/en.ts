@@ -19,7 +19,7 @@ export const en = {
   "search.not_found": "No match",
   "search.unusable": "Not a usable value of this type",
   "list.label": "People",
-  "list.search": "Name, phone, last 4 digits or ID",
+  "list.search": "Name, email, phone, last 4 digits or ID",
   "list.clear": "Clear the search",
   "list.hint": "Too many matches? Combine a name and the last 4 digits, as in “Li 8000”.",
   "list.start": "Find a person",

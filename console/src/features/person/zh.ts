@@ -22,7 +22,7 @@ export const zh: Translation<typeof en> = {
   "search.not_found": "无匹配",
   "search.unusable": "不是该类型的有效值",
   "list.label": "客户列表",
-  "list.search": "姓名、手机号、手机号后 4 位或会员号",
+  "list.search": "姓名、手机号、手机号后 4 位、邮箱或会员号",
   "list.clear": "清除搜索",
   "list.hint": "结果太多时，可同时输入姓名和手机号后 4 位，如“王 8000”。",
   "list.start": "查找客户",

@@ -18,8 +18,8 @@ export function ColumnTagFields({ offered, choices, onChange }: Props) {
   return (
     <div className={classes.tags}>
       {offered.map((tag) => {
-        const { column, isAge, roles } = tag;
-        const label = isAge ? t("tags.age") : tag.title;
+        const { column, isAge, lastName, roles } = tag;
+        const label = isAge ? t("tags.age") : lastName ? t("tags.fullName") : tag.title;
         const type = column.type === "text" ? t("role.value") : typeName(t, column.type);
         return (
           <Group key={tag.key} className={classes.tag} gap="xs" wrap="nowrap">
@@ -46,7 +46,8 @@ export function ColumnTagFields({ offered, choices, onChange }: Props) {
               />
             ) : (
               <Text size="xs" c="dimmed">
-                {isAge ? t("tags.ageFrom", { column: column.header }) : type}
+                {isAge && t("tags.ageFrom", { column: column.header })}
+                {!isAge && (lastName ? t("role.name") : type)}
               </Text>
             )}
           </Group>

@@ -23,14 +23,21 @@ test("one column is the customer's name, and numbers and free text are unique te
     "value",
     "value",
   ]);
-  expect(roles(column("first_name", "text", 80), column("last_name", "text", 60))).toEqual([
-    "name",
-    "code",
-  ]);
+  expect(roles(column("first_name", "text", 80))).toEqual(["name"]);
   expect(roles(column("积分", "int", 2900), column("工号", "int", 90))).toEqual(["value", "code"]);
   expect(roles(column("城市", "text", 350), column("推荐码", "text", 2900))).toEqual([
     "value",
     "code",
+  ]);
+});
+
+test("a first and a last name are joined to the customer's name", () => {
+  const offered = offeredTags([column("first_name", "text", 80), column("surname", "text", 60)]);
+  const sql = expect.stringContaining(`concat_ws(' ', "first_name", "surname")`);
+  expect(tagDocuments(offered, context).map((json) => JSON.parse(json))).toMatchObject([
+    { tag: "full_name", text: "name", sql },
+    { tag: "first_name", text: "code" },
+    { tag: "surname", text: "code" },
   ]);
 });
 

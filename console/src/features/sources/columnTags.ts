@@ -28,16 +28,20 @@ export interface OfferedTag {
   title: string;
   /** It is the age that is computed from the column, a birthday. */
   isAge: boolean;
+  /** It is the full name that is joined from the column, a first name, and from this one. */
+  lastName?: SourceColumn;
   on: boolean;
   role: TextRole;
   /** The roles that the column's type allows. */
   roles: readonly TextRole[];
 }
 
+const FIRST_NAME = /^(first|given)_?name$/;
+const LAST_NAME = /^((last|family)_?name|surname)$/;
 /** Headers of a customer's own name, the best first. */
 const NAMES = [
   /^((客户|会员|顾客|用户|真实)?(姓名|名字)|(客户|会员|顾客)名称?|((full|customer|member|client|contact)_?)?name)$/,
-  /^(first|given)_?name$/,
+  FIRST_NAME,
   /昵称|^nick_?name$/,
 ];
 const CODE =
@@ -76,6 +80,10 @@ export function offeredTags(
 ): OfferedTag[] {
   const texts = columns.filter(({ type }) => type === "text");
   const named = NAMES.flatMap((header) => texts.filter(({ name }) => header.test(name)))[0];
+  const lastName =
+    named && FIRST_NAME.test(named.name)
+      ? texts.find(({ name }) => LAST_NAME.test(name))
+      : undefined;
   const birthday = columns.some(({ name }) => AGE.test(name))
     ? undefined
     : columns.find(isBirthday);
@@ -83,12 +91,18 @@ export function offeredTags(
     const key = isAge ? `${column.name}.age` : column.name;
     const chosen = Object.hasOwn(choices, key) ? choices[key] : undefined;
     const roles = rolesOf(column);
-    const guessed = column === named ? "name" : guessRole(column);
+    const guessed = column === named && !lastName ? "name" : guessRole(column);
     const role = roles.find((one) => one === chosen?.role) ?? guessed;
     const title = column.header.replace(/^[a-z](?=[a-z]*$)/, (first) => first.toUpperCase());
     return { key, column, title, isAge, on: chosen?.on ?? onByDefault, role, roles };
   }
+  function fullName(column: SourceColumn): OfferedTag {
+    const key = `${column.name}.full`;
+    const on = choices[key]?.on ?? onByDefault;
+    return { ...offer(column, false), key, lastName, on, role: "name", roles: ["name"] };
+  }
   return columns.flatMap((column) => [
+    ...(column === named && lastName ? [fullName(column)] : []),
     offer(column, false),
     ...(column === birthday ? [offer(column, true)] : []),
   ]);
@@ -114,7 +128,13 @@ function genderLabels({ name, samples }: SourceColumn) {
   return values.length > 0 ? values : undefined;
 }
 
-function definition({ column, title, isAge, role }: OfferedTag, { table, language }: TagContext) {
+function definition(offered: OfferedTag, { table, language }: TagContext) {
+  const { column, title, isAge, lastName, role } = offered;
+  if (lastName) {
+    const joined = `max(trim(concat_ws(' ', "${column.name}", "${lastName.name}")))`;
+    const sql = `SELECT oneid, ${joined} AS value\nFROM "${table}"\nGROUP BY oneid\nHAVING ${joined} <> ''`;
+    return { display: { zh: "姓名", en: "Full name" }, kind: "text", text: "name", sql };
+  }
   if (isAge) {
     const born = `max("${column.name}")`;
     const sql = `SELECT oneid, timestampdiff(YEAR, ${born}, today()) AS value\nFROM "${table}"\nGROUP BY oneid\nHAVING ${born} <= today()`;
@@ -132,7 +152,7 @@ export function tagDocuments(offered: readonly OfferedTag[], context: TagContext
     .filter(({ on }) => on)
     .map((one) => {
       const age = /\p{sc=Han}/u.test(one.column.name) ? "年龄" : "age";
-      const wanted = one.isAge ? age : one.column.name;
+      const wanted = one.isAge ? age : one.lastName ? "full_name" : one.column.name;
       let tag = wanted;
       for (let number = 2; taken.has(tag); number += 1) tag = `${wanted}_${number}`;
       taken.add(tag);

@@ -253,6 +253,7 @@ export const en = {
     "Tags can be used in audiences and profiles, and follow every later upload. Names, ID numbers and free text are left out of charts.",
   "tags.none": "Every column already has a tag.",
   "tags.role": "Kind of the tag {{column}}",
+  "tags.fullName": "Full name",
   "tags.age": "Age",
   "tags.ageFrom": "From {{column}}",
   "tags.create": "Create the tags",

@@ -238,6 +238,7 @@ export const zh: Translation<typeof en> = {
     "标签可直接用于圈选人群和客户画像，并随每次导入自动更新。姓名、编号和自由文本不参与统计图表。",
   "tags.none": "所有字段都已有标签。",
   "tags.role": "标签“{{column}}”的类型",
+  "tags.fullName": "姓名",
   "tags.age": "年龄",
   "tags.ageFrom": "由“{{column}}”算出",
   "tags.create": "创建标签",

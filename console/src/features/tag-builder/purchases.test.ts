@@ -1,7 +1,8 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { TableSchema } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
-import { guessPurchases, isVoid } from "./purchases";
+import { isVoid } from "../overview/orders";
+import { guessPurchases } from "./purchases";
 
 function table(name: string, key: string[], columns: Record<string, string>, kind = "keyed") {
   const all = Object.entries(columns).map(([column, type]) => ({ name: column, type }));

@@ -89,7 +89,8 @@ export function Lines({ points, tag, height = 260 }: LinesProps) {
       option={(colors) => ({
         tooltip: { trigger: "axis" },
         legend: { show: Boolean(kind), type: "scroll", top: 0, icon: "roundRect" },
-        grid: { top: 48 },
+        // Half of the last date can be right of the axis.
+        grid: { top: 48, right: 40 },
         xAxis: { type: "category", data: days.map(({ day }) => day) },
         yAxis: {
           type: "value",
