@@ -23,10 +23,13 @@ function StatusWarning({ table, column }: { table: Table; column: Column }) {
   if (isLoading) return null;
   // Without such values today, or without access to them, a later file can still have some.
   const voided = data?.values.map(({ value }) => value).filter(isVoid) ?? [];
+  const events = column.name === table.event ? table.eventDisplay : [];
+  const label = (name: string) =>
+    f.name({ name, display: events.find(({ event }) => event === name)?.display });
   const text = t(voided.length > 0 ? "status.found" : "status.possible", {
     table: f.name(table),
     column: f.name(column),
-    values: f.list(voided),
+    values: f.list(voided.map(label)),
   });
   return <Warnings of={{ warnings: [text] }} />;
 }
