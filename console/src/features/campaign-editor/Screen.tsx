@@ -21,6 +21,8 @@ import { useT as useCampaignT } from "@/features/campaigns/texts";
 import classes from "@/features/deliveries/Deliveries.module.css";
 import { useChannelOptions } from "@/features/deliveries/queries";
 import { DEFAULT_HOLDOUT } from "@/features/deliveries/spec";
+import { ConsentNotice } from "@/features/delivery-form/ConsentNotice";
+import { mediumOf } from "@/features/delivery-form/consent";
 import { ExpressionInput } from "@/features/delivery-form/ExpressionInput";
 import { MeasurementFields } from "@/features/delivery-form/MeasurementFields";
 import { LayerInput } from "@/features/delivery-form/MessageEditor";
@@ -167,6 +169,13 @@ function Editor({ saved }: { saved?: Campaign }) {
     save.mutate(request, { onSuccess: () => go(paths.campaign(spec.campaign), { replace: true }) });
   }
   const triggered = startKind(spec.start) === "enters";
+  // An alert goes to staff. For a task, staff choose the medium.
+  const media = spec.steps.flatMap(({ send, task }) => {
+    if (task) return [undefined];
+    return [send, send?.fallback].flatMap((message) =>
+      message ? [mediumOf(channels.find(({ value }) => value === message.channel)?.kind)] : [],
+    );
+  });
   const error = checked && missing ? t("incomplete", { missing }) : save.error;
   return (
     <Page
@@ -212,6 +221,13 @@ function Editor({ saved }: { saved?: Campaign }) {
                 value={spec.audience}
                 onChange={(audience) => set({ audience })}
               />
+              {(triggered || spec.audience) && (
+                <ConsentNotice
+                  audience={spec.audience}
+                  media={media}
+                  onChange={(audience) => set({ audience })}
+                />
+              )}
             </Stack>
           </Section>
           <StepList {...{ spec, set, checked }} />

@@ -2,6 +2,16 @@
 export const en = {
   required: "Required",
   editField: "Edit: {{label}}",
+  "consent.refused_one":
+    "{{count}} person has not agreed to marketing ({{reasons}}), and will be included unless you leave them out.",
+  "consent.refused_other":
+    "{{count}} people have not agreed to marketing ({{reasons}}), and will be included unless you leave them out.",
+  "consent.reason": "“{{tag}}” is “{{value}}”",
+  "consent.or": ", or ",
+  "consent.leaveOut_one": "Leave out {{count}} person",
+  "consent.leaveOut_other": "Leave out {{count}} people",
+  "consent.unchecked":
+    "Marketing consent could not be checked ({{tags}}). Make sure that the audience leaves out people who have not agreed.",
   moreFields: "More fields",
   unit: "Unit: {{label}}",
   "unit.d": "days",

@@ -5,6 +5,12 @@ import type { en } from "./en";
 export const zh: Translation<typeof en> = {
   required: "必填",
   editField: "编辑{{label}}",
+  "consent.refused_other":
+    "有 {{count}} 人未同意接收营销信息（{{reasons}}）。如不排除，他们也会被触达。",
+  "consent.reason": "“{{tag}}”为“{{value}}”",
+  "consent.or": "，或",
+  "consent.leaveOut_other": "排除这 {{count}} 人",
+  "consent.unchecked": "无法检查营销授权（{{tags}}）。请确认人群已排除未同意的客户。",
   moreFields: "更多字段",
   unit: "{{label}}的单位",
   "unit.d": "天",

@@ -22,6 +22,8 @@ import {
   isDelivery,
   isSpan,
 } from "@/features/deliveries/spec";
+import { ConsentNotice } from "@/features/delivery-form/ConsentNotice";
+import { mediumOf } from "@/features/delivery-form/consent";
 import { ExpressionInput } from "@/features/delivery-form/ExpressionInput";
 import {
   isMeasurementComplete,
@@ -204,6 +206,13 @@ function Wizard({ initial, channels: listed, kinds }: Props) {
               <StaleTags people={{ expr: spec.audience }} sending={mode === "send"} />
             )}
             {step !== "channel" && <FailedTestNotice channel={chosen} />}
+            {step !== "channel" && spec.audience && (
+              <ConsentNotice
+                audience={spec.audience}
+                media={[mediumOf(kind)]}
+                onChange={(audience) => set({ audience })}
+              />
+            )}
             {step === "content" && (
               <>
                 <LayerInput
