@@ -11,7 +11,6 @@ import { paths, withFragment } from "@/app/paths";
 import { useFormat } from "@/i18n/format";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
-import { unusualDrift } from "./drift";
 import classes from "./Overview.module.css";
 import { useT } from "./texts";
 
@@ -41,8 +40,8 @@ function Issues({ tags, loads }: { tags: Tag[]; loads: LoadQuality[] }) {
   const issues = [
     ...tags.filter((tag) => tag.failing).map((tag) => ofTag("failing", tag, kept(tag))),
     ...loads
-      .filter((load) => unusualDrift(load.drift).length > 0)
-      .map((load) => ofLoad("drift", load, unusualDrift(load.drift).length)),
+      .filter((load) => load.drift.length > 0)
+      .map((load) => ofLoad("drift", load, load.drift.length)),
     ...loads
       .filter((load) => load.rejected > 0n)
       .map((load) => ofLoad("rejected", load, load.rejected)),
