@@ -104,9 +104,20 @@ pub async fn distribution(
     tags: &[TagGroups],
     audience: Option<ExpressionInput>,
 ) -> Result<Insight<Spread>> {
+    require_tags(tags)?;
     let point = &*host.snapshot().await?;
     let expr = audience.map_or(Ok(Expr::All), ExpressionInput::read)?;
     distribution_at(point, tags, &expr).await
+}
+
+pub(crate) fn require_tags(tags: &[TagGroups]) -> Result<()> {
+    if tags.is_empty() {
+        return Err(Error::new(
+            ErrorKind::Invalid,
+            message!("tag_required", "at least one tag is required"),
+        ));
+    }
+    Ok(())
 }
 
 pub(crate) async fn distribution_at(
@@ -114,12 +125,6 @@ pub(crate) async fn distribution_at(
     tags: &[TagGroups],
     expr: &Expr,
 ) -> Result<Insight<Spread>> {
-    if tags.is_empty() {
-        return Err(Error::new(
-            ErrorKind::Invalid,
-            message!("tag_required", "at least one tag is required"),
-        ));
-    }
     let question = InsightQuery {
         point,
         bound: point.bind(&[expr])?,

@@ -14,7 +14,7 @@ use tagma_core::{
 
 use crate::{
     Error, Host, Insight, InsightQuery, Result, Snapshot, Spread, TagGroups, count,
-    distributions::distribution_at,
+    distributions::{distribution_at, require_tags},
 };
 
 /// Tags of one request: each needs a query of its own.
@@ -52,6 +52,7 @@ pub async fn histograms(
     tags: &[TagGroups],
     audience: Option<ExpressionInput>,
 ) -> Result<(Insight<Spread>, Vec<Option<NumberSummary>>)> {
+    require_tags(tags)?;
     if tags.len() > TAGS_MAX {
         let message = message!(
             "too_many_histograms",

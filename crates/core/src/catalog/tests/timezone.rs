@@ -32,6 +32,7 @@ fn a_table_fixes_the_zone_but_a_channel_does_not() {
 
     let text = "table: t\nkind: reference\nkey: [a]\ncolumns: {a: text}\n";
     let documents = ApplyDocuments {
+        chain: 1,
         tables: crate::document::declared_tables(text),
         ..ApplyDocuments::default()
     };
