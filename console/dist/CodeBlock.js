@@ -1,1 +1,1 @@
-import{C as e}from"./index.js";import{t}from"./jsx-runtime.js";var n=t();function r({children:t}){return n.jsx(`pre`,{className:e.code,children:t})}export{r as t};
+import{E as e}from"./index.js";import{t}from"./jsx-runtime.js";var n=t();function r({children:t}){return n.jsx(`pre`,{className:e.code,children:t})}export{r as t};

@@ -6,6 +6,8 @@ import { type ReactNode, useId, useState } from "react";
 import { write } from "@/api";
 import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { useSession } from "@/api/session";
+import { PinButton } from "@/features/dashboards/PinButton";
+import { PinnedNote } from "@/features/dashboards/PinnedNote";
 import { useCommon } from "@/i18n";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { Empty } from "@/ui/Empty";
@@ -103,6 +105,7 @@ function Actions<Form>({ analysis, draft }: { analysis: Analysis<Form>; draft: D
   return (
     <>
       <ViewMenu draft={draft} />
+      <PinButton tile={view && !draft.isEdited ? { view: view.document.name } : undefined} />
       {mayDefine && own && (
         <Menu>
           <Menu.Target>
@@ -143,6 +146,7 @@ function Actions<Form>({ analysis, draft }: { analysis: Analysis<Form>; draft: D
         onConfirm={remove}
       >
         {t("delete.note")}
+        <PinnedNote tiles={[{ view: own?.document.name }]} />
       </ConfirmDialog>
     </>
   );

@@ -20,7 +20,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/catalog/v1/project_service.proto.
  */
 export const file_tagma_catalog_v1_project_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9jYXRhbG9nL3YxL3Byb2plY3Rfc2VydmljZS5wcm90bxIQdGFnbWEuY2F0YWxvZy52MSI7ChFHZXRQcm9qZWN0UmVxdWVzdBIQCgh0ZW1wbGF0ZRgBIAEoCRIUCgx3aXRoX3NhbXBsZXMYAiABKAgipwEKEkdldFByb2plY3RSZXNwb25zZRIxCgtkZWZpbml0aW9ucxgBIAMoCzIcLnRhZ21hLmNhdGFsb2cudjEuU291cmNlRmlsZRIvCgljYW1wYWlnbnMYAiADKAsyHC50YWdtYS5jYXRhbG9nLnYxLlNvdXJjZUZpbGUSLQoHc2FtcGxlcxgDIAMoCzIcLnRhZ21hLmNhdGFsb2cudjEuU2FtcGxlRmlsZSIoCgpTYW1wbGVGaWxlEg0KBXRhYmxlGAEgASgJEgsKA2NzdhgCIAEoCTJpCg5Qcm9qZWN0U2VydmljZRJXCgpHZXRQcm9qZWN0EiMudGFnbWEuY2F0YWxvZy52MS5HZXRQcm9qZWN0UmVxdWVzdBokLnRhZ21hLmNhdGFsb2cudjEuR2V0UHJvamVjdFJlc3BvbnNlQkQKFGRldi50YWdtYS5jYXRhbG9nLnYxUAFaKnRhZ21hLmRldi9wcm90by90YWdtYS9jYXRhbG9nL3YxO2NhdGFsb2d2MWIGcHJvdG8z", [file_tagma_catalog_v1_catalog_service]);
+  fileDesc("CiZ0YWdtYS9jYXRhbG9nL3YxL3Byb2plY3Rfc2VydmljZS5wcm90bxIQdGFnbWEuY2F0YWxvZy52MSJuChFHZXRQcm9qZWN0UmVxdWVzdBIQCgh0ZW1wbGF0ZRgBIAEoCRIUCgx3aXRoX3NhbXBsZXMYAiABKAgSMQoHbWFwcGluZxgDIAEoCzIgLnRhZ21hLmNhdGFsb2cudjEuUHJvamVjdE1hcHBpbmcigAEKDlByb2plY3RNYXBwaW5nEj4KB2Nob2ljZXMYASADKAsyLS50YWdtYS5jYXRhbG9nLnYxLlByb2plY3RNYXBwaW5nLkNob2ljZXNFbnRyeRouCgxDaG9pY2VzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKeAgoSR2V0UHJvamVjdFJlc3BvbnNlEjEKC2RlZmluaXRpb25zGAEgAygLMhwudGFnbWEuY2F0YWxvZy52MS5Tb3VyY2VGaWxlEi8KCWNhbXBhaWducxgCIAMoCzIcLnRhZ21hLmNhdGFsb2cudjEuU291cmNlRmlsZRItCgdzYW1wbGVzGAMgAygLMhwudGFnbWEuY2F0YWxvZy52MS5TYW1wbGVGaWxlEhEKCWNvbmZsaWN0cxgEIAMoCRItCgZ0YWJsZXMYBSADKAsyHS50YWdtYS5jYXRhbG9nLnYxLk1hcHBlZFRhYmxlEjMKCWRvY3VtZW50cxgGIAMoCzIgLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRG9jdW1lbnQimgEKC01hcHBlZFRhYmxlEiwKBXRhYmxlGAEgASgLMh0udGFnbWEuY2F0YWxvZy52MS5NYXBwZWRGaWVsZBIuCgdjb2x1bW5zGAIgAygLMh0udGFnbWEuY2F0YWxvZy52MS5NYXBwZWRGaWVsZBItCgZldmVudHMYAyADKAsyHS50YWdtYS5jYXRhbG9nLnYxLk1hcHBlZEZpZWxkIqsBCgtNYXBwZWRGaWVsZBILCgNrZXkYASABKAkSOwoHZGlzcGxheRgCIAMoCzIqLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRmllbGQuRGlzcGxheUVudHJ5Eg4KBnRhcmdldBgDIAEoCRISCgpjYW5kaWRhdGVzGAQgAygJGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIvgBCg5NYXBwZWREb2N1bWVudBIMCgRraW5kGAEgASgJEgwKBG5hbWUYAiABKAkSPgoHZGlzcGxheRgDIAMoCzItLnRhZ21hLmNhdGFsb2cudjEuTWFwcGVkRG9jdW1lbnQuRGlzcGxheUVudHJ5Eg0KBXN0YXRlGAQgASgJEgwKBGpzb24YBSABKAkSDAoEeWFtbBgGIAEoCRIvCgdtaXNzaW5nGAcgAygLMh4udGFnbWEuY2F0YWxvZy52MS5NaXNzaW5nSW5wdXQaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEilwEKDE1pc3NpbmdJbnB1dBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRI8CgdkaXNwbGF5GAMgAygLMisudGFnbWEuY2F0YWxvZy52MS5NaXNzaW5nSW5wdXQuRGlzcGxheUVudHJ5Gi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIigKClNhbXBsZUZpbGUSDQoFdGFibGUYASABKAkSCwoDY3N2GAIgASgJMmkKDlByb2plY3RTZXJ2aWNlElcKCkdldFByb2plY3QSIy50YWdtYS5jYXRhbG9nLnYxLkdldFByb2plY3RSZXF1ZXN0GiQudGFnbWEuY2F0YWxvZy52MS5HZXRQcm9qZWN0UmVzcG9uc2VCRAoUZGV2LnRhZ21hLmNhdGFsb2cudjFQAVoqdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2NhdGFsb2cvdjE7Y2F0YWxvZ3YxYgZwcm90bzM", [file_tagma_catalog_v1_catalog_service]);
 
 /**
  * @generated from message tagma.catalog.v1.GetProjectRequest
@@ -39,6 +39,14 @@ export type GetProjectRequest = Message<"tagma.catalog.v1.GetProjectRequest"> & 
    * @generated from field: bool with_samples = 2;
    */
   withSamples: boolean;
+
+  /**
+   * Requests the template's documents, rewritten for the tables that the caller can see. Absent:
+   * `tables` and `documents` are empty.
+   *
+   * @generated from field: tagma.catalog.v1.ProjectMapping mapping = 3;
+   */
+  mapping?: ProjectMapping | undefined;
 };
 
 /**
@@ -47,6 +55,28 @@ export type GetProjectRequest = Message<"tagma.catalog.v1.GetProjectRequest"> & 
  */
 export const GetProjectRequestSchema: GenMessage<GetProjectRequest> = /*@__PURE__*/
   messageDesc(file_tagma_catalog_v1_project_service, 0);
+
+/**
+ * How a template's tables correspond to existing ones.
+ *
+ * @generated from message tagma.catalog.v1.ProjectMapping
+ */
+export type ProjectMapping = Message<"tagma.catalog.v1.ProjectMapping"> & {
+  /**
+   * The `target` for each `MappedField.key`. An empty value means that there is no counterpart. For
+   * a key that is absent, the server proposes one.
+   *
+   * @generated from field: map<string, string> choices = 1;
+   */
+  choices: { [key: string]: string };
+};
+
+/**
+ * Describes the message tagma.catalog.v1.ProjectMapping.
+ * Use `create(ProjectMappingSchema)` to create a new message.
+ */
+export const ProjectMappingSchema: GenMessage<ProjectMapping> = /*@__PURE__*/
+  messageDesc(file_tagma_catalog_v1_project_service, 1);
 
 /**
  * @generated from message tagma.catalog.v1.GetProjectResponse
@@ -72,6 +102,28 @@ export type GetProjectResponse = Message<"tagma.catalog.v1.GetProjectResponse"> 
    * @generated from field: repeated tagma.catalog.v1.SampleFile samples = 3;
    */
   samples: SampleFile[];
+
+  /**
+   * The existing definitions that `definitions` would replace, each as kind and name, such as
+   * `table orders`. Identifier types are not listed: keep them with `keep_identifier_types`.
+   *
+   * @generated from field: repeated string conflicts = 4;
+   */
+  conflicts: string[];
+
+  /**
+   * The mapping in effect, for each table that the template reads.
+   *
+   * @generated from field: repeated tagma.catalog.v1.MappedTable tables = 5;
+   */
+  tables: MappedTable[];
+
+  /**
+   * What becomes of each tag, segment, profile template, view, channel and campaign.
+   *
+   * @generated from field: repeated tagma.catalog.v1.MappedDocument documents = 6;
+   */
+  documents: MappedDocument[];
 };
 
 /**
@@ -79,7 +131,187 @@ export type GetProjectResponse = Message<"tagma.catalog.v1.GetProjectResponse"> 
  * Use `create(GetProjectResponseSchema)` to create a new message.
  */
 export const GetProjectResponseSchema: GenMessage<GetProjectResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_project_service, 1);
+  messageDesc(file_tagma_catalog_v1_project_service, 2);
+
+/**
+ * A table of a template, and its existing counterpart.
+ *
+ * @generated from message tagma.catalog.v1.MappedTable
+ */
+export type MappedTable = Message<"tagma.catalog.v1.MappedTable"> & {
+  /**
+   * The table itself. Always set.
+   *
+   * @generated from field: tagma.catalog.v1.MappedField table = 1;
+   */
+  table?: MappedField | undefined;
+
+  /**
+   * The columns that the template reads. Empty: the table has no counterpart.
+   *
+   * @generated from field: repeated tagma.catalog.v1.MappedField columns = 2;
+   */
+  columns: MappedField[];
+
+  /**
+   * The events that the template names. Empty: none, or the table has no counterpart.
+   *
+   * @generated from field: repeated tagma.catalog.v1.MappedField events = 3;
+   */
+  events: MappedField[];
+};
+
+/**
+ * Describes the message tagma.catalog.v1.MappedTable.
+ * Use `create(MappedTableSchema)` to create a new message.
+ */
+export const MappedTableSchema: GenMessage<MappedTable> = /*@__PURE__*/
+  messageDesc(file_tagma_catalog_v1_project_service, 3);
+
+/**
+ * A table, column or event of a template.
+ *
+ * @generated from message tagma.catalog.v1.MappedField
+ */
+export type MappedField = Message<"tagma.catalog.v1.MappedField"> & {
+  /**
+   * `TABLE`, `TABLE.COLUMN` or `TABLE:EVENT`, with the template's names.
+   *
+   * @generated from field: string key = 1;
+   */
+  key: string;
+
+  /**
+   * Display names by language.
+   *
+   * @generated from field: map<string, string> display = 2;
+   */
+  display: { [key: string]: string };
+
+  /**
+   * The existing table, column or event. For an event, `*` means every row of a table that has no
+   * event column. Empty: there is no counterpart.
+   *
+   * @generated from field: string target = 3;
+   */
+  target: string;
+
+  /**
+   * The possible targets. Events are listed only for callers with the `count` permission.
+   *
+   * @generated from field: repeated string candidates = 4;
+   */
+  candidates: string[];
+};
+
+/**
+ * Describes the message tagma.catalog.v1.MappedField.
+ * Use `create(MappedFieldSchema)` to create a new message.
+ */
+export const MappedFieldSchema: GenMessage<MappedField> = /*@__PURE__*/
+  messageDesc(file_tagma_catalog_v1_project_service, 4);
+
+/**
+ * A document of a template after mapping.
+ *
+ * @generated from message tagma.catalog.v1.MappedDocument
+ */
+export type MappedDocument = Message<"tagma.catalog.v1.MappedDocument"> & {
+  /**
+   * `tag`, `segment`, `template`, `view`, `channel` or `campaign`.
+   *
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * Its name.
+   *
+   * @generated from field: string name = 2;
+   */
+  name: string;
+
+  /**
+   * Display names by language.
+   *
+   * @generated from field: map<string, string> display = 3;
+   */
+  display: { [key: string]: string };
+
+  /**
+   * `new`; `exists` if an existing definition of this name is kept, and used by the other
+   * documents; or `left_out`.
+   *
+   * @generated from field: string state = 4;
+   */
+  state: string;
+
+  /**
+   * The rewritten document as a JSON object. Empty unless `state` is `new`.
+   *
+   * @generated from field: string json = 5;
+   */
+  json: string;
+
+  /**
+   * The same document as YAML. Empty unless `state` is `new`.
+   *
+   * @generated from field: string yaml = 6;
+   */
+  yaml: string;
+
+  /**
+   * For `left_out`: the causes. For `new`: the causes for which optional parts were omitted, such
+   * as a dashboard's tiles or one of a tag's sources.
+   *
+   * @generated from field: repeated tagma.catalog.v1.MissingInput missing = 7;
+   */
+  missing: MissingInput[];
+};
+
+/**
+ * Describes the message tagma.catalog.v1.MappedDocument.
+ * Use `create(MappedDocumentSchema)` to create a new message.
+ */
+export const MappedDocumentSchema: GenMessage<MappedDocument> = /*@__PURE__*/
+  messageDesc(file_tagma_catalog_v1_project_service, 5);
+
+/**
+ * Something that a document needs, directly or indirectly, and that is not available.
+ *
+ * @generated from message tagma.catalog.v1.MissingInput
+ */
+export type MissingInput = Message<"tagma.catalog.v1.MissingInput"> & {
+  /**
+   * `table`, `column` or `event` if it has no counterpart; `name` if an existing tag of another
+   * kind has the name; `type` if the mapped columns do not suit a tag; `permission` if the
+   * caller may not define channels and campaigns.
+   *
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * The `MappedField.key`, or the tag's name. Empty for `permission`.
+   *
+   * @generated from field: string key = 2;
+   */
+  key: string;
+
+  /**
+   * Display names by language.
+   *
+   * @generated from field: map<string, string> display = 3;
+   */
+  display: { [key: string]: string };
+};
+
+/**
+ * Describes the message tagma.catalog.v1.MissingInput.
+ * Use `create(MissingInputSchema)` to create a new message.
+ */
+export const MissingInputSchema: GenMessage<MissingInput> = /*@__PURE__*/
+  messageDesc(file_tagma_catalog_v1_project_service, 6);
 
 /**
  * The sample rows of one table.
@@ -107,17 +339,18 @@ export type SampleFile = Message<"tagma.catalog.v1.SampleFile"> & {
  * Use `create(SampleFileSchema)` to create a new message.
  */
 export const SampleFileSchema: GenMessage<SampleFile> = /*@__PURE__*/
-  messageDesc(file_tagma_catalog_v1_project_service, 2);
+  messageDesc(file_tagma_catalog_v1_project_service, 7);
 
 /**
- * Provides starting points for an empty cluster.
+ * Provides the definitions of an industry, over their own tables or over existing ones.
  *
  * @generated from service tagma.catalog.v1.ProjectService
  */
 export const ProjectService: GenService<{
   /**
    * Returns the files of a template and changes nothing. To install them, apply `definitions`, load
-   * `samples`, run the tags and apply `campaigns`.
+   * `samples`, run the tags and apply `campaigns`. Or request a `mapping`, and apply the `new`
+   * documents of the response.
    *
    * @generated from rpc tagma.catalog.v1.ProjectService.GetProject
    */

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/cluster/v1/cluster_service.proto.
  */
 export const file_tagma_cluster_v1_cluster_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9jbHVzdGVyL3YxL2NsdXN0ZXJfc2VydmljZS5wcm90bxIQdGFnbWEuY2x1c3Rlci52MSKRAQoVUmVwb3J0VGFnVXNhZ2VSZXF1ZXN0EkcKCHJlcXVlc3RzGAEgAygLMjUudGFnbWEuY2x1c3Rlci52MS5SZXBvcnRUYWdVc2FnZVJlcXVlc3QuUmVxdWVzdHNFbnRyeRovCg1SZXF1ZXN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoBDoCOAEiGAoWUmVwb3J0VGFnVXNhZ2VSZXNwb25zZSIPCg1TdGF0dXNSZXF1ZXN0Iv0DCg5TdGF0dXNSZXNwb25zZRISCgpjbHVzdGVyX2lkGAEgASgJEhkKEWFwcGxpZWRfbG9nX2luZGV4GAIgASgEEhgKEHNlcnZlZF9sb2dfaW5kZXgYAyABKAQSFwoPZmxvb3JfbG9nX2luZGV4GAQgASgEEgwKBHRlcm0YBSABKAQSDgoGbGVhZGVyGAYgASgEEhYKDmxlYWRlcl9hZGRyZXNzGAcgASgJEgwKBG5vZGUYCCABKAQSJQoFbm9kZXMYCSADKAsyFi50YWdtYS5jbHVzdGVyLnYxLk5vZGUSJwoGc2hhcmRzGAogAygLMhcudGFnbWEuY2x1c3Rlci52MS5TaGFyZBIWCg5wZW9wbGVfY3JlYXRlZBgLIAEoBBIQCgh0aW1lem9uZRgMIAEoCRIWCg5wZW5kaW5nX21lcmdlcxgNIAEoBBI3Cg5pZGVudGl0eV9ydWxlcxgOIAEoCzIfLnRhZ21hLmNsdXN0ZXIudjEuSWRlbnRpdHlSdWxlcxIYChBwZW5kaW5nX3VubWVyZ2VzGA8gASgEEhUKDWZlYXR1cmVfbGV2ZWwYECABKA0SEwoLcmVwbGljYXRpb24YESABKA0SNAoNZGVjbGFyZWRfc2l6ZRgSIAEoCzIdLnRhZ21hLmNsdXN0ZXIudjEuQ2x1c3RlclNpemUiWwoLQ2x1c3RlclNpemUSGQoMY29vcmRpbmF0b3JzGAEgASgNSACIAQESFAoHd29ya2VycxgCIAEoDUgBiAEBQg8KDV9jb29yZGluYXRvcnNCCgoIX3dvcmtlcnMiOwoMU2NhbGVSZXF1ZXN0EisKBHNpemUYASABKAsyHS50YWdtYS5jbHVzdGVyLnYxLkNsdXN0ZXJTaXplIoABCg1TY2FsZVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIrCgRzaXplGAIgASgLMh0udGFnbWEuY2x1c3Rlci52MS5DbHVzdGVyU2l6ZRIXCg9wZW5kaW5nX3JlbW92YWwYAyABKAkSFgoOcGVuZGluZ19ncm93dGgYBCABKAkiMgoSRHJhaW5Xb3JrZXJSZXF1ZXN0Eg4KBndvcmtlchgBIAEoCRIMCgR1bmRvGAIgASgIIlEKE0RyYWluV29ya2VyUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEEhMKC3NoYXJkc19sZWZ0GAIgASgNEhIKCmhhc190YWtlcnMYAyABKAgiJQoTUmVtb3ZlV29ya2VyUmVxdWVzdBIOCgZ3b3JrZXIYASABKAkiKQoUUmVtb3ZlV29ya2VyUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIigKFVNldFJlcGxpY2F0aW9uUmVxdWVzdBIPCgdob2xkZXJzGAEgASgNIisKFlNldFJlcGxpY2F0aW9uUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIjwKEFNraXBFbnRyeVJlcXVlc3QSFwoPZW50cnlfbG9nX2luZGV4GAEgASgEEg8KB3NldHRsZWQYAiABKAgiNgoRU2tpcEVudHJ5UmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEEg4KBnNoYXJkcxgCIAMoDSJLChVBZGRDb29yZGluYXRvclJlcXVlc3QSDwoHYWRkcmVzcxgBIAEoCRIPCgdsZWFybmVyGAIgASgIEhAKCHJlcGxhY2VzGAMgASgEIiYKFkFkZENvb3JkaW5hdG9yUmVzcG9uc2USDAoEbm9kZRgBIAEoBCIoChhSZW1vdmVDb29yZGluYXRvclJlcXVlc3QSDAoEbm9kZRgBIAEoBCIbChlSZW1vdmVDb29yZGluYXRvclJlc3BvbnNlInIKDUlkZW50aXR5UnVsZXMSDgoGbWVyZ2VkGAEgASgEEg0KBWxpbWl0GAIgASgEEg4KBnVuaXF1ZRgDIAEoBBINCgVndWFyZBgEIAEoBBITCgtxdWFyYW50aW5lZBgFIAEoBBIOCgZiYXJyZWQYBiABKAQi9wEKBE5vZGUSCgoCaWQYASABKAQSDAoEcm9sZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEg0KBWFsaXZlGAQgASgIEgwKBG5hbWUYBSABKAkSEgoKbWVtYmVyc2hpcBgGIAEoCRIRCglsb2dfaW5kZXgYByABKAQSGgoNZmVhdHVyZV9sZXZlbBgIIAEoDUgAiAEBEgwKBHpvbmUYCSABKAkSEAoIY2FwYWNpdHkYCiABKA0SEAoIZHJhaW5pbmcYCyABKAgSFAoHb3JkaW5hbBgMIAEoDUgBiAEBQhAKDl9mZWF0dXJlX2xldmVsQgoKCF9vcmRpbmFsIrsBCgVTaGFyZBINCgVzaGFyZBgBIAEoDRINCgVvd25lchgCIAEoBBINCgVlcG9jaBgDIAEoBBIZChFhcHBsaWVkX2xvZ19pbmRleBgEIAEoBBIZChFmbHVzaGVkX2xvZ19pbmRleBgFIAEoBBIOCgZwZW9wbGUYBiABKAQSDwoHc3RvcHBlZBgHIAEoCRIuCgdob2xkZXJzGAggAygLMh0udGFnbWEuY2x1c3Rlci52MS5TaGFyZEhvbGRlciI4CgtTaGFyZEhvbGRlchIOCgZ3b3JrZXIYASABKAQSGQoRYXBwbGllZF9sb2dfaW5kZXgYAiABKAQiegoPUmVnaXN0ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAkSDwoHYWRkcmVzcxgCIAEoCRIMCgR6b25lGAMgASgJEhAKCGNhcGFjaXR5GAQgASgNEhEKCWF1dG9fam9pbhgFIAEoCBIVCg1mZWF0dXJlX2xldmVsGAYgASgNIjQKEFJlZ2lzdGVyUmVzcG9uc2USDAoEbm9kZRgBIAEoBBISCgpjbHVzdGVyX2lkGAIgASgJIrEBChBIZWFydGJlYXRSZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSDAoEbm9kZRgCIAEoBBIvCgZzaGFyZHMYAyADKAsyHy50YWdtYS5jbHVzdGVyLnYxLlNoYXJkUHJvZ3Jlc3MSDwoHYWRkcmVzcxgEIAEoCRIPCgdsZWF2aW5nGAUgASgIEhEKCWF1dG9fam9pbhgGIAEoCBIVCg1mZWF0dXJlX2xldmVsGAcgASgNIoUBCg1TaGFyZFByb2dyZXNzEg0KBXNoYXJkGAEgASgNEg0KBWVwb2NoGAIgASgEEhkKEWFwcGxpZWRfbG9nX2luZGV4GAMgASgEEhEKCWhvdF9ieXRlcxgEIAEoBBIPCgdzdG9wcGVkGAUgASgJEhcKD2hvdF9ieXRlc19saW1pdBgGIAEoBCKWAwoRSGVhcnRiZWF0UmVzcG9uc2USKwoFb3duZWQYASADKAsyHC50YWdtYS5jbHVzdGVyLnYxLk93bmVkU2hhcmQSGQoRYXBwbGllZF9sb2dfaW5kZXgYAiABKAQSHQoVb2xkZXN0X2tlcHRfbG9nX2luZGV4GAMgASgEEh4KEWxlYWRlcl9zaWxlbmNlX21zGAQgASgESACIAQESIQoZZXhwaXJlZF9sZXR0ZXJzX2xvZ19pbmRleBgFIAEoBBIUCgxrZWVwX29iamVjdHMYBiABKAgSFAoMY29vcmRpbmF0b3JzGAcgAygJEi4KCHJlcGxpY2FzGAggAygLMhwudGFnbWEuY2x1c3Rlci52MS5Pd25lZFNoYXJkEg4KBnRha2VycxgJIAEoDRIPCgdyZW1vdmVkGAogASgIEh8KF2ZsdXNoX3Rocm91Z2hfbG9nX2luZGV4GAsgASgEEiMKG3NvbGVfaG9sZGVyX3NpbmNlX2xvZ19pbmRleBgMIAEoBEIUChJfbGVhZGVyX3NpbGVuY2VfbXMiWwoKT3duZWRTaGFyZBINCgVzaGFyZBgBIAEoDRINCgVlcG9jaBgCIAEoBBIUCgxtYW5pZmVzdF9rZXkYAyABKAkSGQoRZmx1c2hlZF9sb2dfaW5kZXgYBCABKAQimQEKFUNvbW1pdE1hbmlmZXN0UmVxdWVzdBISCgpjbHVzdGVyX2lkGAEgASgJEg0KBXNoYXJkGAIgASgNEg0KBWVwb2NoGAMgASgEEhAKCGJhc2Vfa2V5GAQgASgJEgsKA2tleRgFIAEoCRIUCgxvYmplY3RfYnl0ZXMYBiABKAQSGQoRZmx1c2hlZF9sb2dfaW5kZXgYByABKAQiKwoWQ29tbWl0TWFuaWZlc3RSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQipQEKC0pvaW5SZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSDAoEbm9kZRgCIAEoBBIPCgdhZGRyZXNzGAMgASgJEhMKC2luY2FybmF0aW9uGAQgASgGEhUKDWZlYXR1cmVfbGV2ZWwYBSABKA0SFAoHb3JkaW5hbBgGIAEoDUgAiAEBEhUKDWFzc2lnbmVkX25vZGUYByABKARCCgoIX29yZGluYWwiUQoMSm9pblJlc3BvbnNlEgwKBG5vZGUYASABKAQSDgoGcmVhc29uGAIgASgJEg8KB3JlbW92ZWQYAyABKAgSEgoKbWF5X3Jlam9pbhgEIAEoCDLwBQoOQ2x1c3RlclNlcnZpY2USSwoGU3RhdHVzEh8udGFnbWEuY2x1c3Rlci52MS5TdGF0dXNSZXF1ZXN0GiAudGFnbWEuY2x1c3Rlci52MS5TdGF0dXNSZXNwb25zZRJjCg5BZGRDb29yZGluYXRvchInLnRhZ21hLmNsdXN0ZXIudjEuQWRkQ29vcmRpbmF0b3JSZXF1ZXN0GigudGFnbWEuY2x1c3Rlci52MS5BZGRDb29yZGluYXRvclJlc3BvbnNlEmwKEVJlbW92ZUNvb3JkaW5hdG9yEioudGFnbWEuY2x1c3Rlci52MS5SZW1vdmVDb29yZGluYXRvclJlcXVlc3QaKy50YWdtYS5jbHVzdGVyLnYxLlJlbW92ZUNvb3JkaW5hdG9yUmVzcG9uc2USWgoLRHJhaW5Xb3JrZXISJC50YWdtYS5jbHVzdGVyLnYxLkRyYWluV29ya2VyUmVxdWVzdBolLnRhZ21hLmNsdXN0ZXIudjEuRHJhaW5Xb3JrZXJSZXNwb25zZRJdCgxSZW1vdmVXb3JrZXISJS50YWdtYS5jbHVzdGVyLnYxLlJlbW92ZVdvcmtlclJlcXVlc3QaJi50YWdtYS5jbHVzdGVyLnYxLlJlbW92ZVdvcmtlclJlc3BvbnNlEmMKDlNldFJlcGxpY2F0aW9uEicudGFnbWEuY2x1c3Rlci52MS5TZXRSZXBsaWNhdGlvblJlcXVlc3QaKC50YWdtYS5jbHVzdGVyLnYxLlNldFJlcGxpY2F0aW9uUmVzcG9uc2USVAoJU2tpcEVudHJ5EiIudGFnbWEuY2x1c3Rlci52MS5Ta2lwRW50cnlSZXF1ZXN0GiMudGFnbWEuY2x1c3Rlci52MS5Ta2lwRW50cnlSZXNwb25zZRJICgVTY2FsZRIeLnRhZ21hLmNsdXN0ZXIudjEuU2NhbGVSZXF1ZXN0Gh8udGFnbWEuY2x1c3Rlci52MS5TY2FsZVJlc3BvbnNlMssDCg9SZWdpc3RyeVNlcnZpY2USUQoIUmVnaXN0ZXISIS50YWdtYS5jbHVzdGVyLnYxLlJlZ2lzdGVyUmVxdWVzdBoiLnRhZ21hLmNsdXN0ZXIudjEuUmVnaXN0ZXJSZXNwb25zZRJUCglIZWFydGJlYXQSIi50YWdtYS5jbHVzdGVyLnYxLkhlYXJ0YmVhdFJlcXVlc3QaIy50YWdtYS5jbHVzdGVyLnYxLkhlYXJ0YmVhdFJlc3BvbnNlEmMKDkNvbW1pdE1hbmlmZXN0EicudGFnbWEuY2x1c3Rlci52MS5Db21taXRNYW5pZmVzdFJlcXVlc3QaKC50YWdtYS5jbHVzdGVyLnYxLkNvbW1pdE1hbmlmZXN0UmVzcG9uc2USRQoESm9pbhIdLnRhZ21hLmNsdXN0ZXIudjEuSm9pblJlcXVlc3QaHi50YWdtYS5jbHVzdGVyLnYxLkpvaW5SZXNwb25zZRJjCg5SZXBvcnRUYWdVc2FnZRInLnRhZ21hLmNsdXN0ZXIudjEuUmVwb3J0VGFnVXNhZ2VSZXF1ZXN0GigudGFnbWEuY2x1c3Rlci52MS5SZXBvcnRUYWdVc2FnZVJlc3BvbnNlQkQKFGRldi50YWdtYS5jbHVzdGVyLnYxUAFaKnRhZ21hLmRldi9wcm90by90YWdtYS9jbHVzdGVyL3YxO2NsdXN0ZXJ2MWIGcHJvdG8z");
+  fileDesc("CiZ0YWdtYS9jbHVzdGVyL3YxL2NsdXN0ZXJfc2VydmljZS5wcm90bxIQdGFnbWEuY2x1c3Rlci52MSKRAQoVUmVwb3J0VGFnVXNhZ2VSZXF1ZXN0EkcKCHJlcXVlc3RzGAEgAygLMjUudGFnbWEuY2x1c3Rlci52MS5SZXBvcnRUYWdVc2FnZVJlcXVlc3QuUmVxdWVzdHNFbnRyeRovCg1SZXF1ZXN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoBDoCOAEiGAoWUmVwb3J0VGFnVXNhZ2VSZXNwb25zZSIPCg1TdGF0dXNSZXF1ZXN0IrMECg5TdGF0dXNSZXNwb25zZRISCgpjbHVzdGVyX2lkGAEgASgJEhkKEWFwcGxpZWRfbG9nX2luZGV4GAIgASgEEhgKEHNlcnZlZF9sb2dfaW5kZXgYAyABKAQSFwoPZmxvb3JfbG9nX2luZGV4GAQgASgEEgwKBHRlcm0YBSABKAQSDgoGbGVhZGVyGAYgASgEEhYKDmxlYWRlcl9hZGRyZXNzGAcgASgJEgwKBG5vZGUYCCABKAQSJQoFbm9kZXMYCSADKAsyFi50YWdtYS5jbHVzdGVyLnYxLk5vZGUSJwoGc2hhcmRzGAogAygLMhcudGFnbWEuY2x1c3Rlci52MS5TaGFyZBIWCg5wZW9wbGVfY3JlYXRlZBgLIAEoBBIQCgh0aW1lem9uZRgMIAEoCRIWCg5wZW5kaW5nX21lcmdlcxgNIAEoBBI3Cg5pZGVudGl0eV9ydWxlcxgOIAEoCzIfLnRhZ21hLmNsdXN0ZXIudjEuSWRlbnRpdHlSdWxlcxIYChBwZW5kaW5nX3VubWVyZ2VzGA8gASgEEhUKDWZlYXR1cmVfbGV2ZWwYECABKA0SEwoLcmVwbGljYXRpb24YESABKA0SNAoNZGVjbGFyZWRfc2l6ZRgSIAEoCzIdLnRhZ21hLmNsdXN0ZXIudjEuQ2x1c3RlclNpemUSGwoTdGltZXpvbmVfY2hhbmdlYWJsZRgTIAEoCBIXCg90aW1lem9uZV9jaG9zZW4YFCABKAgiJgoSU2V0VGltZXpvbmVSZXF1ZXN0EhAKCHRpbWV6b25lGAEgASgJIigKE1NldFRpbWV6b25lUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIlsKC0NsdXN0ZXJTaXplEhkKDGNvb3JkaW5hdG9ycxgBIAEoDUgAiAEBEhQKB3dvcmtlcnMYAiABKA1IAYgBAUIPCg1fY29vcmRpbmF0b3JzQgoKCF93b3JrZXJzIjsKDFNjYWxlUmVxdWVzdBIrCgRzaXplGAEgASgLMh0udGFnbWEuY2x1c3Rlci52MS5DbHVzdGVyU2l6ZSKAAQoNU2NhbGVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSKwoEc2l6ZRgCIAEoCzIdLnRhZ21hLmNsdXN0ZXIudjEuQ2x1c3RlclNpemUSFwoPcGVuZGluZ19yZW1vdmFsGAMgASgJEhYKDnBlbmRpbmdfZ3Jvd3RoGAQgASgJIjIKEkRyYWluV29ya2VyUmVxdWVzdBIOCgZ3b3JrZXIYASABKAkSDAoEdW5kbxgCIAEoCCJRChNEcmFpbldvcmtlclJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBITCgtzaGFyZHNfbGVmdBgCIAEoDRISCgpoYXNfdGFrZXJzGAMgASgIIiUKE1JlbW92ZVdvcmtlclJlcXVlc3QSDgoGd29ya2VyGAEgASgJIikKFFJlbW92ZVdvcmtlclJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBCIoChVTZXRSZXBsaWNhdGlvblJlcXVlc3QSDwoHaG9sZGVycxgBIAEoDSIrChZTZXRSZXBsaWNhdGlvblJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBCI8ChBTa2lwRW50cnlSZXF1ZXN0EhcKD2VudHJ5X2xvZ19pbmRleBgBIAEoBBIPCgdzZXR0bGVkGAIgASgIIjYKEVNraXBFbnRyeVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIOCgZzaGFyZHMYAiADKA0iSwoVQWRkQ29vcmRpbmF0b3JSZXF1ZXN0Eg8KB2FkZHJlc3MYASABKAkSDwoHbGVhcm5lchgCIAEoCBIQCghyZXBsYWNlcxgDIAEoBCImChZBZGRDb29yZGluYXRvclJlc3BvbnNlEgwKBG5vZGUYASABKAQiKAoYUmVtb3ZlQ29vcmRpbmF0b3JSZXF1ZXN0EgwKBG5vZGUYASABKAQiGwoZUmVtb3ZlQ29vcmRpbmF0b3JSZXNwb25zZSJyCg1JZGVudGl0eVJ1bGVzEg4KBm1lcmdlZBgBIAEoBBINCgVsaW1pdBgCIAEoBBIOCgZ1bmlxdWUYAyABKAQSDQoFZ3VhcmQYBCABKAQSEwoLcXVhcmFudGluZWQYBSABKAQSDgoGYmFycmVkGAYgASgEIvcBCgROb2RlEgoKAmlkGAEgASgEEgwKBHJvbGUYAiABKAkSDwoHYWRkcmVzcxgDIAEoCRINCgVhbGl2ZRgEIAEoCBIMCgRuYW1lGAUgASgJEhIKCm1lbWJlcnNoaXAYBiABKAkSEQoJbG9nX2luZGV4GAcgASgEEhoKDWZlYXR1cmVfbGV2ZWwYCCABKA1IAIgBARIMCgR6b25lGAkgASgJEhAKCGNhcGFjaXR5GAogASgNEhAKCGRyYWluaW5nGAsgASgIEhQKB29yZGluYWwYDCABKA1IAYgBAUIQCg5fZmVhdHVyZV9sZXZlbEIKCghfb3JkaW5hbCK7AQoFU2hhcmQSDQoFc2hhcmQYASABKA0SDQoFb3duZXIYAiABKAQSDQoFZXBvY2gYAyABKAQSGQoRYXBwbGllZF9sb2dfaW5kZXgYBCABKAQSGQoRZmx1c2hlZF9sb2dfaW5kZXgYBSABKAQSDgoGcGVvcGxlGAYgASgEEg8KB3N0b3BwZWQYByABKAkSLgoHaG9sZGVycxgIIAMoCzIdLnRhZ21hLmNsdXN0ZXIudjEuU2hhcmRIb2xkZXIiOAoLU2hhcmRIb2xkZXISDgoGd29ya2VyGAEgASgEEhkKEWFwcGxpZWRfbG9nX2luZGV4GAIgASgEInoKD1JlZ2lzdGVyUmVxdWVzdBIMCgRuYW1lGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSDAoEem9uZRgDIAEoCRIQCghjYXBhY2l0eRgEIAEoDRIRCglhdXRvX2pvaW4YBSABKAgSFQoNZmVhdHVyZV9sZXZlbBgGIAEoDSI0ChBSZWdpc3RlclJlc3BvbnNlEgwKBG5vZGUYASABKAQSEgoKY2x1c3Rlcl9pZBgCIAEoCSKxAQoQSGVhcnRiZWF0UmVxdWVzdBISCgpjbHVzdGVyX2lkGAEgASgJEgwKBG5vZGUYAiABKAQSLwoGc2hhcmRzGAMgAygLMh8udGFnbWEuY2x1c3Rlci52MS5TaGFyZFByb2dyZXNzEg8KB2FkZHJlc3MYBCABKAkSDwoHbGVhdmluZxgFIAEoCBIRCglhdXRvX2pvaW4YBiABKAgSFQoNZmVhdHVyZV9sZXZlbBgHIAEoDSKFAQoNU2hhcmRQcm9ncmVzcxINCgVzaGFyZBgBIAEoDRINCgVlcG9jaBgCIAEoBBIZChFhcHBsaWVkX2xvZ19pbmRleBgDIAEoBBIRCglob3RfYnl0ZXMYBCABKAQSDwoHc3RvcHBlZBgFIAEoCRIXCg9ob3RfYnl0ZXNfbGltaXQYBiABKAQilgMKEUhlYXJ0YmVhdFJlc3BvbnNlEisKBW93bmVkGAEgAygLMhwudGFnbWEuY2x1c3Rlci52MS5Pd25lZFNoYXJkEhkKEWFwcGxpZWRfbG9nX2luZGV4GAIgASgEEh0KFW9sZGVzdF9rZXB0X2xvZ19pbmRleBgDIAEoBBIeChFsZWFkZXJfc2lsZW5jZV9tcxgEIAEoBEgAiAEBEiEKGWV4cGlyZWRfbGV0dGVyc19sb2dfaW5kZXgYBSABKAQSFAoMa2VlcF9vYmplY3RzGAYgASgIEhQKDGNvb3JkaW5hdG9ycxgHIAMoCRIuCghyZXBsaWNhcxgIIAMoCzIcLnRhZ21hLmNsdXN0ZXIudjEuT3duZWRTaGFyZBIOCgZ0YWtlcnMYCSABKA0SDwoHcmVtb3ZlZBgKIAEoCBIfChdmbHVzaF90aHJvdWdoX2xvZ19pbmRleBgLIAEoBBIjChtzb2xlX2hvbGRlcl9zaW5jZV9sb2dfaW5kZXgYDCABKARCFAoSX2xlYWRlcl9zaWxlbmNlX21zIlsKCk93bmVkU2hhcmQSDQoFc2hhcmQYASABKA0SDQoFZXBvY2gYAiABKAQSFAoMbWFuaWZlc3Rfa2V5GAMgASgJEhkKEWZsdXNoZWRfbG9nX2luZGV4GAQgASgEIpkBChVDb21taXRNYW5pZmVzdFJlcXVlc3QSEgoKY2x1c3Rlcl9pZBgBIAEoCRINCgVzaGFyZBgCIAEoDRINCgVlcG9jaBgDIAEoBBIQCghiYXNlX2tleRgEIAEoCRILCgNrZXkYBSABKAkSFAoMb2JqZWN0X2J5dGVzGAYgASgEEhkKEWZsdXNoZWRfbG9nX2luZGV4GAcgASgEIisKFkNvbW1pdE1hbmlmZXN0UmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIqUBCgtKb2luUmVxdWVzdBISCgpjbHVzdGVyX2lkGAEgASgJEgwKBG5vZGUYAiABKAQSDwoHYWRkcmVzcxgDIAEoCRITCgtpbmNhcm5hdGlvbhgEIAEoBhIVCg1mZWF0dXJlX2xldmVsGAUgASgNEhQKB29yZGluYWwYBiABKA1IAIgBARIVCg1hc3NpZ25lZF9ub2RlGAcgASgEQgoKCF9vcmRpbmFsIlEKDEpvaW5SZXNwb25zZRIMCgRub2RlGAEgASgEEg4KBnJlYXNvbhgCIAEoCRIPCgdyZW1vdmVkGAMgASgIEhIKCm1heV9yZWpvaW4YBCABKAgyzAYKDkNsdXN0ZXJTZXJ2aWNlEksKBlN0YXR1cxIfLnRhZ21hLmNsdXN0ZXIudjEuU3RhdHVzUmVxdWVzdBogLnRhZ21hLmNsdXN0ZXIudjEuU3RhdHVzUmVzcG9uc2USYwoOQWRkQ29vcmRpbmF0b3ISJy50YWdtYS5jbHVzdGVyLnYxLkFkZENvb3JkaW5hdG9yUmVxdWVzdBooLnRhZ21hLmNsdXN0ZXIudjEuQWRkQ29vcmRpbmF0b3JSZXNwb25zZRJsChFSZW1vdmVDb29yZGluYXRvchIqLnRhZ21hLmNsdXN0ZXIudjEuUmVtb3ZlQ29vcmRpbmF0b3JSZXF1ZXN0GisudGFnbWEuY2x1c3Rlci52MS5SZW1vdmVDb29yZGluYXRvclJlc3BvbnNlEloKC0RyYWluV29ya2VyEiQudGFnbWEuY2x1c3Rlci52MS5EcmFpbldvcmtlclJlcXVlc3QaJS50YWdtYS5jbHVzdGVyLnYxLkRyYWluV29ya2VyUmVzcG9uc2USXQoMUmVtb3ZlV29ya2VyEiUudGFnbWEuY2x1c3Rlci52MS5SZW1vdmVXb3JrZXJSZXF1ZXN0GiYudGFnbWEuY2x1c3Rlci52MS5SZW1vdmVXb3JrZXJSZXNwb25zZRJjCg5TZXRSZXBsaWNhdGlvbhInLnRhZ21hLmNsdXN0ZXIudjEuU2V0UmVwbGljYXRpb25SZXF1ZXN0GigudGFnbWEuY2x1c3Rlci52MS5TZXRSZXBsaWNhdGlvblJlc3BvbnNlElQKCVNraXBFbnRyeRIiLnRhZ21hLmNsdXN0ZXIudjEuU2tpcEVudHJ5UmVxdWVzdBojLnRhZ21hLmNsdXN0ZXIudjEuU2tpcEVudHJ5UmVzcG9uc2USSAoFU2NhbGUSHi50YWdtYS5jbHVzdGVyLnYxLlNjYWxlUmVxdWVzdBofLnRhZ21hLmNsdXN0ZXIudjEuU2NhbGVSZXNwb25zZRJaCgtTZXRUaW1lem9uZRIkLnRhZ21hLmNsdXN0ZXIudjEuU2V0VGltZXpvbmVSZXF1ZXN0GiUudGFnbWEuY2x1c3Rlci52MS5TZXRUaW1lem9uZVJlc3BvbnNlMssDCg9SZWdpc3RyeVNlcnZpY2USUQoIUmVnaXN0ZXISIS50YWdtYS5jbHVzdGVyLnYxLlJlZ2lzdGVyUmVxdWVzdBoiLnRhZ21hLmNsdXN0ZXIudjEuUmVnaXN0ZXJSZXNwb25zZRJUCglIZWFydGJlYXQSIi50YWdtYS5jbHVzdGVyLnYxLkhlYXJ0YmVhdFJlcXVlc3QaIy50YWdtYS5jbHVzdGVyLnYxLkhlYXJ0YmVhdFJlc3BvbnNlEmMKDkNvbW1pdE1hbmlmZXN0EicudGFnbWEuY2x1c3Rlci52MS5Db21taXRNYW5pZmVzdFJlcXVlc3QaKC50YWdtYS5jbHVzdGVyLnYxLkNvbW1pdE1hbmlmZXN0UmVzcG9uc2USRQoESm9pbhIdLnRhZ21hLmNsdXN0ZXIudjEuSm9pblJlcXVlc3QaHi50YWdtYS5jbHVzdGVyLnYxLkpvaW5SZXNwb25zZRJjCg5SZXBvcnRUYWdVc2FnZRInLnRhZ21hLmNsdXN0ZXIudjEuUmVwb3J0VGFnVXNhZ2VSZXF1ZXN0GigudGFnbWEuY2x1c3Rlci52MS5SZXBvcnRUYWdVc2FnZVJlc3BvbnNlQkQKFGRldi50YWdtYS5jbHVzdGVyLnYxUAFaKnRhZ21hLmRldi9wcm90by90YWdtYS9jbHVzdGVyL3YxO2NsdXN0ZXJ2MWIGcHJvdG8z");
 
 /**
  * @generated from message tagma.cluster.v1.ReportTagUsageRequest
@@ -191,6 +191,20 @@ export type StatusResponse = Message<"tagma.cluster.v1.StatusResponse"> & {
    * @generated from field: tagma.cluster.v1.ClusterSize declared_size = 18;
    */
   declaredSize?: ClusterSize | undefined;
+
+  /**
+   * True if no table exists, so that `SetTimezone` can change `timezone`.
+   *
+   * @generated from field: bool timezone_changeable = 19;
+   */
+  timezoneChangeable: boolean;
+
+  /**
+   * True if `SetTimezone` has set `timezone`. False: it is that of the cluster's first start.
+   *
+   * @generated from field: bool timezone_chosen = 20;
+   */
+  timezoneChosen: boolean;
 };
 
 /**
@@ -199,6 +213,44 @@ export type StatusResponse = Message<"tagma.cluster.v1.StatusResponse"> & {
  */
 export const StatusResponseSchema: GenMessage<StatusResponse> = /*@__PURE__*/
   messageDesc(file_tagma_cluster_v1_cluster_service, 3);
+
+/**
+ * @generated from message tagma.cluster.v1.SetTimezoneRequest
+ */
+export type SetTimezoneRequest = Message<"tagma.cluster.v1.SetTimezoneRequest"> & {
+  /**
+   * IANA name of the time zone, such as `Asia/Shanghai`. Required.
+   *
+   * @generated from field: string timezone = 1;
+   */
+  timezone: string;
+};
+
+/**
+ * Describes the message tagma.cluster.v1.SetTimezoneRequest.
+ * Use `create(SetTimezoneRequestSchema)` to create a new message.
+ */
+export const SetTimezoneRequestSchema: GenMessage<SetTimezoneRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_cluster_v1_cluster_service, 4);
+
+/**
+ * @generated from message tagma.cluster.v1.SetTimezoneResponse
+ */
+export type SetTimezoneResponse = Message<"tagma.cluster.v1.SetTimezoneResponse"> & {
+  /**
+   * Log index from which the time zone is in effect.
+   *
+   * @generated from field: uint64 log_index = 1;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message tagma.cluster.v1.SetTimezoneResponse.
+ * Use `create(SetTimezoneResponseSchema)` to create a new message.
+ */
+export const SetTimezoneResponseSchema: GenMessage<SetTimezoneResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_cluster_v1_cluster_service, 5);
 
 /**
  * The number of nodes of each role that a cluster should have.
@@ -226,7 +278,7 @@ export type ClusterSize = Message<"tagma.cluster.v1.ClusterSize"> & {
  * Use `create(ClusterSizeSchema)` to create a new message.
  */
 export const ClusterSizeSchema: GenMessage<ClusterSize> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 4);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 6);
 
 /**
  * @generated from message tagma.cluster.v1.ScaleRequest
@@ -245,7 +297,7 @@ export type ScaleRequest = Message<"tagma.cluster.v1.ScaleRequest"> & {
  * Use `create(ScaleRequestSchema)` to create a new message.
  */
 export const ScaleRequestSchema: GenMessage<ScaleRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 5);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 7);
 
 /**
  * @generated from message tagma.cluster.v1.ScaleResponse
@@ -287,7 +339,7 @@ export type ScaleResponse = Message<"tagma.cluster.v1.ScaleResponse"> & {
  * Use `create(ScaleResponseSchema)` to create a new message.
  */
 export const ScaleResponseSchema: GenMessage<ScaleResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 6);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 8);
 
 /**
  * @generated from message tagma.cluster.v1.DrainWorkerRequest
@@ -314,7 +366,7 @@ export type DrainWorkerRequest = Message<"tagma.cluster.v1.DrainWorkerRequest"> 
  * Use `create(DrainWorkerRequestSchema)` to create a new message.
  */
 export const DrainWorkerRequestSchema: GenMessage<DrainWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 7);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 9);
 
 /**
  * @generated from message tagma.cluster.v1.DrainWorkerResponse
@@ -348,7 +400,7 @@ export type DrainWorkerResponse = Message<"tagma.cluster.v1.DrainWorkerResponse"
  * Use `create(DrainWorkerResponseSchema)` to create a new message.
  */
 export const DrainWorkerResponseSchema: GenMessage<DrainWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 8);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 10);
 
 /**
  * @generated from message tagma.cluster.v1.RemoveWorkerRequest
@@ -367,7 +419,7 @@ export type RemoveWorkerRequest = Message<"tagma.cluster.v1.RemoveWorkerRequest"
  * Use `create(RemoveWorkerRequestSchema)` to create a new message.
  */
 export const RemoveWorkerRequestSchema: GenMessage<RemoveWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 9);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 11);
 
 /**
  * @generated from message tagma.cluster.v1.RemoveWorkerResponse
@@ -386,7 +438,7 @@ export type RemoveWorkerResponse = Message<"tagma.cluster.v1.RemoveWorkerRespons
  * Use `create(RemoveWorkerResponseSchema)` to create a new message.
  */
 export const RemoveWorkerResponseSchema: GenMessage<RemoveWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 10);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 12);
 
 /**
  * @generated from message tagma.cluster.v1.SetReplicationRequest
@@ -405,7 +457,7 @@ export type SetReplicationRequest = Message<"tagma.cluster.v1.SetReplicationRequ
  * Use `create(SetReplicationRequestSchema)` to create a new message.
  */
 export const SetReplicationRequestSchema: GenMessage<SetReplicationRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 11);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 13);
 
 /**
  * @generated from message tagma.cluster.v1.SetReplicationResponse
@@ -424,7 +476,7 @@ export type SetReplicationResponse = Message<"tagma.cluster.v1.SetReplicationRes
  * Use `create(SetReplicationResponseSchema)` to create a new message.
  */
 export const SetReplicationResponseSchema: GenMessage<SetReplicationResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 12);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 14);
 
 /**
  * @generated from message tagma.cluster.v1.SkipEntryRequest
@@ -451,7 +503,7 @@ export type SkipEntryRequest = Message<"tagma.cluster.v1.SkipEntryRequest"> & {
  * Use `create(SkipEntryRequestSchema)` to create a new message.
  */
 export const SkipEntryRequestSchema: GenMessage<SkipEntryRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 13);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 15);
 
 /**
  * @generated from message tagma.cluster.v1.SkipEntryResponse
@@ -477,7 +529,7 @@ export type SkipEntryResponse = Message<"tagma.cluster.v1.SkipEntryResponse"> & 
  * Use `create(SkipEntryResponseSchema)` to create a new message.
  */
 export const SkipEntryResponseSchema: GenMessage<SkipEntryResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 14);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 16);
 
 /**
  * @generated from message tagma.cluster.v1.AddCoordinatorRequest
@@ -512,7 +564,7 @@ export type AddCoordinatorRequest = Message<"tagma.cluster.v1.AddCoordinatorRequ
  * Use `create(AddCoordinatorRequestSchema)` to create a new message.
  */
 export const AddCoordinatorRequestSchema: GenMessage<AddCoordinatorRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 15);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 17);
 
 /**
  * @generated from message tagma.cluster.v1.AddCoordinatorResponse
@@ -531,7 +583,7 @@ export type AddCoordinatorResponse = Message<"tagma.cluster.v1.AddCoordinatorRes
  * Use `create(AddCoordinatorResponseSchema)` to create a new message.
  */
 export const AddCoordinatorResponseSchema: GenMessage<AddCoordinatorResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 16);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 18);
 
 /**
  * @generated from message tagma.cluster.v1.RemoveCoordinatorRequest
@@ -550,7 +602,7 @@ export type RemoveCoordinatorRequest = Message<"tagma.cluster.v1.RemoveCoordinat
  * Use `create(RemoveCoordinatorRequestSchema)` to create a new message.
  */
 export const RemoveCoordinatorRequestSchema: GenMessage<RemoveCoordinatorRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 17);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 19);
 
 /**
  * @generated from message tagma.cluster.v1.RemoveCoordinatorResponse
@@ -563,7 +615,7 @@ export type RemoveCoordinatorResponse = Message<"tagma.cluster.v1.RemoveCoordina
  * Use `create(RemoveCoordinatorResponseSchema)` to create a new message.
  */
 export const RemoveCoordinatorResponseSchema: GenMessage<RemoveCoordinatorResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 18);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 20);
 
 /**
  * Counters of how often each identity rule has been triggered.
@@ -621,7 +673,7 @@ export type IdentityRules = Message<"tagma.cluster.v1.IdentityRules"> & {
  * Use `create(IdentityRulesSchema)` to create a new message.
  */
 export const IdentityRulesSchema: GenMessage<IdentityRules> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 19);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 21);
 
 /**
  * A coordinator or worker process.
@@ -726,7 +778,7 @@ export type Node = Message<"tagma.cluster.v1.Node"> & {
  * Use `create(NodeSchema)` to create a new message.
  */
 export const NodeSchema: GenMessage<Node> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 20);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 22);
 
 /**
  * The state of a shard.
@@ -797,7 +849,7 @@ export type Shard = Message<"tagma.cluster.v1.Shard"> & {
  * Use `create(ShardSchema)` to create a new message.
  */
 export const ShardSchema: GenMessage<Shard> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 21);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 23);
 
 /**
  * A worker that serves a shard, as its owner or as a replica.
@@ -826,7 +878,7 @@ export type ShardHolder = Message<"tagma.cluster.v1.ShardHolder"> & {
  * Use `create(ShardHolderSchema)` to create a new message.
  */
 export const ShardHolderSchema: GenMessage<ShardHolder> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 22);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 24);
 
 /**
  * @generated from message tagma.cluster.v1.RegisterRequest
@@ -880,7 +932,7 @@ export type RegisterRequest = Message<"tagma.cluster.v1.RegisterRequest"> & {
  * Use `create(RegisterRequestSchema)` to create a new message.
  */
 export const RegisterRequestSchema: GenMessage<RegisterRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 23);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 25);
 
 /**
  * @generated from message tagma.cluster.v1.RegisterResponse
@@ -906,7 +958,7 @@ export type RegisterResponse = Message<"tagma.cluster.v1.RegisterResponse"> & {
  * Use `create(RegisterResponseSchema)` to create a new message.
  */
 export const RegisterResponseSchema: GenMessage<RegisterResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 24);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 26);
 
 /**
  * @generated from message tagma.cluster.v1.HeartbeatRequest
@@ -967,7 +1019,7 @@ export type HeartbeatRequest = Message<"tagma.cluster.v1.HeartbeatRequest"> & {
  * Use `create(HeartbeatRequestSchema)` to create a new message.
  */
 export const HeartbeatRequestSchema: GenMessage<HeartbeatRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 25);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 27);
 
 /**
  * The state of a shard on one worker.
@@ -1023,7 +1075,7 @@ export type ShardProgress = Message<"tagma.cluster.v1.ShardProgress"> & {
  * Use `create(ShardProgressSchema)` to create a new message.
  */
 export const ShardProgressSchema: GenMessage<ShardProgress> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 26);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 28);
 
 /**
  * @generated from message tagma.cluster.v1.HeartbeatResponse
@@ -1126,7 +1178,7 @@ export type HeartbeatResponse = Message<"tagma.cluster.v1.HeartbeatResponse"> & 
  * Use `create(HeartbeatResponseSchema)` to create a new message.
  */
 export const HeartbeatResponseSchema: GenMessage<HeartbeatResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 27);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 29);
 
 /**
  * A shard assigned to a worker, as its owner or as a replica.
@@ -1168,7 +1220,7 @@ export type OwnedShard = Message<"tagma.cluster.v1.OwnedShard"> & {
  * Use `create(OwnedShardSchema)` to create a new message.
  */
 export const OwnedShardSchema: GenMessage<OwnedShard> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 28);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 30);
 
 /**
  * @generated from message tagma.cluster.v1.CommitManifestRequest
@@ -1230,7 +1282,7 @@ export type CommitManifestRequest = Message<"tagma.cluster.v1.CommitManifestRequ
  * Use `create(CommitManifestRequestSchema)` to create a new message.
  */
 export const CommitManifestRequestSchema: GenMessage<CommitManifestRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 29);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 31);
 
 /**
  * @generated from message tagma.cluster.v1.CommitManifestResponse
@@ -1249,7 +1301,7 @@ export type CommitManifestResponse = Message<"tagma.cluster.v1.CommitManifestRes
  * Use `create(CommitManifestResponseSchema)` to create a new message.
  */
 export const CommitManifestResponseSchema: GenMessage<CommitManifestResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 30);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 32);
 
 /**
  * @generated from message tagma.cluster.v1.JoinRequest
@@ -1311,7 +1363,7 @@ export type JoinRequest = Message<"tagma.cluster.v1.JoinRequest"> & {
  * Use `create(JoinRequestSchema)` to create a new message.
  */
 export const JoinRequestSchema: GenMessage<JoinRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 31);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 33);
 
 /**
  * @generated from message tagma.cluster.v1.JoinResponse
@@ -1352,7 +1404,7 @@ export type JoinResponse = Message<"tagma.cluster.v1.JoinResponse"> & {
  * Use `create(JoinResponseSchema)` to create a new message.
  */
 export const JoinResponseSchema: GenMessage<JoinResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 32);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 34);
 
 /**
  * Reports cluster status and manages coordinators, workers and shards. Used by `tagma cluster`.
@@ -1444,6 +1496,17 @@ export const ClusterService: GenService<{
     methodKind: "unary";
     input: typeof ScaleRequestSchema;
     output: typeof ScaleResponseSchema;
+  },
+  /**
+   * Sets the cluster's time zone. Fails with `conflict` if a table exists or a campaign is running
+   * or paused. Safe to retry.
+   *
+   * @generated from rpc tagma.cluster.v1.ClusterService.SetTimezone
+   */
+  setTimezone: {
+    methodKind: "unary";
+    input: typeof SetTimezoneRequestSchema;
+    output: typeof SetTimezoneResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_tagma_cluster_v1_cluster_service, 0);

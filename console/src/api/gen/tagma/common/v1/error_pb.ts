@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/common/v1/error.proto.
  */
 export const file_tagma_common_v1_error: GenFile = /*@__PURE__*/
-  fileDesc("Cht0YWdtYS9jb21tb24vdjEvZXJyb3IucHJvdG8SD3RhZ21hLmNvbW1vbi52MSKnAQoLRXJyb3JEZXRhaWwSDAoEa2luZBgBIAEoCRIWCg5sZWFkZXJfYWRkcmVzcxgCIAEoCRIWCg5yZXRyeV9hZnRlcl9tcxgDIAEoBBIOCgZyZWFzb24YBCABKAkSGQoRZXhwZWN0ZWRfc2VxdWVuY2UYBSABKAQSLwoKZGlhZ25vc3RpYxgGIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljIrUBCgpEaWFnbm9zdGljEgoKAmlkGAEgASgJEj0KCWFyZ3VtZW50cxgCIAMoCzIqLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljLkFyZ3VtZW50c0VudHJ5EhkKDG9mZnNldF9ieXRlcxgDIAEoDUgAiAEBGjAKDkFyZ3VtZW50c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCDwoNX29mZnNldF9ieXRlc0JBChNkZXYudGFnbWEuY29tbW9uLnYxUAFaKHRhZ21hLmRldi9wcm90by90YWdtYS9jb21tb24vdjE7Y29tbW9udjFiBnByb3RvMw");
+  fileDesc("Cht0YWdtYS9jb21tb24vdjEvZXJyb3IucHJvdG8SD3RhZ21hLmNvbW1vbi52MSKnAQoLRXJyb3JEZXRhaWwSDAoEa2luZBgBIAEoCRIWCg5sZWFkZXJfYWRkcmVzcxgCIAEoCRIWCg5yZXRyeV9hZnRlcl9tcxgDIAEoBBIOCgZyZWFzb24YBCABKAkSGQoRZXhwZWN0ZWRfc2VxdWVuY2UYBSABKAQSLwoKZGlhZ25vc3RpYxgGIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljIroCCgpEaWFnbm9zdGljEgoKAmlkGAEgASgJEj0KCWFyZ3VtZW50cxgCIAMoCzIqLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljLkFyZ3VtZW50c0VudHJ5EhkKDG9mZnNldF9ieXRlcxgDIAEoDUgAiAEBEjcKBm5lc3RlZBgEIAMoCzInLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljLk5lc3RlZEVudHJ5GjAKDkFyZ3VtZW50c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaSgoLTmVzdGVkRW50cnkSCwoDa2V5GAEgASgJEioKBXZhbHVlGAIgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWM6AjgBQg8KDV9vZmZzZXRfYnl0ZXNCQQoTZGV2LnRhZ21hLmNvbW1vbi52MVABWih0YWdtYS5kZXYvcHJvdG8vdGFnbWEvY29tbW9uL3YxO2NvbW1vbnYxYgZwcm90bzM");
 
 /**
  * Structured detail attached to every Tagma error. The `grpc-status-details-bin` trailer contains
@@ -82,13 +82,13 @@ export const ErrorDetailSchema: GenMessage<ErrorDetail> = /*@__PURE__*/
 
 /**
  * An error or warning as a stable ID with arguments, so that a client can show it in another
- * language. `docs/api.md` lists the IDs. Show the English message for an unknown ID.
+ * language. `docs/message-ids.md` lists the IDs. Show the English message for an unknown ID.
  *
  * @generated from message tagma.common.v1.Diagnostic
  */
 export type Diagnostic = Message<"tagma.common.v1.Diagnostic"> & {
   /**
-   * Stable ID, such as `unknown_tag`. Empty: the message has no ID.
+   * Stable ID, such as `unknown_name`. Empty: the message has no ID.
    *
    * @generated from field: string id = 1;
    */
@@ -108,6 +108,14 @@ export type Diagnostic = Message<"tagma.common.v1.Diagnostic"> & {
    * @generated from field: optional uint32 offset_bytes = 3;
    */
   offsetBytes?: number | undefined;
+
+  /**
+   * The arguments that are messages themselves, by argument name. `arguments` has their English
+   * texts. An argument that is absent here has no ID.
+   *
+   * @generated from field: map<string, tagma.common.v1.Diagnostic> nested = 4;
+   */
+  nested: { [key: string]: Diagnostic };
 };
 
 /**

@@ -8,13 +8,15 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { Diagnostic } from "../../common/v1/error_pb";
+import { file_tagma_common_v1_error } from "../../common/v1/error_pb";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file tagma/delivery/v1/channel_service.proto.
  */
 export const file_tagma_delivery_v1_channel_service: GenFile = /*@__PURE__*/
-  fileDesc("Cid0YWdtYS9kZWxpdmVyeS92MS9jaGFubmVsX3NlcnZpY2UucHJvdG8SEXRhZ21hLmRlbGl2ZXJ5LnYxIhkKF0xpc3RDaGFubmVsS2luZHNSZXF1ZXN0IkkKGExpc3RDaGFubmVsS2luZHNSZXNwb25zZRItCgVraW5kcxgBIAMoCzIeLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxLaW5kItEBCgtDaGFubmVsS2luZBIMCgRuYW1lGAEgASgJEgwKBG1vZGUYAiABKAkSMQoIc2V0dGluZ3MYAyADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsRmllbGQSMAoHY29udGVudBgEIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxGaWVsZBIYChByZXF1aXJlc19hZGRyZXNzGAUgASgIEhEKCXNpbXVsYXRlZBgGIAEoCBIUCgxhZGRyZXNzX3R5cGUYByABKAkihQEKDENoYW5uZWxGaWVsZBIMCgRuYW1lGAEgASgJEhAKCHJlcXVpcmVkGAIgASgIEg4KBnNlY3JldBgDIAEoCBIRCgltYXhfYnl0ZXMYBCABKA0SEwoLZGVzY3JpcHRpb24YBSABKAkSDAoEdHlwZRgGIAEoCRIPCgdjaG9pY2VzGAcgAygJIhUKE0xpc3RDaGFubmVsc1JlcXVlc3QiRAoUTGlzdENoYW5uZWxzUmVzcG9uc2USLAoIY2hhbm5lbHMYASADKAsyGi50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsIoUBCgdDaGFubmVsEgwKBG5hbWUYASABKAkSDQoFdGl0bGUYAiABKAkSDAoEa2luZBgDIAEoCRIMCgRtb2RlGAQgASgJEgwKBGpzb24YBSABKAkSEAoIcmV2aXNpb24YBiABKAQSDgoGb3JpZ2luGAcgASgJEhEKCXNpbXVsYXRlZBgIIAEoCCKpAQoSU2F2ZUNoYW5uZWxSZXF1ZXN0EgwKBGpzb24YASABKAkSEAoIcmV2aXNpb24YAiABKAQSQwoHc2VjcmV0cxgDIAMoCzIyLnRhZ21hLmRlbGl2ZXJ5LnYxLlNhdmVDaGFubmVsUmVxdWVzdC5TZWNyZXRzRW50cnkaLgoMU2VjcmV0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiQgoTU2F2ZUNoYW5uZWxSZXNwb25zZRIrCgdjaGFubmVsGAEgASgLMhoudGFnbWEuZGVsaXZlcnkudjEuQ2hhbm5lbCIkChREZWxldGVDaGFubmVsUmVxdWVzdBIMCgRuYW1lGAEgASgJIhcKFURlbGV0ZUNoYW5uZWxSZXNwb25zZSIiChJUZXN0Q2hhbm5lbFJlcXVlc3QSDAoEbmFtZRgBIAEoCSImChNUZXN0Q2hhbm5lbFJlc3BvbnNlEg8KB3Byb2JsZW0YASABKAkiVwoRU2V0Q29uc2VudFJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIOCgZzdGF0dXMYAiABKAkSEQoJYWRkcmVzc2VzGAMgAygJEg4KBm9uZWlkcxgEIAMoAyI4ChJTZXRDb25zZW50UmVzcG9uc2USEAoIcmVjb3JkZWQYASABKAQSEAoIdW51c2FibGUYAiABKAQiRAoRR2V0Q29uc2VudFJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEg0KBW9uZWlkGAMgASgDInEKEkdldENvbnNlbnRSZXNwb25zZRIOCgZzdGF0dXMYASABKAkSEwoLc3VwcHJlc3Npb24YAiABKAkSHwoSc3VwcHJlc3NlZF91bml4X3VzGAMgASgDSACIAQFCFQoTX3N1cHByZXNzZWRfdW5peF91cyIyChBMaXN0SW5ib3hSZXF1ZXN0Eg8KB2NoYW5uZWwYASABKAkSDQoFbGltaXQYAiABKA0iRgoRTGlzdEluYm94UmVzcG9uc2USMQoIbWVzc2FnZXMYASADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5JbmJveE1lc3NhZ2UixQEKDEluYm94TWVzc2FnZRIQCghkZWxpdmVyeRgBIAEoCRINCgVvbmVpZBgCIAEoAxIPCgd2YXJpYW50GAMgASgJEj0KB2NvbnRlbnQYBCADKAsyLC50YWdtYS5kZWxpdmVyeS52MS5JbmJveE1lc3NhZ2UuQ29udGVudEVudHJ5EhQKDHNlbnRfdW5peF91cxgFIAEoAxouCgxDb250ZW50RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASI2ChNMaXN0Q29udGFjdHNSZXF1ZXN0Eg8KB2NoYW5uZWwYASABKAkSDgoGY3Vyc29yGAIgASgJIlkKFExpc3RDb250YWN0c1Jlc3BvbnNlEiwKCGNvbnRhY3RzGAEgAygLMhoudGFnbWEuZGVsaXZlcnkudjEuQ29udGFjdBITCgtuZXh0X2N1cnNvchgCIAEoCSJwCgdDb250YWN0Eg0KBXN0YWZmGAEgASgJEhcKD2V4dGVybmFsX3VzZXJpZBgCIAEoCRIPCgd1bmlvbmlkGAMgASgJEhoKDWFkZGVkX3VuaXhfdXMYBCABKANIAIgBAUIQCg5fYWRkZWRfdW5peF91czLtBgoOQ2hhbm5lbFNlcnZpY2USawoQTGlzdENoYW5uZWxLaW5kcxIqLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDaGFubmVsS2luZHNSZXF1ZXN0GisudGFnbWEuZGVsaXZlcnkudjEuTGlzdENoYW5uZWxLaW5kc1Jlc3BvbnNlEl8KDExpc3RDaGFubmVscxImLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDaGFubmVsc1JlcXVlc3QaJy50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q2hhbm5lbHNSZXNwb25zZRJcCgtTYXZlQ2hhbm5lbBIlLnRhZ21hLmRlbGl2ZXJ5LnYxLlNhdmVDaGFubmVsUmVxdWVzdBomLnRhZ21hLmRlbGl2ZXJ5LnYxLlNhdmVDaGFubmVsUmVzcG9uc2USYgoNRGVsZXRlQ2hhbm5lbBInLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGV0ZUNoYW5uZWxSZXF1ZXN0GigudGFnbWEuZGVsaXZlcnkudjEuRGVsZXRlQ2hhbm5lbFJlc3BvbnNlElwKC1Rlc3RDaGFubmVsEiUudGFnbWEuZGVsaXZlcnkudjEuVGVzdENoYW5uZWxSZXF1ZXN0GiYudGFnbWEuZGVsaXZlcnkudjEuVGVzdENoYW5uZWxSZXNwb25zZRJZCgpTZXRDb25zZW50EiQudGFnbWEuZGVsaXZlcnkudjEuU2V0Q29uc2VudFJlcXVlc3QaJS50YWdtYS5kZWxpdmVyeS52MS5TZXRDb25zZW50UmVzcG9uc2USWQoKR2V0Q29uc2VudBIkLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldENvbnNlbnRSZXF1ZXN0GiUudGFnbWEuZGVsaXZlcnkudjEuR2V0Q29uc2VudFJlc3BvbnNlElYKCUxpc3RJbmJveBIjLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RJbmJveFJlcXVlc3QaJC50YWdtYS5kZWxpdmVyeS52MS5MaXN0SW5ib3hSZXNwb25zZRJfCgxMaXN0Q29udGFjdHMSJi50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q29udGFjdHNSZXF1ZXN0GicudGFnbWEuZGVsaXZlcnkudjEuTGlzdENvbnRhY3RzUmVzcG9uc2VCRwoVZGV2LnRhZ21hLmRlbGl2ZXJ5LnYxUAFaLHRhZ21hLmRldi9wcm90by90YWdtYS9kZWxpdmVyeS92MTtkZWxpdmVyeXYxYgZwcm90bzM");
+  fileDesc("Cid0YWdtYS9kZWxpdmVyeS92MS9jaGFubmVsX3NlcnZpY2UucHJvdG8SEXRhZ21hLmRlbGl2ZXJ5LnYxIhkKF0xpc3RDaGFubmVsS2luZHNSZXF1ZXN0IkkKGExpc3RDaGFubmVsS2luZHNSZXNwb25zZRItCgVraW5kcxgBIAMoCzIeLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxLaW5kItEBCgtDaGFubmVsS2luZBIMCgRuYW1lGAEgASgJEgwKBG1vZGUYAiABKAkSMQoIc2V0dGluZ3MYAyADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsRmllbGQSMAoHY29udGVudBgEIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxGaWVsZBIYChByZXF1aXJlc19hZGRyZXNzGAUgASgIEhEKCXNpbXVsYXRlZBgGIAEoCBIUCgxhZGRyZXNzX3R5cGUYByABKAkihQEKDENoYW5uZWxGaWVsZBIMCgRuYW1lGAEgASgJEhAKCHJlcXVpcmVkGAIgASgIEg4KBnNlY3JldBgDIAEoCBIRCgltYXhfYnl0ZXMYBCABKA0SEwoLZGVzY3JpcHRpb24YBSABKAkSDAoEdHlwZRgGIAEoCRIPCgdjaG9pY2VzGAcgAygJIhUKE0xpc3RDaGFubmVsc1JlcXVlc3QiRAoUTGlzdENoYW5uZWxzUmVzcG9uc2USLAoIY2hhbm5lbHMYASADKAsyGi50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsIrkBCgdDaGFubmVsEgwKBG5hbWUYASABKAkSDQoFdGl0bGUYAiABKAkSDAoEa2luZBgDIAEoCRIMCgRtb2RlGAQgASgJEgwKBGpzb24YBSABKAkSEAoIcmV2aXNpb24YBiABKAQSDgoGb3JpZ2luGAcgASgJEhEKCXNpbXVsYXRlZBgIIAEoCBIyCgtmYWlsZWRfdGVzdBgJIAEoCzIdLnRhZ21hLmRlbGl2ZXJ5LnYxLkZhaWxlZFRlc3QiagoKRmFpbGVkVGVzdBIWCg50ZXN0ZWRfdW5peF91cxgBIAEoAxIPCgdwcm9ibGVtGAIgASgJEjMKDnByb2JsZW1fZGV0YWlsGAMgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiqQEKElNhdmVDaGFubmVsUmVxdWVzdBIMCgRqc29uGAEgASgJEhAKCHJldmlzaW9uGAIgASgEEkMKB3NlY3JldHMYAyADKAsyMi50YWdtYS5kZWxpdmVyeS52MS5TYXZlQ2hhbm5lbFJlcXVlc3QuU2VjcmV0c0VudHJ5Gi4KDFNlY3JldHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkIKE1NhdmVDaGFubmVsUmVzcG9uc2USKwoHY2hhbm5lbBgBIAEoCzIaLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWwiJAoURGVsZXRlQ2hhbm5lbFJlcXVlc3QSDAoEbmFtZRgBIAEoCSIXChVEZWxldGVDaGFubmVsUmVzcG9uc2UiIgoSVGVzdENoYW5uZWxSZXF1ZXN0EgwKBG5hbWUYASABKAkiWwoTVGVzdENoYW5uZWxSZXNwb25zZRIPCgdwcm9ibGVtGAEgASgJEjMKDnByb2JsZW1fZGV0YWlsGAIgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiVwoRU2V0Q29uc2VudFJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIOCgZzdGF0dXMYAiABKAkSEQoJYWRkcmVzc2VzGAMgAygJEg4KBm9uZWlkcxgEIAMoAyI4ChJTZXRDb25zZW50UmVzcG9uc2USEAoIcmVjb3JkZWQYASABKAQSEAoIdW51c2FibGUYAiABKAQiRAoRR2V0Q29uc2VudFJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEg0KBW9uZWlkGAMgASgDInEKEkdldENvbnNlbnRSZXNwb25zZRIOCgZzdGF0dXMYASABKAkSEwoLc3VwcHJlc3Npb24YAiABKAkSHwoSc3VwcHJlc3NlZF91bml4X3VzGAMgASgDSACIAQFCFQoTX3N1cHByZXNzZWRfdW5peF91cyIyChBMaXN0SW5ib3hSZXF1ZXN0Eg8KB2NoYW5uZWwYASABKAkSDQoFbGltaXQYAiABKA0iRgoRTGlzdEluYm94UmVzcG9uc2USMQoIbWVzc2FnZXMYASADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5JbmJveE1lc3NhZ2UixQEKDEluYm94TWVzc2FnZRIQCghkZWxpdmVyeRgBIAEoCRINCgVvbmVpZBgCIAEoAxIPCgd2YXJpYW50GAMgASgJEj0KB2NvbnRlbnQYBCADKAsyLC50YWdtYS5kZWxpdmVyeS52MS5JbmJveE1lc3NhZ2UuQ29udGVudEVudHJ5EhQKDHNlbnRfdW5peF91cxgFIAEoAxouCgxDb250ZW50RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASI2ChNMaXN0Q29udGFjdHNSZXF1ZXN0Eg8KB2NoYW5uZWwYASABKAkSDgoGY3Vyc29yGAIgASgJIlkKFExpc3RDb250YWN0c1Jlc3BvbnNlEiwKCGNvbnRhY3RzGAEgAygLMhoudGFnbWEuZGVsaXZlcnkudjEuQ29udGFjdBITCgtuZXh0X2N1cnNvchgCIAEoCSJwCgdDb250YWN0Eg0KBXN0YWZmGAEgASgJEhcKD2V4dGVybmFsX3VzZXJpZBgCIAEoCRIPCgd1bmlvbmlkGAMgASgJEhoKDWFkZGVkX3VuaXhfdXMYBCABKANIAIgBAUIQCg5fYWRkZWRfdW5peF91czLtBgoOQ2hhbm5lbFNlcnZpY2USawoQTGlzdENoYW5uZWxLaW5kcxIqLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDaGFubmVsS2luZHNSZXF1ZXN0GisudGFnbWEuZGVsaXZlcnkudjEuTGlzdENoYW5uZWxLaW5kc1Jlc3BvbnNlEl8KDExpc3RDaGFubmVscxImLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDaGFubmVsc1JlcXVlc3QaJy50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q2hhbm5lbHNSZXNwb25zZRJcCgtTYXZlQ2hhbm5lbBIlLnRhZ21hLmRlbGl2ZXJ5LnYxLlNhdmVDaGFubmVsUmVxdWVzdBomLnRhZ21hLmRlbGl2ZXJ5LnYxLlNhdmVDaGFubmVsUmVzcG9uc2USYgoNRGVsZXRlQ2hhbm5lbBInLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGV0ZUNoYW5uZWxSZXF1ZXN0GigudGFnbWEuZGVsaXZlcnkudjEuRGVsZXRlQ2hhbm5lbFJlc3BvbnNlElwKC1Rlc3RDaGFubmVsEiUudGFnbWEuZGVsaXZlcnkudjEuVGVzdENoYW5uZWxSZXF1ZXN0GiYudGFnbWEuZGVsaXZlcnkudjEuVGVzdENoYW5uZWxSZXNwb25zZRJZCgpTZXRDb25zZW50EiQudGFnbWEuZGVsaXZlcnkudjEuU2V0Q29uc2VudFJlcXVlc3QaJS50YWdtYS5kZWxpdmVyeS52MS5TZXRDb25zZW50UmVzcG9uc2USWQoKR2V0Q29uc2VudBIkLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldENvbnNlbnRSZXF1ZXN0GiUudGFnbWEuZGVsaXZlcnkudjEuR2V0Q29uc2VudFJlc3BvbnNlElYKCUxpc3RJbmJveBIjLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RJbmJveFJlcXVlc3QaJC50YWdtYS5kZWxpdmVyeS52MS5MaXN0SW5ib3hSZXNwb25zZRJfCgxMaXN0Q29udGFjdHMSJi50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q29udGFjdHNSZXF1ZXN0GicudGFnbWEuZGVsaXZlcnkudjEuTGlzdENvbnRhY3RzUmVzcG9uc2VCRwoVZGV2LnRhZ21hLmRlbGl2ZXJ5LnYxUAFaLHRhZ21hLmRldi9wcm90by90YWdtYS9kZWxpdmVyeS92MTtkZWxpdmVyeXYxYgZwcm90bzM", [file_tagma_common_v1_error]);
 
 /**
  * @generated from message tagma.delivery.v1.ListChannelKindsRequest
@@ -269,6 +271,13 @@ export type Channel = Message<"tagma.delivery.v1.Channel"> & {
    * @generated from field: bool simulated = 8;
    */
   simulated: boolean;
+
+  /**
+   * The last test. Absent: it passed, or the channel has not been tested since its last change.
+   *
+   * @generated from field: tagma.delivery.v1.FailedTest failed_test = 9;
+   */
+  failedTest?: FailedTest | undefined;
 };
 
 /**
@@ -277,6 +286,41 @@ export type Channel = Message<"tagma.delivery.v1.Channel"> & {
  */
 export const ChannelSchema: GenMessage<Channel> = /*@__PURE__*/
   messageDesc(file_tagma_delivery_v1_channel_service, 6);
+
+/**
+ * A failed call of `TestChannel`.
+ *
+ * @generated from message tagma.delivery.v1.FailedTest
+ */
+export type FailedTest = Message<"tagma.delivery.v1.FailedTest"> & {
+  /**
+   * Time of the test, in microseconds since the Unix epoch (UTC).
+   *
+   * @generated from field: int64 tested_unix_us = 1;
+   */
+  testedUnixUs: bigint;
+
+  /**
+   * What was wrong. Empty for callers without the `manage_channels` permission.
+   *
+   * @generated from field: string problem = 2;
+   */
+  problem: string;
+
+  /**
+   * `problem` in a form that a client can translate. Absent: only the English text exists.
+   *
+   * @generated from field: tagma.common.v1.Diagnostic problem_detail = 3;
+   */
+  problemDetail?: Diagnostic | undefined;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.FailedTest.
+ * Use `create(FailedTestSchema)` to create a new message.
+ */
+export const FailedTestSchema: GenMessage<FailedTest> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_channel_service, 7);
 
 /**
  * @generated from message tagma.delivery.v1.SaveChannelRequest
@@ -312,7 +356,7 @@ export type SaveChannelRequest = Message<"tagma.delivery.v1.SaveChannelRequest">
  * Use `create(SaveChannelRequestSchema)` to create a new message.
  */
 export const SaveChannelRequestSchema: GenMessage<SaveChannelRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 7);
+  messageDesc(file_tagma_delivery_v1_channel_service, 8);
 
 /**
  * @generated from message tagma.delivery.v1.SaveChannelResponse
@@ -331,7 +375,7 @@ export type SaveChannelResponse = Message<"tagma.delivery.v1.SaveChannelResponse
  * Use `create(SaveChannelResponseSchema)` to create a new message.
  */
 export const SaveChannelResponseSchema: GenMessage<SaveChannelResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 8);
+  messageDesc(file_tagma_delivery_v1_channel_service, 9);
 
 /**
  * @generated from message tagma.delivery.v1.DeleteChannelRequest
@@ -350,7 +394,7 @@ export type DeleteChannelRequest = Message<"tagma.delivery.v1.DeleteChannelReque
  * Use `create(DeleteChannelRequestSchema)` to create a new message.
  */
 export const DeleteChannelRequestSchema: GenMessage<DeleteChannelRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 9);
+  messageDesc(file_tagma_delivery_v1_channel_service, 10);
 
 /**
  * @generated from message tagma.delivery.v1.DeleteChannelResponse
@@ -363,7 +407,7 @@ export type DeleteChannelResponse = Message<"tagma.delivery.v1.DeleteChannelResp
  * Use `create(DeleteChannelResponseSchema)` to create a new message.
  */
 export const DeleteChannelResponseSchema: GenMessage<DeleteChannelResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 10);
+  messageDesc(file_tagma_delivery_v1_channel_service, 11);
 
 /**
  * @generated from message tagma.delivery.v1.TestChannelRequest
@@ -382,7 +426,7 @@ export type TestChannelRequest = Message<"tagma.delivery.v1.TestChannelRequest">
  * Use `create(TestChannelRequestSchema)` to create a new message.
  */
 export const TestChannelRequestSchema: GenMessage<TestChannelRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 11);
+  messageDesc(file_tagma_delivery_v1_channel_service, 12);
 
 /**
  * @generated from message tagma.delivery.v1.TestChannelResponse
@@ -394,6 +438,13 @@ export type TestChannelResponse = Message<"tagma.delivery.v1.TestChannelResponse
    * @generated from field: string problem = 1;
    */
   problem: string;
+
+  /**
+   * `problem` in a form that a client can translate. Absent: only the English text exists.
+   *
+   * @generated from field: tagma.common.v1.Diagnostic problem_detail = 2;
+   */
+  problemDetail?: Diagnostic | undefined;
 };
 
 /**
@@ -401,7 +452,7 @@ export type TestChannelResponse = Message<"tagma.delivery.v1.TestChannelResponse
  * Use `create(TestChannelResponseSchema)` to create a new message.
  */
 export const TestChannelResponseSchema: GenMessage<TestChannelResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 12);
+  messageDesc(file_tagma_delivery_v1_channel_service, 13);
 
 /**
  * @generated from message tagma.delivery.v1.SetConsentRequest
@@ -442,7 +493,7 @@ export type SetConsentRequest = Message<"tagma.delivery.v1.SetConsentRequest"> &
  * Use `create(SetConsentRequestSchema)` to create a new message.
  */
 export const SetConsentRequestSchema: GenMessage<SetConsentRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 13);
+  messageDesc(file_tagma_delivery_v1_channel_service, 14);
 
 /**
  * @generated from message tagma.delivery.v1.SetConsentResponse
@@ -468,7 +519,7 @@ export type SetConsentResponse = Message<"tagma.delivery.v1.SetConsentResponse">
  * Use `create(SetConsentResponseSchema)` to create a new message.
  */
 export const SetConsentResponseSchema: GenMessage<SetConsentResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 14);
+  messageDesc(file_tagma_delivery_v1_channel_service, 15);
 
 /**
  * @generated from message tagma.delivery.v1.GetConsentRequest
@@ -501,7 +552,7 @@ export type GetConsentRequest = Message<"tagma.delivery.v1.GetConsentRequest"> &
  * Use `create(GetConsentRequestSchema)` to create a new message.
  */
 export const GetConsentRequestSchema: GenMessage<GetConsentRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 15);
+  messageDesc(file_tagma_delivery_v1_channel_service, 16);
 
 /**
  * @generated from message tagma.delivery.v1.GetConsentResponse
@@ -536,7 +587,7 @@ export type GetConsentResponse = Message<"tagma.delivery.v1.GetConsentResponse">
  * Use `create(GetConsentResponseSchema)` to create a new message.
  */
 export const GetConsentResponseSchema: GenMessage<GetConsentResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 16);
+  messageDesc(file_tagma_delivery_v1_channel_service, 17);
 
 /**
  * @generated from message tagma.delivery.v1.ListInboxRequest
@@ -562,7 +613,7 @@ export type ListInboxRequest = Message<"tagma.delivery.v1.ListInboxRequest"> & {
  * Use `create(ListInboxRequestSchema)` to create a new message.
  */
 export const ListInboxRequestSchema: GenMessage<ListInboxRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 17);
+  messageDesc(file_tagma_delivery_v1_channel_service, 18);
 
 /**
  * @generated from message tagma.delivery.v1.ListInboxResponse
@@ -581,7 +632,7 @@ export type ListInboxResponse = Message<"tagma.delivery.v1.ListInboxResponse"> &
  * Use `create(ListInboxResponseSchema)` to create a new message.
  */
 export const ListInboxResponseSchema: GenMessage<ListInboxResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 18);
+  messageDesc(file_tagma_delivery_v1_channel_service, 19);
 
 /**
  * A message in a `sandbox` channel, rendered with the person's current tags.
@@ -630,7 +681,7 @@ export type InboxMessage = Message<"tagma.delivery.v1.InboxMessage"> & {
  * Use `create(InboxMessageSchema)` to create a new message.
  */
 export const InboxMessageSchema: GenMessage<InboxMessage> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 19);
+  messageDesc(file_tagma_delivery_v1_channel_service, 20);
 
 /**
  * @generated from message tagma.delivery.v1.ListContactsRequest
@@ -656,7 +707,7 @@ export type ListContactsRequest = Message<"tagma.delivery.v1.ListContactsRequest
  * Use `create(ListContactsRequestSchema)` to create a new message.
  */
 export const ListContactsRequestSchema: GenMessage<ListContactsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 20);
+  messageDesc(file_tagma_delivery_v1_channel_service, 21);
 
 /**
  * @generated from message tagma.delivery.v1.ListContactsResponse
@@ -682,7 +733,7 @@ export type ListContactsResponse = Message<"tagma.delivery.v1.ListContactsRespon
  * Use `create(ListContactsResponseSchema)` to create a new message.
  */
 export const ListContactsResponseSchema: GenMessage<ListContactsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 21);
+  messageDesc(file_tagma_delivery_v1_channel_service, 22);
 
 /**
  * A customer who is a contact of a staff member on WeCom.
@@ -724,7 +775,7 @@ export type Contact = Message<"tagma.delivery.v1.Contact"> & {
  * Use `create(ContactSchema)` to create a new message.
  */
 export const ContactSchema: GenMessage<Contact> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 22);
+  messageDesc(file_tagma_delivery_v1_channel_service, 23);
 
 /**
  * Manages channels and consent.
@@ -773,7 +824,8 @@ export const ChannelService: GenService<{
     output: typeof DeleteChannelResponseSchema;
   },
   /**
-   * Checks a channel's credentials with its service. No message is sent.
+   * Checks a channel's credentials with its service. No message is sent. A failure is stored as
+   * `Channel.failed_test`.
    *
    * @generated from rpc tagma.delivery.v1.ChannelService.TestChannel
    */

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/delivery/v1/task_service.proto.
  */
 export const file_tagma_delivery_v1_task_service: GenFile = /*@__PURE__*/
-  fileDesc("CiR0YWdtYS9kZWxpdmVyeS92MS90YXNrX3NlcnZpY2UucHJvdG8SEXRhZ21hLmRlbGl2ZXJ5LnYxIpECCgRUYXNrEgoKAmlkGAEgASgJEhAKCGNhbXBhaWduGAIgASgJEg0KBW9uZWlkGAMgASgDEhAKCGFzc2lnbmVlGAQgASgJEg4KBnJlYXNvbhgFIAEoCRIMCgR0ZXh0GAYgASgJEhcKD2NyZWF0ZWRfdW5peF91cxgHIAEoAxIYCgtkdWVfdW5peF91cxgIIAEoA0gAiAEBEg8KB291dGNvbWUYCSABKAkSDAoEbm90ZRgKIAEoCRIUCgxjb21wbGV0ZWRfYnkYCyABKAkSHgoRY29tcGxldGVkX3VuaXhfdXMYDCABKANIAYgBAUIOCgxfZHVlX3VuaXhfdXNCFAoSX2NvbXBsZXRlZF91bml4X3VzIkYKEExpc3RUYXNrc1JlcXVlc3QSEAoIYXNzaWduZWUYASABKAkSEQoJY29tcGxldGVkGAIgASgIEg0KBWxpbWl0GAMgASgNIkoKEUxpc3RUYXNrc1Jlc3BvbnNlEiYKBXRhc2tzGAEgAygLMhcudGFnbWEuZGVsaXZlcnkudjEuVGFzaxINCgV0b3RhbBgCIAEoBCJAChNDb21wbGV0ZVRhc2tSZXF1ZXN0EgoKAmlkGAEgASgJEg8KB291dGNvbWUYAiABKAkSDAoEbm90ZRgDIAEoCSI9ChRDb21wbGV0ZVRhc2tSZXNwb25zZRIlCgR0YXNrGAEgASgLMhcudGFnbWEuZGVsaXZlcnkudjEuVGFzazLGAQoLVGFza1NlcnZpY2USVgoJTGlzdFRhc2tzEiMudGFnbWEuZGVsaXZlcnkudjEuTGlzdFRhc2tzUmVxdWVzdBokLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RUYXNrc1Jlc3BvbnNlEl8KDENvbXBsZXRlVGFzaxImLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbXBsZXRlVGFza1JlcXVlc3QaJy50YWdtYS5kZWxpdmVyeS52MS5Db21wbGV0ZVRhc2tSZXNwb25zZUJHChVkZXYudGFnbWEuZGVsaXZlcnkudjFQAVosdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2RlbGl2ZXJ5L3YxO2RlbGl2ZXJ5djFiBnByb3RvMw");
+  fileDesc("CiR0YWdtYS9kZWxpdmVyeS92MS90YXNrX3NlcnZpY2UucHJvdG8SEXRhZ21hLmRlbGl2ZXJ5LnYxIsMCCgRUYXNrEgoKAmlkGAEgASgJEhAKCGNhbXBhaWduGAIgASgJEg0KBW9uZWlkGAMgASgDEhAKCGFzc2lnbmVlGAQgASgJEg4KBnJlYXNvbhgFIAEoCRIMCgR0ZXh0GAYgASgJEhcKD2NyZWF0ZWRfdW5peF91cxgHIAEoAxIYCgtkdWVfdW5peF91cxgIIAEoA0gAiAEBEg8KB291dGNvbWUYCSABKAkSDAoEbm90ZRgKIAEoCRIUCgxjb21wbGV0ZWRfYnkYCyABKAkSHgoRY29tcGxldGVkX3VuaXhfdXMYDCABKANIAYgBARIMCgRuYW1lGA0gASgJEg0KBXBob25lGA4gASgJEhMKC3Bob25lX3N0YXRlGA8gASgJQg4KDF9kdWVfdW5peF91c0IUChJfY29tcGxldGVkX3VuaXhfdXMiRgoQTGlzdFRhc2tzUmVxdWVzdBIQCghhc3NpZ25lZRgBIAEoCRIRCgljb21wbGV0ZWQYAiABKAgSDQoFbGltaXQYAyABKA0iSgoRTGlzdFRhc2tzUmVzcG9uc2USJgoFdGFza3MYASADKAsyFy50YWdtYS5kZWxpdmVyeS52MS5UYXNrEg0KBXRvdGFsGAIgASgEIkAKE0NvbXBsZXRlVGFza1JlcXVlc3QSCgoCaWQYASABKAkSDwoHb3V0Y29tZRgCIAEoCRIMCgRub3RlGAMgASgJIj0KFENvbXBsZXRlVGFza1Jlc3BvbnNlEiUKBHRhc2sYASABKAsyFy50YWdtYS5kZWxpdmVyeS52MS5UYXNrIiQKFlJldmVhbFRhc2tQaG9uZVJlcXVlc3QSCgoCaWQYASABKAkiNwoXUmV2ZWFsVGFza1Bob25lUmVzcG9uc2USDQoFb25laWQYASABKAMSDQoFcGhvbmUYAiABKAkysAIKC1Rhc2tTZXJ2aWNlElYKCUxpc3RUYXNrcxIjLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RUYXNrc1JlcXVlc3QaJC50YWdtYS5kZWxpdmVyeS52MS5MaXN0VGFza3NSZXNwb25zZRJfCgxDb21wbGV0ZVRhc2sSJi50YWdtYS5kZWxpdmVyeS52MS5Db21wbGV0ZVRhc2tSZXF1ZXN0GicudGFnbWEuZGVsaXZlcnkudjEuQ29tcGxldGVUYXNrUmVzcG9uc2USaAoPUmV2ZWFsVGFza1Bob25lEikudGFnbWEuZGVsaXZlcnkudjEuUmV2ZWFsVGFza1Bob25lUmVxdWVzdBoqLnRhZ21hLmRlbGl2ZXJ5LnYxLlJldmVhbFRhc2tQaG9uZVJlc3BvbnNlQkcKFWRldi50YWdtYS5kZWxpdmVyeS52MVABWix0YWdtYS5kZXYvcHJvdG8vdGFnbWEvZGVsaXZlcnkvdjE7ZGVsaXZlcnl2MWIGcHJvdG8z");
 
 /**
  * A follow-up with one person.
@@ -103,6 +103,28 @@ export type Task = Message<"tagma.delivery.v1.Task"> & {
    * @generated from field: optional int64 completed_unix_us = 12;
    */
   completedUnixUs?: bigint | undefined;
+
+  /**
+   * The person's display name. Only `ListTasks` sets it. Empty: none that the caller may see.
+   *
+   * @generated from field: string name = 13;
+   */
+  name: string;
+
+  /**
+   * The person's newest phone number, masked. Only `ListTasks` sets it. Empty: none is stored.
+   *
+   * @generated from field: string phone = 14;
+   */
+  phone: string;
+
+  /**
+   * `available` if the caller may use `RevealTaskPhone`, or else the reason: `completed`,
+   * `not_stored`, `opted_out` or `not_assignee`.
+   *
+   * @generated from field: string phone_state = 15;
+   */
+  phoneState: string;
 };
 
 /**
@@ -224,6 +246,51 @@ export const CompleteTaskResponseSchema: GenMessage<CompleteTaskResponse> = /*@_
   messageDesc(file_tagma_delivery_v1_task_service, 4);
 
 /**
+ * @generated from message tagma.delivery.v1.RevealTaskPhoneRequest
+ */
+export type RevealTaskPhoneRequest = Message<"tagma.delivery.v1.RevealTaskPhoneRequest"> & {
+  /**
+   * ID of the task. Required.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.RevealTaskPhoneRequest.
+ * Use `create(RevealTaskPhoneRequestSchema)` to create a new message.
+ */
+export const RevealTaskPhoneRequestSchema: GenMessage<RevealTaskPhoneRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_task_service, 5);
+
+/**
+ * @generated from message tagma.delivery.v1.RevealTaskPhoneResponse
+ */
+export type RevealTaskPhoneResponse = Message<"tagma.delivery.v1.RevealTaskPhoneResponse"> & {
+  /**
+   * OneID of the person to contact.
+   *
+   * @generated from field: int64 oneid = 1;
+   */
+  oneid: bigint;
+
+  /**
+   * The number without separators, such as `+8613800138000`.
+   *
+   * @generated from field: string phone = 2;
+   */
+  phone: string;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.RevealTaskPhoneResponse.
+ * Use `create(RevealTaskPhoneResponseSchema)` to create a new message.
+ */
+export const RevealTaskPhoneResponseSchema: GenMessage<RevealTaskPhoneResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_task_service, 6);
+
+/**
  * Lists and completes staff tasks.
  *
  * @generated from service tagma.delivery.v1.TaskService
@@ -248,6 +315,16 @@ export const TaskService: GenService<{
     methodKind: "unary";
     input: typeof CompleteTaskRequestSchema;
     output: typeof CompleteTaskResponseSchema;
+  },
+  /**
+   * Returns the unmasked phone number for one open task of the caller, and audits that.
+   *
+   * @generated from rpc tagma.delivery.v1.TaskService.RevealTaskPhone
+   */
+  revealTaskPhone: {
+    methodKind: "unary";
+    input: typeof RevealTaskPhoneRequestSchema;
+    output: typeof RevealTaskPhoneResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_tagma_delivery_v1_task_service, 0);

@@ -13,13 +13,15 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { Diagnostic } from "../../common/v1/error_pb";
+import { file_tagma_common_v1_error } from "../../common/v1/error_pb";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file tagma/ingest/v1/dead_letter_service.proto.
  */
 export const file_tagma_ingest_v1_dead_letter_service: GenFile = /*@__PURE__*/
-  fileDesc("Cil0YWdtYS9pbmdlc3QvdjEvZGVhZF9sZXR0ZXJfc2VydmljZS5wcm90bxIPdGFnbWEuaW5nZXN0LnYxIp0BChZMaXN0RGVhZExldHRlcnNSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEg4KBnNvdXJjZRgCIAEoCRINCgVhZnRlchgDIAEoAxIRCglwYWdlX3NpemUYBCABKA0SFgoJbG9nX2luZGV4GAUgASgESACIAQESDgoGcmVhc29uGAYgASgJEgwKBGxvYWQYByABKARCDAoKX2xvZ19pbmRleCJuChdMaXN0RGVhZExldHRlcnNSZXNwb25zZRIyCgdsZXR0ZXJzGAEgAygLMiEudGFnbWEuaW5nZXN0LnYxLlN0b3JlZERlYWRMZXR0ZXISEQoJbG9nX2luZGV4GAIgASgEEgwKBG5leHQYAyABKAMieQoYUmVwbGF5RGVhZExldHRlcnNSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEg4KBnNvdXJjZRgCIAEoCRIOCgZyZWFzb24YAyABKAkSDAoEbG9hZBgEIAEoBBINCgVhZnRlchgFIAEoAxIRCglwYWdlX3NpemUYBiABKA0ibAoZUmVwbGF5RGVhZExldHRlcnNSZXNwb25zZRIMCgRyb3dzGAEgASgEEg8KB3N0YXlpbmcYAiABKAQSDwoHY3JlYXRlZBgDIAEoBBIMCgRuZXh0GAQgASgDEhEKCWxvZ19pbmRleBgFIAEoBCKyAQoQU3RvcmVkRGVhZExldHRlchIOCgZsZXR0ZXIYASABKAMSDQoFdGFibGUYAiABKAkSDgoGc291cmNlGAMgASgJEhIKCnNvdXJjZV9yb3cYBCABKAQSDgoGcmVhc29uGAUgASgJEhAKCG9yaWdpbmFsGAYgASgJEhEKCWxvZ19pbmRleBgHIAEoBBIXCgphdF91bml4X3VzGAggASgDSACIAQFCDQoLX2F0X3VuaXhfdXMy5QEKEURlYWRMZXR0ZXJTZXJ2aWNlEmQKD0xpc3REZWFkTGV0dGVycxInLnRhZ21hLmluZ2VzdC52MS5MaXN0RGVhZExldHRlcnNSZXF1ZXN0GigudGFnbWEuaW5nZXN0LnYxLkxpc3REZWFkTGV0dGVyc1Jlc3BvbnNlEmoKEVJlcGxheURlYWRMZXR0ZXJzEikudGFnbWEuaW5nZXN0LnYxLlJlcGxheURlYWRMZXR0ZXJzUmVxdWVzdBoqLnRhZ21hLmluZ2VzdC52MS5SZXBsYXlEZWFkTGV0dGVyc1Jlc3BvbnNlQkEKE2Rldi50YWdtYS5pbmdlc3QudjFQAVoodGFnbWEuZGV2L3Byb3RvL3RhZ21hL2luZ2VzdC92MTtpbmdlc3R2MWIGcHJvdG8z");
+  fileDesc("Cil0YWdtYS9pbmdlc3QvdjEvZGVhZF9sZXR0ZXJfc2VydmljZS5wcm90bxIPdGFnbWEuaW5nZXN0LnYxIrABChZMaXN0RGVhZExldHRlcnNSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEg4KBnNvdXJjZRgCIAEoCRINCgVhZnRlchgDIAEoAxIRCglwYWdlX3NpemUYBCABKA0SFgoJbG9nX2luZGV4GAUgASgESACIAQESDgoGcmVhc29uGAYgASgJEgwKBGxvYWQYByABKAQSEQoJcmVhc29uX2lkGAggASgJQgwKCl9sb2dfaW5kZXgibgoXTGlzdERlYWRMZXR0ZXJzUmVzcG9uc2USMgoHbGV0dGVycxgBIAMoCzIhLnRhZ21hLmluZ2VzdC52MS5TdG9yZWREZWFkTGV0dGVyEhEKCWxvZ19pbmRleBgCIAEoBBIMCgRuZXh0GAMgASgDIowBChhSZXBsYXlEZWFkTGV0dGVyc1JlcXVlc3QSDQoFdGFibGUYASABKAkSDgoGc291cmNlGAIgASgJEg4KBnJlYXNvbhgDIAEoCRIMCgRsb2FkGAQgASgEEg0KBWFmdGVyGAUgASgDEhEKCXBhZ2Vfc2l6ZRgGIAEoDRIRCglyZWFzb25faWQYByABKAkibAoZUmVwbGF5RGVhZExldHRlcnNSZXNwb25zZRIMCgRyb3dzGAEgASgEEg8KB3N0YXlpbmcYAiABKAQSDwoHY3JlYXRlZBgDIAEoBBIMCgRuZXh0GAQgASgDEhEKCWxvZ19pbmRleBgFIAEoBCLmAQoQU3RvcmVkRGVhZExldHRlchIOCgZsZXR0ZXIYASABKAMSDQoFdGFibGUYAiABKAkSDgoGc291cmNlGAMgASgJEhIKCnNvdXJjZV9yb3cYBCABKAQSDgoGcmVhc29uGAUgASgJEhAKCG9yaWdpbmFsGAYgASgJEhEKCWxvZ19pbmRleBgHIAEoBBIXCgphdF91bml4X3VzGAggASgDSACIAQESMgoNcmVhc29uX2RldGFpbBgJIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljQg0KC19hdF91bml4X3VzMuUBChFEZWFkTGV0dGVyU2VydmljZRJkCg9MaXN0RGVhZExldHRlcnMSJy50YWdtYS5pbmdlc3QudjEuTGlzdERlYWRMZXR0ZXJzUmVxdWVzdBooLnRhZ21hLmluZ2VzdC52MS5MaXN0RGVhZExldHRlcnNSZXNwb25zZRJqChFSZXBsYXlEZWFkTGV0dGVycxIpLnRhZ21hLmluZ2VzdC52MS5SZXBsYXlEZWFkTGV0dGVyc1JlcXVlc3QaKi50YWdtYS5pbmdlc3QudjEuUmVwbGF5RGVhZExldHRlcnNSZXNwb25zZUJBChNkZXYudGFnbWEuaW5nZXN0LnYxUAFaKHRhZ21hLmRldi9wcm90by90YWdtYS9pbmdlc3QvdjE7aW5nZXN0djFiBnByb3RvMw", [file_tagma_common_v1_error]);
 
 /**
  * @generated from message tagma.ingest.v1.ListDeadLettersRequest
@@ -75,6 +77,14 @@ export type ListDeadLettersRequest = Message<"tagma.ingest.v1.ListDeadLettersReq
    * @generated from field: uint64 load = 7;
    */
   load: bigint;
+
+  /**
+   * Only dead letters whose `reason_detail` has this message ID, such as `row_invalid_value`.
+   * Empty: any.
+   *
+   * @generated from field: string reason_id = 8;
+   */
+  reasonId: string;
 };
 
 /**
@@ -164,6 +174,14 @@ export type ReplayDeadLettersRequest = Message<"tagma.ingest.v1.ReplayDeadLetter
    * @generated from field: uint32 page_size = 6;
    */
   pageSize: number;
+
+  /**
+   * Only dead letters whose `reason_detail` has this message ID, such as `row_invalid_value`.
+   * Empty: any.
+   *
+   * @generated from field: string reason_id = 7;
+   */
+  reasonId: string;
 };
 
 /**
@@ -284,6 +302,13 @@ export type StoredDeadLetter = Message<"tagma.ingest.v1.StoredDeadLetter"> & {
    * @generated from field: optional int64 at_unix_us = 8;
    */
   atUnixUs?: bigint | undefined;
+
+  /**
+   * Translatable form of `reason`. Absent: it has no message ID.
+   *
+   * @generated from field: tagma.common.v1.Diagnostic reason_detail = 9;
+   */
+  reasonDetail?: Diagnostic | undefined;
 };
 
 /**

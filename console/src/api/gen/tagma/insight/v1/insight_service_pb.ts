@@ -25,7 +25,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/insight/v1/insight_service.proto.
  */
 export const file_tagma_insight_v1_insight_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9pbnNpZ2h0L3YxL2luc2lnaHRfc2VydmljZS5wcm90bxIQdGFnbWEuaW5zaWdodC52MSJWCghBdWRpZW5jZRIOCgRleHByGAEgASgJSAASLAoEdHJlZRgCIAEoCzIcLnRhZ21hLnNlZ21lbnQudjEuRXhwcmVzc2lvbkgAQgwKCmV4cHJlc3Npb24iXwoJVGFnR3JvdXBzEgsKA3RhZxgBIAEoCRIoCgVlZGdlcxgCIAEoCzIXLnRhZ21hLmluc2lnaHQudjEuRWRnZXNIABITCglxdWFudGlsZXMYAyABKA1IAEIGCgRiaW5zIhYKBUVkZ2VzEg0KBWVkZ2VzGAEgAygJIrcBCgdUYWdJbmZvEgwKBG5hbWUYASABKAkSDAoEa2luZBgCIAEoCRI3CgdkaXNwbGF5GAMgAygLMiYudGFnbWEuaW5zaWdodC52MS5UYWdJbmZvLkRpc3BsYXlFbnRyeRIPCgd2ZXJzaW9uGAQgASgEEhYKDnNldmVyYWxfdmFsdWVzGAUgASgIGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkgKBUdyb3VwEg8KBXZhbHVlGAEgASgJSAASJAoDYmluGAIgASgLMhUudGFnbWEuaW5zaWdodC52MS5CaW5IAEIICgZ2YWx1ZXMiMAoDQmluEgsKA2xvdxgBIAEoCRIMCgRoaWdoGAIgASgJEg4KBmNsb3NlZBgDIAEoCCJ8Cg9UYWdEaXN0cmlidXRpb24SJgoDdGFnGAEgASgLMhkudGFnbWEuaW5zaWdodC52MS5UYWdJbmZvEhIKCndpdGhfdmFsdWUYAiADKAQSLQoGZ3JvdXBzGAMgAygLMh0udGFnbWEuaW5zaWdodC52MS5Hcm91cENvdW50cyJFCgtHcm91cENvdW50cxImCgVncm91cBgBIAEoCzIXLnRhZ21hLmluc2lnaHQudjEuR3JvdXASDgoGY291bnRzGAIgAygEIpQBChNEaXN0cmlidXRpb25SZXF1ZXN0EikKBHRhZ3MYASADKAsyGy50YWdtYS5pbnNpZ2h0LnYxLlRhZ0dyb3VwcxIsCghhdWRpZW5jZRgCIAEoCzIaLnRhZ21hLmluc2lnaHQudjEuQXVkaWVuY2USJAoCYXQYAyABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdCLwAQoURGlzdHJpYnV0aW9uUmVzcG9uc2USDQoFY291bnQYASABKAQSEgoKcG9wdWxhdGlvbhgCIAEoBBIvCgR0YWdzGAMgAygLMiEudGFnbWEuaW5zaWdodC52MS5UYWdEaXN0cmlidXRpb24SEQoJbG9nX2luZGV4GAQgASgEEhUKDWFzX29mX3VuaXhfdXMYBSABKAMSEgoKZWxhcHNlZF91cxgGIAEoBBIQCgh3YXJuaW5ncxgHIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYCCADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyL+AQoKVGdpUmVxdWVzdBIpCgR0YWdzGAEgAygLMhsudGFnbWEuaW5zaWdodC52MS5UYWdHcm91cHMSKgoGdGFyZ2V0GAIgASgLMhoudGFnbWEuaW5zaWdodC52MS5BdWRpZW5jZRIOCgRyZXN0GAMgASgISAASLgoIYXVkaWVuY2UYBCABKAsyGi50YWdtYS5pbnNpZ2h0LnYxLkF1ZGllbmNlSAASGAoLc3VwcG9ydF9taW4YBSABKARIAYgBARIkCgJhdBgGIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0QgkKB2FnYWluc3RCDgoMX3N1cHBvcnRfbWluIqoCCgtUZ2lSZXNwb25zZRIOCgZ0YXJnZXQYASABKAQSEAoIYmFzZWxpbmUYAiABKAQSDAoEcmVzdBgDIAEoBBInCgR0YWdzGAQgAygLMhkudGFnbWEuaW5zaWdodC52MS5UYWdJbmZvEioKBnZhbHVlcxgFIAMoCzIaLnRhZ21hLmluc2lnaHQudjEuVmFsdWVUZ2kSEAoIbGVmdF9vdXQYBiADKAkSEQoJbG9nX2luZGV4GAcgASgEEhUKDWFzX29mX3VuaXhfdXMYCCABKAMSEgoKZWxhcHNlZF91cxgJIAEoBBIQCgh3YXJuaW5ncxgKIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYCyADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyLsAgoIVmFsdWVUZ2kSCwoDdGFnGAEgASgJEiYKBWdyb3VwGAIgASgLMhcudGFnbWEuaW5zaWdodC52MS5Hcm91cBIOCgZ0YXJnZXQYAyABKAQSGQoRdGFyZ2V0X3dpdGhfdmFsdWUYBCABKAQSEAoIYmFzZWxpbmUYBSABKAQSGwoTYmFzZWxpbmVfd2l0aF92YWx1ZRgGIAEoBBIMCgRyZXN0GAcgASgEEhcKD3Jlc3Rfd2l0aF92YWx1ZRgIIAEoBBIQCgN0Z2kYCSABKAFIAIgBARIXCgp0Z2lfb2ZfYWxsGAogASgBSAGIAQESJgoFcmF0aW8YCyABKAsyFy50YWdtYS5pbnNpZ2h0LnYxLlJhdGlvEg4KAXoYDCABKAFIAogBARIOCgFwGA0gASgBSAOIAQESDgoBcRgOIAEoAUgEiAEBQgYKBF90Z2lCDQoLX3RnaV9vZl9hbGxCBAoCX3pCBAoCX3BCBAoCX3EiMQoFUmF0aW8SDQoFdmFsdWUYASABKAESCwoDbG93GAIgASgBEgwKBGhpZ2gYAyABKAEikAEKDkNvbXBhcmVSZXF1ZXN0Ei0KCWF1ZGllbmNlcxgBIAMoCzIaLnRhZ21hLmluc2lnaHQudjEuQXVkaWVuY2USKQoEdGFncxgCIAMoCzIbLnRhZ21hLmluc2lnaHQudjEuVGFnR3JvdXBzEiQKAmF0GAMgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQimQIKD0NvbXBhcmVSZXNwb25zZRIOCgZjb3VudHMYASADKAQSEgoKcG9wdWxhdGlvbhgCIAEoBBIrCghvdmVybGFwcxgDIAMoCzIZLnRhZ21hLmluc2lnaHQudjEuT3ZlcmxhcBIvCgR0YWdzGAQgAygLMiEudGFnbWEuaW5zaWdodC52MS5UYWdEaXN0cmlidXRpb24SEQoJbG9nX2luZGV4GAUgASgEEhUKDWFzX29mX3VuaXhfdXMYBiABKAMSEgoKZWxhcHNlZF91cxgHIAEoBBIQCgh3YXJuaW5ncxgIIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYCSADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyI8CgdPdmVybGFwEhEKCWF1ZGllbmNlcxgBIAMoDRIPCgdleGFjdGx5GAIgASgIEg0KBWNvdW50GAMgASgEItoBCg1GdW5uZWxSZXF1ZXN0Eg4KBGV4cHIYASABKAlIABIsCgR0cmVlGAIgASgLMhwudGFnbWEuc2VnbWVudC52MS5FeHByZXNzaW9uSAASLAoIYXVkaWVuY2UYAyABKAsyGi50YWdtYS5pbnNpZ2h0LnYxLkF1ZGllbmNlEikKBHRhZ3MYBCADKAsyGy50YWdtYS5pbnNpZ2h0LnYxLlRhZ0dyb3VwcxIkCgJhdBgFIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0QgwKCmV4cHJlc3Npb24ilQIKDkZ1bm5lbFJlc3BvbnNlEg0KBWNvdW50GAEgASgEEhIKCnBvcHVsYXRpb24YAiABKAQSKQoEYmFycxgDIAMoCzIbLnRhZ21hLmluc2lnaHQudjEuRnVubmVsQmFyEi8KBHRhZ3MYBCADKAsyIS50YWdtYS5pbnNpZ2h0LnYxLlRhZ0Rpc3RyaWJ1dGlvbhIRCglsb2dfaW5kZXgYBSABKAQSFQoNYXNfb2ZfdW5peF91cxgGIAEoAxISCgplbGFwc2VkX3VzGAcgASgEEhAKCHdhcm5pbmdzGAggAygJEjQKD3dhcm5pbmdfZGV0YWlscxgJIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljIjkKCUZ1bm5lbEJhchIMCgRzdGVwGAEgASgJEg0KBWNvdW50GAIgASgEEg8KB3NlZ21lbnQYAyABKAki+QEKEFJldGVudGlvblJlcXVlc3QSKQoFZmlyc3QYASABKAsyGi50YWdtYS5pbnNpZ2h0LnYxLkF1ZGllbmNlEikKBWFnYWluGAIgASgLMhoudGFnbWEuaW5zaWdodC52MS5BdWRpZW5jZRIsCghhdWRpZW5jZRgDIAEoCzIaLnRhZ21hLmluc2lnaHQudjEuQXVkaWVuY2USKgoGcGVyaW9kGAQgASgOMhoudGFnbWEuc2VnbWVudC52MS5EYXRlVW5pdBIPCgdwZXJpb2RzGAUgASgNEiQKAmF0GAYgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQi2AEKEVJldGVudGlvblJlc3BvbnNlEhIKCnBvcHVsYXRpb24YASABKAQSKQoHY29ob3J0cxgCIAMoCzIYLnRhZ21hLmluc2lnaHQudjEuQ29ob3J0EhEKCWxvZ19pbmRleBgDIAEoBBIVCg1hc19vZl91bml4X3VzGAQgASgDEhIKCmVsYXBzZWRfdXMYBSABKAQSEAoId2FybmluZ3MYBiADKAkSNAoPd2FybmluZ19kZXRhaWxzGAcgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiVgoGQ29ob3J0EgsKA2RheRgBIAEoCRINCgVjb3VudBgCIAEoBBIQCghyZXR1cm5lZBgDIAMoBBIPCgdzZWdtZW50GAQgASgJEg0KBWFnYWluGAUgASgJIrMBChRTdWdnZXN0VmFsdWVzUmVxdWVzdBINCgN0YWcYASABKAlIABItCgZjb2x1bW4YAiABKAsyGy50YWdtYS5zZWdtZW50LnYxLkNvbHVtblJlZkgAEg4KBnNlYXJjaBgDIAEoCRINCgVsaW1pdBgEIAEoDRIOCgZldmVudHMYBSADKAkSJAoCYXQYBiABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdEIICgZzb3VyY2UihQEKFVN1Z2dlc3RWYWx1ZXNSZXNwb25zZRIwCgZ2YWx1ZXMYASADKAsyIC50YWdtYS5pbnNpZ2h0LnYxLlN1Z2dlc3RlZFZhbHVlEhAKCGhhc19tb3JlGAIgASgIEhEKCWxvZ19pbmRleBgDIAEoBBIVCg1hc19vZl91bml4X3VzGAQgASgDIkoKDlN1Z2dlc3RlZFZhbHVlEgsKA3RhZxgBIAEoCRINCgV2YWx1ZRgCIAEoCRIOCgZwZW9wbGUYAyABKAQSDAoEcm93cxgEIAEoBDKIBAoOSW5zaWdodFNlcnZpY2USXQoMRGlzdHJpYnV0aW9uEiUudGFnbWEuaW5zaWdodC52MS5EaXN0cmlidXRpb25SZXF1ZXN0GiYudGFnbWEuaW5zaWdodC52MS5EaXN0cmlidXRpb25SZXNwb25zZRJCCgNUZ2kSHC50YWdtYS5pbnNpZ2h0LnYxLlRnaVJlcXVlc3QaHS50YWdtYS5pbnNpZ2h0LnYxLlRnaVJlc3BvbnNlEk4KB0NvbXBhcmUSIC50YWdtYS5pbnNpZ2h0LnYxLkNvbXBhcmVSZXF1ZXN0GiEudGFnbWEuaW5zaWdodC52MS5Db21wYXJlUmVzcG9uc2USSwoGRnVubmVsEh8udGFnbWEuaW5zaWdodC52MS5GdW5uZWxSZXF1ZXN0GiAudGFnbWEuaW5zaWdodC52MS5GdW5uZWxSZXNwb25zZRJUCglSZXRlbnRpb24SIi50YWdtYS5pbnNpZ2h0LnYxLlJldGVudGlvblJlcXVlc3QaIy50YWdtYS5pbnNpZ2h0LnYxLlJldGVudGlvblJlc3BvbnNlEmAKDVN1Z2dlc3RWYWx1ZXMSJi50YWdtYS5pbnNpZ2h0LnYxLlN1Z2dlc3RWYWx1ZXNSZXF1ZXN0GicudGFnbWEuaW5zaWdodC52MS5TdWdnZXN0VmFsdWVzUmVzcG9uc2VCRAoUZGV2LnRhZ21hLmluc2lnaHQudjFQAVoqdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2luc2lnaHQvdjE7aW5zaWdodHYxYgZwcm90bzM", [file_tagma_common_v1_error, file_tagma_segment_v1_expression, file_tagma_segment_v1_segment_service]);
+  fileDesc("CiZ0YWdtYS9pbnNpZ2h0L3YxL2luc2lnaHRfc2VydmljZS5wcm90bxIQdGFnbWEuaW5zaWdodC52MSJWCghBdWRpZW5jZRIOCgRleHByGAEgASgJSAASLAoEdHJlZRgCIAEoCzIcLnRhZ21hLnNlZ21lbnQudjEuRXhwcmVzc2lvbkgAQgwKCmV4cHJlc3Npb24iXwoJVGFnR3JvdXBzEgsKA3RhZxgBIAEoCRIoCgVlZGdlcxgCIAEoCzIXLnRhZ21hLmluc2lnaHQudjEuRWRnZXNIABITCglxdWFudGlsZXMYAyABKA1IAEIGCgRiaW5zIhYKBUVkZ2VzEg0KBWVkZ2VzGAEgAygJIrcBCgdUYWdJbmZvEgwKBG5hbWUYASABKAkSDAoEa2luZBgCIAEoCRI3CgdkaXNwbGF5GAMgAygLMiYudGFnbWEuaW5zaWdodC52MS5UYWdJbmZvLkRpc3BsYXlFbnRyeRIPCgd2ZXJzaW9uGAQgASgEEhYKDnNldmVyYWxfdmFsdWVzGAUgASgIGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkgKBUdyb3VwEg8KBXZhbHVlGAEgASgJSAASJAoDYmluGAIgASgLMhUudGFnbWEuaW5zaWdodC52MS5CaW5IAEIICgZ2YWx1ZXMiMAoDQmluEgsKA2xvdxgBIAEoCRIMCgRoaWdoGAIgASgJEg4KBmNsb3NlZBgDIAEoCCKuAQoPVGFnRGlzdHJpYnV0aW9uEiYKA3RhZxgBIAEoCzIZLnRhZ21hLmluc2lnaHQudjEuVGFnSW5mbxISCgp3aXRoX3ZhbHVlGAIgAygEEi0KBmdyb3VwcxgDIAMoCzIdLnRhZ21hLmluc2lnaHQudjEuR3JvdXBDb3VudHMSMAoHc3VtbWFyeRgEIAEoCzIfLnRhZ21hLmluc2lnaHQudjEuTnVtYmVyU3VtbWFyeSJXCg1OdW1iZXJTdW1tYXJ5EgsKA3N1bRgBIAEoCRIMCgRtZWFuGAIgASgJEgsKA21pbhgDIAEoCRILCgNtYXgYBCABKAkSEQoJYmluX3dpZHRoGAUgASgJIkUKC0dyb3VwQ291bnRzEiYKBWdyb3VwGAEgASgLMhcudGFnbWEuaW5zaWdodC52MS5Hcm91cBIOCgZjb3VudHMYAiADKAQipwEKE0Rpc3RyaWJ1dGlvblJlcXVlc3QSKQoEdGFncxgBIAMoCzIbLnRhZ21hLmluc2lnaHQudjEuVGFnR3JvdXBzEiwKCGF1ZGllbmNlGAIgASgLMhoudGFnbWEuaW5zaWdodC52MS5BdWRpZW5jZRIkCgJhdBgDIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0EhEKCWhpc3RvZ3JhbRgEIAEoCCLwAQoURGlzdHJpYnV0aW9uUmVzcG9uc2USDQoFY291bnQYASABKAQSEgoKcG9wdWxhdGlvbhgCIAEoBBIvCgR0YWdzGAMgAygLMiEudGFnbWEuaW5zaWdodC52MS5UYWdEaXN0cmlidXRpb24SEQoJbG9nX2luZGV4GAQgASgEEhUKDWFzX29mX3VuaXhfdXMYBSABKAMSEgoKZWxhcHNlZF91cxgGIAEoBBIQCgh3YXJuaW5ncxgHIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYCCADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyL+AQoKVGdpUmVxdWVzdBIpCgR0YWdzGAEgAygLMhsudGFnbWEuaW5zaWdodC52MS5UYWdHcm91cHMSKgoGdGFyZ2V0GAIgASgLMhoudGFnbWEuaW5zaWdodC52MS5BdWRpZW5jZRIOCgRyZXN0GAMgASgISAASLgoIYXVkaWVuY2UYBCABKAsyGi50YWdtYS5pbnNpZ2h0LnYxLkF1ZGllbmNlSAASGAoLc3VwcG9ydF9taW4YBSABKARIAYgBARIkCgJhdBgGIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0QgkKB2FnYWluc3RCDgoMX3N1cHBvcnRfbWluIqoCCgtUZ2lSZXNwb25zZRIOCgZ0YXJnZXQYASABKAQSEAoIYmFzZWxpbmUYAiABKAQSDAoEcmVzdBgDIAEoBBInCgR0YWdzGAQgAygLMhkudGFnbWEuaW5zaWdodC52MS5UYWdJbmZvEioKBnZhbHVlcxgFIAMoCzIaLnRhZ21hLmluc2lnaHQudjEuVmFsdWVUZ2kSEAoIbGVmdF9vdXQYBiADKAkSEQoJbG9nX2luZGV4GAcgASgEEhUKDWFzX29mX3VuaXhfdXMYCCABKAMSEgoKZWxhcHNlZF91cxgJIAEoBBIQCgh3YXJuaW5ncxgKIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYCyADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyLsAgoIVmFsdWVUZ2kSCwoDdGFnGAEgASgJEiYKBWdyb3VwGAIgASgLMhcudGFnbWEuaW5zaWdodC52MS5Hcm91cBIOCgZ0YXJnZXQYAyABKAQSGQoRdGFyZ2V0X3dpdGhfdmFsdWUYBCABKAQSEAoIYmFzZWxpbmUYBSABKAQSGwoTYmFzZWxpbmVfd2l0aF92YWx1ZRgGIAEoBBIMCgRyZXN0GAcgASgEEhcKD3Jlc3Rfd2l0aF92YWx1ZRgIIAEoBBIQCgN0Z2kYCSABKAFIAIgBARIXCgp0Z2lfb2ZfYWxsGAogASgBSAGIAQESJgoFcmF0aW8YCyABKAsyFy50YWdtYS5pbnNpZ2h0LnYxLlJhdGlvEg4KAXoYDCABKAFIAogBARIOCgFwGA0gASgBSAOIAQESDgoBcRgOIAEoAUgEiAEBQgYKBF90Z2lCDQoLX3RnaV9vZl9hbGxCBAoCX3pCBAoCX3BCBAoCX3EiMQoFUmF0aW8SDQoFdmFsdWUYASABKAESCwoDbG93GAIgASgBEgwKBGhpZ2gYAyABKAEikAEKDkNvbXBhcmVSZXF1ZXN0Ei0KCWF1ZGllbmNlcxgBIAMoCzIaLnRhZ21hLmluc2lnaHQudjEuQXVkaWVuY2USKQoEdGFncxgCIAMoCzIbLnRhZ21hLmluc2lnaHQudjEuVGFnR3JvdXBzEiQKAmF0GAMgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQimQIKD0NvbXBhcmVSZXNwb25zZRIOCgZjb3VudHMYASADKAQSEgoKcG9wdWxhdGlvbhgCIAEoBBIrCghvdmVybGFwcxgDIAMoCzIZLnRhZ21hLmluc2lnaHQudjEuT3ZlcmxhcBIvCgR0YWdzGAQgAygLMiEudGFnbWEuaW5zaWdodC52MS5UYWdEaXN0cmlidXRpb24SEQoJbG9nX2luZGV4GAUgASgEEhUKDWFzX29mX3VuaXhfdXMYBiABKAMSEgoKZWxhcHNlZF91cxgHIAEoBBIQCgh3YXJuaW5ncxgIIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYCSADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyI8CgdPdmVybGFwEhEKCWF1ZGllbmNlcxgBIAMoDRIPCgdleGFjdGx5GAIgASgIEg0KBWNvdW50GAMgASgEItoBCg1GdW5uZWxSZXF1ZXN0Eg4KBGV4cHIYASABKAlIABIsCgR0cmVlGAIgASgLMhwudGFnbWEuc2VnbWVudC52MS5FeHByZXNzaW9uSAASLAoIYXVkaWVuY2UYAyABKAsyGi50YWdtYS5pbnNpZ2h0LnYxLkF1ZGllbmNlEikKBHRhZ3MYBCADKAsyGy50YWdtYS5pbnNpZ2h0LnYxLlRhZ0dyb3VwcxIkCgJhdBgFIAEoCzIYLnRhZ21hLnNlZ21lbnQudjEuUmVhZEF0QgwKCmV4cHJlc3Npb24ilQIKDkZ1bm5lbFJlc3BvbnNlEg0KBWNvdW50GAEgASgEEhIKCnBvcHVsYXRpb24YAiABKAQSKQoEYmFycxgDIAMoCzIbLnRhZ21hLmluc2lnaHQudjEuRnVubmVsQmFyEi8KBHRhZ3MYBCADKAsyIS50YWdtYS5pbnNpZ2h0LnYxLlRhZ0Rpc3RyaWJ1dGlvbhIRCglsb2dfaW5kZXgYBSABKAQSFQoNYXNfb2ZfdW5peF91cxgGIAEoAxISCgplbGFwc2VkX3VzGAcgASgEEhAKCHdhcm5pbmdzGAggAygJEjQKD3dhcm5pbmdfZGV0YWlscxgJIAMoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljIjkKCUZ1bm5lbEJhchIMCgRzdGVwGAEgASgJEg0KBWNvdW50GAIgASgEEg8KB3NlZ21lbnQYAyABKAki+QEKEFJldGVudGlvblJlcXVlc3QSKQoFZmlyc3QYASABKAsyGi50YWdtYS5pbnNpZ2h0LnYxLkF1ZGllbmNlEikKBWFnYWluGAIgASgLMhoudGFnbWEuaW5zaWdodC52MS5BdWRpZW5jZRIsCghhdWRpZW5jZRgDIAEoCzIaLnRhZ21hLmluc2lnaHQudjEuQXVkaWVuY2USKgoGcGVyaW9kGAQgASgOMhoudGFnbWEuc2VnbWVudC52MS5EYXRlVW5pdBIPCgdwZXJpb2RzGAUgASgNEiQKAmF0GAYgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQi2AEKEVJldGVudGlvblJlc3BvbnNlEhIKCnBvcHVsYXRpb24YASABKAQSKQoHY29ob3J0cxgCIAMoCzIYLnRhZ21hLmluc2lnaHQudjEuQ29ob3J0EhEKCWxvZ19pbmRleBgDIAEoBBIVCg1hc19vZl91bml4X3VzGAQgASgDEhIKCmVsYXBzZWRfdXMYBSABKAQSEAoId2FybmluZ3MYBiADKAkSNAoPd2FybmluZ19kZXRhaWxzGAcgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiVgoGQ29ob3J0EgsKA2RheRgBIAEoCRINCgVjb3VudBgCIAEoBBIQCghyZXR1cm5lZBgDIAMoBBIPCgdzZWdtZW50GAQgASgJEg0KBWFnYWluGAUgASgJIrMBChRTdWdnZXN0VmFsdWVzUmVxdWVzdBINCgN0YWcYASABKAlIABItCgZjb2x1bW4YAiABKAsyGy50YWdtYS5zZWdtZW50LnYxLkNvbHVtblJlZkgAEg4KBnNlYXJjaBgDIAEoCRINCgVsaW1pdBgEIAEoDRIOCgZldmVudHMYBSADKAkSJAoCYXQYBiABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdEIICgZzb3VyY2UihQEKFVN1Z2dlc3RWYWx1ZXNSZXNwb25zZRIwCgZ2YWx1ZXMYASADKAsyIC50YWdtYS5pbnNpZ2h0LnYxLlN1Z2dlc3RlZFZhbHVlEhAKCGhhc19tb3JlGAIgASgIEhEKCWxvZ19pbmRleBgDIAEoBBIVCg1hc19vZl91bml4X3VzGAQgASgDIkoKDlN1Z2dlc3RlZFZhbHVlEgsKA3RhZxgBIAEoCRINCgV2YWx1ZRgCIAEoCRIOCgZwZW9wbGUYAyABKAQSDAoEcm93cxgEIAEoBDKIBAoOSW5zaWdodFNlcnZpY2USXQoMRGlzdHJpYnV0aW9uEiUudGFnbWEuaW5zaWdodC52MS5EaXN0cmlidXRpb25SZXF1ZXN0GiYudGFnbWEuaW5zaWdodC52MS5EaXN0cmlidXRpb25SZXNwb25zZRJCCgNUZ2kSHC50YWdtYS5pbnNpZ2h0LnYxLlRnaVJlcXVlc3QaHS50YWdtYS5pbnNpZ2h0LnYxLlRnaVJlc3BvbnNlEk4KB0NvbXBhcmUSIC50YWdtYS5pbnNpZ2h0LnYxLkNvbXBhcmVSZXF1ZXN0GiEudGFnbWEuaW5zaWdodC52MS5Db21wYXJlUmVzcG9uc2USSwoGRnVubmVsEh8udGFnbWEuaW5zaWdodC52MS5GdW5uZWxSZXF1ZXN0GiAudGFnbWEuaW5zaWdodC52MS5GdW5uZWxSZXNwb25zZRJUCglSZXRlbnRpb24SIi50YWdtYS5pbnNpZ2h0LnYxLlJldGVudGlvblJlcXVlc3QaIy50YWdtYS5pbnNpZ2h0LnYxLlJldGVudGlvblJlc3BvbnNlEmAKDVN1Z2dlc3RWYWx1ZXMSJi50YWdtYS5pbnNpZ2h0LnYxLlN1Z2dlc3RWYWx1ZXNSZXF1ZXN0GicudGFnbWEuaW5zaWdodC52MS5TdWdnZXN0VmFsdWVzUmVzcG9uc2VCRAoUZGV2LnRhZ21hLmluc2lnaHQudjFQAVoqdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2luc2lnaHQvdjE7aW5zaWdodHYxYgZwcm90bzM", [file_tagma_common_v1_error, file_tagma_segment_v1_expression, file_tagma_segment_v1_segment_service]);
 
 /**
  * A set of people, defined by a segment expression.
@@ -284,6 +284,14 @@ export type TagDistribution = Message<"tagma.insight.v1.TagDistribution"> & {
    * @generated from field: repeated tagma.insight.v1.GroupCounts groups = 3;
    */
   groups: GroupCounts[];
+
+  /**
+   * Set only for a number tag that `DistributionRequest.histogram` applies to, if any person of the
+   * audience has a value.
+   *
+   * @generated from field: tagma.insight.v1.NumberSummary summary = 4;
+   */
+  summary?: NumberSummary | undefined;
 };
 
 /**
@@ -292,6 +300,55 @@ export type TagDistribution = Message<"tagma.insight.v1.TagDistribution"> & {
  */
 export const TagDistributionSchema: GenMessage<TagDistribution> = /*@__PURE__*/
   messageDesc(file_tagma_insight_v1_insight_service, 6);
+
+/**
+ * Statistics of a number tag over the people who have a value. All are decimal numbers as text.
+ *
+ * @generated from message tagma.insight.v1.NumberSummary
+ */
+export type NumberSummary = Message<"tagma.insight.v1.NumberSummary"> & {
+  /**
+   * The exact sum.
+   *
+   * @generated from field: string sum = 1;
+   */
+  sum: string;
+
+  /**
+   * The mean, rounded to two more decimal places than the tag has.
+   *
+   * @generated from field: string mean = 2;
+   */
+  mean: string;
+
+  /**
+   * The minimum.
+   *
+   * @generated from field: string min = 3;
+   */
+  min: string;
+
+  /**
+   * The maximum.
+   *
+   * @generated from field: string max = 4;
+   */
+  max: string;
+
+  /**
+   * The width of the histogram's bins. The first and the last bin can be wider, to hold outliers.
+   *
+   * @generated from field: string bin_width = 5;
+   */
+  binWidth: string;
+};
+
+/**
+ * Describes the message tagma.insight.v1.NumberSummary.
+ * Use `create(NumberSummarySchema)` to create a new message.
+ */
+export const NumberSummarySchema: GenMessage<NumberSummary> = /*@__PURE__*/
+  messageDesc(file_tagma_insight_v1_insight_service, 7);
 
 /**
  * Numbers of people in one group of tag values.
@@ -319,7 +376,7 @@ export type GroupCounts = Message<"tagma.insight.v1.GroupCounts"> & {
  * Use `create(GroupCountsSchema)` to create a new message.
  */
 export const GroupCountsSchema: GenMessage<GroupCounts> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 7);
+  messageDesc(file_tagma_insight_v1_insight_service, 8);
 
 /**
  * @generated from message tagma.insight.v1.DistributionRequest
@@ -346,6 +403,14 @@ export type DistributionRequest = Message<"tagma.insight.v1.DistributionRequest"
    * @generated from field: tagma.segment.v1.ReadAt at = 3;
    */
   at?: ReadAt | undefined;
+
+  /**
+   * If true, `int` and `decimal` tags without `bins` are counted in bins of equal width with round
+   * boundaries, and get a `summary`. The request can then have at most 20 tags.
+   *
+   * @generated from field: bool histogram = 4;
+   */
+  histogram: boolean;
 };
 
 /**
@@ -353,7 +418,7 @@ export type DistributionRequest = Message<"tagma.insight.v1.DistributionRequest"
  * Use `create(DistributionRequestSchema)` to create a new message.
  */
 export const DistributionRequestSchema: GenMessage<DistributionRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 8);
+  messageDesc(file_tagma_insight_v1_insight_service, 9);
 
 /**
  * @generated from message tagma.insight.v1.DistributionResponse
@@ -421,14 +486,14 @@ export type DistributionResponse = Message<"tagma.insight.v1.DistributionRespons
  * Use `create(DistributionResponseSchema)` to create a new message.
  */
 export const DistributionResponseSchema: GenMessage<DistributionResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 9);
+  messageDesc(file_tagma_insight_v1_insight_service, 10);
 
 /**
  * @generated from message tagma.insight.v1.TgiRequest
  */
 export type TgiRequest = Message<"tagma.insight.v1.TgiRequest"> & {
   /**
-   * Tags to analyze. Empty: all published tags except those of kind `text`.
+   * Tags to analyze. Empty: all published tags except those of kind `text` or with a `text` key.
    *
    * @generated from field: repeated tagma.insight.v1.TagGroups tags = 1;
    */
@@ -486,7 +551,7 @@ export type TgiRequest = Message<"tagma.insight.v1.TgiRequest"> & {
  * Use `create(TgiRequestSchema)` to create a new message.
  */
 export const TgiRequestSchema: GenMessage<TgiRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 10);
+  messageDesc(file_tagma_insight_v1_insight_service, 11);
 
 /**
  * @generated from message tagma.insight.v1.TgiResponse
@@ -577,7 +642,7 @@ export type TgiResponse = Message<"tagma.insight.v1.TgiResponse"> & {
  * Use `create(TgiResponseSchema)` to create a new message.
  */
 export const TgiResponseSchema: GenMessage<TgiResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 11);
+  messageDesc(file_tagma_insight_v1_insight_service, 12);
 
 /**
  * Counts and statistics for one tag value in the target, the baseline and the rest (the baseline
@@ -669,8 +734,8 @@ export type ValueTgi = Message<"tagma.insight.v1.ValueTgi"> & {
 
   /**
    * The z-score: the difference between the shares in the target and the rest, in pooled standard
-   * errors. Absent if `ratio` is absent or no person in the target or the rest has a different
-   * value.
+   * errors. Absent if no person in the target, or none in the rest, has any value for the tag, and
+   * if all or none of those who have one have this value.
    *
    * @generated from field: optional double z = 12;
    */
@@ -698,7 +763,7 @@ export type ValueTgi = Message<"tagma.insight.v1.ValueTgi"> & {
  * Use `create(ValueTgiSchema)` to create a new message.
  */
 export const ValueTgiSchema: GenMessage<ValueTgi> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 12);
+  messageDesc(file_tagma_insight_v1_insight_service, 13);
 
 /**
  * A ratio with its 95% confidence interval.
@@ -733,7 +798,7 @@ export type Ratio = Message<"tagma.insight.v1.Ratio"> & {
  * Use `create(RatioSchema)` to create a new message.
  */
 export const RatioSchema: GenMessage<Ratio> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 13);
+  messageDesc(file_tagma_insight_v1_insight_service, 14);
 
 /**
  * @generated from message tagma.insight.v1.CompareRequest
@@ -767,7 +832,7 @@ export type CompareRequest = Message<"tagma.insight.v1.CompareRequest"> & {
  * Use `create(CompareRequestSchema)` to create a new message.
  */
 export const CompareRequestSchema: GenMessage<CompareRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 14);
+  messageDesc(file_tagma_insight_v1_insight_service, 15);
 
 /**
  * @generated from message tagma.insight.v1.CompareResponse
@@ -843,7 +908,7 @@ export type CompareResponse = Message<"tagma.insight.v1.CompareResponse"> & {
  * Use `create(CompareResponseSchema)` to create a new message.
  */
 export const CompareResponseSchema: GenMessage<CompareResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 15);
+  messageDesc(file_tagma_insight_v1_insight_service, 16);
 
 /**
  * The intersection of some of the compared audiences.
@@ -879,7 +944,7 @@ export type Overlap = Message<"tagma.insight.v1.Overlap"> & {
  * Use `create(OverlapSchema)` to create a new message.
  */
 export const OverlapSchema: GenMessage<Overlap> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 16);
+  messageDesc(file_tagma_insight_v1_insight_service, 17);
 
 /**
  * @generated from message tagma.insight.v1.FunnelRequest
@@ -938,7 +1003,7 @@ export type FunnelRequest = Message<"tagma.insight.v1.FunnelRequest"> & {
  * Use `create(FunnelRequestSchema)` to create a new message.
  */
 export const FunnelRequestSchema: GenMessage<FunnelRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 17);
+  messageDesc(file_tagma_insight_v1_insight_service, 18);
 
 /**
  * @generated from message tagma.insight.v1.FunnelResponse
@@ -1014,7 +1079,7 @@ export type FunnelResponse = Message<"tagma.insight.v1.FunnelResponse"> & {
  * Use `create(FunnelResponseSchema)` to create a new message.
  */
 export const FunnelResponseSchema: GenMessage<FunnelResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 18);
+  messageDesc(file_tagma_insight_v1_insight_service, 19);
 
 /**
  * The people who reached at least a given step of a funnel.
@@ -1049,7 +1114,7 @@ export type FunnelBar = Message<"tagma.insight.v1.FunnelBar"> & {
  * Use `create(FunnelBarSchema)` to create a new message.
  */
 export const FunnelBarSchema: GenMessage<FunnelBar> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 19);
+  messageDesc(file_tagma_insight_v1_insight_service, 20);
 
 /**
  * @generated from message tagma.insight.v1.RetentionRequest
@@ -1106,7 +1171,7 @@ export type RetentionRequest = Message<"tagma.insight.v1.RetentionRequest"> & {
  * Use `create(RetentionRequestSchema)` to create a new message.
  */
 export const RetentionRequestSchema: GenMessage<RetentionRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 20);
+  messageDesc(file_tagma_insight_v1_insight_service, 21);
 
 /**
  * @generated from message tagma.insight.v1.RetentionResponse
@@ -1168,7 +1233,7 @@ export type RetentionResponse = Message<"tagma.insight.v1.RetentionResponse"> & 
  * Use `create(RetentionResponseSchema)` to create a new message.
  */
 export const RetentionResponseSchema: GenMessage<RetentionResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 21);
+  messageDesc(file_tagma_insight_v1_insight_service, 22);
 
 /**
  * The people who performed the initial action in one period. A person who performed it in several
@@ -1221,7 +1286,7 @@ export type Cohort = Message<"tagma.insight.v1.Cohort"> & {
  * Use `create(CohortSchema)` to create a new message.
  */
 export const CohortSchema: GenMessage<Cohort> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 22);
+  messageDesc(file_tagma_insight_v1_insight_service, 23);
 
 /**
  * @generated from message tagma.insight.v1.SuggestValuesRequest
@@ -1287,7 +1352,7 @@ export type SuggestValuesRequest = Message<"tagma.insight.v1.SuggestValuesReques
  * Use `create(SuggestValuesRequestSchema)` to create a new message.
  */
 export const SuggestValuesRequestSchema: GenMessage<SuggestValuesRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 23);
+  messageDesc(file_tagma_insight_v1_insight_service, 24);
 
 /**
  * @generated from message tagma.insight.v1.SuggestValuesResponse
@@ -1328,7 +1393,7 @@ export type SuggestValuesResponse = Message<"tagma.insight.v1.SuggestValuesRespo
  * Use `create(SuggestValuesResponseSchema)` to create a new message.
  */
 export const SuggestValuesResponseSchema: GenMessage<SuggestValuesResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 24);
+  messageDesc(file_tagma_insight_v1_insight_service, 25);
 
 /**
  * A value of a tag or column that matches a search.
@@ -1370,7 +1435,7 @@ export type SuggestedValue = Message<"tagma.insight.v1.SuggestedValue"> & {
  * Use `create(SuggestedValueSchema)` to create a new message.
  */
 export const SuggestedValueSchema: GenMessage<SuggestedValue> = /*@__PURE__*/
-  messageDesc(file_tagma_insight_v1_insight_service, 25);
+  messageDesc(file_tagma_insight_v1_insight_service, 26);
 
 /**
  * Analyzes audiences: distributions, target group index (TGI), overlaps, funnels and retention.

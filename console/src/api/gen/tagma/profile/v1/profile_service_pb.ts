@@ -23,7 +23,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/profile/v1/profile_service.proto.
  */
 export const file_tagma_profile_v1_profile_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9wcm9maWxlL3YxL3Byb2ZpbGVfc2VydmljZS5wcm90bxIQdGFnbWEucHJvZmlsZS52MSKOAQoOUHJvZmlsZVJlcXVlc3QSDgoGcGVyc29uGAEgASgJEiQKAmF0GAIgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQSEAoIdGVtcGxhdGUYAyABKAkSEQoEcm93cxgEIAEoDUgAiAEBEhgKEHdpdGhvdXRfdGVtcGxhdGUYBSABKAhCBwoFX3Jvd3Mi+gIKD1Byb2ZpbGVSZXNwb25zZRINCgVvbmVpZBgBIAEoAxI3CgtpZGVudGlmaWVycxgCIAMoCzIiLnRhZ21hLmlkZW50aXR5LnYxLktub3duSWRlbnRpZmllchIpCgR0YWdzGAMgAygLMhsudGFnbWEucHJvZmlsZS52MS5QZXJzb25UYWcSLQoGdGFibGVzGAQgAygLMh0udGFnbWEucHJvZmlsZS52MS5QZXJzb25UYWJsZRIxCghzZWdtZW50cxgFIAMoCzIfLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uU2VnbWVudBIoCgZtZXJnZXMYBiADKAsyGC50YWdtYS5pZGVudGl0eS52MS5NZXJnZRIsCgh0ZW1wbGF0ZRgHIAEoCzIaLnRhZ21hLnByb2ZpbGUudjEuVGVtcGxhdGUSEAoIcHJvYmxlbXMYCCADKAkSEQoJbG9nX2luZGV4GAkgASgEEhUKDWFzX29mX3VuaXhfdXMYCiABKAMi3AEKCVBlcnNvblRhZxIMCgRuYW1lGAEgASgJEhAKCGNhdGVnb3J5GAIgASgJEjkKB2Rpc3BsYXkYAyADKAsyKC50YWdtYS5wcm9maWxlLnYxLlBlcnNvblRhZy5EaXNwbGF5RW50cnkSEgoFdmFsdWUYBCABKAlIAIgBARIPCgd2ZXJzaW9uGAUgASgEEhUKDWFzX29mX3VuaXhfdXMYBiABKAMaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCCAoGX3ZhbHVlIkYKC1BlcnNvblRhYmxlEgwKBG5hbWUYASABKAkSKQoEcm93cxgCIAMoCzIbLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uUm93Il8KCVBlcnNvblJvdxIXCgphdF91bml4X3VzGAEgASgDSACIAQESKgoGdmFsdWVzGAIgAygLMhoudGFnbWEucHJvZmlsZS52MS5Sb3dWYWx1ZUINCgtfYXRfdW5peF91cyIpCghSb3dWYWx1ZRIOCgZjb2x1bW4YASABKAkSDQoFdmFsdWUYAiABKAkieQoPVGltZWxpbmVSZXF1ZXN0Eg4KBnBlcnNvbhgBIAEoCRIOCgZ0YWJsZXMYAiADKAkSEQoJcGFnZV9zaXplGAMgASgNEg0KBWFmdGVyGAQgASgJEiQKAmF0GAUgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQiiwEKEFRpbWVsaW5lUmVzcG9uc2USDQoFb25laWQYASABKAMSMAoHZW50cmllcxgCIAMoCzIfLnRhZ21hLnByb2ZpbGUudjEuVGltZWxpbmVFbnRyeRIMCgRuZXh0GAMgASgJEhEKCWxvZ19pbmRleBgEIAEoBBIVCg1hc19vZl91bml4X3VzGAUgASgDIlcKDVRpbWVsaW5lRW50cnkSDQoFdGFibGUYASABKAkSDQoFZXZlbnQYAiABKAkSKAoDcm93GAMgASgLMhsudGFnbWEucHJvZmlsZS52MS5QZXJzb25Sb3cinQEKDVBlcnNvblNlZ21lbnQSDAoEbmFtZRgBIAEoCRI9CgdkaXNwbGF5GAIgAygLMiwudGFnbWEucHJvZmlsZS52MS5QZXJzb25TZWdtZW50LkRpc3BsYXlFbnRyeRIPCgdwcm9ibGVtGAMgASgJGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIoACCghUZW1wbGF0ZRIMCgRuYW1lGAEgASgJEhAKCHByaW9yaXR5GAIgASgNEhEKCWNvbmRpdGlvbhgDIAEoCRI4CgdkaXNwbGF5GAQgAygLMicudGFnbWEucHJvZmlsZS52MS5UZW1wbGF0ZS5EaXNwbGF5RW50cnkSDQoFb3duZXIYBSABKAkSEwoLZGVzY3JpcHRpb24YBiABKAkSMwoIc2VjdGlvbnMYByADKAsyIS50YWdtYS5wcm9maWxlLnYxLlRlbXBsYXRlU2VjdGlvbhouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJSCg9UZW1wbGF0ZVNlY3Rpb24SDwoHaGVhZGluZxgBIAEoCRIMCgR0YWdzGAIgAygJEg4KBnRhYmxlcxgDIAMoCRIQCghzZWdtZW50cxgEIAMoCSI8ChRMaXN0VGVtcGxhdGVzUmVxdWVzdBIWCglsb2dfaW5kZXgYASABKARIAIgBAUIMCgpfbG9nX2luZGV4IkYKFUxpc3RUZW1wbGF0ZXNSZXNwb25zZRItCgl0ZW1wbGF0ZXMYASADKAsyGi50YWdtYS5wcm9maWxlLnYxLlRlbXBsYXRlIjkKFURlbGV0ZVRlbXBsYXRlUmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAkiKwoWRGVsZXRlVGVtcGxhdGVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQy+gIKDlByb2ZpbGVTZXJ2aWNlEk4KB1Byb2ZpbGUSIC50YWdtYS5wcm9maWxlLnYxLlByb2ZpbGVSZXF1ZXN0GiEudGFnbWEucHJvZmlsZS52MS5Qcm9maWxlUmVzcG9uc2USUQoIVGltZWxpbmUSIS50YWdtYS5wcm9maWxlLnYxLlRpbWVsaW5lUmVxdWVzdBoiLnRhZ21hLnByb2ZpbGUudjEuVGltZWxpbmVSZXNwb25zZRJgCg1MaXN0VGVtcGxhdGVzEiYudGFnbWEucHJvZmlsZS52MS5MaXN0VGVtcGxhdGVzUmVxdWVzdBonLnRhZ21hLnByb2ZpbGUudjEuTGlzdFRlbXBsYXRlc1Jlc3BvbnNlEmMKDkRlbGV0ZVRlbXBsYXRlEicudGFnbWEucHJvZmlsZS52MS5EZWxldGVUZW1wbGF0ZVJlcXVlc3QaKC50YWdtYS5wcm9maWxlLnYxLkRlbGV0ZVRlbXBsYXRlUmVzcG9uc2VCRAoUZGV2LnRhZ21hLnByb2ZpbGUudjFQAVoqdGFnbWEuZGV2L3Byb3RvL3RhZ21hL3Byb2ZpbGUvdjE7cHJvZmlsZXYxYgZwcm90bzM", [file_tagma_identity_v1_identity_service, file_tagma_segment_v1_segment_service]);
+  fileDesc("CiZ0YWdtYS9wcm9maWxlL3YxL3Byb2ZpbGVfc2VydmljZS5wcm90bxIQdGFnbWEucHJvZmlsZS52MSKOAQoOUHJvZmlsZVJlcXVlc3QSDgoGcGVyc29uGAEgASgJEiQKAmF0GAIgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQSEAoIdGVtcGxhdGUYAyABKAkSEQoEcm93cxgEIAEoDUgAiAEBEhgKEHdpdGhvdXRfdGVtcGxhdGUYBSABKAhCBwoFX3Jvd3Mi+gIKD1Byb2ZpbGVSZXNwb25zZRINCgVvbmVpZBgBIAEoAxI3CgtpZGVudGlmaWVycxgCIAMoCzIiLnRhZ21hLmlkZW50aXR5LnYxLktub3duSWRlbnRpZmllchIpCgR0YWdzGAMgAygLMhsudGFnbWEucHJvZmlsZS52MS5QZXJzb25UYWcSLQoGdGFibGVzGAQgAygLMh0udGFnbWEucHJvZmlsZS52MS5QZXJzb25UYWJsZRIxCghzZWdtZW50cxgFIAMoCzIfLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uU2VnbWVudBIoCgZtZXJnZXMYBiADKAsyGC50YWdtYS5pZGVudGl0eS52MS5NZXJnZRIsCgh0ZW1wbGF0ZRgHIAEoCzIaLnRhZ21hLnByb2ZpbGUudjEuVGVtcGxhdGUSEAoIcHJvYmxlbXMYCCADKAkSEQoJbG9nX2luZGV4GAkgASgEEhUKDWFzX29mX3VuaXhfdXMYCiABKAMi3AEKCVBlcnNvblRhZxIMCgRuYW1lGAEgASgJEhAKCGNhdGVnb3J5GAIgASgJEjkKB2Rpc3BsYXkYAyADKAsyKC50YWdtYS5wcm9maWxlLnYxLlBlcnNvblRhZy5EaXNwbGF5RW50cnkSEgoFdmFsdWUYBCABKAlIAIgBARIPCgd2ZXJzaW9uGAUgASgEEhUKDWFzX29mX3VuaXhfdXMYBiABKAMaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCCAoGX3ZhbHVlIkYKC1BlcnNvblRhYmxlEgwKBG5hbWUYASABKAkSKQoEcm93cxgCIAMoCzIbLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uUm93Il8KCVBlcnNvblJvdxIXCgphdF91bml4X3VzGAEgASgDSACIAQESKgoGdmFsdWVzGAIgAygLMhoudGFnbWEucHJvZmlsZS52MS5Sb3dWYWx1ZUINCgtfYXRfdW5peF91cyIpCghSb3dWYWx1ZRIOCgZjb2x1bW4YASABKAkSDQoFdmFsdWUYAiABKAkieQoPVGltZWxpbmVSZXF1ZXN0Eg4KBnBlcnNvbhgBIAEoCRIOCgZ0YWJsZXMYAiADKAkSEQoJcGFnZV9zaXplGAMgASgNEg0KBWFmdGVyGAQgASgJEiQKAmF0GAUgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQiiwEKEFRpbWVsaW5lUmVzcG9uc2USDQoFb25laWQYASABKAMSMAoHZW50cmllcxgCIAMoCzIfLnRhZ21hLnByb2ZpbGUudjEuVGltZWxpbmVFbnRyeRIMCgRuZXh0GAMgASgJEhEKCWxvZ19pbmRleBgEIAEoBBIVCg1hc19vZl91bml4X3VzGAUgASgDIlcKDVRpbWVsaW5lRW50cnkSDQoFdGFibGUYASABKAkSDQoFZXZlbnQYAiABKAkSKAoDcm93GAMgASgLMhsudGFnbWEucHJvZmlsZS52MS5QZXJzb25Sb3cigAEKE1NlYXJjaFBlb3BsZVJlcXVlc3QSDQoFcXVlcnkYASABKAkSDAoEd2l0aBgCIAMoCRIRCglwYWdlX3NpemUYAyABKA0SEwoLYWZ0ZXJfb25laWQYBCABKAMSJAoCYXQYBSABKAsyGC50YWdtYS5zZWdtZW50LnYxLlJlYWRBdCK5AQoUU2VhcmNoUGVvcGxlUmVzcG9uc2USLgoGcGVvcGxlGAEgAygLMh4udGFnbWEucHJvZmlsZS52MS5MaXN0ZWRQZXJzb24SGAoQbmV4dF9hZnRlcl9vbmVpZBgCIAEoAxISCgV0b3RhbBgDIAEoBEgAiAEBEhEKCW5hbWVfdGFncxgEIAMoCRITCgtwaG9uZV90eXBlcxgFIAMoCRIRCglsb2dfaW5kZXgYBiABKARCCAoGX3RvdGFsIrUBCgxMaXN0ZWRQZXJzb24SDQoFb25laWQYASABKAMSDAoEbmFtZRgCIAEoCRINCgVwaG9uZRgDIAEoCRIUCgxtYXRjaGVkX3R5cGUYBCABKAkSNgoEdGFncxgFIAMoCzIoLnRhZ21hLnByb2ZpbGUudjEuTGlzdGVkUGVyc29uLlRhZ3NFbnRyeRorCglUYWdzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJHCg9HZXROYW1lc1JlcXVlc3QSDgoGb25laWRzGAEgAygDEiQKAmF0GAIgASgLMhgudGFnbWEuc2VnbWVudC52MS5SZWFkQXQiPwoQR2V0TmFtZXNSZXNwb25zZRIrCgVuYW1lcxgBIAMoCzIcLnRhZ21hLnByb2ZpbGUudjEuUGVyc29uTmFtZSIpCgpQZXJzb25OYW1lEg0KBW9uZWlkGAEgASgDEgwKBG5hbWUYAiABKAkinQEKDVBlcnNvblNlZ21lbnQSDAoEbmFtZRgBIAEoCRI9CgdkaXNwbGF5GAIgAygLMiwudGFnbWEucHJvZmlsZS52MS5QZXJzb25TZWdtZW50LkRpc3BsYXlFbnRyeRIPCgdwcm9ibGVtGAMgASgJGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIoACCghUZW1wbGF0ZRIMCgRuYW1lGAEgASgJEhAKCHByaW9yaXR5GAIgASgNEhEKCWNvbmRpdGlvbhgDIAEoCRI4CgdkaXNwbGF5GAQgAygLMicudGFnbWEucHJvZmlsZS52MS5UZW1wbGF0ZS5EaXNwbGF5RW50cnkSDQoFb3duZXIYBSABKAkSEwoLZGVzY3JpcHRpb24YBiABKAkSMwoIc2VjdGlvbnMYByADKAsyIS50YWdtYS5wcm9maWxlLnYxLlRlbXBsYXRlU2VjdGlvbhouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJSCg9UZW1wbGF0ZVNlY3Rpb24SDwoHaGVhZGluZxgBIAEoCRIMCgR0YWdzGAIgAygJEg4KBnRhYmxlcxgDIAMoCRIQCghzZWdtZW50cxgEIAMoCSI8ChRMaXN0VGVtcGxhdGVzUmVxdWVzdBIWCglsb2dfaW5kZXgYASABKARIAIgBAUIMCgpfbG9nX2luZGV4IkYKFUxpc3RUZW1wbGF0ZXNSZXNwb25zZRItCgl0ZW1wbGF0ZXMYASADKAsyGi50YWdtYS5wcm9maWxlLnYxLlRlbXBsYXRlIjkKFURlbGV0ZVRlbXBsYXRlUmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAkiKwoWRGVsZXRlVGVtcGxhdGVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQyrAQKDlByb2ZpbGVTZXJ2aWNlEk4KB1Byb2ZpbGUSIC50YWdtYS5wcm9maWxlLnYxLlByb2ZpbGVSZXF1ZXN0GiEudGFnbWEucHJvZmlsZS52MS5Qcm9maWxlUmVzcG9uc2USUQoIVGltZWxpbmUSIS50YWdtYS5wcm9maWxlLnYxLlRpbWVsaW5lUmVxdWVzdBoiLnRhZ21hLnByb2ZpbGUudjEuVGltZWxpbmVSZXNwb25zZRJdCgxTZWFyY2hQZW9wbGUSJS50YWdtYS5wcm9maWxlLnYxLlNlYXJjaFBlb3BsZVJlcXVlc3QaJi50YWdtYS5wcm9maWxlLnYxLlNlYXJjaFBlb3BsZVJlc3BvbnNlElEKCEdldE5hbWVzEiEudGFnbWEucHJvZmlsZS52MS5HZXROYW1lc1JlcXVlc3QaIi50YWdtYS5wcm9maWxlLnYxLkdldE5hbWVzUmVzcG9uc2USYAoNTGlzdFRlbXBsYXRlcxImLnRhZ21hLnByb2ZpbGUudjEuTGlzdFRlbXBsYXRlc1JlcXVlc3QaJy50YWdtYS5wcm9maWxlLnYxLkxpc3RUZW1wbGF0ZXNSZXNwb25zZRJjCg5EZWxldGVUZW1wbGF0ZRInLnRhZ21hLnByb2ZpbGUudjEuRGVsZXRlVGVtcGxhdGVSZXF1ZXN0GigudGFnbWEucHJvZmlsZS52MS5EZWxldGVUZW1wbGF0ZVJlc3BvbnNlQkQKFGRldi50YWdtYS5wcm9maWxlLnYxUAFaKnRhZ21hLmRldi9wcm90by90YWdtYS9wcm9maWxlL3YxO3Byb2ZpbGV2MWIGcHJvdG8z", [file_tagma_identity_v1_identity_service, file_tagma_segment_v1_segment_service]);
 
 /**
  * @generated from message tagma.profile.v1.ProfileRequest
@@ -435,6 +435,236 @@ export const TimelineEntrySchema: GenMessage<TimelineEntry> = /*@__PURE__*/
   messageDesc(file_tagma_profile_v1_profile_service, 8);
 
 /**
+ * @generated from message tagma.profile.v1.SearchPeopleRequest
+ */
+export type SearchPeopleRequest = Message<"tagma.profile.v1.SearchPeopleRequest"> & {
+  /**
+   * At most 200 characters: a part of a name, in any case; a whole identifier or OneID; exactly the
+   * last four digits of a phone number; or a part of a name, a space and those digits. Empty: all
+   * people, which requires the `list_members` permission.
+   *
+   * @generated from field: string query = 1;
+   */
+  query: string;
+
+  /**
+   * Names of up to 20 tags whose values to return with each person. Empty: none.
+   *
+   * @generated from field: repeated string with = 2;
+   */
+  with: string[];
+
+  /**
+   * Maximum number of people, up to 100, not counting those with a `matched_type`. 0: 20.
+   *
+   * @generated from field: uint32 page_size = 3;
+   */
+  pageSize: number;
+
+  /**
+   * Pagination cursor: `next_after_oneid` of the previous response. 0: the first page.
+   *
+   * @generated from field: int64 after_oneid = 4;
+   */
+  afterOneid: bigint;
+
+  /**
+   * Log index, time and time zone to read at. Absent: the served index, the current time and the
+   * cluster's time zone.
+   *
+   * @generated from field: tagma.segment.v1.ReadAt at = 5;
+   */
+  at?: ReadAt | undefined;
+};
+
+/**
+ * Describes the message tagma.profile.v1.SearchPeopleRequest.
+ * Use `create(SearchPeopleRequestSchema)` to create a new message.
+ */
+export const SearchPeopleRequestSchema: GenMessage<SearchPeopleRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 9);
+
+/**
+ * @generated from message tagma.profile.v1.SearchPeopleResponse
+ */
+export type SearchPeopleResponse = Message<"tagma.profile.v1.SearchPeopleResponse"> & {
+  /**
+   * The people in OneID order. The first page starts with those who have a `matched_type`.
+   *
+   * @generated from field: repeated tagma.profile.v1.ListedPerson people = 1;
+   */
+  people: ListedPerson[];
+
+  /**
+   * Value to send as `after_oneid` for the next page. 0: this is the last page.
+   *
+   * @generated from field: int64 next_after_oneid = 2;
+   */
+  nextAfterOneid: bigint;
+
+  /**
+   * Number of matching people on all pages. Absent: a search by digits has more than one page.
+   *
+   * @generated from field: optional uint64 total = 3;
+   */
+  total?: bigint | undefined;
+
+  /**
+   * The tags from which names come, in order. Empty: the caller sees no published tag with
+   * `text: name`, so names are neither returned nor searched.
+   *
+   * @generated from field: repeated string name_tags = 4;
+   */
+  nameTags: string[];
+
+  /**
+   * The identifier types that hold phone numbers. Empty: no phone number is stored.
+   *
+   * @generated from field: repeated string phone_types = 5;
+   */
+  phoneTypes: string[];
+
+  /**
+   * Log index at which the data was read.
+   *
+   * @generated from field: uint64 log_index = 6;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message tagma.profile.v1.SearchPeopleResponse.
+ * Use `create(SearchPeopleResponseSchema)` to create a new message.
+ */
+export const SearchPeopleResponseSchema: GenMessage<SearchPeopleResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 10);
+
+/**
+ * A person in a page of `SearchPeople`.
+ *
+ * @generated from message tagma.profile.v1.ListedPerson
+ */
+export type ListedPerson = Message<"tagma.profile.v1.ListedPerson"> & {
+  /**
+   * OneID of the person.
+   *
+   * @generated from field: int64 oneid = 1;
+   */
+  oneid: bigint;
+
+  /**
+   * Display name. Empty: the person has none that the caller may see.
+   *
+   * @generated from field: string name = 2;
+   */
+  name: string;
+
+  /**
+   * The phone number that matched, or else the newest. It is masked for every caller. Empty: none
+   * is stored.
+   *
+   * @generated from field: string phone = 3;
+   */
+  phone: string;
+
+  /**
+   * The identifier type, or `oneid`, of which the query is a whole value. Empty: none.
+   *
+   * @generated from field: string matched_type = 4;
+   */
+  matchedType: string;
+
+  /**
+   * The values of the requested tags as text, keyed as in `with`. Nulls are omitted.
+   *
+   * @generated from field: map<string, string> tags = 5;
+   */
+  tags: { [key: string]: string };
+};
+
+/**
+ * Describes the message tagma.profile.v1.ListedPerson.
+ * Use `create(ListedPersonSchema)` to create a new message.
+ */
+export const ListedPersonSchema: GenMessage<ListedPerson> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 11);
+
+/**
+ * @generated from message tagma.profile.v1.GetNamesRequest
+ */
+export type GetNamesRequest = Message<"tagma.profile.v1.GetNamesRequest"> & {
+  /**
+   * OneIDs of up to 1,000 people.
+   *
+   * @generated from field: repeated int64 oneids = 1;
+   */
+  oneids: bigint[];
+
+  /**
+   * Log index, time and time zone to read at. Absent: the served index, the current time and the
+   * cluster's time zone.
+   *
+   * @generated from field: tagma.segment.v1.ReadAt at = 2;
+   */
+  at?: ReadAt | undefined;
+};
+
+/**
+ * Describes the message tagma.profile.v1.GetNamesRequest.
+ * Use `create(GetNamesRequestSchema)` to create a new message.
+ */
+export const GetNamesRequestSchema: GenMessage<GetNamesRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 12);
+
+/**
+ * @generated from message tagma.profile.v1.GetNamesResponse
+ */
+export type GetNamesResponse = Message<"tagma.profile.v1.GetNamesResponse"> & {
+  /**
+   * In request order. Unknown people, those outside the caller's row scope and those without a name
+   * that the caller may see are omitted.
+   *
+   * @generated from field: repeated tagma.profile.v1.PersonName names = 1;
+   */
+  names: PersonName[];
+};
+
+/**
+ * Describes the message tagma.profile.v1.GetNamesResponse.
+ * Use `create(GetNamesResponseSchema)` to create a new message.
+ */
+export const GetNamesResponseSchema: GenMessage<GetNamesResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 13);
+
+/**
+ * The display name of a person.
+ *
+ * @generated from message tagma.profile.v1.PersonName
+ */
+export type PersonName = Message<"tagma.profile.v1.PersonName"> & {
+  /**
+   * The OneID as it was requested.
+   *
+   * @generated from field: int64 oneid = 1;
+   */
+  oneid: bigint;
+
+  /**
+   * The name; for a merged OneID, that of the survivor.
+   *
+   * @generated from field: string name = 2;
+   */
+  name: string;
+};
+
+/**
+ * Describes the message tagma.profile.v1.PersonName.
+ * Use `create(PersonNameSchema)` to create a new message.
+ */
+export const PersonNameSchema: GenMessage<PersonName> = /*@__PURE__*/
+  messageDesc(file_tagma_profile_v1_profile_service, 14);
+
+/**
  * A saved segment that contains the person or could not be evaluated for the person.
  *
  * @generated from message tagma.profile.v1.PersonSegment
@@ -467,7 +697,7 @@ export type PersonSegment = Message<"tagma.profile.v1.PersonSegment"> & {
  * Use `create(PersonSegmentSchema)` to create a new message.
  */
 export const PersonSegmentSchema: GenMessage<PersonSegment> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 9);
+  messageDesc(file_tagma_profile_v1_profile_service, 15);
 
 /**
  * A profile template, which defines what is shown for the people that it matches.
@@ -531,7 +761,7 @@ export type Template = Message<"tagma.profile.v1.Template"> & {
  * Use `create(TemplateSchema)` to create a new message.
  */
 export const TemplateSchema: GenMessage<Template> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 10);
+  messageDesc(file_tagma_profile_v1_profile_service, 16);
 
 /**
  * A group of tags, tables and segments that is shown under one heading.
@@ -573,7 +803,7 @@ export type TemplateSection = Message<"tagma.profile.v1.TemplateSection"> & {
  * Use `create(TemplateSectionSchema)` to create a new message.
  */
 export const TemplateSectionSchema: GenMessage<TemplateSection> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 11);
+  messageDesc(file_tagma_profile_v1_profile_service, 17);
 
 /**
  * @generated from message tagma.profile.v1.ListTemplatesRequest
@@ -593,7 +823,7 @@ export type ListTemplatesRequest = Message<"tagma.profile.v1.ListTemplatesReques
  * Use `create(ListTemplatesRequestSchema)` to create a new message.
  */
 export const ListTemplatesRequestSchema: GenMessage<ListTemplatesRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 12);
+  messageDesc(file_tagma_profile_v1_profile_service, 18);
 
 /**
  * @generated from message tagma.profile.v1.ListTemplatesResponse
@@ -612,7 +842,7 @@ export type ListTemplatesResponse = Message<"tagma.profile.v1.ListTemplatesRespo
  * Use `create(ListTemplatesResponseSchema)` to create a new message.
  */
 export const ListTemplatesResponseSchema: GenMessage<ListTemplatesResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 13);
+  messageDesc(file_tagma_profile_v1_profile_service, 19);
 
 /**
  * @generated from message tagma.profile.v1.DeleteTemplateRequest
@@ -639,7 +869,7 @@ export type DeleteTemplateRequest = Message<"tagma.profile.v1.DeleteTemplateRequ
  * Use `create(DeleteTemplateRequestSchema)` to create a new message.
  */
 export const DeleteTemplateRequestSchema: GenMessage<DeleteTemplateRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 14);
+  messageDesc(file_tagma_profile_v1_profile_service, 20);
 
 /**
  * @generated from message tagma.profile.v1.DeleteTemplateResponse
@@ -658,7 +888,7 @@ export type DeleteTemplateResponse = Message<"tagma.profile.v1.DeleteTemplateRes
  * Use `create(DeleteTemplateResponseSchema)` to create a new message.
  */
 export const DeleteTemplateResponseSchema: GenMessage<DeleteTemplateResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_profile_v1_profile_service, 15);
+  messageDesc(file_tagma_profile_v1_profile_service, 21);
 
 /**
  * Returns the profile of a person and manages the templates that select what a profile shows.
@@ -686,6 +916,27 @@ export const ProfileService: GenService<{
     methodKind: "unary";
     input: typeof TimelineRequestSchema;
     output: typeof TimelineResponseSchema;
+  },
+  /**
+   * Lists people page by page, or finds them by name, by identifier, or by the last four digits of
+   * a phone number.
+   *
+   * @generated from rpc tagma.profile.v1.ProfileService.SearchPeople
+   */
+  searchPeople: {
+    methodKind: "unary";
+    input: typeof SearchPeopleRequestSchema;
+    output: typeof SearchPeopleResponseSchema;
+  },
+  /**
+   * Returns the display names of several people.
+   *
+   * @generated from rpc tagma.profile.v1.ProfileService.GetNames
+   */
+  getNames: {
+    methodKind: "unary";
+    input: typeof GetNamesRequestSchema;
+    output: typeof GetNamesResponseSchema;
   },
   /**
    * Lists the profile templates. Use `CatalogService.Apply` to create or change them.

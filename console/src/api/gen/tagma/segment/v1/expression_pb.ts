@@ -669,7 +669,8 @@ export const SequenceSchema: GenMessage<Sequence> = /*@__PURE__*/
 /**
  * Parameters of `funnel_step`. Every row that satisfies the first step starts a chain of steps, and
  * the result is the length of the longest chain. Rows are ordered by time and then by arrival. Rows
- * without a time are ignored.
+ * without a time are ignored. A step or the `exclude` condition can be an `exists` operand without
+ * a join, which selects rows of its own table; `where` then applies to every table.
  *
  * @generated from message tagma.segment.v1.FunnelStep
  */

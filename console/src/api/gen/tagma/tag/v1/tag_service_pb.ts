@@ -6,13 +6,15 @@
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { Diagnostic } from "../../common/v1/error_pb";
+import { file_tagma_common_v1_error } from "../../common/v1/error_pb";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file tagma/tag/v1/tag_service.proto.
  */
 export const file_tagma_tag_v1_tag_service: GenFile = /*@__PURE__*/
-  fileDesc("Ch50YWdtYS90YWcvdjEvdGFnX3NlcnZpY2UucHJvdG8SDHRhZ21hLnRhZy52MSIxCg1EZWxldGVSZXF1ZXN0EgwKBG5hbWUYASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoCSIjCg5EZWxldGVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQiEQoPTGlzdFJ1bnNSZXF1ZXN0IjYKEExpc3RSdW5zUmVzcG9uc2USIgoEcnVucxgBIAMoCzIULnRhZ21hLnRhZy52MS5UYWdSdW4iwAIKBlRhZ1J1bhILCgNydW4YASABKAQSJQoFc3RhdGUYAiABKA4yFi50YWdtYS50YWcudjEuUnVuU3RhdGUSDAoEdGFncxgDIAMoCRIRCgl0YWdfY291bnQYBCABKA0SFQoNYXNfb2ZfdW5peF91cxgFIAEoAxIRCglzY2hlZHVsZWQYBiABKAgSFgoOb3BlbmVkX3VuaXhfdXMYByABKAMSGgoNZW5kZWRfdW5peF91cxgIIAEoA0gAiAEBEhMKC3NoYXJkc19kb25lGAkgASgNEg4KBnNoYXJkcxgKIAEoDRINCgVlcnJvchgLIAEoCRIRCglub3RfdGFrZW4YDCABKA0SEgoKcmVxdWVzdF9pZBgNIAEoCRIWCg5vdmVyX2V2ZXJ5Ym9keRgOIAEoCUIQCg5fZW5kZWRfdW5peF91cyIfChBDYW5jZWxSdW5SZXF1ZXN0EgsKA3J1bhgBIAEoBCImChFDYW5jZWxSdW5SZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQifQoKUnVuUmVxdWVzdBINCgVuYW1lcxgBIAMoCRIaCg1hc19vZl91bml4X3VzGAIgASgDSACIAQESDwoHbm9fd2FpdBgDIAEoCBISCgpyZXF1ZXN0X2lkGAQgASgJEg0KBWZvcmNlGAUgASgIQhAKDl9hc19vZl91bml4X3VzIn8KC1J1blJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBInCgh2ZXJzaW9ucxgCIAMoCzIVLnRhZ21hLnRhZy52MS5WZXJzaW9uEicKCGZhaWx1cmVzGAMgAygLMhUudGFnbWEudGFnLnYxLkZhaWx1cmUSCwoDcnVuGAQgASgEIqwBCgdGYWlsdXJlEgsKA3RhZxgBIAEoCRIRCglsb2dfaW5kZXgYAiABKAQSCwoDcnVuGAMgASgEEhUKDWFzX29mX3VuaXhfdXMYBCABKAMSJwoFdGVzdHMYBSADKAsyGC50YWdtYS50YWcudjEuRmFpbGVkVGVzdBIPCgdoZWxkX2J5GAYgASgJEg0KBWVycm9yGAcgASgJEhQKDG92ZXJ0YWtlbl9ieRgIIAEoBCI7CgpGYWlsZWRUZXN0EgwKBHRlc3QYASABKAkSDQoFZm91bmQYAiABKAkSEAoIZXhhbXBsZXMYAyADKAMiMwoLTGlzdFJlcXVlc3QSFgoJbG9nX2luZGV4GAEgASgESACIAQFCDAoKX2xvZ19pbmRleCIvCgxMaXN0UmVzcG9uc2USHwoEdGFncxgBIAMoCzIRLnRhZ21hLnRhZy52MS5UYWcihwUKA1RhZxIMCgRuYW1lGAEgASgJEgwKBGtpbmQYAiABKAkSDQoFbGV2ZWwYAyABKAkSEAoIY2F0ZWdvcnkYBCABKAkSDQoFb3duZXIYBSABKAkSLwoHZGlzcGxheRgGIAMoCzIeLnRhZ21hLnRhZy52MS5UYWcuRGlzcGxheUVudHJ5EhMKC2Rlc2NyaXB0aW9uGAcgASgJEgsKA3NxbBgIIAEoCRIqCgZuZXdlc3QYCSABKAsyFS50YWdtYS50YWcudjEuVmVyc2lvbkgAiAEBEhMKC3NlbnNpdGl2aXR5GAogASgJEg4KBnNvdXJjZRgLIAEoCRIhCgVydWxlcxgMIAMoCzISLnRhZ21hLnRhZy52MS5SdWxlEg0KBXRlc3RzGA0gAygJEisKB2ZhaWxpbmcYDiABKAsyFS50YWdtYS50YWcudjEuRmFpbHVyZUgBiAEBEhIKCm9uX21pc3NpbmcYDyABKAkSDwoHaGlzdG9yeRgQIAEoDRIQCghzY2hlZHVsZRgRIAEoCRIQCgh0aW1lem9uZRgSIAEoCRIdChBuZXh0X2R1ZV91bml4X3VzGBMgASgDSAKIAQESDgoGbWlzc2VkGBQgASgNEgwKBGxpdmUYFSABKAgSGwoObGl2ZV9sb2dfaW5kZXgYFiABKARIA4gBARIOCgZtZXRob2QYFyABKAkSDwoHY3JlYXRvchgYIAEoCRouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUIJCgdfbmV3ZXN0QgoKCF9mYWlsaW5nQhMKEV9uZXh0X2R1ZV91bml4X3VzQhEKD19saXZlX2xvZ19pbmRleCIoCgRSdWxlEhEKCWNvbmRpdGlvbhgBIAEoCRINCgV2YWx1ZRgCIAEoCSKoAwoHVmVyc2lvbhILCgN0YWcYASABKAkSDwoHdmVyc2lvbhgCIAEoBBIRCglsb2dfaW5kZXgYAyABKAQSGAoQc291cmNlX2xvZ19pbmRleBgEIAEoBBIVCg1hc19vZl91bml4X3VzGAUgASgDEgwKBHJvd3MYBiABKAQSEgoKcG9wdWxhdGlvbhgHIAEoBBILCgNtaW4YCCABKAkSCwoDbWF4GAkgASgJEiUKA3RvcBgKIAMoCzIYLnRhZ21hLnRhZy52MS5WYWx1ZUNvdW50EhMKC2R1cmF0aW9uX21zGAsgASgEEhYKDnJvbGxlZF9iYWNrX3RvGAwgASgEEiwKBXJ1bGVzGA0gASgLMhgudGFnbWEudGFnLnYxLlJ1bGVDb3VudHNIAIgBARIPCgdkZWNpbGVzGA4gAygJEgsKA3NxbBgPIAEoCRIUCgxpbnB1dF90YWJsZXMYECADKAkSKgoKaW5wdXRfdGFncxgRIAMoCzIWLnRhZ21hLnRhZy52MS5JbnB1dFRhZxITCgtyZXVzZWRfZnJvbRgSIAEoBEIICgZfcnVsZXMiKAoISW5wdXRUYWcSCwoDdGFnGAEgASgJEg8KB3ZlcnNpb24YAiABKAQiNAoKUnVsZUNvdW50cxIRCgl1bm1hdGNoZWQYASABKAQSEwoLb3ZlcmxhcHBpbmcYAiABKAQiKgoKVmFsdWVDb3VudBINCgV2YWx1ZRgBIAEoCRINCgVjb3VudBgCIAEoBCIbCgtTaG93UmVxdWVzdBIMCgRuYW1lGAEgASgJIoABCgxTaG93UmVzcG9uc2USHgoDdGFnGAEgASgLMhEudGFnbWEudGFnLnYxLlRhZxInCgh2ZXJzaW9ucxgCIAMoCzIVLnRhZ21hLnRhZy52MS5WZXJzaW9uEicKCGZhaWx1cmVzGAMgAygLMhUudGFnbWEudGFnLnYxLkZhaWx1cmUiRAoPUm9sbGJhY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSDwoHdmVyc2lvbhgCIAEoBBISCgpyZXF1ZXN0X2lkGAMgASgJIk0KEFJvbGxiYWNrUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEEiYKB3ZlcnNpb24YAiABKAsyFS50YWdtYS50YWcudjEuVmVyc2lvbiqEAQoIUnVuU3RhdGUSGQoVUlVOX1NUQVRFX1VOU1BFQ0lGSUVEEAASFQoRUlVOX1NUQVRFX1JVTk5JTkcQARIXChNSVU5fU1RBVEVfUFVCTElTSEVEEAISFAoQUlVOX1NUQVRFX0ZBSUxFRBADEhcKE1JVTl9TVEFURV9DQU5DRUxMRUQQBDLvAwoKVGFnU2VydmljZRI6CgNSdW4SGC50YWdtYS50YWcudjEuUnVuUmVxdWVzdBoZLnRhZ21hLnRhZy52MS5SdW5SZXNwb25zZRI9CgRMaXN0EhkudGFnbWEudGFnLnYxLkxpc3RSZXF1ZXN0GhoudGFnbWEudGFnLnYxLkxpc3RSZXNwb25zZRI9CgRTaG93EhkudGFnbWEudGFnLnYxLlNob3dSZXF1ZXN0GhoudGFnbWEudGFnLnYxLlNob3dSZXNwb25zZRJJCghSb2xsYmFjaxIdLnRhZ21hLnRhZy52MS5Sb2xsYmFja1JlcXVlc3QaHi50YWdtYS50YWcudjEuUm9sbGJhY2tSZXNwb25zZRJDCgZEZWxldGUSGy50YWdtYS50YWcudjEuRGVsZXRlUmVxdWVzdBocLnRhZ21hLnRhZy52MS5EZWxldGVSZXNwb25zZRJJCghMaXN0UnVucxIdLnRhZ21hLnRhZy52MS5MaXN0UnVuc1JlcXVlc3QaHi50YWdtYS50YWcudjEuTGlzdFJ1bnNSZXNwb25zZRJMCglDYW5jZWxSdW4SHi50YWdtYS50YWcudjEuQ2FuY2VsUnVuUmVxdWVzdBofLnRhZ21hLnRhZy52MS5DYW5jZWxSdW5SZXNwb25zZUI4ChBkZXYudGFnbWEudGFnLnYxUAFaInRhZ21hLmRldi9wcm90by90YWdtYS90YWcvdjE7dGFndjFiBnByb3RvMw");
+  fileDesc("Ch50YWdtYS90YWcvdjEvdGFnX3NlcnZpY2UucHJvdG8SDHRhZ21hLnRhZy52MSIxCg1EZWxldGVSZXF1ZXN0EgwKBG5hbWUYASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoCSIjCg5EZWxldGVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQiEQoPTGlzdFJ1bnNSZXF1ZXN0IjYKEExpc3RSdW5zUmVzcG9uc2USIgoEcnVucxgBIAMoCzIULnRhZ21hLnRhZy52MS5UYWdSdW4i8wIKBlRhZ1J1bhILCgNydW4YASABKAQSJQoFc3RhdGUYAiABKA4yFi50YWdtYS50YWcudjEuUnVuU3RhdGUSDAoEdGFncxgDIAMoCRIRCgl0YWdfY291bnQYBCABKA0SFQoNYXNfb2ZfdW5peF91cxgFIAEoAxIRCglzY2hlZHVsZWQYBiABKAgSFgoOb3BlbmVkX3VuaXhfdXMYByABKAMSGgoNZW5kZWRfdW5peF91cxgIIAEoA0gAiAEBEhMKC3NoYXJkc19kb25lGAkgASgNEg4KBnNoYXJkcxgKIAEoDRINCgVlcnJvchgLIAEoCRIRCglub3RfdGFrZW4YDCABKA0SEgoKcmVxdWVzdF9pZBgNIAEoCRIWCg5vdmVyX2V2ZXJ5Ym9keRgOIAEoCRIxCgxlcnJvcl9kZXRhaWwYDyABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpY0IQCg5fZW5kZWRfdW5peF91cyIfChBDYW5jZWxSdW5SZXF1ZXN0EgsKA3J1bhgBIAEoBCImChFDYW5jZWxSdW5SZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQifQoKUnVuUmVxdWVzdBINCgVuYW1lcxgBIAMoCRIaCg1hc19vZl91bml4X3VzGAIgASgDSACIAQESDwoHbm9fd2FpdBgDIAEoCBISCgpyZXF1ZXN0X2lkGAQgASgJEg0KBWZvcmNlGAUgASgIQhAKDl9hc19vZl91bml4X3VzIn8KC1J1blJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBInCgh2ZXJzaW9ucxgCIAMoCzIVLnRhZ21hLnRhZy52MS5WZXJzaW9uEicKCGZhaWx1cmVzGAMgAygLMhUudGFnbWEudGFnLnYxLkZhaWx1cmUSCwoDcnVuGAQgASgEIt8BCgdGYWlsdXJlEgsKA3RhZxgBIAEoCRIRCglsb2dfaW5kZXgYAiABKAQSCwoDcnVuGAMgASgEEhUKDWFzX29mX3VuaXhfdXMYBCABKAMSJwoFdGVzdHMYBSADKAsyGC50YWdtYS50YWcudjEuRmFpbGVkVGVzdBIPCgdoZWxkX2J5GAYgASgJEg0KBWVycm9yGAcgASgJEhQKDG92ZXJ0YWtlbl9ieRgIIAEoBBIxCgxlcnJvcl9kZXRhaWwYCSABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyJuCgpGYWlsZWRUZXN0EgwKBHRlc3QYASABKAkSDQoFZm91bmQYAiABKAkSEAoIZXhhbXBsZXMYAyADKAMSMQoMZm91bmRfZGV0YWlsGAQgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiQgoLTGlzdFJlcXVlc3QSFgoJbG9nX2luZGV4GAEgASgESACIAQESDQoFbmFtZXMYAiADKAlCDAoKX2xvZ19pbmRleCIvCgxMaXN0UmVzcG9uc2USHwoEdGFncxgBIAMoCzIRLnRhZ21hLnRhZy52MS5UYWci+AUKA1RhZxIMCgRuYW1lGAEgASgJEgwKBGtpbmQYAiABKAkSDQoFbGV2ZWwYAyABKAkSEAoIY2F0ZWdvcnkYBCABKAkSDQoFb3duZXIYBSABKAkSLwoHZGlzcGxheRgGIAMoCzIeLnRhZ21hLnRhZy52MS5UYWcuRGlzcGxheUVudHJ5EhMKC2Rlc2NyaXB0aW9uGAcgASgJEgsKA3NxbBgIIAEoCRIqCgZuZXdlc3QYCSABKAsyFS50YWdtYS50YWcudjEuVmVyc2lvbkgAiAEBEhMKC3NlbnNpdGl2aXR5GAogASgJEg4KBnNvdXJjZRgLIAEoCRIhCgVydWxlcxgMIAMoCzISLnRhZ21hLnRhZy52MS5SdWxlEg0KBXRlc3RzGA0gAygJEisKB2ZhaWxpbmcYDiABKAsyFS50YWdtYS50YWcudjEuRmFpbHVyZUgBiAEBEhIKCm9uX21pc3NpbmcYDyABKAkSDwoHaGlzdG9yeRgQIAEoDRIQCghzY2hlZHVsZRgRIAEoCRIQCgh0aW1lem9uZRgSIAEoCRIdChBuZXh0X2R1ZV91bml4X3VzGBMgASgDSAKIAQESDgoGbWlzc2VkGBQgASgNEgwKBGxpdmUYFSABKAgSGwoObGl2ZV9sb2dfaW5kZXgYFiABKARIA4gBARIOCgZtZXRob2QYFyABKAkSDwoHY3JlYXRvchgYIAEoCRIPCgdyZWZyZXNoGBkgASgJEgwKBHRleHQYGiABKAkSKAoGdmFsdWVzGBsgAygLMhgudGFnbWEudGFnLnYxLlZhbHVlTGFiZWwSJgoFc3RhbGUYHCABKAsyFy50YWdtYS50YWcudjEuU3RhbGVuZXNzGi4KDERpc3BsYXlFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBQgkKB19uZXdlc3RCCgoIX2ZhaWxpbmdCEwoRX25leHRfZHVlX3VuaXhfdXNCEQoPX2xpdmVfbG9nX2luZGV4IoMBCgpWYWx1ZUxhYmVsEg0KBXZhbHVlGAEgASgJEjYKB2Rpc3BsYXkYAiADKAsyJS50YWdtYS50YWcudjEuVmFsdWVMYWJlbC5EaXNwbGF5RW50cnkaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiLgoJU3RhbGVuZXNzEg0KBWNhdXNlGAEgASgJEhIKCnJlZnJlc2hpbmcYAiABKAgiKAoEUnVsZRIRCgljb25kaXRpb24YASABKAkSDQoFdmFsdWUYAiABKAkiqAMKB1ZlcnNpb24SCwoDdGFnGAEgASgJEg8KB3ZlcnNpb24YAiABKAQSEQoJbG9nX2luZGV4GAMgASgEEhgKEHNvdXJjZV9sb2dfaW5kZXgYBCABKAQSFQoNYXNfb2ZfdW5peF91cxgFIAEoAxIMCgRyb3dzGAYgASgEEhIKCnBvcHVsYXRpb24YByABKAQSCwoDbWluGAggASgJEgsKA21heBgJIAEoCRIlCgN0b3AYCiADKAsyGC50YWdtYS50YWcudjEuVmFsdWVDb3VudBITCgtkdXJhdGlvbl9tcxgLIAEoBBIWCg5yb2xsZWRfYmFja190bxgMIAEoBBIsCgVydWxlcxgNIAEoCzIYLnRhZ21hLnRhZy52MS5SdWxlQ291bnRzSACIAQESDwoHZGVjaWxlcxgOIAMoCRILCgNzcWwYDyABKAkSFAoMaW5wdXRfdGFibGVzGBAgAygJEioKCmlucHV0X3RhZ3MYESADKAsyFi50YWdtYS50YWcudjEuSW5wdXRUYWcSEwoLcmV1c2VkX2Zyb20YEiABKARCCAoGX3J1bGVzIigKCElucHV0VGFnEgsKA3RhZxgBIAEoCRIPCgd2ZXJzaW9uGAIgASgEIjQKClJ1bGVDb3VudHMSEQoJdW5tYXRjaGVkGAEgASgEEhMKC292ZXJsYXBwaW5nGAIgASgEIioKClZhbHVlQ291bnQSDQoFdmFsdWUYASABKAkSDQoFY291bnQYAiABKAQiGwoLU2hvd1JlcXVlc3QSDAoEbmFtZRgBIAEoCSKAAQoMU2hvd1Jlc3BvbnNlEh4KA3RhZxgBIAEoCzIRLnRhZ21hLnRhZy52MS5UYWcSJwoIdmVyc2lvbnMYAiADKAsyFS50YWdtYS50YWcudjEuVmVyc2lvbhInCghmYWlsdXJlcxgDIAMoCzIVLnRhZ21hLnRhZy52MS5GYWlsdXJlIkQKD1JvbGxiYWNrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg8KB3ZlcnNpb24YAiABKAQSEgoKcmVxdWVzdF9pZBgDIAEoCSJNChBSb2xsYmFja1Jlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBImCgd2ZXJzaW9uGAIgASgLMhUudGFnbWEudGFnLnYxLlZlcnNpb24qhAEKCFJ1blN0YXRlEhkKFVJVTl9TVEFURV9VTlNQRUNJRklFRBAAEhUKEVJVTl9TVEFURV9SVU5OSU5HEAESFwoTUlVOX1NUQVRFX1BVQkxJU0hFRBACEhQKEFJVTl9TVEFURV9GQUlMRUQQAxIXChNSVU5fU1RBVEVfQ0FOQ0VMTEVEEAQy7wMKClRhZ1NlcnZpY2USOgoDUnVuEhgudGFnbWEudGFnLnYxLlJ1blJlcXVlc3QaGS50YWdtYS50YWcudjEuUnVuUmVzcG9uc2USPQoETGlzdBIZLnRhZ21hLnRhZy52MS5MaXN0UmVxdWVzdBoaLnRhZ21hLnRhZy52MS5MaXN0UmVzcG9uc2USPQoEU2hvdxIZLnRhZ21hLnRhZy52MS5TaG93UmVxdWVzdBoaLnRhZ21hLnRhZy52MS5TaG93UmVzcG9uc2USSQoIUm9sbGJhY2sSHS50YWdtYS50YWcudjEuUm9sbGJhY2tSZXF1ZXN0Gh4udGFnbWEudGFnLnYxLlJvbGxiYWNrUmVzcG9uc2USQwoGRGVsZXRlEhsudGFnbWEudGFnLnYxLkRlbGV0ZVJlcXVlc3QaHC50YWdtYS50YWcudjEuRGVsZXRlUmVzcG9uc2USSQoITGlzdFJ1bnMSHS50YWdtYS50YWcudjEuTGlzdFJ1bnNSZXF1ZXN0Gh4udGFnbWEudGFnLnYxLkxpc3RSdW5zUmVzcG9uc2USTAoJQ2FuY2VsUnVuEh4udGFnbWEudGFnLnYxLkNhbmNlbFJ1blJlcXVlc3QaHy50YWdtYS50YWcudjEuQ2FuY2VsUnVuUmVzcG9uc2VCOAoQZGV2LnRhZ21hLnRhZy52MVABWiJ0YWdtYS5kZXYvcHJvdG8vdGFnbWEvdGFnL3YxO3RhZ3YxYgZwcm90bzM", [file_tagma_common_v1_error]);
 
 /**
  * @generated from message tagma.tag.v1.DeleteRequest
@@ -134,7 +136,7 @@ export type TagRun = Message<"tagma.tag.v1.TagRun"> & {
   asOfUnixUs: bigint;
 
   /**
-   * True if a schedule started the run. False: a client started it.
+   * True if a schedule started the run. False: a client or an automatic refresh started it.
    *
    * @generated from field: bool scheduled = 6;
    */
@@ -196,6 +198,13 @@ export type TagRun = Message<"tagma.tag.v1.TagRun"> & {
    * @generated from field: string over_everybody = 14;
    */
   overEverybody: string;
+
+  /**
+   * Translatable form of `error`. Absent: it has no message ID.
+   *
+   * @generated from field: tagma.common.v1.Diagnostic error_detail = 15;
+   */
+  errorDetail?: Diagnostic | undefined;
 };
 
 /**
@@ -400,6 +409,13 @@ export type Failure = Message<"tagma.tag.v1.Failure"> & {
    * @generated from field: uint64 overtaken_by = 8;
    */
   overtakenBy: bigint;
+
+  /**
+   * Translatable form of `error`. Absent: it has no message ID.
+   *
+   * @generated from field: tagma.common.v1.Diagnostic error_detail = 9;
+   */
+  errorDetail?: Diagnostic | undefined;
 };
 
 /**
@@ -435,6 +451,13 @@ export type FailedTest = Message<"tagma.tag.v1.FailedTest"> & {
    * @generated from field: repeated int64 examples = 3;
    */
   examples: bigint[];
+
+  /**
+   * Translatable form of `found`. Absent: it has no message ID.
+   *
+   * @generated from field: tagma.common.v1.Diagnostic found_detail = 4;
+   */
+  foundDetail?: Diagnostic | undefined;
 };
 
 /**
@@ -455,6 +478,13 @@ export type ListRequest = Message<"tagma.tag.v1.ListRequest"> & {
    * @generated from field: optional uint64 log_index = 1;
    */
   logIndex?: bigint | undefined;
+
+  /**
+   * Lists only the tags with these names. Unknown names are ignored. Empty: all tags.
+   *
+   * @generated from field: repeated string names = 2;
+   */
+  names: string[];
 };
 
 /**
@@ -469,7 +499,7 @@ export const ListRequestSchema: GenMessage<ListRequest> = /*@__PURE__*/
  */
 export type ListResponse = Message<"tagma.tag.v1.ListResponse"> & {
   /**
-   * All tags, sorted by name.
+   * The tags, sorted by name.
    *
    * @generated from field: repeated tagma.tag.v1.Tag tags = 1;
    */
@@ -669,6 +699,39 @@ export type Tag = Message<"tagma.tag.v1.Tag"> & {
    * @generated from field: string creator = 24;
    */
   creator: string;
+
+  /**
+   * `on_load`: the tag runs automatically after its inputs change. `manual`: it is never refreshed
+   * together with another tag. Empty: not set.
+   *
+   * @generated from field: string refresh = 25;
+   */
+  refresh: string;
+
+  /**
+   * `name` if the values are people's names, or `code` for member numbers and other unique text.
+   * Such values are not grouped, charted or shown with thousands separators. Empty: not set.
+   *
+   * @generated from field: string text = 26;
+   */
+  text: string;
+
+  /**
+   * The known values of a `category` or `set` tag in display order: those that the definition lists
+   * in `values`, then those of its rules, bins, RFM classes or manual choices. People can have
+   * other values too. Empty: the values have no order and no labels.
+   *
+   * @generated from field: repeated tagma.tag.v1.ValueLabel values = 27;
+   */
+  values: ValueLabel[];
+
+  /**
+   * Why the newest values are not current. It describes the present, whatever the request's log
+   * index. Absent: they are current, or the tag has no values and no run is due.
+   *
+   * @generated from field: tagma.tag.v1.Staleness stale = 28;
+   */
+  stale?: Staleness | undefined;
 };
 
 /**
@@ -677,6 +740,66 @@ export type Tag = Message<"tagma.tag.v1.Tag"> & {
  */
 export const TagSchema: GenMessage<Tag> = /*@__PURE__*/
   messageDesc(file_tagma_tag_v1_tag_service, 13);
+
+/**
+ * A value of a tag, with its labels.
+ *
+ * @generated from message tagma.tag.v1.ValueLabel
+ */
+export type ValueLabel = Message<"tagma.tag.v1.ValueLabel"> & {
+  /**
+   * The value as it is stored, and as expressions spell it.
+   *
+   * @generated from field: string value = 1;
+   */
+  value: string;
+
+  /**
+   * Labels, keyed by language code. Empty: the value is shown as it is.
+   *
+   * @generated from field: map<string, string> display = 2;
+   */
+  display: { [key: string]: string };
+};
+
+/**
+ * Describes the message tagma.tag.v1.ValueLabel.
+ * Use `create(ValueLabelSchema)` to create a new message.
+ */
+export const ValueLabelSchema: GenMessage<ValueLabel> = /*@__PURE__*/
+  messageDesc(file_tagma_tag_v1_tag_service, 14);
+
+/**
+ * Why a tag's values are not current.
+ *
+ * @generated from message tagma.tag.v1.Staleness
+ */
+export type Staleness = Message<"tagma.tag.v1.Staleness"> & {
+  /**
+   * `data`: rows or people changed after the last run. `definition`: the tag, or a segment or list
+   * that it reads, was changed, or it has never run. `input`: a tag that it reads has newer values
+   * or is stale. `date`: it depends on the date, and last ran on an earlier day. `run`: nothing
+   * changed, but a run is in progress.
+   *
+   * @generated from field: string cause = 1;
+   */
+  cause: string;
+
+  /**
+   * True if a run is in progress or will start automatically. False: the tag stays stale until a
+   * client or its schedule runs it, or until the cause of a failed run is corrected.
+   *
+   * @generated from field: bool refreshing = 2;
+   */
+  refreshing: boolean;
+};
+
+/**
+ * Describes the message tagma.tag.v1.Staleness.
+ * Use `create(StalenessSchema)` to create a new message.
+ */
+export const StalenessSchema: GenMessage<Staleness> = /*@__PURE__*/
+  messageDesc(file_tagma_tag_v1_tag_service, 15);
 
 /**
  * One rule of a rule-based tag.
@@ -704,7 +827,7 @@ export type Rule = Message<"tagma.tag.v1.Rule"> & {
  * Use `create(RuleSchema)` to create a new message.
  */
 export const RuleSchema: GenMessage<Rule> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 14);
+  messageDesc(file_tagma_tag_v1_tag_service, 16);
 
 /**
  * A published version of a tag.
@@ -846,7 +969,7 @@ export type Version = Message<"tagma.tag.v1.Version"> & {
  * Use `create(VersionSchema)` to create a new message.
  */
 export const VersionSchema: GenMessage<Version> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 15);
+  messageDesc(file_tagma_tag_v1_tag_service, 17);
 
 /**
  * A tag that was read to compute another tag.
@@ -874,7 +997,7 @@ export type InputTag = Message<"tagma.tag.v1.InputTag"> & {
  * Use `create(InputTagSchema)` to create a new message.
  */
 export const InputTagSchema: GenMessage<InputTag> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 16);
+  messageDesc(file_tagma_tag_v1_tag_service, 18);
 
 /**
  * Rule match statistics of a rule-based tag.
@@ -902,7 +1025,7 @@ export type RuleCounts = Message<"tagma.tag.v1.RuleCounts"> & {
  * Use `create(RuleCountsSchema)` to create a new message.
  */
 export const RuleCountsSchema: GenMessage<RuleCounts> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 17);
+  messageDesc(file_tagma_tag_v1_tag_service, 19);
 
 /**
  * A tag value and its frequency.
@@ -930,7 +1053,7 @@ export type ValueCount = Message<"tagma.tag.v1.ValueCount"> & {
  * Use `create(ValueCountSchema)` to create a new message.
  */
 export const ValueCountSchema: GenMessage<ValueCount> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 18);
+  messageDesc(file_tagma_tag_v1_tag_service, 20);
 
 /**
  * @generated from message tagma.tag.v1.ShowRequest
@@ -949,7 +1072,7 @@ export type ShowRequest = Message<"tagma.tag.v1.ShowRequest"> & {
  * Use `create(ShowRequestSchema)` to create a new message.
  */
 export const ShowRequestSchema: GenMessage<ShowRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 19);
+  messageDesc(file_tagma_tag_v1_tag_service, 21);
 
 /**
  * @generated from message tagma.tag.v1.ShowResponse
@@ -982,7 +1105,7 @@ export type ShowResponse = Message<"tagma.tag.v1.ShowResponse"> & {
  * Use `create(ShowResponseSchema)` to create a new message.
  */
 export const ShowResponseSchema: GenMessage<ShowResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 20);
+  messageDesc(file_tagma_tag_v1_tag_service, 22);
 
 /**
  * @generated from message tagma.tag.v1.RollbackRequest
@@ -1016,7 +1139,7 @@ export type RollbackRequest = Message<"tagma.tag.v1.RollbackRequest"> & {
  * Use `create(RollbackRequestSchema)` to create a new message.
  */
 export const RollbackRequestSchema: GenMessage<RollbackRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 21);
+  messageDesc(file_tagma_tag_v1_tag_service, 23);
 
 /**
  * @generated from message tagma.tag.v1.RollbackResponse
@@ -1042,7 +1165,7 @@ export type RollbackResponse = Message<"tagma.tag.v1.RollbackResponse"> & {
  * Use `create(RollbackResponseSchema)` to create a new message.
  */
 export const RollbackResponseSchema: GenMessage<RollbackResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 22);
+  messageDesc(file_tagma_tag_v1_tag_service, 24);
 
 /**
  * The state of a tag run.

@@ -1,0 +1,1 @@
+var e={columns:`_columns_1gsyn_2`,message:`_message_1gsyn_13`,placeholder:`_placeholder_1gsyn_20`,outcomes:`_outcomes_1gsyn_26`,interval:`_interval_1gsyn_35`};export{e as t};

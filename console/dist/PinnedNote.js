@@ -1,0 +1,1 @@
+import{S as e,X as a}from"./index.js";import{c,p as i,r}from"./tiles.js";import{t}from"./jsx-runtime.js";var o=t();function s({tiles:t}){let[s,n,{dashboards:l}]=[c(),e(),i()],u=l.filter(({keys:e})=>t.some(a=>r(e.tiles,a)));return u.length===0?null:o.jsx(a,{c:`yellow`,mt:`xs`,children:s(`pinnedTo`,{names:n.list(u.map(({title:e})=>e))})})}export{s as t};
