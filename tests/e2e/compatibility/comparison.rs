@@ -79,6 +79,23 @@ const PROCESS_STATE: &[(&str, &[&str])] = &[
     ),
 ];
 
+/// Results that a release got wrong, with the values that they must have now, by step and path.
+/// The releases did not test a TGI value that only one side has.
+const CORRECTED: &[(&str, &[(&str, f64)])] = &[(
+    "tagma tgi city --in \"segment('loyal')\" --min-support 1 --as-of 2026-03-10T00:00:00Z",
+    &[
+        (".values[0].z", 1.707_825_127_659_933),
+        (".values[0].p", 0.087_668_795_129_929),
+        (".values[0].q", 0.350_675_180_519_717),
+        (".values[2].z", -1.058_300_524_425_836),
+        (".values[2].p", 0.289_918_453_942_57),
+        (".values[2].q", 0.579_836_907_885_139),
+        (".values[3].z", -0.683_130_051_063_973),
+        (".values[3].p", 0.494_524_667_883_871),
+        (".values[3].q", 0.659_366_223_845_161),
+    ],
+)];
+
 /// The end of the history in a fixture. Later log indexes and clock readings depend on timing.
 pub(super) struct HistoryEnd {
     pub(super) index: u64,
@@ -117,6 +134,8 @@ impl Comparison<'_> {
             (Value::Object(recorded), Value::Object(current)) => {
                 for (key, value) in recorded {
                     let path = format!("{path}.{key}");
+                    let corrected = self.corrected(&path);
+                    let value = corrected.as_ref().unwrap_or(value);
                     let inner = if self.may_differ(key, value) {
                         Strictness::KeysAndTypes
                     } else {
@@ -140,6 +159,12 @@ impl Comparison<'_> {
                 && discriminant(recorded) == discriminant(current) => {}
             _ => self.report(path, &format!("was {recorded}, is now {current}")),
         }
+    }
+
+    fn corrected(&self, path: &str) -> Option<Value> {
+        let (_, values) = CORRECTED.iter().find(|(step, _)| *step == self.step)?;
+        let (_, value) = values.iter().find(|(own, _)| *own == path)?;
+        Some(Value::from(*value))
     }
 
     fn may_differ(&self, key: &str, recorded: &Value) -> bool {
