@@ -146,7 +146,7 @@ export function Preview({ spec }: { spec: DeliverySpec }) {
   const recipient = usePersonLabel(query.data?.oneid);
   if (!json) return <Text c="dimmed">{t("preview.incomplete")}</Text>;
   return (
-    <Stack>
+    <Stack aria-busy={json !== current}>
       <Loaded query={query} height={96} empty={<Text c="dimmed">{t("preview.nobody")}</Text>}>
         {(message) => (
           <Stack gap="xs" data-testid="preview">
