@@ -12,18 +12,21 @@ interface Props {
   people: People | undefined;
   /** Says who these people are. */
   title: string;
+  /** What `count` counts. A figure made from rows does not know the number of its people. */
+  unit?: "people" | "rows";
   children?: ReactNode;
 }
 
-export function PeopleCount({ count, people, title, children }: Props) {
+export function PeopleCount({ count, people, title, unit = "people", children }: Props) {
   const [t, f] = [useT(), useFormat()];
   const content = children ?? f.number(count);
-  if (!count || !people) return <span data-count={count?.toString()}>{content}</span>;
+  const marker = { [unit === "rows" ? "data-rows" : "data-count"]: count?.toString() };
+  if (!count || !people) return <span {...marker}>{content}</span>;
   return (
     <button
       type="button"
       className={classes.count}
-      data-count={count.toString()}
+      {...marker}
       title={t("openPeople", { title })}
       onClick={() => openPeople(people, title)}
     >

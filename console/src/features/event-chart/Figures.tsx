@@ -16,9 +16,10 @@ export interface FigureProps {
 
 export function Value({ events, names, cell }: FigureProps & { cell: Cell }) {
   const { point } = cell;
-  const count = events.settings.measure === "people" ? numberOf(point) : point?.rows;
+  const unit = events.settings.measure === "people" ? "people" : "rows";
+  const count = unit === "people" ? numberOf(point) : point?.rows;
   return (
-    <PeopleCount count={count} people={peopleOf(cell)} title={names.people(cell)}>
+    <PeopleCount count={count} unit={unit} people={peopleOf(cell)} title={names.people(cell)}>
       {names.value(point)}
     </PeopleCount>
   );
