@@ -4,7 +4,7 @@ import { DocumentService } from "../src/api/gen/tagma/catalog/v1/document_servic
 import { paths, withFragment } from "../src/app/paths";
 import { emptyGroup } from "../src/conditions/model/fromTree";
 import { emptyRows } from "../src/conditions/model/rows";
-import { useT as useAnalysisT } from "../src/features/event-analysis/texts";
+import { useT as useAnalysisT } from "../src/features/analysis/texts";
 import type { EventForm } from "../src/features/event-chart/form";
 import type { Settings } from "../src/features/event-chart/query";
 import { useT } from "../src/features/event-chart/texts";

@@ -7,7 +7,7 @@ import { paths, withFragment } from "../src/app/paths";
 import { fromExpression } from "../src/conditions/model/fromTree";
 import { emptyRows } from "../src/conditions/model/rows";
 import { useT as useConditionsT } from "../src/conditions/texts";
-import { useT as useAnalysisT } from "../src/features/event-analysis/texts";
+import { useT as useAnalysisT } from "../src/features/analysis/texts";
 import { type FunnelForm, funnel, newStep } from "../src/features/funnel/form";
 import { useT } from "../src/features/funnel/texts";
 import { useCommon } from "../src/i18n";

@@ -6,7 +6,7 @@ import { inSegment } from "../src/api/people";
 import { paths, withFragment } from "../src/app/paths";
 import { fromExpression } from "../src/conditions/model/fromTree";
 import { emptyRows } from "../src/conditions/model/rows";
-import { useT as useAnalysisT } from "../src/features/event-analysis/texts";
+import { useT as useAnalysisT } from "../src/features/analysis/texts";
 import type { RetentionForm } from "../src/features/retention/form";
 import { useT } from "../src/features/retention/texts";
 import { useCommon } from "../src/i18n";

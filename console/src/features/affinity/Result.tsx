@@ -7,9 +7,9 @@ import {
   type AffinityRule,
   AffinityService,
 } from "@/api/gen/tagma/insight/v1/affinity_service_pb";
-import { type FormProps, IncompleteNote } from "@/features/event-analysis/AnalysisPage";
-import { audienceText } from "@/features/event-analysis/analysis";
-import { Starters } from "@/features/event-analysis/Starters";
+import { type FormProps, IncompleteNote } from "@/features/analysis/AnalysisPage";
+import { audienceText } from "@/features/analysis/analysis";
+import { Starters } from "@/features/analysis/Starters";
 import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";

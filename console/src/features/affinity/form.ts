@@ -16,7 +16,7 @@ import {
   windowComplete,
 } from "@/conditions";
 import { leaf, scalar } from "@/conditions/model/tree";
-import { audienceTree } from "@/features/event-analysis/analysis";
+import { audienceTree } from "@/features/analysis/analysis";
 
 export const ITEM_LIMITS = ["20", "50", "100", "250"];
 export const PEOPLE_MINIMUMS = ["1", "10", "30", "100", "1000"];

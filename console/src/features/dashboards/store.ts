@@ -4,7 +4,7 @@ import { call, problemOf, refresh, useRpc, write } from "@/api";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { type Document, DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { useSession } from "@/api/session";
-import type { ViewKeys } from "@/features/event-analysis/analysis";
+import type { ViewKeys } from "@/features/analysis/analysis";
 import { useFormat } from "@/i18n/format";
 import type { Tile } from "./tiles";
 

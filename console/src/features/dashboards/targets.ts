@@ -6,7 +6,7 @@ import { DeliveryService } from "@/api/gen/tagma/delivery/v1/delivery_service_pb
 import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { useSession } from "@/api/session";
 import { paths, withFragment } from "@/app/paths";
-import type { ViewKeys } from "@/features/event-analysis/analysis";
+import type { ViewKeys } from "@/features/analysis/analysis";
 import { useFormat } from "@/i18n/format";
 import { type ANALYSES, analysisOf, useViews } from "./store";
 import type { Kind, Subject } from "./tiles";

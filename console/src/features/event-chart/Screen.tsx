@@ -1,7 +1,7 @@
 // The event analysis page, which opens on the revenue that the overview shows.
 import { useLoad } from "@/api";
 import { useTables } from "@/api/catalog";
-import { AnalysisPage } from "@/features/event-analysis/AnalysisPage";
+import { AnalysisPage } from "@/features/analysis/AnalysisPage";
 import { Loaded } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
 import { Editor } from "./Editor";

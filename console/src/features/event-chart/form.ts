@@ -6,13 +6,8 @@ import { isComplete } from "@/conditions/model/gaps";
 import { readGroup } from "@/conditions/model/read";
 import { emptyRows, rowsComplete } from "@/conditions/model/rows";
 import type { Group } from "@/conditions/model/types";
-import { type Analysis, audienceOfText, audienceText } from "@/features/event-analysis/analysis";
-import {
-  type EventRows,
-  existsOf,
-  isEventRows,
-  rowsOfExists,
-} from "@/features/event-analysis/rows";
+import { type Analysis, audienceOfText, audienceText } from "@/features/analysis/analysis";
+import { type EventRows, existsOf, isEventRows, rowsOfExists } from "@/features/analysis/rows";
 import {
   amountOf,
   eventTables,

@@ -3,7 +3,7 @@ import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { EventMeasure } from "@/api/gen/tagma/insight/v1/event_analysis_service_pb";
 import { DateUnit } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { expressionOf, type People } from "@/api/people";
-import { repeatsOnLines } from "@/features/overview/orders";
+import { bestAmount, isOrderTable } from "@/features/overview/orders";
 
 export const MEASURES = {
   count: EventMeasure.COUNT,
@@ -97,35 +97,17 @@ export function withRange<S extends Settings>(
   return { ...withoutRange(settings), ...bounds, period };
 }
 
-const SALES_TABLE = /order|sale|purchase|transaction|payment|visit|订单|销售|消费|交易|支付|到店/i;
-const AMOUNTS = [
-  /paid|实付|实收|成交/i,
-  /amount|revenue|sales|total|gmv|金额|销售额|总价/i,
-  /price|dollar|价/i,
-];
-const NOT_AN_AMOUNT = /coupon|discount|refund|tax|shipping|优惠|折扣|退款|运费|税/i;
-
 export const isNumeric = ({ type }: { type: string }) => /^(int|float|decimal)/.test(type);
 
-const wordsOf = (named: { name: string; display: Record<string, string>; displayName?: string }) =>
-  [named.name, named.displayName, ...Object.values(named.display)].join(" ");
-
 /** The column that most likely holds the money of a row. */
-export function amountOf(table: Table): string | undefined {
-  const columns = table.columns.filter(
-    (column) =>
-      isNumeric(column) && !NOT_AN_AMOUNT.test(wordsOf(column)) && !repeatsOnLines(table, column),
-  );
-  const named = AMOUNTS.map((words) => columns.find((column) => words.test(wordsOf(column))));
-  return (named.find(Boolean) ?? columns.find(({ type }) => type.startsWith("decimal")))?.name;
-}
+export const amountOf = (table: Table): string | undefined => bestAmount(table)?.column;
 
 /** The user's tables of dated rows, the most likely table of sales first. */
 export function eventTables(tables: readonly Table[]): Table[] {
   const rank = (table: Table) =>
     4 * Number(table.rows > 0n) +
     2 * Number(amountOf(table) !== undefined) +
-    Number(SALES_TABLE.test(wordsOf(table)));
+    Number(isOrderTable(table));
   return tables
     .filter(({ kind, time }) => time && (kind === "events" || kind === "keyed"))
     .filter(({ identifiers }) => identifiers.length > 0)

@@ -4,7 +4,7 @@ import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { expressionOf } from "@/api/people";
 import type { At } from "@/api/readPoint";
-import { existsOf } from "@/features/event-analysis/rows";
+import { existsOf } from "@/features/analysis/rows";
 import { findSales, loadRevenue } from "@/features/overview/sales";
 import { type EventForm, eventAnalysis } from "./form";
 

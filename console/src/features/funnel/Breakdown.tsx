@@ -4,7 +4,7 @@ import type { TagDistribution } from "@/api/gen/tagma/insight/v1/insight_service
 import type { Expression } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { allOf, hasValue, not } from "@/api/people";
 import { Bar } from "@/charts/Bar";
-import { useRowsName } from "@/features/event-analysis/RowsInput";
+import { useRowsName } from "@/features/analysis/RowsInput";
 import { groupExpression, groupStart, isOrdered } from "@/features/people-panel/groups";
 import { useTagValues } from "@/features/tags/values";
 import { useCommon } from "@/i18n";

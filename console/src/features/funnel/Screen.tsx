@@ -1,5 +1,5 @@
 // The funnel page.
-import { AnalysisPage } from "@/features/event-analysis/AnalysisPage";
+import { AnalysisPage } from "@/features/analysis/AnalysisPage";
 import { Editor } from "./Editor";
 import { funnel } from "./form";
 import { Result } from "./Result";

@@ -16,7 +16,7 @@ import { compare, conjuncts, leaf, number, scalar, scalarAnd } from "@/condition
 import type { Group, Span, TimeWindow } from "@/conditions/model/types";
 import { readWhole } from "@/conditions/model/values";
 import { lastDays, splitWindow, windowBounds, windowComplete } from "@/conditions/model/window";
-import { type Analysis, audienceOfText, audienceText } from "@/features/event-analysis/analysis";
+import { type Analysis, audienceOfText, audienceText } from "@/features/analysis/analysis";
 import {
   conditionOf,
   type EventRows,
@@ -25,7 +25,7 @@ import {
   isEventRows,
   rowsOfExists,
   rowsWhere,
-} from "@/features/event-analysis/rows";
+} from "@/features/analysis/rows";
 
 export interface Step {
   id: string;

@@ -4,14 +4,17 @@ import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { expressionOf } from "@/api/people";
 import { emptyRows } from "@/conditions/model/rows";
 import type { TimeWindow } from "@/conditions/model/types";
-import type { EventRows } from "@/features/event-analysis/rows";
-import type { Starter, Suggest } from "@/features/event-analysis/Starters";
+import type { EventRows } from "@/features/analysis/rows";
+import type { Starter, Suggest } from "@/features/analysis/Starters";
+import { isVoid } from "@/features/overview/orders";
 import { funnel, funnelCall, newStep, peopleAt } from "./form";
 
 const STEPS_MAX = 3;
 const RECENT_US = 7n * 86_400_000_000n;
-/** Events that nobody wants a customer to reach. */
-const SETBACK = /refund|cancel|return|unsub|unfollow|no_?show|complain|退|取消|爽约|投诉/i;
+const COMPLAINT = /unsub|unfollow|no_?show|complain|爽约|投诉/i;
+
+/** Whether nobody wants a customer to reach this event. */
+const isSetback = (name: string) => isVoid(name) || COMPLAINT.test(name);
 
 /** The default period would miss the rows of a table that is no longer loaded. */
 export function periodOf(nowUnixUs: bigint, lastUnixUs = nowUnixUs): TimeWindow {
@@ -30,7 +33,7 @@ export function candidates(tables: Starter[]): Starter[] {
   const wanted = tables
     .map((table) => ({
       ...table,
-      events: table.events.filter((rows) => !SETBACK.test([rows.table, ...rows.events].join(" "))),
+      events: table.events.filter((rows) => ![rows.table, ...rows.events].some(isSetback)),
     }))
     .filter(({ events }) => events.length > 0);
   const within = wanted.map((table) => ({ ...table, events: table.events.slice(0, STEPS_MAX) }));

@@ -3,7 +3,7 @@ import { call, useLoad } from "@/api";
 import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { expressionOf } from "@/api/people";
 import { leaf } from "@/conditions/model/tree";
-import { audienceTree } from "@/features/event-analysis/analysis";
+import { audienceTree } from "@/features/analysis/analysis";
 import { chosenSteps, type FunnelForm, funnelCall, peopleAt } from "./form";
 
 /** The result describes its own steps, because it stays visible while the next one loads. */

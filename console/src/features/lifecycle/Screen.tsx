@@ -9,7 +9,7 @@ import { type Tag, TagService, type Version } from "@/api/gen/tagma/tag/v1/tag_s
 import { expressionOf, inSegment } from "@/api/people";
 import { Link, setFragment, useFragment } from "@/app/navigation";
 import { paths } from "@/app/paths";
-import { EmptyAudience } from "@/features/event-analysis/AudiencePart";
+import { EmptyAudience } from "@/features/analysis/AudiencePart";
 import { filterOptions } from "@/features/people-panel/options";
 import { Distribution } from "@/features/tag-detail/Distribution";
 import { Trend } from "@/features/trend/Trend";

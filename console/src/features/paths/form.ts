@@ -18,14 +18,14 @@ import {
 } from "@/conditions/model/tree";
 import type { Group, TimeWindow } from "@/conditions/model/types";
 import { lastDays, splitWindow, windowBounds, windowComplete } from "@/conditions/model/window";
-import { type Analysis, audienceOfText, audienceText } from "@/features/event-analysis/analysis";
+import { type Analysis, audienceOfText, audienceText } from "@/features/analysis/analysis";
 import {
   conditionOf,
   type EventRows,
   filterOf,
   isEventRows,
   rowsWhere,
-} from "@/features/event-analysis/rows";
+} from "@/features/analysis/rows";
 
 /** The options of the form's lists. A gap is in seconds, and 0 is no limit. */
 export const CHOICES = {

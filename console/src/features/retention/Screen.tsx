@@ -1,9 +1,9 @@
 // The retention page and its settings.
 import { Checkbox, Group, SegmentedControl, TextInput } from "@mantine/core";
 import { emptyRows } from "@/conditions";
-import { AnalysisPage, FormPart, type FormProps } from "@/features/event-analysis/AnalysisPage";
-import { AudiencePart } from "@/features/event-analysis/AudiencePart";
-import { RowsInput } from "@/features/event-analysis/RowsInput";
+import { AnalysisPage, FormPart, type FormProps } from "@/features/analysis/AnalysisPage";
+import { AudiencePart } from "@/features/analysis/AudiencePart";
+import { RowsInput } from "@/features/analysis/RowsInput";
 import { PERIODS, periodsOf, type RetentionForm, retention, UNITS, type Unit } from "./form";
 import { Result } from "./Result";
 import { useT } from "./texts";

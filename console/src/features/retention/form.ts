@@ -7,13 +7,8 @@ import { readGroup } from "@/conditions/model/read";
 import { emptyRows, rowsComplete } from "@/conditions/model/rows";
 import type { Group } from "@/conditions/model/types";
 import { readWhole } from "@/conditions/model/values";
-import { type Analysis, audienceOfText, audienceText } from "@/features/event-analysis/analysis";
-import {
-  type EventRows,
-  existsOf,
-  isEventRows,
-  rowsOfExists,
-} from "@/features/event-analysis/rows";
+import { type Analysis, audienceOfText, audienceText } from "@/features/analysis/analysis";
+import { type EventRows, existsOf, isEventRows, rowsOfExists } from "@/features/analysis/rows";
 
 export const UNITS = { day: DateUnit.DAY, week: DateUnit.WEEK, month: DateUnit.MONTH };
 export const PERIODS = { min: 2, max: 31 };

@@ -1,49 +1,22 @@
 // Proposes the rows and columns of an RFM model from the names and values of the user's tables.
 import { call } from "@/api";
-import type { Column, Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { nodeId } from "@/conditions/model/ids";
 import { emptyRows } from "@/conditions/model/rows";
 import type { RowFilter, RowSelection } from "@/conditions/model/types";
-import { isStatus, isVoid, repeatsOnLines } from "../overview/orders";
-import { isCodeColumn, namesOf } from "../tags/codes";
+import { bestAmount, isNamed, isOrderTable, isStatus, isVoid } from "../overview/orders";
 import { type TagForm, withRows } from "./form";
 
-/** The most telling name comes first. */
-const AMOUNTS = [
-  /实付|实收|支付金额|付款金额|成交金额|paid|net/,
-  /金额|销售额|消费额|总价|总额|合计|amount|total|revenue|sales|spend|gmv/,
-  /价|price|value/,
-];
-const NOT_PAID =
-  /退|优惠|折扣|运费|税|成本|原价|积分|数量|refund|discount|shipping|tax|cost|points|quantity|qty/;
-const ORDER_TABLE = /订单|交易|消费|销售|收银|order|purchase|sale|transaction|payment/;
 const BUILT_IN_TABLE = /^(delivery_outcomes|manual_)/;
 const ORDER_NUMBER = /订单号|订单编号|订单id|^单号|order[_ ]?(no|id|number)|invoice/;
 const PURCHASE_EVENT = /购买|下单|支付|付款|消费|成交|purchase|order|pay|paid|buy/;
-
-const isNamed = (named: Column | Table, pattern: RegExp) =>
-  namesOf(named).some((name) => pattern.test(name));
 
 export interface Purchases {
   rows: RowSelection;
   amount: string;
   order?: string;
-}
-
-/** The best amount column, and a score that is higher for a more telling name. */
-function amountOf(table: Table) {
-  const scored = table.columns
-    .filter(({ name, type }) => /^(int|decimal|float)/.test(type) && !isCodeColumn(table, name))
-    .filter((column) => !repeatsOnLines(table, column))
-    .map((column) => {
-      const rank = AMOUNTS.findIndex((pattern) => isNamed(column, pattern));
-      const named = isNamed(column, NOT_PAID) ? -1 : rank < 0 ? 0 : AMOUNTS.length - rank;
-      return { column: column.name, score: 2 * named + Number(column.type !== "int") };
-    });
-  // An integer column that is not named like an amount is rarely one.
-  return scored.filter(({ score }) => score > 0).sort((a, b) => b.score - a.score)[0];
 }
 
 /** The order number, unless every row is an order. */
@@ -59,17 +32,15 @@ export function guessPurchases(tables: Table[], wanted?: string): Purchases | un
   const scored = timed
     .filter(({ name }) => !BUILT_IN_TABLE.test(name))
     .flatMap((table) => {
-      const score = amountOf(table)?.score;
-      return score
-        ? { table, score: Math.min(score, 4) + 4 * Number(isNamed(table, ORDER_TABLE)) }
-        : [];
+      const score = bestAmount(table)?.score;
+      return score ? { table, score: Math.min(score, 4) + 4 * Number(isOrderTable(table)) } : [];
     })
     .sort((a, b) => b.score - a.score || Number(b.table.rows - a.table.rows));
   const table = timed.find(({ name }) => name === wanted) ?? scored[0]?.table;
   if (!table) return undefined;
   return {
     rows: emptyRows(table.name),
-    amount: amountOf(table)?.column ?? "",
+    amount: bestAmount(table)?.column ?? "",
     order: orderOf(table),
   };
 }

@@ -3,4 +3,4 @@ import { defineTexts } from "@/i18n";
 import { en } from "./en";
 import { zh } from "./zh";
 
-export const useT = defineTexts("event-analysis", en, zh);
+export const useT = defineTexts("analysis", en, zh);
