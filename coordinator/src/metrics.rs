@@ -14,6 +14,7 @@ pub(crate) const READ_ONLY: &str = "tagma_coordinator_read_only";
 // docs/observability.md defines the following metrics.
 const INGEST_ROWS: &str = "tagma_ingest_rows_total";
 const INGEST_REJECTED_ROWS: &str = "tagma_ingest_rejected_rows_total";
+const INGEST_SUPPRESSED_ROWS: &str = "tagma_ingest_suppressed_rows_total";
 const INGEST_BATCHES: &str = "tagma_ingest_batches_total";
 const INGEST_PEOPLE_CREATED: &str = "tagma_ingest_people_created_total";
 const RAFT_LEADER_CHANGES: &str = "tagma_raft_leader_changes_total";
@@ -37,6 +38,8 @@ pub(crate) const WORKERS_ALIVE: &str = "tagma_workers_alive";
 pub(crate) const TAG_AS_OF: &str = "tagma_tag_as_of_timestamp_seconds";
 pub(crate) const TAG_OVERDUE: &str = "tagma_tag_overdue_seconds";
 pub(crate) const TAG_FAILING: &str = "tagma_tag_failing";
+pub(crate) const ERASURES_OPEN: &str = "tagma_erasures_open";
+pub(crate) const ERASURE_OVERDUE: &str = "tagma_erasure_overdue_seconds";
 const CONNECTOR_ERRORS: &str = "tagma_connector_errors_total";
 pub(crate) const CONNECTOR_FAILING: &str = "tagma_connector_failing";
 pub(crate) const CONNECTOR_PAUSED: &str = "tagma_connector_paused";
@@ -57,6 +60,7 @@ pub(crate) fn register_counters() {
     let ingest = [
         INGEST_ROWS,
         INGEST_REJECTED_ROWS,
+        INGEST_SUPPRESSED_ROWS,
         INGEST_BATCHES,
         INGEST_PEOPLE_CREATED,
     ];
@@ -73,6 +77,7 @@ pub(crate) fn batch_committed(requests: &[Recorded]) {
     metrics::counter!(INGEST_BATCHES).increment(1);
     metrics::counter!(INGEST_ROWS).increment(total(|request| request.rows));
     metrics::counter!(INGEST_REJECTED_ROWS).increment(total(|request| request.rejected));
+    metrics::counter!(INGEST_SUPPRESSED_ROWS).increment(total(|request| request.suppressed));
     metrics::counter!(INGEST_PEOPLE_CREATED).increment(total(|request| request.created));
 }
 

@@ -99,6 +99,7 @@ impl Alone {
             counts: Vec::new(),
             replays: Vec::new(),
             changes_rows: false,
+            suppressed: Vec::new(),
         };
         (self.propose(Command::Batch(Box::new(batch))).await, key)
     }

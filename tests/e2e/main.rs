@@ -36,6 +36,7 @@ mod load_objects;
 mod lookalikes;
 mod people;
 mod plan;
+mod privacy;
 mod project_templates;
 mod python;
 mod random_journeys;

@@ -95,6 +95,7 @@ fn message(context: &Context, stored: StoredConnector) -> pb::Connector {
         state: now.state.name().to_owned(),
         rows: totals.rows,
         rejected: totals.rejected,
+        suppressed: totals.suppressed,
         position: totals.position,
         backlog: now.backlog,
         lag_ms: now.synced.map(lag_ms),

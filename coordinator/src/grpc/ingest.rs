@@ -75,10 +75,12 @@ impl Ingest {
             file: request.file,
             bytes: request.file_bytes,
         };
-        let opened = self.service.open_load(open).await.map_err(status)?;
-        Ok(OpenLoadResponse {
-            load: Some(load(opened)),
-        })
+        let mut load = load(self.service.open_load(open).await.map_err(status)?);
+        if !load.finished {
+            // Clients of every version resume after `rows + rejected` rows.
+            load.rejected += load.suppressed;
+        }
+        Ok(OpenLoadResponse { load: Some(load) })
     }
 
     async fn take_producer(
@@ -252,6 +254,7 @@ impl IngestService for Ingest {
             rows: producer.rows,
             rejected: producer.rejected,
             created: producer.created,
+            suppressed: producer.suppressed,
         });
         let producers = producers.collect();
         Ok(Response::new(ListProducersResponse { producers }))
@@ -347,6 +350,7 @@ fn load(load: service::Load) -> Load {
         rows: load.state.rows,
         rejected: load.state.rejected,
         created: load.state.created,
+        suppressed: load.state.suppressed,
         table: load.table.to_string(),
         file: load.file,
         file_bytes: load.bytes,
@@ -482,6 +486,7 @@ fn write_response(recorded: Recorded) -> WriteResponse {
         rows: recorded.rows,
         rejected: recorded.rejected,
         created: recorded.created,
+        suppressed: recorded.suppressed,
         durability: LOCAL_FSYNC.to_owned(),
     }
 }

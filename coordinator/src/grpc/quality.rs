@@ -71,6 +71,7 @@ pub(super) fn judged(judged: EvaluatedLoad) -> LoadQuality {
         rows: quality.rows,
         rejected: quality.rejected,
         created: quality.created,
+        suppressed: quality.counts.suppressed,
         identifiers: identifiers.collect(),
         previous_producer,
         previous_file,

@@ -178,6 +178,7 @@ mod tests {
             rejected: 0,
             created: 0,
             position: String::new(),
+            suppressed: 0,
         };
         let mut catalog = Catalog::default();
         catalog.producers.insert(ProducerId(1), producer);

@@ -394,6 +394,7 @@ impl<'a> TermLoop<'a> {
             counts: built.counts,
             replays: built.replays,
             changes_rows: built.changes_rows,
+            suppressed: built.suppressed,
         };
         let waiting = Waiting::Writes(built.requests, replies);
         self.put(object, Command::Batch(Box::new(entry)), waiting);
@@ -487,12 +488,10 @@ impl<'a> TermLoop<'a> {
     }
 
     fn ack_change(&mut self, changed: PeopleChanged) {
-        if let Some(InFlight {
-            waiting: Waiting::Change(_, reply),
-            ..
-        }) = self.in_flight.pop_front()
-        {
-            let _ = reply.send(Ok(changed));
+        match self.in_flight.pop_front().map(|front| front.waiting) {
+            Some(Waiting::Change(_, reply)) => drop(reply.send(Ok(changed))),
+            Some(Waiting::Landing(reply)) => drop(reply.send(Ok(changed.index))),
+            Some(Waiting::Writes(..)) | None => {}
         }
     }
 

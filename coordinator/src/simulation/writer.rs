@@ -98,5 +98,6 @@ fn batch(chain: u64, request: BatchRequest) -> Batch {
         counts: Vec::new(),
         replays: Vec::new(),
         changes_rows: false,
+        suppressed: Vec::new(),
     }
 }

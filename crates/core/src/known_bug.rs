@@ -66,6 +66,8 @@ pub const COMPONENT_BUGS: &[&str] = &[
     "bug.resends_messages_in_flight",
     // A batch of messages leaves before the intent to send it is committed.
     "bug.sends_before_commit",
+    // An erasure leaves the person's dead letters in the shards' runs.
+    "bug.keeps_erased_dead_letters",
 ];
 
 #[cfg(feature = "failpoints")]

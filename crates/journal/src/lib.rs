@@ -17,6 +17,7 @@ mod object;
 mod write;
 
 pub use tagma_core::error::{ServiceError as Error, ServiceResult as Result};
+pub use tagma_identity::operate::{Erasure, ErasureTarget, PEOPLE_PER_ERASURE};
 
 pub use self::compression::{decompress, is_compressed};
 pub use self::identity::apply_merges::{MergedRows, UnmergedRows, build_landing};
@@ -29,11 +30,13 @@ pub use self::identity::reresolve::build_reresolution;
 pub use self::identity::undo_repair::{AffectedPeople, build_settling};
 pub use self::keys::key_map::KeyMap;
 pub use self::keys::key_maps::{CommittedBatches, KeyMaps, too_many_keys};
-pub use self::keys::scans::{KeyReader, KeyRebuild, ReplacedKeys, SharedKeys};
+pub use self::keys::scans::{ErasedKeys, KeyReader, KeyRebuild, ReplacedKeys, SharedKeys};
 pub use self::object::{JournalObject, ObjectLayout};
 pub use self::write::build::{BatchContext, BuiltBatch, ObjectDraft, build_batch};
 pub use self::write::dead_letter_rows::{ReplayedLetters, StoredDeadLetter};
 pub use self::write::dead_row::DeadRow;
+pub use self::write::identifier_scanner::IdentifierScanner;
 pub use self::write::prepare::Preparer;
 pub use self::write::request::{PreparedWrite, RawWrite};
 pub use self::write::single_rows::{RowValue, SingleRow};
+pub use self::write::suppression::SuppressionFilter;

@@ -27,6 +27,7 @@ mod progress;
 mod query;
 mod read;
 mod report;
+mod scratch;
 mod send;
 pub mod stream;
 mod table;
@@ -48,14 +49,16 @@ pub(crate) use self::read::text::LETTER_BYTES_MAX;
 pub use self::read::text::ONLY_ITS_START;
 pub use self::report::{
     DuplicateRows, FailedFile, FlaggedDrift, LoadDrift, LoadEvent, LoadOutcome, LoadReport,
-    ProposedKey, Replacement,
+    ProposedKey, Replacement, is_zero,
 };
 pub use self::send::attempt::is_deletion;
 pub use self::send::load_files::{Session, draft_table, load_files};
 pub use self::send::merges::merges_landed;
 pub use self::send::quarantined::{Quarantined, QuarantinedValue};
 pub use self::send::staged::{NamedFile, load_named};
-pub use self::table::convert::{Conversion, Converted, convert_table, rename_table};
+pub use self::table::convert::{
+    Conversion, Converted, MaxAgeChange, convert_table, rename_table, set_max_age,
+};
 pub use self::table::declare::declared_table;
 pub use self::table::normalization::Normalization;
 pub use self::table::target::zone as table_zone;

@@ -23,6 +23,9 @@ pub struct LoadReport {
     pub rows: u64,
     /// Rows in the dead letters.
     pub rejected: u64,
+    /// Rows of erased people that were dropped. Omitted: none.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub suppressed: u64,
     /// People created.
     pub created: u64,
     /// Index from which all rows are readable; 0: the source has none.
@@ -49,6 +52,11 @@ pub struct LoadReport {
     /// Why such rows were not looked for, although there may be some. Omitted: there is no reason.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub duplicates_unchecked: Option<String>,
+}
+
+/// Whether a count is omitted from a JSON report.
+pub fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 /// Rows of a load that now count twice. Field names are a promise to scripts.

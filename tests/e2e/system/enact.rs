@@ -229,7 +229,7 @@ impl Site<'_> {
             rows: number("rows")?,
             rejected: number("rejected")?,
             created: number("created")?,
-            durability: String::new(),
+            ..WriteResponse::default()
         })
     }
 }

@@ -134,6 +134,10 @@ export function ConnectorPanel({ connector, onEdit, onClose }: Props) {
             { label: t("table"), value: <TableLink name={connector.table} /> },
             { label: t("rows"), value: f.number(connector.rows) },
             { label: t("rejected"), value: f.number(connector.rejected) },
+            connector.suppressed > 0n && {
+              label: t("suppressed"),
+              value: f.number(connector.suppressed),
+            },
             { label: t("position"), value: connector.position },
             { label: t("lag"), value: f.duration(connector.lagMs) },
             { label: t("backlog"), value: f.number(connector.backlog) },

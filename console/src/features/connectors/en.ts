@@ -19,6 +19,7 @@ export const en = {
   "state.paused": "Paused",
   rows: "Rows written",
   rejected: "Rejected rows",
+  suppressed: "Dropped (erased people)",
   lag: "Lag",
   backlog: "Backlog",
   position: "Position",

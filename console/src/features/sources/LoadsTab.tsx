@@ -49,7 +49,9 @@ export function LoadsTab() {
     refresh(settledLogIndex);
     notify(t("undo.done", { gone: f.number(peopleGone), split: f.number(peopleParted) }));
   }
-  const figure = (key: "rowsWritten" | "created", of: (load: Load) => bigint): Column<Load> => {
+  const hasSuppressed = query.data?.loads.some((load) => load.suppressed > 0n);
+  type Figure = "rowsWritten" | "suppressed" | "created";
+  const figure = (key: Figure, of: (load: Load) => bigint): Column<Load> => {
     return {
       key,
       header: t(key),
@@ -95,6 +97,7 @@ export function LoadsTab() {
           <RejectedLink count={load.rejected} of={{ load: load.producer }} />
         ),
     },
+    ...(hasSuppressed ? [{ ...figure("suppressed", (load) => load.suppressed), width: 200 }] : []),
     figure("created", (load) => load.created),
     { key: "state", header: t("state"), width: 112, cell: (load) => <LoadState load={load} /> },
     {

@@ -24,6 +24,7 @@ export function StreamsTab() {
       cell: (stream) => f.number(of(stream)),
     };
   };
+  const hasSuppressed = query.data?.producers.some((stream) => stream.suppressed > 0n);
   const columns: Column<Producer>[] = [
     { key: "name", header: common("name"), sortBy: ({ name }) => name, cell: ({ name }) => name },
     figure(t("rowsWritten"), (stream) => stream.rows),
@@ -31,6 +32,7 @@ export function StreamsTab() {
       ...figure(t("rejected"), (stream) => stream.rejected),
       cell: ({ name, rejected }) => <RejectedLink count={rejected} of={{ source: name }} />,
     },
+    ...(hasSuppressed ? [figure(t("suppressed"), (stream) => stream.suppressed)] : []),
     figure(t("streams.unparsed"), (stream) => stream.unparsedValues),
     figure(t("created"), (stream) => stream.created),
     figure(t("streams.requests"), (stream) => stream.lastSequence),

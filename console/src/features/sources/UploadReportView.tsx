@@ -131,6 +131,10 @@ export function UploadReportView({ file, report, onNext }: Props) {
               value: f.number(replacement.deleted),
             },
             { label: t("rejected"), value: f.number(rejected) },
+            report.suppressed > 0n && {
+              label: t("suppressed"),
+              value: f.number(report.suppressed),
+            },
             { label: t("created"), value: f.number(created) },
             quarantined > 0n && { label: t("report.quarantined"), value: f.number(quarantined) },
             tags.length > 0 && { label: t("report.tags"), value: <ReaderLinks readers={tags} /> },

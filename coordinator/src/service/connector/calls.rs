@@ -60,6 +60,14 @@ pub(crate) fn status(context: &Context, connector: &StoredConnector) -> Connecto
         }
         status.synced = status.synced.max(Some(run.started));
     }
+    // An error that has been overcome may quote a row of a person who was erased since.
+    let catalog = context.catalog();
+    let erasure = Some(catalog.erasures.last).filter(|index| *index > LogIndex::ZERO);
+    let erased_at = erasure.and_then(|index| catalog.arrival_time(index));
+    let is_stale = |(time, _): &mut (i64, Message)| {
+        status.synced > Some(*time) && erased_at.is_some_and(|erased| erased.0 > *time)
+    };
+    status.last_error.take_if(is_stale);
     if connector.is_paused {
         (status.state, status.next_run, status.backlog) = (ConnectorState::Paused, None, None);
     }

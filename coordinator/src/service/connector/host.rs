@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Weak};
 
-use arrow::array::StringArray;
+use arrow::array::{RecordBatch, StringArray};
 use futures::{FutureExt, future::BoxFuture};
 use parking_lot::Mutex;
 use tagma_channels::StoredSecrets;
@@ -11,15 +11,17 @@ use tagma_core::{
     ErrorKind, LogIndex, ToMessage,
     catalog::Catalog,
     message,
-    schema::Name,
+    schema::{Name, TableSchema},
     time::{self, Zone},
 };
-use tagma_identity::Normalized;
+use tagma_identity::{Normalized, utc_day};
+use tagma_journal::SuppressionFilter;
 use tagma_load::connector::{ConnectorHost, ConnectorJob, IdentifierMatch};
 use tokio_util::sync::CancellationToken;
 
 use super::{ConnectorMonitors, OperatorLimits, StoredConnector, secrets};
 use crate::{
+    clock::now_micros,
     error::{Error, Result},
     service::{Context, identity::lookup::type_rule},
 };
@@ -91,6 +93,17 @@ impl ConnectorHost for CoordinatorHost {
     fn wait_for_identities(&self, index: LogIndex) -> BoxFuture<'_, Result<(), Failure>> {
         let reached = self.0.directory.reached_soon(index);
         reached.map(|result| result.map_err(failure)).boxed()
+    }
+
+    fn without_suppressed(
+        &self,
+        table: &TableSchema,
+        rows: &RecordBatch,
+    ) -> Result<(RecordBatch, Vec<bool>), Failure> {
+        let (catalog, map) = (self.0.catalog(), self.0.directory.snapshot());
+        let filter = SuppressionFilter::new(&map, utc_day(now_micros()));
+        let filtered = filter.preview(&catalog, self.0.directory.key(), table, rows);
+        filtered.map_err(failure)
     }
 
     fn look_up(

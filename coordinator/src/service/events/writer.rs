@@ -181,7 +181,7 @@ impl Session {
         };
         let written = self
             .state(&context.catalog())
-            .map_or(0, |all| all.rows + all.rejected);
+            .map_or(0, |all| all.rows + all.rejected + all.suppressed);
         let rejected = (written + 1..)
             .zip(rejected)
             .map(|(source_row, event)| DeadRow {

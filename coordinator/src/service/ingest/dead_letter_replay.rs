@@ -5,10 +5,7 @@
 //! is seen to be gone, and what it did not take it cannot take any more. A row and the end of its
 //! letter are one entry.
 
-use std::{
-    collections::{BTreeMap, HashMap},
-    time::Duration,
-};
+use std::collections::{BTreeMap, HashMap};
 
 use tagma_cells::cells;
 use tagma_core::{
@@ -17,7 +14,7 @@ use tagma_core::{
     id::RowSeq,
 };
 
-use super::dead_letters::{DeadLetter, DeadLetterFilter, DeadLetterService, Page};
+use super::dead_letters::{DeadLetter, DeadLetterFilter, DeadLetterService, Page, SERVED_TIMEOUT};
 use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
@@ -30,9 +27,6 @@ const PAGE: usize = 2_000;
 
 /// How often a page begins anew that another replay, or an undone load, has fenced.
 const ATTEMPTS: usize = 5;
-
-/// Time that shards have to be where the letters are read.
-const SERVED_PATIENCE: Duration = Duration::from_secs(10);
 
 /// What became of a page of letters.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -151,7 +145,7 @@ impl Replay {
             let message = "unexpected outcome of opening a replay";
             return Err(Error::new(ErrorKind::Internal, message));
         };
-        context.served_at(applied.index, SERVED_PATIENCE).await?;
+        context.served_at(applied.index, SERVED_TIMEOUT).await?;
         Ok(Self {
             producer: id,
             epoch,

@@ -3,7 +3,7 @@
 //! Owns which letters are there: not those of an undone load, which the shards know, nor those that
 //! have expired, which the catalog knows.
 
-use std::{io::Cursor, sync::Arc};
+use std::{io::Cursor, sync::Arc, time::Duration};
 
 use arrow::{error::ArrowError, ipc::reader::StreamReader};
 use futures::future::try_join_all;
@@ -25,7 +25,10 @@ use crate::{
 /// Letters of a page that does not say how many.
 const PAGE: usize = 1_000;
 /// Letters of a page at most.
-const PAGE_MAX: usize = 10_000;
+pub(super) const PAGE_MAX: usize = 10_000;
+
+/// How long a read waits for the shards to reach its index.
+pub(super) const SERVED_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Reads dead letters, and reads them again.
 #[derive(Clone)]
@@ -117,6 +120,19 @@ impl DeadLetterService {
     /// NotFound for an unknown table or load; Unavailable where a shard cannot be asked.
     pub(crate) async fn list(&self, wanted: DeadLetterFilter, index: LogIndex) -> Result<Page> {
         self.authorize(&wanted).await?;
+        let erasure = self.context.catalog().erasures.last;
+        if erasure <= index {
+            return self.page(wanted, index).await;
+        }
+        // An erasure cannot search the letters that were replayed, undone or expired before it.
+        self.context.served_at(erasure, SERVED_TIMEOUT).await?;
+        let mut page = self.page(wanted, erasure).await?;
+        page.keep(&[(0, RowSeq::end_of(index).0)]);
+        Ok(page)
+    }
+
+    /// As [`Self::list`], for any caller and at exactly `index`.
+    pub(super) async fn page(&self, wanted: DeadLetterFilter, index: LogIndex) -> Result<Page> {
         let DeadLetterFilter {
             letters: wanted,
             load,

@@ -112,9 +112,13 @@ pub(in crate::service) fn admitted(
     load: ProducerId,
     profile: FileProfile,
 ) -> Option<FileProfile> {
-    let load = catalog.producers.get(&load)?.load.as_ref()?;
-    let table = catalog.table_at(load.table.as_str(), catalog.applied)?;
-    Some(profile.admitted(table))
+    let info = catalog.producers.get(&load)?.load.as_ref()?;
+    let table = catalog.table_at(info.table.as_str(), catalog.applied)?;
+    let mut profile = profile.admitted(table);
+    if catalog.may_describe_erased(load) {
+        profile.clear_personal_values();
+    }
+    Some(profile)
 }
 
 /// Loads of a table that are kept, oldest first.

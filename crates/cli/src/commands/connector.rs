@@ -229,7 +229,7 @@ fn current_error(connector: &Connector) -> Option<Failure> {
     Some(Failure::local(kind, message))
 }
 
-fn fields(one: &Connector) -> [(&'static str, Json); 17] {
+fn fields(one: &Connector) -> [(&'static str, Json); 18] {
     let time = |at: Option<i64>| json!(at.map(Instant::new));
     [
         ("connector", json!(one.name)),
@@ -239,6 +239,7 @@ fn fields(one: &Connector) -> [(&'static str, Json); 17] {
         ("state", json!(one.state)),
         ("rows", json!(one.rows)),
         ("rejected", json!(one.rejected)),
+        ("suppressed", json!(one.suppressed)),
         ("position", json!(text(&one.position))),
         ("backlog", json!(one.backlog)),
         ("lag_seconds", json!(one.lag_ms.map(|ms| ms as f64 / 1e3))),

@@ -16,6 +16,7 @@ use super::{
     objects::{CheckpointRef, ManifestRef, ObjectRef, SectionRef},
     readers::DefinitionRef,
     records::RecordChange,
+    rewrites::ObjectReplacement,
     scaling::ScalingChange,
     skipped::SkipEntry,
     state::{JobId, ProducerId},
@@ -217,6 +218,8 @@ pub enum Command {
         /// The version to bring back.
         version: TagVersion,
     },
+    /// Stored tag values or list entries are replaced by a copy without some people.
+    ReplaceObjects(Box<ObjectReplacement>),
     /// Older indexes are no longer readable.
     AdvanceFloor {
         /// The oldest readable index.
@@ -296,6 +299,11 @@ pub enum Command {
         /// IANA name, validated by the proposer: the list of zones differs between versions.
         zone: String,
     },
+    /// Records that the bytes of erased people have been removed. Idempotent.
+    FinishPurge {
+        /// The purge covered the erasures up to this index, which must not be above the floor.
+        through: LogIndex,
+    },
 }
 
 /// The settings of a new cluster. Only the time zone can be changed later.
@@ -350,6 +358,9 @@ pub struct Batch {
     /// Whether its sections delete or outrank rows.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub changes_rows: bool,
+    /// The position of each request with dropped rows of erased people, and their number.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub suppressed: Vec<(u32, u64)>,
 }
 
 /// A request whose rows are dead letters that were read again.
@@ -512,8 +523,11 @@ pub struct ApplyDocuments {
     /// An approved rollback of a tag to a version, which is committed with its change request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback: Option<(Name, TagVersion)>,
-    /// The journal object with the outranked rows of tables whose key scope changes. The sequencer
-    /// sets it.
+    /// The cutoffs of expired rows that move with this entry. The sequencer sets them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cutoffs: Vec<(Name, crate::row_changes::RowCutoff)>,
+    /// The journal object with those cutoffs, and the outranked rows of tables whose key scope
+    /// changes. The sequencer sets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub row_changes: Option<super::JournalRef>,
 }

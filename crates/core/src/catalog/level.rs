@@ -33,6 +33,10 @@ pub const GUARDS_LEVEL: u32 = 6;
 /// a load may be stored, and the time zone may be changed.
 pub const ANALYSIS_LEVEL: u32 = 6;
 
+/// The level from which people may be erased, purposes refused, and data may expire. Workers must
+/// support it too.
+pub const PRIVACY_LEVEL: u32 = 6;
+
 /// The level from which tag governance, tag history, model tags and connectors may be used.
 pub const GOVERNANCE_LEVEL: u32 = 5;
 
@@ -57,6 +61,7 @@ impl Command {
         match self {
             Self::PublishTags(publish) if !publish.skipped.is_empty() => TAG_REUSE_LEVEL,
             Self::Batch(batch) if batch.changes_rows => ROW_CHANGES_LEVEL,
+            Self::Batch(batch) if !batch.suppressed.is_empty() => PRIVACY_LEVEL,
             Self::KeepList(keep) if keep.list.creator.is_some() => GUARDS_LEVEL,
             Self::KeepList(keep) if keep.list.partner().is_some() => GOVERNANCE_LEVEL,
             Self::CreateCluster(_)
@@ -115,7 +120,9 @@ impl Command {
                 levels.fold(RECORDS_LEVEL, u32::max)
             }
             Self::OpenOutcomesWriter => RECORDS_LEVEL,
+            Self::ReplaceObjects(_) => PRIVACY_LEVEL,
             Self::SetTimezone { .. } => ANALYSIS_LEVEL,
+            Self::FinishPurge { .. } => PRIVACY_LEVEL,
         }
     }
 }
@@ -150,6 +157,7 @@ impl ChangePeople {
     fn level(&self) -> u32 {
         match self.operation {
             Some(PeopleOperation::Unbind { .. }) => UNBIND_LEVEL,
+            Some(PeopleOperation::Erase(_) | PeopleOperation::LiftSuppression) => PRIVACY_LEVEL,
             Some(PeopleOperation::Replace(_)) => ROW_CHANGES_LEVEL,
             Some(PeopleOperation::DeleteTable(ref one)) if !one.tags.is_empty() => ANALYSIS_LEVEL,
             Some(PeopleOperation::DeleteTable(_) | PeopleOperation::DropTable(_)) => 2,
@@ -177,6 +185,9 @@ impl ApplyDocuments {
     /// The level from which on they may be proposed: older versions overlook templates, patterns of
     /// columns, which segments are standing, what goes, and the sensitivity of columns.
     pub fn level(&self) -> u32 {
+        if !self.cutoffs.is_empty() || self.tables.iter().any(|table| table.max_age.is_some()) {
+            return PRIVACY_LEVEL;
+        }
         let mut tables = self.tables.iter();
         if tables.any(|table| {
             table.key_scope.is_some() || table.decimal_mark.is_some() || table.date_order.is_some()

@@ -125,6 +125,13 @@ pub struct LoadState {
     pub rejected: u64,
     /// People created so far.
     pub created: u64,
+    /// Rows of erased people that were dropped so far.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub suppressed: u64,
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 /// What `apply` did with one document, or with a definition that goes.

@@ -12,6 +12,7 @@ use super::{
     authorship::LastChange,
     command::{RequestId, RuleCounts},
     coordinator::Coordinator,
+    erasures::Erasures,
     history::History,
     objects::{CheckpointRef, ObjectRef, SectionRef},
     outcome::Outcome,
@@ -217,6 +218,12 @@ pub struct Catalog {
     /// The time zone before each entry that set it. Empty: it is still that of the first start.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub earlier_zones: OrdMap<LogIndex, String>,
+    /// The expired rows of the tables that have had a maximum age.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub row_cutoffs: OrdMap<Name, crate::row_changes::RowCutoff>,
+    /// Which erasures are hidden, and which are purged.
+    #[serde(default, skip_serializing_if = "Erasures::is_empty")]
+    pub erasures: Erasures,
 }
 
 /// How much ever came to a table, copies not counted.
@@ -418,6 +425,9 @@ pub struct Producer {
     /// Where it stands in its source, as the last request that told says; empty: none has. Opaque.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub position: String,
+    /// Rows of erased people that were dropped.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub suppressed: u64,
 }
 
 /// A file that was or is being loaded.
@@ -536,6 +546,9 @@ pub struct Recorded {
     pub rejected: u64,
     /// People created.
     pub created: u64,
+    /// Rows of erased people that were dropped.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub suppressed: u64,
 }
 
 /// An index kept readable.

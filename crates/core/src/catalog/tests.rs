@@ -9,6 +9,7 @@ mod creators;
 mod dead_letters;
 mod definitions;
 mod due;
+mod erasures;
 mod lists;
 mod outcomes_table;
 mod people;
@@ -19,6 +20,7 @@ mod records;
 mod removal;
 mod reresolve;
 mod retention;
+mod rewrites;
 mod runs;
 mod scaling;
 mod shards;
@@ -147,6 +149,7 @@ fn batch(chain: u64, first: u32, requests: Vec<BatchRequest>) -> Command {
         counts: Vec::new(),
         replays: Vec::new(),
         changes_rows: false,
+        suppressed: Vec::new(),
     }))
 }
 

@@ -26,6 +26,9 @@ pub struct LoadCounts {
     /// Rows, other than deletions, with a null in the table's version column.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub unversioned: u64,
+    /// Rows of erased people that were dropped. Set when the load is finished.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub suppressed: u64,
 }
 
 /// Values of one identifier column. The other rows have none.

@@ -40,9 +40,9 @@ impl LoadQuality {
         all
     }
 
-    /// Rows of the file, wrong ones included.
+    /// Rows of the file, rejected and suppressed ones included.
     pub fn all_rows(&self) -> u64 {
-        self.rows + self.rejected
+        self.rows + self.rejected + self.counts.suppressed
     }
 
     /// The share of its rows that went to the dead letters.

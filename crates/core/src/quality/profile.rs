@@ -91,6 +91,24 @@ impl FileProfile {
         self
     }
 
+    /// Removes the values that could identify or describe one person. Counts stay, and so do the
+    /// ranges of dates, times and short numbers, which the drift rules need.
+    pub fn clear_personal_values(&mut self) {
+        for column in &mut self.columns {
+            let mut bounds = column.min.iter().chain(&column.max);
+            let keeps_range = match column.column_type {
+                ColumnType::Bool => continue,
+                ColumnType::Date | ColumnType::Timestamp => true,
+                ColumnType::Text => false,
+                _ => bounds.all(|bound| is_short_number(bound)),
+            };
+            column.top.clear();
+            if !keeps_range {
+                (column.min, column.max) = (None, None);
+            }
+        }
+    }
+
     /// The column of that name.
     pub fn column(&self, name: &str) -> Option<&ColumnProfile> {
         self.columns.iter().find(|c| c.name.as_str() == name)
@@ -133,6 +151,12 @@ impl ColumnProfile {
         let values = values.chain(self.top.iter_mut().map(|(value, _)| value));
         values.for_each(|value| *value = cut(value));
     }
+}
+
+/// Whether a number is too short to be a phone number, a card number or a coordinate.
+fn is_short_number(text: &str) -> bool {
+    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+    whole.trim_start_matches('-').len() <= 6 && fraction.trim_end_matches('0').len() <= 2
 }
 
 /// The first characters of a text; what is cut ends in `…`.

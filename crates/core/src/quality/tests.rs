@@ -270,6 +270,7 @@ fn values_of_identifiers_and_what_is_too_much_are_not_admitted() {
         key_scope: None,
         decimal_mark: None,
         date_order: None,
+        max_age: None,
         outcome_filter: None,
         key: Vec::new(),
         version: None,
@@ -309,6 +310,31 @@ fn values_of_identifiers_and_what_is_too_much_are_not_admitted() {
     assert_eq!(first.top.len(), 3);
     assert_eq!((first.unlike, kept.columns[2].unlike), (None, Some(3)));
     assert!(codec::encode(&kept).len() < 64 * 1024);
+}
+
+#[test]
+fn an_erasure_leaves_counts_and_the_ranges_of_dates_and_short_numbers() {
+    let typed = |column_type, range| ColumnProfile {
+        column_type,
+        top: vec![("1".to_owned(), 2)],
+        ..numbers("c", range, 7)
+    };
+    let columns = vec![
+        typed(ColumnType::Text, ("1", "2")),
+        typed(ColumnType::Int, ("1", "13800138000")),
+        typed(ColumnType::Float, ("31.2304", "40")),
+        typed(ColumnType::Float, ("-999999.5", "12.2500")),
+        typed(ColumnType::Date, ("2026-01-01", "2026-01-02")),
+    ];
+    let mut profile = load(9, columns).profile;
+    profile.clear_personal_values();
+    let ranges = profile.columns.iter().map(|one| one.max.as_deref());
+    let expected = [None, None, None, Some("12.2500"), Some("2026-01-02")];
+    assert_eq!(Vec::from_iter(ranges), expected);
+    for column in &profile.columns {
+        assert_eq!((column.top.len(), column.distinct), (0, 7));
+        assert_eq!(column.min.is_some(), column.max.is_some());
+    }
 }
 
 #[test]

@@ -180,6 +180,9 @@ impl<'a> BatchRows<'a> {
             true => Some(Originals::of(write)?),
             false => None,
         };
+        for number in &write.suppressed_letters {
+            self.remove_letter(write, *number);
+        }
         let mut dead = write.dead.as_slice();
         for (row, resolution) in resolutions.iter().enumerate() {
             self.dead_rows_before(write, row, &mut dead);
@@ -396,7 +399,11 @@ impl<'a> BatchRows<'a> {
 
     /// Where a row of a write was a dead letter, it is one no longer: its number.
     fn leave_letters(&mut self, write: &PreparedWrite, row: usize) -> Option<i64> {
-        let number = write.source_rows[row];
+        self.remove_letter(write, write.source_rows[row])
+    }
+
+    /// Removes the replayed dead letter with this number, and returns its `_seq`.
+    fn remove_letter(&mut self, write: &PreparedWrite, number: u64) -> Option<i64> {
         let letter = write.letters()?.get(number)?;
         let number = number.cast_signed();
         self.reread.entry(letter.shard).or_default().leaves(number);

@@ -19,7 +19,8 @@ use tagma_core::{
 use tagma_identity::{IdentityMap, Layer, Merge, Placement, Records, Resolved, Resolver, Rules};
 
 use super::{
-    batch_rows::BatchRows, built_in_rows::MergeRow, deletions, request::PreparedWrite, tally,
+    batch_rows::BatchRows, built_in_rows::MergeRow, deletions, request::PreparedWrite,
+    suppression::SuppressionFilter, tally,
 };
 use crate::{
     Error, Result,
@@ -82,6 +83,8 @@ pub struct BuiltBatch {
     pub counts: Vec<(ProducerId, LoadCounts)>,
     /// Those of the writes whose rows were dead letters, ascending.
     pub replays: Vec<LetterReplay>,
+    /// The position of each write with dropped rows of erased people, and their number.
+    pub suppressed: Vec<(u32, u64)>,
 }
 
 /// What a batch is built upon.
@@ -111,6 +114,7 @@ pub fn build_batch(
     ground: &mut BatchContext,
     keys: &mut KeyMaps,
 ) -> Result<(BuiltBatch, ObjectDraft)> {
+    let suppressed = SuppressionFilter::new(&ground.map, ground.day).apply(writes)?;
     deletions::skip_unknown_people(writes, &ground.map)?;
     let writes = &*writes;
     let mut changes = BatchChanges::new(ground.chain);
@@ -165,6 +169,7 @@ pub fn build_batch(
         positions: positions(writes),
         counts: counts.into_iter().collect(),
         replays: replays(writes),
+        suppressed,
     };
     let draft = ObjectDraft {
         place: (ground.term, ground.chain),

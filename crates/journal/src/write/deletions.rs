@@ -12,7 +12,7 @@ use tagma_core::{
 };
 use tagma_identity::IdentityMap;
 
-use super::request::PreparedWrite;
+use super::{request::PreparedWrite, stored_columns::with_nulls};
 use crate::{Error, Result};
 
 /// The error for `_deleted` in a request for an `events` table.
@@ -66,6 +66,23 @@ pub(super) fn check_table_wide(
             "a deletion without a version cannot be replayed: send it again"
         );
         return Err((Reason::Value, reason));
+    }
+    Ok(())
+}
+
+/// Reduces the deletions of table-wide keys to their key, version and time. They are stored as rows
+/// of no person, so an erasure could not find their other values.
+///
+/// # Errors
+/// Internal for those of Arrow.
+pub(super) fn clear_marker_values(write: &mut PreparedWrite) -> Result<()> {
+    if !write.table.has_table_keys() || !write.has_deletions() {
+        return Ok(());
+    }
+    let needed = Vec::from_iter(write.table.structural_columns());
+    let columns = write.table.columns.iter().map(|column| &column.name);
+    for column in columns.filter(|name| !needed.contains(name)) {
+        write.columns = with_nulls(&write.columns, column, write.deleted.clone())?;
     }
     Ok(())
 }

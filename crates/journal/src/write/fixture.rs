@@ -6,7 +6,9 @@ use arrow::{array::RecordBatch, datatypes::Schema};
 use tagma_core::{
     catalog::ProducerId,
     schema::{Name, TableKind, TableSchema},
+    time::Zone,
 };
+use tagma_identity::HashKey;
 
 use super::request::{PreparedWrite, RawWrite};
 
@@ -29,6 +31,7 @@ pub(crate) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite
         key_scope: None,
         decimal_mark: None,
         date_order: None,
+        max_age: None,
         outcome_filter: None,
         key: Vec::new(),
         version: None,
@@ -62,10 +65,14 @@ pub(crate) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite
         ends: Vec::new(),
         deleted: Vec::new(),
         dead: Vec::new(),
+        suppressed: 0,
+        suppressed_letters: Vec::new(),
         counts: None,
         bytes,
         copies: 1,
         raw: Arc::new(raw),
         types: imbl::OrdMap::new(),
+        key: HashKey::from_bytes(&[1; 32]).expect("a key"),
+        zone: Zone::UTC,
     }
 }

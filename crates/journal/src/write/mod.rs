@@ -13,6 +13,7 @@ mod deletions;
 #[cfg(test)]
 pub(crate) mod fixture;
 mod hidden_columns;
+pub(crate) mod identifier_scanner;
 mod original;
 pub(crate) mod prepare;
 mod repeated;
@@ -20,4 +21,5 @@ mod replayed_ranges;
 pub(crate) mod request;
 pub(crate) mod single_rows;
 mod stored_columns;
+pub(crate) mod suppression;
 mod tally;

@@ -85,6 +85,8 @@ impl<'a> Preparer<'a> {
             sequence: raw.sequence,
             source: self.source(&raw)?,
             level: self.catalog.level,
+            key: self.key.clone(),
+            zone: table_zone(self.catalog, &table)?,
             table,
             columns: columns.slice(0, 0),
             source_rows: Vec::with_capacity(rows.num_rows()),
@@ -94,6 +96,8 @@ impl<'a> Preparer<'a> {
             ends: Vec::with_capacity(rows.num_rows()),
             deleted: Vec::new(),
             dead,
+            suppressed: 0,
+            suppressed_letters: Vec::new(),
             counts: None,
             bytes,
             copies,
@@ -167,14 +171,14 @@ impl<'a> Preparer<'a> {
         write.counts = self.counts(write.producer, tally, &identifier_columns);
         write.columns = filter_record_batch(columns, &BooleanArray::from(counts))
             .map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
-        Ok(())
+        deletions::clear_marker_values(write)
     }
 
     /// The rows of a request, in whichever of the two forms they came; with those that could not
     /// be read.
     fn read(&self, raw: &RawWrite, table: &TableSchema) -> Result<SingleRows> {
         if let Some(letters) = &raw.letters {
-            return letters.read(table, self.zone(table)?);
+            return letters.read(table, table_zone(self.catalog, table)?);
         }
         let mut read = match (raw.rows.is_empty(), raw.rows_ipc.is_empty()) {
             (true, _) => {
@@ -188,7 +192,8 @@ impl<'a> Preparer<'a> {
             }
             (false, true) => {
                 let numbers = source_rows(raw, raw.rows.len())?;
-                single_rows::columns(table, self.zone(table)?, &raw.rows, &numbers)?
+                let zone = table_zone(self.catalog, table)?;
+                single_rows::columns(table, zone, &raw.rows, &numbers)?
             }
             (false, false) => {
                 let message = "send either individual rows or an Arrow stream, not both";
@@ -197,14 +202,6 @@ impl<'a> Preparer<'a> {
         };
         read.dead.extend(raw.rejected.iter().cloned());
         Ok(read)
-    }
-
-    /// The zone of the table's timestamps without offset: its own, else the cluster's.
-    fn zone(&self, table: &TableSchema) -> Result<Zone> {
-        let cluster = self.catalog.cluster.as_ref();
-        let cluster = cluster.map(|cluster| cluster.zone.as_str());
-        let name = table.timezone.as_deref().or(cluster).unwrap_or("UTC");
-        time::zone(name).map_err(|error| Error::wrap(error.kind(), &error))
     }
 
     fn table(&self, name: &str) -> Result<Arc<TableSchema>> {
@@ -411,6 +408,14 @@ impl<'a> Preparer<'a> {
             (false, false) => Err((Reason::UnusableIdentifier, unusable_identifiers(&unusable))),
         }
     }
+}
+
+/// The zone of the table's timestamps without offset: its own, else the cluster's.
+pub(super) fn table_zone(catalog: &Catalog, table: &TableSchema) -> Result<Zone> {
+    let cluster = catalog.cluster.as_ref();
+    let cluster = cluster.map(|cluster| cluster.zone.as_str());
+    let name = table.timezone.as_deref().or(cluster).unwrap_or("UTC");
+    time::zone(name).map_err(|error| Error::wrap(error.kind(), &error))
 }
 
 /// Why a row is rejected, given each identifier's column, whether it is blocked, and the reason.

@@ -9,8 +9,9 @@ use tagma_core::{
     catalog::{Catalog, ProducerId},
     quality::LoadCounts,
     schema::{IdentifierType, Name, TableSchema},
+    time::Zone,
 };
-use tagma_identity::RecordIdentifier;
+use tagma_identity::{HashKey, RecordIdentifier};
 
 use super::{dead_letter_rows::ReplayedLetters, dead_row::DeadRow, single_rows::SingleRow};
 
@@ -82,6 +83,10 @@ pub struct PreparedWrite {
     pub(crate) deleted: Vec<bool>,
     /// Rows that go to no table.
     pub dead: Vec<DeadRow>,
+    /// The number of rows, rejected ones included, that were dropped because of an erasure.
+    pub(crate) suppressed: u64,
+    /// The `_seq` of each of these that is a replayed dead letter.
+    pub(crate) suppressed_letters: Vec<u64>,
     /// What was found in the rows, where they are those of a file.
     pub counts: Option<LoadCounts>,
     /// Bytes of the request.
@@ -92,6 +97,10 @@ pub struct PreparedWrite {
     pub(crate) raw: Arc<RawWrite>,
     /// The identifier types that it was prepared by.
     pub(crate) types: OrdMap<Name, IdentifierType>,
+    /// The key that its identifiers were hashed with.
+    pub(crate) key: HashKey,
+    /// The time zone of the table's dates.
+    pub(crate) zone: Zone,
 }
 
 impl PreparedWrite {

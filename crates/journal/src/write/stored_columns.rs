@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{ArrayRef, RecordBatch, RecordBatchOptions, new_null_array},
+    array::{ArrayRef, BooleanArray, RecordBatch, RecordBatchOptions, Scalar, new_null_array},
+    compute::kernels::zip::zip,
     datatypes::{Field, Schema},
 };
 use tagma_cells::{column_data_type, convert_column};
 use tagma_core::{
     ErrorKind,
-    schema::{DELETED_COLUMN, TableSchema},
+    schema::{DELETED_COLUMN, Name, TableSchema},
 };
 
 use super::deletions::not_deletable;
@@ -54,6 +55,27 @@ pub(super) fn stored_columns(table: &TableSchema, rows: &RecordBatch) -> Result<
     let options = RecordBatchOptions::new().with_row_count(Some(rows.num_rows()));
     RecordBatch::try_new_with_options(Arc::new(Schema::new(fields)), arrays, &options)
         .map_err(|error| Error::wrap(ErrorKind::Invalid, &error))
+}
+
+/// `rows` with nulls in the `cleared` rows of a column, if they have it. Unlike `nullif`, this does
+/// not leave the old values in the buffers.
+///
+/// # Errors
+/// Internal for those of Arrow.
+pub(super) fn with_nulls(
+    rows: &RecordBatch,
+    column: &Name,
+    cleared: Vec<bool>,
+) -> Result<RecordBatch> {
+    let Ok(position) = rows.schema_ref().index_of(column.as_str()) else {
+        return Ok(rows.clone());
+    };
+    let mut columns = rows.columns().to_vec();
+    let null = Scalar::new(new_null_array(columns[position].data_type(), 1));
+    let internal = |error| Error::wrap(ErrorKind::Internal, &error);
+    let cleared = zip(&BooleanArray::from(cleared), &null, &columns[position]);
+    columns[position] = cleared.map_err(internal)?;
+    RecordBatch::try_new(rows.schema(), columns).map_err(internal)
 }
 
 fn refuse_unknown(table: &TableSchema, rows: &RecordBatch) -> Result<()> {

@@ -2,10 +2,14 @@
 
 use std::sync::Arc;
 
-use arrow::array::StringArray;
+use arrow::array::{RecordBatch, StringArray};
 use futures::future::BoxFuture;
 use tagma_client::Failure;
-use tagma_core::{LogIndex, catalog::Catalog, schema::Name};
+use tagma_core::{
+    LogIndex,
+    catalog::Catalog,
+    schema::{Name, TableSchema},
+};
 
 /// What one value of an identifier column means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,6 +29,14 @@ pub trait ConnectorHost: Send + Sync {
 
     /// Waits until [`Self::look_up`] can read at `index`.
     fn wait_for_identities(&self, index: LogIndex) -> BoxFuture<'_, Result<(), Failure>>;
+
+    /// `rows` without the identifiers of erased people, as a write to `table` would store them, and
+    /// whether each row would be dropped instead.
+    fn without_suppressed(
+        &self,
+        table: &TableSchema,
+        rows: &RecordBatch,
+    ) -> Result<(RecordBatch, Vec<bool>), Failure>;
 
     /// What each of `values` means at `index`, as an identifier of the type `kind`.
     fn look_up(

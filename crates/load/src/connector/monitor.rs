@@ -160,6 +160,8 @@ pub struct Totals {
     pub rows: u64,
     /// Dead letters.
     pub rejected: u64,
+    /// Rows of erased people that were dropped.
+    pub suppressed: u64,
     /// Its position, for users.
     pub position: String,
     /// Whether the position records which query and database it refers to.
@@ -176,6 +178,7 @@ impl Totals {
     pub(super) fn add(&mut self, producer: &Producer) {
         self.rows += producer.rows;
         self.rejected += producer.rejected;
+        self.suppressed += producer.suppressed;
     }
 }
 

@@ -24,6 +24,7 @@ use tagma_proto::pb::segment::v1::MembersRequest;
 use tokio::{runtime::Handle, sync::mpsc, task::spawn_blocking};
 
 use super::{CsvMembers, CsvOptions, ExcelMembers, Existing, MemberWriter, NewFile};
+use crate::scratch::ScratchDirectory;
 
 const PART_BYTES: usize = 256 << 10;
 
@@ -107,7 +108,7 @@ impl Download {
             let writer = CsvMembers::new(output, &first.schema(), options)?;
             return self.write_rows(Box::new(writer), &first, input);
         }
-        let directory = tempfile::tempdir().map_err(no_temporary_file)?;
+        let directory = ScratchDirectory::new().map_err(no_temporary_file)?;
         let path = directory.path().join("export.xlsx");
         let file = NewFile::create(&path, Existing::REPLACED)?;
         let writer = ExcelMembers::new(file, &first.schema())?;

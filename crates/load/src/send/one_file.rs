@@ -178,6 +178,7 @@ impl OneFile<'_> {
             table: self.target.table.name.to_string(),
             rows: load.rows,
             rejected: load.rejected,
+            suppressed: load.suppressed,
             created: load.created,
             producer: load.producer,
             index: load.last_log_index,

@@ -166,6 +166,7 @@ impl LoadJob {
             load: report.producer,
             rows: report.rows,
             rejected: report.rejected,
+            suppressed: report.suppressed,
             created: report.created,
             log_index: report.index,
             already_loaded: report.already_loaded,

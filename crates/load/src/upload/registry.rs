@@ -3,7 +3,10 @@
 use std::{
     collections::HashMap,
     path::PathBuf,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
     time::{Duration, Instant},
 };
 
@@ -17,6 +20,7 @@ use super::{
     staged_file::clear,
     state::{ReaderLimits, still_loading},
 };
+use crate::scratch::ScratchDirectory;
 
 /// Maximum size of one part of an upload.
 pub const PART_BYTES_MAX: usize = 2 << 20;
@@ -44,11 +48,15 @@ pub struct Uploads {
     node: u64,
     limits: ReaderLimits,
     entries: Mutex<HashMap<String, Entry>>,
+    /// The number of the last purge that has begun.
+    last_purge: AtomicU64,
 }
 
 struct Entry {
     owner: String,
     last_used: Instant,
+    /// Whether it is deleted as soon as it is not being loaded.
+    is_purged: bool,
     upload: Arc<StagedUpload>,
 }
 
@@ -64,14 +72,17 @@ impl Uploads {
                 loads: Arc::new(Semaphore::new(READERS)),
             },
             entries: Mutex::default(),
+            last_purge: AtomicU64::new(0),
         }
     }
 
-    /// Deletes the files of an earlier process. Call it before the first upload.
+    /// Deletes the uploads of an earlier process, and the temporary files that killed processes
+    /// have left. Call it before the first upload.
     ///
     /// # Errors
     /// The directory cannot be removed.
     pub fn clear(&self) -> Result<(), Failure> {
+        ScratchDirectory::remove_abandoned(&std::env::temp_dir());
         clear(&self.directory)
     }
 
@@ -108,6 +119,7 @@ impl Uploads {
         let entry = Entry {
             owner: owner.to_owned(),
             last_used: Instant::now(),
+            is_purged: false,
             upload: Arc::clone(&upload),
         };
         entries.insert(id, entry);
@@ -149,6 +161,18 @@ impl Uploads {
             }
             now.saturating_duration_since(entry.last_used) < EXPIRY
         });
+    }
+
+    /// Deletes the uploads that existed at the first call with this `number`, because any of them
+    /// may contain erased people. Returns false while one of them is still being loaded.
+    pub fn purge(&self, number: u64) -> bool {
+        let mut entries = self.entries();
+        let is_new = self.last_purge.fetch_max(number, Ordering::Relaxed) < number;
+        entries.retain(|_, entry| {
+            entry.is_purged |= is_new;
+            !entry.is_purged || entry.upload.is_loading()
+        });
+        !entries.values().any(|entry| entry.is_purged)
     }
 
     /// Cancels all loads, and waits a few seconds for their rows to be undone.
@@ -230,6 +254,20 @@ mod tests {
         uploads.expire(Instant::now() + EXPIRY);
         assert_eq!(files(&uploads), 0);
         assert!(uploads.get("a", &id).is_err());
+    }
+
+    #[test]
+    fn a_purge_deletes_the_uploads_that_existed_when_it_began() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let uploads = Uploads::new(directory.path().join("u"), 10, 1);
+        let old = create(&uploads, "a").expect("created");
+        assert!(uploads.purge(7));
+        assert_eq!(files(&uploads), 0);
+        let new = create(&uploads, "a").expect("created");
+        assert!(uploads.purge(7));
+        assert!(uploads.get("a", &old).is_err() && uploads.get("a", &new).is_ok());
+        assert!(uploads.purge(8));
+        assert_eq!(files(&uploads), 0);
     }
 
     #[test]

@@ -130,6 +130,7 @@ impl Leader {
             counts: Vec::new(),
             replays: Vec::new(),
             changes_rows: false,
+            suppressed: Vec::new(),
         })));
     }
 

@@ -62,6 +62,7 @@ const FENCES: &[Fence] = &[
             "crates/demo/src/data_files.rs",
             "crates/load/src/export/",
             "crates/load/src/read/source/local_copies.rs",
+            "crates/load/src/scratch.rs",
             "crates/load/src/upload/staged_file.rs",
             "tests/",
             "xtask/",

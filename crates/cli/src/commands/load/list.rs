@@ -29,6 +29,9 @@ struct LoadAnswer {
     finished: bool,
     rows: u64,
     rejected: u64,
+    /// Rows of erased people that were dropped; absent: none.
+    #[serde(skip_serializing_if = "tagma_load::is_zero")]
+    suppressed: u64,
     created: u64,
     first_index: u64,
     last_index: u64,
@@ -47,6 +50,7 @@ impl From<Load> for LoadAnswer {
             finished: load.finished,
             rows: load.rows,
             rejected: load.rejected,
+            suppressed: load.suppressed,
             created: load.created,
             first_index: load.first_log_index,
             last_index: load.last_log_index,

@@ -99,8 +99,12 @@ pub(super) fn loaded_line(report: &LoadReport, mode: LoadMode) -> String {
     } else {
         "rows"
     };
+    let suppressed = match report.suppressed {
+        0 => String::new(),
+        rows => format!(", {} dropped (erased people)", thousands(rows)),
+    };
     let counts = format!(
-        "{} {unit}, {} rejected, {} people created",
+        "{} {unit}, {} rejected{suppressed}, {} people created",
         thousands(report.rows),
         thousands(report.rejected),
         thousands(report.created),

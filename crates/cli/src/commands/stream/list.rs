@@ -23,6 +23,9 @@ struct Listed {
     position: Option<String>,
     rows: u64,
     rejected: u64,
+    /// Rows of erased people that were dropped; absent: none.
+    #[serde(skip_serializing_if = "tagma_load::is_zero")]
+    suppressed: u64,
     unparsed_values: u64,
     created: u64,
     index: u64,
@@ -63,6 +66,7 @@ impl From<Producer> for Listed {
             position: Some(producer.position).filter(|position| !position.is_empty()),
             rows: producer.rows,
             rejected: producer.rejected,
+            suppressed: producer.suppressed,
             unparsed_values: producer.unparsed_values,
             created: producer.created,
             index: producer.last_log_index,

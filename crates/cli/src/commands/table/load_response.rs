@@ -15,6 +15,9 @@ pub(super) struct LoadAnswer {
     pub(super) finished_at: Instant,
     pub(super) rows: u64,
     pub(super) rejected: u64,
+    /// Rows of erased people that were dropped; absent: none.
+    #[serde(skip_serializing_if = "tagma_load::is_zero")]
+    pub(super) suppressed: u64,
     pub(super) created: u64,
     pub(super) refused: Vec<RefusedAnswer>,
     pub(super) identifiers: Vec<CoverageAnswer>,
@@ -93,6 +96,7 @@ impl From<LoadQuality> for LoadAnswer {
             finished_at: Instant::new(quality.finished_unix_us),
             rows: quality.rows,
             rejected: quality.rejected,
+            suppressed: quality.suppressed,
             created: quality.created,
             refused: refused.collect(),
             identifiers: identifiers.collect(),

@@ -79,6 +79,7 @@ fn quality() -> LoadQuality {
         rows: 1_002,
         rejected: 4,
         created: 900,
+        suppressed: 0,
         profile: Some(FileProfile {
             rows: 1_004,
             refused: vec![refused("value", 2)],

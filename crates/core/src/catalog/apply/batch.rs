@@ -54,7 +54,8 @@ impl Catalog {
                 brings_rows_only: batch.replays.is_empty() && !batch.changes_rows,
             },
         );
-        Outcome::Batch(batch.requests.iter().map(|r| recorded(index, r)).collect())
+        let places = 0..batch.requests.len();
+        Outcome::Batch(places.map(|place| recorded(index, batch, place)).collect())
     }
 
     fn count_rows(&mut self, batch: &Batch) {
@@ -96,7 +97,8 @@ impl Catalog {
             let Some(producer) = producers.get_mut(&request.producer) else {
                 return Err(unknown(request.producer));
             };
-            producer.take(index, request)?;
+            let outcome = recorded(index, batch, place as usize);
+            producer.take(request, outcome)?;
             let replay = replays.next_if(|replay| replay.request == place);
             let of = replay.and_then(|replay| replay.of);
             let owner = of.unwrap_or(request.producer);
@@ -104,7 +106,7 @@ impl Catalog {
                 return Err(unknown(owner));
             };
             if let Some(replay) = replay.filter(|replay| replay.of.is_some()) {
-                owner.take_back(index, request, replay.bytes);
+                owner.take_back(outcome, replay.bytes);
             }
             rows.give(owner, request.rows + request.rejected);
         }
@@ -124,7 +126,8 @@ impl Catalog {
 }
 
 impl Producer {
-    fn take(&mut self, index: LogIndex, request: &BatchRequest) -> Result<(), Refusal> {
+    fn take(&mut self, request: &BatchRequest, outcome: Recorded) -> Result<(), Refusal> {
+        let index = outcome.index;
         let refuse = |message| Err(Refusal::new(ErrorKind::Conflict, message));
         if request.epoch != self.epoch {
             return refuse(format!(
@@ -142,8 +145,7 @@ impl Producer {
             ));
         }
         self.last_sequence = request.sequence;
-        self.recorded
-            .push_back((request.sequence, recorded(index, request)));
+        self.recorded.push_back((request.sequence, outcome));
         if self.recorded.len() > RECORDED_MAX {
             self.recorded.pop_front();
         }
@@ -154,6 +156,7 @@ impl Producer {
         self.rows += request.rows;
         self.rejected += request.rejected;
         self.created += request.created;
+        self.suppressed += outcome.suppressed;
         Ok(())
     }
 }
@@ -191,11 +194,15 @@ fn unknown(producer: ProducerId) -> Refusal {
     )
 }
 
-fn recorded(index: LogIndex, request: &BatchRequest) -> Recorded {
+/// The outcome of the request at `place`.
+fn recorded(index: LogIndex, batch: &Batch, place: usize) -> Recorded {
+    let request = &batch.requests[place];
+    let suppressed = batch.suppressed.iter().find(|one| one.0 as usize == place);
     Recorded {
         index,
         rows: request.rows,
         rejected: request.rejected,
         created: request.created,
+        suppressed: suppressed.map_or(0, |(_, rows)| *rows),
     }
 }

@@ -5,9 +5,8 @@
 
 use super::super::{
     arrival_times::Expired,
-    command::BatchRequest,
     outcome::Outcome,
-    state::{Catalog, Producer},
+    state::{Catalog, Producer, Recorded},
 };
 use crate::{error::ErrorKind, id::LogIndex};
 
@@ -109,11 +108,13 @@ impl Catalog {
 
 impl Producer {
     /// Rows of this one that were dead letters and were read again by another.
-    pub(super) fn take_back(&mut self, index: LogIndex, request: &BatchRequest, bytes: u64) {
-        self.last_index = index;
-        self.rows += request.rows;
-        self.rejected = self.rejected.saturating_sub(request.rows);
-        self.created += request.created;
+    pub(super) fn take_back(&mut self, replayed: Recorded, bytes: u64) {
+        self.last_index = replayed.index;
+        self.rows += replayed.rows;
+        self.suppressed += replayed.suppressed;
+        let gone = replayed.rows + replayed.suppressed;
+        self.rejected = self.rejected.saturating_sub(gone);
+        self.created += replayed.created;
         if let Some(load) = &mut self.load {
             load.stored_bytes += bytes;
         }

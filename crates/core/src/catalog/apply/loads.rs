@@ -122,6 +122,7 @@ impl Catalog {
                 rejected: 0,
                 created: 0,
                 position: String::new(),
+                suppressed: 0,
             },
         );
         id
@@ -164,6 +165,7 @@ impl Producer {
             rows: self.rows,
             rejected: self.rejected,
             created: self.created,
+            suppressed: self.suppressed,
         }
     }
 }

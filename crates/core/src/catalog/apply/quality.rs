@@ -6,6 +6,7 @@ use super::super::{
     state::{Catalog, ProducerId},
 };
 use crate::{
+    id::LogIndex,
     limits::QUALITY_LOADS_MAX,
     quality::{FileProfile, LoadQuality},
 };
@@ -36,19 +37,43 @@ impl Catalog {
         }
     }
 
+    /// Whether the profile of a load's file may describe rows of erased people: it had such rows,
+    /// or an erasure has followed its first batch.
+    pub fn may_describe_erased(&self, load: ProducerId) -> bool {
+        self.producers.get(&load).is_some_and(|load| {
+            let has_begun = load.first_index > LogIndex::ZERO;
+            load.suppressed > 0 || (has_begun && load.first_index < self.erasures.last)
+        })
+    }
+
+    /// Removes the values that could be an erased person's from the statistics of all loads. The
+    /// statistics do not record whose they are.
+    pub(super) fn clear_load_values(&mut self) {
+        for (table, mut loads) in self.load_quality.clone() {
+            let schema = self.table_at(table.as_str(), self.applied);
+            if schema.is_none_or(|schema| schema.kind.is_of_people()) {
+                for load in loads.iter_mut() {
+                    load.profile.clear_personal_values();
+                }
+                self.load_quality.insert(table, loads);
+            }
+        }
+    }
+
     fn is_finished(&self, id: ProducerId) -> bool {
         let load = self.producers.get(&id).and_then(|p| p.load.as_ref());
         load.is_some_and(|load| load.finished)
     }
 
     fn keep_quality(&mut self, state: &LoadState, profile: Option<&FileProfile>) {
-        let counts = self.load_counts.remove(&state.producer).unwrap_or_default();
+        let mut counts = self.load_counts.remove(&state.producer).unwrap_or_default();
+        counts.suppressed = state.suppressed;
         let info = self.producers.get(&state.producer);
         let info = info.and_then(|producer| producer.load.clone());
         let (Some(info), Some(profile)) = (info, profile) else {
             return;
         };
-        let quality = LoadQuality {
+        let mut quality = LoadQuality {
             load: state.producer,
             file: info.file,
             index: state.last_index,
@@ -59,6 +84,9 @@ impl Catalog {
             profile: profile.clone(),
             counts,
         };
+        if self.may_describe_erased(state.producer) {
+            quality.profile.clear_personal_values();
+        }
         let mut kept = self
             .load_quality
             .get(&info.table)

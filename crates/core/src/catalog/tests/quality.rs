@@ -47,6 +47,7 @@ fn counts(usable: u64) -> LoadCounts {
     };
     LoadCounts {
         unversioned: 0,
+        suppressed: 0,
         rows: usable + 1,
         bytes: 0,
         identifiers: [(name("phone"), phone)].into(),

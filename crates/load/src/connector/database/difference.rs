@@ -123,6 +123,8 @@ impl<'a> RowComparer<'a> {
     fn add_source_rows(&mut self, page: &PlannedSource, read: Read) -> Result<(), Failure> {
         let batch = RecordBatch::try_new(arrow_schema(&page.plan), read.columns);
         let batch = batch.map_err(arrow_failure)?;
+        let (batch, is_suppressed) = self.job.host.without_suppressed(self.table, &batch)?;
+        let is_expired = self.expired_rows(&batch)?;
         let mut is_rejected = vec![false; read.rows];
         for letter in &read.rejected {
             is_rejected[(letter.source_row - read.first_row) as usize] = true;
@@ -139,12 +141,16 @@ impl<'a> RowComparer<'a> {
         let deleted = deleted.and_then(|column| column.as_boolean_opt());
         let rows = (self.columns).fingerprints(&batch, &owners, read.first_row - 1)?;
         for (place, mut row) in rows.into_iter().enumerate() {
+            if is_suppressed[place] || (is_expired[place] && self.table.kind == TableKind::Events) {
+                continue;
+            }
             let is_deletion = deleted.is_some_and(|own| own.is_valid(place) && own.value(place));
             let lacks_person = self.columns.is_per_person && row.owner == NO_OWNER;
             let has_key = key.iter().all(|column| column.is_valid(place));
             row.kind = match people[place] {
                 _ if is_rejected[place] || !has_key => RowKind::Invalid,
-                _ if is_deletion => RowKind::Deletion,
+                // An expired row is needed only to replace an older version.
+                _ if is_deletion || is_expired[place] => RowKind::Deletion,
                 Some((_, true)) => RowKind::Linking,
                 Some((_, false)) => RowKind::Source,
                 // The row no longer belongs to the person who has it in the table.
@@ -162,6 +168,21 @@ impl<'a> RowComparer<'a> {
             }
         }
         Ok(())
+    }
+
+    /// For each row, whether its time is beyond the table's maximum age.
+    fn expired_rows(&self, batch: &RecordBatch) -> Result<Vec<bool>, Failure> {
+        let catalog = self.job.host.catalog();
+        let cutoff = catalog.row_cutoffs.get(&self.table.name);
+        let time = self.table.time.as_ref();
+        let times = time.and_then(|time| batch.column_by_name(time.as_str()));
+        let Some((limit, times)) = cutoff.and_then(|cutoff| cutoff.time_limit()).zip(times) else {
+            return Ok(vec![false; batch.num_rows()]);
+        };
+        let times = cast(times, &DataType::Int64).map_err(arrow_failure)?;
+        let times = times.as_primitive::<Int64Type>().iter();
+        let expired = times.map(|time| time.is_some_and(|time| time < limit));
+        Ok(expired.collect())
     }
 
     /// For each row, the person of its strongest known identifier, and whether another identifier

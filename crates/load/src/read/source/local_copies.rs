@@ -12,14 +12,13 @@ use std::{
 use futures::TryStreamExt;
 use tagma_client::{Failure, Progress};
 use tagma_store::Store;
-use tempfile::TempDir;
 
-use crate::read::source::bucket::bucket_failure;
+use crate::{read::source::bucket::bucket_failure, scratch::ScratchDirectory};
 
 /// The copies of one command.
 #[derive(Debug, Default)]
 pub(crate) struct Copies {
-    folder: Option<TempDir>,
+    folder: Option<ScratchDirectory>,
     count: usize,
 }
 
@@ -69,7 +68,7 @@ impl Copies {
     pub(crate) fn create(&mut self) -> io::Result<(PathBuf, File)> {
         let folder = match self.folder.take() {
             Some(folder) => folder,
-            None => tempfile::tempdir()?,
+            None => ScratchDirectory::new()?,
         };
         self.count += 1;
         let path = folder.path().join(self.count.to_string());

@@ -1,0 +1,155 @@
+//! Finds the identifiers in rows that were not resolved: dead letters and rows of a source.
+//!
+//! A dead letter has no OneID, so an erasure finds it by these hashes. If it has a usable value in
+//! an identifier column, only those columns count. Otherwise every field and word does.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use arrow::array::{Array, AsArray, RecordBatch};
+use imbl::OrdMap;
+use tagma_cells::{cells, key_column};
+use tagma_core::schema::{IdentifierType, Name, Normalizer, TableSchema};
+use tagma_identity::{HashKey, IdentifierHash, Normalized, RecordIdentifier, TypeRule};
+
+/// A shorter number outside an identifier column is probably a quantity or a year.
+const NUMBER_DIGITS_MIN: usize = 5;
+
+/// A longer token is not tried as an identifier.
+const TOKEN_BYTES_MAX: usize = 320;
+
+const FIELD_SEPARATORS: [char; 8] = [',', ';', '\t', '|', '"', '\n', '\r', '\u{1}'];
+
+/// Hashes the values that could be identifiers.
+pub struct IdentifierScanner {
+    key: HashKey,
+    rules: BTreeMap<Name, (TypeRule, Normalizer)>,
+}
+
+/// The values of a dead letter that is a JSON object, each with the column that its key means.
+pub(super) fn letter_cells(original: &str) -> Option<Vec<(Option<Name>, String)>> {
+    let mut found = Vec::new();
+    cells(original, &mut found).ok()?;
+    let values = found.into_iter().filter_map(|(path, cell)| {
+        Some((key_column(&path), cell.into_text(true).ok()??.into_owned()))
+    });
+    Some(values.collect())
+}
+
+impl IdentifierScanner {
+    /// Scans for the `types` that this version can normalize.
+    pub fn new(types: &OrdMap<Name, IdentifierType>, key: &HashKey) -> Self {
+        let rules = types.iter().filter_map(|(name, declared)| {
+            let rule = TypeRule::new(declared).ok()?;
+            Some((name.clone(), (rule, declared.normalize)))
+        });
+        Self {
+            key: key.clone(),
+            rules: rules.collect(),
+        }
+    }
+
+    /// The identifiers that a dead letter may name. `table` is `None` if it no longer exists.
+    pub fn in_text(&self, table: Option<&TableSchema>, original: &str) -> Vec<IdentifierHash> {
+        let mut found = Vec::new();
+        let Some(cells) = letter_cells(original) else {
+            // Most files begin each line with the ID, however short it is.
+            let mut fields = original.split(FIELD_SEPARATORS);
+            let first = fields.find(|field| !field.is_empty());
+            self.add_tokens(table, original, first, &mut found);
+            return found;
+        };
+        let mut has_usable = false;
+        for (kind, column) in table.iter().flat_map(|table| &table.identifiers) {
+            let own = cells.iter().filter(|cell| cell.0.as_ref() == Some(column));
+            for (_, value) in own {
+                let whole = self.hash_text(kind, value);
+                has_usable |= whole.is_some();
+                found.extend(whole);
+                let parts = tokens(value).into_iter().filter(|_| whole.is_none());
+                found.extend(parts.filter_map(|token| self.hash_text(kind, token)));
+            }
+        }
+        for (_, value) in cells.iter().filter(|_| !has_usable) {
+            self.add_tokens(table, value, None, &mut found);
+        }
+        found
+    }
+
+    /// The identifiers of which `value` as a whole could be one, by every type.
+    pub fn in_value(&self, value: &str) -> Vec<IdentifierHash> {
+        let kinds = self.rules.keys();
+        Vec::from_iter(kinds.filter_map(|kind| self.hash_text(kind, value)))
+    }
+
+    /// The usable identifiers in those identifier columns of `table` that `rows` has.
+    pub(super) fn in_row(
+        &self,
+        table: &TableSchema,
+        rows: &RecordBatch,
+        row: usize,
+    ) -> Vec<RecordIdentifier> {
+        let found = table.identifiers.iter().filter_map(|(kind, column)| {
+            let values = rows.column_by_name(column.as_str())?;
+            let values = values.as_string_opt::<i32>()?;
+            self.identifier(kind, values.is_valid(row).then(|| values.value(row))?)
+        });
+        found.collect()
+    }
+
+    /// Tries the tokens of `text` as the table's types, and as any phone number or email address.
+    fn add_tokens(
+        &self,
+        table: Option<&TableSchema>,
+        text: &str,
+        first_field: Option<&str>,
+        found: &mut Vec<IdentifierHash>,
+    ) {
+        let is_used = |kind: &Name| {
+            table.is_none_or(|table| table.identifiers.iter().any(|(own, _)| own == kind))
+        };
+        for token in tokens(text) {
+            let digits = token.bytes().filter(u8::is_ascii_digit).count();
+            if digits == token.len() && digits < NUMBER_DIGITS_MIN && Some(token) != first_field {
+                continue;
+            }
+            for (kind, (_, normalizer)) in &self.rules {
+                let is_possible = match normalizer {
+                    Normalizer::Phone => digits >= NUMBER_DIGITS_MIN,
+                    Normalizer::Email => token.contains('@'),
+                    _ => is_used(kind),
+                };
+                found.extend(is_possible.then(|| self.hash_text(kind, token)).flatten());
+            }
+        }
+    }
+
+    /// The hash of a value as a file has it, where `10023.0` means `10023`.
+    fn hash_text(&self, kind: &Name, text: &str) -> Option<IdentifierHash> {
+        let meant = tagma_cells::identifier(text).ok()?;
+        Some(self.identifier(kind, &meant)?.hash)
+    }
+
+    fn identifier(&self, kind: &Name, value: &str) -> Option<RecordIdentifier> {
+        let (rule, _) = self.rules.get(kind)?;
+        let Normalized::Value(value) = rule.normalize(value) else {
+            return None;
+        };
+        Some(RecordIdentifier {
+            type_number: rule.number(),
+            priority: rule.priority(),
+            hash: self.key.hash(rule.number(), value.as_bytes()),
+        })
+    }
+}
+
+/// The fields of `text`, their words, and the runs of characters that IDs and addresses have.
+fn tokens(text: &str) -> BTreeSet<&str> {
+    let is_inside = |c: char| c.is_ascii_alphanumeric() || "@._+-".contains(c);
+    let fields = text.split(FIELD_SEPARATORS);
+    let words = fields.clone().flat_map(str::split_whitespace);
+    let runs = text.split(|c| !is_inside(c));
+    let runs = runs.map(|run| run.trim_matches('.'));
+    let all = fields.map(str::trim).chain(words).chain(runs);
+    all.filter(|token| (1..=TOKEN_BYTES_MAX).contains(&token.len()))
+        .collect()
+}

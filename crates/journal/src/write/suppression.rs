@@ -1,0 +1,429 @@
+//! Keeps the rows of erased people out of a batch (ADR 101).
+//!
+//! | A row names a blocked identifier, and | It is |
+//! | --- | --- |
+//! | a stronger one of a living person | kept without the blocked identifier |
+//! | no such identifier, or the blocked one is in its key | dropped |
+//! | is rejected | dropped |
+//!
+//! A permanently suppressed identifier is blocked in every row. Any other is blocked in rows that
+//! are older than its cutoff, and in undated rows until a newer row has brought it back.
+
+use std::collections::HashMap;
+
+use arrow::{
+    array::{Array, AsArray, BooleanArray, RecordBatch},
+    compute::filter_record_batch,
+    datatypes::{DataType, Date32Type, TimestampMicrosecondType},
+};
+use imbl::OrdMap;
+use tagma_cells::{CellRules, ColumnBuilder, Spelling};
+use tagma_core::{
+    ErrorKind,
+    catalog::Catalog,
+    schema::{IdentifierType, Name, TableSchema},
+    time::{self, MICROS_PER_DAY, Zone},
+};
+use tagma_identity::{HashKey, IdentifierHash, IdentityMap, RecordIdentifier, Suppression};
+
+use super::{
+    identifier_scanner::{IdentifierScanner, letter_cells},
+    prepare::table_zone,
+    request::PreparedWrite,
+    stored_columns::with_nulls,
+};
+use crate::{Error, Result};
+
+/// Decides which rows an identity map's suppressions keep out.
+pub struct SuppressionFilter<'a> {
+    map: &'a IdentityMap,
+    /// A later time is a plan or a mistake, and does not show that a row is new.
+    horizon_us: i64,
+    /// For the identifiers of rows that name a suppressed one: whether a kept row has named it.
+    named_in_batch: HashMap<[u8; 16], bool>,
+}
+
+/// What a row says about when it was made.
+#[derive(Clone, Copy)]
+struct RowAge {
+    /// The earliest of its dates.
+    time_us: Option<i64>,
+    /// False for a deletion or a rejected row, which never brings a person back.
+    can_return: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Verdict {
+    Keep,
+    /// It is kept without its identifiers of these types.
+    Strip(Vec<u16>),
+    Drop,
+}
+
+/// The identifier columns of a table, by the number of their type.
+struct IdentifierColumns<'t> {
+    table: &'t TableSchema,
+    columns: Vec<(u16, &'t Name)>,
+}
+
+impl<'a> SuppressionFilter<'a> {
+    /// `today` is in UTC days since 1970.
+    pub fn new(map: &'a IdentityMap, today: i32) -> Self {
+        Self {
+            map,
+            horizon_us: (i64::from(today) + 2).saturating_mul(MICROS_PER_DAY),
+            named_in_batch: HashMap::new(),
+        }
+    }
+
+    /// Filters the writes of a batch. Returns the position of each that lost rows, and how many.
+    ///
+    /// # Errors
+    /// Corrupt if the identity map is.
+    pub(super) fn apply(mut self, writes: &mut [PreparedWrite]) -> Result<Vec<(u32, u64)>> {
+        if !self.map.has_erased() && !self.map.has_suppressions() {
+            return Ok(Vec::new());
+        }
+        for write in writes.iter() {
+            self.watch(write);
+        }
+        let mut counts = Vec::new();
+        for (position, write) in (0..).zip(writes) {
+            if write.people().is_some() {
+                self.filter_addressed(write)?;
+            } else if self.map.has_suppressions() {
+                self.filter_rows(write)?;
+                self.filter_rejected(write)?;
+            }
+            if write.suppressed > 0 {
+                counts.push((position, write.suppressed));
+            }
+        }
+        Ok(counts)
+    }
+
+    /// Rows of a source as a write would store them, and whether each would be dropped.
+    ///
+    /// # Errors
+    /// Corrupt if the identity map is.
+    pub fn preview(
+        &self,
+        catalog: &Catalog,
+        key: &HashKey,
+        table: &TableSchema,
+        rows: &RecordBatch,
+    ) -> Result<(RecordBatch, Vec<bool>)> {
+        if !self.map.has_suppressions() {
+            return Ok((rows.clone(), vec![false; rows.num_rows()]));
+        }
+        let scanner = IdentifierScanner::new(&catalog.identifiers, key);
+        let columns = IdentifierColumns::of(table, &catalog.identifiers);
+        let zone = table_zone(catalog, table)?;
+        let mut verdicts = Vec::with_capacity(rows.num_rows());
+        for row in 0..rows.num_rows() {
+            let named = scanner.in_row(table, rows, row);
+            let age = RowAge::of_row(table, zone, rows, row);
+            verdicts.push(self.verdict(&named, age, &columns)?);
+        }
+        let dropped = verdicts.iter().map(|verdict| *verdict == Verdict::Drop);
+        Ok((columns.strip(rows, &verdicts)?, dropped.collect()))
+    }
+
+    /// Whether a stored dead letter of `table` would be dropped if it arrived now.
+    ///
+    /// # Errors
+    /// Corrupt if the identity map is.
+    pub fn blocks_dead_letter(
+        &self,
+        catalog: &Catalog,
+        scanner: &IdentifierScanner,
+        table: &str,
+        original: &str,
+    ) -> Result<bool> {
+        let table = catalog.table_at(table, catalog.applied);
+        let zone = table.map_or(Ok(Zone::UTC), |table| table_zone(catalog, table))?;
+        self.blocks_text(scanner, table, zone, original)
+    }
+
+    /// Starts to track the identifiers whose owner decides about a row of `write`.
+    fn watch(&mut self, write: &PreparedWrite) {
+        let map = self.map;
+        for row in 0..write.ends.len() {
+            let hashes = write.identifiers_of(row).iter();
+            let hashes = hashes.map(|one| one.identifier.hash);
+            if hashes.clone().any(|hash| map.suppression(hash).is_some()) {
+                let unnamed = hashes.map(|hash| (hash.0, false));
+                self.named_in_batch.extend(unnamed);
+            }
+        }
+    }
+
+    fn filter_addressed(&self, write: &mut PreparedWrite) -> Result<()> {
+        let raw = write.raw.clone();
+        let people = raw.people.as_deref().unwrap_or_default();
+        let is_erased = |number: u64| {
+            let person = people.get(number as usize);
+            person.is_some_and(|person| self.map.is_erased(*person))
+        };
+        let verdicts = write.source_rows.iter().map(|number| {
+            if is_erased(*number) {
+                Verdict::Drop
+            } else {
+                Verdict::Keep
+            }
+        });
+        let verdicts = Vec::from_iter(verdicts);
+        let rejected = write.dead.len();
+        write.dead.retain(|dead| !is_erased(dead.source_row));
+        write.suppressed += (rejected - write.dead.len()) as u64;
+        carry_out(write, &verdicts)
+    }
+
+    fn filter_rows(&mut self, write: &mut PreparedWrite) -> Result<()> {
+        let table = write.table.as_ref();
+        // These deletions name no person, but their key can be an identifier.
+        let has_markers = table.has_table_keys() && write.has_deletions();
+        if self.named_in_batch.is_empty() && !has_markers {
+            return Ok(());
+        }
+        let scanner = has_markers.then(|| IdentifierScanner::new(&write.types, &write.key));
+        let columns = IdentifierColumns::of(table, &write.types);
+        let (mut verdicts, mut named) = (Vec::with_capacity(write.ends.len()), Vec::new());
+        for row in 0..write.ends.len() {
+            named.clear();
+            named.extend(write.identifiers_of(row).iter().map(|one| one.identifier));
+            let is_deletion = write.is_deletion(row);
+            if let Some(scanner) = scanner.as_ref().filter(|_| is_deletion) {
+                named = scanner.in_row(table, &write.columns, row);
+            }
+            let is_suppressed = |one: &RecordIdentifier| self.map.suppression(one.hash).is_some();
+            let verdict = if named.iter().any(is_suppressed) {
+                let mut age = RowAge::of_row(table, write.zone, &write.columns, row);
+                age.can_return = !is_deletion;
+                self.verdict(&named, age, &columns)?
+            } else {
+                Verdict::Keep
+            };
+            let kept = named.iter().filter(|one| verdict.keeps(one.type_number));
+            for one in kept.filter(|_| !is_deletion) {
+                if let Some(is_named) = self.named_in_batch.get_mut(&one.hash.0) {
+                    *is_named = true;
+                }
+            }
+            verdicts.push(verdict);
+        }
+        write.columns = columns.strip(&write.columns, &verdicts)?;
+        carry_out(write, &verdicts)
+    }
+
+    fn filter_rejected(&self, write: &mut PreparedWrite) -> Result<()> {
+        if write.dead.is_empty() {
+            return Ok(());
+        }
+        let scanner = IdentifierScanner::new(&write.types, &write.key);
+        for dead in std::mem::take(&mut write.dead) {
+            if self.blocks_text(&scanner, Some(&write.table), write.zone, &dead.original)? {
+                count_dropped(write, dead.source_row);
+            } else {
+                write.dead.push(dead);
+            }
+        }
+        Ok(())
+    }
+
+    fn blocks_text(
+        &self,
+        scanner: &IdentifierScanner,
+        table: Option<&TableSchema>,
+        zone: Zone,
+        original: &str,
+    ) -> Result<bool> {
+        let mut named = scanner.in_text(table, original);
+        named.retain(|hash| self.map.suppression(*hash).is_some());
+        for hash in named {
+            let age = RowAge {
+                time_us: table.and_then(|table| letter_time(table, zone, original)),
+                can_return: false,
+            };
+            if self.is_blocked(hash, age)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn verdict(
+        &self,
+        named: &[RecordIdentifier],
+        age: RowAge,
+        columns: &IdentifierColumns<'_>,
+    ) -> Result<Verdict> {
+        let (mut blocked, mut others) = (Vec::new(), Vec::new());
+        for one in named {
+            if self.is_blocked(one.hash, age)? {
+                blocked.push(one);
+            } else {
+                others.push(one);
+            }
+        }
+        // The order of strength in which the resolver considers identifiers.
+        let rank = |one: &RecordIdentifier| (one.priority, one.type_number);
+        let Some(strongest) = blocked.iter().map(|one| rank(one)).min() else {
+            return Ok(Verdict::Keep);
+        };
+        if blocked.iter().any(|one| columns.is_key(one.type_number)) {
+            return Ok(Verdict::Drop);
+        }
+        for one in others.into_iter().filter(|one| rank(one) < strongest) {
+            if !self.map.forest().is_quarantined(one.hash) && self.has_owner(one.hash)? {
+                let types = blocked.iter().map(|one| one.type_number);
+                return Ok(Verdict::Strip(types.collect()));
+            }
+        }
+        Ok(Verdict::Drop)
+    }
+
+    fn is_blocked(&self, hash: IdentifierHash, age: RowAge) -> Result<bool> {
+        Ok(match (self.map.suppression(hash), age.time_us) {
+            (None, _) => false,
+            (Some(Suppression::Permanent), _) => true,
+            (Some(Suppression::Before(cutoff)), Some(time)) if time < cutoff => true,
+            (Some(_), Some(time)) if age.can_return && time < self.horizon_us => false,
+            (Some(_), _) => !self.has_owner(hash)?,
+        })
+    }
+
+    /// Whether a living person has the identifier, or gets it from an earlier row of the batch.
+    fn has_owner(&self, hash: IdentifierHash) -> Result<bool> {
+        if self.named_in_batch.get(&hash.0) == Some(&true) {
+            return Ok(true);
+        }
+        let origin = self.map.lookup(hash);
+        Ok(origin.map_err(|e| Error::wrap(e.kind(), &e))?.is_some())
+    }
+}
+
+impl Verdict {
+    fn keeps(&self, type_number: u16) -> bool {
+        match self {
+            Self::Keep => true,
+            Self::Strip(types) => !types.contains(&type_number),
+            Self::Drop => false,
+        }
+    }
+}
+
+impl RowAge {
+    fn of_row(table: &TableSchema, zone: Zone, rows: &RecordBatch, row: usize) -> Self {
+        let columns = table.time.iter().chain(&table.version);
+        let columns = columns.filter_map(|name| rows.column_by_name(name.as_str()));
+        Self {
+            time_us: columns.filter_map(|one| instant(one, row, zone)).min(),
+            can_return: true,
+        }
+    }
+}
+
+impl<'t> IdentifierColumns<'t> {
+    fn of(table: &'t TableSchema, types: &OrdMap<Name, IdentifierType>) -> Self {
+        let columns = table.identifiers.iter();
+        let columns = columns.filter_map(|(kind, column)| Some((types.get(kind)?.number, column)));
+        Self {
+            table,
+            columns: columns.collect(),
+        }
+    }
+
+    fn is_key(&self, type_number: u16) -> bool {
+        let mut columns = self.columns.iter();
+        columns.any(|(number, column)| *number == type_number && self.table.key.contains(column))
+    }
+
+    /// `rows` with nulls in place of the identifiers that `verdicts` strip.
+    fn strip(&self, rows: &RecordBatch, verdicts: &[Verdict]) -> Result<RecordBatch> {
+        let mut rows = rows.clone();
+        for (number, column) in &self.columns {
+            let strips = |one: &Verdict| matches!(one, Verdict::Strip(_)) && !one.keeps(*number);
+            if verdicts.iter().any(strips) {
+                rows = with_nulls(&rows, column, verdicts.iter().map(strips).collect())?;
+            }
+        }
+        Ok(rows)
+    }
+}
+
+/// Removes the dropped rows and the stripped identifiers from `write`.
+fn carry_out(write: &mut PreparedWrite, verdicts: &[Verdict]) -> Result<()> {
+    if verdicts.iter().all(|verdict| *verdict == Verdict::Keep) {
+        return Ok(());
+    }
+    let (mut identifiers, mut ends) = (Vec::with_capacity(write.identifiers.len()), Vec::new());
+    for (row, verdict) in verdicts.iter().enumerate() {
+        if *verdict == Verdict::Drop {
+            let source_row = write.source_rows[row];
+            count_dropped(write, source_row);
+        } else if !write.ends.is_empty() {
+            let named = write.identifiers_of(row).iter().copied();
+            identifiers.extend(named.filter(|one| verdict.keeps(one.identifier.type_number)));
+            ends.push(identifiers.len());
+        }
+    }
+    (write.identifiers, write.ends) = (identifiers, ends);
+    let kept = Vec::from_iter(verdicts.iter().map(|verdict| *verdict != Verdict::Drop));
+    retain(&mut write.source_rows, &kept);
+    retain(&mut write.request_rows, &kept);
+    retain(&mut write.deleted, &kept);
+    let columns = filter_record_batch(&write.columns, &BooleanArray::from(kept));
+    write.columns = columns.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
+    Ok(())
+}
+
+fn count_dropped(write: &mut PreparedWrite, source_row: u64) {
+    write.suppressed += 1;
+    if write.letters().is_some() {
+        write.suppressed_letters.push(source_row);
+    }
+}
+
+fn retain<T>(values: &mut Vec<T>, kept: &[bool]) {
+    let mut kept = kept.iter();
+    values.retain(|_| kept.next() == Some(&true));
+}
+
+/// A timestamp, or the start of a date. `None` for a null and for other types.
+fn instant(column: &dyn Array, row: usize, zone: Zone) -> Option<i64> {
+    match column.data_type() {
+        _ if column.is_null(row) => None,
+        DataType::Date32 => {
+            time::local_midnight(column.as_primitive::<Date32Type>().value(row), zone).ok()
+        }
+        _ => Some(
+            column
+                .as_primitive_opt::<TimestampMicrosecondType>()?
+                .value(row),
+        ),
+    }
+}
+
+/// The earliest date of a rejected row that can be read.
+fn letter_time(table: &TableSchema, zone: Zone, original: &str) -> Option<i64> {
+    let times = letter_cells(original)?.into_iter().filter_map(|cell| {
+        let (name, text) = cell;
+        let is_time = name == table.time;
+        let name = name.filter(|name| is_time || Some(name) == table.version.as_ref())?;
+        let mut builder = ColumnBuilder::new(CellRules {
+            column_type: table.column(name.as_str())?.column_type,
+            zone,
+            has_compact_dates: is_time,
+            is_identifier: false,
+            spelling: Spelling::default(),
+        });
+        builder.append(&text).ok()?;
+        instant(&builder.finish(), 0, zone)
+    });
+    times.min()
+}
+
+#[cfg(test)]
+#[path = "suppression_tests.rs"]
+mod tests;

@@ -1,0 +1,406 @@
+//! Batches that are built after an erasure, from requests that were prepared before it or after.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use arrow::array::{ArrayRef, StringArray};
+use tagma_core::{
+    LogIndex, OneId, RowSeq, ShardId, Term,
+    catalog::{ApplyDocuments, Command, CreateCluster, Entry, PRIVACY_LEVEL, ProducerId},
+    document::{Document, parse_documents},
+    journal::decode_section,
+};
+use tagma_identity::{Rules, operate};
+
+use super::*;
+use crate::{
+    BatchContext, BuiltBatch, DeadRow, KeyMap, KeyMaps, Preparer, RawWrite, ReplayedLetters,
+    RowValue, SingleRow, StoredDeadLetter, build_batch,
+};
+
+const DOCUMENTS: &str = "
+identifier: member
+priority: 1
+---
+identifier: email
+normalize: email
+priority: 2
+---
+table: visits
+kind: events
+time: at
+keep_ids: true
+identifiers: {member: member, email: email}
+columns: {at: timestamp, member: text, email: text, note: text}
+---
+table: profiles
+kind: attributes
+identifiers: {member: member, email: email}
+columns: {note: text}
+---
+table: orders
+kind: keyed
+key: [id]
+key_scope: table
+time: day
+version: changed
+identifiers: {member: member}
+columns: {id: text, day: date, changed: timestamp, note: text}
+---
+table: accounts
+kind: keyed
+key: [member]
+key_scope: table
+keep_ids: true
+identifiers: {member: member}
+columns: {member: text, note: text}
+";
+
+/// 2024-10-04, whose noon in UTC is the cutoff.
+const TODAY: i32 = 20_000;
+const OLDER: Suppression = Suppression::Before((TODAY as i64 * 2 + 1) * MICROS_PER_DAY / 2);
+const OLD: &str = "at=2024-10-04T11:59:59Z";
+const NEW: &str = "at=2024-10-04T12:00:00Z";
+
+struct Cluster {
+    catalog: Catalog,
+    key: HashKey,
+    map: IdentityMap,
+}
+
+/// What a batch did, and its object's bytes as text.
+struct Written {
+    built: BuiltBatch,
+    bytes: String,
+    reread: Vec<(i64, i64)>,
+}
+
+impl Written {
+    /// Rows, dead letters, dropped rows and new people.
+    fn counts(&self) -> [u64; 4] {
+        let request = self.built.requests[0];
+        let dropped = self.built.suppressed.first().map_or(0, |(_, rows)| *rows);
+        [request.rows, request.rejected, dropped, request.created]
+    }
+}
+
+/// A request with a row for each `column=value column=value …`.
+fn request(table: &str, rows: &[&str]) -> RawWrite {
+    let cell = |pair: &str| match pair.split_once('=').expect("a pair") {
+        ("_deleted", _) => ("_deleted".to_owned(), RowValue::Bool(true)),
+        (name, value) => (name.to_owned(), RowValue::Text(value.to_owned())),
+    };
+    let rows = rows.iter();
+    RawWrite {
+        producer: ProducerId(1),
+        epoch: 1,
+        sequence: 1,
+        table: table.to_owned(),
+        rows_ipc: bytes::Bytes::new(),
+        first_row: 0,
+        source_rows: Vec::new(),
+        rejected: Vec::new(),
+        rows: Vec::from_iter(rows.map(|row| SingleRow(row.split(' ').map(cell).collect()))),
+        position: None,
+        letters: None,
+        people: None,
+    }
+}
+
+impl Cluster {
+    /// Ann and Bob each have a member number and an email address.
+    fn new() -> Self {
+        let mut documents = ApplyDocuments {
+            chain: 1,
+            ..ApplyDocuments::default()
+        };
+        for document in parse_documents(DOCUMENTS, "test.yaml").expect("documents") {
+            match document {
+                Document::Identifier(spec) => documents.identifiers.push(spec.into_type(0, 1)),
+                Document::Table(table) => documents.tables.push(table),
+                _ => panic!("an identifier type or a table"),
+            }
+        }
+        let commands = [
+            Command::CreateCluster(CreateCluster {
+                cluster_id: "c".to_owned(),
+                shard_count: 1,
+                key_fingerprint: "f".to_owned(),
+                zone: "Asia/Shanghai".to_owned(),
+            }),
+            Command::RaiseLevel {
+                level: PRIVACY_LEVEL,
+            },
+            Command::Apply(Box::new(documents)),
+            Command::OpenProducer { name: "p".into() },
+        ];
+        let mut catalog = Catalog::default();
+        for (index, command) in (1..).zip(commands) {
+            let entry = Entry {
+                stamp: 1,
+                request: None,
+                command,
+            };
+            let outcome = catalog.apply(LogIndex(index), Term(1), &entry);
+            assert!(!outcome.is_refusal(), "{outcome:?}");
+        }
+        let key = HashKey::from_bytes(&[3; 32]).expect("a key");
+        let map = IdentityMap::empty(key.fingerprint());
+        let mut cluster = Self { catalog, key, map };
+        let people = ["member=ann email=ann@x.cn", "member=bob email=bob@x.cn"];
+        assert_eq!(cluster.write("profiles", &people).counts(), [2, 0, 0, 2]);
+        cluster
+    }
+
+    fn without_ann(suppression: Suppression) -> Self {
+        let mut cluster = Self::new();
+        cluster.erase_ann(Some(suppression));
+        cluster
+    }
+
+    fn hash(&self, kind: &str, value: &str) -> IdentifierHash {
+        let number = self.catalog.identifiers[kind].number;
+        self.key.hash(number, value.as_bytes())
+    }
+
+    fn person(&self, kind: &str, value: &str) -> Option<OneId> {
+        let origin = self.map.lookup(self.hash(kind, value)).expect("readable");
+        origin.map(|origin| origin.oneid)
+    }
+
+    fn erase_ann(&mut self, suppression: Option<Suppression>) {
+        let erasure = operate::Erasure {
+            owners_of: vec![self.hash("member", "ann")],
+            suppression,
+            ..operate::Erasure::default()
+        };
+        let planned = operate::erase(&self.map, &self.catalog, &erasure, self.map.index());
+        let (index, layer) = (self.map.index().next(), planned.expect("planned").layer);
+        self.map.push(index, layer.into(), TODAY).expect("pushed");
+    }
+
+    fn prepare(&self, raw: RawWrite) -> PreparedWrite {
+        let prepared = Preparer::new(&self.catalog, &self.key).prepare(raw);
+        prepared.expect("prepared")
+    }
+
+    fn write(&mut self, table: &str, rows: &[&str]) -> Written {
+        self.commit(self.prepare(request(table, rows)))
+    }
+
+    fn commit(&mut self, write: PreparedWrite) -> Written {
+        let types = || self.catalog.identifiers.values();
+        let mut context = BatchContext {
+            placement: self.map.placement(1).expect("a shard"),
+            map: self.map.clone(),
+            rules: Rules::new(types()),
+            day: TODAY,
+            type_names: types().map(|one| (one.number, one.name.clone())).collect(),
+            term: Term(1),
+            chain: 2,
+        };
+        let mut keys = KeyMaps::default();
+        keys.insert(KeyMap::new(write.table(), 0));
+        let (built, draft) = build_batch(&mut [write], &mut context, &mut keys).expect("built");
+        let object = draft.encode(&BTreeMap::new()).expect("encoded");
+        if let Some(layer) = built.layer.clone() {
+            let index = self.map.index().next();
+            self.map.push(index, layer, TODAY).expect("pushed");
+        }
+        let reread = object.layout.sections.iter().flat_map(|(_, part)| {
+            let bytes = &object.bytes[part.offset as usize..][..part.length as usize];
+            decode_section(bytes).expect("a section").reread
+        });
+        Written {
+            reread: reread.collect(),
+            bytes: String::from_utf8_lossy(&object.bytes).into_owned(),
+            built,
+        }
+    }
+
+    fn visit(&mut self, time: &str, rest: &str) -> Written {
+        self.write("visits", &[&format!("{time} {rest}")])
+    }
+}
+
+#[test]
+fn a_write_that_was_prepared_before_the_erasure_loses_only_the_erased_rows() {
+    let mut cluster = Cluster::new();
+    let rows = [
+        "member=ann note=secret",
+        "member=bob note=public",
+        "member=new email=ANN@x.cn note=secret",
+        "member=cai",
+    ];
+    let write = cluster.prepare(request("profiles", &rows));
+    cluster.erase_ann(Some(OLDER));
+    let written = cluster.commit(write);
+    assert_eq!(written.counts(), [2, 0, 2, 1]);
+    assert!(written.bytes.contains("public") && !written.bytes.contains("secret"));
+    assert_eq!(cluster.person("member", "new"), None);
+}
+
+#[test]
+fn a_newer_row_brings_a_person_back_and_older_rows_stay_out() {
+    let mut cluster = Cluster::without_ann(OLDER);
+    assert_eq!(cluster.visit(OLD, "member=ann").counts(), [0, 0, 1, 0]);
+    let planned = "at=2025-01-01T00:00:00Z";
+    assert_eq!(cluster.visit(planned, "member=ann").counts(), [0, 0, 1, 0]);
+    let rows = ["member=ann", &format!("{NEW} member=ann"), "member=ann"];
+    assert_eq!(cluster.write("visits", &rows).counts(), [2, 0, 1, 1]);
+    assert_eq!(cluster.visit(OLD, "member=ann").counts(), [0, 0, 1, 0]);
+    let undated = cluster.write("profiles", &["member=ann", "email=ann@x.cn"]);
+    assert_eq!(
+        undated.counts(),
+        [1, 0, 1, 0],
+        "only one identifier is back"
+    );
+}
+
+#[test]
+fn the_mode_decides_about_new_and_old_rows() {
+    let mut permanent = Cluster::without_ann(Suppression::Permanent);
+    assert_eq!(permanent.visit(NEW, "member=ann").counts(), [0, 0, 1, 0]);
+    let mut none = Cluster::new();
+    none.erase_ann(None);
+    assert_eq!(none.visit(OLD, "member=ann").counts(), [1, 0, 0, 1]);
+}
+
+#[test]
+fn a_row_is_new_only_if_all_of_its_dates_are() {
+    let mut cluster = Cluster::without_ann(OLDER);
+    for (dates, is_kept) in [
+        ("day=2024-10-01 changed=2024-10-05T00:00:00Z", false),
+        ("day=2024-10-05 changed=2024-10-01T00:00:00Z", false),
+        ("day=2024-10-04", false),
+        // It starts at 16:00 UTC of the day before.
+        ("day=2024-10-05", true),
+    ] {
+        let written = cluster.write("orders", &[&format!("id=1 member=ann {dates}")]);
+        assert_eq!(written.counts()[0], u64::from(is_kept), "{dates}");
+    }
+}
+
+#[test]
+fn a_row_of_a_living_person_loses_only_the_suppressed_identifier() {
+    let mut cluster = Cluster::without_ann(Suppression::Permanent);
+    let written = cluster.visit(OLD, "member=bob email=ann@x.cn note=kept");
+    assert_eq!(written.counts(), [1, 0, 0, 0]);
+    assert!(written.bytes.contains("kept") && !written.bytes.contains("ann@"));
+    assert_eq!(cluster.person("email", "ann@x.cn"), None);
+    let weaker = cluster.visit(NEW, "member=ann email=bob@x.cn");
+    assert_eq!(weaker.counts(), [0, 0, 1, 0]);
+    let same_batch = cluster.write("visits", &["member=dan", "member=dan email=ann@x.cn"]);
+    assert_eq!(same_batch.counts(), [2, 0, 0, 1]);
+}
+
+#[test]
+fn a_deletion_brings_no_person_back_and_stores_no_values() {
+    let mut cluster = Cluster::without_ann(OLDER);
+    let accounts = ["member=ann _deleted=1", "member=bob note=secret _deleted=1"];
+    let written = cluster.write("accounts", &accounts);
+    assert_eq!(written.counts(), [1, 0, 1, 0]);
+    assert!(written.bytes.contains("bob") && !written.bytes.contains("secret"));
+    let written = cluster.write("profiles", &["member=ann _deleted=1"]);
+    assert_eq!(written.counts(), [0, 0, 1, 0]);
+}
+
+#[test]
+fn rejected_rows_that_name_an_erased_person_are_dropped() {
+    let mut cluster = Cluster::without_ann(OLDER);
+    for (original, is_dropped) in [
+        (r#"{"member":"ann","at":"never"}"#, true),
+        (r#"{"member":"ann","at":"2024-10-05T00:00:00Z"}"#, true),
+        (r#"{"email":"bob@x.cn; Ann@X.cn"}"#, true),
+        (r#"{"user":{"id":"ann"}}"#, true),
+        (r#"{"member":"bob","note":"ann"}"#, false),
+        ("7,ann,too,many,fields", true),
+        ("请联系ann@x.cn。", true),
+        ("7,anne,joann@x.cn", false),
+    ] {
+        let mut raw = request("visits", &[]);
+        raw.rejected = vec![DeadRow {
+            source_row: 1,
+            reason: "wrong".into(),
+            original: original.to_owned(),
+        }];
+        let dropped = u64::from(is_dropped);
+        let counts = cluster.commit(cluster.prepare(raw)).counts();
+        assert_eq!(counts, [0, 1 - dropped, dropped, 0], "{original}");
+    }
+}
+
+#[test]
+fn a_short_number_is_an_identifier_only_in_its_column_or_the_first_field() {
+    let cluster = Cluster::new();
+    let scanner = IdentifierScanner::new(&cluster.catalog.identifiers, &cluster.key);
+    let table = cluster.catalog.table_at("visits", cluster.catalog.applied);
+    for (original, member, is_named) in [
+        (r#"{"member":42.0}"#, "42", true),
+        (r#"{"note":42}"#, "42", false),
+        ("\"42\",x", "42", true),
+        ("x,42", "42", false),
+        ("x,42000", "42000", true),
+    ] {
+        let named = scanner.in_text(table, original);
+        let is_found = named.contains(&cluster.hash("member", member));
+        assert_eq!(is_found, is_named, "{original}");
+    }
+}
+
+#[test]
+fn a_replay_removes_the_dead_letters_that_it_drops() {
+    let mut cluster = Cluster::without_ann(OLDER);
+    let letter = |(number, original): (i64, &str)| {
+        let letter = StoredDeadLetter {
+            shard: ShardId::new(1).expect("a shard"),
+            source_row: 1,
+            reason: "old".to_owned(),
+            original: original.to_owned(),
+        };
+        (RowSeq(number), letter)
+    };
+    let letters = [
+        (3, r#"{"member":"ann"}"#),
+        (5, r#"{"member":"ann","at":"never"}"#),
+        (7, r#"{"member":"bob"}"#),
+    ];
+    let mut raw = request("visits", &[]);
+    raw.letters = Some(ReplayedLetters {
+        of: None,
+        source: "a.csv".to_owned(),
+        letters: letters.into_iter().map(letter).collect(),
+    });
+    let written = cluster.commit(cluster.prepare(raw));
+    assert_eq!(written.counts(), [1, 0, 2, 0]);
+    assert_eq!(written.reread, [(3, 4), (5, 6), (7, 8)]);
+}
+
+#[test]
+fn rows_that_are_addressed_to_an_erased_oneid_are_dropped_in_every_mode() {
+    let mut cluster = Cluster::new();
+    let people = ["ann", "bob"].map(|name| cluster.person("member", name).expect("known"));
+    cluster.erase_ann(None);
+    let mut raw = request("profiles", &["note=secret", "note=public"]);
+    raw.people = Some(people.to_vec());
+    let written = cluster.commit(cluster.prepare(raw));
+    assert_eq!(written.counts(), [1, 0, 1, 0]);
+    assert!(written.bytes.contains("public") && !written.bytes.contains("secret"));
+}
+
+#[test]
+fn a_comparison_sees_the_rows_that_a_write_would_store() {
+    let cluster = Cluster::without_ann(OLDER);
+    let texts = |values: [&str; 3]| -> ArrayRef { Arc::new(StringArray::from(values.to_vec())) };
+    let rows = RecordBatch::try_from_iter_with_nullable([
+        ("member", texts(["ann", "bob", "bob"]), true),
+        ("email", texts(["ann@x.cn", "ann@x.cn", "bob@x.cn"]), true),
+    ]);
+    let table = cluster.catalog.table_at("visits", cluster.catalog.applied);
+    let (table, rows) = (table.expect("a table"), rows.expect("rows"));
+    let filter = SuppressionFilter::new(&cluster.map, TODAY);
+    let previewed = filter.preview(&cluster.catalog, &cluster.key, table, &rows);
+    let (rows, dropped) = previewed.expect("previewed");
+    assert_eq!(dropped, [true, false, false]);
+    let emails = Vec::from_iter(rows["email"].as_string::<i32>().iter().skip(1));
+    assert_eq!(emails, [None, Some("bob@x.cn")]);
+}

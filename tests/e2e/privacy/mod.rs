@@ -1,0 +1,9 @@
+//! Erasure, suppression and the other rights of a person.
+
+mod decode;
+mod marked_shop;
+mod markers;
+mod max_age;
+mod purposes;
+mod suppression;
+mod tag_values;
