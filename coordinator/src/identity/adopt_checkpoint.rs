@@ -74,6 +74,10 @@ async fn stand_on(
 ) -> Result<()> {
     // The map holds every entry of the checkpoint before its memory is let go.
     directory.reached(published.index).await?;
+    if directory.base_index() > published.index {
+        // The map has restarted from a newer one. This one's files may hold erased people.
+        return Ok(());
+    }
     directory.rebase(checkpoints.open(published).await?)?;
     info!(
         log_index = published.index.0,
@@ -105,7 +109,7 @@ mod tests {
     }
 
     /// A restarted node may reload its map from the newest checkpoint while this task is still
-    /// waiting to open an older one, which then removes the newer files.
+    /// opening an older one, which then removes the newer files.
     #[tokio::test]
     async fn a_checkpoint_opens_although_an_older_one_has_removed_files_that_it_reuses() {
         let node = Alone::start().await;
@@ -120,7 +124,7 @@ mod tests {
         let map = follower(node.define("identifier: phone\n").await);
         own.make(&node.raft, map.snapshot()).await.expect("made");
         stand_on(&published(), &map, &own).await.expect("opens");
-        stand_on(&older, &map, &own).await.expect("opens");
+        own.open(&older).await.expect("opens");
 
         let later = node.define("identifier: mail\n").await;
         map.advance(later).expect("it follows");

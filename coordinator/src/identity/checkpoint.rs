@@ -11,13 +11,13 @@
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, LogIndex,
     catalog::{CheckpointRef, Command, ObjectRef, codec},
 };
 use tagma_identity::{
     Checkpoint, CheckpointFile, CheckpointFiles, IdentityMap, KeyFingerprint,
     file::{read_map_file, receive_file},
-    remove_others, verify_file, write_checkpoint,
+    remove_others, verify_file, write_checkpoint, write_purged_checkpoint,
 };
 use tagma_store::{Nonce, ObjectKind, Store, crash_point, decode_single, encode_single};
 use tokio::sync::Mutex;
@@ -139,16 +139,49 @@ impl Checkpoints {
         Ok(true)
     }
 
+    /// Publishes a checkpoint without the people who were erased up to `through`, and returns its
+    /// size in bytes. `None` if that is not needed, or must wait until the map has caught up.
+    ///
+    /// # Errors
+    /// As [`Checkpoints::advance`].
+    pub(crate) async fn purge(
+        &self,
+        raft: &RaftNode,
+        directory: &Directory,
+        through: LogIndex,
+    ) -> Result<Option<u64>> {
+        let map = directory.snapshot();
+        let published = raft.catalog().checkpoint.as_ref().map(|one| one.index);
+        let published = published.unwrap_or_default();
+        let is_ready = map.base_index() >= published && map.index() > published;
+        if map.is_purged(through) || !is_ready || map.index() < through {
+            return Ok(None);
+        }
+        let files = self.commit(raft, map, Some(through)).await?;
+        Ok(Some(files.files.iter().map(|file| file.bytes).sum()))
+    }
+
     pub(super) async fn make(&self, raft: &RaftNode, map: IdentityMap) -> Result<()> {
+        self.commit(raft, map, None).await.map(drop)
+    }
+
+    async fn commit(
+        &self,
+        raft: &RaftNode,
+        map: IdentityMap,
+        purge: Option<LogIndex>,
+    ) -> Result<CheckpointFiles> {
         let mut whole = self.whole.lock().await;
         let stands = raft.catalog().checkpoint.clone();
-        let files = self.write(map).await?;
+        let files = self.write(map, purge).await?;
         // The files of older generations may be gone from the disk although the map still has them
         // open: `open` must check those.
         let is_new = |file: &&CheckpointFile| file.index() == Some(files.index);
         let written = files.files.iter().filter(is_new);
         whole.extend(written.map(|file| (file.name.clone(), file.clone())));
         let checkpoint = self.publish(&files, stands.as_ref()).await?;
+        // The checkpoint lets the journal be trimmed, from which the erasure log is written.
+        crate::backup::erasure_log::append(&self.store, &raft.catalog()).await?;
         crash_point("checkpoint.before_commit");
         propose_accepted(raft, Command::CommitCheckpoint { checkpoint }, None).await?;
         crash_point("checkpoint.after_commit");
@@ -157,13 +190,17 @@ impl Checkpoints {
             identifiers = files.identifiers,
             "identity checkpoint written"
         );
-        Ok(())
+        Ok(files)
     }
 
-    async fn write(&self, map: IdentityMap) -> Result<CheckpointFiles> {
+    async fn write(&self, map: IdentityMap, purge: Option<LogIndex>) -> Result<CheckpointFiles> {
         let folder = self.folder.clone();
         crash_point("checkpoint.before_write");
-        let files = on_disk(move || write_checkpoint(&folder, &map)).await?;
+        let write = move || match purge {
+            Some(through) => write_purged_checkpoint(&folder, &map, through),
+            None => write_checkpoint(&folder, &map),
+        };
+        let files = on_disk(write).await?;
         crash_point("checkpoint.after_file");
         Ok(files)
     }

@@ -65,6 +65,12 @@ impl Directory {
         self.state.lock().map.base_index()
     }
 
+    /// Whether this node has switched to a checkpoint without the people who were erased up to
+    /// `through`, which also removes its older map files.
+    pub(crate) fn is_purged(&self, through: LogIndex) -> bool {
+        self.state.lock().map.is_purged(through)
+    }
+
     /// Waits until the map has reached `index`.
     ///
     /// # Errors

@@ -6,7 +6,7 @@
 //! answered, or a timeout is over.
 
 use tagma_core::{ErrorKind, LogIndex};
-use tagma_journal::{AffectedPeople, PeopleHistory};
+use tagma_journal::{AffectedPeople, PeopleChange, PeopleHistory};
 use tokio::sync::oneshot;
 
 use super::waiting::IndexReply;
@@ -30,6 +30,8 @@ pub(crate) enum IdentityRepair {
     Undone(AffectedPeople),
     /// They are resolved anew.
     Anew(PeopleHistory),
+    /// A change that is only valid if they have received no rows since.
+    Change(PeopleChange),
 }
 
 impl WriteBarrier {

@@ -27,11 +27,11 @@ mod tests;
 mod waiting;
 
 pub(crate) use tagma_journal::{
-    AffectedPeople, DeadRow, MergedRows, NamedIdentifier, NamedPerson, PeopleChange, PeopleHistory,
-    PreparedWrite, Preparer, RawWrite, ReplayedLetters, ReresolveContext, RowValue, SingleRow,
-    StoredDeadLetter, UnmergedRows, foresee,
+    AffectedPeople, DeadRow, Erasure, MergedRows, NamedIdentifier, NamedPerson, PeopleChange,
+    PeopleHistory, PreparedWrite, Preparer, RawWrite, ReplayedLetters, ReresolveContext, RowValue,
+    SingleRow, StoredDeadLetter, UnmergedRows, foresee,
 };
 
-pub(crate) use self::barrier::IdentityRepair;
+pub(crate) use self::barrier::{IdentityRepair, WriteBarrier};
 pub(crate) use self::handle::SequencerHandle;
 pub(crate) use self::state::Sequencer;

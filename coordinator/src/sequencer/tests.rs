@@ -3,6 +3,7 @@
 mod dead_letters;
 mod definitions;
 mod desk;
+mod erasures;
 mod merges;
 mod people;
 mod queue;

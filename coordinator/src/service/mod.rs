@@ -4,7 +4,8 @@
 //! alone adds methods to [`Context`], is `authn`, `area_states`, `context`, `staging` and `authz`.
 //! Then come `approval`, `read`, `identity`, `ingest`, `segment`, `delivery`, `insight`, `partner`,
 //! `lookalike`, `manual`, `tag`, `tag_health`, `connector`, `catalog`, `events`, `access`,
-//! `cluster` and `project`. Of the re-exports below, the areas themselves use only `Context`.
+//! `cluster`, `privacy` and `project`. Of the re-exports below, the areas themselves use only
+//! `Context`.
 
 pub(crate) mod access;
 mod approval;
@@ -23,8 +24,10 @@ mod insight;
 pub(crate) mod lookalike;
 pub(crate) mod manual;
 pub(crate) mod partner;
+pub(crate) mod privacy;
 pub(crate) mod project;
 mod read;
+pub(crate) mod retention;
 mod segment;
 mod staging;
 mod tag;
@@ -49,7 +52,9 @@ pub(crate) use self::cluster::registry::{
     AssignedShard, RegistryService, WorkerHeartbeat, WorkerRegistration,
 };
 pub(crate) use self::cluster::status::{COORDINATOR, ClusterService, NodeStatus, ShardStatus};
+pub(crate) use self::cluster::{erasure_log, log_purge};
 pub(crate) use self::context::Context;
+pub(crate) use self::identity::erase::MapPurge;
 pub(crate) use self::identity::evidence::{Evidence, KnownIdentifier, KnownMerge};
 pub(crate) use self::identity::history_scan::{Groups, HistoryScan, halve};
 pub(crate) use self::identity::lookup::{IdentityService, PersonName};
@@ -72,9 +77,10 @@ pub(crate) use self::read::sql::{from_ipc, to_ipc};
 pub(crate) use self::segment::changes::{Moment, Moved, SegmentAt};
 pub(crate) use self::segment::lists::{ListChange, ListService, NamedList};
 pub(crate) use self::segment::person;
+pub(crate) use self::segment::purposes::{PurposeService, RefusalChange};
 pub(crate) use self::segment::queries::{MembersQuery, SegmentService};
 pub(crate) use self::segment::{count_many::COUNTED_SEGMENTS_MAX, list_draft::ListDraft};
-pub(crate) use self::tag::active_runs::ActiveRuns;
+pub(crate) use self::tag::{ScoreRemoval, active_runs::ActiveRuns};
 pub(crate) use self::tag::{
     DueTags, ListedTag, OpenRun, OpenTagRun, PublishedVersion, TagRunService, TagService,
 };

@@ -281,6 +281,7 @@ fn at_rest(
 ) -> (Arc<Catalog>, Vec<OneId>) {
     let (catalog, map) = (context.catalog(), context.directory.snapshot());
     *people = people.iter().map(|one| map.forest().root(*one)).collect();
+    people.retain(|one| !map.is_erased(*one));
     let is_at_rest = |person: &OneId| {
         let tree = map.forest().subtree(*person);
         let mut moving = tree.iter();

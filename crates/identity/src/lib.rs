@@ -27,8 +27,11 @@ mod table;
 pub use self::file::{
     Checkpoint, CheckpointFile, CheckpointFiles, create_key_file, load_key_file, read_map_file,
     receive_file, remove_others, verify_file, write_checkpoint, write_key_file,
+    write_purged_checkpoint,
 };
-pub use self::forest::{Edge, Evidence, Forest, ForestChange, SharedValue};
+pub use self::forest::{
+    Edge, ErasedPeople, Evidence, Forest, ForestChange, FormerHolder, SharedValue, Suppression,
+};
 pub use self::key::{HashKey, IdentifierHash, KeyFingerprint};
 pub use self::layer::{Layer, LayerBuilder, NewIdentifier};
 pub use self::listed::{Entries, Meant};

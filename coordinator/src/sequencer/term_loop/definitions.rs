@@ -37,14 +37,19 @@ impl TermLoop<'_> {
     async fn define(
         &mut self,
         mut documents: ApplyDocuments,
-        row_changes: Vec<RowChange>,
+        mut row_changes: Vec<RowChange>,
         request: RequestId,
     ) -> Result<Defined> {
         documents.chain = self.chain + 1;
+        let catalog = self.sequencer.raft.catalog();
+        documents.cutoffs = catalog.due_cutoffs(&documents.tables, crate::clock::now_micros());
+        row_changes.extend(documents.cutoffs.iter().map(|(table, cutoff)| RowChange {
+            cutoff: Some(cutoff.clone()),
+            ..RowChange::new(table.clone())
+        }));
         let mut command = Command::Apply(Box::new(documents));
         let sequencer = &*self.sequencer;
         if !row_changes.is_empty() {
-            let catalog = sequencer.raft.catalog();
             let shards = Vec::from_iter(catalog.shards.keys().copied());
             let place = (self.term, self.chain + 1);
             let object = JournalObject::of_row_changes(place, &shards, row_changes);

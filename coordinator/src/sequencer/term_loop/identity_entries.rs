@@ -36,7 +36,7 @@ impl TermLoop<'_> {
     pub(super) async fn change(
         &mut self,
         change: PeopleChange,
-        mut outranked: Vec<RowChange>,
+        outranked: Vec<RowChange>,
         request: RequestId,
         reply: ChangeReply,
     ) -> Result<()> {
@@ -44,11 +44,29 @@ impl TermLoop<'_> {
             let _ = reply.send(known);
             return Ok(());
         }
+        self.stage_change(change, outranked, Waiting::Change(request, reply))
+            .await
+    }
+
+    async fn stage_change(
+        &mut self,
+        change: PeopleChange,
+        mut outranked: Vec<RowChange>,
+        waiting: Waiting,
+    ) -> Result<()> {
         let catalog = self.sequencer.raft.catalog();
-        let (removes_rows, outranked) = (change.table(&catalog).is_some(), outranked.pop());
+        let erases = matches!(change, PeopleChange::Erase { .. });
+        // An erasure compares the indexes of merges, which staged layers do not have yet.
+        let directory = self.sequencer.directory.clone();
+        if erases && let Err(error) = directory.reached_soon(catalog.applied).await {
+            waiting.fail(&error);
+            return Ok(());
+        }
+        let removes_rows = erases || change.table(&catalog).is_some();
+        let outranked = outranked.pop();
         self.stage_people(
             move |map, place| build_change(&change, outranked, &catalog, map, place).map(Some),
-            Waiting::Change(request, reply),
+            waiting,
         )
         .await?;
         if removes_rows {
@@ -97,21 +115,24 @@ impl TermLoop<'_> {
         };
         let catalog = self.sequencer.raft.catalog();
         let directory = self.sequencer.directory.clone();
-        let build = move |map: &IdentityMap, place| match *looked {
-            IdentityRepair::Undone(touched) => build_settling(
-                &touched,
-                &PeopleContext::new(&catalog, directory.key()),
-                map,
-                place,
-            ),
-            IdentityRepair::Anew(remembered) => build_reresolution(
-                &remembered,
-                &ReresolveContext::new(&catalog, directory.key())?,
-                map,
-                place,
-            ),
-        };
-        self.stage_people(build, Waiting::Landing(reply)).await
+        let waiting = Waiting::Landing(reply);
+        match *looked {
+            IdentityRepair::Undone(touched) => {
+                let build = move |map: &IdentityMap, place| {
+                    let people = PeopleContext::new(&catalog, directory.key());
+                    build_settling(&touched, &people, map, place)
+                };
+                self.stage_people(build, waiting).await
+            }
+            IdentityRepair::Anew(remembered) => {
+                let build = move |map: &IdentityMap, place| {
+                    let rules = ReresolveContext::new(&catalog, directory.key())?;
+                    build_reresolution(&remembered, &rules, map, place)
+                };
+                self.stage_people(build, waiting).await
+            }
+            IdentityRepair::Change(change) => self.stage_change(change, Vec::new(), waiting).await,
+        }
     }
 
     /// Builds an entry on top of everything staged, off the async threads, and starts its put.

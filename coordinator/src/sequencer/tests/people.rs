@@ -23,7 +23,7 @@ use crate::{
     sequencer::{MergedRows, NamedIdentifier, NamedPerson, PeopleChange, UnmergedRows},
 };
 
-fn person(shard: u16) -> OneId {
+pub(super) fn person(shard: u16) -> OneId {
     OneId::new(ShardId::new(shard).expect("a shard"), 0)
 }
 
@@ -37,7 +37,11 @@ fn phone(desk: &Desk, value: &str) -> NamedIdentifier {
     }
 }
 
-async fn change(desk: &Desk, request: &str, change: PeopleChange) -> Result<PeopleChanged> {
+pub(super) async fn change(
+    desk: &Desk,
+    request: &str,
+    change: PeopleChange,
+) -> Result<PeopleChanged> {
     desk.handle
         .change(change, RequestId(request.to_owned()))
         .await
@@ -50,7 +54,7 @@ async fn refused(desk: &Desk, wanted: PeopleChange) -> (ErrorKind, String) {
 }
 
 /// Two people, of whom the second is merged into the first by an operator; the decision's index.
-async fn merged(desk: &Desk) -> LogIndex {
+pub(super) async fn merged(desk: &Desk) -> LogIndex {
     let write = desk.handle.write(desk.prepare(1, &["100", "200"])).await;
     assert_eq!(write.expect("taken").created, 2);
     let merge = PeopleChange::Merge(
@@ -72,7 +76,7 @@ async fn merged(desk: &Desk) -> LogIndex {
     merged.index
 }
 
-fn leaving(read_at: LogIndex) -> MergedRows {
+pub(super) fn leaving(read_at: LogIndex) -> MergedRows {
     MergedRows {
         people: Vec::new(),
         portion: None,

@@ -105,6 +105,7 @@ impl IdentityService {
             .router
             .collect_rows(&catalog, index, &leavers)
             .await?;
+        self.map_reached(index).await?;
         let map = context.directory.snapshot();
         let mut told: Vec<IdentifierRow> = Vec::new();
         let mut merges: Vec<KnownMerge> = Vec::new();
@@ -119,6 +120,8 @@ impl IdentityService {
                 }
             }
         }
+        let is_erased = |raw: i64| OneId::from_i64(raw).is_some_and(|one| map.is_erased(one));
+        merges.retain(|merge| !is_erased(merge.loser) && !is_erased(merge.survivor));
         merges.sort_by_key(|merge| merge.evidence.index);
         let (masker, mut identifiers) = (context.masker(), still_known(told));
         for known in &mut identifiers {

@@ -148,11 +148,18 @@ impl IdentityService {
             }
             PersonName::Identifier(type_name, raw) => {
                 let identifier = self.identifier(type_name, raw)?;
-                self.context.directory.reached_soon(index).await?;
+                self.map_reached(index).await?;
                 let person = self.context.directory.person_at(identifier.hash, index)?;
                 person.ok_or_else(|| not_found(name, index))
             }
         }
+    }
+
+    /// Waits until the identity map has reached `index`, and the last erasure, which applies to
+    /// every index.
+    pub(super) async fn map_reached(&self, index: LogIndex) -> Result<()> {
+        let index = index.max(self.context.catalog().erasures.last);
+        self.context.directory.reached_soon(index).await
     }
 
     /// The person behind a name, with all identifiers, at `index`.

@@ -48,7 +48,7 @@ impl IdentityService {
         }
         let context = self.context();
         let _permit = context.gates.counts.enter().await?;
-        context.directory.reached_soon(index).await?;
+        self.map_reached(index).await?;
         let (types, value) = self.types_to_try(value);
         let mut found = FoundPeople::default();
         for type_name in types {
@@ -90,7 +90,7 @@ impl IdentityService {
         value: &str,
         index: LogIndex,
     ) -> Result<Vec<(OneId, String)>> {
-        self.context().directory.reached_soon(index).await?;
+        self.map_reached(index).await?;
         let (types, value) = self.types_to_try(value);
         let mut people: Vec<(OneId, String)> = Vec::new();
         for type_name in types {

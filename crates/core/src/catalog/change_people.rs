@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     command::CreatedPeople,
+    erasures::Erase,
     objects::{ObjectRef, SectionRef},
     replacement::Replacement,
     state::{ProducerId, ReresolvedPeople, SettledPeople},
@@ -149,4 +150,8 @@ pub enum PeopleOperation {
         /// What that changes.
         people: ReresolvedPeople,
     },
+    /// People are erased. Their OneIDs and identifiers are in the entry's identity layer.
+    Erase(Erase),
+    /// The suppression of some identifiers ends.
+    LiftSuppression,
 }

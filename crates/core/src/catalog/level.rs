@@ -176,6 +176,14 @@ impl ApplyDocuments {
         exprs.any(test) || of_views.any(|(_, expr)| test(&expr))
     }
 
+    fn needs_row_changes_level(&self) -> bool {
+        let (mut tables, mut records) = (self.tables.iter(), self.records.iter());
+        tables.any(|table| {
+            table.key_scope.is_some() || table.decimal_mark.is_some() || table.date_order.is_some()
+        }) || self.tags.iter().any(|tag| tag.needs_row_changes_level())
+            || records.any(|change| change.level() == ROW_CHANGES_LEVEL)
+    }
+
     fn needs_analysis_level(&self) -> bool {
         self.views.iter().any(|view| view.needs_analysis_level())
             || self.tags.iter().any(|tag| tag.needs_analysis_level())
@@ -188,10 +196,7 @@ impl ApplyDocuments {
         if !self.cutoffs.is_empty() || self.tables.iter().any(|table| table.max_age.is_some()) {
             return PRIVACY_LEVEL;
         }
-        let mut tables = self.tables.iter();
-        if tables.any(|table| {
-            table.key_scope.is_some() || table.decimal_mark.is_some() || table.date_order.is_some()
-        }) {
+        if self.needs_row_changes_level() {
             return ROW_CHANGES_LEVEL;
         }
         if self.needs_analysis_level() {
@@ -199,13 +204,6 @@ impl ApplyDocuments {
         }
         if self.creator.is_some() {
             return GUARDS_LEVEL;
-        }
-        if self.tags.iter().any(|tag| tag.needs_row_changes_level()) {
-            return ROW_CHANGES_LEVEL;
-        }
-        let mut records = self.records.iter();
-        if records.any(|change| change.level() == ROW_CHANGES_LEVEL) {
-            return ROW_CHANGES_LEVEL;
         }
         if self.any_expression(Expr::uses_history) {
             return GOVERNANCE_LEVEL;

@@ -13,6 +13,8 @@ pub mod codec;
 mod command;
 mod coordinator;
 mod creator;
+mod data_retention;
+mod erasures;
 mod history;
 mod layout;
 mod level;
@@ -24,10 +26,12 @@ mod objects;
 mod outcome;
 mod placement;
 mod preview;
+mod purposes;
 mod read;
 mod readers;
 mod records;
 mod replacement;
+mod rewrites;
 mod scaling;
 mod skipped;
 mod state;
@@ -49,10 +53,13 @@ pub use self::command::{
 };
 pub use self::coordinator::{AddCoordinator, Coordinator};
 pub use self::creator::Creator;
+pub use self::data_retention::{AnonymousExpiry, RETENTION_KEY, RetentionSettings};
+pub use self::erasures::{Erase, Erasures, PurgeProgress};
 pub use self::history::History;
 pub use self::level::{
     ANALYSIS_LEVEL, COMPACT_SECTIONS_LEVEL, COMPRESSED_JOURNAL_LEVEL, FEATURE_LEVEL,
-    GOVERNANCE_LEVEL, GUARDS_LEVEL, ROW_CHANGES_LEVEL, UNBIND_LEVEL, WORKER_FORMATS_LEVEL,
+    GOVERNANCE_LEVEL, GUARDS_LEVEL, PRIVACY_LEVEL, ROW_CHANGES_LEVEL, UNBIND_LEVEL,
+    WORKER_FORMATS_LEVEL,
 };
 pub use self::lineage::{DataObject, Lineage};
 pub use self::membership::{Member, MemberStep, Membership};
@@ -62,9 +69,11 @@ pub use self::objects::{CheckpointRef, ManifestRef, ObjectRef, SectionRef};
 pub use self::outcome::{Change, ChangeKind, LoadState, Outcome, PeopleChanged, Refusal};
 pub use self::placement::{Placer, Seen};
 pub use self::preview::{PlannedChange, Preview};
+pub use self::purposes::{Purpose, StoredRefusals, trains_model};
 pub use self::readers::{DefinitionKind, DefinitionRef, SqlReads};
 pub use self::records::*;
 pub use self::replacement::Replacement;
+pub use self::rewrites::{ObjectReplacement, rewritten_manifest_key};
 pub use self::scaling::{AdmitCoordinator, ClusterSize, ScalingChange, pod_ordinal};
 pub use self::skipped::{Instead, SkipEntry, Skipped};
 pub use self::state::{

@@ -48,14 +48,14 @@ impl Catalog {
             // Identifier types and the state of people, which cannot be hidden.
             identifiers: _, implicit_identifiers: _, deleted_identifiers: _, people: _, rules: _,
             pending_merges: _, moved_portions: _, pending_unmerges: _, rows_moved: _,
-            rows_returned: _, pending_undos: _, reresolution: _,
+            rows_returned: _, pending_undos: _, reresolution: _, erasures: _,
             // The state of the log, the storage and the cluster, which names no definition.
             applied: _, term: _, stamp: _, stamps: _, old_stamps: _, floor: _, chain: _, level: _,
             defined: _, expired_letters: _, journal: _, trimmed: _, checkpoint: _, rows_end: _,
             unnamed_producers: _, forgotten_producers: _, backups: _, dropped_objects: _,
             earlier_zones: _,
             cluster: _, size: _, coordinators: _, workers: _, replication: _, shards: _,
-            arrival_times: _, replacements: _, tables_with_deletions: _,
+            arrival_times: _, replacements: _, tables_with_deletions: _, row_cutoffs: _,
         } = &mut visible;
         for object in hidden {
             match object {

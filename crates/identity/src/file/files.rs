@@ -43,10 +43,13 @@ pub struct CheckpointFiles {
     pub files: Vec<CheckpointFile>,
     /// Identifiers in it.
     pub identifiers: u64,
-    /// People at the index: created and not merged into another one.
+    /// People at the index: created, and neither merged into another one nor erased.
     pub people: u64,
     /// People ever created up to the index.
     pub creation_count: u64,
+    /// The files have no entries of the people who were erased up to this index.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub purged_through: Option<LogIndex>,
 }
 
 /// Whether a name can be a map file: a name from elsewhere never leaves the directory.

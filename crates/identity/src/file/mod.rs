@@ -13,6 +13,7 @@ mod generation;
 mod key_file;
 mod mapping;
 mod pages;
+mod purge;
 mod reverse;
 mod state;
 mod transfer;
@@ -25,7 +26,7 @@ pub use self::files::{CheckpointFile, CheckpointFiles, remove_others, verify_fil
 pub(crate) use self::generation::Generation;
 pub use self::key_file::{KeyFileError, create_key_file, load_key_file, write_key_file};
 pub use self::transfer::{read_map_file, receive_file};
-pub use self::write::write_checkpoint;
+pub use self::write::{write_checkpoint, write_purged_checkpoint};
 
 #[cfg(test)]
 mod tests;

@@ -1,7 +1,7 @@
 //! The state file: creation order, forest and days, read as a whole by a map that begins with them.
 //!
 //! Body: the three one after the other, each as it encodes itself, then the state of sharing
-//! limits, if there is any.
+//! limits and that of erasures, if there is any.
 
 use std::path::Path;
 
@@ -37,8 +37,8 @@ pub(super) fn read(pages: &Pages) -> Result<State, Error> {
     let days = Days::decode(&mut reader)
         .map_err(ends)?
         .ok_or_else(|| pages.corrupt("days are not in ascending order"))?;
-    let sharing = forest.read_sharing(&mut reader);
-    sharing.map_err(|_| pages.corrupt("invalid state of sharing limits"))?;
+    let rest = forest.read_rest(&mut reader);
+    rest.map_err(|_| pages.corrupt("invalid state of sharing limits or erasures"))?;
     Ok(State {
         order,
         forest,
@@ -49,8 +49,8 @@ pub(super) fn read(pages: &Pages) -> Result<State, Error> {
 /// Writes what `map` has committed.
 pub(super) fn write(dir: &Path, map: &IdentityMap) -> Result<CheckpointFile, Error> {
     let (order, forest, days) = map.committed_state();
-    let sharing = forest.sharing().encode();
-    let body = [order.encode(), forest.encode(), days.encode(), sharing].concat();
+    let rest = [forest.sharing().encode(), forest.erased().encode()].concat();
+    let body = [order.encode(), forest.encode(), days.encode(), rest].concat();
     let name = format!("identity-{:010x}-state-00000.tgm", map.index().0);
     let mut writer = Writer::create(dir, name)?;
     writer.write(&body)?;

@@ -3,13 +3,16 @@
 //! What is in memory becomes a new generation, which takes in the older ones that have become
 //! alike in size; the others stay as they are. Both directions are sorted streams already, so
 //! writing is one merge each: memory stays at a few pages and one bucket directory, whatever the
-//! size of the map.
+//! size of the map. A purge takes in all generations, and drops the entries of erased people.
 
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
+use tagma_core::LogIndex;
+
 use super::forward::ForwardWriter;
+use super::purge::PurgeFilter;
 use super::reverse::ReverseWriter;
 use super::writer::sync_directory;
 use super::{CheckpointFile, CheckpointFiles, Error, Generation, state};
@@ -28,6 +31,24 @@ const IDENTIFIERS_PER_PARTITION: u64 = 1 << 20;
 /// # Errors
 /// [`Error::Io`], or [`Error::Corrupt`] where the map's own checkpoint is damaged.
 pub fn write_checkpoint(dir: &Path, map: &IdentityMap) -> Result<CheckpointFiles, Error> {
+    write(dir, map, None)
+}
+
+/// As [`write_checkpoint`], but rewrites all generations, so that no file has entries of the
+/// people who were erased up to `through`. The map must have reached that index, and be newer than
+/// its checkpoint.
+///
+/// # Errors
+/// As [`write_checkpoint`].
+pub fn write_purged_checkpoint(
+    dir: &Path,
+    map: &IdentityMap,
+    through: LogIndex,
+) -> Result<CheckpointFiles, Error> {
+    write(dir, map, Some(through.min(map.index())))
+}
+
+fn write(dir: &Path, map: &IdentityMap, purge: Option<LogIndex>) -> Result<CheckpointFiles, Error> {
     let base = map.base();
     if let Some(base) = base.filter(|base| base.files().index == map.index()) {
         // It holds all that the map does.
@@ -38,23 +59,27 @@ pub fn write_checkpoint(dir: &Path, map: &IdentityMap) -> Result<CheckpointFiles
     let older = base.map_or(&[][..], |base| base.generations());
     let in_memory = map.len_in_memory() as u64;
     let taken = folded(in_memory, older.iter().map(|one| one.identifiers()));
-    let (alike, kept) = older.split_at(taken);
+    let (alike, kept) = older.split_at(if purge.is_some() { older.len() } else { taken });
+    let (order, forest, _) = map.committed_state();
+    let mut filter = PurgeFilter::new(forest.erased(), purge);
     let mut files = Vec::new();
     if in_memory > 0 || kept.is_empty() {
-        files = write_forward(dir, map, alike)?;
-        files.extend(write_reverse(dir, map, alike)?);
+        files = write_forward(dir, map, alike, &mut filter)?;
+        files.extend(write_reverse(dir, map, alike, &mut filter)?);
     }
     files.extend(files_of(map, kept));
     files.push(state::write(dir, map)?);
     sync_directory(dir)?;
-    let (order, forest, _) = map.committed_state();
+    let identifiers = base.map_or(0, |base| base.files().identifiers) + in_memory;
+    let gone = forest.merged() as u64 + forest.erased().count();
     Ok(CheckpointFiles {
         index: map.index(),
         fingerprint: map.fingerprint(),
         files,
-        identifiers: base.map_or(0, |base| base.files().identifiers) + in_memory,
-        people: order.count().saturating_sub(forest.merged() as u64),
+        identifiers: identifiers - filter.dropped(),
+        people: order.count().saturating_sub(gone),
         creation_count: order.count(),
+        purged_through: purge.max(base.and_then(|base| base.files().purged_through)),
     })
 }
 
@@ -72,6 +97,7 @@ fn write_forward(
     dir: &Path,
     map: &IdentityMap,
     alike: &[Arc<Generation>],
+    filter: &mut PurgeFilter<'_>,
 ) -> Result<Vec<CheckpointFile>, Error> {
     let in_files: u64 = alike.iter().map(|one| one.identifiers()).sum();
     let identifiers = in_files + map.len_in_memory() as u64;
@@ -86,7 +112,10 @@ fn write_forward(
         sources.push(Box::new(table.entries().iter().copied().map(Ok)));
     }
     for entry in MergeEntries::<Error>::new(sources) {
-        writer.push(&entry?)?;
+        let entry = entry?;
+        if filter.keeps_entry(&entry) {
+            writer.push(&entry)?;
+        }
     }
     writer.finish()
 }
@@ -95,6 +124,7 @@ fn write_reverse(
     dir: &Path,
     map: &IdentityMap,
     alike: &[Arc<Generation>],
+    filter: &mut PurgeFilter<'_>,
 ) -> Result<Vec<CheckpointFile>, Error> {
     let mut writer = ReverseWriter::new(dir, map.index(), map.fingerprint());
     let mut sources: Vec<Box<dyn Iterator<Item = _>>> = Vec::new();
@@ -105,7 +135,10 @@ fn write_reverse(
         sources.push(Box::new(table.links().iter().copied().map(Ok)));
     }
     for link in MergeLinks::<Error>::new(sources) {
-        writer.push(link?)?;
+        let link = link?;
+        if filter.keeps_link(&link) {
+            writer.push(link)?;
+        }
     }
     writer.finish()
 }

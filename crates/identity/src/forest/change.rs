@@ -1,8 +1,8 @@
 //! `ForestChange`: what one batch does to the forest; 40 bytes in a layer.
 
-use tagma_core::OneId;
+use tagma_core::{LogIndex, OneId};
 
-use super::SharedValue;
+use super::{SharedValue, Suppression};
 use crate::codec::Reader;
 use crate::key::IdentifierHash;
 
@@ -18,6 +18,10 @@ const QUARANTINED: u8 = 6;
 const RELEASED: u8 = 7;
 const LINKED: u8 = 8;
 const SHARED: u8 = 9;
+const ERASED: u8 = 10;
+const IDENTIFIER_ERASED: u8 = 11;
+const SUPPRESSION_LIFTED: u8 = 12;
+const FORMER_HOLDER: u8 = 13;
 
 /// Which two identifiers of a record joined two people: the first eight bytes of their hashes.
 ///
@@ -46,7 +50,7 @@ impl Evidence {
     }
 }
 
-/// One step of a merge, of a separation, or of a quarantine; its index is that of its layer.
+/// One step of a merge, a separation, a quarantine or an erasure; its index is that of its layer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ForestChange {
     /// From here every new row of `loser` goes to `survivor`.
@@ -103,6 +107,30 @@ pub enum ForestChange {
     },
     /// An identifier exceeds its sharing limit and is quarantined.
     Shared(SharedValue),
+    /// A OneID is erased, with its merges and separations.
+    Erased {
+        /// A person or an alias.
+        person: OneId,
+    },
+    /// An identifier of an erased person, or a blocked one, loses its link counts.
+    IdentifierErased {
+        /// The identifier.
+        identifier: IdentifierHash,
+        /// How it is suppressed, unless it already has a stronger suppression.
+        suppression: Option<Suppression>,
+    },
+    /// The suppression of an identifier ends, if it has one.
+    SuppressionLifted {
+        /// The identifier.
+        identifier: IdentifierHash,
+    },
+    /// Data of an erased person was stored under another person.
+    FormerHolder {
+        /// The other person.
+        person: OneId,
+        /// The index from which it no longer was; 0: the person is no longer listed.
+        until: LogIndex,
+    },
 }
 
 impl ForestChange {
@@ -111,12 +139,35 @@ impl ForestChange {
     ///
     /// After the identifier, `Linked` has the stronger type (u16 LE) at 24 and the count (u32 LE)
     /// at 28. `Shared` has the stronger type at 24, its own at 26 and the producer (u64 LE) at 32.
+    /// `IdentifierErased` has the mode at 24 (0 none, 1 older rows, 2 permanent) and the cutoff
+    /// (i64 LE) at 32. `FormerHolder` has its index (u64 LE) in the place of the survivor.
     pub(crate) fn to_bytes(self) -> [u8; CHANGE_BYTES] {
         let mut bytes = [0; CHANGE_BYTES];
         bytes[0] = self.kind();
         match self {
-            Self::Quarantined { identifier } | Self::Released { identifier } => {
+            Self::Quarantined { identifier }
+            | Self::Released { identifier }
+            | Self::SuppressionLifted { identifier } => {
                 bytes[8..24].copy_from_slice(&identifier.0);
+                return bytes;
+            }
+            Self::IdentifierErased {
+                identifier,
+                suppression,
+            } => {
+                let (mode, cutoff) = match suppression {
+                    None => (0, 0),
+                    Some(Suppression::Before(cutoff)) => (1, cutoff),
+                    Some(Suppression::Permanent) => (2, 0),
+                };
+                bytes[8..24].copy_from_slice(&identifier.0);
+                bytes[24] = mode;
+                bytes[32..].copy_from_slice(&cutoff.to_le_bytes());
+                return bytes;
+            }
+            Self::FormerHolder { person, until } => {
+                bytes[8..16].copy_from_slice(&person.get().to_le_bytes());
+                bytes[16..24].copy_from_slice(&until.0.to_le_bytes());
                 return bytes;
             }
             Self::Linked {
@@ -174,6 +225,9 @@ impl ForestChange {
                 }),
             });
         }
+        if let ERASED..=FORMER_HOLDER = bytes[0] {
+            return Self::parse_erasure(bytes[0], reader);
+        }
         let loser = OneId::from_i64(reader.i64().ok()?)?;
         let survivor = OneId::from_i64(reader.i64().ok()?);
         let evidence = Evidence {
@@ -194,6 +248,31 @@ impl ForestChange {
         }
     }
 
+    fn parse_erasure(kind: u8, mut reader: Reader<'_>) -> Option<Self> {
+        if let ERASED | FORMER_HOLDER = kind {
+            let person = OneId::from_i64(reader.i64().ok()?)?;
+            let until = LogIndex(reader.u64().ok()?);
+            return Some(match kind {
+                ERASED => Self::Erased { person },
+                _ => Self::FormerHolder { person, until },
+            });
+        }
+        let identifier = IdentifierHash(reader.array().ok()?);
+        if kind == SUPPRESSION_LIFTED {
+            return Some(Self::SuppressionLifted { identifier });
+        }
+        let suppression = match (reader.u64().ok()?, reader.i64().ok()?) {
+            (0, _) => None,
+            (1, cutoff) => Some(Suppression::Before(cutoff)),
+            (2, _) => Some(Suppression::Permanent),
+            _ => return None,
+        };
+        Some(Self::IdentifierErased {
+            identifier,
+            suppression,
+        })
+    }
+
     fn kind(&self) -> u8 {
         match self {
             Self::Decided { .. } => DECIDED,
@@ -205,6 +284,10 @@ impl ForestChange {
             Self::Released { .. } => RELEASED,
             Self::Linked { .. } => LINKED,
             Self::Shared(_) => SHARED,
+            Self::Erased { .. } => ERASED,
+            Self::IdentifierErased { .. } => IDENTIFIER_ERASED,
+            Self::SuppressionLifted { .. } => SUPPRESSION_LIFTED,
+            Self::FormerHolder { .. } => FORMER_HOLDER,
         }
     }
 
@@ -219,12 +302,15 @@ impl ForestChange {
             Self::Separated { loser, survivor } | Self::Lifted { loser, survivor } => {
                 (Some(loser), Some(survivor), Evidence::default())
             }
-            Self::Landed { loser } | Self::Cut { loser } => {
+            Self::Landed { loser } | Self::Cut { loser } | Self::Erased { person: loser } => {
                 (Some(loser), None, Evidence::default())
             }
             Self::Quarantined { .. }
             | Self::Released { .. }
             | Self::Linked { .. }
+            | Self::IdentifierErased { .. }
+            | Self::SuppressionLifted { .. }
+            | Self::FormerHolder { .. }
             | Self::Shared(_) => (None, None, Evidence::default()),
         }
     }

@@ -51,6 +51,9 @@ pub enum Error {
         /// Newest index that the edge knows.
         newest: LogIndex,
     },
+    /// An erased OneID never means a person again.
+    #[error("{0} was erased")]
+    Erased(OneId),
     /// Encoded edges are damaged.
     #[error("the encoded merge forest is corrupt: {0}")]
     Damaged(&'static str),

@@ -26,6 +26,17 @@ impl PeopleSet {
         words.is_some_and(|words| words[word] & bit != 0)
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.blocks.is_empty()
+    }
+
+    /// The nonzero words, ascending: bit `b` of word `w` stands for the OneID `64 * w + b`.
+    pub(super) fn words(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
+        let blocks = self.blocks.iter();
+        let words = blocks.flat_map(|(block, words)| (block * WORDS as u64..).zip(**words));
+        words.filter(|(_, bits)| *bits != 0)
+    }
+
     pub(super) fn insert(&mut self, person: OneId) {
         let (block, word, bit) = place(person);
         let words = self.blocks.entry(block);

@@ -8,6 +8,7 @@ use std::ops::Bound;
 use imbl::{OrdMap, OrdSet};
 use tagma_core::LogIndex;
 
+use super::erased::MARKER;
 use super::{CHANGE_BYTES, Error, ForestChange};
 use crate::codec::Reader;
 use crate::key::IdentifierHash;
@@ -48,6 +49,11 @@ impl Sharing {
         self.shared.contains_key(&identifier)
     }
 
+    /// The index at which an identifier was quarantined for exceeding its sharing limit.
+    pub(crate) fn shared_since(&self, identifier: IdentifierHash) -> Option<LogIndex> {
+        self.shared.get(&identifier).map(|(index, _)| *index)
+    }
+
     /// The shared values that were quarantined after `index`, with their indexes, in log order.
     pub fn shared_after(&self, index: LogIndex) -> impl Iterator<Item = (LogIndex, SharedValue)> {
         let start = Bound::Excluded((index, IdentifierHash([u8::MAX; 16])));
@@ -63,6 +69,13 @@ impl Sharing {
 
     pub(super) fn set_links(&mut self, identifier: IdentifierHash, stronger_type: u16, count: u32) {
         self.links.insert((identifier, stronger_type), count);
+    }
+
+    pub(super) fn remove_links(&mut self, identifier: IdentifierHash) {
+        let links = self.links.range((identifier, 0)..=(identifier, u16::MAX));
+        for key in Vec::from_iter(links.map(|(key, _)| *key)) {
+            self.links.remove(&key);
+        }
     }
 
     /// Records a quarantine. The link counts stay, so that they still apply after a release.
@@ -98,11 +111,11 @@ impl Sharing {
         bytes
     }
 
-    /// The inverse of [`Sharing::encode`]; consumes all that `reader` has left.
+    /// The inverse of [`Sharing::encode`]; reads to the end, or to the state of erasures.
     pub(super) fn read(reader: &mut Reader<'_>) -> Result<Self, Error> {
         let short = |_| Error::Damaged("unexpected end of data");
         let mut sharing = Self::default();
-        while reader.remaining() > 0 {
+        while reader.remaining() > 0 && { *reader }.u64() != Ok(MARKER) {
             let index = LogIndex(reader.u64().map_err(short)?);
             match ForestChange::from_bytes(&reader.array::<CHANGE_BYTES>().map_err(short)?) {
                 Some(ForestChange::Linked {

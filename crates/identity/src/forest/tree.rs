@@ -1,11 +1,13 @@
 //! `Forest`: all edges ever, as a persistent map: a clone is O(1).
 
+mod erase;
+
 use imbl::{OrdMap, OrdSet};
 use tagma_core::{LogIndex, OneId};
 
 use super::edge::EDGE_BYTES;
 use super::people_set::PeopleSet;
-use super::{Edge, Error, Evidence, ForestChange, Sharing};
+use super::{Edge, ErasedPeople, Error, Evidence, ForestChange, Sharing};
 use crate::codec::Reader;
 use crate::key::IdentifierHash;
 
@@ -25,6 +27,8 @@ pub struct Forest {
     survivors: OrdMap<OneId, OneId>,
     /// (survivor, loser) of edges that are not cut: the way down.
     children: OrdSet<(OneId, OneId)>,
+    /// (survivor, loser) of edges that are cut.
+    cuts: OrdSet<(OneId, OneId)>,
     /// Who has a way up.
     losers: PeopleSet,
     /// Who has a way down.
@@ -33,6 +37,7 @@ pub struct Forest {
     separations: OrdSet<(OneId, OneId)>,
     quarantined: OrdSet<IdentifierHash>,
     sharing: Sharing,
+    erased: ErasedPeople,
 }
 
 impl Forest {
@@ -125,6 +130,12 @@ impl Forest {
         &self.sharing
     }
 
+    /// Erased OneIDs and suppressed identifiers. An erased OneID has no merges.
+    #[inline]
+    pub fn erased(&self) -> &ErasedPeople {
+        &self.erased
+    }
+
     /// All merges of `loser`, oldest first.
     pub fn edges_of(&self, loser: OneId) -> impl DoubleEndedIterator<Item = &Edge> {
         let all = (loser, LogIndex::ZERO)..=(loser, LogIndex(u64::MAX));
@@ -174,11 +185,30 @@ impl Forest {
                 self.sharing.add(value, index);
                 Ok(())
             }
+            ForestChange::Erased { person } => {
+                self.erase(person);
+                Ok(())
+            }
+            ForestChange::IdentifierErased {
+                identifier,
+                suppression,
+            } => {
+                self.erase_identifier(identifier, suppression, index);
+                Ok(())
+            }
+            ForestChange::SuppressionLifted { identifier } => {
+                self.erased.lift_suppression(identifier);
+                Ok(())
+            }
+            ForestChange::FormerHolder { person, until } => {
+                self.erased.set_former_holder(person, until, index);
+                Ok(())
+            }
         }
     }
 
     /// Three lists, each after its length (u64): edges by loser and age, separations, identifiers
-    /// in quarantine. [`Forest::sharing`] is encoded separately.
+    /// in quarantine. [`Forest::sharing`] and [`Forest::erased`] are encoded separately.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(24 + self.edges.len() * EDGE_BYTES);
         bytes.extend_from_slice(&(self.edges.len() as u64).to_le_bytes());
@@ -250,18 +280,15 @@ impl Forest {
         Ok(forest)
     }
 
-    /// Reads the state of sharing limits from all that `reader` has left.
-    pub(crate) fn read_sharing(&mut self, reader: &mut Reader<'_>) -> Result<(), Error> {
+    /// Reads the state of sharing limits and of erasures from all that `reader` has left.
+    pub(crate) fn read_rest(&mut self, reader: &mut Reader<'_>) -> Result<(), Error> {
         self.sharing = Sharing::read(reader)?;
+        self.erased = ErasedPeople::read(reader)?;
         Ok(())
     }
 
     fn children_of(&self, parent: OneId) -> impl Iterator<Item = OneId> + '_ {
-        let from = (parent, OneId::from_i64(1 << 32).unwrap_or(parent));
-        let children = self.children.range(from..);
-        children
-            .take_while(move |(survivor, _)| *survivor == parent)
-            .map(|(_, loser)| *loser)
+        paired_with(&self.children, parent)
     }
 
     fn climb(&self, person: OneId, holds: impl Fn(&Edge) -> bool) -> OneId {
@@ -287,6 +314,7 @@ impl Forest {
             self.losers.insert(edge.loser);
             self.parents.insert(edge.survivor);
         } else {
+            self.cuts.insert((edge.survivor, edge.loser));
             self.survivors.remove(&edge.loser);
             self.children.remove(&(edge.survivor, edge.loser));
             self.losers.remove(edge.loser);
@@ -311,6 +339,10 @@ impl Forest {
         evidence: Evidence,
         index: LogIndex,
     ) -> Result<(), Error> {
+        let mut both = [loser, survivor].into_iter();
+        if let Some(erased) = both.find(|person| self.erased.contains(*person)) {
+            return Err(Error::Erased(erased));
+        }
         if let Some(last) = self.edges_of(loser).next_back() {
             if last.cut.is_none() {
                 return Err(Error::AlreadyMerged(loser));
@@ -364,6 +396,15 @@ impl Forest {
             self.open_edge(end).is_some()
         })
     }
+}
+
+/// The losers that `pairs` of (survivor, loser) have for one survivor, ascending.
+fn paired_with(pairs: &OrdSet<(OneId, OneId)>, survivor: OneId) -> impl Iterator<Item = OneId> {
+    let from = (survivor, OneId::from_i64(1 << 32).unwrap_or(survivor));
+    pairs
+        .range(from..)
+        .take_while(move |(other, _)| *other == survivor)
+        .map(|(_, loser)| *loser)
 }
 
 fn in_order(edge: &Edge, index: LogIndex) -> Result<(), Error> {

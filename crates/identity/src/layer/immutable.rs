@@ -2,7 +2,7 @@
 
 use tagma_core::OneId;
 
-use crate::forest::ForestChange;
+use crate::forest::{ForestChange, Suppression};
 use crate::key::IdentifierHash;
 use crate::table::{Entry, Table};
 
@@ -56,6 +56,42 @@ impl Layer {
     /// Changes of the forest, in their order.
     pub fn changes(&self) -> &[ForestChange] {
         &self.changes
+    }
+
+    /// The OneIDs that it erases, aliases included, ascending.
+    pub fn erased(&self) -> impl Iterator<Item = OneId> + '_ {
+        self.changes.iter().filter_map(|change| match change {
+            ForestChange::Erased { person } => Some(*person),
+            _ => None,
+        })
+    }
+
+    /// The identifiers that it erases or blocks, suppressed or not, in hash order. Those in
+    /// quarantine are not among them.
+    pub fn erased_identifiers(&self) -> impl Iterator<Item = IdentifierHash> + '_ {
+        self.changes.iter().filter_map(|change| match change {
+            ForestChange::IdentifierErased { identifier, .. } => Some(*identifier),
+            _ => None,
+        })
+    }
+
+    /// The identifiers that it suppresses, in hash order.
+    pub fn suppressed(&self) -> impl Iterator<Item = (IdentifierHash, Suppression)> + '_ {
+        self.changes.iter().filter_map(|change| match *change {
+            ForestChange::IdentifierErased {
+                identifier,
+                suppression,
+            } => Some((identifier, suppression?)),
+            _ => None,
+        })
+    }
+
+    /// The identifiers whose suppression it ends, in hash order.
+    pub fn lifted_suppressions(&self) -> impl Iterator<Item = IdentifierHash> + '_ {
+        self.changes.iter().filter_map(|change| match change {
+            ForestChange::SuppressionLifted { identifier } => Some(*identifier),
+            _ => None,
+        })
     }
 
     /// Number of identifiers attached or unbound.

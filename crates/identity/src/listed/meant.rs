@@ -36,7 +36,7 @@ impl Meant {
         for identifier in entries.identifiers() {
             origins.extend(map.lookup_at(*identifier, index)?.map(|found| found.oneid));
         }
-        origins.extend(entries.people().iter());
+        origins.extend(entries.people().iter().filter(|one| !map.is_erased(*one)));
         origins.sort_unstable();
         origins.dedup();
         let forest = map.forest();
@@ -122,6 +122,7 @@ impl Meant {
         }
         let parts_somebody = |change: &ForestChange| match change {
             ForestChange::Cut { loser } => self.has(map.forest().alias_at(*loser, before)),
+            ForestChange::Erased { person } => self.has(*person),
             _ => false,
         };
         Ok(layer.changes().iter().any(parts_somebody))
@@ -129,7 +130,8 @@ impl Meant {
 
     fn add(&mut self, map: &IdentityMap, entries: &Entries, (index, layer): (LogIndex, &Layer)) {
         let forest = map.forest();
-        for given in layer.identifiers().filter(|given| entries.has(given.hash)) {
+        let listed = layer.identifiers().filter(|given| entries.has(given.hash));
+        for given in listed.filter(|given| !map.is_erased(given.origin)) {
             self.add_one(forest.alias_at(given.origin, index), index);
         }
         for change in layer.changes() {

@@ -338,7 +338,7 @@ impl IdentityMap {
         Ok(entry.as_ref().and_then(Origin::of))
     }
 
-    /// Where an identifier belonged at `index`.
+    /// Where an identifier belonged at `index`. An erased person had none at any index.
     ///
     /// # Errors
     /// [`Error::NotReached`] beyond the map's index, [`Error::File`] for damage.
@@ -354,37 +354,27 @@ impl IdentityMap {
             });
         }
         let (high, low) = (hash.high(), hash.low());
-        for table in self.runs.newest_first() {
-            if let Some(entry) = table.find(high, low, index.0) {
-                return Ok(Origin::of(entry));
-            }
+        let mut tables = self.runs.newest_first();
+        let mut entry = tables.find_map(|one| one.find(high, low, index.0).copied());
+        if let (None, Some(base)) = (entry, &self.base) {
+            entry = base.find(high, low, index.0)?;
         }
-        let Some(base) = &self.base else {
-            return Ok(None);
-        };
-        let entry = base.find(high, low, index.0)?;
-        Ok(entry.as_ref().and_then(Origin::of))
+        let erased = self.committed.forest.erased();
+        let origin = entry.as_ref().and_then(Origin::of);
+        Ok(origin.filter(|origin| !erased.contains(origin.oneid)))
     }
 
-    /// Where an operator has last made an identifier nobody's: rows from before do not name it any
-    /// more. Beyond every row while that is only staged; `None`: never.
+    /// Where an operator or an erasure has last unbound an identifier: rows from before do not name
+    /// it any more. Beyond every row while that is only staged; `None`: never.
     ///
     /// # Errors
     /// [`Error::File`] where the checkpoint is damaged.
     pub(crate) fn unbound_as_said(&self, hash: IdentifierHash) -> Result<Option<LogIndex>, Error> {
-        let is_said = |entry: &&Entry| entry.hash() == hash && entry.is_said();
-        for table in self.tables() {
-            if let Some(entry) = table.bucket(hash.high()).iter().find(is_said) {
-                return Ok(Some(entry.log_index()));
-            }
-        }
-        for generation in self.base.iter().flat_map(|base| base.generations()) {
-            let entries = generation.with_prefix(hash.high())?;
-            if let Some(entry) = entries.iter().find(is_said) {
-                return Ok(Some(entry.log_index()));
-            }
-        }
-        Ok(None)
+        let unbound = self.history_of(hash)?.into_iter().find(Entry::is_said);
+        // A purge drops the entries of an erased identifier, but not its suppression.
+        let suppressed = self.forest().erased().suppression(hash);
+        let unbound = unbound.map(|entry| entry.log_index());
+        Ok(unbound.max(suppressed.map(|(index, _)| index)))
     }
 
     /// [`IdentityMap::lookup`] for many at once, into `found`: several times faster each.
@@ -475,12 +465,12 @@ impl IdentityMap {
     }
 
     /// Tables in memory, newest first.
-    fn tables(&self) -> impl Iterator<Item = &Table> {
+    pub(super) fn tables(&self) -> impl Iterator<Item = &Table> {
         let staged = self.staged.iter().rev().map(|one| one.layer.table());
         staged.chain(self.runs.newest_first())
     }
 
-    fn newest_entry(&self, hash: IdentifierHash) -> Result<Option<Entry>, Error> {
+    pub(super) fn newest_entry(&self, hash: IdentifierHash) -> Result<Option<Entry>, Error> {
         let (high, low) = (hash.high(), hash.low());
         for table in self.tables() {
             if let Some(entry) = table.find(high, low, u64::MAX) {

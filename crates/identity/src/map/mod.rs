@@ -5,6 +5,7 @@
 
 mod batch_lookup;
 mod days;
+mod erasure;
 mod error;
 mod identity_map;
 mod origin;

@@ -2,6 +2,7 @@
 
 use tagma_core::{Diagnostic, ErrorKind, Message, OneId, ToMessage};
 
+use super::PEOPLE_PER_ERASURE;
 use crate::key::IdentifierHash;
 use crate::{layer, map};
 
@@ -14,7 +15,7 @@ pub enum Error {
     /// The layer could not be built.
     #[error("the identity layer for the change could not be built")]
     Layer(#[from] layer::Error),
-    /// Nobody was ever created with this OneID.
+    /// The OneID was never created, or is erased.
     #[error("person {0} does not exist")]
     UnknownPerson(OneId),
     /// The person was never merged into another one, or no longer is.
@@ -43,6 +44,21 @@ pub enum Error {
     /// The identifier is not in quarantine.
     #[error("identifier {0} is not in quarantine")]
     NotQuarantined(IdentifierHash),
+    /// An erasure names too many people and identifiers.
+    #[error("one erasure can name at most {PEOPLE_PER_ERASURE} people or identifiers, not {0}")]
+    TooManyToErase(usize),
+    /// A person is no longer the one that was previewed.
+    #[error("person {0} was merged or split after the preview: nothing was erased, preview again")]
+    PreviewOutdated(OneId),
+    /// An identifier to block belongs to a person who is not being erased.
+    #[error("an identifier to block belongs to person {0}: nothing was erased, preview again")]
+    IdentifierInUse(OneId),
+    /// One of the people to erase may be about to be split.
+    #[error(
+        "cannot erase people while an unmerge, an undo or a re-resolution could still split them: \
+         try again when it has finished"
+    )]
+    SplitPending,
 }
 
 impl ToMessage for Error {
@@ -56,6 +72,16 @@ impl ToMessage for Error {
             Self::Separated(..) => Diagnostic::new("people_separated"),
             Self::NotSeparated(..) => Diagnostic::new("people_not_separated"),
             Self::NotQuarantined(_) => Diagnostic::new("not_quarantined"),
+            Self::TooManyToErase(count) => Diagnostic::new("erasure_entry_too_large")
+                .with("count", count)
+                .with("limit", PEOPLE_PER_ERASURE),
+            Self::PreviewOutdated(oneid) => {
+                Diagnostic::new("erasure_preview_outdated").with("oneid", oneid)
+            }
+            Self::IdentifierInUse(oneid) => {
+                Diagnostic::new("blocked_identifier_in_use").with("oneid", oneid)
+            }
+            Self::SplitPending => Diagnostic::new("erasure_waiting"),
         };
         Message::new(tagma_core::error::chain(self), diagnostic)
     }
@@ -68,11 +94,14 @@ impl Error {
             Self::Map(source) => source.kind(),
             Self::Layer(source) => source.kind(),
             Self::UnknownPerson(_) | Self::UnknownIdentifier => ErrorKind::NotFound,
-            Self::Pending { .. } => ErrorKind::Unavailable,
+            Self::Pending { .. } | Self::SplitPending => ErrorKind::Unavailable,
+            Self::TooManyToErase(_) => ErrorKind::Invalid,
             Self::NotMerged(_)
             | Self::SamePerson(..)
             | Self::Separated(..)
             | Self::NotSeparated(..)
+            | Self::PreviewOutdated(_)
+            | Self::IdentifierInUse(_)
             | Self::NotQuarantined(_) => ErrorKind::Conflict,
         }
     }

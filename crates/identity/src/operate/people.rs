@@ -44,6 +44,7 @@ pub fn merge(map: &IdentityMap, a: OneId, b: OneId) -> Result<Joined, Error> {
         let root = forest.root(person);
         let number = map.creation_order().number_of(root);
         number
+            .filter(|_| !map.is_erased(root))
             .map(|number| (number, root))
             .ok_or(Error::UnknownPerson(person))
     };
@@ -78,7 +79,7 @@ pub fn merge(map: &IdentityMap, a: OneId, b: OneId) -> Result<Joined, Error> {
 /// their way: the caller waits until the merge has landed.
 pub fn unmerge(map: &IdentityMap, loser: OneId) -> Result<Parted, Error> {
     let forest = map.forest();
-    if map.creation_order().number_of(loser).is_none() {
+    if map.creation_order().number_of(loser).is_none() || map.is_erased(loser) {
         return Err(Error::UnknownPerson(loser));
     }
     let edge = forest.open_edge(loser).ok_or(Error::NotMerged(loser))?;

@@ -11,29 +11,29 @@ use crate::layer::{Layer, LayerBuilder, NewIdentifier};
 use crate::map::IdentityMap;
 use crate::resolve::Placement;
 
-fn hash(value: u32) -> IdentifierHash {
+pub(super) fn hash(value: u32) -> IdentifierHash {
     let key = HashKey::from_bytes(&[5; 32]).expect("a key");
     key.hash(1, &value.to_le_bytes())
 }
 
-fn person(ordinal: i64) -> OneId {
+pub(super) fn person(ordinal: i64) -> OneId {
     OneId::from_i64((1 << 32) + ordinal).expect("a OneID")
 }
 
-fn push(map: &mut IdentityMap, layer: Layer) {
+pub(super) fn push(map: &mut IdentityMap, layer: Layer) {
     let layer = Layer::decode(&layer.encode()).expect("round trip");
     map.push(map.index().next(), Arc::new(layer), 7)
         .expect("follows");
 }
 
-fn land(map: &mut IdentityMap, loser: OneId) {
+pub(super) fn land(map: &mut IdentityMap, loser: OneId) {
     let mut layer = LayerBuilder::default();
     layer.change(ForestChange::Landed { loser });
     push(map, layer.finish().expect("a layer"));
 }
 
 /// Four people with one identifier each, of their number, at index 1.
-fn four() -> IdentityMap {
+pub(super) fn four() -> IdentityMap {
     let mut map = IdentityMap::empty(KeyFingerprint([0; 16]));
     let mut placement = Placement::new(1);
     let mut layer = LayerBuilder::new(1, 0);

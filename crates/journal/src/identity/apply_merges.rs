@@ -52,7 +52,8 @@ pub struct UnmergedRows {
     pub is_all: bool,
 }
 
-/// Lays out the landing of `leaving` upon `map`, staged layers included.
+/// Lays out the landing of `leaving` upon `map`, staged layers included. People who were
+/// erased after their rows were read are omitted: the erasure has ended their merges.
 ///
 /// # Errors
 /// Corrupt where the rows are not as workers send them, Conflict where somebody is not merged.
@@ -63,9 +64,11 @@ pub fn build_landing(
 ) -> Result<BuiltPeople> {
     let mut sections: BTreeMap<ShardId, SectionParts> = BTreeMap::new();
     let mut layer = LayerBuilder::new(1, map.creation_count());
-    let whole = leaving.people.iter().map(|person| (*person, None));
-    let portion = leaving.portion.map(|(person, below)| (person, Some(below)));
-    for (person, below) in whole.chain(portion) {
+    let people = leaving.people.iter().copied();
+    let people = PeopleList::new(people.filter(|person| !map.is_erased(*person)));
+    let portion = leaving.portion.filter(|(one, _)| !map.is_erased(*one));
+    let whole = people.iter().map(|person| (person, None));
+    for (person, below) in whole.chain(portion.map(|(person, below)| (person, Some(below)))) {
         if map.forest().root(person) == person {
             let message = format!("{person} is not merged into another person");
             return Err(Error::new(ErrorKind::Conflict, message));
@@ -98,8 +101,8 @@ pub fn build_landing(
     let layer = layer.map_err(|error| Error::wrap(error.kind(), &error))?;
     let mut built = BuiltPeople::new(place, layer, &sections);
     let entry = &mut built.entry;
-    entry.landed = PeopleList::new(leaving.people.iter().copied());
-    entry.portions = PeopleList::new(leaving.portion.map(|(person, _)| person));
+    entry.landed = people;
+    entry.portions = PeopleList::new(portion.map(|(person, _)| person));
     entry.returned = returned(leaving, true);
     entry.returned_in_part = returned(leaving, false);
     entry.read_at = leaving.read_at;
@@ -120,7 +123,8 @@ fn by_shard(
     let mut moved = MovedRows::default();
     for batch in moved_rows::read(stream)? {
         let origins = moved_rows::people(&batch, came_under)?.into_iter();
-        let to = origins.map(|origin| Some((holder(map, origin), origin)));
+        let to =
+            origins.map(|origin| (!map.is_erased(origin)).then(|| (holder(map, origin), origin)));
         moved.add(&batch, &to.collect::<Vec<_>>())?;
     }
     moved.finish()

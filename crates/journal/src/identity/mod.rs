@@ -4,6 +4,7 @@
 pub(crate) mod apply_merges;
 pub(crate) mod dropped_identifiers;
 pub(crate) mod entry;
+mod erase;
 pub(crate) mod history;
 mod moved_rows;
 pub(crate) mod operations;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use arrow::{array::RecordBatch, error::ArrowError, ipc::writer::StreamWriter};
 use tagma_core::{
-    Diagnostic, ErrorKind, OneId, ShardId, Term, ToMessage,
+    Diagnostic, ErrorKind, LogIndex, OneId, ShardId, Term, ToMessage,
     catalog::{
         Catalog, DeleteTable, DropTable, PeopleList, PeopleOperation, ProducerId, Replacement,
         TableDeletion,
@@ -20,9 +20,9 @@ use tagma_core::{
 };
 use tagma_identity::{IdentifierHash, IdentityMap, Layer, operate};
 
-use super::entry::BuiltPeople;
+use super::{entry::BuiltPeople, erase::erase};
 use crate::{
-    Error, Result,
+    Erasure, Error, Result,
     write::built_in_rows::{Identities, Merges},
 };
 
@@ -48,6 +48,15 @@ pub enum PeopleChange {
     DropTable(DropTable),
     /// The contents of a table are replaced.
     Replace(Replacement),
+    /// People are erased.
+    Erase {
+        /// The request.
+        erasure: Box<Erasure>,
+        /// The people of shared values that were quarantined up to this index have been split.
+        split_through: LogIndex,
+    },
+    /// The suppression of identifiers ends.
+    LiftSuppression(Vec<IdentifierHash>),
 }
 
 impl PeopleChange {
@@ -83,7 +92,7 @@ pub struct NamedIdentifier {
 }
 
 /// What a change is made of before it is laid out.
-type Parts = (Layer, PeopleOperation, BTreeMap<ShardId, SectionParts>);
+pub(super) type Parts = (Layer, PeopleOperation, BTreeMap<ShardId, SectionParts>);
 
 /// Lays out a change upon `map`; everything of the chain is applied in `catalog`. `outranked`
 /// has the outranked rows after an undo or a replacement, if the table has had table-wide keys.
@@ -119,6 +128,15 @@ pub fn build_change(
         PeopleChange::Replace(planned) => replace(catalog, planned, outranked)?,
         PeopleChange::DeleteTable(delete) => delete_table(catalog, delete, place.1)?,
         PeopleChange::DropTable(step) => drop_table(catalog, step)?,
+        PeopleChange::Erase {
+            erasure,
+            split_through,
+        } => erase(map, catalog, erasure, *split_through)?,
+        PeopleChange::LiftSuppression(identifiers) => {
+            let layer = operate::lift_suppression(identifiers);
+            let layer = layer.map_err(|error| refused(&error, None))?;
+            (layer, PeopleOperation::LiftSuppression, BTreeMap::new())
+        }
     };
     let layer = match undone_loads(change, catalog).as_slice() {
         [] => layer,

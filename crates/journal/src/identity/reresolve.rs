@@ -28,6 +28,7 @@ use tagma_identity::{
 
 use super::{
     entry::BuiltPeople,
+    erase::check_not_erased,
     history::{PeopleHistory, ReresolveContext, decide},
     moved_rows::{Address, MovedRows, unreadable},
     operations::table,
@@ -53,6 +54,7 @@ pub fn build_reresolution(
     map: &IdentityMap,
     place: (Term, u64),
 ) -> Result<Option<BuiltPeople>> {
+    check_not_erased(map, remembered.people.iter().copied())?;
     let hidden = read_all(&remembered.hidden, &ground.ground)?;
     let (outcome, layer) = decide(remembered, &hidden, ground, map)?;
     if outcome.changed.is_empty() {

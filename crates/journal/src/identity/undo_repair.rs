@@ -22,6 +22,7 @@ use tagma_identity::{
 
 use super::{
     entry::BuiltPeople,
+    erase::check_not_erased,
     moved_rows::{Address, MovedRows, unreadable},
     operations::table,
     people_rows::{About, ArrowResult, Batch, PeopleContext, Rows, known, read_all},
@@ -58,6 +59,7 @@ pub fn build_settling(
     map: &IdentityMap,
     place: (Term, u64),
 ) -> Result<Option<BuiltPeople>> {
+    check_not_erased(map, touched.people.iter().copied())?;
     let tables = read_all(&touched.tables, ground)?;
     let placement = map.placement(ground.shard_count);
     let mut placement = placement.map_err(|error| Error::wrap(error.kind(), &error))?;

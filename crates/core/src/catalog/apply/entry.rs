@@ -96,6 +96,7 @@ impl Catalog {
             Command::PublishTags(publish) => self.publish(index, publish),
             Command::FailJob { job, reason, end } => self.fail_job(index, (*job, *end), reason),
             Command::RollbackTag { name, version } => self.roll_back(index, name, *version),
+            Command::ReplaceObjects(replacement) => self.replace_objects(replacement),
             Command::AdvanceFloor { to } => self.advance_floor(*to),
             Command::Pin {
                 index,
@@ -120,6 +121,7 @@ impl Catalog {
             Command::RaiseLevel { level } => self.raise_level(*level),
             Command::Scale(change) => self.scale(change),
             Command::SetTimezone { zone } => self.set_timezone(index, zone),
+            Command::FinishPurge { through } => self.finish_purge(*through),
             Command::ChangeAccounts(change) => self.accounts.apply(change, self.stamp),
             Command::ChangeRecords(changes) => self.change_records(index, changes),
         }

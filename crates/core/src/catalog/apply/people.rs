@@ -31,6 +31,9 @@ impl Catalog {
             let unmerges = with_operation(&merges, unmerges, index, operation)?;
             Ok((merges, portions, unmerges, people))
         });
+        if staged.is_ok() {
+            self.record_finished_unmerges(index, change);
+        }
         (
             self.pending_merges,
             self.moved_portions,
@@ -42,6 +45,7 @@ impl Catalog {
         };
         self.undo(index, change);
         self.count_reresolved(operation);
+        self.record_erasure(index, operation);
         if change.moves_rows() {
             self.rows_moved = index;
         }
@@ -197,6 +201,7 @@ fn told(index: LogIndex, operation: &PeopleOperation) -> Outcome {
         PeopleOperation::Release | PeopleOperation::Retract { .. } => (None, None),
         PeopleOperation::DeleteTable(_) | PeopleOperation::DropTable(_) => (None, None),
         PeopleOperation::Replace(_) => (None, None),
+        PeopleOperation::Erase(_) | PeopleOperation::LiftSuppression => (None, None),
         PeopleOperation::Settle { .. } | PeopleOperation::Reresolve { .. } => return Outcome::Done,
     };
     Outcome::People(PeopleChanged {

@@ -37,6 +37,10 @@ pub(super) struct Oracle {
     pub(super) separations: BTreeSet<(usize, usize)>,
     pub(super) quarantined: BTreeSet<Id>,
     pub(super) people: usize,
+    pub(super) erased: BTreeSet<usize>,
+    pub(super) suppressed: BTreeSet<Id>,
+    /// Every identifier that a record has named.
+    pub(super) named: BTreeSet<Id>,
     /// How often each rule spoke.
     pub(super) counts: BTreeMap<&'static str, u64>,
 }
@@ -51,6 +55,7 @@ impl Oracle {
 
     /// The origin of a record's row; `None` for a dead letter.
     pub(super) fn record(&mut self, ids: &[Id], day: i32) -> Option<usize> {
+        self.named.extend(ids);
         let mut kept: Vec<Id> = ids.to_vec();
         kept.sort_by_cached_key(|id| self.rank(*id));
         kept.dedup();
@@ -122,11 +127,31 @@ impl Oracle {
                 (Chosen::Release(id), self.quarantined.remove(&id))
             }
             Act::Unbind(id) => (Chosen::Unbind(id), self.owner.remove(&id).is_some()),
+            Act::Erase(number) => {
+                let person = some(number);
+                self.erase(person);
+                (Chosen::Erase(person), true)
+            }
         }
     }
 
+    fn erase(&mut self, person: usize) {
+        let gone = self.members(&BTreeSet::from([self.root(person)]));
+        for (id, (origin, _)) in self.owner.clone() {
+            if gone.contains(&origin) {
+                self.owner.remove(&id);
+                let is_shared = self.quarantined.contains(&id);
+                self.suppressed.extend((!is_shared).then_some(id));
+            }
+        }
+        self.links.retain(|loser, _| !gone.contains(loser));
+        self.separations
+            .retain(|(a, b)| !gone.contains(a) && !gone.contains(b));
+        self.erased.extend(gone);
+    }
+
     fn join(&mut self, a: usize, b: usize) -> bool {
-        if self.people == 0 {
+        if self.people == 0 || self.erased.contains(&a) || self.erased.contains(&b) {
             return false;
         }
         let (a, b) = (self.root(a), self.root(b));

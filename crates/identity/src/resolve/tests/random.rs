@@ -46,6 +46,7 @@ fn act(id: impl Strategy<Value = Id> + 'static) -> impl Strategy<Value = Act> {
         1 => number().prop_map(Act::Lift),
         1 => number().prop_map(Act::Release),
         1 => id.prop_map(Act::Unbind),
+        1 => number().prop_map(Act::Erase),
     ]
 }
 
@@ -99,6 +100,9 @@ proptest! {
     ) {
         let Foretold { oracle, rows, chosen } = foretell(&steps, &types, guard);
         let mut world = World::new(&steps, &chosen, &oracle, shards, seed);
+        if seed % 64 == 0 {
+            world.write_checkpoints();
+        }
         world.live(batch);
         world.check(&oracle, &rows);
         if seed % 64 == 0 {
@@ -131,6 +135,7 @@ fn random_lives_meet_every_rule() {
                 Chosen::Lift(..) => "lift",
                 Chosen::Release(_) => "release",
                 Chosen::Unbind(_) => "unbind",
+                Chosen::Erase(_) => "erase",
             };
             *counts.entry(act).or_default() += u64::from(can_be);
             *counts.entry("refused").or_default() += u64::from(!can_be);
@@ -154,6 +159,7 @@ fn random_lives_meet_every_rule() {
         "lift",
         "release",
         "unbind",
+        "erase",
         "refused",
     ];
     for rule in rules {

@@ -95,12 +95,10 @@ fn the_state_survives_encoding() {
     let sharing = map.committed_sharing();
     let bytes = sharing.encode();
     let mut forest = Forest::new();
-    forest
-        .read_sharing(&mut Reader::new(&bytes))
-        .expect("valid");
+    forest.read_rest(&mut Reader::new(&bytes)).expect("valid");
     assert_eq!(forest.sharing(), sharing);
     assert_eq!(sharing.links(identifier((2, 1)).hash, 1), 2);
     let after = |index| sharing.shared_after(LogIndex(index)).count();
     assert_eq!((after(1), after(2)), (1, 0));
-    assert!(forest.read_sharing(&mut Reader::new(&bytes[1..])).is_err());
+    assert!(forest.read_rest(&mut Reader::new(&bytes[1..])).is_err());
 }

@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::{LogIndex, OneId};
+use tagma_core::{LogIndex, OneId, catalog::Catalog};
+use tempfile::TempDir;
 
 use super::oracle::{Oracle, TypeSpec};
 use super::*;
-use crate::file::{Checkpoint, write_checkpoint};
-use crate::forest::ForestChange;
+use crate::file::{Checkpoint, write_checkpoint, write_purged_checkpoint};
+use crate::forest::{ForestChange, Suppression};
 use crate::layer::{Layer, LayerBuilder};
 use crate::operate;
 
@@ -30,6 +31,7 @@ pub(super) enum Act {
     Lift(usize),
     Release(usize),
     Unbind(Id),
+    Erase(usize),
 }
 
 /// An act whose numbers are people and identifiers, as the oracle has chosen.
@@ -40,6 +42,7 @@ pub(super) enum Chosen {
     Lift(usize, usize),
     Release(Id),
     Unbind(Id),
+    Erase(usize),
 }
 
 /// Numbers as chance has it, the same for one seed.
@@ -99,6 +102,8 @@ pub(super) struct World<'a> {
     /// Origin of each record's row.
     pub(super) rows: Vec<Option<OneId>>,
     pub(super) counts: RuleCounts,
+    /// Where it writes checkpoints along the way, if it does.
+    files: Option<TempDir>,
 }
 
 impl<'a> World<'a> {
@@ -122,7 +127,28 @@ impl<'a> World<'a> {
             staged: Vec::new(),
             rows: Vec::new(),
             counts: RuleCounts::default(),
+            files: None,
         }
+    }
+
+    /// From here on, some commits are followed by a checkpoint or a purge.
+    pub(super) fn write_checkpoints(&mut self) {
+        self.files = Some(tempfile::tempdir().expect("a directory"));
+    }
+
+    fn checkpoint(&mut self) {
+        let Some(dir) = self.files.as_ref().map(TempDir::path) else {
+            return;
+        };
+        let through = LogIndex(self.chance.below(self.map.index().0 + 1));
+        let files = match self.chance.below(16) {
+            0 => write_checkpoint(dir, &self.map),
+            1 => write_purged_checkpoint(dir, &self.map, through),
+            _ => return,
+        };
+        let files = files.expect("written");
+        let opened = Checkpoint::open(dir, &files, self.map.fingerprint()).expect("opens");
+        self.map = self.map.rebased(Arc::new(opened)).expect("newer");
     }
 
     /// Lives through all steps, in batches of less than `batch` records.
@@ -183,6 +209,18 @@ impl<'a> World<'a> {
             Chosen::Lift(a, b) => operate::lift(map, person(a), person(b))?,
             Chosen::Release(id) => operate::release(map, identifier(id).hash)?,
             Chosen::Unbind(id) => operate::unbind(map, identifier(id).hash)?.layer,
+            Chosen::Erase(number) => {
+                let target = operate::ErasureTarget {
+                    person: person(number),
+                    previewed: None,
+                };
+                let erasure = operate::Erasure {
+                    people: vec![target],
+                    suppression: Some(Suppression::Permanent),
+                    ..operate::Erasure::default()
+                };
+                operate::erase(map, &Catalog::default(), &erasure, LogIndex::ZERO)?.layer
+            }
         })
     }
 
@@ -245,6 +283,7 @@ impl<'a> World<'a> {
         if self.chance.below(4) == 0 {
             self.map.advance(index.next()).expect("moves on");
         }
+        self.checkpoint();
     }
 
     /// The put of a staged layer failed: it and all later ones go, and come again.
@@ -301,10 +340,12 @@ impl<'a> World<'a> {
         self.counts.barred += more.barred;
     }
 
-    /// Writes a checkpoint and goes on from it alone.
+    /// Purges the map, and continues from that checkpoint alone.
     pub(super) fn reopen(&mut self) {
         let dir = tempfile::tempdir().expect("a directory");
-        let files = write_checkpoint(dir.path(), &self.map).expect("written");
+        let index = self.map.index().next();
+        self.map.advance(index).expect("moves on");
+        let files = write_purged_checkpoint(dir.path(), &self.map, index).expect("written");
         let opened = Checkpoint::open(dir.path(), &files, self.map.fingerprint()).expect("opens");
         let reopened = IdentityMap::from_checkpoint(Arc::new(opened)).expect("whole");
         assert_eq!(reopened.forest(), self.map.forest());
@@ -337,6 +378,7 @@ impl<'a> World<'a> {
             }
         }
         assert_eq!(found, oracle.owner.len());
+        self.check_erasures(oracle);
         let pairs = forest.separations();
         let mut separations: Vec<_> = pairs
             .map(|(loser, survivor)| (self.number(loser), self.number(survivor)))
@@ -356,6 +398,26 @@ impl<'a> World<'a> {
             barred: count("barred"),
         };
         assert_eq!(self.counts, expected);
+    }
+
+    fn check_erasures(&self, oracle: &Oracle) {
+        let erased = self.map.forest().erased().people();
+        let mut erased: Vec<usize> = erased.map(|person| self.number(person)).collect();
+        erased.sort_unstable();
+        assert!(erased.iter().eq(&oracle.erased));
+        let last = self.map.index().0;
+        for id in &oracle.named {
+            let hash = identifier(*id).hash;
+            let is_suppressed = self.map.suppression(hash).is_some();
+            assert_eq!(is_suppressed, oracle.suppressed.contains(id));
+            let owner_at = |index| {
+                let origin = self.map.lookup_at(hash, LogIndex(index)).expect("readable");
+                origin.map(|origin| self.number(origin.oneid))
+            };
+            let expected = oracle.owner.get(id).map(|(origin, _)| *origin);
+            assert_eq!(owner_at(last), expected);
+            assert!(owner_at(last / 2).is_none_or(|owner| !oracle.erased.contains(&owner)));
+        }
     }
 
     fn check_identifiers(&self, oracle: &Oracle, person: OneId, number: usize) -> usize {
