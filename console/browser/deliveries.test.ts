@@ -204,6 +204,7 @@ test("an admin connects a sync channel, and a typed secret is stored", async () 
   const secret = `whsec_${btoa("a secret of at least 24 bytes")}`;
   await page.locator("input[type=password]").fill(secret);
   await page.getByText(form("secret")).waitFor();
+  await page.getByRole("checkbox", { name: channels("thirdParty") }).check();
   expect(await tab.axe()).toEqual([]);
   await button(page, channels("saveAndTest")).click();
   await page
@@ -214,6 +215,8 @@ test("an admin connects a sync channel, and a typed secret is stored", async () 
   const saved = (await api(ChannelService).listChannels({})).channels;
   const json = saved.find((channel) => channel.title === name)?.json ?? "{}";
   expect(JSON.parse(json).settings).toEqual({ url: receiver.settings.url, secret: "stored" });
+  expect(JSON.parse(json).third_party).toBe(true);
+  await page.getByRole("row").filter({ hasText: name }).getByText(channels("thirdParty")).waitFor();
 
   await tab.visit(paths.deliver({ expr: AUDIENCE }, "dormant"));
   await page.getByRole("button", { name }).click();

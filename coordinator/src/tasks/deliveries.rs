@@ -10,6 +10,7 @@ use tagma_delivery::Engine;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
+    backup::replay::wait_for_replay,
     raft::Leadership,
     service::{
         Context,
@@ -38,11 +39,13 @@ async fn run_terms(context: &Context, settings: &DeliverySettings) -> Option<()>
     let mut applied = context.raft.applied();
     let created = applied.wait_for(|_| context.catalog().cluster.is_some());
     drop(created.await.ok()?);
+    // A restored backup can have pending messages to people who were erased since.
+    wait_for_replay(&context.raft).await;
     let mut leadership = context.raft.leadership();
     loop {
         let leading = leadership.wait_for(|now| led_term(now).is_some());
         let term = leading.await.ok()?.term;
-        let host = ClusterHost::new(context.clone(), settings.clone(), term);
+        let host = ClusterHost::new(context.clone(), settings.clone(), term).for_engine();
         let engine = Engine::new(Arc::new(host));
         LeaderEngine::shared(context).set(Some(Arc::clone(&engine)));
         let ended = async {

@@ -74,6 +74,16 @@ pub trait Channel: Send + Sync {
         Ok(())
     }
 
+    /// Removes the addresses of erased people from the files that the channel has written for a
+    /// set. Call it after their removal from the set. Safe to repeat.
+    async fn erase_files(
+        &self,
+        _set: &str,
+        _is_erased: &ErasureFilter<'_>,
+    ) -> Result<(), ChannelError> {
+        Ok(())
+    }
+
     /// Verifies and decodes a request from the service. A bad signature is `Invalid`.
     fn callback(&self, _request: &Callback) -> Result<CallbackReply, ChannelError> {
         Err(ChannelError::unsupported("callbacks"))
@@ -90,6 +100,9 @@ pub trait Channel: Send + Sync {
         Err(ChannelError::unsupported("listing contacts"))
     }
 }
+
+/// Whether a member, given by OneID and address, is an erased person.
+pub type ErasureFilter<'a> = dyn Fn(OneId, &str) -> bool + Send + Sync + 'a;
 
 /// What a service allows.
 #[derive(Debug, Clone, PartialEq, Eq)]

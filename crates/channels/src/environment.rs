@@ -118,9 +118,13 @@ impl Environment {
             .variables
             .get(name)
             .map(|secret| secret.expose().to_owned());
-        defined
-            .or_else(|| std::env::var(name).ok())
-            .ok_or_else(|| invalid(format!("the variable {name} is not set on the coordinator")))
+        defined.or_else(|| std::env::var(name).ok()).ok_or_else(|| {
+            invalid(message!(
+                "variable_not_set",
+                "the variable {name} is not set on the coordinator",
+                name
+            ))
+        })
     }
 
     fn read_file(&self, path: &Path) -> Result<String, ChannelError> {

@@ -46,6 +46,16 @@ impl KindInfo {
         self.mode == Mode::Send && self.address == AddressType::Email
     }
 
+    /// Whether the kind passes people to an ad platform.
+    pub fn is_ad_platform(&self) -> bool {
+        matches!(self.name, "tencent_ads" | "ocean_engine" | "meta_ads")
+    }
+
+    /// Whether the kind keeps what it has sent, and implements [`Channel::erase_files`].
+    pub fn keeps_files(&self) -> bool {
+        self.name == "files"
+    }
+
     /// Whether messages are only simulated.
     pub fn is_simulated(&self) -> bool {
         self.name == "sandbox"

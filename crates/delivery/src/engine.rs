@@ -21,10 +21,11 @@ use crate::{
     DeliveryState, Host, Person, Result, campaign,
     channel::{AccountOptOuts, ChannelState, OpenChannel, keep_tokens_alive},
     delivery::progress_key,
+    erasure::{self, PurgeState},
     job::{self, Handle},
     send::{ReceiptPoller, Sender},
     storage::outbox,
-    sync::{SetSlot, Syncer},
+    sync::{SetName, SetSlot, SetWithdrawal, Syncer},
 };
 
 /// Runs all deliveries and campaigns during one leader's term.
@@ -41,9 +42,12 @@ pub struct Engine {
     pub(crate) grants: Arc<Grants>,
     pub(crate) account_opt_outs: OnceCell<Arc<AccountOptOuts>>,
     pub(crate) sets: Mutex<HashMap<String, Weak<SetSlot>>>,
+    /// Locked before the members of a set.
+    pub(crate) withdrawals: tokio::sync::Mutex<BTreeMap<SetName, SetWithdrawal>>,
+    pub(crate) purge_state: tokio::sync::Mutex<PurgeState>,
     pub(crate) outbox_wake: Notify,
     supervisor_wake: Notify,
-    handles: Mutex<HashMap<String, Arc<Handle>>>,
+    pub(crate) handles: Mutex<HashMap<String, Arc<Handle>>>,
     last_tick: AtomicI64,
 }
 
@@ -69,6 +73,8 @@ impl Engine {
             grants: Arc::default(),
             account_opt_outs: OnceCell::new(),
             sets: Mutex::default(),
+            withdrawals: tokio::sync::Mutex::default(),
+            purge_state: tokio::sync::Mutex::default(),
             outbox_wake: Notify::new(),
             supervisor_wake: Notify::new(),
             handles: Mutex::default(),
@@ -81,8 +87,8 @@ impl Engine {
     pub async fn run(self: Arc<Self>) {
         let _gauges = StateGauges;
         let mut tasks = JoinSet::new();
-        let (mut writer, mut campaigns, mut tokens) = (None, None, None);
-        let mut deliveries = HashMap::new();
+        let (mut writer, mut campaigns, mut tokens, mut privacy) = (None, None, None, None);
+        let mut deliveries: HashMap<String, Supervised> = HashMap::new();
         loop {
             while let Some(result) = tasks.try_join_next() {
                 if let Err(error) = result {
@@ -92,7 +98,16 @@ impl Engine {
             ensure(&mut writer, || tasks.spawn(outbox::run(self.clone())));
             ensure(&mut campaigns, || tasks.spawn(campaign::run(self.clone())));
             ensure(&mut tokens, || tasks.spawn(keep_tokens_alive(self.clone())));
-            for (id, revision) in self.delivery_ids() {
+            ensure(&mut privacy, || tasks.spawn(erasure::watch(self.clone())));
+            let ids = self.delivery_ids();
+            deliveries.retain(|id, _| {
+                let has_expired = ids.binary_search_by(|one| one.0.cmp(id)).is_err();
+                if has_expired {
+                    self.handles.lock().remove(id);
+                }
+                !has_expired
+            });
+            for (id, revision) in ids {
                 let known = deliveries.entry(id.clone()).or_default();
                 if let Err(error) = self.supervise(&id, revision, known, &mut tasks) {
                     tracing::error!(delivery = id, %error, "cannot read a delivery");

@@ -4,7 +4,7 @@
 //! authentication is off. A read runs with the author's current permissions, clearance and row
 //! scope, and fails with `PermissionDenied` once the author may no longer deliver.
 
-use std::sync::Arc;
+use std::{collections::HashSet, sync::Arc};
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -13,11 +13,11 @@ use serde::{Deserialize, Serialize};
 use tagma_channels::{Channel, ChannelError, StoredSecrets};
 use tagma_core::{
     LogIndex, OneId, Value,
-    catalog::{ObjectRef, Record, RecordChange},
+    catalog::{ObjectRef, Purpose, Record, RecordChange},
     time::Zone,
 };
 
-use crate::{Result, spec::Goal};
+use crate::{ErasedPeople, Result, spec::Goal};
 
 /// The name of the user with whose permissions a read runs.
 pub type Author = String;
@@ -198,6 +198,26 @@ pub trait Host: Send + Sync + 'static {
     /// Reads an object.
     async fn get(&self, object: &ObjectRef) -> Result<Bytes>;
 
+    /// The keys of the objects that this term has stored and that still exist.
+    async fn stored_objects(&self) -> Result<Vec<String>>;
+
+    /// Deletes those of `keys` that no record names once all earlier commits have been applied.
+    /// Returns false if that must wait, because a backup is reading objects.
+    async fn delete_unnamed(&self, keys: Vec<String>) -> Result<bool>;
+
+    /// The log index of the last erasure, unless it has been purged.
+    fn unpurged_erasure(&self) -> Option<LogIndex>;
+
+    /// The erased people, including those of every erasure that was committed before the call.
+    /// Called before every batch: must be cheap.
+    async fn erased(&self) -> Result<Arc<dyn ErasedPeople>>;
+
+    /// Those of up to [`READ_PEOPLE_MAX`] `people` who refuse a purpose now.
+    async fn refusing(&self, purpose: Purpose, people: &[OneId]) -> Result<HashSet<OneId>>;
+
+    /// Changes with the stored refusals of sharing. `None`: there are none.
+    fn sharing_revision(&self) -> Option<LogIndex>;
+
     /// The members of a segment expression, at one snapshot. An invalid expression or field fails
     /// the call itself; the engine drops the stream unread to validate a request.
     async fn scan(&self, author: &str, expr: &str, fields: &[Field]) -> Result<Pages<Person>>;
@@ -261,6 +281,10 @@ pub trait Host: Send + Sync + 'static {
 
     /// Name of the built-in table of outcomes.
     fn outcomes_table(&self) -> String;
+
+    /// The rows of the ascending `people` in the outcomes table, without `step`, `layer` and
+    /// `value`.
+    async fn outcome_rows(&self, people: &[OneId]) -> Result<Vec<OutcomeRow>>;
 
     /// The position of the last write of outcomes, or empty. No earlier write can succeed after
     /// this call returns.

@@ -100,6 +100,11 @@ impl Isolation {
         ((u128::from(fraction) * count as u128) >> 64) as usize
     }
 
+    /// Forgets the suspects that an erasure has taken out of the delivery.
+    pub(crate) fn retain_suspects(&mut self, is_waiting: impl Fn(u64) -> bool) {
+        self.suspects.retain(|key| is_waiting(*key));
+    }
+
     /// Forgets a person who has an outcome.
     pub(crate) fn remove(&mut self, key: u64) {
         self.limits.remove(&key);

@@ -1,6 +1,12 @@
 //! The loop that runs one send or sync: waiting, backing off, and pausing on a permanent error.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64},
+    },
+    time::Duration,
+};
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
@@ -22,6 +28,10 @@ pub(crate) struct Handle {
     pub(crate) ledger: LedgerSlot,
     pub(crate) wake: Notify,
     pub(crate) waiting_reason: Mutex<Message>,
+    /// Of a sync: the index of the last erasure whose people are in none of its stored calls, and
+    /// whether it still has to repeat a commit.
+    pub(crate) saved_erasure: AtomicU64,
+    pub(crate) has_unconfirmed_write: AtomicBool,
 }
 
 /// What a job does after a step.

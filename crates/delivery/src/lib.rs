@@ -18,7 +18,9 @@ pub mod channel;
 mod codec;
 mod delivery;
 mod engine;
+mod erasure;
 mod error;
+mod expiry;
 mod host;
 mod isolation;
 mod job;
@@ -36,6 +38,7 @@ pub mod visibility;
 
 pub use self::delivery::{RunnableDelivery, find_single_delivery, list_runnable, list_specs};
 pub use self::engine::Engine;
+pub use self::erasure::{ErasedPeople, UnreachableSet};
 pub use self::error::{Error, Result};
 pub use self::host::{
     Author, Field, GoalRow, Host, InputChange, OutcomeRow, Pages, Person, READ_PEOPLE_MAX,

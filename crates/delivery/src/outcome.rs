@@ -63,7 +63,7 @@ impl Outcome {
 
 /// The engine's reason codes. A failed message has the channel's reason instead.
 pub mod reason {
-    /// The person was deleted, or is outside the author's row scope.
+    /// The person was deleted or erased, or is outside the author's row scope.
     pub const GONE: &str = "gone";
     /// The person was merged with one who already has this message.
     pub const MERGED: &str = "merged";
@@ -81,6 +81,10 @@ pub mod reason {
     pub const NO_VARIANT: &str = "no_variant";
     /// A template reads a tag that the person lacks, and has no fallback.
     pub const MISSING_VALUE: &str = "missing_value";
+    /// The person refuses personalization, and there is no message without their tags.
+    pub const PERSONALIZATION_REFUSED: &str = "personalization_refused";
+    /// The person refuses sharing, and the channel is a third party's.
+    pub const SHARING_REFUSED: &str = "sharing_refused";
     /// The rendered content is too long for the channel.
     pub const TOO_LONG: &str = "too_long";
     /// A template failed for the person's values.
@@ -101,7 +105,7 @@ pub mod reason {
     pub const INTERRUPTED: &str = "interrupted";
 
     /// The reasons for skipping a person, in the order in which the rules apply.
-    pub const RULES: [&str; 12] = [
+    pub const RULES: [&str; 14] = [
         GONE,
         MERGED,
         OPTED_OUT,
@@ -111,9 +115,11 @@ pub mod reason {
         DUPLICATE_ADDRESS,
         NO_VARIANT,
         MISSING_VALUE,
+        PERSONALIZATION_REFUSED,
         TOO_LONG,
         TEMPLATE_ERROR,
         FREQUENCY_CAP,
+        SHARING_REFUSED,
     ];
 }
 

@@ -2,6 +2,7 @@
 
 mod authors;
 mod campaigns;
+mod erasure;
 mod faults;
 mod outcome_rows;
 mod sends;

@@ -1,4 +1,4 @@
-// The rules of a channel: opt-in, quiet hours, frequency caps and rate limits.
+// The rules of a channel: opt-in, sharing, quiet hours, frequency caps and rate limits.
 import {
   ActionIcon,
   Button,
@@ -13,7 +13,7 @@ import { Plus, X } from "lucide-react";
 import { SpanInput } from "@/features/delivery-form/SpanInput";
 import { useCommon } from "@/i18n";
 import { useZoneLabel } from "@/ui/zoneLabel";
-import type { ChannelDocument } from "./document";
+import { type ChannelDocument, isAdPlatform, isThirdParty } from "./document";
 import { useT } from "./texts";
 
 interface Limit {
@@ -89,6 +89,13 @@ export function RuleFields({ document, set, sends }: Props) {
         description={t("optIn.note")}
         checked={document.require_opt_in ?? false}
         onChange={({ target }) => set({ require_opt_in: target.checked })}
+      />
+      <Checkbox
+        label={t("thirdParty")}
+        description={t("thirdParty.note")}
+        checked={isThirdParty(document)}
+        disabled={isAdPlatform(document)}
+        onChange={({ target }) => set({ third_party: target.checked || undefined })}
       />
       {sends && (
         <Checkbox

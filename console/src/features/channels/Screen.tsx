@@ -27,7 +27,7 @@ import { useAddressLabels } from "./AddressFields";
 import { ChannelPanel } from "./ChannelPanel";
 import { FailedTestNotice } from "./ConnectionProblem";
 import { ConsentPanel } from "./Consent";
-import type { ChannelDocument } from "./document";
+import { type ChannelDocument, isThirdParty } from "./document";
 import { useT } from "./texts";
 
 /** The tests of this visit. The server stores the failures. */
@@ -54,14 +54,11 @@ function useStoredSettings({ name, json }: Channel) {
 
 function Rules({ channel }: { channel: Channel }) {
   const [t, f, words] = [useT(), useFormat(), useWords()];
-  const {
-    require_opt_in,
-    quiet_hours,
-    caps = [],
-    rate = [],
-  }: ChannelDocument = JSON.parse(channel.json);
+  const document: ChannelDocument = JSON.parse(channel.json);
+  const { require_opt_in, quiet_hours, caps = [], rate = [] } = document;
   const rules = [
     require_opt_in && t("optIn"),
+    isThirdParty(document) && t("thirdParty"),
     quiet_hours && t("quiet.words", { ...quiet_hours, zone: zoneOffset(f.zone) }),
     ...caps.map(({ messages, per }) => t("caps.words", { count: messages, span: words.span(per) })),
     ...rate.map(({ people, per }) =>

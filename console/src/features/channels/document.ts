@@ -14,6 +14,7 @@ export interface ChannelDocument {
   address?: string;
   staff?: string;
   require_opt_in?: boolean;
+  third_party?: boolean;
   quiet_hours?: { from: string; to: string };
   caps?: { messages: number; per: string }[];
   rate?: { people: number; per: string }[];
@@ -22,6 +23,13 @@ export interface ChannelDocument {
 }
 
 export const isWebhook = ({ name }: ChannelKind) => name.startsWith("webhook");
+
+/** The server treats these kinds as third parties, whatever the document says. */
+export const isAdPlatform = ({ kind }: ChannelDocument) =>
+  ["tencent_ads", "ocean_engine", "meta_ads"].includes(kind);
+
+export const isThirdParty = (document: ChannelDocument) =>
+  Boolean(document.third_party) || isAdPlatform(document);
 
 export const hasValidSecret = ({ secret = "" }: Content) =>
   isReference(String(secret)) || isWebhookSecret(String(secret));

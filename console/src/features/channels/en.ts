@@ -43,6 +43,8 @@ export const en = {
   rules: "Rules",
   optIn: "Opt-in required",
   "optIn.note": "Only addresses with a recorded opt-in are contacted.",
+  thirdParty: "Shares data with a third party",
+  "thirdParty.note": "For partners and ad platforms. People who refuse sharing are left out.",
   quiet: "Quiet hours",
   "quiet.note": "Messages wait until they end. Time zone: {{zone}}.",
   "quiet.from": "From",

@@ -44,6 +44,8 @@ export const zh: Translation<typeof en> = {
   rules: "发送规则",
   optIn: "须事先授权",
   "optIn.note": "只触达已登记授权的联系方式。",
+  thirdParty: "向第三方提供数据",
+  "thirdParty.note": "适用于合作伙伴和广告平台。拒绝共享的客户不会被发送或同步。",
   quiet: "免打扰时段",
   "quiet.note": "期间的消息顺延发送。时区：{{zone}}。",
   "quiet.from": "开始",

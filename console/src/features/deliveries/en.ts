@@ -133,6 +133,8 @@ export const en = {
   "reason.held_out_address": "Same address as a person in the hold-out",
   "reason.no_variant": "No variant for the layer",
   "reason.missing_value": "A tag in the message has no value",
+  "reason.personalization_refused": "Refuses personalization, and the message has no default",
+  "reason.sharing_refused": "Refuses sharing with third parties",
   "reason.too_long": "The message is too long",
   "reason.template_error": "The template failed",
   "reason.frequency_cap": "Frequency cap",

@@ -126,6 +126,8 @@ export const zh: Translation<typeof en> = {
   "reason.held_out_address": "与对照组客户联系方式相同",
   "reason.no_variant": "所在分层没有对应版本",
   "reason.missing_value": "内容引用的标签无值",
+  "reason.personalization_refused": "拒绝个性化，且内容没有默认版本",
+  "reason.sharing_refused": "拒绝向第三方共享",
   "reason.too_long": "内容过长",
   "reason.template_error": "内容模板出错",
   "reason.frequency_cap": "达到频控上限",

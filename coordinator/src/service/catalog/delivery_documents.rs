@@ -40,13 +40,14 @@ use crate::{
 };
 
 /// The keys that a plan compares.
-const KEYS: [&str; 19] = [
+const KEYS: [&str; 20] = [
     "title",
     "kind",
     "settings",
     "address",
     "staff",
     "require_opt_in",
+    "third_party",
     "quiet_hours",
     "caps",
     "rate",

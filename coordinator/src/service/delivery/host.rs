@@ -1,31 +1,36 @@
 //! `ClusterHost`: the cluster as the delivery engine of one term sees it.
 
-use std::sync::Arc;
+use std::{collections::HashSet, sync::Arc};
 
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt};
 use tagma_channels::{Channel, ChannelError, StoredSecrets};
 use tagma_core::{
-    LogIndex, OneId, Term,
-    catalog::{Command, ObjectRef, Outcome, Record, RecordChange},
+    ErrorKind, LogIndex, OneId, Term,
+    catalog::{Command, Expected, ObjectRef, Outcome, Purpose, Record, RecordChange},
+    id::PeopleList,
     time::{Zone, zone},
 };
 use tagma_delivery::{
-    Field, GoalRow, Host, InputChange, OutcomeRow, Pages, Person, Result, spec::Goal,
+    ErasedPeople, Field, GoalRow, Host, InputChange, OutcomeRow, Pages, Person, Result, spec::Goal,
 };
 use tagma_store::{Nonce, ObjectKind, decode_single, encode_single};
 
 use super::{
     entries::EntryPolls,
+    erased::erased_people,
     input_changes::input_change,
-    outcomes::OutcomeWriter,
+    outcomes::{OutcomeWriter, read_outcomes},
     people::{PeopleReader, parsed},
 };
 use crate::{
     clock::now_micros,
     error::Error,
     proposal::propose,
-    service::{Context, read::freshness::awaits_refresh},
+    service::{
+        Context,
+        read::{freshness::awaits_refresh, refusals::refusing},
+    },
     settings::DeliverySettings,
 };
 
@@ -35,12 +40,16 @@ const KEY_CONTEXT: &str = "tagma delivery keyed hash v1";
 /// The longest wait of a send or a campaign for the refresh of its audience's tags: two hours.
 const REFRESH_WAIT_MAX_MICROS: i64 = 2 * 3_600 * 1_000_000;
 
+/// The end of the keys of the engine's objects. Others store objects under the same prefix.
+const ENGINE_SUFFIX: &str = "-people";
+
 /// Reads and writes for the engine. Its log entries are rejected once its term is over.
 pub(crate) struct ClusterHost {
     context: Context,
     settings: DeliverySettings,
     term: Term,
     key: [u8; 32],
+    object_suffix: &'static str,
     polls: EntryPolls,
     outcomes: OutcomeWriter,
 }
@@ -53,9 +62,31 @@ impl ClusterHost {
             context,
             settings,
             term,
+            object_suffix: "",
             polls: EntryPolls::default(),
             outcomes: OutcomeWriter::default(),
         }
+    }
+
+    /// The host of the engine itself, whose objects a purge deletes unless a record names them.
+    pub(crate) fn for_engine(self) -> Self {
+        Self {
+            object_suffix: ENGINE_SUFFIX,
+            ..self
+        }
+    }
+
+    fn object_prefix(&self) -> String {
+        format!("delivery/{:016}", self.term.0)
+    }
+
+    fn unnamed(&self, keys: Vec<String>) -> Vec<String> {
+        let catalog = self.context.catalog();
+        let objects = catalog.records.values().flat_map(|record| &record.objects);
+        let named: HashSet<&String> = objects.map(|object| &object.key).collect();
+        keys.into_iter()
+            .filter(|key| !named.contains(key))
+            .collect()
     }
 
     async fn reader(&self, author: &str) -> Result<PeopleReader, Error> {
@@ -134,7 +165,7 @@ impl Host for ClusterHost {
         let nonce = Nonce::random();
         let framed = encode_single(ObjectKind::Delivery, nonce, &bytes);
         let object = ObjectRef {
-            key: format!("delivery/{:016}/{nonce}", self.term.0),
+            key: format!("{}/{nonce}{}", self.object_prefix(), self.object_suffix),
             bytes: framed.len() as u64,
         };
         let created = self.context.store.create(&object.key, framed, nonce).await;
@@ -147,6 +178,62 @@ impl Host for ClusterHost {
         let decoded = framed.and_then(|all| decode_single(ObjectKind::Delivery, all, &object.key));
         let (_, content) = decoded.map_err(Error::from)?;
         Ok(content)
+    }
+
+    async fn stored_objects(&self) -> Result<Vec<String>> {
+        let listed = self.context.store.list(&self.object_prefix()).await;
+        let keys = listed.map_err(Error::from)?.into_iter().map(|(key, _)| key);
+        Ok(keys.filter(|key| key.ends_with(ENGINE_SUFFIX)).collect())
+    }
+
+    async fn delete_unnamed(&self, keys: Vec<String>) -> Result<bool> {
+        let keys = self.unnamed(keys);
+        if keys.is_empty() {
+            return Ok(true);
+        }
+        if !self.context.catalog().backups.is_empty() {
+            return Ok(false);
+        }
+        // This entry changes nothing. A commit that has timed out is applied before it, or never.
+        let barrier = RecordChange::delete("barrier/delivery", Expected::Any);
+        self.commit(vec![barrier]).await?;
+        for key in self.unnamed(keys) {
+            // A backup can have begun while the object was still named.
+            if !self.context.catalog().backups.is_empty() {
+                return Ok(false);
+            }
+            match self.context.store.delete(&key).await {
+                Err(error) if error.kind() != ErrorKind::NotFound => {
+                    return Err(Error::from(error).into());
+                }
+                _ => {}
+            }
+        }
+        Ok(true)
+    }
+
+    fn unpurged_erasure(&self) -> Option<LogIndex> {
+        let erasures = &self.context.catalog().erasures;
+        erasures.has_unpurged().then_some(erasures.last)
+    }
+
+    async fn erased(&self) -> Result<Arc<dyn ErasedPeople>> {
+        Ok(erased_people(&self.context).await?)
+    }
+
+    async fn refusing(&self, purpose: Purpose, people: &[OneId]) -> Result<HashSet<OneId>> {
+        if people.is_empty() || !self.context.catalog().has_refusals(purpose) {
+            return Ok(HashSet::new());
+        }
+        let among = PeopleList::new(people.iter().copied());
+        let found = refusing(&self.context, purpose, Some(&among)).await?;
+        Ok(found.iter().collect())
+    }
+
+    fn sharing_revision(&self) -> Option<LogIndex> {
+        let catalog = self.context.catalog();
+        let revision = catalog.refusals_revision(Purpose::Sharing);
+        revision.filter(|_| catalog.has_refusals(Purpose::Sharing))
     }
 
     async fn scan(&self, author: &str, expr: &str, fields: &[Field]) -> Result<Pages<Person>> {
@@ -244,6 +331,10 @@ impl Host for ClusterHost {
 
     fn outcomes_table(&self) -> String {
         self.context.catalog().outcomes_table_name().to_string()
+    }
+
+    async fn outcome_rows(&self, people: &[OneId]) -> Result<Vec<OutcomeRow>> {
+        Ok(read_outcomes(self.context.unrestricted(), people).await?)
     }
 
     async fn outcomes_position(&self) -> Result<String> {

@@ -5,6 +5,8 @@
 
 mod addresses;
 mod entries;
+mod erased;
+pub(super) mod erasure;
 mod goals;
 mod host;
 mod input_changes;

@@ -1,4 +1,4 @@
-//! Writes rows of the outcomes table exactly once.
+//! Writes rows of the outcomes table exactly once, and reads those of given people.
 //!
 //! The rows go through the sequencer as those of one producer, together with the engine's position.
 //! Opening the producer fences every earlier write, so the position that it returns is final.
@@ -9,16 +9,22 @@ use arrow::array::{
     ArrayRef, BooleanArray, Float64Array, Int64Array, RecordBatch, StringArray,
     TimestampMicrosecondArray,
 };
+use futures::TryStreamExt;
 use tagma_core::{
-    ErrorKind, Term,
+    ErrorKind, OneId, Term, Value,
     catalog::{Command, Outcome as LogOutcome, ProducerId},
     schema::ColumnType,
+    sql_text::quoted,
 };
 use tagma_delivery::{Outcome, OutcomeRow};
 use tagma_sql::to_ipc;
 use tokio::sync::Mutex;
 
-use super::{people::PeopleReader, values::malformed};
+use super::{
+    people::PeopleReader,
+    table_rows::ranges,
+    values::{cell, malformed, oneids},
+};
 use crate::{
     backlog::until_stored,
     error::{Error, Result},
@@ -29,6 +35,9 @@ use crate::{
 
 /// How long a write waits for workers that cannot flush fast enough.
 const BACKPRESSURE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The maximum number of OneIDs that one query lists.
+const PEOPLE_PER_QUERY: usize = 5_000;
 
 /// The writer of one term.
 #[derive(Default)]
@@ -103,6 +112,55 @@ impl OutcomeWriter {
         *slot = Some(session);
         Ok(())
     }
+}
+
+/// The rows of the ascending `people`, without `step`, `layer` and `value`.
+pub(super) async fn read_outcomes(context: Context, people: &[OneId]) -> Result<Vec<OutcomeRow>> {
+    let mut rows = Vec::new();
+    let Some(name) = context.catalog().outcomes_table.clone() else {
+        return Ok(rows);
+    };
+    let reader = PeopleReader::latest(context).await?;
+    let table = reader.people_table(name.as_str())?;
+    for people in people.chunks(PEOPLE_PER_QUERY) {
+        let listed = Vec::from_iter(people.iter().map(OneId::to_string)).join(", ");
+        let sql = format!(
+            "SELECT oneid, ts, simulated, event, reason, delivery, campaign, channel, variant \
+             FROM {} WHERE ({}) AND oneid IN ({listed})",
+            quoted(&name),
+            ranges(people)
+        );
+        let mut batches = reader.select(&table, &sql).await?;
+        while let Some(batch) = batches.try_next().await? {
+            for (row, oneid) in oneids(&batch)?.into_iter().enumerate() {
+                rows.push(outcome_row(&batch, row, oneid)?);
+            }
+        }
+    }
+    Ok(rows)
+}
+
+fn outcome_row(batch: &RecordBatch, row: usize, oneid: OneId) -> Result<OutcomeRow> {
+    let value = |column: usize| cell(batch.column(column), row);
+    let text = |column: usize| {
+        value(column).map(|value| match value {
+            Value::Text(text) => text,
+            _ => String::new(),
+        })
+    };
+    let time = match value(1)? {
+        Value::Timestamp(time) => time,
+        _ => 0,
+    };
+    Ok(OutcomeRow {
+        simulated: value(2)? == Value::Bool(true),
+        reason: text(4)?,
+        delivery: text(5)?,
+        campaign: text(6)?,
+        channel: text(7)?,
+        variant: text(8)?,
+        ..OutcomeRow::new(oneid, time, &text(3)?)
+    })
 }
 
 /// Only the identity repair after an undo or a table deletion removes people. Rows wait for it, so

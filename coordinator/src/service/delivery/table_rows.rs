@@ -198,7 +198,7 @@ pub(super) fn stored_column(table: &TableSchema, column: &str) -> Result<Name> {
 }
 
 /// A condition that is true for the ascending `people`, and for few others.
-fn ranges(people: &[OneId]) -> String {
+pub(super) fn ranges(people: &[OneId]) -> String {
     let gap = |start: &usize| people[*start].get() - people[*start - 1].get();
     let starts = (1..people.len()).filter(|start| gap(start) >= GAP_MIN);
     let mut starts: Vec<usize> = starts.collect();

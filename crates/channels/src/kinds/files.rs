@@ -4,6 +4,8 @@
 //! | --- | --- |
 //! | `SET/changes/NUMBER-KEY.csv` | `change,oneid,address`; `change` is `add` or `remove` |
 //! | `SET/manifest.json` | The files of all finished runs in order, and the number of members |
+//!
+//! A purge drops the `add` lines of erased people, and empties the address in their `remove` lines.
 
 use std::{
     collections::HashMap,
@@ -20,8 +22,8 @@ use tokio::sync::{Mutex, OnceCell};
 
 use super::clock;
 use crate::{
-    AddressType, Channel, ChannelError, Environment, FieldInfo, FieldType, KindInfo, Limits, Mode,
-    SetChange, SetChanged, SyncSummary, settings::Settings,
+    AddressType, Channel, ChannelError, Environment, ErasureFilter, FieldInfo, FieldType, KindInfo,
+    Limits, Mode, SetChange, SetChanged, SyncSummary, settings::Settings,
 };
 
 pub(crate) static KIND: KindInfo = KindInfo {
@@ -110,6 +112,7 @@ fn bucket(settings: &Settings<'_>, location: &str) -> Result<Store, ChannelError
             retry_for: Duration::from_secs(30),
             ..Patience::default()
         },
+        ..BucketOptions::default()
     };
     Store::open_bucket(&url, &options)
         .map_err(|error| ChannelError::Invalid(error.to_string().into()))
@@ -213,6 +216,55 @@ fn csv(change: &SetChange, is_raw: bool) -> String {
     text
 }
 
+/// A change file without the addresses of erased people. No address has a line break.
+fn without_erased(text: &str, is_erased: &ErasureFilter<'_>) -> String {
+    let mut kept = String::with_capacity(text.len());
+    for line in text.split_inclusive('\n') {
+        let mut cells = line.trim_end().splitn(3, ',');
+        let (change, oneid) = (cells.next(), cells.next().and_then(|id| id.parse().ok()));
+        let quoted = cells.next().unwrap_or_default();
+        let address = quoted.get(1..quoted.len().saturating_sub(1));
+        let address = address.unwrap_or_default().replace("\"\"", "\"");
+        // A leading apostrophe is either part of the address, or neutralizes it.
+        let spellings = [
+            address.as_str(),
+            address.strip_prefix('\'').unwrap_or(&address),
+        ];
+        match oneid.filter(|oneid| spellings.iter().all(|one| is_erased(*oneid, one))) {
+            Some(oneid) if change == Some("remove") => kept += &format!("remove,{oneid},\"\"\n"),
+            Some(_) => {}
+            None => kept += line,
+        }
+    }
+    kept
+}
+
+/// Corrects the sizes in the manifest of `set`, if it has one.
+async fn update_sizes(store: &Store, set: &str) -> Result<(), ChannelError> {
+    let key = format!("{set}/manifest.json");
+    let old = match store.read(&key).await {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+        other => other.map_err(classify)?,
+    };
+    let Ok(old) = serde_json::from_slice::<serde_json::Value>(&old) else {
+        return Ok(());
+    };
+    let sizes: HashMap<String, u64> = HashMap::from_iter(change_files(store, set).await?);
+    let mut new = old.clone();
+    let files = new.get_mut("files").and_then(|files| files.as_array_mut());
+    for file in files.into_iter().flatten() {
+        let path = file["path"].as_str();
+        if let Some(bytes) = path.and_then(|path| sizes.get(&format!("{set}/{path}"))) {
+            file["bytes"] = json!(bytes);
+        }
+    }
+    if new == old {
+        return Ok(());
+    }
+    let written = store.write_file(&key, format!("{new:#}\n").into()).await;
+    written.map_err(classify)
+}
+
 #[async_trait]
 impl Channel for Files {
     fn limits(&self) -> Limits {
@@ -255,6 +307,28 @@ impl Channel for Files {
             .map_err(classify)?;
         last_numbers.insert(set.to_owned(), last + 1);
         Ok(SetChanged::default())
+    }
+
+    async fn erase_files(
+        &self,
+        set: &str,
+        is_erased: &ErasureFilter<'_>,
+    ) -> Result<(), ChannelError> {
+        let store = self.store(set).await?;
+        for (key, _) in change_files(store, set).await? {
+            let bytes = match store.read(&key).await {
+                // The reader of the files has deleted it meanwhile.
+                Err(error) if error.kind() == ErrorKind::NotFound => continue,
+                other => other.map_err(classify)?,
+            };
+            let text = String::from_utf8_lossy(&bytes);
+            let kept = without_erased(&text, is_erased);
+            if kept != text {
+                let written = store.write_file(&key, kept.into()).await;
+                written.map_err(classify)?;
+            }
+        }
+        update_sizes(store, set).await
     }
 
     async fn finish_sync(&self, set: &str, summary: &SyncSummary) -> Result<(), ChannelError> {

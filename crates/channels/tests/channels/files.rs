@@ -67,6 +67,31 @@ async fn changes_are_numbered_across_restarts_and_listed_in_a_manifest() {
 }
 
 #[tokio::test]
+async fn erased_addresses_leave_all_files_and_the_manifest_has_the_new_sizes() {
+    let root = tempfile::tempdir().unwrap();
+    let environment = environment(root.path().to_str().unwrap());
+    let channel = open_in("files", json!({"location": root.path()}), &environment).unwrap();
+    let set = channel.prepare_set("vip").await.unwrap();
+    let added = change("z", &["a,1", "=b,\"c\"", "old"], &[]);
+    for change in [added, change("y", &[], &["a,1"])] {
+        channel.change_set(&set, &change).await.unwrap();
+    }
+    channel.finish_sync(&set, &SUMMARY).await.unwrap();
+    let read = |name: &str| fs::read_to_string(root.path().join("vip").join(name)).unwrap();
+    for _ in 0..2 {
+        let is_erased = |_, address: &str| address != "=b,\"c\"";
+        channel.erase_files(&set, &is_erased).await.unwrap();
+        let first = "change,oneid,address\nadd,4294967297,\"'=b,\"\"c\"\"\"\n";
+        let second = "change,oneid,address\nremove,4294967296,\"\"\n";
+        assert_eq!(read("changes/0000000001-z.csv"), first);
+        assert_eq!(read("changes/0000000002-y.csv"), second);
+        let manifest: Value = serde_json::from_str(&read("manifest.json")).unwrap();
+        assert_eq!(manifest["files"][0]["bytes"], first.len());
+        assert_eq!(manifest["files"][1]["bytes"], second.len());
+    }
+}
+
+#[tokio::test]
 async fn formulas_are_neutralized_unless_the_channel_is_raw() {
     let root = tempfile::tempdir().unwrap();
     let environment = environment(root.path().to_str().unwrap());

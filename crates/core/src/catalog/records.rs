@@ -93,6 +93,7 @@ struct ChannelBody {
 #[derive(Deserialize)]
 struct ChannelKeys {
     tag_alerts: Option<IgnoredAny>,
+    third_party: Option<IgnoredAny>,
 }
 
 /// The settings of each kind of connector at [`GOVERNANCE_LEVEL`].
@@ -213,11 +214,14 @@ impl RecordChange {
             Some(("channel-test", _)) if self.action != RecordAction::Delete => {
                 super::ANALYSIS_LEVEL
             }
+            // Older versions would never complete these requests.
+            Some(("privacy", _)) => super::PRIVACY_LEVEL,
             // Older versions send to these addresses.
             Some(("suppression" | "account-opt-outs", _)) => super::GUARDS_LEVEL,
             // Older versions reject a channel that has an unknown key.
+            Some(("channel", _)) if self.sets(|keys| keys.third_party) => super::PRIVACY_LEVEL,
             Some(("channel", _)) if self.has_later_channel_setting() => GUARDS_LEVEL,
-            Some(("channel", _)) if self.sets_tag_alerts() => GOVERNANCE_LEVEL,
+            Some(("channel", _)) if self.sets(|keys| keys.tag_alerts) => GOVERNANCE_LEVEL,
             _ => RECORDS_LEVEL,
         }
     }
@@ -261,16 +265,15 @@ impl RecordChange {
         !body["spec"]["confirm_above"].is_null()
     }
 
-    /// Whether the new body is that of a channel with `tag_alerts`.
-    fn sets_tag_alerts(&self) -> bool {
+    /// Whether the new body is that of a channel with `key`.
+    fn sets(&self, key: fn(ChannelKeys) -> Option<IgnoredAny>) -> bool {
         let RecordAction::Put {
             body: Some(body), ..
         } = &self.action
         else {
             return false;
         };
-        serde_json::from_str::<ChannelBody>(body)
-            .is_ok_and(|body| body.document.tag_alerts.is_some())
+        serde_json::from_str::<ChannelBody>(body).is_ok_and(|body| key(body.document).is_some())
     }
 
     fn conflict(&self, problem: &str) -> Refusal {

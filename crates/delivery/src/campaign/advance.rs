@@ -107,6 +107,8 @@ fn needs_fallback(entry: &LedgerEntry) -> bool {
             NO_ADDRESS,
             reason::BOUNCED,
             reason::HELD_OUT_ADDRESS,
+            reason::PERSONALIZATION_REFUSED,
+            reason::SHARING_REFUSED,
             NO_OPT_IN,
             MISSING_VALUE,
             TOO_LONG,
@@ -204,7 +206,10 @@ impl Advance<'_> {
             .collect();
         fields.extend(template.iter().flat_map(TaskTemplate::tags).map(Field::Tag));
         let oneids = Vec::from_iter(members.iter().map(|(_, member)| member.oneid));
-        let people = self.host.read(&self.run.author, &oneids, &fields).await?;
+        let mut people = self.host.read(&self.run.author, &oneids, &fields).await?;
+        if let Some(template) = &template {
+            template.apply_purposes(self.host, &mut people).await?;
+        }
         for (member, person) in members.into_iter().zip(people) {
             let Some(Person { oneid, values }) = person else {
                 self.changes.exit(member, reason::GONE);

@@ -235,6 +235,8 @@ impl Engine {
             waiting: vec![0; spec.steps.len()],
             appended: vec![0; spec.steps.len()],
             waves: Waves::default(),
+            ended_at: None,
+            is_expired: false,
             spec,
         })
     }
@@ -268,6 +270,9 @@ impl Engine {
             if applies {
                 changes.extend(self.stage_control(&id, action)?);
             }
+        }
+        if state == CampaignState::Ended && !run.has_ended() {
+            run.ended_at = self.max_ages().deliveries.map(|_| self.host.now());
         }
         run.state = state;
         problem.clone_into(&mut run.problem);

@@ -93,6 +93,19 @@ pub(super) fn positions_of(
     positions
 }
 
+/// Follows the replacement of an erased member's OneID.
+pub(super) fn reindex_person(
+    index: &mut BTreeSet<(OneId, usize)>,
+    position: usize,
+    old: OneId,
+    new: OneId,
+) {
+    if old != new {
+        index.remove(&(old, position));
+        index.insert((new, position));
+    }
+}
+
 impl EntryIndex {
     pub(super) fn entries(&self) -> &[Entry] {
         self.journal.items()
@@ -118,10 +131,9 @@ impl EntryIndex {
         let (_, record) =
             current.ok_or_else(|| Error::conflict("the campaign has been deleted"))?;
         let by_oneid = &mut self.by_oneid;
-        let add = |index: usize, old: Option<&Entry>, new: &Entry| {
-            if old.is_none() {
-                by_oneid.insert((new.oneid, index));
-            }
+        let add = |index: usize, old: Option<&Entry>, new: &Entry| match old {
+            Some(old) => reindex_person(by_oneid, index, old.oneid, new.oneid),
+            None => drop(by_oneid.insert((new.oneid, index))),
         };
         self.journal.load_with(host, Some(&record), add).await
     }

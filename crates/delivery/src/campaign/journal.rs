@@ -127,6 +127,27 @@ impl<T: Serialize + Send + Sync> Journal<T> {
         Ok(objects)
     }
 
+    /// Replaces items in every object that has a version of them, so that no older one remains.
+    /// Returns all objects that the record must name.
+    pub(crate) async fn rewrite(
+        &self,
+        host: &dyn Host,
+        replaced: &BTreeMap<usize, T>,
+    ) -> Result<Vec<ObjectRef>> {
+        let mut objects = Vec::new();
+        for (object, indexes) in &self.objects {
+            if !indexes.iter().any(|index| replaced.contains_key(index)) {
+                objects.push(object.clone());
+                continue;
+            }
+            let pair = |&index: &usize| (index, replaced.get(&index).unwrap_or(&self.items[index]));
+            let bytes = rmp_serde::to_vec(&Vec::from_iter(indexes.iter().map(pair)));
+            let bytes = bytes.expect("stored types have no fallible fields");
+            objects.push(host.put(bytes.into()).await?);
+        }
+        Ok(objects)
+    }
+
     /// The change that applies `changes` to a record whose body is empty.
     pub(crate) async fn stage_record(
         &self,

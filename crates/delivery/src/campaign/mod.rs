@@ -10,6 +10,7 @@ mod control;
 mod documents;
 mod entry;
 mod entry_index;
+mod erase;
 mod holdout;
 mod info;
 pub(crate) mod journal;

@@ -6,7 +6,7 @@ use tagma_core::{OneId, catalog::Record};
 
 use super::{
     CampaignSpec,
-    entry_index::positions_of,
+    entry_index::{positions_of, reindex_person},
     journal::Journal,
     state::{Member, Phase},
     waves::hour_of,
@@ -56,6 +56,7 @@ impl Roster {
         } = self;
         let reindex = |index: usize, old: Option<&Member>, new: &Member| {
             if let Some(old) = old {
+                reindex_person(by_oneid, index, old.oneid, new.oneid);
                 if let Some(time) = due_time(old) {
                     due.remove(&(time, index));
                 } else if let Phase::Sending(position) = old.phase {

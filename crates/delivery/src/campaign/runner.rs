@@ -12,7 +12,7 @@ use tagma_core::{
     message,
 };
 use tokio::{
-    sync::{Mutex, Notify},
+    sync::{Mutex, Notify, OwnedMutexGuard},
     task::{AbortHandle, JoinSet},
     time::{Instant, sleep, timeout},
 };
@@ -51,6 +51,15 @@ pub(crate) struct Shared {
     pub(super) entry_indexes: parking_lot::Mutex<HashMap<String, Weak<Mutex<EntryIndex>>>>,
     /// Held while a report is computed, which needs memory for each person.
     pub(crate) report: Mutex<()>,
+    /// By name: held during a turn of the campaign, and while erased members are replaced.
+    pub(super) turns: parking_lot::Mutex<HashMap<String, Arc<Mutex<()>>>>,
+}
+
+impl Shared {
+    pub(super) async fn lock_turn(&self, name: &str) -> OwnedMutexGuard<()> {
+        let turn = self.turns.lock().entry(name.into()).or_default().clone();
+        turn.lock_owned().await
+    }
 }
 
 /// Runs one task for each running campaign, until the future is dropped.
@@ -191,6 +200,7 @@ impl Runner {
 
     /// Does what is due. Returns the time until the next turn, or `None` if the campaign stopped.
     async fn turn(&mut self) -> Result<Option<Duration>> {
+        let _turn = self.engine.campaigns.lock_turn(&self.run.spec.name).await;
         if !self.reload().await? {
             return Ok(None);
         }

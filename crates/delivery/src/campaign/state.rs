@@ -70,9 +70,19 @@ pub(crate) struct Run {
     pub(crate) appended: Vec<usize>,
     #[serde(default, skip_serializing_if = "Waves::is_empty")]
     pub(super) waves: Waves,
+    /// When it ended, if deliveries had a maximum age then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) ended_at: Option<i64>,
+    /// Whether its members and deliveries have been deleted because of their age.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_expired: bool,
 }
 
 impl Run {
+    pub(crate) fn has_ended(&self) -> bool {
+        self.state == CampaignState::Ended
+    }
+
     /// The state of a campaign and its record, unless the campaign is a draft.
     pub(crate) fn read(host: &dyn Host, name: &str) -> Result<Option<(Self, Record)>> {
         let record = host.record(&run_key(name));
@@ -87,15 +97,15 @@ impl Run {
         format!("{}_{}{suffix}", self.id, step + 1)
     }
 
-    /// The deliveries of a step: its own, and then its fallback's.
+    /// The deliveries of a step: its own, and then its fallback's. None once they have expired.
     pub(crate) fn step_deliveries(&self, step: usize) -> Vec<String> {
         let count = self.spec.steps[step].messages().count();
-        (0..count)
+        (0..if self.is_expired { 0 } else { count })
             .map(|index| self.delivery_id(step, index > 0))
             .collect()
     }
 
-    pub(super) fn deliveries(&self) -> Vec<String> {
+    pub(crate) fn deliveries(&self) -> Vec<String> {
         (0..self.spec.steps.len())
             .flat_map(|step| self.step_deliveries(step))
             .collect()
@@ -111,14 +121,14 @@ impl Run {
     }
 }
 
-pub(super) fn run_key(name: &str) -> String {
+pub(crate) fn run_key(name: &str) -> String {
     format!("{RUN_PREFIX}{name}")
 }
 
 /// One entry of a person into a campaign.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Member {
-    /// The OneID at entry.
+    /// The OneID at entry, or a placeholder once the person is erased.
     pub(crate) oneid: OneId,
     pub(crate) entered_at: i64,
     pub(crate) held_out: bool,

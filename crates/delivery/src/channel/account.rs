@@ -40,7 +40,7 @@ pub(crate) enum NoticeSubject {
 
 /// The time of each opt-out that a service has reported, by a hash of the account and the address.
 pub(crate) struct AccountOptOuts {
-    log: KeyLog<i64>,
+    pub(super) log: KeyLog<i64>,
     key: [u8; 32],
 }
 

@@ -11,11 +11,12 @@ use tagma_core::{OneId, Value, message};
 
 use super::{AccountOptOuts, OpenChannel, Recipient};
 use crate::{
-    Consent, ConsentCounts, Engine, Error, Host, Person, READ_PEOPLE_MAX, Result, Suppression,
-    SuppressionCause, reason,
+    Consent, ConsentCounts, Engine, ErasedPeople, Error, Host, Person, READ_PEOPLE_MAX, Result,
+    Suppression, SuppressionCause, reason,
     storage::{AddressHash, KeyLog},
 };
 
+pub(crate) const CONSENT_PREFIX: &str = "consent/";
 const ADDRESSES_MAX: usize = 100_000;
 
 /// Everything by which a person can have opted out.
@@ -54,7 +55,8 @@ impl ConsentBook {
         let account_opt_outs = shared.get_or_try_init(|| AccountOptOuts::load(host));
         let account_opt_outs = account_opt_outs.await?.clone();
         let suppressions = KeyLog::load(host, format!("suppression/{channel}")).await?;
-        let choices: KeyLog<Choice> = KeyLog::load(host, format!("consent/{channel}")).await?;
+        let choices: KeyLog<Choice> =
+            KeyLog::load(host, format!("{CONSENT_PREFIX}{channel}")).await?;
         let by_person = {
             let values = choices.values();
             values
@@ -189,11 +191,35 @@ impl ConsentBook {
     pub(crate) async fn save(&self, host: &dyn Host) -> Result<()> {
         self.choices.save(host).await
     }
+
+    /// Keeps the opt-outs of erased people without their OneIDs. Returns whether it wrote.
+    pub(crate) async fn remove_erased(
+        &self,
+        host: &dyn Host,
+        erased: &dyn ErasedPeople,
+    ) -> Result<bool> {
+        let is_erased = |choice: &Choice| choice.1.is_some_and(|oneid| erased.contains(oneid));
+        let addresses = {
+            let values = self.choices.values();
+            Vec::from_iter(
+                values
+                    .iter()
+                    .filter(|one| is_erased(one.1))
+                    .map(|one| *one.0),
+            )
+        };
+        let anonymous = |old: Choice| Choice(old.0, old.1.filter(|one| !erased.contains(*one)));
+        for address in addresses {
+            self.choices.update(address, |old| old.map(anonymous));
+        }
+        self.by_person.write().retain(|one| !erased.contains(one.0));
+        self.choices.compact(host).await
+    }
 }
 
 impl OpenChannel {
     /// All normalized addresses of a person who was read with [`Self::fields`].
-    pub(super) fn all_addresses(&self, person: &Person) -> Vec<String> {
+    pub(crate) fn all_addresses(&self, person: &Person) -> Vec<String> {
         if self.document.address.is_none() {
             return vec![person.oneid.to_string()];
         }
@@ -224,6 +250,19 @@ impl Engine {
             .consent
             .get_or_try_init(|| ConsentBook::load(self, channel));
         book.await.cloned()
+    }
+
+    /// Saves the consent and the suppressions that are in memory.
+    pub(crate) async fn save_consent(&self) -> Result<()> {
+        let (host, states) = (&*self.host, self.channel_states.lock().clone());
+        for state in states.into_values() {
+            if let Some(book) = state.consent.get() {
+                book.save(host).await?;
+                book.suppressions.save(host).await?;
+                book.account_opt_outs.log.save(host).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Records the consent of addresses and of people. For a person, an opt-in covers the current

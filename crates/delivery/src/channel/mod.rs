@@ -16,10 +16,11 @@ mod unsubscribe;
 
 pub(crate) use self::account::{AccountOptOuts, Notice, NoticeSubject};
 pub(crate) use self::budget::Usage;
-pub(crate) use self::consent::{ConsentBook, Identity};
+pub(crate) use self::consent::{CONSENT_PREFIX, ConsentBook, Identity};
 pub use self::documents::{
     list, stage_delete, stage_document, stage_secrets, with_stored_settings,
 };
 pub(crate) use self::keep_alive::keep_tokens_alive;
 pub(crate) use self::open::{ChannelState, OpenChannel, Recipient};
+pub(crate) use self::token_records::are_restored as has_restored_tokens;
 pub(crate) use self::unsubscribe::UnsubscribeLinks;

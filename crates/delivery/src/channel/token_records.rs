@@ -35,7 +35,7 @@ pub(super) fn prefix(channel: &str) -> String {
 }
 
 /// Whether the channel's tokens come from a backup, and this cluster has not used them.
-pub(super) fn are_restored(host: &dyn Host, channel: &str) -> bool {
+pub(crate) fn are_restored(host: &dyn Host, channel: &str) -> bool {
     let (records, cluster) = (host.records(&prefix(channel)), host.cluster_id());
     let is_own = |(_, record): &(String, Record)| {
         codec::from_record::<Body>(record).is_ok_and(|body| body.cluster == cluster)

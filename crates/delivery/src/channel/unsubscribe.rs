@@ -69,12 +69,14 @@ fn verify(key: &[u8; 32], token: &str) -> Option<(String, AddressHash, Option<On
 }
 
 impl Engine {
-    /// Opts out the recipient of an unsubscribe link.
+    /// Opts out the recipient of an unsubscribe link: only the address, if they have been erased.
     #[tagma_macros::boxed]
     pub async fn unsubscribe(&self, token: &str) -> Result<()> {
         let (channel, address, oneid) = verify(&signing_key(&*self.host), token)
             .ok_or_else(|| Error::invalid("this unsubscribe link is not valid"))?;
         let book = self.consent(&channel).await?;
+        let erased = self.host.erased().await?;
+        let oneid = oneid.filter(|oneid| !erased.contains(*oneid));
         book.set(address, Consent::OptedOut, oneid);
         book.save(&*self.host).await
     }

@@ -4,5 +4,7 @@ mod control;
 mod create;
 mod record;
 
-pub(crate) use self::record::{Delivery, Header, Progress, active, progress_key, queue_prefix};
+pub(crate) use self::record::{
+    Delivery, Header, Progress, active, header_key, progress_key, queue_prefix,
+};
 pub use self::record::{RunnableDelivery, find_single_delivery, list_runnable, list_specs};

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    LogIndex, Message,
+    ErrorKind, LogIndex, Message,
     catalog::{Catalog, Record},
     message,
 };
@@ -35,7 +35,7 @@ pub(super) fn restored(level: u32) -> String {
     .to_stored(level)
 }
 
-pub(super) fn header_key(id: &str) -> String {
+pub(crate) fn header_key(id: &str) -> String {
     format!("{PREFIX}{id}")
 }
 
@@ -112,7 +112,7 @@ pub(crate) struct Delivery {
     pub(crate) revision: LogIndex,
     pub(crate) progress: Progress,
     /// People who are appended but not yet in the ledger.
-    queued: u64,
+    pub(crate) queued: u64,
     /// Whether it was last changed before the cluster was restored from a backup.
     pub(super) is_restored: bool,
 }
@@ -300,13 +300,17 @@ impl Engine {
             .collect()
     }
 
-    fn deliveries(&self, keep: impl Fn(&Header) -> bool) -> Result<Vec<Delivery>> {
+    /// A delivery that expires meanwhile is omitted.
+    pub(crate) fn deliveries(&self, keep: impl Fn(&Header) -> bool) -> Result<Vec<Delivery>> {
         let all = self
             .delivery_ids()
             .into_iter()
             .map(|(id, _)| self.load_delivery(&id));
-        all.filter(|one| one.as_ref().map_or(true, |one| keep(&one.header)))
-            .collect()
+        all.filter(|one| match one {
+            Ok(one) => keep(&one.header),
+            Err(error) => error.kind() != ErrorKind::NotFound,
+        })
+        .collect()
     }
 
     pub(crate) fn deliveries_on(&self, channel: &str) -> Result<Vec<Delivery>> {

@@ -79,6 +79,27 @@ impl Engine {
         Ok(LedgerGuard { ledger, was_loaded })
     }
 
+    /// Saves a ledger and frees its memory. It cannot be loaded until the result is dropped.
+    pub(crate) async fn unload_ledger(&self, id: &str) -> Result<OwnedMutexGuard<Option<Ledger>>> {
+        let slot = self.handle(id).ledger.ledger.clone();
+        let mut slot = slot.lock_owned().await;
+        if let Some(ledger) = &mut *slot {
+            ledger.save(self).await?;
+        }
+        *slot = None;
+        Ok(slot)
+    }
+
+    pub(crate) async fn save_loaded_ledgers(&self) -> Result<()> {
+        let handles = Vec::from_iter(self.handles.lock().values().cloned());
+        for handle in handles {
+            if let Some(ledger) = &mut *handle.ledger.ledger.lock().await {
+                ledger.save(self).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Locks a ledger, which then includes everyone whom a campaign has appended.
     pub(crate) async fn lock_current_ledger(&self, id: &str) -> Result<LedgerGuard> {
         let mut ledger = self.lock_ledger(id).await?;

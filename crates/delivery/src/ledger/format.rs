@@ -5,7 +5,7 @@
 //!
 //! | Item | Content |
 //! | --- | --- |
-//! | 0 | OneID |
+//! | 0 | OneID, or a placeholder once the person is purged |
 //! | 1 | Hash of the address, or 0 |
 //! | 2 | Time of the batch or decision, in microseconds |
 //! | 3 | Position of the outcome in [`Outcome::ALL`] |

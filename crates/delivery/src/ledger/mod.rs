@@ -3,6 +3,7 @@
 
 mod access;
 mod deltas;
+mod erase;
 mod format;
 mod state;
 mod store;

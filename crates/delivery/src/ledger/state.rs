@@ -13,6 +13,7 @@ use crate::{
     Outcome,
     channel::ChannelState,
     delivery::{Header, Progress},
+    erasure::is_placeholder,
     reason,
     storage::{AddressHash, RecordWriter},
 };
@@ -41,12 +42,14 @@ pub(crate) struct Ledger {
     /// Pages that deltas or unsaved changes have made outdated.
     pub(super) outdated_pages: BTreeSet<usize>,
     channel: Arc<ChannelState>,
-    text_numbers: HashMap<String, u16>,
+    pub(super) text_numbers: HashMap<String, u16>,
     references: HashMap<String, i64>,
     /// The entry that last took each address.
     addresses: Takers<AddressHash>,
-    /// The entry that last took each OneID, in a campaign. A frozen audience is sorted instead.
+    /// The entry that last took each OneID, unless the entries are sorted by OneID. Those of a
+    /// frozen audience are, until one has a placeholder.
     people: Takers<OneId>,
+    is_sorted: bool,
     /// No entry before this one is waiting.
     first_waiting: usize,
 }
@@ -62,6 +65,8 @@ pub(super) struct Unsaved {
     pub(super) rows: BTreeMap<RowKey, Vec<OneId>>,
     /// Keys of the queue records whose people are now entries.
     pub(super) dequeued: BTreeSet<String>,
+    /// Whether no earlier version of a changed entry or text may remain stored.
+    pub(super) must_compact: bool,
 }
 
 impl Ledger {
@@ -73,6 +78,7 @@ impl Ledger {
     ) -> Self {
         Self {
             id,
+            is_sorted: header.step.is_none(),
             header,
             progress: Progress::default(),
             writer,
@@ -150,7 +156,13 @@ impl Ledger {
         }
         if entry.is_taken() {
             self.addresses.take(&self.entries, position);
-            if self.header.step.is_some() {
+            if !self.is_sorted {
+                self.people.take(&self.entries, position);
+            }
+        }
+        if self.is_sorted && is_placeholder(entry.oneid) {
+            self.is_sorted = false;
+            for (position, _) in (0..).zip(&self.entries).filter(|one| one.1.is_taken()) {
                 self.people.take(&self.entries, position);
             }
         }
@@ -172,7 +184,7 @@ impl Ledger {
         } else if old.outcome == Outcome::Pending {
             self.progress.advanced_at = self.progress.advanced_at.max(entry.time);
         }
-        if let Some(time) = row_time {
+        if let Some(time) = row_time.filter(|_| !is_placeholder(entry.oneid)) {
             let key = (
                 time,
                 entry.outcome,
@@ -227,9 +239,9 @@ impl Ledger {
         let own = self.entry(position).oneid;
         oneids.any(|oneid| {
             let other = match self.header.step {
-                Some(_) => self.people.get(&self.entries, &oneid),
                 None if oneid == own => None,
-                None => {
+                _ if !self.is_sorted => self.people.get(&self.entries, &oneid),
+                _ => {
                     let found = self
                         .entries
                         .binary_search_by_key(&oneid, |entry| entry.oneid);

@@ -134,7 +134,8 @@ impl Ledger {
             .entries
             .len()
             .min(self.outdated_pages.len() * PAGE_ENTRIES);
-        let compacts = self.unsaved.positions.len() > PAGE_ENTRIES
+        let compacts = self.unsaved.must_compact
+            || self.unsaved.positions.len() > PAGE_ENTRIES
             || is_compaction_due(&self.deltas, cost + self.batches.len());
         let (kept, keys) = self.plan_delta(compacts);
         let rows = outbox::stage(host, self.row_groups());

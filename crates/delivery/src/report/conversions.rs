@@ -11,8 +11,13 @@ use serde::{Deserialize, Serialize};
 use tagma_core::OneId;
 
 use crate::{
-    Engine, GoalRow, OutcomeRow, Result,
-    campaign::{journal::Journal, state::CONVERSIONS_PREFIX},
+    Engine, ErasedPeople, GoalRow, OutcomeRow, Result,
+    campaign::{
+        journal::{Journal, unchanged},
+        state::CONVERSIONS_PREFIX,
+    },
+    codec::put_record,
+    erasure::placeholder,
     spec::Goal,
 };
 
@@ -35,6 +40,31 @@ pub(super) struct Mark {
 }
 
 impl Engine {
+    /// Replaces the OneIDs of erased people in the record `key`. Returns whether it had any.
+    pub(crate) async fn erase_conversions(
+        &self,
+        key: &str,
+        erased: &dyn ErasedPeople,
+    ) -> Result<bool> {
+        let (host, _report) = (&*self.host, self.campaigns.report.lock().await);
+        let (mut journal, record) = (Journal::<Mark>::default(), host.record(key));
+        journal.load(host, record.as_ref()).await?;
+        let mut replaced = BTreeMap::new();
+        for (index, mark) in journal.items().iter().enumerate() {
+            if erased.contains(mark.oneid) {
+                let oneid = placeholder(index);
+                replaced.insert(index, Mark { oneid, ..*mark });
+            }
+        }
+        if replaced.is_empty() {
+            return Ok(false);
+        }
+        let (expected, body) = (unchanged(record.as_ref()), serde_json::Map::new());
+        let objects = journal.rewrite(host, &replaced).await?;
+        let change = put_record(key.to_owned(), expected, &body, objects);
+        host.commit(vec![change]).await.map(|_| true)
+    }
+
     /// The people with a goal row in one of their windows. `starts` is sorted, and has the time at
     /// which each window opens.
     pub(super) async fn find_conversions(

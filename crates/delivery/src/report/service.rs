@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::{OneId, message, time::print_timestamp};
+use tagma_core::{OneId, catalog::Record, message, time::print_timestamp};
 
 use super::{
     Report, ReportRow, Uplift,
@@ -175,15 +175,7 @@ impl Engine {
     #[tagma_macros::boxed]
     pub async fn campaign_report(&self, viewer: &str, name: &str) -> Result<Report> {
         let _one_at_a_time = self.campaigns.report.lock().await;
-        let Some((run, record)) = Run::read(&*self.host, name)? else {
-            self.campaign(name)?;
-            let message = message!(
-                "draft_has_no_report",
-                "campaign `{name}` is a draft: start it to get a report",
-                name
-            );
-            return Err(Error::conflict(message));
-        };
+        let (run, record) = self.reported_run(name)?;
         let mut members = Journal::<Member>::default();
         members.load(&*self.host, Some(&record)).await?;
         let started = quoted(&print_timestamp(run.started_at));
@@ -233,6 +225,27 @@ impl Engine {
             simulated: run.simulated,
             ..results.report(&messages)
         })
+    }
+
+    fn reported_run(&self, name: &str) -> Result<(Run, Record)> {
+        let message = match Run::read(&*self.host, name)? {
+            Some((run, record)) if !run.is_expired => return Ok((run, record)),
+            Some(_) => message!(
+                "campaign_expired",
+                "campaign `{name}` has no report any more: it ended longer ago than deliveries are \
+                 retained",
+                name
+            ),
+            None => {
+                self.campaign(name)?;
+                message!(
+                    "draft_has_no_report",
+                    "campaign `{name}` is a draft: start it to get a report",
+                    name
+                )
+            }
+        };
+        Err(Error::conflict(message))
     }
 
     /// The current OneIDs of `people`. `None`: deleted, or outside the row scope of `viewer`.

@@ -18,11 +18,12 @@ use super::{
     sender::quiet_wait,
 };
 use crate::{
-    Engine, Error, Outcome, Result,
+    Engine, ErasedPeople, Error, Outcome, Result,
     channel::{Identity, Notice, NoticeSubject, OpenChannel, Usage},
     isolation::Isolation,
     job::{Next, backoff, micros},
     ledger::{Ledger, SentBatch, outcome_of},
+    reason,
     storage::AddressHash,
 };
 
@@ -300,9 +301,10 @@ impl Outgoing {
         isolation: &Isolation,
     ) -> Result<Option<CallResult>> {
         let channel = &gate.composer.channel;
-        let forbidden = self.remove_forbidden(gate);
+        let erased = engine.host.erased().await.ok();
+        let forbidden = self.remove_forbidden(gate, erased.as_deref());
         let positions = Vec::from_iter(self.people.iter().map(|one| u64::from(one.0)));
-        let mut result = if !self.people.is_empty() && may_call(engine, gate) {
+        let mut result = if !self.people.is_empty() && erased.is_some() && may_call(engine, gate) {
             Some(self.call(engine, gate).await)
         } else {
             None
@@ -367,11 +369,17 @@ impl Outgoing {
         }
     }
 
-    /// Removes the people who opted out while the intent was being committed.
-    fn remove_forbidden(&mut self, gate: &Gate<'_>) -> Vec<(u32, &'static str)> {
+    /// Removes the people who have opted out or been erased since they were read.
+    fn remove_forbidden(
+        &mut self,
+        gate: &Gate<'_>,
+        erased: Option<&dyn ErasedPeople>,
+    ) -> Vec<(u32, &'static str)> {
         let mut forbidden = Vec::new();
         for index in (0..self.people.len()).rev() {
-            if let Some(reason) = gate.forbids(&self.people[index].1) {
+            let person = &self.people[index].1;
+            let is_erased = erased.is_some_and(|erased| erased.contains(person.oneid));
+            if let Some(reason) = is_erased.then_some(reason::GONE).or(gate.forbids(person)) {
                 self.batch.messages.remove(index);
                 forbidden.push((self.people.remove(index).0, reason));
             }
@@ -389,13 +397,15 @@ impl Outgoing {
         let mut requested = None;
         for repeat in 1..=REPEATS_MAX {
             tokio::time::sleep(requested.take().unwrap_or(backoff(repeat))).await;
+            let Ok(erased) = engine.host.erased().await else {
+                break;
+            };
             let now = engine.host.now();
             // Half of the window leaves time for the call itself, and for differences of clocks.
             let is_safe = now - self.batch.time_us < micros(window) / 2
-                && self
-                    .people
-                    .iter()
-                    .all(|(_, person)| gate.forbids(person).is_none());
+                && self.people.iter().all(|(_, person)| {
+                    gate.forbids(person).is_none() && !erased.contains(person.oneid)
+                });
             if !is_safe || !may_call(engine, gate) || channel.allowance(now, 1).is_err() {
                 break;
             }

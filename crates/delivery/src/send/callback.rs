@@ -11,6 +11,7 @@ use super::{ids, receipts::RECEIPT_PERIOD};
 use crate::{
     Engine, Error, Outcome, Result,
     channel::{Notice, NoticeSubject, OpenChannel},
+    erasure::is_placeholder,
     ledger::Ledger,
     spec::ChannelDocument,
 };
@@ -158,7 +159,9 @@ impl Engine {
         for position in positions_of(ledger, target) {
             report.is_matched = true;
             let entry = ledger.entry(position);
-            if address != Some(entry.address) {
+            // A purged entry has no address, so a notice applies to the one that is reported.
+            let is_purged = names_message && is_placeholder(entry.oneid);
+            if address != Some(entry.address) && !is_purged {
                 if names_message && (entry.may_arrive() || entry.outcome == Outcome::Failed) {
                     report.recipient = Some(NoticeSubject::Entry {
                         channel: channel.name.to_string(),

@@ -1,9 +1,9 @@
 //! Chooses a person's variant and renders its content.
 
-use std::sync::Arc;
+use std::{collections::HashSet, sync::Arc};
 
 use tagma_channels::{Content, ContentTemplate};
-use tagma_core::{OneId, Value, message};
+use tagma_core::{OneId, Value, catalog::Purpose, message};
 
 use crate::{
     Error, Field, Host, Person, Result, bucket,
@@ -20,6 +20,10 @@ pub(crate) struct Composer {
     pub(crate) channel: Arc<OpenChannel>,
     /// What to read for each person: the channel's fields, and then tags.
     pub(crate) fields: Vec<Field>,
+    /// The number of the channel's fields.
+    address_fields: usize,
+    /// Whether messages go to staff, so that a refusal of personalization does not apply.
+    pub(super) is_alert: bool,
     layer_field: Option<usize>,
     variants: Vec<Variant>,
     /// By number of the variant. 0 is the delivery's own content, if that is a whole message.
@@ -81,6 +85,7 @@ impl Composer {
             .then(|| UnsubscribeLinks::new(host, channel.name()))
             .transpose()?;
         let mut fields = channel.fields();
+        let address_fields = fields.len();
         let layer_field = spec.layer.as_ref().map(|tag| tag_field(&mut fields, tag));
         let mut bind = |content: ContentTemplate| Template {
             tag_fields: content
@@ -95,14 +100,49 @@ impl Composer {
             .map(|content| content.map(&mut bind))
             .collect();
         Ok(Self {
+            is_alert: channel.kind.addresses_staff(),
             channel,
             fields,
+            address_fields,
             layer_field,
             variants: spec.variants.clone(),
             templates,
             links,
             split_salt: format!("{id}/variant"),
         })
+    }
+
+    /// Removes the tags of those of `people` who refuse personalization, so that they get the
+    /// default variant and each template's fallbacks. Returns those whom the channel must not get.
+    pub(super) async fn apply_purposes(
+        &self,
+        host: &dyn Host,
+        people: Vec<&mut Person>,
+    ) -> Result<HashSet<OneId>> {
+        let oneids = Vec::from_iter(people.iter().map(|person| person.oneid));
+        if self.fields.len() > self.address_fields && !self.is_alert {
+            let refusing = host.refusing(Purpose::Personalization, &oneids).await?;
+            for person in people {
+                if refusing.contains(&person.oneid) {
+                    person.values.truncate(self.address_fields);
+                }
+            }
+        }
+        self.channel.document.unshared(host, &oneids).await
+    }
+
+    /// The values of `people`, and those whom the channel must not get; as [`Host::read`] followed
+    /// by [`Self::apply_purposes`].
+    pub(super) async fn read(
+        &self,
+        host: &dyn Host,
+        author: &str,
+        people: &[OneId],
+    ) -> Result<(Vec<Option<Person>>, HashSet<OneId>)> {
+        let mut people = host.read(author, people, &self.fields).await?;
+        let existing = Vec::from_iter(people.iter_mut().flatten());
+        let unshared = self.apply_purposes(host, existing).await?;
+        Ok((people, unshared))
     }
 
     /// The value of the layer tag, or empty.
@@ -148,16 +188,24 @@ impl Composer {
         person: &Person,
         link: Option<&str>,
     ) -> Result<Content, &'static str> {
+        let explain = |reason: &'static str| match reason {
+            reason::NO_VARIANT | reason::MISSING_VALUE
+                if person.values.len() < self.fields.len() =>
+            {
+                reason::PERSONALIZATION_REFUSED
+            }
+            other => other,
+        };
         let template = self
             .templates
             .get(usize::from(variant))
             .and_then(Option::as_ref);
-        let template = template.ok_or(reason::NO_VARIANT)?;
+        let template = template.ok_or_else(|| explain(reason::NO_VARIANT))?;
         let value = |&field: &usize| person.values.get(field).cloned().unwrap_or(Value::Null);
         let values = Vec::from_iter(template.tag_fields.iter().map(value));
         template
             .content
             .render(&values, link)
-            .map_err(|error| error.reason())
+            .map_err(|error| explain(error.reason()))
     }
 }

@@ -2,6 +2,8 @@
 //!
 //! The hold-out comes last, so that held-out people passed the same rules as the recipients.
 
+use std::collections::HashSet;
+
 use tagma_channels::Message;
 use tagma_core::OneId;
 
@@ -12,6 +14,12 @@ use crate::{
     is_held_out, reason,
     storage::AddressHash,
 };
+
+/// The veto for a person who is among those whom a channel must not get.
+pub(super) fn sharing_veto(unshared: &HashSet<OneId>, person: &Person) -> Option<&'static str> {
+    let is_unshared = unshared.contains(&person.oneid);
+    is_unshared.then_some(reason::SHARING_REFUSED)
+}
 
 /// The rules of one delivery at one time.
 pub(super) struct Gate<'a> {
@@ -48,16 +56,19 @@ pub(super) struct Decision {
 }
 
 impl Decision {
-    /// Applies a rule of the delivery's campaign. Having left it comes before the gate's own
-    /// reasons, and a held-out address after them, because it lets a fallback be sent.
+    /// Applies a rule of the delivery's campaign, or a refusal of sharing. Having left the campaign
+    /// comes before the gate's own reasons, and the others after them, because they let a fallback
+    /// be sent.
     pub(super) fn unless(self, veto: Option<&'static str>) -> Self {
+        let is_skipped = matches!(self.verdict, Err((Outcome::Skipped, _)));
         match veto {
-            Some(veto) if veto != reason::HELD_OUT_ADDRESS || self.verdict.is_ok() => Self {
+            Some(reason::HELD_OUT_ADDRESS | reason::SHARING_REFUSED) if is_skipped => self,
+            Some(veto) => Self {
                 address: AddressHash::default(),
                 verdict: Err((Outcome::Skipped, veto)),
                 ..self
             },
-            _ => self,
+            None => self,
         }
     }
 }

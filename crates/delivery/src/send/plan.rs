@@ -11,7 +11,7 @@ use tagma_core::{
 
 use super::{
     Composer,
-    gate::{Earlier, Gate},
+    gate::{Earlier, Gate, sharing_veto},
 };
 use crate::{
     DeliveryPlan, Engine, Outcome, OutcomeCount, Result, channel::OpenChannel, reason,
@@ -113,10 +113,13 @@ impl Engine {
             .host
             .scan(author, &spec.audience, &composer.fields)
             .await?;
-        while let Some(people) = pages.try_next().await? {
+        while let Some(mut people) = pages.try_next().await? {
+            let page = Vec::from_iter(&mut people);
+            let unshared = composer.apply_purposes(&*self.host, page).await?;
             let aliases = self.aliases_of(&people).await?;
             for (person, aliases) in people.iter().zip(&aliases) {
                 let decision = gate.decide(person.oneid, Some(person), aliases, &addresses);
+                let decision = decision.unless(sharing_veto(&unshared, person));
                 addresses.insert(decision.address);
                 *match decision.verdict {
                     Ok(one) if composer.channel.limits.same_content => {

@@ -6,11 +6,16 @@ use futures::TryStreamExt;
 use tagma_channels::{Batch, ChannelError, Content, Message, Mode, Status};
 use tagma_core::{Diagnostic, OneId, ToMessage, message};
 
-use super::{Composer, gate::Gate, ids};
+use super::{
+    Composer,
+    gate::{Gate, sharing_veto},
+    ids,
+};
 use crate::{
     Engine, Error, InboxMessage, Outcome, Person, Preview, Result, TestSend,
     channel::{ConsentBook, OpenChannel, Usage},
     delivery::Delivery,
+    erasure::is_placeholder,
     job::rate_limited,
     ledger::outcome_of,
     reason,
@@ -30,6 +35,8 @@ struct Sample {
     composer: Composer,
     person: Person,
     variant: u8,
+    /// Set if the channel must not get the person.
+    veto: Option<&'static str>,
 }
 
 fn fields_of(content: &Content) -> BTreeMap<String, String> {
@@ -91,13 +98,8 @@ impl Engine {
             Some(oneid) => oneid,
             None => self.first_member(author, &spec.audience, &composer).await?,
         };
-        let person = self
-            .host
-            .read(author, &[oneid], &composer.fields)
-            .await?
-            .pop()
-            .flatten();
-        let person = person.ok_or_else(|| {
+        let (mut people, unshared) = composer.read(&*self.host, author, &[oneid]).await?;
+        let person = people.pop().flatten().ok_or_else(|| {
             Error::not_found(tagma_core::Message::new(
                 format!("no person has OneID {oneid}"),
                 Diagnostic::new("unknown_person"),
@@ -121,6 +123,7 @@ impl Engine {
             None => composer.variant(person.oneid, &composer.layer(&person)),
         };
         Ok(Sample {
+            veto: sharing_veto(&unshared, &person),
             composer,
             person,
             variant,
@@ -144,8 +147,11 @@ impl Engine {
             display(composer, variant, person).is_ok()
         };
         let mut pages = self.host.scan(author, audience, &composer.fields).await?;
-        while let Some(people) = pages.try_next().await? {
-            if let Some(person) = people.iter().find(renders).or(people.first()) {
+        while let Some(mut people) = pages.try_next().await? {
+            let page = Vec::from_iter(&mut people);
+            let unshared = composer.apply_purposes(&*self.host, page).await?;
+            let mut shared = people.iter().filter(|one| !unshared.contains(&one.oneid));
+            if let Some(person) = shared.find(renders).or(people.first()) {
                 return Ok(person.oneid);
             }
         }
@@ -168,6 +174,7 @@ impl Engine {
             composer,
             person,
             variant,
+            veto,
         } = self.sample(author, spec, oneid, variant).await?;
         let consent = self.current_rules(&composer.channel).await?;
         let aliases = self
@@ -186,6 +193,7 @@ impl Engine {
         };
         let skipped = gate
             .decide(person.oneid, Some(&person), &aliases, &())
+            .unless(veto)
             .verdict
             .err();
         let content = display(&composer, variant, &person);
@@ -219,6 +227,9 @@ impl Engine {
         let Some(address) = channel.client.normalize(&test.address) else {
             return skipped(reason::NO_ADDRESS);
         };
+        if let Some(veto) = sample.veto {
+            return skipped(veto);
+        }
         let hash = channel.hash(&address);
         let consent = self.consent(channel.name()).await?;
         let forbidden = consent.forbids_address(channel, &address);
@@ -333,18 +344,21 @@ impl Engine {
         limit: usize,
     ) -> Result<Vec<InboxMessage>> {
         let (id, spec) = (&delivery.id, &delivery.header.spec);
-        let composer = Composer::new(&*self.host, id, spec, channel.clone())?;
+        let mut composer = Composer::new(&*self.host, id, spec, channel.clone())?;
+        composer.is_alert |= delivery.header.is_alert();
+        let erased = self.host.erased().await?;
+        let is_gone = |oneid| is_placeholder(oneid) || erased.contains(oneid);
         let entries = {
             let ledger = self.lock_ledger(id).await?;
             let sent = ledger
                 .entries()
                 .iter()
                 .rev()
-                .filter(|entry| entry.outcome.may_arrive());
+                .filter(|entry| entry.outcome.may_arrive() && !is_gone(entry.oneid));
             Vec::from_iter(sent.take(limit).copied())
         };
         let oneids = Vec::from_iter(entries.iter().map(|entry| entry.oneid));
-        let people = self.host.read(viewer, &oneids, &composer.fields).await?;
+        let (people, _) = composer.read(&*self.host, viewer, &oneids).await?;
         let messages = entries.iter().zip(people).filter_map(|(entry, person)| {
             let person = person?;
             Some(InboxMessage {

@@ -248,11 +248,12 @@ async fn rebuild_messages(
     }
     let Delivery { id, header, .. } = delivery;
     let channel = engine.open_channel(&header.spec.channel)?;
-    let composer = Composer::new(&*engine.host, id, &header.spec, channel)?;
+    let mut composer = Composer::new(&*engine.host, id, &header.spec, channel)?;
+    composer.is_alert |= header.is_alert();
     let oneids = Vec::from_iter(entries.iter().map(|(_, entry)| entry.oneid));
-    let people = engine.host.read(&header.author, &oneids, &composer.fields);
+    let people = composer.read(&*engine.host, &header.author, &oneids);
     let (tag, mut messages) = (ids::delivery_tag(id), Vec::new());
-    for ((position, entry), person) in entries.iter().zip(people.await?) {
+    for ((position, entry), person) in entries.iter().zip(people.await?.0) {
         let id = ids::message_id(&tag, *position, entry.attempt);
         messages.push(person.and_then(|person| rebuild(&composer, id, entry, &person)));
     }

@@ -15,7 +15,7 @@ use tagma_core::{
 use super::{
     Composer,
     call::{Health, Round},
-    gate::{Earlier, Gate},
+    gate::{Earlier, Gate, sharing_veto},
     withdraw::Withdrawal,
 };
 use crate::{
@@ -23,6 +23,7 @@ use crate::{
     campaign::StepRules,
     channel::OpenChannel,
     delivery::{Delivery, Header},
+    erasure::is_placeholder,
     isolation::{Isolation, Remainder},
     job::{Job, Next, rate_limited},
     ledger::{Entry, Ledger},
@@ -45,7 +46,7 @@ struct Candidate {
     person: Option<Person>,
     /// The number of the person's other OneIDs before the read.
     aliases: usize,
-    /// The reason for which the delivery's campaign forbids the message, if it does.
+    /// The reason for which the delivery's campaign or a refusal forbids the message.
     veto: Option<&'static str>,
 }
 
@@ -88,6 +89,8 @@ impl Sender {
         let (is_frozen, waiting) = {
             let mut ledger = engine.lock_current_ledger(id).await?;
             self.apply_requests(&mut ledger, &header, engine.tick());
+            let is_waiting = |position: u64| ledger.entry(position as u32).is_waiting();
+            self.isolation.retain_suspects(is_waiting);
             (
                 ledger.progress.is_frozen || header.step.is_some(),
                 ledger.waiting(self.isolation.suspects() + 1).len(),
@@ -241,7 +244,7 @@ impl Sender {
                     attempt,
                     ..
                 } = ledger.entry(position);
-                if outcome == Outcome::Failed {
+                if outcome == Outcome::Failed && !is_placeholder(oneid) {
                     self.isolation.allow_last_try(position.into());
                     ledger.set(
                         position,
@@ -271,8 +274,9 @@ impl Sender {
         if header.is_alert() {
             channel.document.check_alerts()?;
         }
-        let composer = Arc::new(Composer::new(&*engine.host, id, &header.spec, channel)?);
-        Ok(self.composer.insert(composer).clone())
+        let mut composer = Composer::new(&*engine.host, id, &header.spec, channel)?;
+        composer.is_alert |= header.is_alert();
+        Ok(self.composer.insert(Arc::new(composer)).clone())
     }
 
     /// Reads the next waiting people: twice as many as were used since the last read.
@@ -300,10 +304,7 @@ impl Sender {
             (positions, listed)
         };
         let aliases = engine.host.aliases(&listed).await?;
-        let people = engine
-            .host
-            .read(author, &listed, &gate.composer.fields)
-            .await?;
+        let (people, unshared) = gate.composer.read(&*engine.host, author, &listed).await?;
         let (rules, channel) = (&mut self.step_rules, &gate.composer.channel);
         let vetoes = rules.check(engine, gate.id, channel, &people).await?;
         let candidates = people.into_iter().zip(aliases).enumerate();
@@ -311,9 +312,9 @@ impl Sender {
             Vec::from_iter(candidates.map(|(index, (person, aliases))| Candidate {
                 position: positions[index],
                 listed: listed[index],
+                veto: vetoes[index].or_else(|| sharing_veto(&unshared, person.as_ref()?)),
                 person,
                 aliases: aliases.len(),
-                veto: vetoes[index],
             }));
         if limits.same_content {
             candidates.sort_by_cached_key(|one| {
@@ -367,11 +368,12 @@ impl Sender {
                 break;
             };
             let (position, now) = (candidate.position, gate.now);
-            let earlier = InLedger {
-                ledger: &ledger,
-                position,
-                now,
-            };
+            if !ledger.entry(position).is_waiting() {
+                // The person has been erased since the read.
+                self.candidates.pop_front();
+                continue;
+            }
+            let earlier = InLedger(&ledger, position, now);
             let decision = gate.decide(
                 candidate.listed,
                 candidate.person.as_ref(),
@@ -445,6 +447,9 @@ async fn freeze(engine: &Engine, id: &str, header: &Header, due: i64) -> Result<
     people.sort_unstable();
     people.dedup();
     let mut ledger = engine.lock_ledger(id).await?;
+    // A purge that has passed this ledger must not miss the people of an earlier scan.
+    let erased = host.erased().await?;
+    people.retain(|oneid| !erased.contains(*oneid));
     ledger.append(&people);
     ledger.progress.is_frozen = true;
     ledger.progress.advanced_at = engine.host.now();
@@ -452,20 +457,16 @@ async fn freeze(engine: &Engine, id: &str, header: &Header, due: i64) -> Result<
     Ok(Next::Continue)
 }
 
-/// The other entries of a ledger, from the view of the entry at `position`.
-struct InLedger<'a> {
-    ledger: &'a Ledger,
-    position: u32,
-    now: i64,
-}
+/// The other entries of a ledger, from the view of the entry at a position, at a time.
+struct InLedger<'a>(&'a Ledger, u32, i64);
 
 impl Earlier for InLedger<'_> {
     fn has_person(&self, oneid: OneId, aliases: &[OneId]) -> bool {
         let oneids = aliases.iter().copied().chain([oneid]);
-        self.ledger.has_person(self.position, oneids, self.now)
+        self.0.has_person(self.1, oneids, self.2)
     }
 
     fn has_address(&self, address: AddressHash) -> bool {
-        self.ledger.has_address(self.position, address, self.now)
+        self.0.has_address(self.1, address, self.2)
     }
 }

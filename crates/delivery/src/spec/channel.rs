@@ -1,17 +1,19 @@
 //! Channel documents: a service, where its addresses come from, and the rules for using it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use serde::{Deserialize, Serialize};
 use tagma_channels::{KindInfo, Mode};
 use tagma_core::{
-    Message, ToMessage, message,
+    Message, OneId, ToMessage,
+    catalog::Purpose,
+    message,
     schema::Name,
     time::{MICROS_PER_DAY, MICROS_PER_SECOND, Zone, local_to_utc, utc_to_local},
 };
 
 use super::Span;
-use crate::{Error, Result};
+use crate::{Error, Host, READ_PEOPLE_MAX, Result};
 
 /// A channel. Its settings hold references to secrets, never secrets.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +39,9 @@ pub struct ChannelDocument {
     /// Whether only opted-in addresses are contacted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub require_opt_in: bool,
+    /// Whether it passes people to a partner. See [`Self::is_third_party`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub third_party: bool,
     /// When messages wait.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quiet_hours: Option<QuietHours>,
@@ -153,6 +158,26 @@ impl ChannelDocument {
     /// The description of its kind.
     pub fn kind_info(&self) -> Result<&'static KindInfo> {
         Ok(tagma_channels::kind(&self.kind)?)
+    }
+
+    /// Whether it passes people to a partner or an ad platform, and so omits those who refuse that.
+    pub fn is_third_party(&self) -> bool {
+        self.third_party || self.kind_info().is_ok_and(KindInfo::is_ad_platform)
+    }
+
+    /// Those of `people` who must not be passed to this channel, because they refuse sharing.
+    pub(crate) async fn unshared(
+        &self,
+        host: &dyn Host,
+        people: &[OneId],
+    ) -> Result<HashSet<OneId>> {
+        let mut refusing = HashSet::new();
+        if self.is_third_party() {
+            for chunk in people.chunks(READ_PEOPLE_MAX) {
+                refusing.extend(host.refusing(Purpose::Sharing, chunk).await?);
+            }
+        }
+        Ok(refusing)
     }
 
     /// Alerts skip the hold-out and deduplication, so they must not reach customers.

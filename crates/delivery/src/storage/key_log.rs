@@ -54,6 +54,8 @@ struct Stored {
     base: usize,
     base_entries: usize,
     tail_keys: BTreeSet<AddressHash>,
+    /// Whether the objects are known to hold no replaced or removed value.
+    is_compact: bool,
     /// Changes that a save has taken on but not yet prepared.
     unsaved: BTreeSet<AddressHash>,
 }
@@ -65,8 +67,10 @@ impl<V: Serialize + DeserializeOwned> KeyLog<V> {
         let base = body.unwrap_or_default().base;
         let writer = RecordWriter::new(key, record.as_ref());
         let (mut values, mut tail_keys, mut base_entries) = (HashMap::new(), BTreeSet::new(), 0);
+        let mut entries = 0;
         for (index, object) in writer.objects().iter().enumerate() {
             let changes: Vec<(AddressHash, Option<V>)> = codec::load(host, object).await?;
+            entries += changes.len();
             if index < base {
                 base_entries += changes.len();
             } else {
@@ -85,6 +89,7 @@ impl<V: Serialize + DeserializeOwned> KeyLog<V> {
             base,
             base_entries,
             tail_keys,
+            is_compact: entries == values.len(),
             unsaved,
         };
         Ok(Self {
@@ -108,16 +113,26 @@ impl<V: Serialize + DeserializeOwned> KeyLog<V> {
 
     /// Makes all earlier changes durable. Concurrent callers share a commit.
     pub(crate) async fn save(&self, host: &dyn Host) -> Result<()> {
+        self.write(host, false).await.map(drop)
+    }
+
+    /// As [`Self::save`], and keeps no replaced or removed value. Returns whether it wrote.
+    pub(crate) async fn compact(&self, host: &dyn Host) -> Result<bool> {
+        self.write(host, true).await
+    }
+
+    async fn write(&self, host: &dyn Host, must_rewrite: bool) -> Result<bool> {
         let stored = &mut *self.stored.lock().await;
         stored.writer.flush(host).await?;
         let changed = std::mem::take(&mut self.memory.write().changed);
         stored.unsaved.extend(changed);
-        if stored.unsaved.is_empty() {
-            return Ok(());
+        if stored.unsaved.is_empty() && (stored.is_compact || !must_rewrite) {
+            return Ok(false);
         }
         let mut objects = stored.writer.objects().to_vec();
-        let compacts = objects.len().saturating_sub(stored.base) >= TAIL_OBJECTS_MAX;
-        let rewrites = compacts && stored.base_entries > 2 * self.values().len();
+        let compacts =
+            must_rewrite || objects.len().saturating_sub(stored.base) >= TAIL_OBJECTS_MAX;
+        let rewrites = must_rewrite || (compacts && stored.base_entries > 2 * self.values().len());
         let keys: Vec<AddressHash> = if rewrites {
             objects.clear();
             self.values().keys().copied().collect()
@@ -140,10 +155,11 @@ impl<V: Serialize + DeserializeOwned> KeyLog<V> {
         }
         stored.tail_keys.extend(&keys[promoted..]);
         stored.unsaved.clear();
+        stored.is_compact = rewrites;
         stored
             .writer
             .prepare(&Body { base: stored.base }, objects, Vec::new());
-        stored.writer.flush(host).await
+        stored.writer.flush(host).await.map(|()| true)
     }
 
     fn encode(&self, keys: &[AddressHash]) -> bytes::Bytes {

@@ -14,7 +14,7 @@ use tagma_core::{
 
 use crate::{Engine, Host, OutcomeRow, Result, codec};
 
-const PREFIX: &str = "outbox/";
+pub(crate) const PREFIX: &str = "outbox/";
 const RECORD_ROWS_MAX: usize = 50_000;
 const WRITE_RECORDS_MAX: usize = 256;
 

@@ -177,9 +177,30 @@ impl State {
         Ok(())
     }
 
+    /// Whether the first call adds a person who has been erased, or has refused sharing, since the
+    /// comparison.
+    async fn adds_excluded(&self, step: &Step<'_>) -> Result<bool> {
+        let changes = self
+            .calls
+            .front()
+            .into_iter()
+            .flat_map(|call| &call.changes);
+        let added = changes.filter(|change| change.is_addition);
+        let added = Vec::from_iter(added.map(|change| change.member.oneid));
+        let host = &*step.engine.host;
+        let unshared = step.channel.document.unshared(host, &added).await?;
+        let erased = host.erased().await?;
+        Ok(!unshared.is_empty() || added.into_iter().any(|oneid| erased.contains(oneid)))
+    }
+
     /// Makes the first call. Returns whether it has a result. Otherwise it stays first, to be
     /// repeated, unless its changes need other calls.
     async fn call(&mut self, step: &Step<'_>, consent: &ConsentBook) -> Result<bool> {
+        if self.adds_excluded(step).await? {
+            self.give_back_first(step);
+            self.run = None;
+            return Ok(false);
+        }
         let Some(call) = self.calls.front_mut() else {
             return Ok(false);
         };

@@ -6,7 +6,7 @@ use futures::TryStreamExt;
 use tagma_channels::Member;
 use tagma_core::{OneId, time::MICROS_PER_DAY};
 
-use super::members::{Members, Presence};
+use super::members::{Members, Presence, member_key};
 use crate::{
     Consent, Engine, Result,
     channel::{Identity, OpenChannel, Recipient},
@@ -62,8 +62,14 @@ pub(crate) async fn scan_people(
         .await?;
     while let Some(people) = pages.try_next().await? {
         let aliases = engine.aliases_of(&people).await?;
+        let oneids = Vec::from_iter(people.iter().map(|person| person.oneid));
+        let unshared = channel.document.unshared(&*engine.host, &oneids).await?;
         for (person, aliases) in people.iter().zip(&aliases) {
-            let verdict = consent.admit(channel, person, aliases);
+            let verdict = if unshared.contains(&person.oneid) {
+                Err(reason::SHARING_REFUSED)
+            } else {
+                consent.admit(channel, person, aliases)
+            };
             visit(verdict.map_err(|reason| (reason, person.oneid)));
         }
     }
@@ -77,7 +83,8 @@ fn pair_columns(channel: &OpenChannel) -> Option<(&str, [String; 2])> {
     (table == staff_table).then(|| (table, [address.to_owned(), staff.to_owned()]))
 }
 
-/// Visits every member that the set should have. Returns the opted-out people of the audience.
+/// Visits every member that the set should have. Returns the people of the audience who have
+/// opted out or refuse sharing.
 async fn scan_members(
     engine: &Engine,
     delivery: &Delivery,
@@ -95,7 +102,7 @@ async fn scan_members(
                 staff,
             });
         }
-        Err((reason::OPTED_OUT, oneid)) => drop(opted_out.insert(oneid)),
+        Err((reason::OPTED_OUT | reason::SHARING_REFUSED, oneid)) => drop(opted_out.insert(oneid)),
         _ => {}
     };
     scan_people(engine, author, audience, channel, visit_person).await?;
@@ -142,8 +149,7 @@ pub(super) async fn compute(
     let is_recent = |at: i64| !delivery.is_requested() && now - at < REJECTION_PERIOD;
     let (mut wanted, mut additions, mut rejected) = (HashSet::new(), Vec::new(), 0);
     let visit = |member: Member| {
-        let staff = member.staff.as_deref().unwrap_or_default();
-        let key = channel.hash_exactly(&format!("{}\n{staff}", member.address));
+        let key = member_key(channel, &member.address, member.staff.as_deref());
         let presence = members.log.values().get(&key).map(|stored| stored.0);
         match presence {
             _ if !wanted.insert(key) => {}
@@ -160,6 +166,7 @@ pub(super) async fn compute(
     };
     let opted_out = scan_members(engine, delivery, channel, visit).await?;
     let consent = engine.consent(channel.name()).await?;
+    let erased = engine.host.erased().await?;
     let stored = members.log.values();
     let (mut changes, mut removals) = (VecDeque::new(), Vec::new());
     for (key, stored) in unwanted(&stored, &wanted) {
@@ -168,6 +175,10 @@ pub(super) async fn compute(
             continue;
         }
         let member = members.unseal(&stored.1)?;
+        if erased.contains(member.oneid) {
+            // A withdrawal removes them, also if this run is held.
+            continue;
+        }
         let has_opted_out = opted_out.contains(&member.oneid)
             || consent.get(channel.hash(&member.address)) == Some(Consent::OptedOut);
         let may_be_absent = matches!(stored.0, Presence::AddRejected(_));
@@ -185,11 +196,7 @@ pub(super) async fn compute(
         }
     }
     let count = removals.len() as u64;
-    let confirmed = delivery.header.confirmed_removals * u64::from(delivery.is_requested());
-    // A confirmation also covers the little that the audience changes until the run.
-    let is_held = count >= HELD_REMOVALS_MIN
-        && count * 100 > stored.len() as u64 * HELD_PERCENT
-        && count > confirmed + confirmed / 20;
+    let is_held = is_held(delivery, count, stored.len() as u64);
     if !is_held {
         additions.sort_by_key(|change| change.was_rejected);
         changes.extend(removals.into_iter().chain(additions));
@@ -200,6 +207,14 @@ pub(super) async fn compute(
         held_removals: if is_held { count } else { 0 },
         rejected,
     })
+}
+
+fn is_held(delivery: &Delivery, removals: u64, members: u64) -> bool {
+    let confirmed = delivery.header.confirmed_removals * u64::from(delivery.is_requested());
+    // A confirmation also covers the little that the audience changes until the run.
+    removals >= HELD_REMOVALS_MIN
+        && removals * 100 > members * HELD_PERCENT
+        && removals > confirmed + confirmed / 20
 }
 
 fn unwanted<'a, V>(

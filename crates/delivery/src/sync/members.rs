@@ -13,9 +13,13 @@ use tagma_channels::Member;
 use tagma_core::LogIndex;
 
 use crate::{
-    Engine, Error, Host, Result, codec,
-    storage::{KeyLog, RecordWriter},
+    Engine, Error, Host, Result,
+    channel::OpenChannel,
+    codec,
+    storage::{AddressHash, KeyLog, RecordWriter},
 };
+
+pub(super) const MEMBERS_PREFIX: &str = "set/";
 
 /// A member is `Uncertain` from before a call that adds or removes it until the call succeeds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,6 +42,8 @@ pub(crate) struct Members {
     key: LessSafeKey,
     pub(super) target: Target,
     target_writer: RecordWriter,
+    /// How often members were removed outside a run, since they were loaded.
+    pub(super) withdrawals: u64,
 }
 
 /// The outside set that has the members, stored under `set-id/CHANNEL/NAME`.
@@ -53,8 +59,12 @@ pub(super) struct Target {
 /// A set's members, loaded on demand. A sync that replaces a cancelled one continues from them.
 pub(crate) type SetSlot = tokio::sync::Mutex<Option<Members>>;
 
+pub(super) fn member_key(channel: &OpenChannel, address: &str, staff: Option<&str>) -> AddressHash {
+    channel.hash_exactly(&format!("{address}\n{}", staff.unwrap_or_default()))
+}
+
 impl Engine {
-    pub(super) fn set_slot(&self, key: &str) -> Arc<SetSlot> {
+    pub(crate) fn set_slot(&self, key: &str) -> Arc<SetSlot> {
         let mut sets = self.sets.lock();
         let slot = sets
             .get(key)
@@ -68,7 +78,7 @@ impl Engine {
 impl Members {
     /// `set` is `CHANNEL/NAME`.
     pub(super) async fn load(host: &dyn Host, set: &str) -> Result<Self> {
-        let log = KeyLog::load(host, format!("set/{set}")).await?;
+        let log = KeyLog::load(host, format!("{MEMBERS_PREFIX}{set}")).await?;
         let key = host.keyed_hash("delivery.seal", set.as_bytes());
         let key = UnboundKey::new(&CHACHA20_POLY1305, &key).expect("the key has 32 bytes");
         let target_key = format!("set-id/{set}");
@@ -82,6 +92,7 @@ impl Members {
                 .transpose()?
                 .unwrap_or_default(),
             target_writer: RecordWriter::new(target_key, record.as_ref()),
+            withdrawals: 0,
         })
     }
 
@@ -135,6 +146,11 @@ impl Members {
         open().ok_or_else(|| {
             Error::corrupt("cannot decrypt the set's members: the cluster's secret key has changed")
         })
+    }
+
+    pub(super) fn get(&self, key: AddressHash) -> Result<Option<Member>> {
+        let values = self.log.values();
+        values.get(&key).map(|one| self.unseal(&one.1)).transpose()
     }
 
     /// The number of members that are known to be in the set.

@@ -4,8 +4,12 @@ mod apply;
 mod calls;
 mod difference;
 mod members;
+mod sets;
 mod syncer;
+mod withdraw;
 
 pub(crate) use self::difference::{Verdict, scan_people};
 pub(crate) use self::members::SetSlot;
+pub(crate) use self::sets::SetName;
 pub(crate) use self::syncer::Syncer;
+pub(crate) use self::withdraw::SetWithdrawal;

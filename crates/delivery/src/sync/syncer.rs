@@ -3,16 +3,19 @@
 //! Calls are stored, and their members committed as uncertain, before the calls are made. After a
 //! crash these calls are repeated, and the run then compares the audience with the set again.
 
-use std::{collections::VecDeque, sync::Arc};
+use std::{
+    collections::VecDeque,
+    sync::{Arc, atomic::Ordering::Relaxed},
+};
 
 use async_trait::async_trait;
 use tagma_channels::{ChannelError, SyncSummary};
-use tagma_core::{LogIndex, Message, message, time::MICROS_PER_SECOND};
+use tagma_core::{ErrorKind, LogIndex, Message, message, time::MICROS_PER_SECOND};
 
 use super::{
     SetSlot,
     calls::{self, Call},
-    difference::{self, Difference},
+    difference::{self, Change, Difference},
     members::{Members, Target},
 };
 use crate::{
@@ -50,6 +53,9 @@ pub(super) struct State {
     /// When changes, and when publishing, may be tried again; and why not before.
     pub(super) change_retry: (i64, Message),
     publish_retry: (i64, Message),
+    /// The last erasure, and the value of `Members::withdrawals`, that the above reflects.
+    erasure: LogIndex,
+    withdrawals: u64,
 }
 
 pub(super) struct Run {
@@ -82,12 +88,43 @@ impl Job for Syncer {
             Some(members) => members,
             empty => empty.insert(Members::load(&*engine.host, &key).await?),
         };
+        let result = self.step_with(engine, id, members).await;
+        if result
+            .as_ref()
+            .is_err_and(|e| e.kind() == ErrorKind::Conflict)
+        {
+            // A withdrawal changed the progress while the sync was finished.
+            self.state = None;
+        }
+        let is_confirmed = self
+            .state
+            .as_ref()
+            .is_none_or(|it| it.writer.is_confirmed());
+        let handle = engine.handle(id);
+        handle.has_unconfirmed_write.store(!is_confirmed, Relaxed);
+        result
+    }
+}
+
+impl Syncer {
+    async fn step_with(
+        &mut self,
+        engine: &Engine,
+        id: &str,
+        members: &mut Members,
+    ) -> Result<Next> {
         let state = match &mut self.state {
             Some(state) => state,
             empty => empty.insert(State::load(engine, id, members).await?),
         };
         members.save(&*engine.host).await?;
+        state.follow_withdrawals(engine, members).await?;
         state.save(engine, members).await?;
+        let saved_erasure = state.erasure.0;
+        engine
+            .handle(id)
+            .saved_erasure
+            .store(saved_erasure, Relaxed);
         let delivery = &engine.load_delivery(id)?;
         if !delivery.has_work() {
             return Ok(Next::Stop);
@@ -95,7 +132,7 @@ impl Job for Syncer {
             state.run = None;
             return Ok(Next::Idle);
         }
-        let channel = &*engine.open_channel(&spec.channel)?;
+        let channel = &*engine.open_channel(&delivery.header.spec.channel)?;
         if engine.host.now() < state.change_retry.0 {
             return Ok(Next::Wait(
                 state.change_retry.0,
@@ -140,7 +177,37 @@ impl State {
             failures: 0,
             change_retry: Default::default(),
             publish_retry: Default::default(),
+            erasure: LogIndex::ZERO,
+            withdrawals: members.withdrawals,
         })
+    }
+
+    /// Drops the calls and the run if they have erased people, and counts withdrawn members. The
+    /// other members of a dropped call are uncertain, so the next comparison finds them.
+    async fn follow_withdrawals(&mut self, engine: &Engine, members: &Members) -> Result<()> {
+        if std::mem::replace(&mut self.withdrawals, members.withdrawals) != members.withdrawals {
+            self.progress.sync.members = members.count();
+        }
+        let erasure = engine.host.unpurged_erasure();
+        let Some(erasure) = erasure.filter(|erasure| *erasure > self.erasure) else {
+            return Ok(());
+        };
+        let erased = engine.host.erased().await?;
+        let holders = erased.former_holders();
+        let is_erased = |change: &Change| {
+            erased.contains(change.member.oneid) || holders.contains_key(&change.member.oneid)
+        };
+        let calls = self.calls.len();
+        self.calls
+            .retain(|call| !call.changes.iter().any(is_erased));
+        let has_dropped = self.calls.len() < calls;
+        self.has_unsaved_calls |= has_dropped;
+        self.run.take_if(|Run { difference, .. }| {
+            let mut changes = difference.changes.iter().chain(&difference.suspects);
+            has_dropped || changes.any(is_erased)
+        });
+        self.erasure = erasure;
+        Ok(())
     }
 
     /// Saves the members before the progress and the calls, so that a finished run or call has no

@@ -1,5 +1,6 @@
 //! Staff tasks: follow-ups that campaigns assign to a user or a store.
 
+mod erase;
 mod model;
 mod phone;
 mod service;

@@ -5,7 +5,10 @@ use std::cmp::Reverse;
 use tagma_core::{Message, OneId, catalog::RecordChange, message};
 
 use super::{TASK_OUTCOMES, Task, TaskList, TaskQuery, TaskViewer};
-use crate::{Engine, Error, OutcomeRow, READ_PEOPLE_MAX, Result, campaign::state::TASKS_PREFIX};
+use crate::{
+    Engine, Error, OutcomeRow, READ_PEOPLE_MAX, Result, campaign::state::TASKS_PREFIX,
+    erasure::is_placeholder,
+};
 
 const LIMIT_DEFAULT: u32 = 100;
 const LIMIT_MAX: u32 = 1_000;
@@ -49,7 +52,7 @@ impl Engine {
     /// The tasks that `viewer` may see, with the current OneIDs of their people.
     #[tagma_macros::boxed]
     pub async fn list_tasks(&self, viewer: &TaskViewer, query: &TaskQuery) -> Result<TaskList> {
-        let matches = |task: &&Task| viewer.lists(task, query);
+        let matches = |task: &&Task| !is_placeholder(task.oneid) && viewer.lists(task, query);
         let mut journals = self.campaigns.tasks.lock().await;
         let records = self.host.records(TASKS_PREFIX);
         journals.retain(|key, _| records.iter().any(|record| record.0 == *key));

@@ -1,11 +1,11 @@
 //! `TaskTemplate`: turns a campaign's task step and a person's tags into a task.
 
 use tagma_channels::{ContentTemplate, kind};
-use tagma_core::{OneId, Value, message, time::Zone};
+use tagma_core::{OneId, Value, catalog::Purpose, message, time::Zone};
 
 use super::Task;
 use crate::{
-    Error, Result,
+    Error, Host, Person, Result,
     campaign::{TaskSpec, state::Run},
     spec::Content,
 };
@@ -76,6 +76,28 @@ impl TaskTemplate {
                 .flat_map(|text| text.tags().iter().cloned()),
         );
         tags
+    }
+
+    /// Keeps the tags of those who refuse personalization out of the text that staff say to them.
+    /// The values of `people` end with [`Self::tags`].
+    pub(crate) async fn apply_purposes(
+        &self,
+        host: &dyn Host,
+        people: &mut [Option<Person>],
+    ) -> Result<()> {
+        let tags = self.text.as_ref().map_or(0, |text| text.tags().len());
+        if tags == 0 {
+            return Ok(());
+        }
+        let oneids = Vec::from_iter(people.iter().flatten().map(|person| person.oneid));
+        let refusing = host.refusing(Purpose::Personalization, &oneids).await?;
+        for person in people.iter_mut().flatten() {
+            if refusing.contains(&person.oneid) {
+                let first = person.values.len() - tags;
+                person.values[first..].fill(Value::Null);
+            }
+        }
+        Ok(())
     }
 
     /// The task that a step (from 0) assigns at `now`, without an ID.

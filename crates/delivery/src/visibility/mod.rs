@@ -10,4 +10,5 @@ mod sources;
 
 pub use self::labels::OutcomeLabels;
 pub use self::records::Revision;
+pub(crate) use self::records::has_stored_label;
 pub use self::sources::{SourceInputs, SourceSpec};

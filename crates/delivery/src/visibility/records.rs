@@ -13,9 +13,11 @@ use tagma_core::{
     access::Label,
     catalog::{Catalog, DataObject, Lineage},
     schema::Sensitivity,
+    time::MICROS_PER_SECOND,
 };
 
-use crate::codec::from_record;
+use super::sources::run_of_step;
+use crate::{Host, codec::from_record};
 
 const PREFIX: &str = "outcomes/";
 pub(super) const STATE_KEY: &str = "outcomes/state";
@@ -144,6 +146,17 @@ pub(super) fn stored(catalog: &Catalog) -> BTreeMap<Source, SourceLabel> {
     labels.collect()
 }
 
+/// Whether the label of a delivery's rows no longer depends on the delivery's own records.
+pub(crate) fn has_stored_label(host: &dyn Host, id: &str) -> bool {
+    let label = |source: Source| from_record::<SourceLabel>(&host.record(&source.key())?).ok();
+    host.record(STATE_KEY).is_none()
+        || match run_of_step(id) {
+            Some((campaign, second)) => label(Source::Campaign(campaign.to_owned()))
+                .is_some_and(|label| second >= label.first_started_at / MICROS_PER_SECOND),
+            None => label(Source::Delivery(id.to_owned())).is_some(),
+        }
+}
+
 pub(super) fn has_rows(catalog: &Catalog) -> bool {
     let table = catalog.outcomes_table.as_ref();
     table.is_some_and(|table| catalog.rows_of(table).rows > 0)
@@ -154,7 +167,8 @@ pub(super) fn has_rows(catalog: &Catalog) -> bool {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Revision {
     labels: LogIndex,
-    deliveries: usize,
+    /// The last change of a header. A count would miss a new delivery when another one expires.
+    deliveries: LogIndex,
     has_rows: bool,
     level: u32,
 }
@@ -162,10 +176,13 @@ pub struct Revision {
 impl Revision {
     /// The revision of a catalog. Takes time in proportion to its number of deliveries.
     pub fn of(catalog: &Catalog) -> Self {
-        let labels = catalog.records_under(PREFIX);
+        let last_change = |prefix| {
+            let records = catalog.records_under(prefix);
+            records.fold(LogIndex::ZERO, |last, (_, one)| last.max(one.revision))
+        };
         Self {
-            labels: labels.fold(LogIndex::ZERO, |last, (_, one)| last.max(one.revision)),
-            deliveries: catalog.records_under(DELIVERY_PREFIX).count(),
+            labels: last_change(PREFIX),
+            deliveries: last_change(DELIVERY_PREFIX),
             has_rows: has_rows(catalog),
             level: catalog.level,
         }

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tagma_core::{OneId, ShardId, Value};
-use tagma_delivery::{Error, Field, InputChange, Person, Result};
+use tagma_core::{LogIndex, OneId, ShardId, Value, catalog::Purpose};
+use tagma_delivery::{ErasedPeople, Error, Field, InputChange, Person, Result};
 
 /// Every test address ends with this, so that stored bytes can be searched for addresses.
 pub(super) const ADDRESS_SUFFIX: &str = "@example.org";
@@ -14,6 +14,22 @@ pub(crate) fn oneid(number: u32) -> OneId {
 
 pub(crate) fn address(number: u32) -> String {
     format!("p{number}{ADDRESS_SUFFIX}")
+}
+
+#[derive(Clone, Default)]
+pub(super) struct Erased {
+    people: BTreeSet<OneId>,
+    former_holders: BTreeMap<OneId, i64>,
+}
+
+impl ErasedPeople for Erased {
+    fn contains(&self, oneid: OneId) -> bool {
+        self.people.contains(&oneid)
+    }
+
+    fn former_holders(&self) -> BTreeMap<OneId, i64> {
+        self.former_holders.clone()
+    }
 }
 
 #[derive(Default)]
@@ -41,6 +57,11 @@ pub(crate) struct People {
     pub(crate) entered: Vec<OneId>,
     /// Users who may no longer read.
     pub(crate) disabled: BTreeSet<String>,
+    /// The erased OneIDs, and the index of the last erasure.
+    pub(super) erased: Erased,
+    pub(super) last_erasure: Option<LogIndex>,
+    /// Who refuses what.
+    pub(crate) refusals: BTreeSet<(Purpose, OneId)>,
     /// Row scopes by user, as expressions.
     pub(crate) scopes: BTreeMap<String, String>,
 }
@@ -74,6 +95,23 @@ impl People {
 
     pub(crate) fn delete(&mut self, number: u32) {
         self.tags.remove(&oneid(number));
+    }
+
+    /// Erases a person with all their aliases, and returns the index of the erasure.
+    pub(crate) fn erase(&mut self, number: u32) -> LogIndex {
+        for oneid in self.group(oneid(number)) {
+            self.tags.remove(&oneid);
+            self.contacts.remove(&oneid);
+            self.unmerge(oneid.ordinal());
+            self.erased.people.insert(oneid);
+        }
+        let index = self.last_erasure.unwrap_or_default().next();
+        *self.last_erasure.insert(index)
+    }
+
+    /// Records that a person was merged with an erased one until `time`.
+    pub(crate) fn add_former_holder(&mut self, number: u32, time: i64) {
+        self.erased.former_holders.insert(oneid(number), time);
     }
 
     /// The survivor keeps its own tags, and gets the other's rows.

@@ -80,6 +80,15 @@ impl Channel for RealClient {
             .await
     }
 
+    async fn erase_files(
+        &self,
+        set: &str,
+        is_erased: &tagma_channels::ErasureFilter<'_>,
+    ) -> Result<(), ChannelError> {
+        self.with_stopped_clock(self.client.erase_files(set, is_erased))
+            .await
+    }
+
     fn callback(&self, request: &Callback) -> Result<CallbackReply, ChannelError> {
         self.client.callback(request)
     }

@@ -1,6 +1,6 @@
 //! The [`Host`] of one term. Every call can fail, and the leader can be killed around each effect.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -9,12 +9,12 @@ use rand::Rng;
 use tagma_channels::{Channel, ChannelError};
 use tagma_core::{
     ErrorKind, LogIndex, OneId, Value,
-    catalog::{FEATURE_LEVEL, ObjectRef, Record, RecordChange, apply_record_changes},
+    catalog::{FEATURE_LEVEL, ObjectRef, Purpose, Record, RecordChange, apply_record_changes},
     time::{Zone, local_date, local_midnight, zone},
 };
 use tagma_delivery::{
-    Error, Field, GoalRow, Host, InputChange, OutcomeRow, Pages, Person, READ_PEOPLE_MAX, Result,
-    spec::Goal,
+    ErasedPeople, Error, Field, GoalRow, Host, InputChange, OutcomeRow, Pages, Person,
+    READ_PEOPLE_MAX, Result, spec::Goal,
 };
 
 use super::{
@@ -216,6 +216,45 @@ impl Host for Term {
             .await
     }
 
+    async fn stored_objects(&self) -> Result<Vec<String>> {
+        self.call(|state| Ok(state.objects.keys().cloned().collect()))
+            .await
+    }
+
+    async fn delete_unnamed(&self, keys: Vec<String>) -> Result<bool> {
+        // Late commits are applied within this time.
+        self.delay(600).await;
+        let delete = self.call(|state| {
+            let named = state.records.values().flat_map(|record| &record.objects);
+            let named: HashSet<&String> = named.map(|object| &object.key).collect();
+            for key in keys.iter().filter(|key| !named.contains(key)) {
+                state.objects.remove(key);
+            }
+            Ok(true)
+        });
+        delete.await
+    }
+
+    fn unpurged_erasure(&self) -> Option<LogIndex> {
+        self.world.state.lock().people.last_erasure
+    }
+
+    async fn erased(&self) -> Result<Arc<dyn ErasedPeople>> {
+        Ok(Arc::new(self.world.state.lock().people.erased.clone()))
+    }
+
+    async fn refusing(&self, purpose: Purpose, oneids: &[OneId]) -> Result<HashSet<OneId>> {
+        assert!(oneids.len() <= READ_PEOPLE_MAX);
+        let state = self.world.state.lock();
+        let refuses = |oneid: &OneId| state.people.refusals.contains(&(purpose, *oneid));
+        Ok(oneids.iter().copied().filter(refuses).collect())
+    }
+
+    fn sharing_revision(&self) -> Option<LogIndex> {
+        let refusals = self.world.state.lock().people.refusals.len() as u64;
+        (refusals > 0).then_some(LogIndex(refusals))
+    }
+
     async fn scan(&self, author: &str, expr: &str, fields: &[Field]) -> Result<Pages<Person>> {
         let scan = self.call(|State { people, .. }| {
             people.authorize(author)?;
@@ -341,6 +380,12 @@ impl Host for Term {
 
     fn outcomes_table(&self) -> String {
         "delivery_outcomes".to_owned()
+    }
+
+    async fn outcome_rows(&self, oneids: &[OneId]) -> Result<Vec<OutcomeRow>> {
+        let is_own = |row: &&OutcomeRow| oneids.contains(&row.oneid);
+        self.call(|state| Ok(state.rows.iter().filter(is_own).cloned().collect()))
+            .await
     }
 
     async fn outcomes_position(&self) -> Result<String> {
