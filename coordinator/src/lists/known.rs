@@ -112,6 +112,14 @@ impl Lists {
         self.remembered(list).entries(&self.store).await
     }
 
+    /// As [`Self::entries`], without evicting the lists that queries use.
+    ///
+    /// # Errors
+    /// Those of the store, Corrupt.
+    pub(crate) async fn read_uncached(&self, list: &KeptList) -> Result<Arc<Entries>> {
+        read_entries(&self.store, &list.entries.key).await
+    }
+
     /// Stores entries for an entry of the log that `term` will propose.
     ///
     /// # Errors
@@ -151,16 +159,16 @@ impl Lists {
 
 impl Known {
     async fn entries(&self, store: &Store) -> Result<Arc<Entries>> {
-        let key = &self.object.key;
-        let read = || async {
-            let object = store.read(key).await?;
-            let (_, bytes) = decode_single(ObjectKind::List, object, key)?;
-            let entries = Entries::decode(&bytes);
-            let entries = entries.map_err(|error| Error::wrap(error.kind(), &error))?;
-            Ok::<_, Error>(Arc::new(entries))
-        };
+        let read = || read_entries(store, &self.object.key);
         self.entries.get_or_try_init(read).await.cloned()
     }
+}
+
+async fn read_entries(store: &Store, key: &str) -> Result<Arc<Entries>> {
+    let object = store.read(key).await?;
+    let (_, bytes) = decode_single(ObjectKind::List, object, key)?;
+    let entries = Entries::decode(&bytes).map_err(|error| Error::wrap(error.kind(), &error))?;
+    Ok(Arc::new(entries))
 }
 
 impl Stretch {

@@ -50,6 +50,22 @@ impl ListPeople {
         }
     }
 
+    /// Any people. Workers keep a large set under a digest of its content.
+    pub(crate) fn of(people: PeopleList) -> Self {
+        let key = format!("people/{}", blake3::hash(&people.encode()).to_hex());
+        Self::new(&key, LogIndex::ZERO, people)
+    }
+
+    pub(crate) fn contains(&self, person: OneId) -> bool {
+        self.said.contains(person) || self.held.iter().any(|part| part.people.contains(person))
+    }
+
+    /// All of them, in no order.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = OneId> + '_ {
+        let held = self.held.iter().flat_map(|part| part.people.iter());
+        held.chain(self.said.iter())
+    }
+
     /// With people who came in later.
     #[must_use]
     pub(super) fn and(&self, later: &PeopleList) -> Self {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     catalog::SectionRef,
-    id::{AsOf, ShardId, TagVersion},
+    id::{AsOf, PeopleList, ShardId, TagVersion},
     insight::lookalike::Model,
     limits::{TOP_VALUES_MAX, TOP_VALUES_PER_SHARD},
     live::LiveBase,
@@ -53,6 +53,20 @@ pub struct TagJobSpec {
     /// The outcomes table as a tag reads it, for each tag that may not read all of its rows.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub filtered_tables: BTreeMap<Name, TableSchema>,
+    /// Stored sections of this shard to rewrite. A job that has any computes no tags.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rewrites: Vec<SectionRewrite>,
+}
+
+/// A stored section to write again, without the values of erased people.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SectionRewrite {
+    /// The tag.
+    pub tag: Name,
+    /// Where the section is stored.
+    pub source: PackSection,
+    /// Other people of the shard whose values are dropped.
+    pub without: PeopleList,
 }
 
 impl TagJobSpec {

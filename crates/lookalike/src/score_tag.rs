@@ -60,7 +60,10 @@ pub async fn scoring_plan(
 ) -> Result<RulePlan> {
     let spec = TrainingSpec::of_form(point, form)?;
     let trained = TrainedModel::train(point, spec).await?;
-    let candidates = trained.candidates();
+    let mut candidates = trained.candidates();
+    if let Some(within) = trained.spec.bound.within.clone() {
+        candidates = Predicate::And(vec![within, candidates]);
+    }
     let people = trained.lists.inline(candidates);
     let bound = trained.spec.bound;
     Ok(RulePlan {

@@ -202,6 +202,7 @@ mod tests {
                 rules: Vec::new(),
                 given: Vec::new(),
                 filtered_tables: Default::default(),
+                rewrites: Vec::new(),
             },
             manifests: Vec::new(),
             format: tagma_engine::section::SectionFormat::Compact,

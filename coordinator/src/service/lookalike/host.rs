@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use futures::TryStreamExt;
 use tagma_core::{
-    LogIndex, OneId, Value,
+    ErrorKind, LogIndex, OneId, Value,
     access::Permission,
-    catalog::{Frozen, Lineage, RequestId},
+    catalog::{Frozen, Lineage, Purpose, RequestId},
+    id::PeopleList,
+    message,
     schema::Name,
     segment::{Bound, Predicate},
 };
@@ -24,7 +26,10 @@ use crate::{
         identity::lookup::{IdentityService, PersonName},
         insight::{InsightHost, InsightSnapshot, RoutedQuery},
         partner::PartnerHost,
-        read::selections,
+        read::{
+            refusals::{excluding, refusing, refusing_set},
+            selections,
+        },
         segment::lists::ListService,
     },
 };
@@ -82,11 +87,27 @@ impl Snapshot for InsightSnapshot {
         self.context.caller.require(Permission::Lookup)?;
         let people = IdentityService::new(self.context.clone());
         let name = PersonName::parse(person)?;
-        people.existing_person(&name, self.point.index).await
+        let person = people.existing_person(&name, self.point.index).await?;
+        let among = PeopleList::new([person]);
+        let refuses = refusing(&self.context, Purpose::Personalization, Some(&among)).await?;
+        if refuses.is_empty() {
+            return Ok(person);
+        }
+        let message = message!(
+            "refuses_personalization",
+            "this person refuses personalization, and has no score"
+        );
+        Err(Error::new(ErrorKind::Conflict, message))
     }
 
     async fn resolve(&self, sets: &Bound) -> Result<(Bound, Box<dyn ResolvedLists>)> {
-        let (bound, lists) = selections::resolved(&self.context, &self.point, sets, &[]).await?;
+        let context = &self.context;
+        let (mut bound, mut lists) = selections::resolved(context, &self.point, sets, &[]).await?;
+        if let Some(people) = refusing_set(context, Purpose::Personalization).await? {
+            let within = bound.within.take().unwrap_or(Predicate::All);
+            bound.within = Some(excluding(within, people.predicate()));
+            lists.extend(people.held);
+        }
         let snapshot = self.clone();
         Ok((bound, Box::new(SourceLists { snapshot, lists })))
     }

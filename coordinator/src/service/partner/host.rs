@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures::TryStreamExt;
 use tagma_core::{
     ErrorKind, LogIndex, OneId, Value,
-    catalog::{Catalog, Command, DataObject, Frozen, RequestId},
+    catalog::{Catalog, Command, DataObject, Frozen, Purpose, RequestId},
     schema::Name,
     segment::{Bound, Expr, Scope},
 };
@@ -24,7 +24,7 @@ use crate::{
         delivery::values::{cell, malformed, oneids},
         identity::lookup::type_rule,
         insight::{InsightHost, InsightSnapshot},
-        read::selections,
+        read::{refusals::refusing, selections},
         segment::lists::ListService,
     },
 };
@@ -124,6 +124,8 @@ impl Snapshot for InsightSnapshot {
             let found = spawn_blocking(move || matches_in(part, &filter)).await;
             people.extend(found.map_err(|error| Error::wrap(ErrorKind::Internal, &error))??);
         }
+        let refusing = refusing(context, Purpose::Sharing, None).await?;
+        people.retain(|person| !refusing.contains(*person));
         Ok(people)
     }
 }

@@ -6,7 +6,7 @@ use std::{sync::Arc, time::Duration};
 use arrow::datatypes::SchemaRef;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex,
-    catalog::Catalog,
+    catalog::{Catalog, trains_model},
     job::{SqlQuestion, SqlRowScope},
     schema::{TableSchema, TagKind},
     segment::{Scope, TagSlot},
@@ -14,6 +14,7 @@ use tagma_core::{
 };
 use tagma_sql::global::{self, Answer, Question, answer_columns, ask, table_columns};
 
+use super::refusals::scope_for_training;
 use crate::{
     error::{Error, Result},
     query::{CatalogScope, ShardRows},
@@ -82,7 +83,10 @@ impl SqlSnapshot {
         asked: (&str, &str, Option<TagKind>),
         limit: Duration,
     ) -> Result<Answer> {
-        let question = self.question(asked);
+        let mut question = self.question(asked);
+        if trains_model(&question.sql) {
+            question.within = scope_for_training(context, question.within, self.as_of).await?;
+        }
         let at = (self.cluster_id.clone(), self.index);
         let shards = ShardRows::new(context.router.clone(), at, &question, &self.manifests);
         let question = planned_here(question)?;

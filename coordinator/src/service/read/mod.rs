@@ -4,6 +4,7 @@ pub(super) mod freshness;
 pub(super) mod global_sql;
 pub(super) mod internal_sql;
 pub(super) mod point;
+pub(super) mod refusals;
 pub(super) mod result_cache;
 pub(super) mod selections;
 pub(super) mod sql;

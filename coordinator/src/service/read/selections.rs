@@ -6,13 +6,18 @@
 use futures::StreamExt;
 use tagma_core::{
     ErrorKind, OneId,
+    catalog::{KeptList, Purpose},
     insight::{Tally, TallySpec},
     job::SqlRowScope,
     message,
+    schema::Name,
     segment::{Bound, Decision, Expr, KeyCuts, Next, NodeKind, Order, Predicate, Selection},
 };
 
-use super::point::{ReadPoint, shard_plan};
+use super::{
+    point::{ReadPoint, shard_plan},
+    refusals::{excluding, refusing_set},
+};
 use crate::{
     error::{Error, Result},
     lists::{HeldPeople, ListPeople},
@@ -217,7 +222,8 @@ fn intersection(scope: &Predicate, set: Predicate) -> Predicate {
     }
 }
 
-/// Puts people in the place of every list, as `set` says them.
+/// Puts people in the place of every list, as `set` says them. A partner audience omits the people
+/// who refuse sharing.
 ///
 /// # Errors
 /// Those of finding them.
@@ -229,24 +235,33 @@ pub(in crate::service) async fn name_people(
     set: &mut (dyn FnMut(&ListPeople) -> Predicate + Send),
 ) -> Result<()> {
     while let Some(name) = sets.iter().find_map(Predicate::list).cloned() {
-        let list = point.whole.list_at(name.as_str(), point.index);
-        let list = list.ok_or_else(|| {
-            let message = message!(
-                "unknown_name",
-                "list `{name}` does not exist at index {index}",
-                name,
-                index = point.index,
-                kind = "list"
-            );
-            Error::new(ErrorKind::NotFound, message)
-        })?;
+        let list = named_list(point, &name)?;
         let found = context.lists.people(list, point.index).await?;
-        let people = set(&found);
+        let mut people = set(&found);
+        if list.partner().is_some()
+            && let Some(refusing) = refusing_set(context, Purpose::Sharing).await?
+        {
+            people = excluding(people, set(&refusing));
+        }
         for one in &mut *sets {
             *one = one.with_list(&name, &people);
         }
     }
     Ok(())
+}
+
+pub(super) fn named_list<'p>(point: &'p ReadPoint, name: &Name) -> Result<&'p KeptList> {
+    let list = point.whole.list_at(name.as_str(), point.index);
+    list.ok_or_else(|| {
+        let message = message!(
+            "unknown_name",
+            "list `{name}` does not exist at index {index}",
+            name,
+            index = point.index,
+            kind = "list"
+        );
+        Error::new(ErrorKind::NotFound, message)
+    })
 }
 
 fn first_open(bound: &Bound) -> Option<Selection> {

@@ -59,6 +59,7 @@ pub(super) fn job_spec(
         rules,
         given: Vec::new(),
         filtered_tables: BTreeMap::new(),
+        rewrites: Vec::new(),
     }
 }
 

@@ -5,13 +5,16 @@ use std::collections::BTreeMap;
 use tagma_core::{
     ErrorKind,
     catalog::{Published, codec},
-    job::{TagManifest, TagManifestEntry},
+    job::{TagManifest, TagManifestEntry, TagStats},
     schema::Name,
 };
 use tagma_store::{ObjectKind, Store, decode_single};
 
-use super::PublishedVersion;
-use crate::error::{Error, Result};
+use super::{PublishedVersion, recount::Recount};
+use crate::{
+    error::{Error, Result},
+    service::Context,
+};
 
 /// The manifests that one request has read.
 pub(in crate::service) struct ManifestReader<'a> {
@@ -51,18 +54,39 @@ impl<'a> ManifestReader<'a> {
         })
     }
 
-    /// A version with its statistics.
+    /// A version with its statistics. If people were erased since it was stored, they are counted
+    /// again, or omitted while that is not possible.
     ///
     /// # Errors
     /// As [`Self::entry`].
-    pub(super) async fn version(&mut self, published: &Published) -> Result<PublishedVersion> {
+    pub(super) async fn version(
+        &mut self,
+        context: &Context,
+        published: &Published,
+    ) -> Result<PublishedVersion> {
         let entry = self.entry(published).await?;
+        let (mut published, mut stats) = (published.clone(), entry.stats.clone());
+        if context.catalog().erasures.last.0 > published.stored_by().0 {
+            let index = *context.served.watch().borrow();
+            let recount = Recount::new(context, index, &published.manifest.key);
+            stats = recount.stats(entry).await.unwrap_or_else(|error| {
+                tracing::debug!(%error, tag = %entry.name, "failed to recount a tag's statistics");
+                TagStats {
+                    rows: entry.stats.rows,
+                    rules: entry.stats.rules,
+                    ..TagStats::default()
+                }
+            });
+            // A caller without statistics has 0 here.
+            published.rows = published.rows.min(stats.rows);
+        }
+        let removed = entry.stats.rows.saturating_sub(stats.rows);
         Ok(PublishedVersion {
-            published: published.clone(),
-            stats: entry.stats.clone(),
-            population: entry.population,
+            stats,
+            population: entry.population.saturating_sub(removed),
             duration_ms: published.reused.map_or(entry.duration_ms, |_| 0),
             inputs: entry.inputs.clone(),
+            published,
         })
     }
 }

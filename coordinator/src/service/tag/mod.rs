@@ -11,13 +11,18 @@ mod global;
 mod global_rows;
 mod inputs;
 pub(super) mod manifests;
+pub(super) mod purge;
+mod recount;
 mod refresh;
+mod rewrite;
 mod runs;
+mod scores;
 mod skip;
 mod values;
 mod versions;
 
 pub(crate) use self::due::DueTags;
 pub(crate) use self::runs::{OpenTagRun, TagRunService};
+pub(crate) use self::scores::ScoreRemoval;
 pub(crate) use self::values::OpenRun;
 pub(crate) use self::versions::{ListedTag, PublishedVersion, TagService};

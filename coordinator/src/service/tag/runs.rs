@@ -54,7 +54,8 @@ impl TagRunService {
         self.context.in_touch()?;
         let catalog = self.context.listed_catalog().await;
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
-        let open = catalog.jobs.iter().rev().map(|(job, run)| {
+        let open = catalog.jobs.iter().rev();
+        let open = open.filter(|(_, run)| !run.is_rewrite()).map(|(job, run)| {
             let tags = run.tags.iter().map(|tag| tag.name.clone());
             OpenTagRun {
                 job: *job,

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
     LogIndex,
-    catalog::{Catalog, JobId, TAG_REUSE_LEVEL, codec},
+    catalog::{Catalog, JobId, Purpose, TAG_REUSE_LEVEL, codec},
     job::{TagInputs, TagJobSpec},
     schema::{Name, TagDefinition},
 };
@@ -113,9 +113,13 @@ impl ChangeDetector<'_> {
         reads: &TagReads,
         computed: &BTreeSet<&Name>,
     ) -> Option<String> {
+        // Who refuses can change without a change of the inputs.
+        let refusals = self.catalog.refusals_revision(Purpose::Personalization);
+        let has_refusals = refusals.is_some();
         if self.catalog.level < TAG_REUSE_LEVEL
             || tag.live
             || reads.reads_clock
+            || (tag.is_model_output() && has_refusals)
             || reads.tags.iter().any(|input| self.is_live(input))
         {
             return None;

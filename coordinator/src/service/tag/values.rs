@@ -265,7 +265,8 @@ impl TagService {
         let mut manifests = ManifestReader::new(&self.context.store);
         for tag in &run.tags {
             if let Some(version) = found.iter().find(|p| p.definition.name == tag.name) {
-                answer.versions.push(manifests.version(version).await?);
+                let version = manifests.version(&self.context, version).await?;
+                answer.versions.push(version);
                 continue;
             }
             let state = catalog.tags.get(&tag.name);

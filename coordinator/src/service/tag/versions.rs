@@ -121,7 +121,7 @@ impl TagService {
         for published in kept.into_iter().rev() {
             // A reader per version: each manifest lists all tags of its run.
             let mut manifests = ManifestReader::new(&self.context.store);
-            let mut version = manifests.version(&published).await?;
+            let mut version = manifests.version(&self.context, &published).await?;
             if !self.context.caller.sees_statistics() {
                 (version.stats, version.population) = Default::default();
             }
@@ -173,7 +173,8 @@ impl TagService {
         let applied = propose_accepted(&self.context.raft, command, request).await?;
         let newest = self.newest(&name)?;
         let mut manifests = ManifestReader::new(&self.context.store);
-        Ok((applied.index, manifests.version(&newest).await?))
+        let version = manifests.version(&self.context, &newest).await?;
+        Ok((applied.index, version))
     }
 
     fn newest(&self, name: &Name) -> Result<Published> {

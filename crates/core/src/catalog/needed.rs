@@ -7,7 +7,7 @@
 //! | --- | --- |
 //! | `journal/{term}/{chain}-…` | no entry names it, and its term or chain number has passed |
 //! | `identity/{index}-{nonce}/…` | a checkpoint stands that is no older, and does not read it |
-//! | `tag/{job}/…` | the job is closed, and no kept version has its values |
+//! | `tag/{job}/…` | the job is closed, and no kept version or open run has its values |
 //! | `list/{term}/…` | no kept list names it, and the term is over or a list has dropped it |
 //! | `delivery/{term}/…` | no record names it, and the term is over or a record has dropped it |
 //! | `backup/{number}/…` | the backup has ended |
@@ -34,7 +34,7 @@ pub struct Needed<'a> {
     named: BTreeSet<&'a str>,
     /// Objects that a record or a list has dropped. Another record may still name them.
     dropped: BTreeSet<&'a str>,
-    /// Runs that computed the values of a kept version. By number: the packs and the manifests of
+    /// Jobs that stored the values of a kept version. By number: the packs and the manifests of
     /// one run have differently padded prefixes.
     runs: BTreeSet<u64>,
 }
@@ -48,6 +48,8 @@ impl<'a> Needed<'a> {
         let lists = catalog.lists.values().flat_map(History::iter);
         let lists = lists.filter_map(|(_, list)| Some(list?.entries.key.as_str()));
         let versions = catalog.tags.values().flat_map(|tag| &tag.versions);
+        let replaced = catalog.jobs.values().flat_map(|job| &job.replaced_jobs);
+        let runs = versions.map(|version| version.stored_by());
         let records = catalog.records.values().flat_map(|record| &record.objects);
         let records = records.map(|object| object.key.as_str());
         let dropped = catalog.dropped_objects.iter();
@@ -56,7 +58,7 @@ impl<'a> Needed<'a> {
             term,
             named: journal.chain(lists).chain(records).collect(),
             dropped: dropped.map(|(_, key)| key.as_str()).collect(),
-            runs: versions.map(|version| version.computed_by().0).collect(),
+            runs: runs.chain(replaced.copied()).map(|job| job.0).collect(),
         }
     }
 
@@ -179,6 +181,8 @@ mod tests {
             tags: Vec::new(),
             is_due: false,
             opened: 0,
+            spans_erasure: false,
+            replaced_jobs: BTreeSet::new(),
         };
         catalog.jobs.insert(JobId(45), open);
         let mut tag = TagState::default();

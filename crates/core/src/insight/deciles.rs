@@ -49,6 +49,20 @@ impl Tenths {
         self.push(slot, kind, ranks);
     }
 
+    /// As [`Self::add`], where `min` and `max` only bound the values. The result has the actual
+    /// minimum before the deciles, and the maximum after them.
+    pub fn add_with_extremes(
+        &mut self,
+        (slot, kind): (usize, TagKind),
+        (min, max): (&Value, &Value),
+        rows: u64,
+    ) {
+        if let (true, Some(low), Some(high)) = (kind.is_ordered(), raw(min), raw(max)) {
+            let places = [1].into_iter().chain(decile_ranks(rows)).chain([rows]);
+            self.push(slot, kind, Ranks::new(places, Span { low, high }));
+        }
+    }
+
     /// Adds a tag by the statistics of its shards. Each decile of all people is between the minimum
     /// and the maximum of that decile in the shards, so no query is needed if the shards agree.
     pub fn add_shards(&mut self, (slot, kind): (usize, TagKind), shards: &[TagStats]) {

@@ -18,6 +18,7 @@ mod kind;
 mod lists;
 mod parts;
 mod reader;
+mod removal;
 mod stats;
 mod step;
 #[cfg(test)]

@@ -19,6 +19,7 @@ use tracing::warn;
 
 use super::{
     daily_figures::{DayFigures, Figures, GroupSize, RECORD_PREFIX, day_of, record_key},
+    rare_values::CurrentValues,
     transitions::tag_name,
 };
 use crate::{
@@ -111,6 +112,12 @@ pub async fn trend(host: &dyn Host, mut subject: TrendSubject, days: u32) -> Res
         let found = try_join_all(reads).await?;
         points.extend(found.into_iter().flatten());
     }
+    if let (TrendSubject::Tag(tag), true) = (&subject, point.catalog().erasures.has_unpurged()) {
+        let (tag, mut current) = (tag_name(point, tag)?, CurrentValues::new(point));
+        for day in &mut points {
+            current.drop_rare(&tag, &mut day.figures).await?;
+        }
+    }
     points.push(TrendPoint {
         day: today,
         population,
@@ -171,7 +178,7 @@ async fn recorded(
     }))
 }
 
-async fn read_figures(host: &dyn Host, object: &ObjectRef) -> Result<DayFigures> {
+pub(super) async fn read_figures(host: &dyn Host, object: &ObjectRef) -> Result<DayFigures> {
     let bytes = host.read_object(object).await?;
     codec::decode(&bytes, "daily figures").map_err(|error| Error::wrap(error.kind(), &error))
 }
@@ -271,17 +278,7 @@ async fn tag_figures(point: &dyn Snapshot, name: &Name) -> Result<Figures> {
         );
         return Err(Error::new(ErrorKind::Invalid, message));
     }
-    let tags = [TagGroups {
-        tag: name.to_string(),
-        by: GroupBy::Auto,
-    }];
-    let query = InsightQuery {
-        point,
-        bound: point.bind_saved(&[&Expr::All])?,
-        tags: &tags,
-        overlaps: false,
-    };
-    let Some(counts) = count(query).await?.answer.tags.pop().flatten() else {
+    let Some((people, mut groups)) = tag_groups(point, name).await? else {
         let message = message!(
             "too_many_values",
             "tag `{tag}` has too many distinct values for a trend",
@@ -289,7 +286,6 @@ async fn tag_figures(point: &dyn Snapshot, name: &Name) -> Result<Figures> {
         );
         return Err(Error::new(ErrorKind::Invalid, message));
     };
-    let mut groups = Vec::from_iter(counts.groups.iter().map(group_size));
     if matches!(tag.kind, TagKind::Category | TagKind::Set) {
         groups.sort_by_key(|group| Reverse(group.people));
     }
@@ -303,8 +299,30 @@ async fn tag_figures(point: &dyn Snapshot, name: &Name) -> Result<Figures> {
         truncated,
         version: published.version.0,
         definition: digest(&source.join("\n")),
-        ..Figures::of_size(counts.present.first().copied().unwrap_or(0))
+        ..Figures::of_size(people)
     })
+}
+
+/// The people with a value, and all groups of a tag; `None` if it has too many values.
+pub(super) async fn tag_groups(
+    point: &dyn Snapshot,
+    name: &Name,
+) -> Result<Option<(u64, Vec<GroupSize>)>> {
+    let tags = [TagGroups {
+        tag: name.to_string(),
+        by: GroupBy::Auto,
+    }];
+    let query = InsightQuery {
+        point,
+        bound: point.bind_saved(&[&Expr::All])?,
+        tags: &tags,
+        overlaps: false,
+    };
+    let counts = count(query).await?.answer.tags.pop().flatten();
+    Ok(counts.map(|counts| {
+        let groups = counts.groups.iter().map(group_size).collect();
+        (counts.present.first().copied().unwrap_or(0), groups)
+    }))
 }
 
 fn check_day(point: &dyn Snapshot, day: i32, today: i32) -> Result<()> {

@@ -8,6 +8,7 @@ mod inputs;
 mod job;
 mod outlines;
 mod plan;
+mod rewrite;
 mod run;
 mod sql;
 

@@ -20,6 +20,7 @@ use super::error::Error;
 use super::inputs::{Inputs, NewSection, parse};
 use super::job::{Computed, JobOf, Pack, tables};
 use super::plan::{Method, RunPlan, split};
+use super::rewrite::rewrite_sections;
 use super::sql::SqlRunner;
 use crate::exec::error::Result;
 use crate::exec::global_values::by_given;
@@ -30,7 +31,7 @@ use crate::exec::snapshot::Snapshot;
 use crate::tags::Tags;
 
 /// A pack is stored when the next section would take it beyond this size.
-const PACK_BYTES: usize = 64 * 1024 * 1024;
+pub(super) const PACK_BYTES: usize = 64 * 1024 * 1024;
 
 /// A section builder buffers a chunk of up to 65,536 values, at this many bytes each.
 const BUFFERED_VALUE_BYTES: usize = 10;
@@ -50,6 +51,9 @@ pub async fn run_tags(
     snapshot: &Snapshot,
     job: JobOf,
 ) -> Result<Pack> {
+    if !job.spec.rewrites.is_empty() {
+        return rewrite_sections(threads, store, snapshot, &job).await;
+    }
     let zone = time::zone(&job.spec.zone).map_err(Error::Zone)?;
     let tables = tables(snapshot, &job.spec, zone)?;
     let outlines = tags.outlines().of(&job.spec);

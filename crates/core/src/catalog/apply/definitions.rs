@@ -33,6 +33,7 @@ impl Catalog {
         match staged.define_all(index, documents) {
             Ok(changes) => {
                 staged.chain = documents.chain;
+                staged.move_cutoffs(index, documents);
                 if let Some(mut object) = documents.row_changes.clone() {
                     object.stamp = staged.stamp;
                     staged.journal.insert(index, object);
@@ -53,6 +54,7 @@ impl Catalog {
             return Outcome::refused(ErrorKind::NotFound, message);
         }
         let mut users = self.users(|expr| references(expr).contains(&name));
+        users.extend(self.purposes_reading(name));
         for template in self.current_templates() {
             let user = format!("template {}", template.name);
             if template.segments().contains(&name) && !users.contains(&user) {
@@ -207,6 +209,7 @@ impl Catalog {
         }
         self.check_user_table(&new.name)?;
         self.check_name_is_free(&new.name)?;
+        self.check_cutoff_column(new)?;
         for (identifier, column) in &new.identifiers {
             let is_deleted = self.deleted_identifiers.contains(identifier);
             if is_deleted || !self.identifiers.contains_key(identifier) {

@@ -51,6 +51,8 @@ impl Catalog {
             tags: definitions,
             is_due: true,
             opened: self.stamp,
+            spans_erasure: false,
+            replaced_jobs: Default::default(),
         };
         self.jobs.insert(job, opened);
         Outcome::Job(job)

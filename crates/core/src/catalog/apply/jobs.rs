@@ -8,6 +8,7 @@ use super::super::{
     state::{Catalog, EndedRun, FailureReason, Job, JobId, Published, RunEnd, TagFailure},
     tag_lives::VersionsInUse,
 };
+use super::rewrites::redacted_text;
 use crate::{
     Message,
     error::ErrorKind,
@@ -38,6 +39,8 @@ impl Catalog {
                         tags,
                         is_due: false,
                         opened: self.stamp,
+                        spans_erasure: false,
+                        replaced_jobs: BTreeSet::new(),
                     },
                 );
                 Outcome::Job(JobId(index.0))
@@ -79,7 +82,11 @@ impl Catalog {
             );
             return Outcome::refused(ErrorKind::Conflict, message);
         }
-        let failed = self.not_taken((job.index, tags.as_slice()), publish);
+        let mut failed = self.not_taken((job.index, tags.as_slice()), publish);
+        if job.spans_erasure {
+            let reasons = failed.iter_mut().map(|failed| &mut failed.reason);
+            reasons.for_each(|reason| reason.redact(self.level));
+        }
         if !known_bug("bug.publishes_twice") {
             self.jobs.remove(&publish.job);
         }
@@ -179,6 +186,11 @@ impl Catalog {
         let Some(open) = self.jobs.remove(&job) else {
             return Outcome::refused(ErrorKind::Conflict, format!("job {} is not running", job.0));
         };
+        if open.is_rewrite() {
+            return Outcome::Done;
+        }
+        let redacted = open.spans_erasure.then(|| redacted_text(self.level));
+        let reason = redacted.as_deref().unwrap_or(reason);
         let ended = match end {
             JobEnd::Cancelled => RunEnd::Cancelled,
             JobEnd::Lost | JobEnd::Failed => RunEnd::Failed(reason.to_owned()),

@@ -1,7 +1,8 @@
 //! Definitions that go because a whole set of documents does not name them.
 //!
 //! Owns which these are: tags, segments, templates and views that were not made in the console.
-//! Tables and identifier types stay, since rows and people are made of them.
+//! Tables and identifier types stay, since rows and people are made of them, and so do the segments
+//! of people who refuse a purpose.
 
 use std::collections::BTreeSet;
 
@@ -61,6 +62,8 @@ impl Catalog {
         unnamed.retain(|definition| {
             definition.kind != DefinitionKind::Table
                 && !named.contains(definition)
+                && (definition.kind != DefinitionKind::Segment
+                    || self.purposes_reading(&definition.name).is_empty())
                 && self.origin(definition) != Some(Origin::Console)
         });
         unnamed

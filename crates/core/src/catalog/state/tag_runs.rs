@@ -1,5 +1,7 @@
 //! Open and ended tag runs.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::JobId;
@@ -23,6 +25,26 @@ pub struct Job {
     /// When it was opened, UTC microseconds.
     #[serde(default)]
     pub opened: i64,
+    /// Whether people were erased while it was open. Its errors are then not stored.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub spans_erasure: bool,
+    /// The jobs whose objects were replaced while it was open. It may still read them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub replaced_jobs: BTreeSet<JobId>,
+}
+
+impl Job {
+    /// Whether it rewrites stored values instead of computing tags. Users do not see such a job.
+    pub fn is_rewrite(&self) -> bool {
+        self.tags.is_empty()
+    }
+
+    /// Whether it may read rows or replaced tag values from `index` or earlier. A purge through
+    /// that index waits for such a job.
+    pub fn reads_up_to(&self, index: LogIndex) -> bool {
+        let oldest = self.replaced_jobs.first();
+        self.index <= index || oldest.is_some_and(|job| job.0 <= index.0)
+    }
 }
 
 /// A tag run that is over.

@@ -1,0 +1,99 @@
+//! The purge of static lists and partner audiences: every retained version is rewritten without
+//! the OneIDs and identifier hashes of erased people.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use tagma_core::{
+    ErrorKind, LogIndex,
+    catalog::{Command, History, KeptList, ObjectReplacement, Outcome, PurgeProgress},
+};
+use tagma_identity::{Entries, IdentifierHash, IdentityMap, Suppression};
+
+use crate::{
+    error::{Error, Result},
+    proposal::propose,
+    service::Context,
+};
+
+/// Rewrites the lists that name a person who was erased up to `through`.
+///
+/// # Errors
+/// Those of the store and of proposing.
+#[tagma_macros::boxed]
+pub(in crate::service) async fn purge(
+    context: &Context,
+    through: LogIndex,
+) -> Result<PurgeProgress> {
+    context.directory.reached_soon(through).await?;
+    let (mut clean, mut bytes_rewritten) = (BTreeSet::new(), 0);
+    // A list that changes meanwhile may be based on entries that were not yet rewritten.
+    loop {
+        let catalog = context.catalog();
+        let lists = catalog.lists.values().flat_map(History::values);
+        let lists = lists.filter(|list| !clean.contains(&list.entries.key));
+        let lists: Vec<KeptList> = lists.cloned().collect();
+        if lists.is_empty() {
+            return Ok(PurgeProgress {
+                done: true,
+                bytes_rewritten,
+            });
+        }
+        for list in lists {
+            if let Some((key, bytes)) = purge_version(context, &list).await? {
+                clean.insert(key);
+                bytes_rewritten += bytes;
+            }
+            clean.insert(list.entries.key);
+        }
+    }
+}
+
+/// The key and size of the object that has replaced a version's entries, if one has.
+async fn purge_version(context: &Context, list: &KeptList) -> Result<Option<(String, u64)>> {
+    let term = context.raft.leadership().borrow().term;
+    let before = context.lists.read_uncached(list).await?;
+    let (map, changed) = (context.directory.snapshot(), list.changed);
+    let entries = Arc::clone(&before);
+    let remaining = tokio::task::spawn_blocking(move || without_erased(&entries, &map, changed));
+    let remaining = remaining.await;
+    let remaining = remaining.map_err(|error| Error::wrap(ErrorKind::Internal, &error))??;
+    if remaining.len() == before.len() {
+        return Ok(None);
+    }
+    let new = context.lists.put(&remaining, term).await?;
+    let command = Command::ReplaceObjects(Box::new(ObjectReplacement::ListEntries {
+        old: list.entries.key.clone(),
+        new: new.clone(),
+        identifiers: remaining.identifiers().len() as u64,
+        people: remaining.people().len() as u64,
+    }));
+    let applied = propose(&context.raft, command, None, Some(term)).await?;
+    // The version has expired meanwhile.
+    if matches!(applied.outcome, Outcome::Refused(_)) {
+        context.store.delete(&new.key).await?;
+        return Ok(None);
+    }
+    Ok(Some((new.key, new.bytes)))
+}
+
+/// `changed` is when the entries were written, in UTC microseconds.
+fn without_erased(entries: &Entries, map: &IdentityMap, changed: i64) -> Result<Entries> {
+    let mut identifiers = Vec::with_capacity(entries.identifiers().len());
+    for hash in entries.identifiers() {
+        if !is_of_erased_person(map, *hash, changed)? {
+            identifiers.push(*hash);
+        }
+    }
+    let people = entries.people().iter();
+    let people = people.filter(|person| !map.is_erased(*person));
+    Ok(Entries::new(identifiers, people))
+}
+
+fn is_of_erased_person(map: &IdentityMap, hash: IdentifierHash, changed: i64) -> Result<bool> {
+    // A person who has returned stays only in the lists that were written since the erasure.
+    if matches!(map.suppression(hash), Some(Suppression::Before(cutoff)) if changed <= cutoff) {
+        return Ok(true);
+    }
+    let is_erased = map.is_erased_identifier(hash);
+    is_erased.map_err(|error| Error::wrap(error.kind(), &error))
+}

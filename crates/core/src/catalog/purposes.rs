@@ -1,0 +1,154 @@
+//! The purposes that a person can refuse, and the record that stores each one's refusals.
+//!
+//! The objects of the record `privacy/purpose/NAME` have the format of a static list's entries.
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    records::{Expected, ObjectChange, RecordAction, RecordChange},
+    state::Catalog,
+    static_list::KeptList,
+};
+use crate::{
+    id::LogIndex,
+    schema::{Name, TagDefinition},
+};
+
+/// The SQL function that trains a recommendation model.
+const TRAINING_FUNCTION: &str = "recommendation_model";
+
+/// A use of a person's data that the person can refuse.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Purpose {
+    /// Model training, scores, recommendations and personalized messages.
+    Personalization,
+    /// Partner matches, and audiences that are synced to ad platforms or partners.
+    Sharing,
+}
+
+/// Who refuses one purpose.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct StoredRefusals {
+    /// The entry that last changed them; `None`: nothing was ever stored.
+    pub revision: Option<LogIndex>,
+    /// The identifiers and OneIDs of the people, in parts that may overlap.
+    pub parts: Vec<KeptList>,
+    /// A saved segment whose members refuse too.
+    pub segment: Option<Name>,
+}
+
+/// The body of the record.
+#[derive(Default, Serialize, Deserialize)]
+struct RefusalsBody {
+    /// The numbers of identifiers and OneIDs in each object.
+    sizes: Vec<(u64, u64)>,
+    segment: Option<Name>,
+}
+
+impl Purpose {
+    /// All purposes.
+    pub const ALL: [Self; 2] = [Self::Personalization, Self::Sharing];
+
+    /// The stable name in the API and on the command line.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Personalization => "personalization",
+            Self::Sharing => "sharing",
+        }
+    }
+
+    /// The purpose with this name.
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|known| known.name() == name)
+    }
+
+    fn record_key(self) -> String {
+        format!("privacy/purpose/{}", self.name())
+    }
+}
+
+impl StoredRefusals {
+    /// The change that stores them, unless the record has changed since `revision`.
+    pub fn to_change(&self, purpose: Purpose) -> RecordChange {
+        let sizes = self.parts.iter();
+        let body = RefusalsBody {
+            sizes: sizes.map(|part| (part.identifiers, part.people)).collect(),
+            segment: self.segment.clone(),
+        };
+        let objects = self.parts.iter().map(|part| part.entries.clone());
+        RecordChange {
+            key: purpose.record_key(),
+            expected: self.revision.map_or(Expected::Absent, Expected::Revision),
+            action: RecordAction::Put {
+                body: Some(serde_json::to_string(&body).expect("numbers and a name serialize")),
+                objects: ObjectChange::Replace(objects.collect()),
+            },
+        }
+    }
+}
+
+impl Catalog {
+    /// The current refusals of a purpose.
+    pub fn refusals(&self, purpose: Purpose) -> StoredRefusals {
+        let Some(record) = self.records.get(&purpose.record_key()) else {
+            return StoredRefusals::default();
+        };
+        let body: RefusalsBody = serde_json::from_str(&record.body).unwrap_or_default();
+        let parts = record.objects.iter().enumerate().map(|(at, object)| {
+            let (identifiers, people) = body.sizes.get(at).copied().unwrap_or_default();
+            KeptList {
+                entries: object.clone(),
+                identifiers,
+                people,
+                changed: 0,
+                frozen: None,
+                creator: None,
+            }
+        });
+        StoredRefusals {
+            revision: Some(record.revision),
+            parts: parts.collect(),
+            segment: body.segment,
+        }
+    }
+
+    /// Whether any person may refuse the purpose.
+    pub fn has_refusals(&self, purpose: Purpose) -> bool {
+        let refusals = self.refusals(purpose);
+        !refusals.parts.is_empty() || refusals.segment.is_some()
+    }
+
+    /// The last entry that changed the stored refusals, or which segment adds to them.
+    pub fn refusals_revision(&self, purpose: Purpose) -> Option<LogIndex> {
+        let record = self.records.get(&purpose.record_key());
+        record.map(|record| record.revision)
+    }
+
+    /// The purposes whose refusals are derived from a segment, as `purpose NAME`.
+    pub fn purposes_reading(&self, segment: &Name) -> Vec<String> {
+        let reads = |purpose: &Purpose| self.refusals(*purpose).segment.as_ref() == Some(segment);
+        let purposes = Purpose::ALL.into_iter().filter(reads);
+        purposes
+            .map(|purpose| format!("purpose {}", purpose.name()))
+            .collect()
+    }
+}
+
+impl TagDefinition {
+    /// Whether its values are a model's lookalike scores or recommendations.
+    pub fn is_model_output(&self) -> bool {
+        self.lookalike().is_some() || trains_model(&self.sql)
+    }
+}
+
+/// Whether SQL calls the function that trains a recommendation model.
+pub fn trains_model(sql: &str) -> bool {
+    let sql = sql.to_ascii_lowercase();
+    let mut rests = sql.split(TRAINING_FUNCTION).skip(1);
+    rests.any(|rest| {
+        let rest = rest.trim_start_matches(['"', '`']).trim_start();
+        ["(", "/*", "--"]
+            .iter()
+            .any(|start| rest.starts_with(start))
+    })
+}

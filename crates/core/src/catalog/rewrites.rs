@@ -1,0 +1,58 @@
+//! Stored tag values and lists that are rewritten without some people, after an erasure or a
+//! refusal of personalization. Versions keep their numbers and indexes; only their objects change.
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    command::PublishedTag,
+    objects::ObjectRef,
+    state::{JobId, Published},
+};
+
+/// Starts the name of a manifest that replaces another one.
+const REWRITTEN_NAME: &str = "rewritten-";
+
+/// Replaces one object in every retained version that names it.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum ObjectReplacement {
+    /// A tag manifest. This closes the job.
+    TagManifest {
+        /// The open job without tags that wrote the new objects.
+        job: JobId,
+        /// The key of the old manifest.
+        old: String,
+        /// The new manifest, with a key from [`rewritten_manifest_key`].
+        new: ObjectRef,
+        /// The tags in the new manifest. Other tags keep the old one.
+        tags: Vec<PublishedTag>,
+    },
+    /// The entries of a static list.
+    ListEntries {
+        /// The key of the old entries.
+        old: String,
+        /// The new entries.
+        new: ObjectRef,
+        /// The number of identifiers in them.
+        identifiers: u64,
+        /// The number of OneIDs in them.
+        people: u64,
+    },
+}
+
+/// The key of a manifest that `job` writes in place of an older one.
+pub fn rewritten_manifest_key(job: JobId, nonce: &str) -> String {
+    format!("tag/{:020}/{REWRITTEN_NAME}{nonce}", job.0)
+}
+
+impl Published {
+    /// The job that wrote the version's objects: the last rewrite, or else the run that computed
+    /// the values. They contain no person who was erased before that job.
+    pub fn stored_by(&self) -> JobId {
+        let rewritten = || {
+            let (job, name) = self.manifest.key.strip_prefix("tag/")?.split_once('/')?;
+            name.strip_prefix(REWRITTEN_NAME)?;
+            job.parse().ok().map(JobId)
+        };
+        rewritten().unwrap_or_else(|| self.computed_by())
+    }
+}
