@@ -37,7 +37,7 @@ use crate::{
         ActiveRuns, AdmissionClient, Context,
         access::{create_first_admin, start_oidc_grace},
         authn::Access,
-        hand_over, project,
+        erasure_log, hand_over, project,
     },
     settings::Settings,
     tasks,
@@ -88,7 +88,8 @@ impl Coordinator {
             directory.clone(),
             journal.clone(),
         );
-        let (served, clients) = (Arc::new(Served::new()), ShardClients::new(connector));
+        let served = Arc::new(Served::new());
+        let clients = ShardClients::new(connector, raft.clone());
         let router = Router::new(raft.clone(), served.clone(), Arc::new(clients));
         sequencer.enable_keys(&mut handle, router.clone(), settings.key_map_bytes);
         let context = Context {
@@ -187,6 +188,7 @@ impl Coordinator {
         while self.context.caught_up(READY_PATIENCE).await.is_err() {
             tokio::time::sleep(RETRY_PAUSE).await;
         }
+        backup::replay::wait_for_replay(&self.context.raft).await;
         Ok(())
     }
 
@@ -264,6 +266,8 @@ impl Coordinator {
             .spawn(tasks::run_live_tags(context.clone(), stop.clone()));
         self.tasks
             .spawn(tasks::refresh_tags(context.clone(), stop.clone()));
+        self.tasks
+            .spawn(tasks::remove_refused_scores(context.clone(), stop.clone()));
         self.tasks.spawn(tasks::close_orphans(
             context.raft.clone(),
             ActiveRuns::shared(&context),
@@ -309,6 +313,17 @@ impl Coordinator {
             settings.clean,
             stop.clone(),
         ));
+        if let Some(mirror) = &settings.erasure_log_mirror {
+            erasure_log::set_mirror(&context, mirror.clone());
+        }
+        self.tasks
+            .spawn(tasks::maintain_erasure_log(context.clone(), stop.clone()));
+        self.tasks
+            .spawn(tasks::scrub_raft_files(context.clone(), stop.clone()));
+        let purges = tasks::run_purges(context.clone(), settings.erasure_deadline, stop.clone());
+        self.tasks.spawn(purges);
+        self.tasks
+            .spawn(tasks::enforce_retention(context.clone(), stop.clone()));
         self.tasks.spawn(tasks::evict_read_journal(context, stop));
     }
 

@@ -56,6 +56,7 @@ pub(crate) fn schema(world: &World, name: &Name) -> Option<TableSchema> {
         key_scope: None,
         decimal_mark: None,
         date_order: None,
+        max_age: None,
         outcome_filter: None,
         key: table.key.clone(),
         version: table.version.clone(),
@@ -131,6 +132,7 @@ impl Sql {
                 runs: run.into_iter().collect(),
                 departed: Arc::default(),
                 retracted: Arc::default(),
+                erased: Arc::default(),
                 hidden: Default::default(),
             }
         };

@@ -64,6 +64,7 @@ pub(crate) fn orders() -> TableSchema {
         key_scope: None,
         decimal_mark: None,
         date_order: None,
+        max_age: None,
         outcome_filter: None,
         key: Vec::new(),
         version: None,

@@ -47,6 +47,7 @@ function named(object: string): string {
 
 export const FORMATS: Record<string, (value: string) => string> = {
   omit: () => "",
+  age: (age) => age.replace("d", " 天").replace("h", " 小时").replace("s", " 秒"),
   number: (digits) => (/^\d+$/.test(digits) ? BigInt(digits).toLocaleString("zh-CN") : digits),
   list: (items) => items.replaceAll(", ", "、"),
   objects: (objects) => objects.split(", ").map(named).join("、"),

@@ -499,6 +499,7 @@ fn table(declared: &DeclaredTable) -> Table {
         key_scope: table.key_scope.map_or("", |one| one.name()).to_owned(),
         decimal_mark: table.decimal_mark.map_or("", |one| one.name()).to_owned(),
         date_order: table.date_order.map_or("", |one| one.name()).to_owned(),
+        max_age: table.max_age.map(|age| age.to_string()).unwrap_or_default(),
         replacement,
         generation: declared.generation.0,
         display: table.labels.display.clone().into_iter().collect(),

@@ -90,7 +90,10 @@ fn client_services(context: &Context, port: Port, slow_query: Option<Duration>) 
     let routes = super::event_analysis::add_service(routes, context);
     let routes = super::lookalike::add_service(routes, context);
     let routes = super::partner::add_service(routes, context);
+    let routes = super::privacy::add_service(routes, context);
     let routes = super::project::add_service(routes, context);
+    let routes = super::retention::add_service(routes, context);
+    let routes = super::purposes::add_service(routes, context);
     let routes = export::add_service(upload::add_service(routes, context), context);
     let routes = super::events::add_service(routes, context);
     let routes = delivery::add_services(document::add_service(routes, context), context);

@@ -25,7 +25,9 @@ use crate::{
         insight::{self, InsightVerb},
         list::{self, ListVerb},
         load::{self, LoadVerb, files::LoadArgs},
+        max_age::{self, MaxAgeVerb},
         person::{profile, search},
+        privacy::{self, PrivacyVerb},
         segment::{self, SegmentVerb},
         serve,
         shell::completion,
@@ -122,6 +124,10 @@ enum Command {
     Delivery(DeliveryCommand),
     #[command(subcommand)]
     Identity(IdentityVerb),
+    #[command(subcommand)]
+    Privacy(PrivacyVerb),
+    #[command(subcommand)]
+    MaxAge(MaxAgeVerb),
     #[command(subcommand)]
     DeadLetter(DeadLetterVerb),
     #[command(subcommand)]
@@ -277,6 +283,10 @@ fn last_words(command: &Command) -> String {
         Command::Backup(BackupVerb::Create(_) | BackupVerb::Restore(_)) => {
             "interrupted: run the same command again to resume; objects already copied are skipped"
         }
+        Command::Privacy(PrivacyVerb::Erase(_) | PrivacyVerb::Purge(_)) => {
+            "interrupted: a started erasure or purge continues in the cluster; see `tagma privacy \
+             list`"
+        }
         Command::Tag(TagVerb::Run(_)) => {
             "interrupted: the run continues in the cluster; see `tagma tag runs`, or stop it with \
              `tagma tag cancel`"
@@ -380,11 +390,9 @@ async fn execute(
         Command::Dashboard(verb) => dashboard::run(verb, &line, console).await,
         Command::Delivery(command) => delivery::run(command, &line, console).await,
         Command::Identity(verb) => identity::run(verb, &line, console).await,
-        Command::DeadLetter(verb) => match verb {
-            DeadLetterVerb::List(args) => dead_letter::list::run(args, &line, console).await,
-            DeadLetterVerb::Replay(args) => dead_letter::replay::run(args, &line, console).await,
-            DeadLetterVerb::Export(args) => dead_letter::export::run(args, &line, console).await,
-        },
+        Command::Privacy(verb) => privacy::run(verb, &line, console).await,
+        Command::MaxAge(verb) => max_age::run(verb, &line, console).await,
+        Command::DeadLetter(verb) => run_dead_letter(verb, &line, console).await,
         Command::Table(verb) => match verb {
             TableVerb::List(_) => table::list::run(&line, console).await,
             TableVerb::Show(args) => table::show::run(args, &line, console).await,
@@ -400,6 +408,18 @@ async fn execute(
         Command::Bench(verb) => bench::run(verb, &line, console).await,
         Command::Completion(args) => completion::run(args, console),
         Command::ConfigReference => config::reference::run(&Cli::command(), console),
+    }
+}
+
+async fn run_dead_letter(
+    verb: &DeadLetterVerb,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    match verb {
+        DeadLetterVerb::List(args) => dead_letter::list::run(args, connection, console).await,
+        DeadLetterVerb::Replay(args) => dead_letter::replay::run(args, connection, console).await,
+        DeadLetterVerb::Export(args) => dead_letter::export::run(args, connection, console).await,
     }
 }
 

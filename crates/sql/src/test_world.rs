@@ -109,6 +109,7 @@ pub(crate) fn table(table_name: &str, kind: TableKind) -> TableSchema {
         key_scope: None,
         decimal_mark: None,
         date_order: None,
+        max_age: None,
         outcome_filter: None,
         key: Vec::new(),
         version: None,
@@ -255,6 +256,7 @@ impl World {
             runs: metas,
             departed: Arc::default(),
             retracted: Arc::default(),
+            erased: Arc::default(),
             hidden: Default::default(),
         });
     }

@@ -68,15 +68,23 @@ Lookalike | count | Lookalike |
 Lookalike | define_segments count | | SaveLookalike
 ManualTag | browse | ListManualTags |
 ManualTag | browse set_tags | | SetManualValue
+Purpose | count | ListPurposes |
+Purpose | lookup | GetRefusals |
+Purpose | deliver lookup | | SetRefusals
+Purpose | privacy | | SetPurposeSegment
 Partner | count | ListPartners AnalyzePartner |
 Partner | define_segments count | | ImportPartner DeletePartner
 Policy | browse | GetPolicy ListDeprecatedTags ListChanges | SaveChange ControlChange
+Privacy | privacy | PreviewErasure ListErasures | Erase GetErasure Purge Unblock
+Privacy | privacy reveal | ExportPerson |
 Profile | lookup | Profile Timeline GetNames |
 Profile | lookup list_members | SearchPeople |
 Profile | browse | ListTemplates |
 Profile | define | | DeleteTemplate
 Project | browse | GetProject |
 Quality | browse | ListQuality |
+Retention | browse | GetRetention |
+Retention | privacy | | SetRetention
 Segment | count | Count CountMany Diff |
 Segment | list_members | Members |
 Segment | export | Watch |

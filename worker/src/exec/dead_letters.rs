@@ -55,8 +55,10 @@ impl Letters {
         let retracted = &snapshot.state.retracted;
         let batch = retracted.staying(batch.clone(), snapshot.index)?;
         let batch = snapshot.state.deleted.staying_letters(batch)?;
+        let batch = crate::shard::unexpired_letters(&snapshot.state.hidden, batch)?;
         let batch = &snapshot.state.reread.staying(batch, snapshot.index)?;
         let seqs = numbers(batch, SEQ)?;
+        let erased = &snapshot.state.erased.unpurged().rows;
         let (tables, sources) = (texts(batch, TABLE)?, texts(batch, SOURCE)?);
         let reasons = texts(batch, REASON)?;
         let filter = Message::from_stored(&self.reason);
@@ -74,6 +76,7 @@ impl Letters {
             let arrived = self.after < seq && seq < end;
             Some(
                 arrived
+                    && !erased.contains(seq)
                     && is(&self.table, tables.value(row))
                     && is(&self.source, sources.value(row))
                     && is_meant(row),

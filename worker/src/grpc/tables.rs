@@ -34,6 +34,7 @@ pub(super) fn schema(table: pb::Table) -> Result<TableSchema, String> {
         key_scope: KeyScope::named(&table.key_scope),
         decimal_mark: None,
         date_order: None,
+        max_age: None,
         outcome_filter: None,
         key: table
             .key

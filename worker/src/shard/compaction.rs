@@ -10,7 +10,7 @@
 //!
 //! No output is larger than the maximum run size. A run that is too large to be merged with
 //! another of its size does not count towards its level's limit. Superseded runs are merged only
-//! with each other.
+//! with each other, and link runs only by `retention`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -157,7 +157,9 @@ pub(super) async fn on_blocking_thread<T: Send + 'static>(
 fn choose(manifest: &ShardManifest, limits: &UpkeepLimits) -> Vec<Merge> {
     // The margin lets an output be slightly larger than its inputs without being split.
     let input_bytes = (limits.run_bytes - limits.run_bytes / 8) as u64;
-    let can_be_merged = |run: &&RunMeta| run.level != FINAL_LEVEL && run.bytes <= input_bytes / 2;
+    let can_be_merged = |run: &&RunMeta| {
+        run.level != FINAL_LEVEL && run.bytes <= input_bytes / 2 && run.links_removal.is_none()
+    };
     let (retracted, flushed) = (&manifest.retracted, manifest.flushed);
     let due = manifest.tables.iter().map(|table| {
         let mut levels: BTreeMap<(Option<Partition>, u8, bool), Vec<&RunMeta>> = BTreeMap::new();

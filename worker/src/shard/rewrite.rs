@@ -1,8 +1,8 @@
 //! Runs written anew without some of their rows.
 //!
 //! Owns that no other row goes with them, and that what was there before is garbage, as after a
-//! compaction. Which rows go is the business of `expiry` and `undone`: those that no readable index
-//! has any more.
+//! compaction. Which rows go is the business of `expiry`, `undone` and `purge`: those that no
+//! readable index has any more.
 
 use std::sync::Arc;
 
@@ -42,6 +42,7 @@ pub(super) async fn rewrite(
         section_rows: upkeep.limits.section_rows,
     };
     let (superseded_at, superseded_under) = (run.superseded_at, run.superseded_under.clone());
+    let links_removal = run.links_removal;
     let (blocks, schema, run) = (upkeep.blocks.clone(), schema.clone(), Arc::clone(run));
     let runtime = tokio::runtime::Handle::current();
     let written = tokio::task::spawn_blocking(move || {
@@ -61,6 +62,7 @@ pub(super) async fn rewrite(
     Ok(Some(RunMeta {
         superseded_at,
         superseded_under,
+        links_removal,
         ..written.meta
     }))
 }
@@ -102,11 +104,9 @@ pub(super) fn replace_runs(
         .retain(|run| old.iter().all(|old| old.key != run.key));
     table.runs.extend(new.iter().cloned());
     let since = next.manifest.flushed;
-    let garbage = old.iter().map(|run| Garbage {
-        key: run.key.clone(),
-        bytes: run.bytes,
-        since,
-    });
+    let garbage = old
+        .iter()
+        .map(|run| Garbage::new(run.key.clone(), run.bytes, since));
     next.manifest.garbage.extend(garbage);
 }
 

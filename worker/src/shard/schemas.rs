@@ -142,6 +142,7 @@ pub fn built_in(table: &Name, rows: &Schema) -> Result<TableSchema> {
         key_scope: None,
         decimal_mark: None,
         date_order: None,
+        max_age: None,
         outcome_filter: None,
         key: Vec::new(),
         version: None,

@@ -127,7 +127,7 @@ fn inputs<'a>(
     manifest: &'a ShardManifest,
     table: &'a TableManifest,
 ) -> impl Iterator<Item = &'a RunMeta> {
-    let runs = table.runs.iter();
+    let runs = table.runs.iter().filter(|run| run.links_removal.is_none());
     let hidden = manifest.hidden_rows(&table.schema.name);
     let (retracted, index) = (&manifest.retracted, manifest.flushed);
     runs.filter(move |run| !is_superseded(&table.schema, run, retracted, &hidden, index))
@@ -143,6 +143,7 @@ fn flushed_table(manifest: &ShardManifest, table: &TableManifest) -> TableAt {
         runs: inputs(manifest, table).cloned().map(Arc::new).collect(),
         departed: Arc::clone(&manifest.departed),
         retracted: Arc::clone(&manifest.retracted),
+        erased: Arc::clone(&manifest.erased),
         hidden: manifest.hidden_rows(&table.schema.name),
     }
 }

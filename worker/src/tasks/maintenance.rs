@@ -8,8 +8,9 @@ use std::time::{Duration, Instant};
 use crate::exec::keep_up_live;
 use crate::metrics;
 use crate::shard::{
-    Error, Maintenance, Shard, SplitProgress, WriteLoad, adopt_conversions, clean, compact,
-    drop_undone, expire_letters, flush, split_superseded,
+    CheckedRuns, Error, Maintenance, RemovalProgress, Shard, SplitProgress, WriteLoad,
+    adopt_conversions, clean, compact, drop_undone, expire_letters, flush, purge, remove_expired,
+    split_superseded,
 };
 use crate::tags::Tags;
 
@@ -26,6 +27,8 @@ pub(super) async fn keep_up(mut upkeep: Maintenance, tags: &Tags) -> bool {
     let mut news = upkeep.shard.news();
     let mut pause = PAUSE_FIRST;
     let mut splits = SplitProgress::default();
+    let mut checked = CheckedRuns::default();
+    let mut removals = RemovalProgress::default();
     let tick = upkeep.limits.age.min(TICK);
     loop {
         tokio::select! {
@@ -33,7 +36,7 @@ pub(super) async fn keep_up(mut upkeep: Maintenance, tags: &Tags) -> bool {
             changed = news.changed() => if changed.is_err() { return false },
             () = tokio::time::sleep(tick) => {}
         }
-        let error = match work(&mut upkeep, tags, &mut splits).await {
+        let error = match work(&mut upkeep, tags, &mut splits, &mut checked, &mut removals).await {
             Ok(()) => {
                 pause = PAUSE_FIRST;
                 continue;
@@ -71,6 +74,8 @@ async fn work(
     upkeep: &mut Maintenance,
     tags: &Tags,
     splits: &mut SplitProgress,
+    checked: &mut CheckedRuns,
+    removals: &mut RemovalProgress,
 ) -> Result<(), Error> {
     let flushes =
         upkeep.limits.reached(&upkeep.shard, Instant::now()) || upkeep.pins_overdue_journal();
@@ -103,6 +108,7 @@ async fn work(
     if objects > 0 {
         tracing::info!(shard = %upkeep.shard.id(), objects, "deleted unreferenced objects");
     }
+    purge(upkeep, checked).await?;
     let expired = upkeep.owned.borrow().letters_expired;
     if expire_letters(upkeep, expired).await? {
         tracing::info!(
@@ -114,6 +120,9 @@ async fn work(
     if drop_undone(upkeep).await? {
         tracing::info!(shard = %upkeep.shard.id(), "removed rows of undone loads");
     }
+    while remove_expired(upkeep, removals).await?
+        && !upkeep.limits.reached(&upkeep.shard, Instant::now())
+    {}
     let mut start = Instant::now();
     while !upkeep.limits.reached(&upkeep.shard, start)
         && split_superseded(upkeep, splits, load).await?

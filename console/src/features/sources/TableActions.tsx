@@ -1,12 +1,13 @@
 // The menu of a table, and its dialogs for renaming and deleting.
 import { ActionIcon, Menu, Stack, Text, TextInput } from "@mantine/core";
-import { Ellipsis, Pencil, Repeat, Tags, Trash2 } from "lucide-react";
+import { Ellipsis, Hourglass, Pencil, Repeat, Tags, Trash2 } from "lucide-react";
 import { useState } from "react";
 import { call, refresh, write } from "@/api";
 import { CatalogService, type Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { useSession } from "@/api/session";
 import { go } from "@/app/navigation";
 import { paths } from "@/app/paths";
+import { MaxAgeDialog } from "@/features/max-age/MaxAgeDialog";
 import { useCommon, useLanguage } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
@@ -97,6 +98,7 @@ const ACTIONS = [
   { key: "rename", Icon: Pencil, Dialog: RenameDialog },
   { key: "tags.title", Icon: Tags, Dialog: TableTagsDialog },
   { key: "convert", Icon: Repeat, Dialog: ConvertDialog },
+  { key: "maxAge", Icon: Hourglass, Dialog: MaxAgeDialog },
   { key: "delete", Icon: Trash2, Dialog: DeleteDialog },
 ] as const;
 
@@ -107,6 +109,7 @@ export function TableActions({ table }: { table: Table }) {
     rename: can("define"),
     "tags.title": can("define") && table.kind === "attributes",
     convert: can("define") && table.kind !== "reference",
+    maxAge: can("define") && can("load") && table.kind !== "reference",
     delete: can("define") && can("load"),
   };
   const actions = ACTIONS.filter(({ key }) => allowed[key]);

@@ -11,6 +11,7 @@ import { type LoadQuality, QualityService } from "@/api/gen/tagma/ingest/v1/qual
 import { useSession } from "@/api/session";
 import { Link, useFragment } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
+import { AgeText } from "@/features/max-age/DaysInput";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { DataTable } from "@/ui/DataTable";
@@ -45,6 +46,7 @@ function Overview({ table, described }: { table: Table; described?: DescribeTabl
               label: t("people"),
               value: <PeopleCount count={summary?.people} people={people} title={title} />,
             },
+            table.maxAge !== "" && { label: t("maxAge"), value: <AgeText age={table.maxAge} /> },
             summary?.firstUnixUs !== undefined && {
               label: t("table.range"),
               value: `${f.date(summary.firstUnixUs)} – ${f.date(summary.lastUnixUs)}`,

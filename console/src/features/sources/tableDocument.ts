@@ -11,6 +11,7 @@ export interface TableDocument {
   version?: string;
   time?: string;
   display?: Record<string, string>;
+  max_age?: string;
 }
 
 /** The request that applies `edit` to the newest definition, unless definitions change meanwhile. */

@@ -84,6 +84,10 @@ const RULES: &[Rule] = rules! {
     "tagma.insight.v1.AffinityService" {
         Affinity => Needs(&[Count]), Some(Category::View);
     }
+    "tagma.privacy.v1.RetentionService" {
+        GetRetention => Needs(&[Browse]), None;
+        SetRetention => Needs(&[Permission::Privacy]), Some(Category::Change);
+    }
     "tagma.catalog.v1.ProjectService" {
         GetProject => Needs(&[Browse]), None;
     }
@@ -95,6 +99,18 @@ const RULES: &[Rule] = rules! {
         ListPartners => Needs(&[Count]), None;
         AnalyzePartner => Needs(&[Count]), Some(Category::View);
         ImportPartner DeletePartner => Needs(&[DefineSegments, Count]), Some(Category::Change);
+    }
+    "tagma.privacy.v1.PrivacyService" {
+        ListErasures GetErasure => Needs(&[Permission::Privacy]), None;
+        PreviewErasure => Needs(&[Permission::Privacy]), Some(Category::View);
+        Erase Purge Unblock => Needs(&[Permission::Privacy]), Some(Category::Change);
+        ExportPerson => Needs(&[Permission::Privacy, Reveal]), Some(Category::Export);
+    }
+    "tagma.privacy.v1.PurposeService" {
+        ListPurposes => Needs(&[Count]), None;
+        GetRefusals => Needs(&[Lookup]), Some(Category::View);
+        SetRefusals => Needs(&[Deliver, Lookup]), Some(Category::Change);
+        SetPurposeSegment => Needs(&[Permission::Privacy]), Some(Category::Change);
     }
     "tagma.sql.v1.SqlService" {
         Query => Needs(&[Sql]), Some(Category::Export);
@@ -250,7 +266,7 @@ const RULES: &[Rule] = rules! {
     }
     "tagma.shard.v1.ShardService" {
         Count Tally Members Person People RecentRows Identifiers CollectRows FindUnsettled
-            DeadLetters HoldPeople SqlPart ScanKeys RunTags => Nodes, None;
+            DeadLetters HoldPeople SqlPart ScanKeys PurgeShard RunTags => Nodes, None;
     }
 };
 

@@ -55,15 +55,13 @@ impl CatalogService {
                 Ok(applied) => return Ok(applied),
                 Err(error) => error,
             };
-            if error.kind() != ErrorKind::Conflict {
-                return Err(error);
-            }
             let catalog = self.context.catalog();
-            // A retried edit conflicts with its own first attempt.
+            // A retry conflicts with its own first attempt, or misses what that has deleted.
             if let Some((_, Outcome::Applied(changes))) = catalog.requests.get(&request) {
                 return Ok((catalog.applied, changes.clone(), Vec::new()));
             }
-            if !may_retry || catalog.defined == defined || attempt == ATTEMPTS {
+            let raced = error.kind() == ErrorKind::Conflict && catalog.defined != defined;
+            if !may_retry || !raced || attempt == ATTEMPTS {
                 return Err(error);
             }
             attempt += 1;
@@ -132,6 +130,7 @@ impl CatalogService {
         let converted = self.check_table_changes(&view, &documents, purpose);
         warnings.extend(converted.await?);
         warnings.extend(self.check(&view, &documents).await?);
+        warnings.extend(self.check_max_ages(&view, &documents).boxed().await?);
         warnings.extend(self.capture_warning(view.visible(), &documents).await);
         warnings.extend(priority_warning(view.visible(), &documents));
         warnings.extend(self.event_warnings(&view, &documents).boxed().await);

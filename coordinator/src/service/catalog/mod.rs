@@ -8,6 +8,7 @@ mod delivery_documents;
 pub(crate) mod documents;
 pub(super) mod drafts;
 mod likely_mistakes;
+mod max_age;
 mod origins;
 pub(super) mod plan;
 pub(crate) mod policy;

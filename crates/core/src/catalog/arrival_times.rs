@@ -7,7 +7,7 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::{level::ROW_CHANGES_LEVEL, state::Catalog};
-use crate::id::{AsOf, LogIndex};
+use crate::id::{AsOf, LogIndex, RowSeq};
 
 const MINUTE_MICROS: i64 = 60 * 1_000_000;
 const HOUR_MICROS: i64 = 60 * MINUTE_MICROS;
@@ -72,6 +72,31 @@ impl Catalog {
         found.map(|(_, stamp)| AsOf(*stamp))
     }
 
+    /// A `_seq` below which all rows arrived before an instant in UTC microseconds. It is as
+    /// precise as [`Catalog::arrival_time`].
+    pub fn arrived_before(&self, instant_us: i64) -> i64 {
+        let ArrivalTimes { minutes, hours } = &self.arrival_times;
+        let hours = hours.iter().map(|item| (item, HOUR_MICROS));
+        let periods = hours.chain(minutes.iter().map(|item| (item, MINUTE_MICROS)));
+        let (mut last_old, mut is_period_old) = (None, false);
+        for ((index, stamp), period_micros) in periods {
+            if is_period_old {
+                last_old = Some(LogIndex(index.0.saturating_sub(1)));
+            }
+            is_period_old = stamp + period_micros <= instant_us;
+            if !is_period_old {
+                break;
+            }
+        }
+        if is_period_old {
+            last_old = Some(self.applied);
+        }
+        let stamps = self.stamps.iter();
+        let exact = stamps.take_while(|(_, stamp)| **stamp < instant_us).last();
+        let last_old = last_old.max(exact.map(|(index, _)| *index));
+        last_old.map_or(0, |index| RowSeq::end_of(index).0)
+    }
+
     /// Records the time of the current entry, which has rows. Older versions record nothing.
     pub(super) fn record_arrival(&mut self, index: LogIndex) {
         if self.level >= ROW_CHANGES_LEVEL {
@@ -120,5 +145,14 @@ mod tests {
                 "{entry}"
             );
         }
+        catalog.applied = LogIndex(entries.cast_unsigned() - 1);
+        for (entry, period) in [(1_000, HOUR_MICROS), (entries - 1_000, MINUTE_MICROS)] {
+            let young = RowSeq(catalog.arrived_before(entry * STEP_MICROS)).index();
+            let lag = (entry - young.0.cast_signed()) * STEP_MICROS;
+            assert!((0..=2 * period).contains(&lag), "{entry} {young}");
+        }
+        assert_eq!(catalog.arrived_before(0), 0);
+        let all = RowSeq::end_of(catalog.applied).0;
+        assert_eq!(catalog.arrived_before((DAYS + 1) * 24 * HOUR_MICROS), all);
     }
 }

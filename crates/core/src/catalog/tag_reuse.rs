@@ -103,9 +103,12 @@ impl Catalog {
                 (creates && !is_precise) || !batch.decided.is_empty() || !batch.replays.is_empty()
             }
             Command::Apply(documents) => {
+                let expired = documents.cutoffs.iter().map(|(table, _)| table.clone());
+                let changes = &mut self.input_changes;
+                changes.tables.extend(expired.map(|table| (table, index)));
                 let mut removed = documents.removed.iter();
                 removed.any(|gone| !is_precise || gone.kind == DefinitionKind::Table)
-                    || documents.row_changes.is_some()
+                    || (documents.row_changes.is_some() && !documents.tables.is_empty())
             }
             // Changes before the first recorded one are unknown.
             Command::RaiseLevel { .. } => !is_precise || self.input_changes.is_empty(),

@@ -108,6 +108,7 @@ impl Definition for TableSchema {
             key_scope,
             decimal_mark,
             date_order,
+            max_age,
             outcome_filter: _,
         } = self;
         let columns = columns
@@ -121,6 +122,7 @@ impl Definition for TableSchema {
         said.extend(key_scope.map(|scope| ("key_scope", scope.name().to_owned())));
         said.extend(decimal_mark.map(|mark| ("decimal_mark", mark.name().to_owned())));
         said.extend(date_order.map(|order| ("date_order", order.name().to_owned())));
+        said.extend(max_age.map(|age| ("max_age", age.to_string())));
         said.extend(optional("version", version.as_ref().map(Name::to_string)));
         said.extend(optional("time", time.as_ref().map(Name::to_string)));
         said.extend(optional("event", event.as_ref().map(Name::to_string)));

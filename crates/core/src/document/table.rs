@@ -6,8 +6,8 @@ use super::fields::Fields;
 use crate::{
     message,
     schema::{
-        CLEAR_COLUMN, Column, ColumnType, DateOrder, DecimalMark, HIDDEN_COLUMNS, KeyScope, Name,
-        Sensitivity, TableKind, TableLabels, TableSchema, ValuePattern,
+        CLEAR_COLUMN, Column, ColumnType, DateOrder, DecimalMark, HIDDEN_COLUMNS, KeyScope, MaxAge,
+        Name, Sensitivity, TableKind, TableLabels, TableSchema, ValuePattern,
     },
     segment::nearest,
 };
@@ -49,6 +49,7 @@ pub(super) fn table(fields: &mut Fields<'_>) -> Option<TableSchema> {
     let decimal_mark = fields.choice("decimal_mark", &marks);
     let orders = DateOrder::ALL.map(|order| (order.name(), order));
     let date_order = fields.choice("date_order", &orders);
+    let max_age = max_age(fields, kind);
     let timely = [ColumnType::Timestamp, ColumnType::Date];
     check_role(fields, &columns, time.as_ref(), TIME_ALIAS, &timely);
     check_role(
@@ -82,6 +83,7 @@ pub(super) fn table(fields: &mut Fields<'_>) -> Option<TableSchema> {
         key_scope,
         decimal_mark,
         date_order,
+        max_age,
         outcome_filter: None,
     })
 }
@@ -244,6 +246,19 @@ fn key_scope(fields: &mut Fields<'_>, kind: Option<TableKind>) -> Option<KeyScop
         fields.fault(line, problem, "remove it, or use `kind: keyed`");
     }
     Some(scope)
+}
+
+fn max_age(fields: &mut Fields<'_>, kind: Option<TableKind>) -> Option<MaxAge> {
+    let (text, line) = fields.text("max_age")?;
+    if kind == Some(TableKind::Reference) {
+        let problem = message!(
+            "reference_max_age",
+            "a reference table cannot have `max_age`: its rows do not belong to people"
+        );
+        fields.fault(line, problem, "remove it");
+    }
+    let max_age = text.parse::<MaxAge>();
+    max_age.map_err(|error| fields.fault(line, error, "")).ok()
 }
 
 fn key(

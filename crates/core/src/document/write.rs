@@ -425,6 +425,7 @@ impl ToDocument for TableSchema {
             key_scope,
             decimal_mark,
             date_order,
+            max_age,
             outcome_filter: _,
         } = self;
         let TableLabels {
@@ -448,6 +449,7 @@ impl ToDocument for TableSchema {
             .optional("timezone", timezone.as_ref())
             .optional("decimal_mark", decimal_mark.map(|mark| mark.name()))
             .optional("date_order", date_order.map(|order| order.name()))
+            .optional("max_age", max_age.as_ref())
             .with("identifiers", map(identifiers))
             .with("keep_ids", Node::Flag(*keep_ids))
             .with("add_columns", Node::Flag(*add_columns))

@@ -1,10 +1,15 @@
 //! `HiddenRows`: which stored rows of a table readers omit at each index, and which are deletion
 //! markers. Every shard has the same value for a table. Merges and identity repair ignore it.
 
+use std::sync::Arc;
+
 use imbl::Vector;
 use serde::{Deserialize, Serialize};
 
-use super::row_set::{PackedRows, RowSet};
+use super::{
+    row_cutoff::RowCutoff,
+    row_set::{PackedRows, RowSet},
+};
 use crate::{id::LogIndex, schema::Name};
 
 /// What a journal entry changes about the rows of one table. In its sets, a value below 2^23 is a
@@ -25,6 +30,9 @@ pub struct RowChange {
     /// From this entry on, exactly the rows with a lower `_seq` are replaced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced_before: Option<i64>,
+    /// The table's expired rows, if they change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cutoff: Option<RowCutoff>,
 }
 
 impl RowChange {
@@ -36,6 +44,7 @@ impl RowChange {
             is_complete: false,
             deletions: RowSet::default(),
             replaced_before: None,
+            cutoff: None,
         }
     }
 }
@@ -52,6 +61,8 @@ pub struct HiddenRows {
     replacements: Vector<(LogIndex, i64)>,
     /// Entries that made hidden rows visible, with the lowest and highest `_seq` of those rows.
     revivals: Vector<(LogIndex, i64, i64)>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cutoff: Option<Arc<RowCutoff>>,
 }
 
 /// The hidden rows of a table at one index.
@@ -86,6 +97,11 @@ impl HiddenRows {
             && self.replacements.is_empty()
     }
 
+    /// The expired rows. They have no history, and [`HiddenRows::is_empty`] ignores them.
+    pub fn cutoff(&self) -> Option<&Arc<RowCutoff>> {
+        self.cutoff.as_ref()
+    }
+
     /// The rows that delete a key, or a person's attributes. They are never in effect themselves.
     pub fn deletions(&self) -> &RowSet {
         &self.deletions
@@ -118,6 +134,10 @@ impl HiddenRows {
 
     /// Applies the change of the entry at `index`, which must follow all earlier ones.
     pub fn apply(&mut self, index: LogIndex, change: &RowChange) {
+        if let Some(mut cutoff) = change.cutoff.clone() {
+            cutoff.index = index;
+            self.cutoff = Some(Arc::new(cutoff));
+        }
         self.deletions.add(&change.deletions.in_entry(index));
         let old_before = self.replaced_before(index);
         let before = change.replaced_before.unwrap_or(old_before);

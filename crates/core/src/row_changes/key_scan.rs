@@ -9,7 +9,8 @@ use crate::schema::TableSchema;
 pub const IS_DELETION: &str = "#deletion";
 
 /// The result has `oneid`, `_seq`, the key columns, [`TableSchema::rank_column`] and
-/// [`IS_DELETION`], in any row order. Rows of undone loads are never included.
+/// [`IS_DELETION`], in any row order. Rows of undone loads are never included. Under table-wide
+/// keys, an erased row is a deletion marker until it is purged, so that it revives no other row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyScan {
     /// The schema to read by, which may not have been applied yet.
@@ -29,6 +30,12 @@ pub enum ScannedRows {
     Deletions,
     /// The deletion markers, and the rows that are not outranked.
     NotOutranked,
+    /// As `All`, without the rows that have expired.
+    Unexpired,
+    /// Only the column `oneid`, with each person who has a row at least once. Expired rows count.
+    People,
+    /// The rows of people who are erased and not purged yet.
+    Erased,
     /// The rows in effect whose keys are in a hash sample.
     Sample {
         /// The sample has one key in this many.

@@ -359,6 +359,7 @@ mod tests {
             key_scope: None,
             decimal_mark: None,
             date_order: None,
+            max_age: None,
             outcome_filter: None,
             key: vec![name("a")],
             version: None,

@@ -6,6 +6,7 @@ mod dashboard;
 mod evolution;
 mod form;
 mod identifier;
+mod max_age;
 mod name;
 mod outcome_filter;
 mod pattern;
@@ -26,6 +27,7 @@ pub use self::form::{
     RecommendOptions, RfmForm, RowForm, RowSelection, TagForm, Threshold,
 };
 pub use self::identifier::{IdentifierType, LimitWindow, Normalizer, PersonLimit};
+pub use self::max_age::MaxAge;
 pub use self::name::{InvalidName, Name};
 pub use self::outcome_filter::OutcomeFilter;
 pub use self::pattern::ValuePattern;

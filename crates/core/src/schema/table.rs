@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Name, OutcomeFilter, Sensitivity};
+use super::{MaxAge, Name, OutcomeFilter, Sensitivity};
 
 /// Columns that every table has and no file may bring.
 ///
@@ -289,6 +289,9 @@ pub struct TableSchema {
     /// The order of ambiguous dates in the table's files. It does not affect stored rows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub date_order: Option<DateOrder>,
+    /// Rows expire when their time is older than this, or their arrival if they have no time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_age: Option<MaxAge>,
     /// The rows of the outcomes table that every scan omits. Set only in one reader's copy of the
     /// schema, and never in the replicated catalog.
     #[serde(default, skip_serializing_if = "Option::is_none")]

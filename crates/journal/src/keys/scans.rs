@@ -219,7 +219,7 @@ impl ReplacedKeys {
 impl KeyReader for ReplacedKeys {
     fn next_scan(&mut self) -> Option<KeyScan> {
         self.scans += 1;
-        let rows = [ScannedRows::Deletions, ScannedRows::All];
+        let rows = [ScannedRows::Deletions, ScannedRows::Unexpired];
         Some(scan(&self.old, *rows.get(self.scans - 1)?))
     }
 
@@ -281,6 +281,72 @@ impl KeyReader for SharedKeys {
         visit_rows(&mut self.keys, rows, &mut |_, scanned| {
             let known = seen.entry(scanned.candidate.key);
             known.and_modify(|is_shared| *is_shared = true).or_default();
+        })?;
+        Ok(())
+    }
+}
+
+/// Finds the rows that are erased together with a person's table-wide keys: the other versions and
+/// the deletion markers of each key that an erased person had, unless it has a row in effect.
+#[derive(Debug)]
+pub struct ErasedKeys {
+    /// Only its hashes are used.
+    keys: KeyMap,
+    /// Rows with a lower `_seq` are replaced.
+    replaced_before: i64,
+    gone: ByKey<()>,
+    /// The erased people's own rows.
+    own: std::collections::HashSet<i64>,
+    others: Vec<i64>,
+    scans: usize,
+}
+
+impl ErasedKeys {
+    /// For a table with table-wide keys, whose rows below `replaced_before` are replaced.
+    pub fn new(table: &TableSchema, replaced_before: i64) -> Self {
+        Self {
+            keys: KeyMap::new(table, 0),
+            replaced_before,
+            gone: ByKey::default(),
+            own: Default::default(),
+            others: Vec::new(),
+            scans: 0,
+        }
+    }
+
+    /// The `_seq` of the rows.
+    pub fn finish(self) -> Vec<i64> {
+        self.others
+    }
+}
+
+impl KeyReader for ErasedKeys {
+    fn next_scan(&mut self) -> Option<KeyScan> {
+        self.scans += 1;
+        let (rows, from) = match self.scans {
+            1 => (ScannedRows::Erased, 0),
+            _ if self.gone.is_empty() => return None,
+            2 => (ScannedRows::NotOutranked, self.replaced_before),
+            3 => (ScannedRows::All, 0),
+            _ => return None,
+        };
+        let table = self.keys.table().clone();
+        Some(KeyScan { table, from, rows })
+    }
+
+    fn add(&mut self, rows: Bytes) -> Result<()> {
+        let (number, gone) = (self.scans, &mut self.gone);
+        let (own, others) = (&mut self.own, &mut self.others);
+        visit_rows(&mut self.keys, rows, &mut |_, scanned| {
+            let row = &scanned.candidate;
+            if number == 1 {
+                gone.insert(row.key, ());
+                own.insert(row.seq);
+            } else if number == 2 && !row.is_deletion {
+                gone.remove(&row.key);
+            } else if number == 3 && gone.contains_key(&row.key) && !own.contains(&row.seq) {
+                others.push(row.seq);
+            }
         })?;
         Ok(())
     }

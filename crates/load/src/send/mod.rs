@@ -6,6 +6,7 @@ mod chunks;
 mod deletions;
 mod duplicates;
 mod earlier;
+mod expired;
 mod file_order;
 mod find;
 pub(super) mod load_files;

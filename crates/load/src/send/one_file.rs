@@ -65,10 +65,9 @@ impl OneFile<'_> {
         progress: Progress,
     ) -> Result<LoadedFile, Failure> {
         self.turn.to_open().await;
-        let begin = Instant::now();
-        let (table, mode) = (&self.target.table, self.options.mode);
+        let (begin, table, mode) = (Instant::now(), &self.target.table, self.options.mode);
         let chunks = open_chunks(source, self.scan, plan)?;
-        let detected = plan::decisions(self.scan, table);
+        let mut detected = plan::decisions(self.scan, table);
         let earlier = self.earlier.other_reading(self.scan, &self.mapping);
         let is_plain = mode != LoadMode::Add || is_plain(self.scan, table, earlier);
         let load = match earlier.filter(|_| !is_plain) {
@@ -116,6 +115,7 @@ impl OneFile<'_> {
         };
         let done = sending.send(&load, chunks).await?;
         let (load, wrong) = (done.load, done.wrong);
+        detected.extend(super::expired::note(table, done.quality.as_ref()));
         let report = LoadReport {
             drift: done.quality.as_ref().and_then(LoadDrift::of),
             detected,

@@ -50,6 +50,7 @@ fn builder(ignores_unknown: bool) -> RowsBuilder {
             key_scope: None,
             decimal_mark: None,
             date_order: None,
+            max_age: None,
             outcome_filter: None,
             key: Vec::new(),
             version: None,

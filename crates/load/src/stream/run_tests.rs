@@ -149,6 +149,7 @@ fn options() -> StreamOptions {
             key_scope: None,
             decimal_mark: None,
             date_order: None,
+            max_age: None,
             outcome_filter: None,
             key: Vec::new(),
             version: None,

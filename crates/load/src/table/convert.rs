@@ -1,10 +1,10 @@
-//! Changes the kind, the key or the display names of a table by applying its edited document.
+//! Changes the kind, key, display names or maximum age of a table by applying its edited document.
 
 use serde::Serialize;
 use tagma_client::{Connection, Failure, request_id, thousands};
 use tagma_core::{
     document::{ToDocument, declared_tables},
-    schema::{KeyScope, Name, TableKind, TableSchema},
+    schema::{KeyScope, MaxAge, Name, TableKind, TableSchema},
 };
 use tagma_proto::pb::catalog::v1::{
     ApplyRequest, DescribeTableRequest, GetDocumentsRequest, ListSegmentsRequest, PlanRequest,
@@ -159,6 +159,61 @@ pub async fn rename_table(
         ..ApplyRequest::default()
     };
     Ok(connection.apply(request).await?.log_index)
+}
+
+/// The result of [`set_max_age`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct MaxAgeChange {
+    /// The entry that changed the table; `None` after a dry run.
+    pub index: Option<u64>,
+    /// Whether the new limit is shorter than the old one.
+    pub is_shortened: bool,
+    /// The server's warnings, which include the number of deleted rows.
+    pub warnings: Vec<String>,
+}
+
+/// Sets or removes the maximum age of a table's rows.
+///
+/// # Errors
+/// As for `Apply`.
+#[tagma_macros::boxed]
+pub async fn set_max_age(
+    connection: &Connection,
+    table: &Name,
+    max_age: Option<MaxAge>,
+    is_dry_run: bool,
+) -> Result<MaxAgeChange, Failure> {
+    let listed = connection.list_segments(ListSegmentsRequest::default());
+    let planned_definitions_index = listed.await?.definitions_index;
+    let mut new = definition(connection, table).await?;
+    let is_shortened = MaxAge::is_shortened(new.max_age, max_age);
+    new.max_age = max_age;
+    let files = vec![SourceFile {
+        name: format!("max-age table {table}"),
+        text: new.to_document().to_yaml(),
+    }];
+    let (index, warnings) = if is_dry_run {
+        let request = PlanRequest {
+            files,
+            ..PlanRequest::default()
+        };
+        (None, connection.plan(request).await?.warnings)
+    } else {
+        let request = ApplyRequest {
+            files,
+            request_id: request_id(),
+            planned_definitions_index,
+            ..ApplyRequest::default()
+        };
+        let applied = connection.apply(request).await?;
+        connection.wait_served(applied.log_index).await?;
+        (Some(applied.log_index), applied.warnings)
+    };
+    Ok(MaxAgeChange {
+        index,
+        is_shortened,
+        warnings,
+    })
 }
 
 async fn definition(connection: &Connection, table: &Name) -> Result<TableSchema, Failure> {

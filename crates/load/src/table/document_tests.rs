@@ -48,6 +48,7 @@ fn table() -> TableSchema {
         key_scope: None,
         decimal_mark: None,
         date_order: None,
+        max_age: None,
         outcome_filter: None,
         key: Vec::new(),
         version: None,

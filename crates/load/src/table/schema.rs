@@ -80,6 +80,7 @@ pub(crate) fn infer(options: &LoadOptions, scans: &[Scan]) -> Result<TableSchema
         key_scope: None,
         decimal_mark: None,
         date_order: None,
+        max_age: None,
         outcome_filter: None,
     })
 }

@@ -28,13 +28,7 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
         Failure::local(tagma_core::ErrorKind::Incompatible, message)
     };
     let name = |text: &str| Name::new(text).map_err(|error| unknown(error.to_string()));
-    let optional = |text: &str| {
-        if text.is_empty() {
-            Ok(None)
-        } else {
-            name(text).map(Some)
-        }
-    };
+    let optional = |text: &str| (!text.is_empty()).then(|| name(text)).transpose();
     let kind =
         TableKind::named(&table.kind).ok_or_else(|| unknown(format!("kind `{}`", table.kind)))?;
     let (mut columns, mut patterns) = (Vec::new(), Vec::new());
@@ -81,6 +75,7 @@ pub(crate) fn from_wire(table: &Table) -> Result<TableSchema, Failure> {
         key_scope: KeyScope::named(&table.key_scope),
         decimal_mark: DecimalMark::named(&table.decimal_mark),
         date_order: tagma_cells::DateOrder::named(&table.date_order),
+        max_age: table.max_age.parse().ok(),
         outcome_filter: None,
         columns,
         time: optional(&table.time)?,

@@ -6,6 +6,7 @@
 
 mod clock;
 mod day_end;
+mod earliest_times;
 mod error;
 mod keys;
 mod lists;
@@ -17,6 +18,7 @@ mod subqueries;
 mod warnings;
 
 pub(crate) use self::clock::reads_clock;
+pub use self::earliest_times::ScanBounds;
 pub use self::error::Error;
 pub(crate) use self::keys::Rows;
 pub(crate) use self::lists::{check_lists, check_times};

@@ -7,6 +7,7 @@ use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::logical_expr::LogicalPlan;
 use tagma_core::schema::TagKind;
 
+use super::earliest_times::{ScanBounds, scan_bounds};
 use super::error::{Error, not_local};
 use super::lists::{check_lists, check_times};
 use super::live::LiveForm;
@@ -41,6 +42,8 @@ pub struct TagQuery {
     pub reads_tags: BTreeSet<String>,
     /// (table, column) of the columns that it reads.
     pub reads_columns: BTreeSet<(String, String)>,
+    /// How far back each of its scans reads, at the `as_of` that it was planned for.
+    pub scans: Vec<ScanBounds>,
     /// Whether its result may depend on `as_of`.
     pub reads_clock: bool,
     /// The type of its values before they become the tag's.
@@ -132,6 +135,7 @@ pub(crate) fn describe(plan: &LogicalPlan, kind: TagKind, reach: Reach) -> Resul
         reads_tables,
         reads_tags,
         reads_columns,
+        scans: scan_bounds(plan).map_err(|e| not_local(&e.to_string()))?,
         // The optimizer has replaced the clock with constants.
         reads_clock: true,
         value_type,

@@ -115,6 +115,10 @@ pub struct RunMeta {
     /// The `TableSchema::ranking_rule` under which they were not. After a conversion they may be.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub superseded_under: String,
+    /// Set if it has only the identity links of expired rows, so that queries skip it: the
+    /// `RowCutoff::removal_us` of the removal that ended by writing it, or 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub links_removal: Option<i64>,
 }
 
 impl RunMeta {

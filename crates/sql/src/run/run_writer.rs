@@ -118,6 +118,7 @@ impl<'a> RunWriter<'a> {
             nulls_first: nulls_first(self.table),
             superseded_at: None,
             superseded_under: String::new(),
+            links_removal: None,
         };
         Ok(EncodedRun { bytes, meta })
     }

@@ -12,12 +12,14 @@ use datafusion::execution::memory_pool::MemoryPool;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
-use tagma_core::row_changes::{HiddenAt, RowSet};
+use tagma_core::row_changes::{HiddenAt, RowCutoff, RowSet};
 use tagma_core::schema::{Name, TableKind, TableSchema};
 use tagma_core::{LogIndex, OneId};
 use tagma_engine::OrdinalSet;
 
 use super::departed::Departed;
+use super::erased::Erased;
+use super::expired::unexpired_versions;
 use super::latest::latest_per_column;
 use super::newest::{VersionedKey, newest_of_key};
 use super::retracted::Retracted;
@@ -63,7 +65,10 @@ impl Combine {
                 .map(move |batch| -> Result<_> { Ok(without(&batch?, &deletions)?) })
                 .boxed(),
             Self::Latest => latest_per_column(rows, deletions, absent.time.clone()).boxed(),
-            Self::Newest(key) => newest_of_key(rows, key, deletions, pool)?.boxed(),
+            Self::Newest(key) => {
+                let newest = newest_of_key(rows, key, deletions, pool)?.boxed();
+                unexpired_versions(newest, absent.cutoff.clone())
+            }
         })
     }
 }
@@ -81,9 +86,13 @@ pub(super) struct Absent {
     departed: Arc<Departed>,
     /// Rows that are nobody's from some index on.
     retracted: Arc<Retracted>,
+    erased: Arc<Erased>,
+    table: Name,
     hidden: HiddenAt,
     /// Deletion markers, which are present until rows are combined.
     pub(super) deletions: RowSet,
+    /// Expired rows, which a table with a key also has until then.
+    cutoff: Option<Arc<RowCutoff>>,
     /// The table's time column.
     time: Option<Name>,
     index: LogIndex,
@@ -97,8 +106,11 @@ impl Absent {
             row_scope,
             departed: Arc::clone(&at.departed),
             retracted: Arc::clone(&at.retracted),
+            erased: Arc::clone(&at.erased),
+            table: at.schema.name.clone(),
             hidden: at.hidden_at(),
             deletions: at.hidden.deletions().clone(),
+            cutoff: at.hidden.cutoff().cloned(),
             time: at.schema.time.clone(),
             index: at.index,
         }
@@ -106,6 +118,7 @@ impl Absent {
 
     fn left_out(self, rows: SendableRecordBatchStream) -> SendableRecordBatchStream {
         let has_all = self.departed.is_empty() && self.retracted.is_empty();
+        let has_all = has_all && !self.erased.hides_rows();
         if has_all && self.hidden.is_empty() && self.row_scope.is_none() {
             return rows;
         }
@@ -127,6 +140,7 @@ impl Absent {
     }
 
     pub(super) fn staying(&self, batch: RecordBatch) -> Result<RecordBatch, ArrowError> {
+        let batch = self.erased.staying(self.table.as_str(), batch)?;
         let mut somebodys = self.retracted.staying(self.in_scope(batch)?, self.index)?;
         if !self.hidden.is_empty() {
             let seqs = columns::numbers(&somebodys, SEQ)?.values();

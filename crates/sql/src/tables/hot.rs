@@ -46,7 +46,8 @@ pub(super) fn visible_hot(
     Ok(Some(batch.project(&Vec::from_iter(0..columns.len()))?))
 }
 
-/// Which rows of `batch` exist at the table's index; it needs `_seq` and `_from`.
+/// Which rows of `batch` exist at the table's index; it needs `_seq`, `_from` and the table's
+/// expiry column.
 pub(super) fn visible_rows(at: &TableAt, batch: &RecordBatch) -> Result<BooleanArray, Error> {
     let column = |name: &str| {
         columns::numbers(batch, name).map_err(|error| Error::Shape {
@@ -61,5 +62,5 @@ pub(super) fn visible_rows(at: &TableAt, batch: &RecordBatch) -> Result<BooleanA
         let is_new = seq.is_some_and(|s| s >= seqs.start) || from.is_some_and(|f| f > froms.start);
         Some(is_here && is_new)
     });
-    Ok(visible.collect())
+    Ok(at.omit_expired(batch, visible.collect())?)
 }

@@ -3,7 +3,7 @@
 use std::hash::{DefaultHasher, Hasher};
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, BooleanArray, RecordBatch};
+use arrow::array::{Array, ArrayRef, BooleanArray, RecordBatch};
 use arrow::compute::filter_record_batch;
 use arrow::error::ArrowError;
 use arrow::row::{RowConverter, SortField};
@@ -12,6 +12,7 @@ use futures::{StreamExt, TryStreamExt};
 use tagma_core::row_changes::{HiddenAt, HiddenRows, IS_DELETION, KeyScan, RowSet, ScannedRows};
 use tagma_core::schema::{TableKind, TableSchema};
 
+use super::erased::Erased;
 use super::shard_table::ShardTable;
 use super::table_at::TableAt;
 use crate::arrow_types::{ONEID, SEQ};
@@ -25,6 +26,7 @@ struct KeyFilter {
     columns: Vec<String>,
     hidden: HiddenAt,
     deletions: RowSet,
+    erased: Arc<Erased>,
 }
 
 /// The result of `scan` over `table`, which has its schema. No batch is empty.
@@ -36,10 +38,17 @@ pub fn scan_keys(
     mut table: TableAt,
     scan: KeyScan,
 ) -> Result<BoxStream<'static, Result<RecordBatch, Error>>, Error> {
+    if scan.rows == ScannedRows::People {
+        return super::expired::scan_people(runtime, table, scan);
+    }
     let deletions = table.hidden.deletions().clone();
     let mut hidden = HiddenAt::default();
+    let erased = Arc::clone(&table.erased);
+    let has_deletions =
+        !deletions.is_empty() || (scan.table.has_table_keys() && erased.hides_rows());
     match scan.rows {
-        ScannedRows::Deletions if deletions.is_empty() => return Ok(stream::empty().boxed()),
+        ScannedRows::Deletions if !has_deletions => return Ok(stream::empty().boxed()),
+        ScannedRows::Erased if !erased.hides_rows() => return Ok(stream::empty().boxed()),
         ScannedRows::NotOutranked => hidden = table.hidden.at(table.index),
         _ => {}
     }
@@ -50,7 +59,11 @@ pub fn scan_keys(
             kind: TableKind::Events,
             ..scan.table.clone()
         });
-        table.hidden = HiddenRows::default();
+        table.hidden = match scan.rows {
+            ScannedRows::Unexpired => table.only_expired(),
+            _ => HiddenRows::default(),
+        };
+        table.erased = Arc::default();
         let runs = &mut table.runs;
         runs.retain(|run| run.seq().is_some_and(|seq| seq.max >= scan.from));
     }
@@ -68,6 +81,7 @@ pub fn scan_keys(
         columns,
         hidden,
         deletions,
+        erased,
     };
     let rows = stream::iter(parts).flatten().map_err(Error::from);
     let rows = rows.try_filter_map(move |batch| {
@@ -80,14 +94,22 @@ pub fn scan_keys(
 impl KeyFilter {
     fn apply(&self, batch: &RecordBatch) -> Result<RecordBatch, ArrowError> {
         let seqs = numbers(batch, SEQ)?.values();
-        let is_deletion = self.deletions.contains_each(seqs);
+        let mut is_deletion = self.deletions.contains_each(seqs);
         let mut wanted = match self.scan.rows {
             ScannedRows::All | ScannedRows::NotOutranked => self.hidden.shows_each(seqs),
+            ScannedRows::Unexpired | ScannedRows::People => self.hidden.shows_each(seqs),
             ScannedRows::Deletions => vec![false; seqs.len()],
+            ScannedRows::Erased => {
+                let people = &self.erased.unpurged().people;
+                people.contains_each(numbers(batch, ONEID)?.values())
+            }
             ScannedRows::Sample { one_in } => self.sample(batch, one_in)?,
         };
-        for (row, is_wanted) in wanted.iter_mut().enumerate() {
-            *is_wanted |= is_deletion[row] && seqs[row] >= self.scan.from;
+        if self.scan.rows != ScannedRows::Erased {
+            self.erased_as_deletions(batch, &mut wanted, &mut is_deletion)?;
+            for (row, is_wanted) in wanted.iter_mut().enumerate() {
+                *is_wanted |= is_deletion[row] && seqs[row] >= self.scan.from;
+            }
         }
         let mut columns = Vec::with_capacity(self.columns.len() + 1);
         for name in &self.columns {
@@ -96,6 +118,29 @@ impl KeyFilter {
         columns.push((IS_DELETION, Arc::new(BooleanArray::from(is_deletion))));
         let rows = RecordBatch::try_from_iter(columns)?;
         filter_record_batch(&rows, &BooleanArray::from(wanted))
+    }
+
+    /// Omits erased rows, or under table-wide keys turns them into deletions, so that they still
+    /// outrank other people's rows. One without a version would reset its key, and is omitted.
+    fn erased_as_deletions(
+        &self,
+        batch: &RecordBatch,
+        wanted: &mut [bool],
+        is_deletion: &mut [bool],
+    ) -> Result<(), ArrowError> {
+        if !self.erased.hides_rows() {
+            return Ok(());
+        }
+        let table = &self.scan.table;
+        let versions = table.rank_column().map(|name| column(batch, name.as_str()));
+        let versions = versions.transpose()?;
+        let erased = self.erased.hides_each(table.name.as_str(), batch)?;
+        for row in (0..batch.num_rows()).filter(|row| erased[*row]) {
+            let has_rank = versions.as_ref().is_none_or(|all| all.is_valid(row));
+            wanted[row] = false;
+            is_deletion[row] = table.has_table_keys() && (has_rank || is_deletion[row]);
+        }
+        Ok(())
     }
 
     fn sample(&self, batch: &RecordBatch, one_in: u64) -> Result<Vec<bool>, ArrowError> {

@@ -42,7 +42,7 @@ pub(super) struct SectionScan {
 /// A section that is being decoded.
 struct OpenSection {
     scan: SectionScan,
-    /// The scan's columns, followed by `_seq` and `_from` if visibility depends on them.
+    /// The scan's columns, followed by those that decide which rows are visible.
     decoded: SchemaRef,
     is_all_visible: bool,
     /// The name of the event column and a full batch of it, if the section has a single event.
@@ -93,7 +93,8 @@ impl SectionScan {
         let footer = file.metadata().await.map_err(|error| self.failed(error))?;
         let is_all_visible = self.stored.at.shows_all(&self.run.sections[self.section]);
         let mut fields = self.schema.fields().to_vec();
-        for name in [SEQ, FROM] {
+        let time = self.stored.at.expiry_column();
+        for name in [SEQ, FROM].into_iter().chain(time) {
             if !is_all_visible && self.schema.column_with_name(name).is_none() {
                 fields.push(Arc::new(self.stored.schema.field_with_name(name)?.clone()));
             }

@@ -89,12 +89,18 @@ impl ShardTable {
         if !at.departed.is_empty() || !at.retracted.is_empty() || !at.hidden.is_empty() {
             need(SEQ)?;
         }
+        if !at.erased.unpurged().rows.is_empty() {
+            need(SEQ)?;
+        }
         if !self.at.departed.is_empty() {
             need(FROM)?;
             need(ORIGIN)?;
         }
         match self.combine() {
-            Combine::Newest(key) => key.needs().try_for_each(&mut need)?,
+            Combine::Newest(key) => {
+                key.needs().try_for_each(&mut need)?;
+                at.expiry_column().into_iter().try_for_each(&mut need)?;
+            }
             Combine::Latest if self.at.schema.column(CLEAR_COLUMN).is_some() => {
                 need(CLEAR_COLUMN)?;
             }

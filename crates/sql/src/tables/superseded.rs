@@ -62,7 +62,7 @@ pub fn is_superseded(
 impl TableAt {
     /// The runs that may have rows in effect. A table that is read as `events` needs all of them.
     pub fn runs_to_read(&self) -> impl Iterator<Item = &Arc<RunMeta>> {
-        let runs = self.runs.iter();
+        let runs = self.runs.iter().filter(|run| run.links_removal.is_none());
         let (retracted, hidden) = (&self.retracted, &self.hidden);
         runs.filter(move |run| !is_superseded(&self.schema, run, retracted, hidden, self.index))
     }

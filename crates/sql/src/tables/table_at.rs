@@ -12,6 +12,7 @@ use tagma_core::time::Zone;
 use tagma_core::{LogIndex, OneId};
 
 use super::departed::Departed;
+use super::erased::Erased;
 use super::retracted::Retracted;
 use crate::arrow_types::ONEID;
 use crate::columns;
@@ -38,6 +39,8 @@ pub struct TableAt {
     pub departed: Arc<Departed>,
     /// Rows that are nobody's from some index on.
     pub retracted: Arc<Retracted>,
+    /// People and rows that exist at no index.
+    pub erased: Arc<Erased>,
     /// Rows that are replaced or outranked, and deletion markers.
     pub hidden: HiddenRows,
 }
@@ -125,6 +128,7 @@ impl TableAt {
     pub(crate) fn shows_all(&self, section: &SectionMeta) -> bool {
         section.seq.min >= self.start().0
             && section.seq.max < self.end().0
+            && !self.omits_expired(section)
             && section.from.is_none_or(|from| from.max <= self.last_from())
     }
 }

@@ -20,7 +20,7 @@ pub(super) struct Changes {
     pub(super) came: TableAt,
     /// Whom rows have left; they may be alive no longer.
     pub(super) left: BTreeSet<OneId>,
-    /// Whether a load was undone: anybody may have lost rows.
+    /// Whether a load was undone or rows have expired: anybody may have lost rows.
     pub(super) undone: bool,
 }
 
@@ -30,11 +30,12 @@ impl Changes {
     /// # Errors
     /// Where the table's zone is unknown.
     pub(super) fn since(snapshot: &Snapshot, base: &LiveBase, since: LogIndex) -> Result<Self> {
-        let state = &snapshot.state;
+        let (state, came) = (&snapshot.state, table_since(snapshot, base, since)?);
+        let has_expired = came.hidden.cutoff().is_some_and(|at| at.index > since);
         Ok(Self {
-            came: table_since(snapshot, base, since)?,
+            came,
             left: state.departed.left(since, snapshot.index),
-            undone: state.retracted.has_between(since, snapshot.index),
+            undone: has_expired || state.retracted.has_between(since, snapshot.index),
         })
     }
 

@@ -37,6 +37,7 @@ fn checkpoint() -> Checkpoint {
         nulls_first: false,
         superseded_at: None,
         superseded_under: String::new(),
+        links_removal: None,
     };
     let schema = TableSchema {
         name: name("orders"),
@@ -58,6 +59,7 @@ fn checkpoint() -> Checkpoint {
         key_scope: None,
         decimal_mark: None,
         date_order: None,
+        max_age: None,
         outcome_filter: None,
         key: Vec::new(),
         version: None,
@@ -66,11 +68,8 @@ fn checkpoint() -> Checkpoint {
     checkpoint.manifest.flushed = LogIndex(42);
     checkpoint.manifest.ordinals = 10;
     checkpoint.manifest.table_mut(&schema).runs.push(run);
-    checkpoint.manifest.garbage.push(Garbage {
-        key: "old".to_owned(),
-        bytes: 9,
-        since: LogIndex(40),
-    });
+    let garbage = Garbage::new("old".to_owned(), 9, LogIndex(40));
+    checkpoint.manifest.garbage.push(garbage);
     checkpoint
         .people
         .apply(LogIndex(42), Some(0..10), [3])

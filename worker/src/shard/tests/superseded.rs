@@ -1,11 +1,12 @@
-//! Superseded runs change no result at any index, and queries do not read them.
+//! Superseded runs and the removal of expired rows change no result at any index, and queries do
+//! not read what they move aside.
 
 use arrow::array::{ArrayRef, Int64Array, StringArray, TimestampMicrosecondArray};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use tagma_core::catalog::CreatedPeople;
 use tagma_core::journal::Departure;
-use tagma_core::row_changes::{RowChange, RowSet};
+use tagma_core::row_changes::{CutoffMove, RowChange, RowCutoff, RowSet};
 use tagma_core::schema::{CLEAR_COLUMN, Column, ColumnType, TableKind, TableSchema};
 use tagma_core::time::Zone;
 
@@ -14,6 +15,7 @@ use super::moved_rows::{moved_to, person};
 use super::undone::{retraction, seq, tail_entry};
 use super::*;
 use crate::exec::{Collect, Leaver, Snapshot, collect_rows};
+use crate::shard::{RemovalProgress, remove_expired};
 use crate::testing::{ids, stream};
 
 /// The distance between entries, which leaves indexes for the commits of manifests.
@@ -305,5 +307,76 @@ async fn after_daily_dumps_a_query_reads_one_dump_and_history_is_rarely_rewritte
         twins.restart().await;
         assert_eq!(twins.maintain().await, 0);
         assert_eq!(twins.rows_read(kind), members);
+    }
+}
+
+/// Expires the rows of `schema` before a time, and those without one that arrived before an entry.
+fn expiry(index: u64, schema: &TableSchema, before_us: i64, before_entry: u64) -> TailEntry {
+    let at = CutoffMove {
+        now_us: before_us + 1_000_000,
+        zone: Zone::UTC,
+        arrived_before: seq(before_entry, 0),
+        end_seq: seq(index, 0),
+    };
+    let change = RowChange {
+        cutoff: Some(RowCutoff::default().moved(schema, "1s".parse().ok(), at)),
+        ..RowChange::new(name("orders"))
+    };
+    let parts = SectionParts {
+        row_changes: vec![change],
+        ..SectionParts::default()
+    };
+    tail_entry(index, &parts)
+}
+
+#[tokio::test]
+async fn removing_expired_rows_changes_no_result_at_any_index() {
+    for seed in 0..9 {
+        let kind = [TableKind::Events, TableKind::Keyed, TableKind::Attributes][seed as usize % 3];
+        let mut schema = table(kind);
+        // An expired row then often outranks an unexpired one.
+        schema.version = schema.version.map(|_| name("amount"));
+        let (mut twins, mut random) = (Twins::new(PEOPLE).await, StdRng::seed_from_u64(seed));
+        twins.world.home.declare(schema.clone());
+        let (sql, mut alive) = (Sql::new(&twins.world), Vec::from_iter(0..PEOPLE));
+        for step in 0..14 {
+            let entry = random_rows(&mut random, twins.index + STEP, kind, &alive);
+            twins.append(entry).await;
+            if step == 5 {
+                twins.merge_or_unmerge(1, false).await;
+                alive.retain(|ordinal| *ordinal != 1);
+            }
+            twins.maintain().await;
+        }
+        let stored = twins.upkeep.shard.state().tables["orders"].rows();
+        let early = sql
+            .ask(&twins.unsplit, &schema, 4 * STEP, FINGERPRINT)
+            .await;
+        let entry = expiry(twins.index + STEP, &schema, 4, 10 * STEP);
+        twins.append(entry).await;
+        flush(&mut twins.upkeep).await.expect("flushes");
+        let removal = remove_expired(&mut twins.upkeep, &mut RemovalProgress::default()).await;
+        assert!(removal.expect("removes"), "seed {seed}");
+        twins.restart().await;
+        let again = remove_expired(&mut twins.upkeep, &mut RemovalProgress::default()).await;
+        assert!(!again.expect("has nothing to do"), "seed {seed}");
+        let runs = twins.upkeep.shard.state().tables["orders"].clone();
+        assert!(
+            runs.rows() < stored * 3 / 4,
+            "seed {seed}: links are merged"
+        );
+        assert!(runs.runs.iter().any(|run| run.links_removal.is_some()));
+        if kind == TableKind::Events {
+            // Links move with their person, and stay expired there.
+            twins.merge_or_unmerge(1, true).await;
+            twins.merge_or_unmerge(2, false).await;
+            twins.maintain().await;
+        }
+        for index in (STEP..=twins.index).step_by(STEP as usize) {
+            let hidden = sql.ask(&twins.unsplit, &schema, index, FINGERPRINT).await;
+            let removed = sql.ask(&twins.upkeep.shard, &schema, index, FINGERPRINT);
+            assert_eq!(removed.await, hidden, "seed {seed}, index {index}");
+            assert!(index != 4 * STEP || hidden != early, "seed {seed}");
+        }
     }
 }

@@ -35,6 +35,8 @@ const AREAS: &[&str] = &[
     "events",
     "access",
     "cluster",
+    "retention",
+    "privacy",
     "project",
 ];
 

@@ -22,6 +22,9 @@ pub(super) struct TableAnswer {
     /// Absent if none is declared.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) date_order: Option<String>,
+    /// Absent if rows are kept for ever.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) max_age: Option<String>,
     pub(super) version: Option<String>,
     pub(super) rows: u64,
     /// Absent unless loads and streams may add columns.
@@ -79,6 +82,7 @@ impl From<&Table> for TableAnswer {
             key_scope: text(&table.key_scope),
             decimal_mark: text(&table.decimal_mark),
             date_order: text(&table.date_order),
+            max_age: text(&table.max_age),
             version: text(&table.version),
             rows: table.rows,
             add_columns: table.add_columns,

@@ -69,6 +69,7 @@ pub(crate) async fn run(
         ("key scope", &answer.table.key_scope),
         ("decimal mark", &answer.table.decimal_mark),
         ("date order", &answer.table.date_order),
+        ("max age", &answer.table.max_age),
     ];
     let declared: String = declared
         .iter()

@@ -81,6 +81,7 @@ impl Catalog {
             key_scope: None,
             decimal_mark: None,
             date_order: None,
+            max_age: None,
             outcome_filter: None,
         }
     }

@@ -92,6 +92,7 @@ impl Catalog {
         }
         self.table_rows.remove(table);
         self.tables_with_deletions.remove(table);
+        self.row_cutoffs.remove(table);
         self.load_quality.remove(table);
         let loads: Vec<ProducerId> = self.loads_of(table).map(|(id, _)| id).collect();
         for load in loads {

@@ -131,6 +131,7 @@ impl Catalog {
             );
             return refuse(ErrorKind::Conflict, message);
         }
+        self.check_not_expired(number, load)?;
         Ok(load)
     }
 

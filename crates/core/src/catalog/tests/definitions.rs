@@ -196,6 +196,7 @@ fn tables_of_tagmas_own_cannot_be_declared() {
             key_scope: None,
             decimal_mark: None,
             date_order: None,
+            max_age: None,
             outcome_filter: None,
             key: Vec::new(),
             version: None,

@@ -99,6 +99,7 @@ impl TagDefinition {
             key_scope: None,
             decimal_mark: None,
             date_order: None,
+            max_age: None,
             outcome_filter: None,
         })
     }

@@ -87,6 +87,7 @@ fn profiler_with(patterns: Vec<(Name, String)>) -> FileProfiler {
         key_scope: None,
         decimal_mark: None,
         date_order: None,
+        max_age: None,
         outcome_filter: None,
         key: Vec::new(),
         version: None,

@@ -171,6 +171,7 @@ impl Scope for World {
             key_scope: None,
             decimal_mark: None,
             date_order: None,
+            max_age: None,
             outcome_filter: None,
             key,
             version: None,

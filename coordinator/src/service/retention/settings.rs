@@ -1,0 +1,143 @@
+//! Reads and changes the retention settings, and moves the cutoffs of tables.
+
+use tagma_core::{
+    ErrorKind, LogIndex,
+    catalog::{
+        AnonymousExpiry, ApplyDocuments, Catalog, Command, Expected, PRIVACY_LEVEL, RETENTION_KEY,
+        RecordChange, RequestId, RetentionSettings,
+    },
+    message,
+    schema::{MaxAge, Name},
+    segment::nearest,
+};
+
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    proposal::propose_accepted,
+    service::Context,
+};
+
+/// The limit of one table.
+pub(crate) struct TableRetention {
+    pub(crate) table: Name,
+    pub(crate) max_age: Option<MaxAge>,
+    pub(crate) time: Option<Name>,
+    /// Older rows have expired, UTC microseconds.
+    pub(crate) expired_before_us: Option<i64>,
+}
+
+/// The log index of the last change of the settings; 0 if there was none.
+pub(crate) fn revision(catalog: &Catalog) -> LogIndex {
+    let record = catalog.records.get(RETENTION_KEY);
+    record.map_or(LogIndex::ZERO, |record| record.revision)
+}
+
+/// The limits of the declared tables of people that the caller may see.
+pub(crate) async fn tables(context: &Context) -> Vec<TableRetention> {
+    let catalog = context.listed_catalog().await;
+    let current = catalog.tables.values().filter_map(|table| table.current());
+    let declared = current.filter(|table| catalog.check_user_table(&table.name).is_ok());
+    let tables = declared.filter(|table| table.kind.is_of_people());
+    let limits = tables.map(|table| {
+        let cutoff = table.max_age.and(catalog.row_cutoffs.get(&table.name));
+        TableRetention {
+            table: table.name.clone(),
+            max_age: table.max_age,
+            time: table.time.clone(),
+            expired_before_us: cutoff.map(|cutoff| cutoff.before_us),
+        }
+    });
+    limits.collect()
+}
+
+/// Reads a maximum age; an empty text is none.
+///
+/// # Errors
+/// Invalid.
+pub(crate) fn max_age(text: &str) -> Result<Option<MaxAge>> {
+    let parsed = (!text.is_empty()).then(|| text.parse::<MaxAge>());
+    let invalid = |message| Error::new(ErrorKind::Invalid, message);
+    parsed.transpose().map_err(invalid)
+}
+
+/// Reads the expiry of anonymous people.
+///
+/// # Errors
+/// Invalid if only one of the two is given; NotFound for an unknown identifier type.
+pub(crate) fn anonymous_expiry(
+    catalog: &Catalog,
+    age: &str,
+    types: &[String],
+) -> Result<Option<AnonymousExpiry>> {
+    let max_age = match (max_age(age)?, types) {
+        (None, []) => return Ok(None),
+        (Some(max_age), [_, ..]) => max_age,
+        _ => {
+            let message = message!(
+                "anonymous_expiry_incomplete",
+                "the expiry of anonymous people needs both a maximum age and the identifier types \
+                 that count as anonymous"
+            );
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+    };
+    let known = catalog.identifiers.keys();
+    let known = Vec::from_iter(known.filter(|name| !catalog.deleted_identifiers.contains(*name)));
+    let mut identifier_types = Vec::new();
+    for text in types {
+        let found = known
+            .iter()
+            .find(|name| name.as_str() == text.to_lowercase());
+        let Some(name) = found else {
+            let near = nearest(text, known.iter().map(|name| name.as_str()));
+            return Err(Error::unknown("identifier", text, near));
+        };
+        identifier_types.push(Name::clone(name));
+    }
+    identifier_types.sort();
+    identifier_types.dedup();
+    Ok(Some(AnonymousExpiry {
+        identifier_types,
+        max_age,
+    }))
+}
+
+/// Stores the settings, and returns their revision. Only the leader can. Idempotent.
+///
+/// # Errors
+/// Conflict if other settings were stored after `based_on`; those of proposing.
+pub(crate) async fn store(
+    context: &Context,
+    settings: &RetentionSettings,
+    based_on: LogIndex,
+) -> Result<LogIndex> {
+    context.leads().await;
+    context.caller.note("settings", settings.to_body());
+    let catalog = context.catalog();
+    if catalog.retention() == *settings {
+        return Ok(revision(&catalog));
+    }
+    let expected = match based_on {
+        LogIndex::ZERO => Expected::Absent,
+        revision => Expected::Revision(revision),
+    };
+    context.reaches(PRIVACY_LEVEL).await;
+    let change = RecordChange::put(RETENTION_KEY, expected, settings.to_body());
+    let command = Command::ChangeRecords(vec![change]);
+    Ok(propose_accepted(&context.raft, command, None).await?.index)
+}
+
+/// Moves the cutoffs that are due. The sequencer adds them to every entry of definitions, so an
+/// empty one is enough.
+///
+/// # Errors
+/// Those of the sequencer.
+pub(crate) async fn move_cutoffs(context: &Context) -> Result<()> {
+    if context.catalog().due_cutoffs(&[], now_micros()).is_empty() {
+        return Ok(());
+    }
+    let request = RequestId(format!("expire-{}", tagma_store::Nonce::random()));
+    let moved = context.sequencer.define(ApplyDocuments::default(), request);
+    moved.await.map(drop)
+}

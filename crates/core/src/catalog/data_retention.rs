@@ -1,0 +1,147 @@
+//! Data retention: the cluster's settings, and the cutoffs of tables with a maximum age (ADR 104).
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    command::ApplyDocuments,
+    history::History,
+    outcome::Refusal,
+    records::Record,
+    state::{Catalog, LoadInfo},
+};
+use crate::{
+    error::ErrorKind,
+    id::{LogIndex, RowSeq},
+    message,
+    row_changes::{CutoffMove, RowCutoff},
+    schema::{MaxAge, Name, TableSchema},
+    time::{Zone, zone},
+};
+
+/// The key of the record with the [`RetentionSettings`].
+pub const RETENTION_KEY: &str = "privacy/retention";
+
+/// How long data other than the rows of declared tables is kept. `None` means for ever.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RetentionSettings {
+    /// People who never became known.
+    pub anonymous: Option<AnonymousExpiry>,
+    /// Finished deliveries and campaigns, with their ledgers.
+    pub deliveries: Option<MaxAge>,
+    /// Closed staff tasks.
+    pub tasks: Option<MaxAge>,
+    /// The rows of the outcomes table.
+    pub outcomes: Option<MaxAge>,
+}
+
+/// Which anonymous people are erased.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AnonymousExpiry {
+    /// A person is anonymous if all of their identifiers are of these types.
+    pub identifier_types: Vec<Name>,
+    /// The time since the arrival of their last row.
+    pub max_age: MaxAge,
+}
+
+impl RetentionSettings {
+    /// The settings in the record under [`RETENTION_KEY`]. Without a readable one, nothing expires.
+    pub fn of(record: Option<&Record>) -> Self {
+        let read = record.and_then(|record| serde_json::from_str(&record.body).ok());
+        read.unwrap_or_default()
+    }
+
+    /// The body of their record.
+    pub fn to_body(&self) -> String {
+        serde_json::to_string(self).unwrap_or_default()
+    }
+}
+
+impl Catalog {
+    /// The current retention settings.
+    pub fn retention(&self) -> RetentionSettings {
+        RetentionSettings::of(self.records.get(RETENTION_KEY))
+    }
+
+    /// The maximum age of a table's rows.
+    pub fn max_age_of(&self, table: &TableSchema) -> Option<MaxAge> {
+        if self.outcomes_table.as_ref() == Some(&table.name) {
+            return self.retention().outcomes;
+        }
+        table.max_age
+    }
+
+    /// The last entry that expired rows of a current table; 0 if there is none.
+    pub fn last_expiry(&self) -> LogIndex {
+        let indexes = self.row_cutoffs.values().map(|cutoff| cutoff.index);
+        indexes.max().unwrap_or_default()
+    }
+
+    /// The new cutoffs of the tables for which one is due once `defined` are applied.
+    pub fn due_cutoffs(&self, defined: &[TableSchema], now_us: i64) -> Vec<(Name, RowCutoff)> {
+        let current = self.tables.values().filter_map(History::current);
+        let others = current.filter(|table| defined.iter().all(|new| new.name != table.name));
+        let (none, mut due) = (RowCutoff::default(), Vec::new());
+        for table in others.chain(defined) {
+            let max_age = self.max_age_of(table);
+            let cutoff = self.row_cutoffs.get(&table.name).unwrap_or(&none);
+            let gains_time = cutoff.max_age.is_some() && cutoff.column != table.time;
+            if !gains_time && !cutoff.is_due(max_age, now_us) {
+                continue;
+            }
+            let default = self.cluster.as_ref().map(|cluster| &cluster.zone);
+            let name = table.timezone.as_ref().or(default);
+            let at = CutoffMove {
+                now_us,
+                zone: name.and_then(|name| zone(name).ok()).unwrap_or(Zone::UTC),
+                arrived_before: max_age.map_or(0, |age| self.arrived_before(now_us - age.micros())),
+                end_seq: RowSeq::end_of(self.applied).0,
+            };
+            due.push((table.name.clone(), cutoff.moved(table, max_age, at)));
+        }
+        due
+    }
+
+    pub(super) fn move_cutoffs(&mut self, index: LogIndex, documents: &ApplyDocuments) {
+        for (table, cutoff) in &documents.cutoffs {
+            let mut cutoff = cutoff.clone();
+            cutoff.index = index;
+            self.row_cutoffs.insert(table.clone(), cutoff);
+        }
+    }
+
+    /// Rejects a new time column for a table whose rows have expired by their arrival: they would
+    /// return until shards have removed them.
+    pub(super) fn check_cutoff_column(&self, new: &TableSchema) -> Result<(), Refusal> {
+        let cutoff = self.row_cutoffs.get(&new.name);
+        if cutoff.is_none_or(|cutoff| cutoff.column == new.time || cutoff.arrived_before == 0) {
+            return Ok(());
+        }
+        let message = message!(
+            "time_after_expiry",
+            "table `{table}` cannot get a time column, because its rows have started to expire by \
+             their arrival: load the data into a new table",
+            table = new.name
+        );
+        Err(Refusal::new(ErrorKind::Conflict, message))
+    }
+
+    /// Rejects the undo of a complete load that is older than its table's limit. Shards no longer
+    /// know which of the identity links of expired rows were made by it alone.
+    pub(super) fn check_not_expired(&self, number: u64, load: &LoadInfo) -> Result<(), Refusal> {
+        let first = load.rows_at.as_ref().and_then(|rows| rows.front());
+        let both = first.zip(self.row_cutoffs.get(&load.table));
+        if !load.finished || both.is_none_or(|((seq, _), cutoff)| *seq >= cutoff.arrived_before) {
+            return Ok(());
+        }
+        let message = message!(
+            "load_expired",
+            "load {number} ({file}) cannot be undone: it is older than the maximum age of table \
+             `{table}`",
+            number,
+            file = load.file,
+            table = load.table
+        );
+        Err(Refusal::new(ErrorKind::Conflict, message))
+    }
+}

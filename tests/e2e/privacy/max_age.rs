@@ -1,0 +1,315 @@
+//! Rows and anonymous people expire, and the people who remain stay linked.
+
+use std::{collections::BTreeMap, fs};
+
+use anyhow::{Context, Result, ensure};
+use chrono::{Duration, Utc};
+use rand::{Rng, SeedableRng, rngs::StdRng};
+use serde_json::{Value, json};
+use tagma_tests::harness::{Client, Server, wait_until};
+
+use super::decode::{find_markers, marker};
+
+const FLAGS: &str = "--shards 2 --flush-interval 50ms --keep-journal 200ms --clean-interval 200ms \
+                     --clean-window 200ms --clean-shard-interval 200ms --clean-shard-window 200ms";
+
+const DEFINITIONS: &str = "identifier: member
+priority: 1
+---
+identifier: device
+priority: 2
+---
+table: visits
+kind: events
+identifiers: {member: member, device: device}
+time: at
+event: action
+columns: {amount: int, note: text}
+---
+table: bookings
+kind: keyed
+identifiers: {member: member}
+key: [number]
+version: revision
+time: day
+columns: {revision: int, day: date, note: text}
+---
+table: cards
+kind: attributes
+identifiers: {device: device}
+columns: {note: text}
+---
+tag: spent
+kind: int
+sql: SELECT oneid, sum(amount) AS value FROM visits GROUP BY oneid
+---
+tag: spent_live
+kind: int
+live: true
+sql: SELECT oneid, sum(amount) AS value FROM visits GROUP BY oneid
+---
+tag: recent
+kind: int
+sql: SELECT oneid, count(*) AS value FROM visits WHERE ts >= now() - INTERVAL '90 days' GROUP BY 1
+---
+tag: booked
+kind: int
+sql: SELECT oneid, count(*) AS value FROM bookings WHERE day > now() - INTERVAL '9 days' GROUP BY 1
+---
+segment: this_month
+expr: EXISTS (SELECT 1 FROM visits WHERE at >= now() - INTERVAL '30 days')
+---
+segment: this_year
+expr: EXISTS (SELECT 1 FROM visits WHERE at >= now() - INTERVAL '365 days')
+";
+
+const VISITS: &str = "member,device,at,action,amount,note";
+const MEMBERS: usize = 20;
+
+fn start() -> Result<Server> {
+    let server = Server::start_with(&Vec::from_iter(FLAGS.split_whitespace()))?;
+    let path = write(&server, "definitions.yaml", DEFINITIONS)?;
+    server.client().ask(&["apply", "-f", &path])?;
+    Ok(server)
+}
+
+fn write(server: &Server, file: &str, text: &str) -> Result<String> {
+    let path = server.folder().join(file);
+    fs::write(&path, text)?;
+    Ok(path.to_string_lossy().into_owned())
+}
+
+/// Returns the load's report.
+fn load(server: &Server, table: &str, header: &str, rows: &[String]) -> Result<Value> {
+    let path = write(
+        server,
+        "rows.csv",
+        &format!("{header}\n{}\n", rows.join("\n")),
+    )?;
+    let report = server.client().ask(&["load", &path, "--table", table])?;
+    Ok(report["loads"][0].clone())
+}
+
+fn run(client: &Client, command: &str) -> Result<Value> {
+    client.ask(&Vec::from_iter(command.split(' ')))
+}
+
+fn ago(days: i64) -> String {
+    let time = Utc::now() - Duration::days(days);
+    time.format("%Y-%m-%dT%H:%M:%SZ").to_string()
+}
+
+fn visit(member: &str, device: &str, days: i64, amount: i64) -> String {
+    let note = marker(if days > 90 { "old" } else { "new" });
+    format!("{member},{device},{},buy,{amount},{note}", ago(days))
+}
+
+fn is_one_person(client: &Client, member: &str, device: &str) -> Result<bool> {
+    let sql = format!(
+        "SELECT count(DISTINCT oneid) AS people, count(*) AS found FROM identities \
+         WHERE value IN ('{member}', '{device}')"
+    );
+    Ok(client.ask(&["sql", &sql])?["rows"][0] == json!({"people": 1, "found": 2}))
+}
+
+/// Waits until the server stores the marker `kept` and not the marker `gone`.
+fn wait_for_removal(server: &Server, gone: &str, kept: &str) -> Result<()> {
+    wait_until("expired values are removed", || {
+        let found = find_markers(&server.data().join("store"))?;
+        ensure!(found.contains_key(kept), "{found:?}");
+        Ok(found.get(gone).map_or(Ok(()), |at| Err(format!("{at:?}"))))
+    })
+}
+
+/// Loads visits in which only expired rows link a member to a device. Returns the amount of each
+/// member's remaining rows, the load's index, and the number of expired rows and of all rows.
+fn load_history(server: &Server) -> Result<(BTreeMap<usize, i64>, u64, [usize; 2])> {
+    let mut random = StdRng::seed_from_u64(7);
+    let (mut rows, mut spent, mut expired) = (Vec::new(), BTreeMap::new(), 0);
+    for number in 0..MEMBERS {
+        let (member, device) = (format!("m{number}"), format!("d{number}"));
+        rows.push(visit(&member, &device, 400, 1_000));
+        expired += 1;
+        for _ in 0..number % 5 * 2 {
+            let days = [1, 20, 89, 91, 200][random.random_range(0..5)];
+            let amount = random.random_range(1..100);
+            rows.push(if random.random_bool(0.5) {
+                visit(&member, "", days, amount)
+            } else {
+                visit("", &device, days, amount)
+            });
+            if days > 90 {
+                expired += 1;
+            } else {
+                *spent.entry(number).or_default() += amount;
+            }
+        }
+    }
+    let index = load(server, "visits", VISITS, &rows)?["index"].as_u64();
+    Ok((spent, index.context("an index")?, [expired, rows.len()]))
+}
+
+fn check_counts(client: &Client, spent: &BTreeMap<usize, i64>, old_index: u64) -> Result<()> {
+    assert_eq!(client.count("TRUE")?, MEMBERS as u64);
+    for least in [1, 100, 200] {
+        let expected = spent.values().filter(|sum| **sum >= least).count() as u64;
+        let by_rows = format!("(SELECT sum(amount) FROM visits WHERE action = 'buy') >= {least}");
+        assert_eq!(client.count(&by_rows)?, expected);
+        assert_eq!(client.count_at(&by_rows, old_index)?, expected);
+        assert_eq!(client.count(&format!("spent_live >= {least}"))?, expected);
+    }
+    let total = client.ask(&["sql", "SELECT sum(amount) AS total FROM visits"])?;
+    assert_eq!(total["rows"][0]["total"], spent.values().sum::<i64>());
+    for number in [0, 7, 19] {
+        assert!(is_one_person(
+            client,
+            &format!("m{number}"),
+            &format!("d{number}")
+        )?);
+    }
+    Ok(())
+}
+
+#[test]
+fn after_rows_expire_people_stay_joined_and_counts_are_those_of_the_remaining_rows() -> Result<()> {
+    let mut server = start()?;
+    let client = server.client().clone();
+    let (spent, old_index, [expired, rows]) = load_history(&server)?;
+    let everyone = Vec::from_iter((0..MEMBERS).map(|n| visit(&format!("m{n}"), "", 100, 0)));
+    let harmless = load(&server, "visits", VISITS, &everyone)?["id"].to_string();
+    let wrong = [visit("m1", "d2", 300, 0)];
+    let wrong = load(&server, "visits", VISITS, &wrong)?["id"].to_string();
+    run(&client, "tag run")?;
+    assert_eq!(client.count("spent_live >= 1000")?, MEMBERS as u64 - 1);
+
+    let planned = run(&client, "max-age table visits 90d --dry-run")?["warnings"].to_string();
+    let deleted = format!("deletes {} of the {} rows", expired + 21, rows + 21);
+    for part in [&deleted, "rows: spent, spent_live\"", "rows: this_year\""] {
+        ensure!(planned.contains(part), "{part}: {planned}");
+    }
+    let unconfirmed = client.refused(&["max-age", "table", "visits", "90d"])?;
+    ensure!(unconfirmed.message.contains("--yes"), "{unconfirmed:?}");
+    assert_eq!(client.count("segment('this_year')")?, MEMBERS as u64 - 1);
+    run(&client, "max-age table visits 90d --yes")?;
+    assert_eq!(run(&client, "table show visits")?["max_age"], "90d");
+    assert_eq!(client.count("spent_live >= 1000")?, 0);
+    wait_for_removal(&server, "old", "new")?;
+
+    // Only expired rows show which links a load has made, and which others remain.
+    run(&client, &format!("load undo {wrong}"))?;
+    check_counts(&client, &spent, old_index)?;
+    run(&client, &format!("load undo {harmless}"))?;
+    assert_eq!(run(&client, "identity re-resolve")?["people_changed"], 0);
+    let late = load(&server, "visits", VISITS, &[visit("m3", "", 95, 5_000)])?.to_string();
+    ensure!(late.contains("do not appear"), "{late}");
+    server.restart()?;
+    check_counts(&client, &spent, old_index)?;
+    run(&client, "tag run")?;
+    assert_eq!(client.count("spent > 0")?, spent.len() as u64);
+
+    // A longer limit revives nothing, and admits history that is loaded again.
+    run(&client, "max-age table visits 500d")?;
+    check_counts(&client, &spent, old_index)?;
+    load(&server, "visits", VISITS, &[visit("m3", "", 96, 7_000)])?;
+    let only_reloaded = "spent_live >= 7000 AND spent_live < 8000";
+    assert_eq!(client.count(only_reloaded)?, 1);
+    Ok(())
+}
+
+#[test]
+fn an_expired_version_brings_no_older_one_back() -> Result<()> {
+    let server = start()?;
+    let (client, header) = (server.client(), "member,number,revision,day,note");
+    let booking = |number: &str, revision: u32, days: i64| {
+        let note = marker(if days > 30 { "old" } else { "new" });
+        format!("m,{number},{revision},{},{note}", &ago(days)[..10])
+    };
+    let first = [
+        booking("corrected", 1, 5),
+        booking("postponed", 1, 50),
+        booking(&marker("old"), 1, 50),
+    ];
+    load(&server, "bookings", header, &first)?;
+    let second = [booking("corrected", 2, 40), booking("postponed", 2, 3)];
+    let second = load(&server, "bookings", header, &second)?["id"].to_string();
+    let warnings = run(client, "max-age table bookings 30d --yes")?["warnings"].to_string();
+    ensure!(warnings.contains("deletes 2 of the 3 rows"), "{warnings}");
+    ensure!(!warnings.contains("booked"), "{warnings}");
+    let numbers = || -> Result<Value> {
+        Ok(client.ask(&["sql", "SELECT number FROM bookings"])?["rows"].clone())
+    };
+    assert_eq!(numbers()?, json!([{"number": "postponed"}]));
+    wait_for_removal(&server, "old", "new")?;
+    assert_eq!(numbers()?, json!([{"number": "postponed"}]));
+    run(client, &format!("load undo {second}"))?;
+    assert_eq!(numbers()?, json!([{"number": "corrected"}]));
+
+    // A dump need not have the keys that have expired.
+    let dump = format!("{header}\n{}\n", booking("corrected", 3, 5));
+    let dump = write(&server, "dump.csv", &dump)?;
+    client.ask(&["load", &dump, "--table", "bookings", "--replace"])?;
+    assert_eq!(numbers()?, json!([{"number": "corrected"}]));
+    Ok(())
+}
+
+#[test]
+fn undated_rows_dead_letters_and_anonymous_people_expire_by_arrival() -> Result<()> {
+    let server = start()?;
+    let client = server.client();
+    let visits = [
+        visit("m", "known", 1, 1),
+        visit("", "gone", 1, 2),
+        visit("", "back", 1, 4),
+    ];
+    load(&server, "visits", VISITS, &visits)?;
+    let cards = format!("device,note\nknown,{0}\n,{0}\n", marker("card"));
+    let cards = write(&server, "cards.csv", &cards)?;
+    let loaded = client.load_even_if_rejected(&["load", &cards, "--table", "cards"])?;
+    let letters = || -> Result<bool> {
+        let listed = run(client, "dead-letter list")?.to_string();
+        Ok(listed.contains(&marker("card")))
+    };
+    assert!(letters()?);
+    for (command, problem) in [
+        ("table cards 6m --yes", "invalid maximum age"),
+        ("set --anonymous 9d --yes", "identifier types"),
+        (
+            "set --anonymous 9d --anonymous-types devise --yes",
+            "`device`",
+        ),
+        ("set --tasks 9d", "--yes"),
+    ] {
+        let arguments = Vec::from_iter(["max-age"].into_iter().chain(command.split(' ')));
+        let refused = client.refused(&arguments)?.message;
+        ensure!(refused.contains(problem), "{command}: {refused}");
+    }
+    run(client, "max-age table cards 1s --yes")?;
+    wait_for_removal(&server, "card", "new")?;
+    assert_eq!(client.count("EXISTS (SELECT 1 FROM cards)")?, 0);
+    assert!(!letters()?);
+    let id = loaded["loads"][0]["id"].to_string();
+    let refused = client.refused(&["load", "undo", &id])?.message;
+    ensure!(refused.contains("older than the maximum age"), "{refused}");
+
+    let anonymous = "max-age set --anonymous-types device --anonymous";
+    let expiring = |age: &str| run(client, &format!("{anonymous} {age} --dry-run"));
+    assert_eq!(expiring("1h")?["expiring_people"], 0);
+    assert_eq!(expiring("1s")?["expiring_people"], 2);
+    load(&server, "visits", VISITS, &[visit("n", "back", 1, 8)])?;
+    run(client, &format!("{anonymous} 1s --yes"))?;
+    wait_until("the anonymous person is erased", || {
+        let people = client.count("TRUE")?;
+        Ok((people == 2)
+            .then_some(())
+            .ok_or(format!("{people} people")))
+    })?;
+    assert_eq!(run(client, "max-age show")?["anonymous"], "1s");
+    run(client, "max-age set --anonymous off")?;
+    let total = client.ask(&["sql", "SELECT sum(amount) AS total FROM visits"])?;
+    assert_eq!(total["rows"][0]["total"], 1 + 4 + 8);
+    assert!(is_one_person(client, "m", "known")?);
+    // Nothing is suppressed: the device starts a new person.
+    load(&server, "visits", VISITS, &[visit("", "gone", 2, 16)])?;
+    assert_eq!(client.count("(SELECT sum(amount) FROM visits) = 16")?, 1);
+    Ok(())
+}
