@@ -96,6 +96,7 @@ fn address(index: u64) -> Address {
     Address {
         cluster_id: CLUSTER.to_owned(),
         index: LogIndex(index),
+        removed: LogIndex::ZERO,
         deadline: Instant::now() + Duration::from_secs(30),
     }
 }
@@ -116,6 +117,7 @@ fn spec(tags: Vec<TagDefinition>, published: Vec<TagSlot>) -> TagJobSpec {
         rules: Vec::new(),
         given: Vec::new(),
         filtered_tables: Default::default(),
+        rewrites: Vec::new(),
     }
 }
 
@@ -487,6 +489,7 @@ async fn one_person_is_answered_leaf_by_leaf_over_the_wire() {
     let asked = read(20, vec![at_least(4), last_is("pay")], &manifest);
     let request = |ordinal, epoch| pb::PersonRequest {
         read: Some(pb::ShardRead {
+            removed_log_index: 0,
             cluster_id: CLUSTER.to_owned(),
             log_index: 20,
             shards: vec![pb::ShardEpoch { shard: 1, epoch }],

@@ -9,7 +9,9 @@ use futures::StreamExt;
 use parking_lot::Mutex;
 use prost::Message;
 use tagma_core::{
-    ErrorKind, LogIndex, OneId, ShardEpoch, ShardId, catalog::codec, insight::TallySpec,
+    ErrorKind, LogIndex, OneId, ShardEpoch, ShardId,
+    catalog::{PurgeProgress, codec},
+    insight::TallySpec,
 };
 use tagma_proto::{
     MESSAGE_BYTES_MAX,
@@ -24,9 +26,10 @@ use crate::{
     error::{Error, Result},
     lists::HeldPeople,
     query::{
-        CollectedRows, CountAnswer, ExchangeTransport, Leavers, Letters, MemberParts, MembersCall,
-        Peers, PersonAnswer, PersonSets, Recent, RecentRow, RunTagsCall, ShardCalls, ShardRead,
-        SqlPartCall, SqlRows, TallyAnswer, UndoneLoad, Unsettled, tally_time,
+        CollectedRows, CountAnswer, ExchangeTransport, LastRemoval, Leavers, Letters, MemberParts,
+        MembersCall, Peers, PersonAnswer, PersonSets, PurgeCall, Recent, RecentRow, RunTagsCall,
+        ShardCalls, ShardRead, SqlPartCall, SqlRows, TallyAnswer, UndoneLoad, Unsettled,
+        tally_time,
     },
     service::to_ipc,
 };
@@ -52,6 +55,7 @@ fn part_request(call: SqlPartCall) -> Result<pb::SqlPartRequest> {
     Ok(pb::SqlPartRequest {
         cluster_id: call.cluster_id,
         log_index: call.index.0,
+        removed_log_index: call.removed.0,
         shard: None,
         question: call.question,
         tag_manifests: call.tag_manifests,
@@ -66,17 +70,35 @@ fn part_request(call: SqlPartCall) -> Result<pb::SqlPartRequest> {
 /// Clients by worker address.
 pub(crate) struct ShardClients {
     connector: WorkerConnector,
+    last_removal: LastRemoval,
     peers: Peers,
     clients: Mutex<HashMap<String, ShardServiceClient>>,
 }
 
 impl ShardClients {
-    pub(crate) fn new(connector: WorkerConnector) -> Self {
+    pub(crate) fn new(connector: WorkerConnector, last_removal: impl Into<LastRemoval>) -> Self {
         let connect = Arc::clone(&connector);
         Self {
             peers: Peers::new(move |address| connect(address).map(errors_as_status)),
             connector,
+            last_removal: last_removal.into(),
             clients: Mutex::default(),
+        }
+    }
+
+    /// The index that a worker must have applied, whichever index it reads.
+    fn removed(&self) -> u64 {
+        self.last_removal.index().0
+    }
+
+    fn to_read(&self, read: ShardRead) -> pb::ShardRead {
+        pb::ShardRead {
+            cluster_id: read.cluster_id,
+            log_index: read.index.0,
+            removed_log_index: self.removed(),
+            shards: read.shards.into_iter().map(to_epoch).collect(),
+            plan: read.plan,
+            tag_manifests: read.tag_manifests,
         }
     }
 
@@ -110,7 +132,7 @@ impl ShardCalls for ShardClients {
 
     async fn count(&self, address: &str, read: ShardRead) -> Result<CountAnswer> {
         let request = pb::CountRequest {
-            read: Some(to_read(read)),
+            read: Some(self.to_read(read)),
         };
         let answer = self
             .client(address)?
@@ -127,7 +149,7 @@ impl ShardCalls for ShardClients {
 
     async fn tally(&self, address: &str, read: ShardRead, spec: &TallySpec) -> Result<TallyAnswer> {
         let mut request = tonic::Request::new(pb::TallyRequest {
-            read: Some(to_read(read)),
+            read: Some(self.to_read(read)),
             spec: codec::encode(spec).into(),
         });
         // Without a timeout, the worker would give up after 30 s, which may be before the router.
@@ -147,7 +169,7 @@ impl ShardCalls for ShardClients {
 
     async fn members(&self, address: &str, call: MembersCall) -> Result<MemberParts> {
         let request = pb::MembersRequest {
-            read: Some(to_read(call.read)),
+            read: Some(self.to_read(call.read)),
             with_slots: call.with_slots,
             identifiers: call.identifiers,
             identifier_suffix: call.identifier_suffix,
@@ -167,7 +189,7 @@ impl ShardCalls for ShardClients {
 
     async fn person(&self, address: &str, read: ShardRead, oneid: OneId) -> Result<PersonAnswer> {
         let request = pb::PersonRequest {
-            read: Some(to_read(read)),
+            read: Some(self.to_read(read)),
             oneid: oneid.get(),
         };
         let answer = self
@@ -192,7 +214,7 @@ impl ShardCalls for ShardClients {
         with_values: bool,
     ) -> Result<Vec<PersonSets>> {
         let request = pb::PeopleRequest {
-            read: Some(to_read(read)),
+            read: Some(self.to_read(read)),
             oneids: people.iter().map(|person| person.get()).collect(),
             with_values,
         };
@@ -216,6 +238,7 @@ impl ShardCalls for ShardClients {
         let request = pb::RecentRowsRequest {
             cluster_id: cluster_id.to_owned(),
             log_index: index.0,
+            removed_log_index: self.removed(),
             shard: Some(to_epoch(shard)),
             oneid: recent.person.get(),
             tables: codec::encode(&recent.tables).into(),
@@ -262,6 +285,7 @@ impl ShardCalls for ShardClients {
         let request = pb::IdentifiersRequest {
             cluster_id: cluster_id.to_owned(),
             log_index: index.0,
+            removed_log_index: self.removed(),
             shard: Some(to_epoch(shard)),
             oneid: oneid.get(),
         };
@@ -294,6 +318,7 @@ impl ShardCalls for ShardClients {
         let request = pb::CollectRowsRequest {
             cluster_id: cluster_id.to_owned(),
             log_index: index.0,
+            removed_log_index: self.removed(),
             shard: Some(to_epoch((leavers.shard, epoch))),
             leavers: people.collect(),
             bytes_max: leavers.bytes_max as u64,
@@ -325,6 +350,7 @@ impl ShardCalls for ShardClients {
         let request = pb::FindUnsettledRequest {
             cluster_id: cluster_id.to_owned(),
             log_index: index.0,
+            removed_log_index: self.removed(),
             shard: Some(to_epoch(shard)),
             producer: undone.load.0,
             table: undone.table.to_string(),
@@ -355,6 +381,7 @@ impl ShardCalls for ShardClients {
         let request = pb::DeadLettersRequest {
             cluster_id: cluster_id.to_owned(),
             log_index: index.0,
+            removed_log_index: self.removed(),
             shard: Some(to_epoch(shard)),
             table: letters.table.clone(),
             source: letters.source.clone(),
@@ -404,6 +431,7 @@ impl ShardCalls for ShardClients {
         let request = pb::ScanKeysRequest {
             cluster_id: cluster_id.to_owned(),
             log_index: index.0,
+            removed_log_index: self.removed(),
             shard: Some(to_epoch(shard)),
             scan,
         };
@@ -416,11 +444,33 @@ impl ShardCalls for ShardClients {
         Ok(rows.boxed())
     }
 
+    async fn purge_shard(
+        &self,
+        address: &str,
+        shard: (ShardId, ShardEpoch),
+        call: &PurgeCall,
+    ) -> Result<PurgeProgress> {
+        let request = pb::PurgeShardRequest {
+            cluster_id: call.cluster_id.clone(),
+            shard: Some(to_epoch(shard)),
+            through_log_index: call.through.0,
+            rows_through_log_index: call.rows_through.0,
+            delete_objects: call.delete_objects,
+        };
+        let response = self.client(address)?.purge_shard(request).await;
+        let response = response.map_err(|status| error(&status))?.into_inner();
+        Ok(PurgeProgress {
+            done: response.done,
+            bytes_rewritten: response.bytes_rewritten,
+        })
+    }
+
     async fn run_tags(&self, address: &str, call: RunTagsCall) -> Result<(String, Bytes)> {
         let request = pb::RunTagsRequest {
             cluster_id: call.cluster_id,
             job: call.job,
             log_index: call.index.0,
+            removed_log_index: self.removed(),
             as_of_unix_us: call.as_of.0,
             shard: Some(to_epoch(call.shard)),
             job_spec: call.spec,
@@ -434,16 +484,6 @@ impl ShardCalls for ShardClients {
             .map_err(|s| error(&s))?;
         let answer = answer.into_inner();
         Ok((answer.pack_key, answer.result))
-    }
-}
-
-fn to_read(read: ShardRead) -> pb::ShardRead {
-    pb::ShardRead {
-        cluster_id: read.cluster_id,
-        log_index: read.index.0,
-        shards: read.shards.into_iter().map(to_epoch).collect(),
-        plan: read.plan,
-        tag_manifests: read.tag_manifests,
     }
 }
 

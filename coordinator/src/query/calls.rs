@@ -5,7 +5,7 @@ use bytes::Bytes;
 use futures::stream::BoxStream;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, OneId, ShardEpoch, ShardId,
-    catalog::ProducerId,
+    catalog::{ProducerId, PurgeProgress},
     insight::{Tally, TallySpec},
     schema::{Name, TableSchema},
     segment::Warning,
@@ -211,12 +211,26 @@ pub(crate) fn named(tables: Vec<(String, Bytes)>) -> Result<Vec<(Name, Bytes)>> 
 pub(crate) struct SqlPartCall {
     pub(crate) cluster_id: String,
     pub(crate) index: LogIndex,
+    /// See [`super::last_removal`].
+    pub(crate) removed: LogIndex,
     /// `tagma_core::job::SqlQuestion`, encoded.
     pub(crate) question: Bytes,
     /// Per published tag of the question its manifest object; empty: not read.
     pub(crate) tag_manifests: Vec<String>,
     /// Which part.
     pub(crate) part: PartRef,
+}
+
+/// A step in the purge of a shard.
+#[derive(Debug, Clone)]
+pub(crate) struct PurgeCall {
+    pub(crate) cluster_id: String,
+    /// The people erased up to this index are removed, and all rows that are not in effect at it.
+    pub(crate) through: LogIndex,
+    /// The single rows erased up to this index are removed.
+    pub(crate) rows_through: LogIndex,
+    /// Whether to delete the replaced objects instead of rewriting runs.
+    pub(crate) delete_objects: bool,
 }
 
 /// How the tasks of distributed SQL reach workers.
@@ -292,6 +306,13 @@ pub(crate) trait ShardCalls: Send + Sync {
         shard: (ShardId, ShardEpoch),
         scan: Bytes,
     ) -> Result<SqlRows>;
+    /// Requests a step of a purge, and returns its progress.
+    async fn purge_shard(
+        &self,
+        address: &str,
+        shard: (ShardId, ShardEpoch),
+        call: &PurgeCall,
+    ) -> Result<PurgeProgress>;
     /// A tag run: the pack's key, and `tagma_core::job::ShardJobResult`, encoded.
     async fn run_tags(&self, address: &str, call: RunTagsCall) -> Result<(String, Bytes)>;
     /// Rows of one shard that went to no table, as an Arrow IPC stream, and whether there are more.

@@ -73,6 +73,7 @@ impl ShardRows {
         SqlPartCall {
             cluster_id: self.cluster_id.clone(),
             index: self.index,
+            removed: self.router.holders.last_removal(),
             question: self.question.clone(),
             tag_manifests: manifests.collect(),
             part,

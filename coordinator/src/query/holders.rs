@@ -81,6 +81,21 @@ impl Holders {
         (groups.len() > 1 && self.raft.catalog().level >= GOVERNANCE_LEVEL).then_some(groups)
     }
 
+    /// See [`super::last_removal`].
+    pub(super) fn last_removal(&self) -> LogIndex {
+        super::last_removal(&self.raft.catalog())
+    }
+
+    /// The addresses of the replicas that have a shard open.
+    pub(super) fn serving_replicas(&self, shard: ShardId) -> Vec<String> {
+        let catalog = self.raft.catalog();
+        let assignment = catalog.shards.get(&shard).into_iter();
+        let replicas = assignment.flat_map(|assignment| &assignment.replicas);
+        let serving = replicas.filter(|node| self.served.progress(shard, **node).is_some());
+        let workers = serving.filter_map(|node| catalog.workers.get(node));
+        workers.map(|worker| worker.address.clone()).collect()
+    }
+
     /// A shard's owner: who alone computes what is stored.
     ///
     /// # Errors

@@ -4,17 +4,19 @@ mod calls;
 mod gather;
 mod holders;
 mod member_parts;
+mod removals;
 mod request;
 mod router;
 mod scope;
 
 pub(crate) use self::calls::{
     CollectedRows, CountAnswer, ExchangeTransport, Leavers, Letters, MemberParts, MembersCall,
-    PersonAnswer, PersonSets, Recent, RecentRow, RunTagsCall, ShardCalls, ShardRead, SqlPartCall,
-    SqlRows, TallyAnswer, UndoneLoad, Unsettled, named,
+    PersonAnswer, PersonSets, PurgeCall, Recent, RecentRow, RunTagsCall, ShardCalls, ShardRead,
+    SqlPartCall, SqlRows, TallyAnswer, UndoneLoad, Unsettled, named,
 };
 pub(crate) use self::gather::ShardRows;
 pub(crate) use self::member_parts::{first_members, people_of};
+pub(crate) use self::removals::{LastRemoval, last_removal};
 pub(crate) use self::request::Question;
 pub(crate) use self::router::{Router, tally_time};
 pub(crate) use self::scope::CatalogScope;

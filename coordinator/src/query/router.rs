@@ -6,6 +6,7 @@
 
 mod keys;
 mod members;
+mod purge;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

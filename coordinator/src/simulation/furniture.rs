@@ -66,7 +66,7 @@ impl Furniture {
         drop(sequencer);
         let served = Arc::new(Served::new());
         let connector: WorkerConnector = Arc::new(|_| Err("nobody asks workers".to_owned()));
-        let clients = Arc::new(ShardClients::new(connector));
+        let clients = Arc::new(ShardClients::new(connector, raft.clone()));
         Context {
             router: Router::new(raft.clone(), served.clone(), clients),
             sql: self.sql.clone(),

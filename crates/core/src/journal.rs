@@ -19,7 +19,7 @@ use crate::{
     catalog::{CreatedPeople, ProducerId, codec},
     error::ErrorKind,
     id::{OneId, Ordinal},
-    row_changes::RowChange,
+    row_changes::{RowChange, RowSet},
     schema::Name,
 };
 
@@ -77,6 +77,22 @@ pub struct ShardHeader {
     /// Rows that are deleted, replaced or outranked; the same in every section of the entry.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub row_changes: Vec<RowChange>,
+    /// People and rows that no longer exist at any index.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub erased: Option<ErasedData>,
+}
+
+/// What an erasure removes. Shards hide it at every index, until a purge deletes it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ErasedData {
+    /// OneIDs, including aliases. Those of other shards only hide the rows of [`MERGES`] that name
+    /// them as the loser, which an unmerge leaves with the survivor.
+    #[serde(default, skip_serializing_if = "RowSet::is_empty")]
+    pub people: RowSet,
+    /// The `_seq` of dead letters and of single table rows, on any shard. It does not apply to the
+    /// tables about people ([`is_about_people`]).
+    #[serde(default, skip_serializing_if = "RowSet::is_empty")]
+    pub rows: RowSet,
 }
 
 /// One of the two steps in which shards delete a table.
@@ -159,6 +175,8 @@ pub struct SectionParts {
     pub deletion: Option<DeletionStep>,
     /// See [`ShardHeader::row_changes`].
     pub row_changes: Vec<RowChange>,
+    /// See [`ShardHeader::erased`].
+    pub erased: Option<ErasedData>,
 }
 
 /// A decoded section: the header and one stream per table.
@@ -180,6 +198,8 @@ pub struct ShardSection<'a> {
     pub deletion: Option<DeletionStep>,
     /// See [`ShardHeader::row_changes`].
     pub row_changes: Vec<RowChange>,
+    /// See [`ShardHeader::erased`].
+    pub erased: Option<ErasedData>,
 }
 
 /// Bytes that are no section.
@@ -234,6 +254,7 @@ pub fn section_pieces(parts: &SectionParts) -> Vec<Cow<'_, [u8]>> {
         reread: parts.reread.clone(),
         deletion: parts.deletion.clone(),
         row_changes: parts.row_changes.clone(),
+        erased: parts.erased.clone(),
     });
     let length = (header.len() as u32).to_le_bytes().to_vec();
     let streams = parts.tables.iter().chain(&parts.moved);
@@ -281,6 +302,7 @@ pub fn decode_section(bytes: &[u8]) -> Result<ShardSection<'_>, Error> {
         reread: header.reread,
         deletion: header.deletion,
         row_changes: header.row_changes,
+        erased: header.erased,
     })
 }
 
@@ -307,10 +329,15 @@ mod tests {
             rows: vec![(1, 5), (7, 9)],
         });
         let row_changes = vec![RowChange {
-            outranked: crate::row_changes::RowSet::of(&[1, 2, 1 << 30]),
+            outranked: RowSet::of(&[1, 2, 1 << 30]),
             ..RowChange::new(name("x"))
         }];
+        let erased = Some(ErasedData {
+            people: RowSet::of(&[(3 << 32) + 1]),
+            rows: RowSet::of(&[1 << 30]),
+        });
         let bytes = encode_section(&SectionParts {
+            erased: erased.clone(),
             row_changes: row_changes.clone(),
             retracted: retracted.clone(),
             reread: vec![(3, 4)],
@@ -324,6 +351,7 @@ mod tests {
         assert_eq!((section.created, &section.people), (created, &people));
         assert_eq!(section.retracted, retracted);
         assert_eq!(section.reread, [(3, 4)]);
+        assert_eq!(section.erased, erased);
         assert_eq!(section.row_changes, row_changes);
         assert_eq!(section.deletion, Some(DeletionStep::Hide(name("x"))));
         assert_eq!(section.tables[0].1, [1, 2, 3]);

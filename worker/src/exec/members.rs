@@ -11,8 +11,8 @@ use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
 use arrow::ipc::writer::StreamWriter;
 use bytes::Bytes;
 use futures::stream::{self, BoxStream, StreamExt};
-use tagma_core::OneId;
 use tagma_core::segment::TagSlot;
+use tagma_core::{LogIndex, OneId};
 use tagma_engine::OrdinalSet;
 use tagma_sql::run::BlockReader;
 use tagma_sql::tables::{EnginePeople, EngineTag, PeopleSource, TagReader, tag_array};
@@ -26,6 +26,7 @@ use super::pool::Pool;
 use super::section_cursor::Wanted;
 use super::snapshot::Snapshot;
 use super::units::{Target, spread};
+use crate::shard::Shard;
 
 /// People in one batch at most, if it has tags or identifiers.
 pub const BATCH_PEOPLE: usize = 8_192;
@@ -63,6 +64,10 @@ struct Sending {
     pool: Arc<Pool>,
     threads: Arc<SqlThreads>,
     schema: SchemaRef,
+    /// Has the erasures since the members were found.
+    shard: Arc<Shard>,
+    /// The last erasure before that.
+    last_erasure: LogIndex,
     /// The OneID of ordinal 0.
     base: i64,
     sets: VecDeque<OrdinalSet>,
@@ -80,6 +85,7 @@ struct Sending {
 pub async fn members(
     pool: Arc<Pool>,
     threads: Arc<SqlThreads>,
+    shard: Arc<Shard>,
     target: Arc<Target>,
     of: MembersOf,
 ) -> Result<MemberStream> {
@@ -111,6 +117,8 @@ pub async fn members(
         pool,
         threads,
         schema,
+        shard,
+        last_erasure: target.snapshot().state.erased.last(),
         base: OneId::new(target.snapshot().shard, 0).get(),
         sets: next.map(|_| sets.into()).unwrap_or_default(),
         next: next.unwrap_or(0),
@@ -185,8 +193,21 @@ async fn open_identities(
 }
 
 impl Sending {
-    /// The next people, ascending; none at the end.
+    /// The next people who have not been erased meanwhile, ascending; none at the end.
     fn next_ordinals(&mut self) -> Vec<u32> {
+        let erased = Arc::clone(&self.shard.state().erased);
+        loop {
+            let mut ordinals = self.next_members();
+            if erased.last() > self.last_erasure {
+                ordinals.retain(|ordinal| !erased.contains(OneId::new(self.shard.id(), *ordinal)));
+            }
+            if !ordinals.is_empty() || self.sets.is_empty() {
+                return ordinals;
+            }
+        }
+    }
+
+    fn next_members(&mut self) -> Vec<u32> {
         let is_plain = self.schema.fields().len() == 1;
         let size = if is_plain {
             PLAIN_BATCH_PEOPLE

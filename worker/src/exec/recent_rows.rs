@@ -248,6 +248,7 @@ mod tests {
             runs: vec![Arc::new(run.meta)],
             departed: Arc::new(departed),
             retracted: Arc::default(),
+            erased: Arc::default(),
             hidden: Default::default(),
         };
         let blocks = BlockReader::new(store.object_store(), 16);

@@ -178,6 +178,7 @@ impl Snapshot {
             runs: state.runs.clone(),
             departed: Arc::clone(&self.state.departed),
             retracted: Arc::clone(&self.state.retracted),
+            erased: Arc::clone(&self.state.erased),
             hidden: hidden.unwrap_or_default(),
         })
     }

@@ -40,6 +40,7 @@ pub(super) fn there(
     batch: RecordBatch,
     index: LogIndex,
 ) -> Result<RecordBatch, ArrowError> {
+    let batch = state.erased.staying(table, batch)?;
     let batch = match is_about_people(table) {
         true => batch,
         false => state.retracted.staying(batch, index)?,

@@ -37,10 +37,15 @@ pub(super) fn invalid(message: impl Into<String>) -> Status {
 }
 
 /// The cluster and the index that every request names.
-pub(super) fn address((cluster_id, log_index): (String, u64), deadline: Instant) -> Address {
+pub(super) fn address(
+    (cluster_id, log_index): (String, u64),
+    removed_log_index: u64,
+    deadline: Instant,
+) -> Address {
     Address {
         cluster_id,
         index: LogIndex(log_index),
+        removed: LogIndex(removed_log_index),
         deadline,
     }
 }
@@ -52,7 +57,11 @@ pub(super) fn read(read: Option<pb::ShardRead>, deadline: Instant) -> Result<Rea
         .into_iter()
         .map(|shard| shard_epoch(Some(shard)));
     Ok(Read {
-        address: address((read.cluster_id, read.log_index), deadline),
+        address: address(
+            (read.cluster_id, read.log_index),
+            read.removed_log_index,
+            deadline,
+        ),
         shards: shards.collect::<Result<_, _>>()?,
         plan: read.plan,
         tag_manifests: read.tag_manifests,

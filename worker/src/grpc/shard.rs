@@ -6,7 +6,7 @@ use std::time::Instant;
 use fastrace::future::FutureExt as _;
 use futures::stream::StreamExt;
 use tagma_core::catalog::{JobId, ProducerId, codec};
-use tagma_core::{AsOf, OneId};
+use tagma_core::{AsOf, LogIndex, OneId};
 use tagma_proto::MESSAGE_BYTES_MAX;
 use tagma_proto::pb::shard::v1 as pb;
 use tagma_proto::pb::shard::v1::shard_service_server::ShardServiceServer;
@@ -20,7 +20,7 @@ use super::deadline::deadline;
 use crate::exec::{Collect, Letters, MembersOf, Recent, UndoneLoad, shard_span};
 use crate::metrics;
 use crate::server::WorkerHandle;
-use crate::service::{self, RunTags, Service};
+use crate::service::{self, PurgeRequest, PurgeTarget, RunTags, Service};
 
 /// The service on the wire.
 pub struct ShardGrpc {
@@ -157,7 +157,11 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
         let start = Instant::now();
         let deadline = deadline(request.metadata(), start);
         let request = request.into_inner();
-        let address = address((request.cluster_id, request.log_index), deadline);
+        let address = address(
+            (request.cluster_id, request.log_index),
+            request.removed_log_index,
+            deadline,
+        );
         let shard = shard_epoch(request.shard)?;
         let tables = codec::decode(&request.tables, "list of tables");
         let recent = Recent {
@@ -196,7 +200,11 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
         let start = Instant::now();
         let deadline = deadline(request.metadata(), start);
         let request = request.into_inner();
-        let address = address((request.cluster_id, request.log_index), deadline);
+        let address = address(
+            (request.cluster_id, request.log_index),
+            request.removed_log_index,
+            deadline,
+        );
         let (shard, person) = (shard_epoch(request.shard)?, one_id(request.oneid)?);
         let found = self.service.identifiers(address, shard, person).await;
         let found = answer("identifiers", start, found)?;
@@ -215,7 +223,11 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
         let start = Instant::now();
         let deadline = deadline(request.metadata(), start);
         let request = request.into_inner();
-        let address = address((request.cluster_id, request.log_index), deadline);
+        let address = address(
+            (request.cluster_id, request.log_index),
+            request.removed_log_index,
+            deadline,
+        );
         let shard = shard_epoch(request.shard)?;
         let leavers = request.leavers.into_iter().map(leaver);
         let leavers = leavers.collect::<Result<Vec<_>, _>>()?;
@@ -248,7 +260,11 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
         let start = Instant::now();
         let deadline = deadline(request.metadata(), start);
         let request = request.into_inner();
-        let address = address((request.cluster_id, request.log_index), deadline);
+        let address = address(
+            (request.cluster_id, request.log_index),
+            request.removed_log_index,
+            deadline,
+        );
         let letters = Letters {
             table: request.table,
             source: request.source,
@@ -272,7 +288,11 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
         let start = Instant::now();
         let deadline = deadline(request.metadata(), start);
         let request = request.into_inner();
-        let address = address((request.cluster_id, request.log_index), deadline);
+        let address = address(
+            (request.cluster_id, request.log_index),
+            request.removed_log_index,
+            deadline,
+        );
         let undone = UndoneLoad {
             load: ProducerId(request.producer),
             table: request.table,
@@ -296,7 +316,11 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
         let start = Instant::now();
         let deadline = deadline(request.metadata(), start);
         let request = request.into_inner();
-        let address = address((request.cluster_id.clone(), request.log_index), deadline);
+        let address = address(
+            (request.cluster_id.clone(), request.log_index),
+            request.removed_log_index,
+            deadline,
+        );
         let shard = shard_epoch(request.shard)?;
         let rows = self.service.sql_part(address, shard, part_of(request)?);
         let span = shard_span("shard.sql", shard.0);
@@ -319,7 +343,11 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
         let start = Instant::now();
         let deadline = deadline(request.metadata(), start);
         let request = request.into_inner();
-        let address = address((request.cluster_id, request.log_index), deadline);
+        let address = address(
+            (request.cluster_id, request.log_index),
+            request.removed_log_index,
+            deadline,
+        );
         let shard = shard_epoch(request.shard)?;
         let rows = self.service.scan_keys(address, shard, &request.scan).await;
         let messages = answer("scan_keys", start, rows)?.map(|batch| match batch {
@@ -327,6 +355,28 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
             Err(error) => Err(status(&service::Error::from(error))),
         });
         Ok(Response::new(messages.boxed()))
+    }
+
+    async fn purge_shard(
+        &self,
+        request: Request<pb::PurgeShardRequest>,
+    ) -> Result<Response<pb::PurgeShardResponse>, Status> {
+        let (start, request) = (Instant::now(), request.into_inner());
+        let through = LogIndex(request.through_log_index);
+        let step = PurgeRequest {
+            target: PurgeTarget {
+                through,
+                rows_through: through.max(LogIndex(request.rows_through_log_index)),
+            },
+            delete_objects: request.delete_objects,
+        };
+        let shard = shard_epoch(request.shard)?;
+        let progress = self.service.purge_shard(&request.cluster_id, shard, step);
+        let progress = answer("purge_shard", start, progress)?;
+        Ok(Response::new(pb::PurgeShardResponse {
+            done: progress.done,
+            bytes_rewritten: progress.bytes_rewritten,
+        }))
     }
 
     async fn run_tags(
@@ -340,7 +390,11 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
             return Err(invalid("`job` is missing"));
         }
         let run = RunTags {
-            address: address((request.cluster_id, request.log_index), deadline),
+            address: address(
+                (request.cluster_id, request.log_index),
+                request.removed_log_index,
+                deadline,
+            ),
             shard: shard_epoch(request.shard)?,
             job: JobId(request.job),
             as_of: AsOf(request.as_of_unix_us),

@@ -21,6 +21,8 @@ pub struct Address {
     pub cluster_id: String,
     /// The index to answer at.
     pub index: LogIndex,
+    /// The last entry that changed the results at every index, which the shard must have applied.
+    pub removed: LogIndex,
     /// Until when the caller waits.
     pub deadline: Instant,
 }
@@ -67,7 +69,7 @@ impl Service {
         Ok(())
     }
 
-    fn open_shard(&self, shard: ShardId, asked: ShardEpoch) -> Result<Arc<Shard>> {
+    pub(super) fn open_shard(&self, shard: ShardId, asked: ShardEpoch) -> Result<Arc<Shard>> {
         if !self.contact.is_fresh(Instant::now()) {
             return Err(Error::OutOfContact);
         }
@@ -88,9 +90,9 @@ fn is_near(own: ShardEpoch, asked: ShardEpoch) -> bool {
     own.0.abs_diff(asked.0) <= 1
 }
 
-/// Waits until the shard has applied the index.
+/// Waits until the shard has applied the index and the last removal.
 async fn reach(shard: &Shard, address: &Address) -> Result<()> {
-    let index = address.index;
+    let index = address.index.max(address.removed);
     if shard.state().applied >= index {
         return Ok(());
     }

@@ -101,6 +101,14 @@ pub enum Error {
         /// The shard.
         shard: ShardId,
     },
+    /// The last attempt to purge the shard failed.
+    #[error("the purge of shard {shard} failed and will be retried: {reason}")]
+    Purge {
+        /// The shard.
+        shard: ShardId,
+        /// The error, with its causes.
+        reason: String,
+    },
     /// The request does not fit together.
     #[error("invalid request: {0}")]
     Request(&'static str),
@@ -116,6 +124,7 @@ impl Error {
             Self::OutOfContact
             | Self::Opening { .. }
             | Self::NotYet { .. }
+            | Self::Purge { .. }
             | Self::PeopleMissing => ErrorKind::Unavailable,
             Self::Cluster { .. } | Self::Stranger { .. } | Self::Request(_) => ErrorKind::Invalid,
             Self::Late => ErrorKind::Timeout,

@@ -7,6 +7,7 @@ mod concurrency_limits;
 mod error;
 mod jobs;
 mod list_cache;
+mod purge;
 mod queries;
 mod sql;
 
@@ -22,6 +23,7 @@ pub use self::list_cache::HeldPeople;
 pub use self::queries::{IdentifiersAnswer, Read};
 use crate::agent::{Contact, Owned};
 use crate::exec::{Pool, SqlThreads};
+pub use crate::shard::{PurgeRequest, PurgeTarget};
 use crate::tags::Tags;
 pub(crate) use tagma_sql::{
     from_ipc,

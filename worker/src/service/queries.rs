@@ -100,7 +100,9 @@ impl Service {
         let _place = self.gates.insights.enter().await?;
         let target = only(self.answered(&read, targets, None).await?)?;
         let (pool, threads) = (Arc::clone(&self.pool), Arc::clone(&self.threads));
-        Ok(exec::members(pool, threads, target, of).await?)
+        let (shard, epoch) = read.shards[0];
+        let shard = self.open_shard(shard, epoch)?;
+        Ok(exec::members(pool, threads, shard, target, of).await?)
     }
 
     /// The people of one shard who are in a row scope, which is the plan's one predicate.

@@ -89,6 +89,44 @@ pub async fn clean(upkeep: &mut Maintenance, now: Instant) -> Result<usize> {
     Ok(deleted)
 }
 
+/// Deletes every object that may hold purged data, without waiting for the read window: the garbage
+/// from before the purge, and what no manifest has listed. This owner must have committed a
+/// manifest. Returns `false` if a backup may still need them.
+///
+/// # Errors
+/// As [`clean`].
+pub(super) async fn delete_purged(upkeep: &mut Maintenance) -> Result<bool> {
+    let answer = Arc::clone(&upkeep.owned.borrow());
+    // An older response may lack a backup that has an older manifest.
+    if answer.keep_objects || answer.applied < upkeep.base_since {
+        return Ok(false);
+    }
+    let listed = upkeep.store.list(&shard_folder(upkeep.shard.id())).await?;
+    let manifest = &upkeep.checkpoint.manifest;
+    let garbage = |precedes_purge: bool| -> BTreeSet<&str> {
+        let all = manifest.garbage.iter();
+        let some = all.filter(|garbage| garbage.precedes_purge == precedes_purge);
+        some.map(|garbage| garbage.key.as_str()).collect()
+    };
+    let (older, newer) = (garbage(true), garbage(false));
+    let live = Named::new(manifest, upkeep.base.as_deref()).live;
+    let is_due = |key: &str| {
+        !live.contains(key)
+            && (older.contains(key) || !newer.contains(key))
+            && epoch_of(key).is_some_and(|written| written <= upkeep.epoch.0)
+    };
+    let keys = listed.into_iter().map(|(key, _)| key);
+    let mut due: Vec<String> = keys.filter(|key| is_due(key)).collect();
+    due.sort_unstable();
+    delete(upkeep, &due).await?;
+    Ok(true)
+}
+
+/// The epoch of the owner that wrote an object.
+fn epoch_of(key: &str) -> Option<u64> {
+    key.split('/').nth(2)?.parse().ok()
+}
+
 /// Deletes the objects `keys`, which are sorted, and omits them from the next manifest.
 async fn delete(upkeep: &mut Maintenance, keys: &[String]) -> Result<usize> {
     for key in keys {
@@ -126,7 +164,6 @@ impl<'a> Named<'a> {
         if self.live.contains(key) {
             return false;
         }
-        let written = key.split('/').nth(2).and_then(|part| part.parse().ok());
-        self.garbage.contains(key) || written.is_some_and(|written: u64| written < epoch.0)
+        self.garbage.contains(key) || epoch_of(key).is_some_and(|written| written < epoch.0)
     }
 }

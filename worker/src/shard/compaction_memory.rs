@@ -12,21 +12,34 @@ const COPIES: usize = 3;
 /// Bytes per permit.
 const PERMIT_BYTES: usize = 64 * 1024;
 
+/// Processor cores for each shard that is purged at a time. All shards of a purge start together,
+/// and would otherwise leave no core for queries.
+const CORES_PER_PURGE: usize = 4;
+
 /// Limits the total size of the runs that are being merged or rewritten. Clones share the limit.
 #[derive(Debug, Clone)]
 pub struct CompactionMemory {
     permits: Arc<Semaphore>,
     total: u32,
+    purges: Arc<Semaphore>,
 }
 
 impl CompactionMemory {
     /// A pool of `bytes`.
     pub fn new(bytes: usize) -> Self {
         let total = (bytes / PERMIT_BYTES).clamp(1, 1 << 24);
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self {
+            purges: Arc::new(Semaphore::new(cores.div_ceil(CORES_PER_PURGE))),
             permits: Arc::new(Semaphore::new(total)),
             total: total as u32,
         }
+    }
+
+    /// Waits until a shard may run a step of its purge, which lasts until the result is dropped.
+    pub(super) async fn purge_permit(&self) -> OwnedSemaphorePermit {
+        let permit = Arc::clone(&self.purges).acquire_owned();
+        permit.await.expect("the semaphore is never closed")
     }
 
     /// The largest run that can be written within a pool of `bytes`.

@@ -200,6 +200,7 @@ fn checkpoint(
     manifest.ordinals = state.ordinals;
     manifest.departed = Arc::clone(&state.departed);
     manifest.retracted = Arc::clone(&state.retracted);
+    manifest.erased = Arc::clone(&state.erased);
     manifest.reread = Arc::clone(&state.reread);
     manifest.deleted = Arc::clone(&state.deleted);
     manifest.hidden = BTreeMap::clone(&state.hidden);
@@ -207,11 +208,8 @@ fn checkpoint(
         state.is_dropped_after(table.schema.name.as_str(), base.manifest.flushed)
     };
     let dropped = manifest.tables.extract_if(.., is_dropped);
-    let garbage = dropped.flat_map(|table| table.runs).map(|run| Garbage {
-        key: run.key,
-        bytes: run.bytes,
-        since: state.applied,
-    });
+    let garbage = dropped.flat_map(|table| table.runs);
+    let garbage = garbage.map(|run| Garbage::new(run.key, run.bytes, state.applied));
     manifest.garbage.extend(garbage);
     for run in runs {
         manifest.table_mut(&run.schema).runs.push(run.meta.clone());

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use arc_swap::ArcSwap;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use tagma_core::error::chain;
 use tagma_core::schema::Name;
 use tagma_core::{LogIndex, ShardEpoch, ShardId};
@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::error::Error;
 use super::manifest::ShardManifest;
+use super::purge_status::{PurgeRecord, PurgeRequest, PurgeStatus};
 use super::section::Section;
 use super::state::{OutOfStep, ShardState};
 use super::unflushed_limit::UnflushedLimit;
@@ -54,6 +55,7 @@ pub struct Shard {
     unflushed_limit: UnflushedLimit,
     /// The cluster's log index when this worker opened the shard.
     catch_up_index: AtomicU64,
+    purge: Mutex<PurgeStatus>,
 }
 
 impl Shard {
@@ -69,6 +71,7 @@ impl Shard {
             closed: CancellationToken::new(),
             unflushed_limit: UnflushedLimit::default(),
             catch_up_index: AtomicU64::new(0),
+            purge: Mutex::default(),
         }
     }
 
@@ -167,7 +170,7 @@ impl Shard {
         }
         let next = state.with_manifest(manifest);
         *since = (next.unflushed > 0).then(|| since.unwrap_or_else(Instant::now));
-        self.publish(next);
+        self.publish_runs(next);
         true
     }
 
@@ -175,13 +178,40 @@ impl Shard {
     /// rows.
     pub fn rewritten(&self, table: &str, old: &[String], new: Vec<RunMeta>) {
         let _writing = self.writing.lock();
-        self.publish(self.state.load().with_rewritten(table, old, new));
+        self.publish_runs(self.state.load().with_rewritten(table, old, new));
     }
 
     /// Dead letters before the `_seq` `end` are stored no longer; see [`ShardState`].
     pub fn letters_expired(&self, end: i64, old: &[String], young: Vec<RunMeta>) {
         let _writing = self.writing.lock();
-        self.publish(self.state.load().without_letters(end, old, young));
+        self.publish_runs(self.state.load().without_letters(end, old, young));
+    }
+
+    /// Requests a step of a purge, which the owner's maintenance performs. Returns whether it is
+    /// done on this worker.
+    ///
+    /// # Errors
+    /// The reason why the last attempt failed. The owner retries it.
+    pub fn request_purge(&self, request: PurgeRequest) -> Result<bool, String> {
+        let mut status = self.purge.lock();
+        if status.request.replace(request) != Some(request) {
+            self.news.send_modify(|_| {});
+        }
+        if status.is_done(request, &self.state.load()) {
+            return Ok(true);
+        }
+        status.error.clone().map_or(Ok(false), Err)
+    }
+
+    /// The state of its purge that is not stored.
+    pub(super) fn purge_status(&self) -> MutexGuard<'_, PurgeStatus> {
+        self.purge.lock()
+    }
+
+    /// Records a step of a purge, after its runs were replaced.
+    pub(super) fn purged(&self, purge: PurgeRecord) {
+        let _writing = self.writing.lock();
+        self.publish(ShardState::clone(&self.state.load()).with_purge(purge));
     }
 
     /// Forgets what only indexes below `oldest` need.
@@ -197,6 +227,12 @@ impl Shard {
     pub fn stop(&self, error: Error) {
         let stopped = Status::Stopped(Arc::new(error));
         self.news.send_modify(|news| news.1 = stopped);
+    }
+
+    /// Publishes a state in which runs were replaced.
+    fn publish_runs(&self, next: ShardState) {
+        self.purge.lock().retire(&self.state.load(), &next);
+        self.publish(next);
     }
 
     fn publish(&self, next: ShardState) {

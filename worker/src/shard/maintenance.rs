@@ -68,6 +68,15 @@ impl Maintenance {
     /// Waits for the memory to write a run of `run_bytes`. Returns `None` if a flush becomes due
     /// first: the same task flushes, and writes to all shards pause if it does not.
     pub(super) async fn reserve_memory(&self, run_bytes: u64) -> Option<OwnedSemaphorePermit> {
+        let permit = self.compaction_memory.reserve(run_bytes);
+        self.unless_flush_is_due(permit).await
+    }
+
+    /// Waits for `permit`, or returns `None` if a flush becomes due first.
+    pub(super) async fn unless_flush_is_due(
+        &self,
+        permit: impl Future<Output = OwnedSemaphorePermit>,
+    ) -> Option<OwnedSemaphorePermit> {
         let flush_is_due = async {
             while !self.limits.reached(&self.shard, Instant::now()) {
                 tokio::time::sleep(FLUSH_CHECK_INTERVAL).await;
@@ -75,7 +84,7 @@ impl Maintenance {
         };
         tokio::select! {
             biased;
-            permit = self.compaction_memory.reserve(run_bytes) => Some(permit),
+            permit = permit => Some(permit),
             () = flush_is_due => None,
         }
     }
@@ -96,11 +105,7 @@ impl Maintenance {
         let flushed = next.manifest.flushed;
         let key = manifest_key(shard, epoch, flushed, nonce);
         // Whoever opens the shard may be reading it still.
-        let replaced = self.base.clone().map(|key| Garbage {
-            key,
-            bytes: 0,
-            since: flushed,
-        });
+        let replaced = self.base.clone().map(|key| Garbage::new(key, 0, flushed));
         next.manifest.garbage.extend(replaced);
         let object = next.encode(nonce);
         let bytes = object.len() as u64;

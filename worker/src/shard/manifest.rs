@@ -22,11 +22,12 @@ use tagma_core::schema::{Name, TableSchema};
 use tagma_core::{LogIndex, Ordinal, ShardEpoch, ShardId};
 use tagma_engine::alive::LiveBitmap;
 use tagma_sql::run::RunMeta;
-use tagma_sql::tables::{Departed, Retracted};
+use tagma_sql::tables::{Departed, Erased, Retracted};
 use tagma_store::{Nonce, ObjectBuilder, ObjectKind, ObjectReader};
 
 use super::deleted::DeletedTables;
 use super::error::{Error, Result};
+use super::purge_status::PurgeRecord;
 use super::reread::Reread;
 use super::state::{ShardState, TableState};
 
@@ -59,8 +60,8 @@ pub struct ShardManifest {
     /// Dead letters that are not what they were from some index on.
     #[serde(default, skip_serializing_if = "nothing_reread")]
     pub reread: Arc<Reread>,
-    /// Rows of loads that were undone up to here are in no run any more, so that no earlier index
-    /// can be read.
+    /// Rows of loads that were undone up to here are in no run any more, and a purge may have
+    /// dropped others, so that no earlier index can be read.
     #[serde(default, skip_serializing_if = "nothing_cleared")]
     pub cleared: LogIndex,
     /// Tables that were deleted.
@@ -69,6 +70,12 @@ pub struct ShardManifest {
     /// Rows that are replaced or outranked, and deletion markers, by table.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub hidden: BTreeMap<Name, HiddenRows>,
+    /// People and rows that exist at no index.
+    #[serde(default, skip_serializing_if = "nothing_erased")]
+    pub erased: Arc<Erased>,
+    /// What purges have removed from its runs.
+    #[serde(default, skip_serializing_if = "PurgeRecord::is_empty")]
+    pub purge: PurgeRecord,
 }
 
 /// Manifests of shards that nothing ever left stay as they always were.
@@ -78,6 +85,10 @@ fn nothing_left(departed: &Departed) -> bool {
 
 fn nothing_retracted(retracted: &Retracted) -> bool {
     retracted.is_empty()
+}
+
+fn nothing_erased(erased: &Erased) -> bool {
+    erased.is_empty()
 }
 
 fn nothing_reread(reread: &Reread) -> bool {
@@ -110,6 +121,21 @@ pub struct Garbage {
     pub bytes: u64,
     /// Flushed index of the first manifest without it.
     pub since: LogIndex,
+    /// Whether a purge has completed since, so that it may hold erased data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub precedes_purge: bool,
+}
+
+impl Garbage {
+    /// An object that a manifest with the flushed index `since` no longer references.
+    pub(super) fn new(key: String, bytes: u64, since: LogIndex) -> Self {
+        Self {
+            key,
+            bytes,
+            since,
+            precedes_purge: false,
+        }
+    }
 }
 
 /// A manifest and the people that go with it.
@@ -137,6 +163,8 @@ impl Checkpoint {
             cleared: LogIndex::ZERO,
             deleted: Arc::default(),
             hidden: BTreeMap::new(),
+            erased: Arc::default(),
+            purge: PurgeRecord::default(),
         };
         Self {
             manifest,
@@ -195,6 +223,8 @@ impl Checkpoint {
             reread: Arc::clone(&self.manifest.reread),
             deleted: Arc::clone(&self.manifest.deleted),
             hidden: Arc::new(self.manifest.hidden.clone()),
+            erased: Arc::clone(&self.manifest.erased),
+            purge: self.manifest.purge,
             ordinals: self.manifest.ordinals,
             unflushed: 0,
             tables: tables.collect::<BTreeMap<_, _>>(),
@@ -237,7 +267,7 @@ impl ShardManifest {
 }
 
 /// Folder of all objects of a shard; below it, a folder for each epoch.
-pub(super) fn shard_folder(shard: ShardId) -> String {
+pub(crate) fn shard_folder(shard: ShardId) -> String {
     format!("shard/{:05}", shard.get())
 }
 

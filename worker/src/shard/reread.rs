@@ -66,6 +66,28 @@ impl Reread {
     /// # Errors
     /// `SchemaError` where one of them is missing.
     pub fn staying(&self, batch: RecordBatch, index: LogIndex) -> Result<RecordBatch, ArrowError> {
+        self.select(batch, index, index)
+    }
+
+    /// The letters of `batch` that are there at `index` or at a later one.
+    ///
+    /// # Errors
+    /// As [`Reread::staying`].
+    pub fn needed_from(
+        &self,
+        batch: RecordBatch,
+        index: LogIndex,
+    ) -> Result<RecordBatch, ArrowError> {
+        self.select(batch, index, LogIndex(u64::MAX))
+    }
+
+    /// The letters that arrived up to `last_arrival`, and were not read again up to `index`.
+    fn select(
+        &self,
+        batch: RecordBatch,
+        index: LogIndex,
+        last_arrival: LogIndex,
+    ) -> Result<RecordBatch, ArrowError> {
         let [_, seq, from, ..] = HIDDEN_COLUMNS;
         let (seqs, froms) = (numbers(&batch, seq)?, numbers(&batch, from)?);
         let bounds = seqs.values().iter().min().zip(seqs.values().iter().max());
@@ -81,7 +103,7 @@ impl Reread {
                 false => RowSeq(seq).index(),
             };
             let is_other = |letters: &&Letters| since < letters.at && letters.has(seq);
-            Some(since <= index && !met.iter().any(is_other))
+            Some(since <= last_arrival && !met.iter().any(is_other))
         });
         let is_there: BooleanArray = is_there.collect();
         filter_record_batch(&batch, &is_there)

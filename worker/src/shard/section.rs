@@ -12,7 +12,9 @@ use arrow::datatypes::{DataType, Field, Int64Type, Schema};
 use arrow::error::ArrowError;
 use tagma_core::catalog::CreatedPeople;
 use tagma_core::id::RowSeq;
-use tagma_core::journal::{self, DeletionStep, PeopleMoves, Retraction, decode_section};
+use tagma_core::journal::{
+    self, DeletionStep, ErasedData, PeopleMoves, Retraction, decode_section,
+};
 use tagma_core::row_changes::RowChange;
 use tagma_core::schema::{HIDDEN_COLUMNS, Name};
 use tagma_core::{ErrorKind, LogIndex, OneId, ShardId};
@@ -46,6 +48,8 @@ pub struct Section {
     pub deletion: Option<DeletionStep>,
     /// Rows that are deleted, replaced or outranked.
     pub row_changes: Vec<RowChange>,
+    /// People and rows that no longer exist at any index.
+    pub erased: Option<ErasedData>,
 }
 
 /// Why bytes are no section of the shard.
@@ -128,6 +132,7 @@ pub(super) fn decode(
         reread: outline.reread,
         deletion: outline.deletion,
         row_changes: outline.row_changes,
+        erased: outline.erased,
     };
     let new = outline
         .tables

@@ -14,10 +14,11 @@ use tagma_core::schema::Name;
 use tagma_core::{LogIndex, OneId, Ordinal, ShardId, known_bug};
 use tagma_engine::alive::LiveBitmap;
 use tagma_sql::run::RunMeta;
-use tagma_sql::tables::{Departed, Left, Retracted};
+use tagma_sql::tables::{Departed, Erased, Left, Retracted};
 
 use super::deleted::DeletedTables;
 use super::manifest::ShardManifest;
+use super::purge_status::PurgeRecord;
 use super::reread::Reread;
 use super::section::Section;
 
@@ -62,6 +63,10 @@ pub struct ShardState {
     pub deleted: Arc<DeletedTables>,
     /// Rows that are replaced or outranked, and deletion markers, by table.
     pub hidden: Arc<BTreeMap<Name, HiddenRows>>,
+    /// People and rows that exist at no index.
+    pub erased: Arc<Erased>,
+    /// What purges have removed from its runs.
+    pub purge: PurgeRecord,
     /// Ordinals given so far: the next person's.
     pub ordinals: Ordinal,
     /// Entries with something for the shard that are not flushed.
@@ -95,6 +100,20 @@ pub enum OutOfStep {
     /// The entry is older than the newest applied.
     #[error("a later entry was already applied")]
     Order(#[source] tagma_engine::alive::Error),
+}
+
+impl HotRows {
+    /// The rows that belong to no erased person; `None` if there are none.
+    fn without_erased(mut self, erased: &Erased) -> Option<Self> {
+        if erased.people().is_empty() {
+            return Some(self);
+        }
+        let kept = |batch| erased.arriving(batch).expect("decoded rows have OneIDs");
+        let batches = self.batches.into_iter().map(kept);
+        self.batches = batches.filter(|batch| batch.num_rows() > 0).collect();
+        self.rows = self.batches.iter().map(RecordBatch::num_rows).sum();
+        (self.rows > 0).then_some(self)
+    }
 }
 
 impl TableState {
@@ -138,7 +157,12 @@ impl ShardState {
             return Ok(self.clone());
         }
         let mut next = self.clone();
-        next.people(index, section.created, &section.people)?;
+        next.people((shard, index), section.created, &section.people)?;
+        if let Some(data) = section.erased {
+            let people = Arc::make_mut(&mut next.erased).add(shard, index, data);
+            let ordinals = Vec::from_iter(people.iter().map(|person| person.ordinal()));
+            next.people.erase(&ordinals);
+        }
         next.depart(shard, index, section.people);
         if let Some(retraction) = section.retracted {
             Arc::make_mut(&mut next.retracted).retract(index, retraction);
@@ -158,6 +182,9 @@ impl ShardState {
             Arc::make_mut(&mut next.deleted).record(index, step);
         }
         for (name, rows) in section.tables {
+            let Some(rows) = rows.without_erased(&next.erased) else {
+                continue;
+            };
             let table = next.tables.entry(name).or_default();
             Arc::make_mut(table).hot.push(Arc::new(rows));
         }
@@ -169,7 +196,7 @@ impl ShardState {
     /// Who is alive from `index` on.
     fn people(
         &mut self,
-        index: LogIndex,
+        (shard, index): (ShardId, LogIndex),
         created: Option<CreatedPeople>,
         moves: &PeopleMoves,
     ) -> Result<(), OutOfStep> {
@@ -184,7 +211,8 @@ impl ShardState {
         if born.is_none() && died.is_empty() && moves.revived.is_empty() {
             return Ok(());
         }
-        let revived = self.revived(moves)?;
+        let mut revived = self.revived(moves)?;
+        revived.retain(|one| !self.erased.contains(OneId::new(shard, one.start)));
         self.ordinals = born.as_ref().map_or(self.ordinals, |born| born.end);
         let people = self
             .people
@@ -291,7 +319,16 @@ impl ShardState {
         next.flushed = manifest.flushed;
         // Perhaps none: then the next flush comes sooner than it has to.
         next.unflushed = u64::from(self.applied > manifest.flushed);
-        next
+        next.with_purge(manifest.purge)
+    }
+
+    /// The state after its runs were replaced by those of a manifest with this record.
+    pub(super) fn with_purge(mut self, purge: PurgeRecord) -> Self {
+        if purge.done != self.purge.done {
+            Arc::make_mut(&mut self.erased).mark_purged(purge.done.through);
+        }
+        self.purge = purge;
+        self
     }
 
     /// The state in which `new` stand for the runs of `table` with the keys `old`.

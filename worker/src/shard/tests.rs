@@ -17,6 +17,7 @@ use crate::testing::{CLUSTER, FakeHome, Order, dead_letter_stream, entry, name, 
 
 mod dead_letters;
 mod deleted;
+mod erased;
 mod keyed;
 mod live;
 mod memory;

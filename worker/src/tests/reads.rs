@@ -1,6 +1,8 @@
 //! Reads over enough people for several chunks, pages and batches, against the rows themselves.
 
 use tagma_core::insight::{GroupTally, Grouping, TallySpec};
+use tagma_core::journal::{ErasedData, SectionParts, encode_section};
+use tagma_core::row_changes::RowSet;
 use tagma_core::segment::{Amount, Order as RankOrder, Ranking, Selection};
 
 use super::*;
@@ -203,5 +205,60 @@ async fn a_point_read_verifies_its_own_pages_and_reads_no_others() {
     assert_eq!(corrupt.expect_err("corrupt").kind(), ErrorKind::Corrupt);
     let corrupt = service.count(read()).await;
     assert_eq!(corrupt.expect_err("corrupt").kind(), ErrorKind::Corrupt);
+    worker.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_erasure_reaches_older_indexes_baselines_and_a_stream_under_way() {
+    const ERASURE: LogIndex = LogIndex(500);
+    let world = large_world();
+    let worker = world.started().await;
+    let manifest = published(&world, &worker, 20).await;
+    let erased = [BUSY, PEOPLE - 1];
+    let cut = total(BUSY) + 1;
+    let spec = codec::encode(&TallySpec {
+        tags: vec![(0, Grouping::Cuts(vec![cut]))],
+        overlaps: false,
+        keys: None,
+        scores: None,
+    });
+    let everybody = |removed| {
+        let mut read = read(20, vec![Predicate::All, Predicate::All], &manifest);
+        read.address.removed = removed;
+        read
+    };
+    let service = worker.service();
+    let baseline = service.tally(everybody(LogIndex::ZERO), &spec).await;
+    assert_eq!(baseline.expect("counts").tally.sizes[0], u64::from(PEOPLE));
+    let all = read(20, vec![Predicate::All], &manifest);
+    let stream = service.members(all, MembersOf::default()).await;
+
+    let mut early = everybody(ERASURE);
+    early.address.deadline = Instant::now();
+    let behind = service.count(early).await;
+    assert!(matches!(behind, Err(Error::NotYet { .. })), "{behind:?}");
+    let section = Bytes::from(encode_section(&SectionParts {
+        erased: Some(ErasedData {
+            people: RowSet::of(&erased.map(|one| id(one).get())),
+            rows: RowSet::default(),
+        }),
+        ..SectionParts::default()
+    }));
+    let entry = crate::agent::TailEntry {
+        index: ERASURE,
+        crc32c: crc32c::crc32c(&section),
+        section,
+    };
+    world.home.append(shard_id(1), entry);
+    let tallied = service.tally(everybody(ERASURE), &spec).await;
+    let left = || (0..PEOPLE).filter(|one| !erased.contains(one));
+    let below = left().filter(|one| total(*one) < cut).count() as u64;
+    let groups = vec![vec![below, u64::from(PEOPLE) - 2 - below]];
+    let found = tallied.expect("counts").tally.tags.remove(0).groups;
+    assert_eq!(found, GroupTally::Cuts(groups));
+    let batches: Vec<Bytes> = stream.expect("streams").try_collect().await.expect("read");
+    let last = tagma_sql::from_ipc(batches[batches.len() - 1].clone()).expect("a batch");
+    let last = last["oneid"].as_primitive::<Int64Type>().values().last();
+    assert_eq!(last, Some(&id(PEOPLE - 2).get()));
     worker.shutdown().await;
 }

@@ -109,6 +109,11 @@ pub(super) fn bools() -> &'static str {
     QUESTIONS[0].exprs[0]
 }
 
+/// Whether a customer matches [`bools`].
+pub(super) fn is_in_bools(customer: &Customer) -> bool {
+    (QUESTIONS[0].holds)(customer)
+}
+
 /// How many of the first `people` generated customers match [`bools`].
 pub(super) fn count_bools(people: u64, seed: u64) -> u64 {
     let customers = (1..=people).map(|number| Customer::new(seed, number));

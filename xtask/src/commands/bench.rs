@@ -6,8 +6,8 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::ValueEnum;
 
 use crate::bench::{
-    Report, Scale, Subject, changes, cluster, console, delivery, identity, live, load, peers,
-    security, segment, sql_limits, world,
+    Report, Scale, Subject, changes, cluster, console, delivery, erasure, identity, live, load,
+    peers, security, segment, sql_limits, world,
 };
 use crate::cargo::Workspace;
 use crate::stage::Stage;
@@ -21,8 +21,8 @@ pub(crate) struct Arguments {
     /// Rows per loaded file [default: 3000000, changes: 20000000, peers: 2.5 events per person]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
     rows: Option<u64>,
-    /// Number of people [default: 2000000, changes: 200000, delivery: 5000000, console and peers:
-    /// 20000000]
+    /// Number of people [default: 2000000, changes: 200000, delivery: 5000000, console, erasure and
+    /// peers: 20000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     people: Option<u64>,
     /// Loads per file, each into an empty cluster; for other benchmarks, the number of rounds
@@ -87,14 +87,19 @@ enum What {
     Console,
     /// Queries after many full dumps, and loads with table-wide keys compared with keys per person
     Changes,
-    /// All benchmarks except `peers`, `console` and `changes`
+    /// Time to hide and to purge one person in 2000, and the latency of counts meanwhile
+    Erasure,
+    /// All benchmarks except `peers`, `console`, `changes` and `erasure`
     #[default]
     All,
 }
 
 impl What {
     fn has(self, what: Self) -> bool {
-        let is_separate = matches!(what, Self::Peers | Self::Console | Self::Changes);
+        let is_separate = matches!(
+            what,
+            Self::Peers | Self::Console | Self::Changes | Self::Erasure
+        );
         self == what || self == Self::All && !is_separate
     }
 }
@@ -142,6 +147,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         What::Delivery,
         What::Console,
         What::Changes,
+        What::Erasure,
     ];
     ensure!(
         has(What::Peers) || arguments.peers == peers::Options::default(),
@@ -196,6 +202,7 @@ fn measure(
     let scale = match arguments.what {
         What::Console => arguments.scale(0, 20_000_000),
         What::Changes => arguments.scale(changes::KEYS, changes::MEMBERS),
+        What::Erasure => arguments.scale(0, erasure::PEOPLE),
         _ => arguments.scale(3_000_000, 2_000_000),
     };
     if arguments.what.has(What::Load) {
@@ -228,6 +235,9 @@ fn measure(
     }
     if arguments.what.has(What::Console) {
         console::measure(workspace, subject, &scale, report)?;
+    }
+    if arguments.what.has(What::Erasure) {
+        erasure::measure(subject, &scale, report)?;
     }
     if arguments.what.has(What::Changes) {
         changes::measure(subject, &scale, arguments.dumps, report)?;

@@ -112,6 +112,15 @@ fn unasked<T>() -> Result<T> {
 
 #[async_trait]
 impl ShardCalls for Workers {
+    async fn purge_shard(
+        &self,
+        _: &str,
+        _: (ShardId, ShardEpoch),
+        _: &crate::query::PurgeCall,
+    ) -> Result<tagma_core::catalog::PurgeProgress> {
+        unasked()
+    }
+
     async fn count(&self, address: &str, read: ShardRead) -> Result<CountAnswer> {
         let population = self.answer(address, &read.shards).await?;
         Ok(CountAnswer {

@@ -88,7 +88,7 @@ impl CatalogService {
         let scan = Box::pin(self.scan(&point, &schema, zone));
         let cache = context.state::<TableContentsCache>();
         Ok(TableDescription {
-            contents: cache.get(&context.caller, key, scan).await?,
+            contents: cache.get(context, key, scan).await?,
             table,
             index: point.index,
             as_of: point.as_of,

@@ -62,9 +62,9 @@ impl Host for InsightHost {
         tags: &[TagSlot],
         count: BoxFuture<'_, Result<ValueCounts>>,
     ) -> Result<Arc<ValueCounts>> {
-        let (cache, caller) = (self.context.state::<TagValuesCache>(), &self.context.caller);
+        let cache = self.context.state::<TagValuesCache>();
         let key = (index, tags.to_vec());
-        cache.get(caller, key, count.err_into()).await
+        cache.get(&self.context, key, count.err_into()).await
     }
 
     async fn leader_snapshot(&self, as_of: Option<AsOf>) -> Result<(Box<dyn Snapshot>, Term)> {

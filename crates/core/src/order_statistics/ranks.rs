@@ -45,7 +45,11 @@ impl Ranks {
                 group += 1;
                 through += counts[group];
             }
-            if let Some(span) = wanted.span.within(cuts, group) {
+            // An erasure between two rounds can move the place out of its span. The search then
+            // ends at the nearest value of the span, instead of repeating the round for ever.
+            let groups = wanted.span.groups(cuts);
+            let nearest = group.clamp(*groups.start(), *groups.end());
+            if let Some(span) = wanted.span.within(cuts, nearest) {
                 wanted.span = span;
             }
         }
@@ -61,5 +65,18 @@ impl Ranks {
     /// The value at each place; `None` while one is still looked for.
     pub(crate) fn each(&self) -> Option<Vec<i128>> {
         self.0.iter().map(|wanted| wanted.span.value()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_search_ends_when_people_are_erased_between_its_rounds() {
+        let mut ranks = Ranks::in_spans([(2, Span { low: 10, high: 11 })]);
+        // The values were 5, 11 and 20, and the first is gone.
+        ranks.narrow(&[10, 11, 12], &[0, 0, 1, 1]);
+        assert_eq!(ranks.found(), Some(vec![11]));
     }
 }

@@ -89,6 +89,22 @@ impl RowSet {
         seqs.iter().map(contains).collect()
     }
 
+    /// The values, ascending.
+    pub fn iter(&self) -> impl Iterator<Item = i64> + '_ {
+        self.bitmaps
+            .iter()
+            .flat_map(|(key, words)| values(*key, words))
+    }
+
+    /// Whether it has a value from `first` to `last`, both included.
+    pub fn overlaps(&self, first: i64, last: i64) -> bool {
+        let later = self.bitmaps.range(first >> BITMAP_BITS..);
+        let mut later = later.flat_map(|(key, words)| values(*key, words));
+        later
+            .find(|value| *value >= first)
+            .is_some_and(|value| value <= last)
+    }
+
     /// The lowest and the highest value.
     pub(super) fn bounds(&self) -> Option<(i64, i64)> {
         let (low, low_words) = self.bitmaps.get_min()?;
@@ -102,7 +118,7 @@ impl RowSet {
     }
 
     /// Adds the values of `other`.
-    pub(super) fn add(&mut self, other: &Self) {
+    pub fn add(&mut self, other: &Self) {
         self.combine(other, |own, other| own | other);
     }
 
@@ -198,6 +214,14 @@ impl PackedRows {
     pub(super) fn unpack(&self) -> RowSet {
         RowSet::decode(&self.0).expect("it was encoded here or validated")
     }
+}
+
+/// The values in one bitmap, ascending.
+fn values(key: i64, words: &[u64]) -> impl Iterator<Item = i64> + use<> {
+    let bits = ranges(words)
+        .into_iter()
+        .flat_map(|(start, end)| start..end);
+    bits.map(move |bit| (key << BITMAP_BITS) + bit.cast_signed())
 }
 
 fn set_bit(words: &mut Vec<u64>, bit: u64) {

@@ -42,6 +42,17 @@ impl LiveChunk {
         changed
     }
 
+    /// Removes the people at `positions`, which ascend, from every index.
+    pub(super) fn erase(&mut self, positions: &[u32]) {
+        for position in positions {
+            if self.newest.contains(*position as u16) {
+                self.newest.remove_range(*position, position + 1);
+                self.count -= 1;
+            }
+        }
+        self.changes = self.changes.without(positions);
+    }
+
     /// The first stretch within `start..end` of people who are `alive`, as the set now stands.
     fn next_stretch(&self, start: u32, end: u32, alive: bool) -> Option<(u32, u32)> {
         if let Some(len) = self.newest.prefix() {

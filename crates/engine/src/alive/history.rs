@@ -69,6 +69,28 @@ impl History {
             .chain(&self.tail[tail..])
     }
 
+    /// The history without the people at `positions`, which ascend.
+    pub(super) fn without(&self, positions: &[u32]) -> Self {
+        let mut rest = Self::default();
+        for change in self.iter() {
+            let first = positions.partition_point(|position| *position < change.start);
+            let inside = positions[first..].iter().copied();
+            let inside = inside.take_while(|position| *position < change.end);
+            let mut start = change.start;
+            for end in inside.chain([change.end]) {
+                if start < end {
+                    rest.record(Change {
+                        start,
+                        end,
+                        ..*change
+                    });
+                }
+                start = end + 1;
+            }
+        }
+        rest
+    }
+
     /// Whether there is a change up to `index`.
     pub(super) fn reaches(&self, index: LogIndex) -> bool {
         self.iter()

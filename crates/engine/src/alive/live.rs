@@ -70,6 +70,18 @@ impl LiveBitmap {
         Ok(applied)
     }
 
+    /// Removes people from every index, as if they had never been alive. `ordinals` ascend. Views
+    /// that were taken earlier do not change.
+    pub fn erase(&mut self, ordinals: &[u32]) {
+        for same in ordinals.chunk_by(|a, b| split(*a).0 == split(*b).0) {
+            let number = split(same[0]).0 as usize;
+            let positions = Vec::from_iter(same.iter().map(|one| u32::from(split(*one).1)));
+            if let Some(chunk) = Arc::make_mut(&mut self.chunks).get_mut(number) {
+                Arc::make_mut(chunk).erase(&positions);
+            }
+        }
+    }
+
     fn add(&mut self, index: LogIndex, range: Range<u32>) -> u64 {
         let ((first, start), (last, end)) = (split(range.start), split(range.end - 1));
         let chunks = Arc::make_mut(&mut self.chunks);

@@ -225,3 +225,21 @@ fn dense_appends_stay_a_length() {
     live.fold(LogIndex(2_000));
     assert!(live.encode().len() < 1_000);
 }
+
+#[test]
+fn erased_people_are_alive_at_no_index() {
+    for_seeds(4, |random| {
+        let (mut live, mut models) = random_history(random, 8);
+        let before = (live.at(index(4)).expect("readable"), models[4].clone());
+        let start = random.below(70_000) as u32;
+        let mut erased = Model::from_iter((start..start + 500).chain([0, 65_535, 65_536]));
+        erased.extend((0..2_000).map(|_| random.below(400_000) as u32));
+        live.erase(&Vec::from_iter(erased.iter().copied()));
+        let live = LiveBitmap::decode(&live.encode(), "people").expect("consistent");
+        for (entry, model) in models.iter_mut().enumerate() {
+            model.retain(|ordinal| !erased.contains(ordinal));
+            check(&live.at(index(entry)).expect("readable"), model);
+        }
+        check(&before.0, &before.1);
+    });
+}

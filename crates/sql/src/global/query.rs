@@ -40,6 +40,7 @@ impl Question {
             runs: Vec::new(),
             departed: Arc::default(),
             retracted: Arc::default(),
+            erased: Arc::default(),
             hidden: Default::default(),
         };
         SessionSpec {

@@ -1,7 +1,7 @@
 //! `SqlRuntime`: what all queries of a worker share.
 
 use std::num::NonZeroUsize;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -41,6 +41,26 @@ pub struct SqlRuntime {
     time_limit: Duration,
 }
 
+/// Deletes the spill files that a killed process has left, which may hold rows of erased people.
+fn remove_spill_files(directory: &Path) -> std::io::Result<()> {
+    if !directory.is_dir() {
+        return Ok(());
+    }
+    for entry in std::fs::read_dir(directory)? {
+        let entry = entry?;
+        if entry
+            .file_name()
+            .to_string_lossy()
+            .starts_with("datafusion-")
+        {
+            for file in std::fs::read_dir(entry.path())? {
+                std::fs::remove_file(file?.path())?;
+            }
+        }
+    }
+    Ok(())
+}
+
 impl SqlRuntime {
     /// A runtime that reads runs from `store`.
     ///
@@ -53,6 +73,7 @@ impl SqlRuntime {
         options: &SqlRuntimeOptions,
         store: Arc<dyn ObjectStore>,
     ) -> Result<Self, DataFusionError> {
+        remove_spill_files(&options.spill_dir)?;
         let pool = FairSpillPool::new(options.memory_bytes);
         let env = RuntimeEnvBuilder::new()
             .with_memory_pool(Arc::new(TrackConsumersPool::new(pool, NAMED_CONSUMERS)))

@@ -188,6 +188,7 @@ fn every_index_is_read_by_its_own_schema_however_rows_are_stored() {
                     runs: runs.clone(),
                     departed: Arc::default(),
                     retracted: Arc::default(),
+                    erased: Arc::default(),
                     hidden: Default::default(),
                 }];
                 let context = format!("seed {seed}, layout {number}, index {index}");

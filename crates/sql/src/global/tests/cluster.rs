@@ -258,6 +258,7 @@ fn shard_at(shard: ShardId, people: &[Person], shards: u16, question: &Question)
             runs: Vec::new(),
             departed: Arc::default(),
             retracted: Arc::default(),
+            erased: Arc::default(),
             hidden: Default::default(),
         });
     let values = |value: &dyn Fn(&Person) -> Option<Value>| -> BTreeMap<u32, Value> {

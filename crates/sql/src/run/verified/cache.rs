@@ -76,6 +76,18 @@ impl<K: Ord + Clone, V: Clone> Cache<K, V> {
         Some(found)
     }
 
+    /// Removes the entries whose keys `is_evicted` selects.
+    pub(super) fn evict(&self, is_evicted: impl Fn(&K) -> bool) {
+        let Ok(mut guard) = self.entries.lock() else {
+            return;
+        };
+        let entries = &mut *guard;
+        for (_, entry) in entries.by_key.extract_if(.., |key, _| is_evicted(key)) {
+            entries.by_use.remove(&entry.last_use);
+            entries.bytes -= entry.bytes;
+        }
+    }
+
     /// Adds a value of `bytes` bytes, unless it is larger than the cache.
     pub(super) fn insert(&self, key: K, value: V, bytes: usize) {
         if bytes > self.capacity_bytes {
@@ -123,5 +135,10 @@ mod tests {
         cache.insert(5, 'e', 1_500);
         let found = [1, 3, 5].map(|key| cache.get(&key));
         assert_eq!(found, [None, None, Some('e')]);
+        cache.insert(6, 'f', 500);
+        cache.evict(|key| *key == 5);
+        cache.insert(7, 'g', 1_500);
+        let found = [5, 6, 7].map(|key| cache.get(&key));
+        assert_eq!(found, [None, Some('f'), Some('g')]);
     }
 }

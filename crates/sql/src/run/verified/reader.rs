@@ -96,6 +96,12 @@ impl BlockReader {
             .collect())
     }
 
+    /// Removes the objects whose keys `is_evicted` selects from the caches.
+    pub fn evict(&self, is_evicted: &dyn Fn(&str) -> bool) {
+        self.extents.evict(|(object, ..)| is_evicted(object));
+        self.footers.evict(|(object, ..)| is_evicted(object));
+    }
+
     /// The footer of a section, if it is cached.
     pub(in crate::run) fn footer(
         &self,
