@@ -37,6 +37,10 @@ pub struct Settings {
     pub retention: Duration,
     /// For how long rows that went to no table are kept, above 0.
     pub letter_retention: Duration,
+    /// Time within which an erased person's data is removed from storage.
+    pub erasure_deadline: Duration,
+    /// A second location of the erasure log, which outlives the loss of the cluster's store.
+    pub erasure_log_mirror: Option<tagma_store::Store>,
     /// Age at which a journal entry causes the flushes and the checkpoint that let it be deleted.
     pub keep_journal: Duration,
     /// When the identity map is written to files.
@@ -179,6 +183,8 @@ impl Settings {
             zone: "UTC".to_owned(),
             retention: Duration::from_secs(RETENTION_SECONDS_DEFAULT),
             letter_retention: Duration::from_secs(LETTER_RETENTION_SECONDS_DEFAULT),
+            erasure_deadline: Duration::from_secs(15 * 86_400),
+            erasure_log_mirror: None,
             keep_journal: Duration::from_secs(5 * 60),
             checkpoint: CheckpointLimits::default(),
             clean: CleanLimits::default(),

@@ -23,6 +23,7 @@ package!(ingest, "tagma.ingest.v1");
 package!(insight, "tagma.insight.v1");
 package!(sql, "tagma.sql.v1");
 package!(journal, "tagma.journal.v1");
+package!(privacy, "tagma.privacy.v1");
 package!(profile, "tagma.profile.v1");
 package!(raft, "tagma.raft.v1");
 package!(segment, "tagma.segment.v1");

@@ -31,6 +31,7 @@ export type Permission =
   | "set_tags"
   | "collect"
   | "manage_connectors"
+  | "privacy"
   | "tasks";
 
 export interface Session {

@@ -10,6 +10,7 @@ import {
   LayoutDashboard,
   LayoutTemplate,
   ListChecks,
+  LockKeyhole,
   type LucideIcon,
   PanelsTopLeft,
   Plug,
@@ -51,6 +52,7 @@ export interface Destination {
     | "sql"
     | "changes"
     | "policy"
+    | "privacy"
     | "cluster"
     | "settings";
   group?: "analysis" | "engagement" | "data" | "system";
@@ -94,6 +96,7 @@ const destinations: Destination[] = [
   { id: "templates", group: "data", icon: LayoutTemplate, permission: "define" },
   { id: "changes", group: "data", icon: Stamp, permission: "count", covers: /^\/changes/ },
   { id: "policy", group: "data", icon: ShieldCheck, permission: "count" },
+  { id: "privacy", group: "system", icon: LockKeyhole, permission: "privacy" },
   { id: "cluster", group: "system", icon: Server, permission: "operate" },
   { id: "settings", group: "system", icon: Settings },
 ];

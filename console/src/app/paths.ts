@@ -48,6 +48,7 @@ export const paths = {
   table: (table: string) => withFragment("/sources", { table }),
   upload: () => withFragment("/sources", { upload: "table" }),
   sql: (sql?: string) => withFragment("/sql", { sql }),
+  privacy: (erasure?: string) => withFragment("/privacy", { erasure }),
   cluster: () => "/cluster",
   settings: () => "/settings",
 };

@@ -42,6 +42,7 @@ const screens: [paths: string[], permission: Permission | undefined, load: Load]
   [["/tasks"], "tasks", () => import("@/features/tasks/Screen")],
   [["/sources"], "browse", () => import("@/features/sources/Screen")],
   [["/sql"], "sql", () => import("@/features/sql/Screen")],
+  [["/privacy"], "privacy", () => import("@/features/privacy/Screen")],
   [["/cluster"], "operate", () => import("@/features/cluster/Screen")],
   [["/settings"], undefined, () => import("@/features/settings/Screen")],
 ];

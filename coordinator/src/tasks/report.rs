@@ -1,4 +1,4 @@
-//! Reports the metrics of ingestion, Raft, shards and tags.
+//! Reports the metrics of ingestion, Raft, shards, tags and erasures.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::{
     metrics::{self, SampledGauges},
     raft::{FeedEvent, RaftNode},
     served::Served,
-    service::Context,
+    service::{Context, privacy::PrivacyHost},
 };
 
 /// Interval between samples of the gauges.
@@ -86,6 +86,7 @@ async fn sample_gauges(context: &Context) {
         sample_raft(context, &mut gauges);
         sample_shards(&context.served, &catalog, now, &mut gauges);
         sample_tags(&catalog, now, &mut gauges);
+        sample_erasures(context, &mut gauges);
         gauges.finish_sample();
     }
 }
@@ -153,6 +154,14 @@ fn sample_tags(catalog: &Catalog, now: i64, gauges: &mut SampledGauges) {
         if let Some(due) = first_unfinished_run(catalog, name) {
             gauges.set_labeled(metrics::TAG_OVERDUE, "tag", tag, seconds_since(due, now));
         }
+    }
+}
+
+fn sample_erasures(context: &Context, gauges: &mut SampledGauges) {
+    // The purge driver logs the error.
+    if let Ok(status) = tagma_privacy::status(&PrivacyHost::new(context.clone())) {
+        gauges.set(metrics::ERASURES_OPEN, status.open as f64);
+        gauges.set(metrics::ERASURE_OVERDUE, status.overdue_by.as_secs_f64());
     }
 }
 

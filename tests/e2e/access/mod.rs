@@ -6,6 +6,7 @@ mod contacts;
 mod dashboards;
 mod deliveries;
 mod documents;
+mod erasure;
 mod files;
 mod history;
 mod manual_tags;

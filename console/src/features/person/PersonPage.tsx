@@ -19,6 +19,8 @@ import { TimelineTab } from "./TimelineTab";
 import { useT } from "./texts";
 
 const PersonConsent = lazy(() => import("@/features/channels/Consent"));
+const PersonPrivacy = lazy(() => import("@/features/privacy/PersonPrivacy"));
+const PersonPurposes = lazy(() => import("@/features/purposes/PersonPurposes"));
 const PersonTags = lazy(() => import("@/features/manual-tags/PersonTags"));
 
 const TABS = ["profile", "manual", "timeline", "identity", "consent"] as const;
@@ -62,11 +64,15 @@ export function PersonPage({ oneid }: { oneid: string }) {
       description={notes.filter(Boolean).join(" · ") || undefined}
       tabs={!identity.isError && <PageTabs value={tab} onChange={setTab} tabs={tabs} />}
       actions={
-        current !== undefined &&
-        can("edit_identity") && (
-          <Button variant="default" onClick={() => setMerging(true)}>
-            {t("merge.open")}
-          </Button>
+        current !== undefined && (
+          <>
+            {can("edit_identity") && (
+              <Button variant="default" onClick={() => setMerging(true)}>
+                {t("merge.open")}
+              </Button>
+            )}
+            <Suspense>{can("privacy") && <PersonPrivacy oneid={current} />}</Suspense>
+          </>
         )
       }
     >
@@ -78,6 +84,7 @@ export function PersonPage({ oneid }: { oneid: string }) {
             {tab === "identity" && <IdentityTab identity={person} />}
             <Suspense fallback={<Loading />}>
               {tab === "manual" && <PersonTags oneid={person.oneid} />}
+              {tab === "consent" && <PersonPurposes oneid={person.oneid} />}
               {tab === "consent" && <PersonConsent oneid={person.oneid} />}
             </Suspense>
           </>

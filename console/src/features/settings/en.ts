@@ -49,6 +49,7 @@ export const en = {
   "permission.set_tags": "Set manual tags",
   "permission.collect": "Send events",
   "permission.manage_connectors": "Manage connectors",
+  "permission.privacy": "Erase people and export their data",
   "permission.tasks": "Complete staff tasks",
   "permission.operate": "Operate the cluster",
   "permission.backup": "Create backups",

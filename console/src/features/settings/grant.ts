@@ -32,6 +32,7 @@ export const PERMISSIONS = [
   "tasks",
   "manage_policy",
   "manage_connectors",
+  "privacy",
   "operate",
   "backup",
   "manage_access",
@@ -100,6 +101,7 @@ const DENIED_WITH: Partial<Record<Permission, Permission[]>> = {
   set_tags: ["lookup", "tasks", "define_tags", "define", "load"],
   collect: ["load"],
   manage_connectors: ["load", "define"],
+  privacy: ["lookup", "edit_identity"],
 };
 
 function isFromRole({ role, deny }: Rights, permission: Permission): boolean {

@@ -52,6 +52,7 @@ export const zh: Translation<typeof en> = {
   "permission.set_tags": "手工打标",
   "permission.collect": "上报事件",
   "permission.manage_connectors": "管理连接器",
+  "permission.privacy": "删除和导出个人信息",
   "permission.tasks": "处理跟进任务",
   "permission.operate": "集群运维",
   "permission.backup": "创建备份",

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::catalog::{GOVERNANCE_LEVEL, RECORDS_LEVEL};
+use crate::catalog::{GOVERNANCE_LEVEL, PRIVACY_LEVEL, RECORDS_LEVEL};
 
 /// One kind of action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
@@ -58,11 +58,13 @@ pub enum Permission {
     Collect,
     /// Define, run and delete connectors.
     ManageConnectors,
+    /// Erase people, export a person's data, and read erasure receipts.
+    Privacy,
 }
 
 impl Permission {
     /// All permissions, in declaration order.
-    pub const ALL: [Self; 24] = [
+    pub const ALL: [Self; 25] = [
         Self::Browse,
         Self::Count,
         Self::Lookup,
@@ -87,6 +89,7 @@ impl Permission {
         Self::SetTags,
         Self::Collect,
         Self::ManageConnectors,
+        Self::Privacy,
     ];
 
     /// The stable name in the API and on the command line.
@@ -116,6 +119,7 @@ impl Permission {
             Self::SetTags => "set_tags",
             Self::Collect => "collect",
             Self::ManageConnectors => "manage_connectors",
+            Self::Privacy => "privacy",
         }
     }
 
@@ -158,6 +162,7 @@ impl Permission {
             ],
             Self::Collect => &[Self::Load],
             Self::ManageConnectors => &[Self::Load, Self::Define],
+            Self::Privacy => &[Self::Lookup, Self::EditIdentity],
             _ => &[],
         }
     }
@@ -171,6 +176,7 @@ impl Permission {
             | Self::SetTags
             | Self::Collect
             | Self::ManageConnectors => GOVERNANCE_LEVEL,
+            Self::Privacy => PRIVACY_LEVEL,
             _ => 0,
         }
     }

@@ -37,6 +37,7 @@ const ARROWS: &[(&str, &str)] = &[
     ("partner", "identity insight macros core"),
     ("manual-tags", "macros core"),
     ("mapping", "core"),
+    ("privacy", "identity macros core"),
     ("tag-health", "macros core"),
     ("journal", "cells identity store core"),
     // Nothing here reaches DataFusion or a server, so that a server can depend on it.
@@ -47,7 +48,7 @@ const ARROWS: &[(&str, &str)] = &[
     (
         "coordinator",
         "audit auth cells channels client delivery identity insight journal load \
-         lookalike macros manual-tags mapping partner proto sql store tag-health core",
+         lookalike macros manual-tags mapping partner privacy proto sql store tag-health core",
     ),
     (
         "cli",

@@ -9,3 +9,4 @@ mod write;
 
 pub(crate) use self::response::ListAnswer;
 pub(crate) use self::verb::{ListVerb, run};
+pub(crate) use self::write::IdentifierFileArgs;

@@ -63,6 +63,13 @@ struct EntriesArgs {
     /// Entries: TYPE:VALUE or oneid:N
     #[arg(value_name = "P", value_parser = parse_person, required_unless_present = "file")]
     people: Vec<String>,
+    #[command(flatten)]
+    file: IdentifierFileArgs,
+}
+
+/// A file of identifiers, for commands that take many people.
+#[derive(Debug, clap::Args)]
+pub(crate) struct IdentifierFileArgs {
     /// CSV, NDJSON, Parquet or Excel file of identifiers
     #[arg(long, value_name = "FILE", requires = "ids")]
     file: Option<PathBuf>,
@@ -195,8 +202,16 @@ impl EntriesArgs {
             values,
         });
         let mut entries: Vec<Identifiers> = named.collect();
+        entries.extend(self.file.read(console).await?);
+        Ok(entries)
+    }
+}
+
+impl IdentifierFileArgs {
+    /// The file's identifiers by column; none without `--file`.
+    pub(crate) async fn read(&self, console: &mut Console) -> Result<Vec<Identifiers>, Failure> {
         let Some(path) = &self.file else {
-            return Ok(entries);
+            return Ok(Vec::new());
         };
         let file = IdentifierFile {
             path: path.clone(),
@@ -217,7 +232,6 @@ impl EntriesArgs {
         if let Some(note) = &found.note {
             console.note(note);
         }
-        entries.extend(found.identifiers);
-        Ok(entries)
+        Ok(found.identifiers)
     }
 }

@@ -2,7 +2,13 @@
 
 use std::time::Duration;
 
-use crate::args::parse_duration;
+use tagma_client::Failure;
+use tagma_store::Store;
+
+use crate::{
+    args::{BucketArgs, StorePlace, parse_duration, parse_store},
+    stores::reach_store,
+};
 
 /// Ten years. Longer periods could overflow calculations with times.
 const PERIOD_MAX: Duration = Duration::from_secs(3_650 * 86_400);
@@ -26,6 +32,18 @@ pub(super) struct KeepArgs {
     /// value on all coordinators: the leader's value applies.
     #[arg(long, value_name = "TIME", default_value = "30d", value_parser = parse_duration)]
     keep_dead_letters: Duration,
+    /// Time within which an erased person's data is removed from storage
+    ///
+    /// The purge starts after half of this time. Use the same value on all coordinators: the
+    /// leader's value applies.
+    #[arg(long, value_name = "TIME", default_value = "15d", value_parser = parse_period)]
+    erasure_deadline: Duration,
+    /// Second location of the erasure log, which a restore needs if the object store is lost
+    ///
+    /// An erasure is acknowledged once it is recorded there. With the location of the backups, a
+    /// restore needs no further option. Use the same value on all coordinators.
+    #[arg(long, value_name = "DIR|URL", value_parser = parse_store)]
+    erasure_log_mirror: Option<StorePlace>,
     /// Age at which journal entries are flushed and checkpointed, so that they can be deleted
     ///
     /// This does not limit --at, which reads older indexes from the flushed rows.
@@ -41,11 +59,21 @@ pub(super) struct KeepArgs {
 }
 
 impl KeepArgs {
+    /// Opens the mirror of the erasure log. A bucket is not contacted, so the server starts
+    /// during its outage.
+    pub(super) async fn open_mirror(&self, bucket: &BucketArgs) -> Result<Option<Store>, Failure> {
+        match &self.erasure_log_mirror {
+            Some(place) => reach_store(place.clone(), bucket).await.map(Some),
+            None => Ok(None),
+        }
+    }
+
     /// Applies the flags. `sql_time` is the maximum run time of a query.
     pub(super) fn set(&self, sql_time: Duration, settings: &mut tagma_coordinator::Settings) {
         warn_if_short("--clean-window", self.clean_window, sql_time);
         settings.retention = self.keep_history;
         settings.letter_retention = self.keep_dead_letters;
+        settings.erasure_deadline = self.erasure_deadline;
         settings.keep_journal = self.keep_journal;
         settings.clean.interval = self.clean_interval;
         settings.clean.window = self.clean_window;

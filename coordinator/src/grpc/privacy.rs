@@ -1,0 +1,253 @@
+//! PrivacyService.
+
+use tagma_core::{OneId, catalog::RequestId};
+use tagma_privacy::{
+    Entry, EraseOptions, ErasureView, ExportFormat, PurgeStatus, SuppressionMode, Target,
+};
+use tagma_proto::{
+    MESSAGE_BYTES_MAX, message_detail,
+    pb::privacy::v1::{
+        self as pb,
+        privacy_service_server::{PrivacyService, PrivacyServiceServer},
+    },
+};
+use tonic::{Request, Response, Status, service::Routes};
+
+use super::{convert::status, forward::Forwarder, guard::PerCaller};
+use crate::{
+    error::Result,
+    service::{
+        Context,
+        privacy::{PrivacyHost, export_person, set_request_id},
+    },
+};
+
+pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
+    let server = PrivacyServiceServer::new(Privacy {
+        context: PerCaller::new(context, |context| context),
+        forwarder: Forwarder::new(context),
+    });
+    let server = server.max_decoding_message_size(MESSAGE_BYTES_MAX);
+    routes.add_service(server.max_encoding_message_size(MESSAGE_BYTES_MAX))
+}
+
+struct Privacy {
+    context: PerCaller<Context>,
+    forwarder: Forwarder,
+}
+
+#[tagma_macros::async_impl]
+impl PrivacyService for Privacy {
+    async fn preview_erasure(
+        &self,
+        request: Request<pb::PreviewErasureRequest>,
+    ) -> Result<Response<pb::PreviewErasureResponse>, Status> {
+        let context = self.context.of(&request)?;
+        let target = target(request.into_inner().target);
+        let host = PrivacyHost::new(context.clone());
+        let preview = tagma_privacy::preview(&host, &target).await;
+        let preview = preview.map_err(status)?;
+        context.caller.note("people", preview.people_count);
+        let people = preview.people.into_iter();
+        let people = people.map(|person| pb::PreviewedPerson {
+            oneid: person.oneid.get(),
+            identifiers: person.identifiers,
+            merged: person.merged as u32,
+        });
+        Ok(Response::new(pb::PreviewErasureResponse {
+            entries: entry_messages(&preview.entries),
+            people: people.collect(),
+            people_count: preview.people_count as u64,
+            identifier_count: preview.identifier_count as u64,
+            dead_letters: preview.dead_letters as u64,
+            unknown_dead_letters: preview.unknown_dead_letters as u64,
+            confirmation: preview.confirmation,
+        }))
+    }
+
+    async fn erase(
+        &self,
+        mut request: Request<pb::EraseRequest>,
+    ) -> Result<Response<pb::EraseResponse>, Status> {
+        let context = &self.context.of(&request)?;
+        set_request_id(&mut request.get_mut().request_id);
+        let here = |request| async move { erase(context, request).await.map_err(status) };
+        let response = self.forwarder.led(request, here).await?;
+        if let Some(erasure) = &response.get_ref().erasure {
+            context.caller.note("erasure", &erasure.id);
+            context.caller.note("people", erasure.people);
+            context.caller.note("suppression", &erasure.suppression);
+            context.caller.note("log_index", erasure.log_index);
+        }
+        // The people must be absent from the next read through this coordinator.
+        context.read_index().await.map_err(status)?;
+        Ok(response)
+    }
+
+    async fn list_erasures(
+        &self,
+        request: Request<pb::ListErasuresRequest>,
+    ) -> Result<Response<pb::ListErasuresResponse>, Status> {
+        let context = &self.context.of(&request)?;
+        let here = |request| async move { list(context, request).await.map_err(status) };
+        self.forwarder.on_leader(request, here).await
+    }
+
+    async fn get_erasure(
+        &self,
+        request: Request<pb::GetErasureRequest>,
+    ) -> Result<Response<pb::GetErasureResponse>, Status> {
+        let context = &self.context.of(&request)?;
+        let here = |request| async move { get(context, request).await.map_err(status) };
+        self.forwarder.on_leader(request, here).await
+    }
+
+    async fn purge(
+        &self,
+        request: Request<pb::PurgeRequest>,
+    ) -> Result<Response<pb::PurgeResponse>, Status> {
+        let context = &self.context.of(&request)?;
+        let here = |_: pb::PurgeRequest| async move {
+            context.read_index().await.map_err(status)?;
+            let host = PrivacyHost::new(context.clone());
+            let through = tagma_privacy::request_purge(&host).await;
+            let through_log_index = through.map_err(status)?.0;
+            Ok(pb::PurgeResponse { through_log_index })
+        };
+        self.forwarder.led(request, here).await
+    }
+
+    async fn unblock(
+        &self,
+        mut request: Request<pb::UnblockRequest>,
+    ) -> Result<Response<pb::UnblockResponse>, Status> {
+        let context = &self.context.of(&request)?;
+        set_request_id(&mut request.get_mut().request_id);
+        let here = |request: pb::UnblockRequest| async move {
+            let host = PrivacyHost::new(context.clone());
+            let key = RequestId(format!("unblock-{}", request.request_id));
+            let index = tagma_privacy::unblock(&host, &request.identifier, key).await;
+            let log_index = index.map_err(status)?.0;
+            Ok(pb::UnblockResponse { log_index })
+        };
+        let response = self.forwarder.led(request, here).await?;
+        (context.caller).note("log_index", response.get_ref().log_index);
+        Ok(response)
+    }
+
+    async fn export_person(
+        &self,
+        request: Request<pb::ExportPersonRequest>,
+    ) -> Result<Response<pb::ExportPersonResponse>, Status> {
+        let context = &self.context.of(&request)?;
+        let here = |request: pb::ExportPersonRequest| async move {
+            let format = ExportFormat::from_names(&request.format, &request.language);
+            let exported = export_person(context, &request.person, format.map_err(status)?);
+            let (oneid, content) = exported.await.map_err(status)?;
+            let oneid = oneid.get();
+            Ok(pb::ExportPersonResponse { oneid, content })
+        };
+        let response = self.forwarder.led(request, here).await?;
+        context.caller.note("oneid", response.get_ref().oneid);
+        context.caller.note_reveal();
+        Ok(response)
+    }
+}
+
+async fn erase(context: &Context, request: pb::EraseRequest) -> Result<pb::EraseResponse> {
+    let options = EraseOptions {
+        confirmation: request.confirmation,
+        suppression: SuppressionMode::from_name(&request.suppression)?,
+        block_unknown: request.block_unknown,
+        reference: request.reference,
+        request_id: request.request_id,
+    };
+    let host = PrivacyHost::new(context.clone());
+    let erased = tagma_privacy::erase(&host, &target(request.target), &options).await?;
+    Ok(pb::EraseResponse {
+        erasure: erased.erasure.map(erasure_message),
+        entries: entry_messages(&erased.entries),
+    })
+}
+
+async fn list(
+    context: &Context,
+    request: pb::ListErasuresRequest,
+) -> Result<pb::ListErasuresResponse> {
+    context.in_touch()?;
+    let (host, size) = (
+        PrivacyHost::new(context.clone()),
+        request.page_size as usize,
+    );
+    let page = tagma_privacy::list(&host, size, &request.after, request.open_only).await?;
+    Ok(pb::ListErasuresResponse {
+        erasures: page.erasures.into_iter().map(erasure_message).collect(),
+        next: page.next.unwrap_or_default(),
+        purge: Some(status_message(tagma_privacy::status(&host)?)),
+    })
+}
+
+async fn get(context: &Context, request: pb::GetErasureRequest) -> Result<pb::GetErasureResponse> {
+    context.in_touch()?;
+    let host = PrivacyHost::new(context.clone());
+    let erasure = tagma_privacy::get(&host, &request.id).await?;
+    Ok(pb::GetErasureResponse {
+        erasure: Some(erasure_message(erasure)),
+        purge: Some(status_message(tagma_privacy::status(&host)?)),
+    })
+}
+
+fn target(message: Option<pb::ErasureTarget>) -> Target {
+    let pb::ErasureTarget { people, list } = message.unwrap_or_default();
+    Target { people, list }
+}
+
+fn entry_messages(entries: &[Entry]) -> Vec<pb::ErasureEntry> {
+    let entries = entries.iter().zip(0..);
+    let messages = entries.map(|(entry, position)| pb::ErasureEntry {
+        position,
+        outcome: entry.outcome.name().to_owned(),
+        oneid: entry.oneid.map_or(0, OneId::get),
+        problem: (entry.problem.as_ref()).map_or_else(String::new, |one| one.text.clone()),
+        problem_detail: entry.problem.as_ref().and_then(message_detail),
+    });
+    messages.collect()
+}
+
+fn erasure_message(view: ErasureView) -> pb::Erasure {
+    let request = view.request;
+    let copies = request.copies.into_iter().map(|copy| pb::RemainingCopy {
+        kind: copy.kind.name().to_owned(),
+        name: copy.name,
+        people: copy.people,
+    });
+    pb::Erasure {
+        id: request.id,
+        state: view.state.to_owned(),
+        requested_by: request.requested_by,
+        reference: request.reference,
+        suppression: request.suppression.name().to_owned(),
+        people: request.people,
+        identifiers: request.identifiers,
+        dead_letters: request.dead_letters,
+        log_index: request.index.unwrap_or_default().0,
+        requested_unix_us: request.requested,
+        deadline_unix_us: request.deadline,
+        completed_unix_us: request.completed,
+        overdue: view.is_overdue,
+        bytes_rewritten: request.bytes_rewritten,
+        copies: copies.collect(),
+    }
+}
+
+fn status_message(status: PurgeStatus) -> pb::PurgeStatus {
+    pb::PurgeStatus {
+        step: status.step.map_or("", |step| step.name()).to_owned(),
+        problem: status.problem.unwrap_or_default(),
+        next_start_unix_us: status.next_start,
+        purged_log_index: status.purged_through.0,
+        deadline_seconds: status.deadline.as_secs(),
+        open: status.open as u64,
+        overdue: status.overdue as u64,
+    }
+}

@@ -1,0 +1,247 @@
+//! Implements the host of `tagma_privacy`: connects erasure to the sequencer and to the purge step
+//! of each area.
+
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+
+use futures::FutureExt;
+use tagma_core::{
+    ErrorKind, LogIndex, OneId, Term,
+    catalog::{Catalog, Command, JobId, ObjectRef, Outcome, PurgeProgress, RequestId},
+    schema::Name,
+    segment::Expr,
+};
+use tagma_identity::IdentifierHash;
+use tagma_journal::{Erasure, ErasureTarget};
+use tagma_privacy::{
+    CopyKind, Hide, Host, Lookup, Person, PrivacyState, RemainingCopy, Step, StepInput,
+};
+use tagma_store::{Nonce, ObjectKind, decode_single, encode_single};
+
+use super::{lookup, storage};
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    proposal::propose,
+    service::{
+        Context,
+        cluster::{erasure_log, log_purge},
+        delivery,
+        identity::{
+            erase,
+            lookup::{IdentityService, PersonName},
+        },
+        ingest,
+        read::point::{ReadPoint, ReadRequest},
+        segment::{list_purge, lists::members_of},
+        tag::{self, TagRunService},
+    },
+};
+
+/// Separates the key of erasure IDs and confirmations from other keys.
+const KEY_CONTEXT: &str = "tagma privacy keyed hash v1";
+
+/// The longest time for which replaced objects stay for running queries.
+const GRACE_MAX: Duration = Duration::from_secs(30);
+
+/// The same in a purge that a user has requested.
+const REQUESTED_GRACE_MAX: Duration = Duration::from_secs(2);
+
+/// Gives a request without an idempotency key one, because it is retried if the leader changes.
+pub(crate) fn set_request_id(request_id: &mut String) {
+    if request_id.is_empty() {
+        *request_id = Nonce::random().to_string();
+    }
+}
+
+/// This coordinator, acting for the caller of its context. Its records are rejected once the term
+/// in which it was created is over.
+pub(crate) struct PrivacyHost {
+    context: Context,
+    /// Sees all people and definitions: a caller's clearance must not make an erasure incomplete.
+    unrestricted: Context,
+    term: Term,
+}
+
+impl PrivacyHost {
+    pub(crate) fn new(context: Context) -> Self {
+        let term = context.raft.leadership().borrow().term;
+        Self {
+            unrestricted: context.acting_for(Arc::default()),
+            context,
+            term,
+        }
+    }
+}
+
+#[tagma_macros::async_impl]
+impl Host for PrivacyHost {
+    fn now(&self) -> i64 {
+        now_micros()
+    }
+
+    fn catalog(&self) -> Arc<Catalog> {
+        self.context.catalog()
+    }
+
+    fn state(&self) -> Arc<PrivacyState> {
+        self.context.state()
+    }
+
+    fn author(&self) -> String {
+        let principal = self.context.caller.principal();
+        principal.map_or_else(String::new, |known| known.actor.clone())
+    }
+
+    fn keyed_hash(&self, bytes: &[u8]) -> [u8; 32] {
+        let key = self.context.directory.key().derive(KEY_CONTEXT);
+        blake3::keyed_hash(&key, bytes).into()
+    }
+
+    async fn look_up(&self, names: &[String]) -> Result<Vec<Lookup>> {
+        lookup::look_up(&self.context, names.to_vec()).await
+    }
+
+    async fn list_members(&self, list: &str) -> Result<Vec<OneId>> {
+        let name = Name::new(list).map_err(|_| Error::unknown("list", list, None))?;
+        let read = ReadRequest {
+            linearizable: true,
+            ..ReadRequest::default()
+        };
+        let point = ReadPoint::resolve(&self.context, &read).await?;
+        let bound = point.bind(&[&Expr::List(name)])?;
+        members_of(&self.context, &point, &bound).await
+    }
+
+    async fn identifier_values(&self, people: &[&Person]) -> Result<Vec<Vec<String>>> {
+        lookup::identifier_values(&self.context, people).await
+    }
+
+    async fn dead_letters(&self, identifiers: &[IdentifierHash]) -> Result<Vec<i64>> {
+        let letters = lookup::dead_letters(&self.unrestricted, identifiers).await?;
+        Ok(letters.iter().map(|letter| letter.letter.0).collect())
+    }
+
+    async fn copies_of(
+        &self,
+        people: &[OneId],
+        identifiers: &[IdentifierHash],
+    ) -> Result<Vec<RemainingCopy>> {
+        let context = &self.unrestricted;
+        let channels = delivery::erasure::recipients(context, people).await?;
+        let channels = channels.into_iter().map(|(name, people)| RemainingCopy {
+            kind: CopyKind::Channel,
+            name,
+            people,
+        });
+        let mut definitions = lookup::definitions_quoting(context, identifiers).await?;
+        let positions = ingest::erasure::positions_naming(context, identifiers);
+        definitions.extend(positions.iter().map(|name| format!("position {name}")));
+        let definitions = definitions.into_iter();
+        let definitions = definitions.map(|name| RemainingCopy::new(CopyKind::Definition, name));
+        Ok(channels.chain(definitions).collect())
+    }
+
+    async fn unreachable_channels(&self, index: LogIndex) -> Result<Vec<String>> {
+        let sets = delivery::erasure::unreachable(&self.unrestricted, index).await?;
+        let channels = BTreeSet::from_iter(sets.iter().map(|set| set.channel.to_string()));
+        Ok(channels.into_iter().collect())
+    }
+
+    async fn hide(&self, hide: Hide, request: RequestId) -> Result<LogIndex> {
+        let people = hide.people.into_iter().map(|person| ErasureTarget {
+            person: person.oneid,
+            previewed: hide.is_confirmed.then_some(person.identifiers),
+        });
+        let erasure = Erasure {
+            people: people.collect(),
+            blocked: hide.blocked,
+            suppression: hide.suppression,
+            dead_letters: hide.dead_letters,
+            ..Erasure::default()
+        };
+        let erased = erase::erase(&self.unrestricted, erasure, request).await?;
+        Ok(erased.index)
+    }
+
+    fn hidden_at(&self, request: &RequestId) -> Option<LogIndex> {
+        match self.context.catalog().requests.get(request)? {
+            (_, Outcome::People(changed)) => Some(changed.index),
+            _ => None,
+        }
+    }
+
+    async fn suppressed(&self, identifier: &str) -> Result<(IdentifierHash, bool)> {
+        let PersonName::Identifier(kind, raw) = PersonName::parse(identifier)? else {
+            let message = "only identifiers are suppressed: use type:value, not a OneID";
+            return Err(Error::new(ErrorKind::Invalid, message));
+        };
+        let identity = IdentityService::new(self.context.clone());
+        let hash = identity.identifier(&kind, &raw)?.hash;
+        let map = lookup::current_map(&self.context).await?;
+        Ok((hash, map.suppression(hash).is_some()))
+    }
+
+    async fn lift(&self, identifier: IdentifierHash, request: RequestId) -> Result<LogIndex> {
+        erase::lift_suppression(&self.unrestricted, vec![identifier], request).await
+    }
+
+    async fn sync_erasure_log(&self) -> Result<()> {
+        erasure_log::sync(&self.unrestricted).await
+    }
+
+    async fn commit(&self, command: Command) -> Result<()> {
+        self.context.reaches(command.level()).await;
+        let applied = propose(&self.context.raft, command, None, Some(self.term)).await?;
+        match applied.outcome {
+            Outcome::Refused(refusal) => Err(refusal.into()),
+            _ => Ok(()),
+        }
+    }
+
+    async fn cancel_run(&self, job: JobId) -> Result<()> {
+        let runs = TagRunService::new(self.unrestricted.clone());
+        runs.cancel(job).await.map(drop)
+    }
+
+    async fn put(&self, content: Vec<u8>) -> Result<ObjectRef> {
+        let nonce = Nonce::random();
+        let framed = encode_single(ObjectKind::Delivery, nonce, &content);
+        let object = ObjectRef {
+            key: format!("delivery/{:016}/{nonce}", self.term.0),
+            bytes: framed.len() as u64,
+        };
+        let created = self.context.store.create(&object.key, framed, nonce).await;
+        created.map_err(Error::from)?;
+        Ok(object)
+    }
+
+    async fn get(&self, object: &ObjectRef) -> Result<Vec<u8>> {
+        let framed = self.context.store.read(&object.key).await;
+        let decoded = framed.and_then(|all| decode_single(ObjectKind::Delivery, all, &object.key));
+        let (_, content) = decoded.map_err(Error::from)?;
+        Ok(content.to_vec())
+    }
+
+    async fn purge(&self, step: Step, input: StepInput) -> Result<PurgeProgress> {
+        let (context, through) = (&self.unrestricted, input.through);
+        let grace_max = if input.is_requested {
+            REQUESTED_GRACE_MAX
+        } else {
+            GRACE_MAX
+        };
+        let grace = grace_max.min(self.state().deadline() / 20);
+        let is_out_of_time = input.is_out_of_time;
+        let purge = match step {
+            Step::Ingestion => ingest::erasure::purge(context, through).boxed(),
+            Step::Lists => list_purge::purge(context, through).boxed(),
+            Step::Deliveries => delivery::erasure::purge(context, through, is_out_of_time).boxed(),
+            Step::Shards => storage::purge_shards(context, through).boxed(),
+            Step::Tags => tag::purge::purge(context, through).boxed(),
+            Step::Identity => erase::purge(context, through).boxed(),
+            Step::Garbage => storage::collect_garbage(context, through, grace).boxed(),
+            Step::Log => log_purge::purge(context, through).boxed(),
+            Step::History | Step::Receipts => unreachable!("the driver carries out {step:?}"),
+        };
+        purge.await
+    }
+}

@@ -1,0 +1,178 @@
+//! Finds what an erasure covers: people, their identifiers, dead letters and definitions.
+
+use std::collections::{BTreeSet, HashMap, HashSet, hash_map::Entry};
+
+use futures::future::try_join_all;
+use tagma_core::{ErrorKind, OneId, ToMessage, catalog::Catalog, message};
+use tagma_identity::{IdentifierHash, IdentityMap, Normalized, TypeRule};
+use tagma_privacy::{Lookup, Person, quoted_literals};
+
+use crate::{
+    error::{Error, Result},
+    service::{
+        Context,
+        identity::lookup::{IdentityService, PersonName, type_rule},
+        ingest::{dead_letters::DeadLetter, erasure::find_dead_letters},
+        read::point::{ReadPoint, ReadRequest},
+    },
+};
+
+/// The identity map with everything that was acknowledged before the call.
+pub(super) async fn current_map(context: &Context) -> Result<IdentityMap> {
+    context.in_touch()?;
+    let index = context.read_index().await?;
+    context.directory.reached_soon(index).await?;
+    Ok(context.directory.snapshot())
+}
+
+/// What each of `names` refers to now.
+pub(super) async fn look_up(context: &Context, names: Vec<String>) -> Result<Vec<Lookup>> {
+    let (map, context) = (current_map(context).await?, context.clone());
+    let lookups = tokio::task::spawn_blocking(move || {
+        let (catalog, mut rules) = (context.catalog(), HashMap::new());
+        let lookups = names.iter().map(|name| match PersonName::parse(name) {
+            Ok(PersonName::OneId(oneid)) => by_oneid(&map, &catalog, oneid),
+            Ok(PersonName::Identifier(kind, raw)) => {
+                let rule = match rules.entry(kind.clone()) {
+                    Entry::Occupied(known) => known.into_mut(),
+                    Entry::Vacant(new) => new.insert(type_rule(&catalog, &kind)?),
+                };
+                // The slower call has the message for an unusable value.
+                let identity = || IdentityService::new(context.clone());
+                let checked = || identity().identifier(&kind, &raw).map(|known| known.hash);
+                match hash_of(&context, rule, &raw).map_or_else(checked, Ok) {
+                    Ok(hash) => by_identifier(&map, hash),
+                    Err(error) => Ok(Lookup::Invalid(error.to_message())),
+                }
+            }
+            Err(error) => Ok(Lookup::Invalid(error.to_message())),
+        });
+        lookups.collect()
+    });
+    let lookups = lookups.await;
+    lookups.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
+}
+
+fn hash_of(context: &Context, rule: &TypeRule, raw: &str) -> Option<IdentifierHash> {
+    let Normalized::Value(value) = rule.normalize(raw) else {
+        return None;
+    };
+    let key = context.directory.key();
+    Some(key.hash(rule.number(), value.as_bytes()))
+}
+
+fn by_oneid(map: &IdentityMap, catalog: &Catalog, oneid: OneId) -> Result<Lookup> {
+    let shard = usize::from(oneid.shard().get()) - 1;
+    let next = catalog.people.next_ordinal.get(shard);
+    if next.is_none_or(|next| oneid.ordinal() >= *next) {
+        return Ok(Lookup::UnknownOneId);
+    }
+    if map.is_erased(oneid) {
+        return Ok(Lookup::ErasedOneId);
+    }
+    person(map, oneid).map(Lookup::Person)
+}
+
+fn by_identifier(map: &IdentityMap, hash: IdentifierHash) -> Result<Lookup> {
+    if is_shared(map, hash) {
+        return Ok(Lookup::Invalid(message!(
+            "erasure_identifier_shared",
+            "several people share this identifier: name the person by another one, or by OneID"
+        )));
+    }
+    let origin = map.lookup(hash);
+    match origin.map_err(|error| Error::wrap(error.kind(), &error))? {
+        Some(origin) => person(map, origin.oneid).map(Lookup::Person),
+        None => Ok(Lookup::Unowned(hash, map.suppression(hash))),
+    }
+}
+
+fn is_shared(map: &IdentityMap, hash: IdentifierHash) -> bool {
+    map.forest().is_quarantined(hash) || map.forest().sharing().is_shared(hash)
+}
+
+/// The person of whom `member` is a part.
+pub(super) fn person(map: &IdentityMap, member: OneId) -> Result<Person> {
+    let oneid = map.forest().root(member);
+    let mut merged = map.forest().subtree(oneid);
+    merged.retain(|other| *other != oneid);
+    merged.sort_unstable();
+    let identifiers = map.identifiers_of(oneid);
+    let identifiers = identifiers.map_err(|error| Error::wrap(error.kind(), &error))?;
+    Ok(Person {
+        oneid,
+        merged,
+        identifiers: identifiers.iter().map(|known| known.hash).collect(),
+    })
+}
+
+/// Each person's identifiers as `type:value`, including those that a pending merge will move.
+pub(super) async fn identifier_values(
+    context: &Context,
+    people: &[&Person],
+) -> Result<Vec<Vec<String>>> {
+    if people.is_empty() {
+        return Ok(Vec::new());
+    }
+    let oneids: Vec<OneId> = people.iter().map(|person| person.oneid).collect();
+    context.spend_people(&oneids).await?;
+    let read = ReadRequest {
+        linearizable: true,
+        ..ReadRequest::default()
+    };
+    let point = ReadPoint::resolve(context, &read).await?;
+    let (map, masker) = (context.directory.snapshot(), context.masker());
+    let mut all = Vec::with_capacity(people.len());
+    for person in people {
+        let tree = [&person.oneid].into_iter().chain(&person.merged);
+        let holders = tree.map(|member| map.forest().alias_at(*member, point.index));
+        let holders = BTreeSet::from_iter(holders).into_iter();
+        let read = |holder| (context.router).identifiers(&point.catalog, point.index, holder);
+        let found = try_join_all(Vec::from_iter(holders.map(read))).await?;
+        let mut values = Vec::new();
+        for (kind, mut value) in found.into_iter().flatten().flatten() {
+            masker.mask(&kind, &mut value);
+            values.push(format!("{kind}:{value}"));
+        }
+        all.push(values);
+    }
+    Ok(all)
+}
+
+/// The dead letters that contain one of the identifiers. A shared one may be another person's.
+pub(super) async fn dead_letters(
+    context: &Context,
+    identifiers: &[IdentifierHash],
+) -> Result<Vec<DeadLetter>> {
+    let map = context.directory.snapshot();
+    let mut own = identifiers.to_vec();
+    own.retain(|hash| !is_shared(&map, *hash));
+    if own.is_empty() {
+        return Ok(Vec::new());
+    }
+    find_dead_letters(context, &own).await
+}
+
+/// The definitions with a literal that is one of the identifiers, such as `segment vip`.
+pub(super) async fn definitions_quoting(
+    context: &Context,
+    identifiers: &[IdentifierHash],
+) -> Result<BTreeSet<String>> {
+    let erased: HashSet<IdentifierHash> = identifiers.iter().copied().collect();
+    let context = context.clone();
+    let definitions = tokio::task::spawn_blocking(move || {
+        let catalog = context.catalog();
+        let rules = catalog.identifiers.values().map(TypeRule::new);
+        let rules: Vec<TypeRule> = rules.filter_map(|rule| rule.ok()).collect();
+        let mut literals = quoted_literals(&catalog);
+        literals.retain(|literal, _| {
+            let mut hashes = rules
+                .iter()
+                .filter_map(|one| hash_of(&context, one, literal));
+            hashes.any(|hash| erased.contains(&hash))
+        });
+        literals.into_values().flatten().collect()
+    });
+    let definitions = definitions.await;
+    definitions.map_err(|error| Error::wrap(ErrorKind::Internal, &error))
+}

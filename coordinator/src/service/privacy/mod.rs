@@ -1,0 +1,9 @@
+//! Erasure and the export of one person. The logic is in `tagma_privacy`.
+
+mod export;
+mod host;
+mod lookup;
+mod storage;
+
+pub(crate) use self::export::export_person;
+pub(crate) use self::host::{PrivacyHost, set_request_id};

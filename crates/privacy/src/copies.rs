@@ -1,0 +1,149 @@
+//! The copies of erased people's data that Tagma does not remove, which a receipt lists.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use tagma_core::{catalog::Catalog, segment::print};
+
+/// Length from which a literal counts as an identifier. Shorter ones match by chance.
+const LITERAL_BYTES_MIN: usize = 5;
+
+/// The kinds of records whose bodies contain expressions that users wrote.
+const RECORD_KINDS: [&str; 4] = ["campaign", "change", "connector", "delivery"];
+
+/// The kind of a [`RemainingCopy`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CopyKind {
+    /// A channel that received data of the people.
+    Channel,
+    /// A channel with a synced set from which they could not be removed.
+    SyncedSet,
+    /// A definition or stream position that quotes one of their identifiers.
+    Definition,
+    /// The files or systems from which a table is loaded.
+    Source,
+    /// The source of a connector.
+    Connector,
+    /// The data directory of a removed coordinator.
+    RemovedCoordinator,
+    /// Backups from before the purge.
+    Backups,
+    /// Files and results that users have exported.
+    Exports,
+    /// OneIDs in the audit log, and the keyed hashes of suppressions and opt-outs.
+    AuditLog,
+}
+
+impl CopyKind {
+    /// The name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Channel => "channel",
+            Self::SyncedSet => "synced_set",
+            Self::Definition => "definition",
+            Self::Source => "source",
+            Self::Connector => "connector",
+            Self::RemovedCoordinator => "removed_coordinator",
+            Self::Backups => "backups",
+            Self::Exports => "exports",
+            Self::AuditLog => "audit_log",
+        }
+    }
+}
+
+/// A place that may still have data of erased people.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct RemainingCopy {
+    /// Its kind.
+    pub kind: CopyKind,
+    /// Its name, if the kind has several.
+    pub name: String,
+    /// For a channel, the number of people whose data it received.
+    pub people: u64,
+}
+
+impl RemainingCopy {
+    /// A copy without a number of people.
+    pub fn new(kind: CopyKind, name: String) -> Self {
+        Self {
+            kind,
+            name,
+            people: 0,
+        }
+    }
+}
+
+/// A request's own copies and those that every erasure leaves, in the order of a receipt.
+pub(crate) fn with_common_copies(own: &[RemainingCopy], catalog: &Catalog) -> Vec<RemainingCopy> {
+    let mut copies = own.to_vec();
+    let mut add = |kind, name: String| copies.push(RemainingCopy::new(kind, name));
+    for name in catalog.table_names_at(catalog.applied) {
+        let table = catalog.table_at(name.as_str(), catalog.applied);
+        if table.is_some_and(|table| !table.identifiers.is_empty()) {
+            add(CopyKind::Source, name.to_string());
+        }
+    }
+    for (name, _) in catalog.records_under("connector/") {
+        add(CopyKind::Connector, name.to_owned());
+    }
+    for (node, _) in catalog.coordinators.iter().filter(|(_, one)| one.removed) {
+        add(CopyKind::RemovedCoordinator, node.to_string());
+    }
+    for kind in [CopyKind::Backups, CopyKind::Exports, CopyKind::AuditLog] {
+        add(kind, String::new());
+    }
+    copies.sort();
+    copies.dedup();
+    copies
+}
+
+/// Each literal of the stored definitions that could be an identifier, with the definitions that
+/// contain it, such as `segment vip`. Earlier versions count for as long as they are stored.
+pub fn quoted_literals(catalog: &Catalog) -> BTreeMap<String, BTreeSet<String>> {
+    let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    let mut add = |kind: &str, name: &str, text: &str, has_numbers: bool| {
+        let strings = text.split('\'').skip(1).step_by(2);
+        let numbers = text.split(|char: char| !char.is_ascii_digit());
+        let literals = strings.chain(numbers.take_while(|_| has_numbers));
+        for literal in literals.filter(|literal| literal.len() >= LITERAL_BYTES_MIN) {
+            let definitions = found.entry(literal.to_owned()).or_default();
+            definitions.insert(format!("{kind} {name}"));
+        }
+    };
+    for (name, history) in &catalog.segments {
+        for segment in history.values() {
+            add("segment", name.as_str(), &print(&segment.expr), true);
+        }
+    }
+    for (name, history) in &catalog.templates {
+        for template in history.values() {
+            add("template", name.as_str(), &print(&template.expr), true);
+        }
+    }
+    for (name, state) in &catalog.tags {
+        for tag in state.definitions.values() {
+            add("tag", name.as_str(), &tag.sql, true);
+            for condition in tag.conditions() {
+                add("tag", name.as_str(), &print(condition), true);
+            }
+        }
+    }
+    for (name, view) in &catalog.views {
+        for (_, expr) in view.expressions() {
+            add("view", name.as_str(), &print(&expr), true);
+        }
+    }
+    for (name, history) in &catalog.lists {
+        for frozen in history.values().filter_map(|list| list.frozen.as_ref()) {
+            add("list", name.as_str(), &frozen.expr, true);
+        }
+    }
+    for kind in RECORD_KINDS {
+        let prefix = format!("{kind}/");
+        for (name, record) in catalog.records_under(&prefix) {
+            add(kind, name, &record.body, false);
+        }
+    }
+    found
+}
